@@ -5,6 +5,7 @@ import t from 'tap';
 import { canonicalJson } from '../../src/audit-format/canonical-json.js';
 import { DEPTH_MAX } from '../../src/audit-format/format.js';
 import { canonicalForm, type JsonValue } from '../../src/verify/canonical-form.js';
+import { throwsWith } from '../fixtures/match.js';
 
 const seed = Number(process.env['SEED'] ?? Date.now() % 2 ** 31);
 t.comment(`seed ${seed}`);
@@ -92,13 +93,13 @@ t.test('values that JSON cannot represent are rejected, never omitted', async (t
     ['a lone surrogate in a name', { '\udc00': 1 }],
   ];
   for (const [name, value] of invalid) {
-    t.throws(() => canonicalJson(value as any), { code: 'evidence_invalid' }, name);
+    throwsWith(t, () => canonicalJson(value as any), { code: 'evidence_invalid' }, name);
   }
 });
 
 t.test('nesting is allowed up to the limit and no deeper', async (t) => {
   const nest = (depth: number): any => (depth === 0 ? 'x' : [nest(depth - 1)]);
   t.equal(canonicalForm(nest(DEPTH_MAX), DEPTH_MAX), canonicalJson(nest(DEPTH_MAX)));
-  t.throws(() => canonicalJson(nest(DEPTH_MAX + 1)), { code: 'evidence_invalid' });
+  throwsWith(t, () => canonicalJson(nest(DEPTH_MAX + 1)), { code: 'evidence_invalid' });
   t.equal(canonicalForm(nest(DEPTH_MAX + 1), DEPTH_MAX), undefined);
 });

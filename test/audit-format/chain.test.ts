@@ -26,6 +26,7 @@ import {
 } from '../../src/audit-format/statements.js';
 import { ChainBuilder, refOf, TEST_KEYS, TEST_MASKING, timeOf } from '../fixtures/audit/chains.js';
 import { signRecord } from '../fixtures/audit/sign-record.js';
+import { matches, throwsWith } from '../fixtures/match.js';
 
 const seed = Number(process.env['SEED'] ?? Date.now() % 2 ** 31);
 t.comment(`seed ${seed}`);
@@ -68,7 +69,7 @@ t.test('a record has its sequence number, predecessor, key and append time', asy
   const linked = linkEvent(head, eventOf({ a: 1 }), OPTIONS);
   const fields = JSON.parse(signRecord(linked, key).text);
   t.same(Object.keys(fields), RECORD_FIELDS);
-  t.match(fields, {
+  matches(t, fields, {
     seq: 7,
     prev_hash: head.hash,
     key_id: key.id,
@@ -77,7 +78,7 @@ t.test('a record has its sequence number, predecessor, key and append time', asy
     ref: refOf(1),
     v: 1,
   });
-  t.match(linked, { seq: 7, ref: refOf(1), kind: 'x.y', prevHash: head.hash, keyId: key.id });
+  matches(t, linked, { seq: 7, ref: refOf(1), kind: 'x.y', prevHash: head.hash, keyId: key.id });
 });
 
 t.test('a batch is linked before it is signed, and signed in any order', async (t) => {
@@ -86,7 +87,7 @@ t.test('a batch is linked before it is signed, and signed in any order', async (
   const second = linkEvent(first, eventOf({ a: 2 }), OPTIONS);
   t.equal(second.prevHash, first.hash);
   const sealed = sealRecord(second, key.sign(signedBytes(second)));
-  t.match(JSON.parse(sealed.text), { hash: second.hash, prev_hash: first.hash });
+  matches(t, JSON.parse(sealed.text), { hash: second.hash, prev_hash: first.hash });
   t.equal(signRecord(first, key).hash, sealed.prevHash, 'the earlier record is signed later');
 });
 
@@ -94,10 +95,10 @@ t.test('record 0, and only record 0, is a genesis record', async (t) => {
   const genesis = genesisEvent(STATEMENT, key);
   t.equal(linkEvent(EMPTY_CHAIN, genesis, OPTIONS).seq, 0);
   t.equal(linkEvent(EMPTY_CHAIN, genesis, OPTIONS).prevHash, '0'.repeat(64));
-  t.throws(() => linkEvent({ seq: 0, hash: EMPTY_CHAIN.hash }, genesis, OPTIONS), {
+  throwsWith(t, () => linkEvent({ seq: 0, hash: EMPTY_CHAIN.hash }, genesis, OPTIONS), {
     code: 'evidence_invalid',
   });
-  t.throws(() => linkEvent(EMPTY_CHAIN, eventOf({}), OPTIONS), { code: 'evidence_invalid' });
+  throwsWith(t, () => linkEvent(EMPTY_CHAIN, eventOf({}), OPTIONS), { code: 'evidence_invalid' });
 });
 
 t.test('the largest event becomes a record that a verifier reads', async (t) => {
@@ -107,7 +108,7 @@ t.test('the largest event becomes a record that a verifier reads', async (t) => 
   const record = signRecord(linkEvent(head, event, OPTIONS), key);
   t.ok(Buffer.byteLength(record.text) <= RECORD_BYTES_MAX, `${record.text.length} bytes`);
   const afterLast = { ...head, seq: head.seq + 1 };
-  t.throws(() => linkEvent(afterLast, event, OPTIONS), { code: 'evidence_invalid' });
+  throwsWith(t, () => linkEvent(afterLast, event, OPTIONS), { code: 'evidence_invalid' });
 });
 
 t.test('a checkpoint is due after 1,000 records, or an hour with new records', async (t) => {
@@ -125,7 +126,7 @@ t.test('a checkpoint is due after 1,000 records, or an hour with new records', a
 
 t.test('a checkpoint of size n covers records 0 to n − 1 and becomes record n', async (t) => {
   const chain = new ChainBuilder().addSome(3).checkpoint();
-  t.match(JSON.parse(chain.lines[4]!), {
+  matches(t, JSON.parse(chain.lines[4]!), {
     seq: 4,
     kind: 'chain.checkpoint',
     data: { size: 4, head_hash: chain.records[3]!.hash, chain: chain.id },
@@ -144,7 +145,7 @@ t.test('a rotation is signed by both keys, and the new key signs later records',
   t.equal(nextId, nextKey.id);
   t.ok(nextKey.verify(Buffer.from(message), Buffer.from(proof, 'hex')));
   const keys = { current: key, next: key };
-  t.throws(() => rotationEvent(STATEMENT, chain.head, keys, OPTIONS.chainedAt), {
+  throwsWith(t, () => rotationEvent(STATEMENT, chain.head, keys, OPTIONS.chainedAt), {
     code: 'evidence_invalid',
   });
 });
@@ -163,13 +164,13 @@ t.test('an accepted restore names the range that may have been lost', async (t) 
     [5, 4],
     [11, 20],
   ] as const) {
-    t.throws(() => event(from, to), { code: 'evidence_invalid' }, `${from} to ${to}`);
+    throwsWith(t, () => event(from, to), { code: 'evidence_invalid' }, `${from} to ${to}`);
   }
 });
 
 t.test('statements are not masked, but their authors are', async (t) => {
   const by = { type: 'user', id: `halo_admin_${'a'.repeat(49)}` };
   const text = genesisEvent({ ...STATEMENT, by }, key);
-  t.match(text, Buffer.from(key.publicKey).toString('hex'));
+  matches(t, text, Buffer.from(key.publicKey).toString('hex'));
   t.notMatch(text, by.id);
 });

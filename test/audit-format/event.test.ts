@@ -10,6 +10,7 @@ import {
 } from '../../src/audit-format/event.js';
 import { EVENT_BYTES_MAX } from '../../src/audit-format/format.js';
 import { edit, refOf, TEST_KEYS, TEST_MASKING, timeOf } from '../fixtures/audit/chains.js';
+import { throwsWith } from '../fixtures/match.js';
 
 const draftOf = (change: Partial<EventDraft> = {}): EventDraft => ({
   ref: refOf(1),
@@ -37,7 +38,7 @@ t.test('an event may have 256 KiB of UTF-8 and not a byte more', async (t) => {
   t.equal(decodeEvent(fits).kind, 'device.revoked');
   for (const note of ['x'.repeat(room + 1), 'é'.repeat(Math.floor(room / 2) + 1)]) {
     const encode = () => encodeEvent(draftOf({ data: { note } }), TEST_MASKING);
-    t.throws(encode, { code: 'evidence_too_large' });
+    throwsWith(t, encode, { code: 'evidence_too_large' });
   }
 });
 
@@ -64,7 +65,7 @@ t.test('a malformed event is rejected without echoing its values', async (t) => 
   ];
   for (const [name, change] of malformed) {
     const encode = () => encodeEvent(draftOf(change), TEST_MASKING);
-    t.throws(encode, { code: 'evidence_invalid' }, name);
+    throwsWith(t, encode, { code: 'evidence_invalid' }, name);
     try {
       encode();
     } catch (error) {
@@ -72,7 +73,7 @@ t.test('a malformed event is rejected without echoing its values', async (t) => 
     }
   }
   const statement = () => encodeStatement(draftOf(), TEST_MASKING);
-  t.throws(statement, { code: 'evidence_invalid' }, 'an event is not a statement');
+  throwsWith(t, statement, { code: 'evidence_invalid' }, 'an event is not a statement');
 });
 
 t.test('a stored event round-trips to exactly the same text', async (t) => {
@@ -97,7 +98,7 @@ t.test('an event of a newer version is left for a newer binary', async (t) => {
     fields['v'] = 2;
     fields['extra'] = true;
   });
-  t.throws(() => decodeEvent(newer), { code: 'evidence_newer' });
+  throwsWith(t, () => decodeEvent(newer), { code: 'evidence_newer' });
 });
 
 t.test('a malformed stored event is reported as unreadable, never skipped', async (t) => {
@@ -129,7 +130,7 @@ t.test('a malformed stored event is reported as unreadable, never skipped', asyn
     ['a lone surrogate', text.replace('dev_1', '\\ud800')],
   ];
   for (const [name, stored] of unreadable) {
-    t.throws(() => decodeEvent(stored), { code: 'evidence_unreadable' }, name);
+    throwsWith(t, () => decodeEvent(stored), { code: 'evidence_unreadable' }, name);
   }
 });
 

@@ -2,6 +2,7 @@
 import { createHash, createPublicKey, generateKeyPairSync, hkdfSync, verify } from 'node:crypto';
 import t from 'tap';
 import { KEYS_MAX, parseKeyring, signingKeyPem } from '../../src/audit-format/keyring.js';
+import { throwsWith } from '../fixtures/match.js';
 
 const newPem = (): string => signingKeyPem(() => generateKeyPairSync('ed25519'));
 
@@ -58,7 +59,7 @@ t.test('a file may hold several keys, and the chain chooses among them', async (
   t.same(selected.derive('x').secret, second.derive('x'));
   t.equal(selected.find(keyring.current.id)?.id, keyring.current.id, 'the other is still held');
   t.equal(keyring.find('0'.repeat(32)), undefined);
-  t.throws(() => keyring.select('0'.repeat(32)), { code: 'signing_key_missing' });
+  throwsWith(t, () => keyring.select('0'.repeat(32)), { code: 'signing_key_missing' });
 });
 
 t.test('a new key is standard PKCS 8 PEM', async (t) => {
@@ -101,7 +102,7 @@ t.test('an invalid key file is reported by block, without revealing its contents
     ['too many', Array.from({ length: KEYS_MAX + 1 }, newPem).join(''), /more than/],
   ];
   for (const [name, text, message] of invalid) {
-    t.throws(() => parseKeyring(text), { code: 'signing_key_invalid', message }, name);
+    throwsWith(t, () => parseKeyring(text), { code: 'signing_key_invalid', message }, name);
     try {
       parseKeyring(text);
     } catch (error) {

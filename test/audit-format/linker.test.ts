@@ -24,6 +24,7 @@ import type {
   QueuedEvent,
 } from '../../src/storage/evidence-store.js';
 import { ChainVerifier } from '../../src/verify/chain-verifier.js';
+import { rejectsWith, throwsWith } from '../fixtures/match.js';
 import { codeOf } from '../fixtures/postgres/stores.js';
 import { newSigningKeyPem } from '../fixtures/replicas/chaining-replica.js';
 import { manualClock } from '../fixtures/replicas/device-replica.js';
@@ -107,11 +108,13 @@ t.test('an external signer produces the same records, with one request per batch
   t.same(await linker.link(tailOf(wanted), []), [], 'an empty batch signs nothing');
   t.equal(requests.length, 1);
   const failing = pooledLinker(here, () => Promise.reject(new Error('the pool is closed')));
-  await t.rejects(async () => failing.link(EMPTY, events), { message: 'the pool is closed' });
+  await rejectsWith(t, async () => failing.link(EMPTY, events), { message: 'the pool is closed' });
   const short = pooledLinker(here, async (_, hashes) =>
     hashes.slice(1).map(() => Buffer.alloc(64)),
   );
-  await t.rejects(async () => short.link(EMPTY, events), { message: 'Record 5 was not signed.' });
+  await rejectsWith(t, async () => short.link(EMPTY, events), {
+    message: 'Record 5 was not signed.',
+  });
 });
 
 t.test('a server signs a small batch without a worker, and a large one on workers', async (t) => {
@@ -122,7 +125,7 @@ t.test('a server signs a small batch without a worker, and a large one on worker
   const events = queued(one, eventsOf(optionsOf(one, 3), 50));
   const few = events.slice(0, 5);
   t.same(await store.linker?.link(EMPTY, few), directLinker(optionsOf(one, 7)).link(EMPTY, few));
-  await t.rejects(async () => store.linker?.link(EMPTY, events), { code: 'actor_restarted' });
+  await rejectsWith(t, async () => store.linker?.link(EMPTY, events), { code: 'actor_restarted' });
 });
 
 t.test('the newest record determines the next signing key', async (t) => {
@@ -148,7 +151,7 @@ t.test('events queued under an older key are chained while that key is available
   const records = directLinker(optionsOf(swapped)).link(EMPTY, waiting);
   t.equal(verified(records), 'verified');
   const without = directLinker(optionsOf(parseKeyring(pems[1])));
-  t.throws(() => without.link(EMPTY, waiting), {
+  throwsWith(t, () => without.link(EMPTY, waiting), {
     code: 'signing_key_missing',
     message: /^outbox row 100: /,
   });
@@ -171,8 +174,9 @@ t.test('each outbox entry is chained once, in order and unchanged', async (t) =>
     ['a MAC cut short', [{ ...first, mac: first.mac.slice(2) }], 'evidence_forged', /its MAC/],
   ];
   for (const [name, rows, code, message] of invalid) {
-    t.throws(() => linker.link(EMPTY, rows), { code, message }, name);
-    t.throws(
+    throwsWith(t, () => linker.link(EMPTY, rows), { code, message }, name);
+    throwsWith(
+      t,
       () => linker.link(tailOf(linker.link(EMPTY, [])), rows),
       { code, message },
       `${name}, after a record`,
@@ -187,7 +191,7 @@ t.test('nothing is appended to a record that does not match the head', async (t)
   const other = tailOf(linker.link(EMPTY, eventsOf(options, 1)));
   for (const record of ['', 'none', 'null', '[]', '{}', other.record]) {
     const linking = () => linker.link({ ...tail, record }, eventsOf(options, 1));
-    t.throws(linking, { code: 'damaged' }, record.slice(0, 10));
+    throwsWith(t, linking, { code: 'damaged' }, record.slice(0, 10));
   }
 });
 
@@ -202,10 +206,10 @@ t.test('an invalid statement is rejected', async (t) => {
     [{ kind: 'restore', lost: { fromSeq: 9, toSeq: 8, toHash: '' } }, 'evidence_invalid'],
   ];
   for (const [statement, code] of codes) {
-    t.throws(() => linker.state(tail, statement), { code }, statement.kind);
+    throwsWith(t, () => linker.state(tail, statement), { code }, statement.kind);
   }
   const three = directLinker(optionsOf(parseKeyring(pems.join(''))));
-  t.throws(() => three.state(tail, { kind: 'rotation' }), {
+  throwsWith(t, () => three.state(tail, { kind: 'rotation' }), {
     code: 'signing_key_missing',
     message: /specify one/,
   });

@@ -1,5 +1,6 @@
 /** How `halo chaos` derives verdicts from observations: the parts that need no replicas. */
 import t from 'tap';
+import { matches } from '../fixtures/match.js';
 import { deposedDeliveries } from './deposed-leader.js';
 import { exitCodeOf, Findings, GUARANTEES, verdictText } from './guarantees.js';
 import type { Delivery } from './receiver.js';
@@ -75,7 +76,7 @@ t.test('a scenario that found a violation is not rerun', async (t) => {
   t.equal(played.doubt, undefined);
   const findings = allHeld();
   findings.add(played);
-  t.match(findings.results(['fencing tokens increase', 'only the leader exports']), [
+  matches(t, findings.results(['fencing tokens increase', 'only the leader exports']), [
     { verdict: 'broken', tests: 2 },
     { verdict: 'inconclusive' },
   ]);

@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { runHalod } from '../../src/cli/halod/program.js';
+import { matches } from '../fixtures/match.js';
 import { eventually, HaloServer, newInstallation } from '../fixtures/programs/halo-server.js';
 import { runInProcess } from '../fixtures/programs/run-in-process.js';
 import { openLink } from '../server/fixtures/portal.js';
@@ -31,7 +32,7 @@ t.test('the demo has its sample data, and the overspending agent stops when kill
     const { connectedGateways, laggingGateways } = (await get('/overview')).counts;
     return connectedGateways >= 3 && laggingGateways === 1;
   }, 20_000);
-  t.match((await get('/overview')).counts, { pendingApprovals: 4, pendingRequests: 2 });
+  matches(t, (await get('/overview')).counts, { pendingApprovals: 4, pendingRequests: 2 });
   await eventually(() => demo.output.includes('Stop with'), 30_000);
   const [, state = '', event = ''] =
     /halod hook claude-code --state-dir (\S+) < (\S+)/.exec(demo.output) ?? [];
@@ -47,7 +48,7 @@ t.test('the demo has its sample data, and the overspending agent stops when kill
   t.equal((await get('/users')).items.length, 40);
   t.equal((await get('/devices?limit=500')).items.length, 120);
   await eventually(async () => (await get('/fleet')).pointer.state === 'valid', 70_000);
-  t.match(await get('/fleet'), { silent: 16, posture: { noncompliant: 8 } });
+  matches(t, await get('/fleet'), { silent: 16, posture: { noncompliant: 8 } });
   t.ok(
     (await get('/budgets/llm-spend/history')).days.filter(({ used }: any) => used > 0).length >= 7,
   );

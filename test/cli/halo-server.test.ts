@@ -4,6 +4,7 @@ import t from 'tap';
 import { runHaloServer } from '../../src/cli/halo-server/program.js';
 import { environmentName } from '../../src/command-line/option-table.js';
 import { SERVE_OPTIONS } from '../../src/server/options.js';
+import { matches } from '../fixtures/match.js';
 
 async function run(
   args: readonly string[],
@@ -106,17 +107,17 @@ t.test('invalid usage of halo-server exits with code 2 and the reason', async (t
     const { exitCode, out, err } = await run(args);
     t.equal(exitCode, 2, args.join(' '));
     t.equal(out, '');
-    t.match(err, message);
+    matches(t, err, message);
     t.notMatch(err, /hunter2/);
   }
   const fromEnvironment = await run(['serve'], { HALO_DATABASE_URL_FILE: 'f' });
-  t.match(fromEnvironment, { exitCode: 2, err: /requires --signing-key-file/ });
+  matches(t, fromEnvironment, { exitCode: 2, err: /requires --signing-key-file/ });
 });
 
 t.test('a header size limit that the HTTP library would misread is rejected', async (t) => {
   for (const UWS_HTTP_MAX_HEADERS_SIZE of ['', '16k', '-1', '0', '99999999']) {
     const { exitCode, err } = await run(['serve', '--dev'], { UWS_HTTP_MAX_HEADERS_SIZE });
     t.equal(exitCode, 2);
-    t.match(err, 'UWS_HTTP_MAX_HEADERS_SIZE must be an integer from 1024 to 1048576');
+    matches(t, err, 'UWS_HTTP_MAX_HEADERS_SIZE must be an integer from 1024 to 1048576');
   }
 });

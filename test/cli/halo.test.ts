@@ -5,6 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { runHalo } from '../../src/cli/halo/program.js';
+import { matches } from '../fixtures/match.js';
 
 interface Call {
   readonly method: string;
@@ -125,8 +126,8 @@ t.test('an unknown command is reported with the available ones', async (t) => {
     t.equal(exitCode, 2);
     t.match(err, new RegExp(`^halo: .halo ${group}. has no command nosuch; use one of list, `));
   }
-  t.match((await halo('devices', 'list', 'x')).err, 'unexpected argument x');
-  t.match(await halo('request', 'show', ' '), { exitCode: 2, err: 'halo: <id> is empty\n' });
+  matches(t, (await halo('devices', 'list', 'x')).err, 'unexpected argument x');
+  matches(t, await halo('request', 'show', ' '), { exitCode: 2, err: 'halo: <id> is empty\n' });
   t.same(calls, []);
 });
 
@@ -284,12 +285,12 @@ t.test('an error response prints its code and request ID, and exits with code 1'
     (await halo('status')).err,
     'halo: Busy.: Try later. (overloaded, request r-17); retrying may help\n',
   );
-  t.match(await halo('status'), {
+  matches(t, await halo('status'), {
     exitCode: 1,
     err: /status 502 from http:.*a Halos server.*--url/,
   });
-  t.match(await halo('status'), { exitCode: 1, err: /is this a Halos server/ });
-  t.match(await halo('devices'), { exitCode: 1, err: /unexpected response format/ });
+  matches(t, await halo('status'), { exitCode: 1, err: /is this a Halos server/ });
+  matches(t, await halo('devices'), { exitCode: 1, err: /unexpected response format/ });
 });
 
 t.test('a server cannot send control characters to the terminal', async (t) => {
@@ -315,7 +316,7 @@ t.test('a server that cannot be reached is a failure, not a crash', async (t) =>
     `halo: no response from http://127.0.0.1:${port}: ECONNREFUSED: ` +
       'is a server running there? Specify another with --url\n',
   );
-  t.match(await halo('status', '--token-file', `${tokenFile}.none`), {
+  matches(t, await halo('status', '--token-file', `${tokenFile}.none`), {
     exitCode: 1,
     err: /cannot read the token .* \(ENOENT: .+\): .*--token-file/,
   });
@@ -327,7 +328,7 @@ t.test('a server that cannot be reached is a failure, not a crash', async (t) =>
     /^halo: cannot read the token .* \(line 1 is not valid UTF-8/,
   );
   writeFileSync(tokenFile, '# none yet\n');
-  t.match(await halo('status'), { exitCode: 1, err: /^halo: .*\/token contains no token\n$/ });
+  matches(t, await halo('status'), { exitCode: 1, err: /^halo: .*\/token contains no token\n$/ });
 });
 
 t.test('an actionable error suggests the fix', async (t) => {
@@ -343,15 +344,18 @@ t.test('an actionable error suggests the fix', async (t) => {
     `halo: Unknown token: ${tokenFile} contains a token of another server or type; ` +
       'specify another file with --token-file (token_unknown)\n',
   );
-  t.match(
+  matches(
+    t,
     (await halo('devices', 'show', 'x')).err,
     'Device not found: `halo devices` lists them (',
   );
-  t.match(
+  matches(
+    t,
     (await halo('gateway', 'remove', 'x')).err,
     'Gateway not found: `halo gateway list` lists',
   );
-  t.match(
+  matches(
+    t,
     (await halo('devices', 'rotate', 'x')).err,
     'revoked: revocation is permanent; the user can',
   );
@@ -406,7 +410,7 @@ t.test('invalid usage of halo exits with code 2 before any request', async (t) =
     t.not(err, '');
   }
   const unread = await halo('devices', 'revoke', 'dev_1', '--token-file', 'none');
-  t.match(unread, { exitCode: 2, err: /--reason/ }, 'before the token is read');
+  matches(t, unread, { exitCode: 2, err: /--reason/ }, 'before the token is read');
   t.equal(calls.length, 0);
 });
 
@@ -425,5 +429,5 @@ t.test('help lists every command and exits with code 0', async (t) => {
     (await halo('gateway', 'list', '--help')).out,
     /--token-file <FILE> +File with an admin token/,
   );
-  t.match(await halo('--version'), { exitCode: 0, out: /^\d+\.\d+\.\d+\n$/, err: '' });
+  matches(t, await halo('--version'), { exitCode: 0, out: /^\d+\.\d+\.\d+\n$/, err: '' });
 });

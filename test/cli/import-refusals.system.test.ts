@@ -17,6 +17,7 @@ import { historyKey } from '../../src/actors/control/releases/history.js';
 import { runHaloServer } from '../../src/cli/halo-server/program.js';
 import { seededRandom } from '../../src/runtime/random.js';
 import { startStorageThread } from '../../src/storage/file/client/storage-thread.js';
+import { matches } from '../fixtures/match.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
 import { eventually, HaloServer, newInstallation } from '../fixtures/programs/halo-server.js';
 import { type RanInProcess, runInProcess, urlFileOf } from '../fixtures/programs/run-in-process.js';
@@ -63,7 +64,7 @@ async function assertRejected(
   ...more: string[]
 ): Promise<void> {
   const before = fingerprint(dataDir);
-  t.match(await importFrom(dataDir, ...more), { exitCode: 3, out: '', err: expectedMessage });
+  matches(t, await importFrom(dataDir, ...more), { exitCode: 3, out: '', err: expectedMessage });
   t.equal(fingerprint(dataDir), before, 'nothing in the directory has changed');
 }
 
@@ -103,11 +104,14 @@ t.test('an altered experiment history is rejected', async (t) => {
 t.test('a directory that has no data or is in use is rejected', async (t) => {
   const empty = t.testdir({ empty: {}, file: '' });
   await assertRejected(t, join(empty, 'empty'), /No server data found .*data_dir_unusable/);
-  t.match(await importFrom(join(empty, 'none')), { exitCode: 3, err: /ENOENT.*unusable/ });
-  t.match(await importFrom(join(empty, 'file')), { exitCode: 3, err: /ENOTDIR.*unusable/ });
+  matches(t, await importFrom(join(empty, 'none')), { exitCode: 3, err: /ENOENT.*unusable/ });
+  matches(t, await importFrom(join(empty, 'file')), { exitCode: 3, err: /ENOTDIR.*unusable/ });
   const dataDir = copyOf(t);
   const held = await startStorageThread({ dataDir });
-  t.match(await importFrom(dataDir), { exitCode: 3, err: /Another process.*\(directory_held\)/ });
+  matches(t, await importFrom(dataDir), {
+    exitCode: 3,
+    err: /Another process.*\(directory_held\)/,
+  });
   await held.close();
 });
 
@@ -203,7 +207,7 @@ t.test('any corrupted byte is rejected', async (t) => {
   appendFileSync(fileIn(dataDir, '', -2), '01234567 [17');
   const left =
     /Skipping the last 12 bytes of .*log-\d+\.jsonl: they belong to a write that was never/;
-  t.match(await importFrom(dataDir), { exitCode: 0, err: left }, 'the database was still empty');
+  matches(t, await importFrom(dataDir), { exitCode: 0, err: left }, 'the database was still empty');
 });
 
 t.test('invalid usage exits with code 2', async (t) => {

@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import t from 'tap';
 import { runHaloShadow } from '../../src/cli/halo-shadow/program.js';
+import { matches } from '../fixtures/match.js';
 import { completing, openProvider } from '../fixtures/mocks/provider.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
@@ -40,14 +41,14 @@ t.test('pairs, comparison and budget are the same in a database', async (t) => {
     return ran;
   };
   const commands = await seen('--data-dir', dataDir);
-  t.match(commands, [{ out: /^(.+\n){3}$/ }, { out: /"pairs":3/ }, { out: /"used":45/ }]);
+  matches(t, commands, [{ out: /^(.+\n){3}$/ }, { out: /"pairs":3/ }, { out: /"used":45/ }]);
   t.same(await unlistedNames(dataDir), [], 'src/cli/import/stored-names.ts has every name');
   const into = ['--database-url-file', urlFile];
   const other = t.testdir();
   await makeStoppedDirectory(other, { seed: 1, commits: 1 });
   const wrong = await runInProcess(runHaloShadow, ['import', '--from-data-dir', other, ...into]);
-  t.match(wrong, { exitCode: 3, err: /.* halo-server import/ });
+  matches(t, wrong, { exitCode: 3, err: /.* halo-server import/ });
   const args = ['import', '--from-data-dir', dataDir, ...into];
-  t.match(await runInProcess(runHaloShadow, args), { exitCode: 0, err: '' });
+  matches(t, await runInProcess(runHaloShadow, args), { exitCode: 0, err: '' });
   t.same(await seen(...into), commands);
 });

@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import t from 'tap';
 import { runHaloServer } from '../../src/cli/halo-server/program.js';
+import { matches } from '../fixtures/match.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
 import { runCommand } from '../fixtures/programs/halo-program.js';
 import {
@@ -74,14 +75,14 @@ t.test('all data from files reads the same after an import into a database', asy
     '--signing-key-file',
     installation.keyFile,
   ];
-  t.match(await runInProcess(runHaloServer, args), { exitCode: 3, err: /\(directory_held\)/ });
+  matches(t, await runInProcess(runHaloServer, args), { exitCode: 3, err: /\(directory_held\)/ });
   await before.stop();
   t.same(await unlistedNames(dataDir), [], 'src/cli/import/stored-names.ts has every name');
 
   const imported = await runInProcess(runHaloServer, args);
-  t.match(imported, { exitCode: 0, out: /--signing-key-file .*key\.pem\n/ }, imported.err);
+  matches(t, imported, { exitCode: 0, out: /--signing-key-file .*key\.pem\n/ }, imported.err);
   const verified = await runCommand('halo-verify', '--database-url-file', urlFile);
-  t.match(verified, { code: 0, out: /^verified/ });
+  matches(t, verified, { code: 0, out: /^verified/ });
   const storage = ['--database-url-file', urlFileOf(database.url)];
   const after = await HaloServer.start(installation, storage, options);
   t.teardown(() => after.stop());
@@ -95,7 +96,7 @@ t.test('all data from files reads the same after an import into a database', asy
   }
   t.equal(await after.authenticate(made.credential), 'in');
   const { cookie } = made;
-  t.match(await after.call('GET', '/api/v1/auth/session', { headers: { cookie } }), {
+  matches(t, await after.call('GET', '/api/v1/auth/session', { headers: { cookie } }), {
     status: 200,
   });
 

@@ -7,6 +7,7 @@ import t from 'tap';
 import { runHalo } from '../../src/cli/halo/program.js';
 import { findLocalServer } from '../../src/command-line/local-server.js';
 import { readGatewayConfig } from '../../src/gateway/config/config.js';
+import { matches } from '../fixtures/match.js';
 import { programPath } from '../fixtures/programs/new-setup.js';
 import { runInProcess } from '../fixtures/programs/run-in-process.js';
 
@@ -17,8 +18,8 @@ t.test('the files are valid, and only secrets/ has secrets', async (t) => {
   const parent = t.testdir({ key: Buffer.from(`\ufeff${KEY}\r\n`, 'utf16le') });
   const directory = join(parent, 'halos');
   const options = ['--provider-key-file', join(parent, 'key'), '--domain', 'Halo.Example.com:8443'];
-  t.match(await halo('init', directory, '--provider', 'Anthropic', ...options), { exitCode: 0 });
-  t.match(await readGatewayConfig(join(directory, 'gateway.yaml')), {
+  matches(t, await halo('init', directory, '--provider', 'Anthropic', ...options), { exitCode: 0 });
+  matches(t, await readGatewayConfig(join(directory, 'gateway.yaml')), {
     decide: true,
     requireAgent: true,
     providers: [{ key: KEY }],
@@ -26,7 +27,7 @@ t.test('the files are valid, and only secrets/ has secrets', async (t) => {
     mcp: { publicUrl: 'https://halo.example.com:8443' },
   });
   const checked = await halo('policy', 'check', join(directory, 'policy'));
-  t.match(checked, { exitCode: 0, out: /^accepted/, err: /^$/ });
+  matches(t, checked, { exitCode: 0, out: /^accepted/, err: /^$/ });
   for (const name of readdirSync(directory, { recursive: true, encoding: 'utf8' })) {
     const path = join(directory, name);
     if (name.startsWith('secrets')) t.equal(statSync(path).mode & 0o077, 0, name);
@@ -40,7 +41,7 @@ t.test('the files are valid, and only secrets/ has secrets', async (t) => {
 t.test('one existing file prevents every write', async (t) => {
   const directory = t.testdir({ secrets: { 'token-key.pem': 'mine' } });
   const { exitCode, err } = await halo('init', directory, '--provider', 'openai');
-  t.match([exitCode, err], [1, /token-key.pem already exists; nothing was written/]);
+  matches(t, [exitCode, err], [1, /token-key.pem already exists; nothing was written/]);
   t.same(readdirSync(directory, { recursive: true }), ['secrets', 'secrets/token-key.pem']);
 });
 
@@ -56,18 +57,18 @@ t.test('a wrong option is named, and never quotes a key', async (t) => {
     [[...openai, '--domain', 'x.example {\nimport y'], /--domain must be a host name/],
   ] as const) {
     const { exitCode, err } = await halo('init', directory, ...args);
-    t.match([exitCode, err, err.includes(KEY)], [2, message, false]);
+    matches(t, [exitCode, err, err.includes(KEY)], [2, message, false]);
   }
   t.same(readdirSync(directory), []);
 });
 
 t.test('halo up names a missing setup, a missing key and a mistyped option', async (t) => {
   const directory = t.testdir();
-  t.match(await halo('up', directory), { exitCode: 2, err: /run `halo init`/ });
-  t.match(await halo('init', directory, '--provider', 'openai'), { out: /Put your API key/ });
-  t.match(await halo('up', directory), { exitCode: 1, err: /openai.key contains no key/ });
+  matches(t, await halo('up', directory), { exitCode: 2, err: /run `halo init`/ });
+  matches(t, await halo('init', directory, '--provider', 'openai'), { out: /Put your API key/ });
+  matches(t, await halo('up', directory), { exitCode: 1, err: /openai.key contains no key/ });
   writeFileSync(join(directory, 'server.env'), '# A comment\r\nHALO_OIDC_ISUER=x\r\n');
-  t.match(await halo('up', directory), { exitCode: 2, err: /line 2: HALO_OIDC_ISUER is not/ });
+  matches(t, await halo('up', directory), { exitCode: 2, err: /line 2: HALO_OIDC_ISUER is not/ });
 });
 
 t.test('only a private file with a live process and a loopback URL names a server', async (t) => {
@@ -88,5 +89,7 @@ t.test('the key can be piped in', async (t) => {
   const cwd = t.testdir();
   const script = `echo ${KEY} | "$0" "$1" init --provider openai --provider-key-file /dev/stdin`;
   await promisify(execFile)('sh', ['-ec', script, process.execPath, programPath('halo')], { cwd });
-  t.match(await readGatewayConfig(join(cwd, 'halos/gateway.yaml')), { providers: [{ key: KEY }] });
+  matches(t, await readGatewayConfig(join(cwd, 'halos/gateway.yaml')), {
+    providers: [{ key: KEY }],
+  });
 });

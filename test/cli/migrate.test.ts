@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { runHaloServer } from '../../src/cli/halo-server/program.js';
 import { startStorageThread } from '../../src/storage/file/client/storage-thread.js';
+import { matches } from '../fixtures/match.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
 import { type RanInProcess, runInProcess, urlFileOf } from '../fixtures/programs/run-in-process.js';
 
@@ -17,31 +18,34 @@ t.test('an empty database is planned, rejected, migrated and then accepted', asy
   const database = await cluster.emptyDatabase();
   const file = urlFileOf(database.ownerUrl);
   const planned = await run('--database-url-file', file, '--plan');
-  t.match(planned, { exitCode: 0, err: '' });
+  matches(t, planned, { exitCode: 0, err: '' });
   t.match(planned.out, /schema version 0\. To apply:\n {2}0001 init\n/);
 
   const refused = await run('--database-url-file', file, '--check');
-  t.match(refused, { exitCode: 3, out: '' });
+  matches(t, refused, { exitCode: 3, out: '' });
   t.match(refused.err, /run halo-server migrate.*\(schema_behind\)/);
 
   const serving = urlFileOf(database.url);
-  t.match(await run('--database-url-file', serving), {
+  matches(t, await run('--database-url-file', serving), {
     exitCode: 1,
     err: /42501: permission denied .* migrations require the owner’s URL\. \(store_unavailable\)\n/,
   });
   const elsewhere = urlFileOf(database.url.replace(/[^/]+$/, 'no_such_database'));
-  t.match(await run('--database-url-file', elsewhere), {
+  matches(t, await run('--database-url-file', elsewhere), {
     exitCode: 1,
     err: /returned 3D000: the database in the URL does not exist\./,
   });
 
-  t.match(await run('--database-url-file', file), {
+  matches(t, await run('--database-url-file', file), {
     exitCode: 0,
     out: /^Migrated from schema version 0 to \d+:\n {2}0001 init\n/,
   });
-  t.match(await run('--database-url-file', file), { exitCode: 0, out: /^Nothing to do: / });
-  t.match(await run('--database-url-file', file, '--plan'), { exitCode: 0, out: /^Nothing to do/ });
-  t.match(await run('--database-url-file', serving, '--check'), {
+  matches(t, await run('--database-url-file', file), { exitCode: 0, out: /^Nothing to do: / });
+  matches(t, await run('--database-url-file', file, '--plan'), {
+    exitCode: 0,
+    out: /^Nothing to do/,
+  });
+  matches(t, await run('--database-url-file', serving, '--check'), {
     exitCode: 0,
     out: /is compatible with this version\.\nWarning: fsync is off/,
   });
@@ -51,7 +55,11 @@ t.test('--check fails on a read-only database', async (t) => {
   const database = await cluster.database();
   const check = ['--database-url-file', urlFileOf(database.url), '--check'];
   await database.sql(`ALTER DATABASE ${database.name} SET default_transaction_read_only = on`);
-  t.match(await run(...check), { exitCode: 1, out: '', err: /read-only\. \(store_unavailable\)/ });
+  matches(t, await run(...check), {
+    exitCode: 1,
+    out: '',
+    err: /read-only\. \(store_unavailable\)/,
+  });
 });
 
 t.test('a newer database is rejected unless it still supports this version', async (t) => {
@@ -61,8 +69,8 @@ t.test('a newer database is rejected unless it still supports this version', asy
     `INSERT INTO halo_schema_migrations (version, min_binary, name)
      VALUES (999, ${minBinary}, 'x')`;
   await database.sql(add(1));
-  t.match(await run('--database-url-file', file, '--check'), { exitCode: 0 });
-  t.match(await run('--database-url-file', file, '--plan'), { out: /newer than this release/ });
+  matches(t, await run('--database-url-file', file, '--check'), { exitCode: 0 });
+  matches(t, await run('--database-url-file', file, '--plan'), { out: /newer than this release/ });
   await database.sql('DELETE FROM halo_schema_migrations WHERE version = 999');
   await database.sql(add(999));
   for (const action of ['--check', '--json']) {
@@ -77,21 +85,21 @@ t.test('finish names the replica that is too old, and otherwise raises the forma
     'INSERT INTO halo_replicas (replica, reads_format, expires_at) ' +
       "VALUES ('old-one', 0, now() + interval '1 hour')",
   );
-  t.match(await run('--database-url-file', file, '--finish'), {
+  matches(t, await run('--database-url-file', file, '--finish'), {
     exitCode: 3,
     err: /old-one.*\(replica_too_old\)/,
   });
   await database.sql('DELETE FROM halo_replicas');
-  t.match(await run('--database-url-file', file, '--finish'), { exitCode: 0, out: /format \d/ });
+  matches(t, await run('--database-url-file', file, '--finish'), { exitCode: 0, out: /format \d/ });
   await database.sql('UPDATE halo_store SET write_format = 1');
   const serving = urlFileOf(database.url);
   const finished = await run('--database-url-file', serving, '--finish');
-  t.match(finished, { exitCode: 0, out: /previously 1/ }, 'works with the serving role');
+  matches(t, finished, { exitCode: 0, out: /previously 1/ }, 'works with the serving role');
 });
 
 t.test('--new-epoch changes the epoch, even with the serving role', async (t) => {
   const empty = await cluster.emptyDatabase();
-  t.match(await run('--database-url-file', urlFileOf(empty.ownerUrl), '--new-epoch'), {
+  matches(t, await run('--database-url-file', urlFileOf(empty.ownerUrl), '--new-epoch'), {
     exitCode: 3,
     err: /not initialized.*\(schema_behind\)/,
   });
@@ -100,7 +108,7 @@ t.test('--new-epoch changes the epoch, even with the serving role', async (t) =>
   const from = await epoch();
   const done = await run('--database-url-file', urlFileOf(database.url), '--new-epoch', '--json');
   const to = await epoch();
-  t.match(JSON.parse(done.out), { ok: true, from, to });
+  matches(t, JSON.parse(done.out), { ok: true, from, to });
   t.match(to, /^[0-9a-f]{16}$/);
   t.not(to, from);
 });
@@ -110,9 +118,9 @@ t.test('with --json, both a result and an error are one JSON object', async (t) 
   const file = urlFileOf(database.ownerUrl);
   const refused = await run('--database-url-file', file, '--check', '--json');
   t.equal(refused.exitCode, 3);
-  t.match(JSON.parse(refused.out), { ok: false, code: 'schema_behind', message: /migrate/ });
+  matches(t, JSON.parse(refused.out), { ok: false, code: 'schema_behind', message: /migrate/ });
   const done = await run('--database-url-file', file, '--json');
-  t.match(JSON.parse(done.out), { ok: true, from: 0, applied: [{ version: 1, name: 'init' }] });
+  matches(t, JSON.parse(done.out), { ok: true, from: 0, applied: [{ version: 1, name: 'init' }] });
 });
 
 t.test('no part of a database URL is printed', async (t) => {
@@ -129,7 +137,7 @@ t.test('no part of a database URL is printed', async (t) => {
     t.not(ran.err, '');
     t.notMatch(ran.out + ran.err, /hunter2|db\.example/);
   }
-  t.match(await run('--database-url-file', join(t.testdir({}), 'none')), {
+  matches(t, await run('--database-url-file', join(t.testdir({}), 'none')), {
     exitCode: 1,
     err: /Cannot read the database URL.*ENOENT/,
   });

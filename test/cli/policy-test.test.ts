@@ -2,6 +2,7 @@ import t from 'tap';
 import { runHalo } from '../../src/cli/halo/program.js';
 import { POLICY_TESTS } from '../../src/cli/init/hook-policy.js';
 import { STARTER, writeFiles } from '../fixtures/hooks/starter.js';
+import { matches } from '../fixtures/match.js';
 import { runInProcess } from '../fixtures/programs/run-in-process.js';
 
 const directory = writeFiles(t.testdir(), {
@@ -48,7 +49,10 @@ t.test('a failure names the action and policy that decided, and exits with code 
     'test 1: ls; cat ~/.netrc',
     '  expected allow, got deny (protect-credentials) for file:read on File::/Users/ann/.netrc',
   ]);
-  t.match(JSON.parse((await run(tests, '--json')).out), { passed: 0, failures: [{}, { test: 2 }] });
+  matches(t, JSON.parse((await run(tests, '--json')).out), {
+    passed: 0,
+    failures: [{}, { test: 2 }],
+  });
 });
 
 t.test('a mistake in the file is reported with its line', async (t) => {
@@ -58,8 +62,8 @@ t.test('a mistake in the file is reported with its line', async (t) => {
     ['tests:\n  - {action: a, expect: allow}', /action and resource go together/],
     ['tests: []', /must not be empty/],
   ];
-  for (const [tests, err] of cases) t.match(await run(tests), { exitCode: 2, err });
-  t.match(await run('', `${directory}/none.yaml`), { exitCode: 2, err: /cannot read/ });
+  for (const [tests, err] of cases) matches(t, await run(tests), { exitCode: 2, err });
+  matches(t, await run('', `${directory}/none.yaml`), { exitCode: 2, err: /cannot read/ });
 });
 
 t.test('a misspelled @confirm and an unknown hook mode are reported', async (t) => {
@@ -67,7 +71,7 @@ t.test('a misspelled @confirm and an unknown hook mode are reported', async (t) 
     'more.cedar': '@confrim permit (principal, action, resource == Program::"rm");',
   });
   const check = () => runInProcess(runHalo, ['policy', 'check', directory]);
-  t.match(await check(), { exitCode: 0, out: /warning: @confrim asks for no confirmation/ });
+  matches(t, await check(), { exitCode: 0, out: /warning: @confrim asks for no confirmation/ });
   writeFiles(directory, { 'halos.yaml': 'hooks: {mode: watch}' });
-  t.match(await check(), { exitCode: 1, out: /mode must be enforce or observe/ });
+  matches(t, await check(), { exitCode: 1, out: /mode must be enforce or observe/ });
 });

@@ -10,6 +10,7 @@ import { WITHIN_MS } from '../fixtures/gateway/site.js';
 import { hasChromium, startChromium } from '../fixtures/http/chromium.js';
 import { ConsoleTab } from '../fixtures/http/console-tab.js';
 import { requireInstalled, requirePrograms } from '../fixtures/installed.js';
+import { matches } from '../fixtures/match.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 import { NewSetup, programPath } from '../fixtures/programs/new-setup.js';
@@ -78,11 +79,11 @@ t.test('the console connects a laptop, creates a key, and flags the fallback', a
   const command = (await tab.dialog.locator('pre').first().textContent()) ?? '';
   const HOME = join(setup.home, 'laptop');
   mkdirSync(HOME);
-  t.match(await setup.spawn('sh', ['-c', command], { HOME }), {
+  matches(t, await setup.spawn('sh', ['-c', command], { HOME }), {
     code: 0,
     out: /claude-code of bob/,
   });
-  t.match(setup.read('laptop/.claude/settings.json'), setup.ready.gatewayUrl);
+  matches(t, setup.read('laptop/.claude/settings.json'), setup.ready.gatewayUrl);
 
   await tab.load('/me');
   const [own = ''] =

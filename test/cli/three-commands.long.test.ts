@@ -15,6 +15,7 @@ import { WITHIN_MS } from '../fixtures/gateway/site.js';
 import type { ProviderCall } from '../fixtures/gateway/stand-in.js';
 import { respondWithTool, type ToolCall, toolResults } from '../fixtures/gateway/tool-loop.js';
 import { requireInstalled, requirePrograms } from '../fixtures/installed.js';
+import { matches } from '../fixtures/match.js';
 import { eventually, pause } from '../fixtures/programs/halo-server.js';
 import { NewSetup } from '../fixtures/programs/new-setup.js';
 
@@ -77,8 +78,8 @@ async function testAgent(t: Test, name: string, agent: Agent): Promise<void> {
     );
     return { code, output: out + err };
   };
-  t.match(await run(agent.shell), { code: 0, output: TEXT });
-  t.match(toolResults(provider.last), '42-from-the-shell');
+  matches(t, await run(agent.shell), { code: 0, output: TEXT });
+  matches(t, toolResults(provider.last), '42-from-the-shell');
   t.ok((await setup.spent('ann')) > 0, `${provider.last.json.model} is charged to the user`);
 
   const tools = await new TestMcpServer().listen();
@@ -99,7 +100,7 @@ async function testAgent(t: Test, name: string, agent: Agent): Promise<void> {
   const outlastTokens = async (call: ProviderCall): Promise<void> => {
     if (toolResults(call) === '') await pause(11_000);
   };
-  t.match(await run(agent.echo, outlastTokens), { code: 0, output: TEXT });
+  matches(t, await run(agent.echo, outlastTokens), { code: 0, output: TEXT });
   t.same(tools.called, ['echo'], toolResults(provider.last).slice(-400));
 
   const arriving = provider.next();
@@ -108,7 +109,7 @@ async function testAgent(t: Test, name: string, agent: Agent): Promise<void> {
   upstream.send(upstream.events.slice(0, 4).join(''));
   await setup.must('halo', 'kill', 'agent', name, '--reason', 'A test.', '--wait');
   const calls = provider.calls.length;
-  t.match(await running, { code: 1, output: /kill/i });
+  matches(t, await running, { code: 1, output: /kill/i });
   t.equal(provider.calls.length, calls, 'nothing more reaches the provider');
 }
 

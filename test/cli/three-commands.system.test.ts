@@ -9,6 +9,7 @@ import { call, open, streamOf } from '../fixtures/gateway/client.js';
 import { TestMcpServer } from '../fixtures/gateway/mcp-server.js';
 import { TEXT } from '../fixtures/gateway/replies.js';
 import { PROVIDER_KEY, WITHIN_MS } from '../fixtures/gateway/site.js';
+import { matches } from '../fixtures/match.js';
 import { freePort } from '../fixtures/postgres/server.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 import { NewSetup, programPath } from '../fixtures/programs/new-setup.js';
@@ -51,10 +52,10 @@ t.test('the settings let an SDK call a model, which is charged to the user', asy
   const sdk = new Anthropic({ baseURL: claudeSettings().env.ANTHROPIC_BASE_URL, apiKey: token });
   const model = 'claude-haiku-4-5-20251001';
   const messages = [{ role: 'user' as const, content: 'Hello' }];
-  t.match(await sdk.messages.create({ model, max_tokens: 99, messages }), {
+  matches(t, await sdk.messages.create({ model, max_tokens: 99, messages }), {
     content: [{ text: TEXT }],
   });
-  t.match(provider.last, { json: { model }, headers: { 'x-api-key': PROVIDER_KEY } });
+  matches(t, provider.last, { json: { model }, headers: { 'x-api-key': PROVIDER_KEY } });
   t.equal(await setup.spent(), 100 * 1 + 20 * 5, 'the catalog’s price');
   const credential = (await setup.must('halod', 'token')).trim();
   t.equal(await outcome(model, credential), '403 agent_required');
@@ -117,7 +118,7 @@ t.test('each configuration directory is set up and undone on its own', async (t)
     setup.spawn(process.execPath, [programPath('halod'), 'setup', 'claude-code', ...more], {
       CLAUDE_CONFIG_DIR: 'work',
     });
-  t.match(await inWork(), { code: 0, out: `Updated ${join(setup.home, 'work/settings.json')}` });
+  matches(t, await inWork(), { code: 0, out: `Updated ${join(setup.home, 'work/settings.json')}` });
   t.strictSame([claudeSettings(), JSON.parse(setup.read('work/settings.json'))], [before, before]);
   await inWork('--undo');
   t.strictSame([claudeSettings(), JSON.parse(setup.read('work/settings.json'))], [before, {}]);
@@ -128,7 +129,7 @@ t.test('a personal entry can be limited to teams', async (t) => {
   setup.edit(path, (text) => text.replace(/(codex\n +)everyone: true/, '$1teams: [sales]'));
   await until('the denial', async () => !(await isIssued('codex')));
   const before = setup.read('.codex/config.toml');
-  t.match(await setup.run('halod', 'setup', 'codex'), { code: 1, err: /principal_not_own/ });
+  matches(t, await setup.run('halod', 'setup', 'codex'), { code: 1, err: /principal_not_own/ });
   t.equal(setup.read('.codex/config.toml'), before);
   setup.edit(path, (text) => text.replace('[sales]', '[engineering]'));
   await until('the token', () => isIssued('codex'));
@@ -176,16 +177,16 @@ t.test('an added MCP server is verified, configured, printed and undone', async 
   setup.edit('halos/gateway.yaml', (text) => `${text}publicUrl: ${gatewayUrl}\n${mcp}\n`);
   await until('the audience', () => isIssued('claude-code', `${gatewayUrl}/mcp/docs`));
   await until('the servers', async () => (await catalog()).mcp.length === 2);
-  t.match(await setup.run('halod', 'setup', 'claude-code'), {
+  matches(t, await setup.run('halod', 'setup', 'claude-code'), {
     code: 0,
     out: /^MCP servers: docs$/m,
     err: /skipped the MCP server closed: add \S+ to the audiences of claude-code/,
   });
   t.equal(tools.requests.length, 1);
   const { headersHelper } = JSON.parse(setup.read('.claude.json')).mcpServers.docs;
-  t.match(JSON.parse(await shell(headersHelper)), { Authorization: /^Bearer eyJ/ });
+  matches(t, JSON.parse(await shell(headersHelper)), { Authorization: /^Bearer eyJ/ });
 
-  t.has(JSON.parse(await setup.must('halod', 'setup', 'claude-code', '--print')), {
+  matches(t, JSON.parse(await setup.must('halod', 'setup', 'claude-code', '--print')), {
     apiKeyHelper: 'halod token --agent claude-code --audience halo:gateway',
   });
   await setup.must('halod', 'setup', 'claude-code', '--undo');
@@ -213,10 +214,10 @@ t.test('setup enrolls again after a fresh start, and never for another user', as
   await setup.up([...listen, '--gateway-listen', '127.0.0.1:0']);
   setup.edit('halos/gateway.yaml', (text) => text.replace(/^(publicUrl|mcp):.*/gm, ''));
   await until('the URL', async () => (await catalog())?.url === setup.ready.gatewayUrl);
-  t.match(await setup.run('halod', 'setup', 'claude-code'), { code: 0, err: /^Enrolled as/ });
+  matches(t, await setup.run('halod', 'setup', 'claude-code'), { code: 0, err: /^Enrolled as/ });
   const asBob = await setup.run('halod', 'setup', 'claude-code', '--user', 'bob');
-  t.match(asBob, { code: 2, err: /already enrolled at \S+ for ann/ });
+  matches(t, asBob, { code: 2, err: /already enrolled at \S+ for ann/ });
   const { id } = (await setup.admin('GET', '/devices')).items[0];
   await setup.must('halo', 'devices', 'revoke', id, '--reason', 'A test.');
-  t.match(await setup.run('halod', 'setup', 'claude-code'), { code: 3, err: /device_revoked/ });
+  matches(t, await setup.run('halod', 'setup', 'claude-code'), { code: 3, err: /device_revoked/ });
 });

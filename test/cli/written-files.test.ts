@@ -16,6 +16,7 @@ import { systemClock } from '../../src/runtime/time/clock.js';
 import { openSigningKeyFile } from '../../src/server/audit/signing-key-file.js';
 import { watchAdminTokens } from '../../src/service/admin-tokens.js';
 import { clientConfig } from '../../src/storage/postgres/connection/client-config.js';
+import { rejectsWith, throwsWith } from '../fixtures/match.js';
 
 const SECRET = 'a-secret-that-somebody-chose-0123456789';
 const PEM = signingKeyPem(() => generateKeyPairSync('ed25519'));
@@ -78,7 +79,7 @@ for (const [what, [text, read]] of Object.entries(FILES)) {
     t.strictSame(await readAs(`\uFEFF${noted.replaceAll('\n', '\r\n')}`), expected, 'on Windows');
     t.strictSame(await readAs(noted.replaceAll('\n', '\r')), expected, 'with CR alone');
     t.strictSame(await readAs(Buffer.from(`\uFEFF${noted}`, 'utf16le')), expected, 'as UTF-16');
-    await t.rejects(readAs(Buffer.from(`\n${noted}`, 'latin1')), {
+    await rejectsWith(t, readAs(Buffer.from(`\n${noted}`, 'latin1')), {
       message: /line 2 is not valid UTF-8/,
     });
   });
@@ -99,14 +100,14 @@ t.test('an obvious mistake in a secret is rejected with its line', async (t) => 
   ];
   for (const mistake of mistakes) {
     const expected = { message: /^line 2 contains quotes, NAME=, a comma or similar/ };
-    t.throws(() => onlySecret(`\n${mistake}`), expected, mistake);
-    t.throws(() => firstToken(`\n${mistake}`), expected, mistake);
-    t.throws(() => firstToken(`\nann: ${mistake}`), expected, mistake);
+    throwsWith(t, () => onlySecret(`\n${mistake}`), expected, mistake);
+    throwsWith(t, () => firstToken(`\n${mistake}`), expected, mistake);
+    throwsWith(t, () => firstToken(`\nann: ${mistake}`), expected, mistake);
   }
   for (const comment of [`;bob:${SECRET}`, `//bob:${SECRET}`, `--${SECRET}`]) {
-    t.throws(() => firstToken(comment), { message: /^line 1 looks like a comment/ }, comment);
+    throwsWith(t, () => firstToken(comment), { message: /^line 1 looks like a comment/ }, comment);
   }
-  t.throws(() => onlySecret(`${SECRET}\n${SECRET}`), { message: /^line 2 is an extra line/ });
+  throwsWith(t, () => onlySecret(`${SECRET}\n${SECRET}`), { message: /^line 2 is an extra line/ });
   // Generated secrets: padded base64, and arbitrary punctuation.
   for (const valid of [
     SECRET,

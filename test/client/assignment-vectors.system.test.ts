@@ -7,6 +7,7 @@ import t from 'tap';
 import type { Release } from '../../src/actors/control/releases/contract.js';
 import { RELEASES_STREAM, releaseRecord } from '../../src/actors/control/releases/state.js';
 import { openReleases } from '../../src/client/gateway.js';
+import { matches } from '../fixtures/match.js';
 import { eventually, HaloServer, newInstallation } from '../fixtures/programs/halo-server.js';
 import { startGateway } from '../fixtures/releases/model-gateway.js';
 import { openInProcess } from '../fixtures/replicas/file-store-in-process.js';
@@ -75,7 +76,7 @@ t.test('the client assigns each unit as published', async (t) => {
   await client.ready();
   for (const vector of vectors) {
     const { unit, arm, reporter } = vector;
-    t.has(client.variant(idOf(vector), unit), { value: VALUES[arm], arm, reporter }, unit);
+    matches(t, client.variant(idOf(vector), unit), { value: VALUES[arm], arm, reporter }, unit);
   }
 });
 
@@ -88,13 +89,13 @@ t.test('the OpenFeature provider gets the published values', async (t) => {
     const { unit: targetingKey, arm, reporter } = vector;
     const details = await flags.getStringDetails(idOf(vector), 'default', { targetingKey });
     const flagMetadata = { run: `run_${idOf(vector)}`, arm, reporter };
-    t.has(details, { value: VALUES[arm], reason: 'SPLIT', flagMetadata }, targetingKey);
+    matches(t, details, { value: VALUES[arm], reason: 'SPLIT', flagMetadata }, targetingKey);
   }
-  t.has(await flags.getStringDetails('unknown', 'default', { targetingKey: 'ann' }), {
+  matches(t, await flags.getStringDetails('unknown', 'default', { targetingKey: 'ann' }), {
     value: 'default',
     errorCode: 'FLAG_NOT_FOUND',
   });
-  t.has(await flags.getStringDetails('summarizer', 'default'), {
+  matches(t, await flags.getStringDetails('summarizer', 'default'), {
     value: 'default',
     errorCode: 'TARGETING_KEY_MISSING',
   });

@@ -5,6 +5,7 @@ import { BudgetClient, type BudgetsOptions } from '../../src/client/budgets/budg
 import { seededRandom } from '../../src/runtime/random.js';
 import { type Clock, systemClock } from '../../src/runtime/time/clock.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
+import { matches } from '../fixtures/match.js';
 import { type ScriptedBudgets, startScriptedBudgets } from '../fixtures/mocks/budgets.js';
 import { steppedClock } from './fixtures/stepped-clock.js';
 
@@ -40,13 +41,13 @@ t.test('a hold whose response was lost is retried and created once', async (t) =
   const { server, budgets } = await open(t, { holdTimeoutMs: 5_000 });
   server.fault = (_, attempt) => (attempt < 3 ? 'lost' : undefined);
   const hold = await budgets.hold(ITEMS, { ttlSeconds: 60 });
-  t.match(hold, { allowed: true, isAway: false, expiresAt: /Z$/, items: ITEMS });
+  matches(t, hold, { allowed: true, isAway: false, expiresAt: /Z$/, items: ITEMS });
   t.same([server.requests.length, [...server.holds.keys()]], [3, [hold.id]]);
   t.equal(server.requests[0]!.body.ttlSeconds, 60);
   const other = { ...ITEMS[0]!, amount: 6 };
   server.fault = (_, attempt) => (attempt < 5 ? 'cut' : undefined);
   const mixedUp = await budgets.hold([other], { id: hold.id });
-  t.match(mixedUp, { allowed: false, isAway: false, problem: 'hold_mismatch' });
+  matches(t, mixedUp, { allowed: false, isAway: false, problem: 'hold_mismatch' });
   t.equal(budgets.counts.waiting, 0, 'the other hold is unaffected');
 });
 
@@ -85,13 +86,13 @@ t.test('a hold that was denied for lack of a response is released', async (t) =>
   server.fault = () => 'lost';
   const refused = await budgets.hold(ITEMS);
   const allowed = await budgets.hold(ITEMS, { whenAway: 'allow' });
-  t.match([refused.allowed, allowed.allowed], [false, true]);
+  matches(t, [refused.allowed, allowed.allowed], [false, true]);
   server.fault = () => undefined;
   budgets.settle(allowed, [{ ...ITEMS[0]!, amount: 3 }]);
   t.equal(await budgets.flush(), 0);
   const sent = [...server.batches.values()].flat();
   const used = { budget: 'spend', subject: 'ann' };
-  t.match(sent, [
+  matches(t, sent, [
     { ...used, amount: 0, hold: refused.id },
     { ...used, amount: 3, hold: allowed.id },
   ]);
@@ -107,7 +108,7 @@ t.test('a second URL responds in time when the first one hangs', async (t) => {
   const held = await Promise.all([1, 2, 3, 4].map(() => both.hold(ITEMS)));
   t.ok(held.every(({ allowed, isAway }) => allowed && !isAway));
   t.equal(muteConnections, 1);
-  t.match(await both.hold(ITEMS), { allowed: true });
+  matches(t, await both.hold(ITEMS), { allowed: true });
   t.equal(muteConnections, 1, 'the address that responded is tried first from then on');
   t.equal(server.requests.length, 5);
   await both.close();
@@ -121,7 +122,7 @@ t.test('a second URL responds in time when the first one hangs', async (t) => {
       systemClock,
       seededRandom(3),
     );
-    t.match(await without.hold(ITEMS), { allowed: false, isAway: true });
+    matches(t, await without.hold(ITEMS), { allowed: false, isAway: true });
     await without.close({ timeoutMs: 0 });
   }
   await budgets.close();
@@ -137,7 +138,7 @@ t.test('holds in one event-loop iteration share a request, with separate results
   await budgets.hold(ITEMS, { id: 'taken' });
   const many = Array.from({ length: 149 }, (_, index) => budgets.hold(ITEMS, { id: `h${index}` }));
   const mixedUp = budgets.hold([{ ...item, amount: 6 }], { id: 'taken' });
-  t.match(await mixedUp, { allowed: false, isAway: false, problem: 'hold_mismatch' });
+  matches(t, await mixedUp, { allowed: false, isAway: false, problem: 'hold_mismatch' });
   t.ok((await Promise.all(many)).every(({ allowed, expiresAt }) => allowed && expiresAt));
   const sent = server.requests.slice(1).map(({ body }) => body.holds.length);
   t.same([sent, server.holds.size], [[100, 50], 150]);
@@ -149,7 +150,7 @@ t.test('an unserializable hold does not affect others in its batch', async (t) =
   const wrong = budgets.hold([{ ...item, amount: 5n as never }]);
   const right = budgets.hold(ITEMS);
   await t.rejects(wrong, TypeError);
-  t.match(await right, { allowed: true, isAway: false });
+  matches(t, await right, { allowed: true, isAway: false });
 });
 
 t.test('holds are sent singly if the server lacks or rejects batches', async (t) => {
@@ -171,7 +172,7 @@ t.test('a rate-limited batch is not retried hold by hold', async (t) => {
   server.fault = () => ({ status: 429, body: { code: 'too_many_failures' } });
   const holds = await Promise.all([1, 2, 3].map(() => budgets.hold(ITEMS)));
   const refused = { allowed: false, isAway: false, problem: 'too_many_failures' };
-  t.match(holds, [refused, refused, refused]);
+  matches(t, holds, [refused, refused, refused]);
   t.equal(server.requests.length, 1);
 });
 
@@ -191,7 +192,7 @@ t.test('an oversized timeout still waits, and NaN uses the default', async (t) =
     server.fault = (_, attempt) => (attempt === 1 ? 'cut' : undefined);
     budgets.report(ITEMS);
     if (!t.equal(await budgets.flush({ timeoutMs }), 0)) continue;
-    t.match(await budgets.hold(ITEMS), { allowed: true });
+    matches(t, await budgets.hold(ITEMS), { allowed: true });
   }
 });
 
@@ -210,16 +211,19 @@ t.test('a release affects only its own hold', async (t) => {
 t.test('an ID that was released for lack of a response allows nothing', async (t) => {
   const { server, budgets } = await open(t, { holdTimeoutMs: 5_000 }, steppedClock());
   server.fault = () => 'lost';
-  t.match(await budgets.hold(ITEMS, { id: 'one' }), { allowed: false, isAway: true });
+  matches(t, await budgets.hold(ITEMS, { id: 'one' }), { allowed: false, isAway: true });
   server.fault = () => undefined;
-  t.match(await budgets.hold(ITEMS, { id: 'one' }), { allowed: false, problem: 'hold_mismatch' });
+  matches(t, await budgets.hold(ITEMS, { id: 'one' }), {
+    allowed: false,
+    problem: 'hold_mismatch',
+  });
 });
 
 t.test('close releases a hold in flight and prevents new ones', async (t) => {
   const { server, budgets } = await open(t, { holdTimeoutMs: 5_000 }, steppedClock());
   server.fault = (path) => (path.endsWith('/holds') ? 'lost' : undefined);
   const [{ id }] = await Promise.all([budgets.hold(ITEMS), budgets.close()]);
-  t.match([...server.batches.values()].flat(), [{ hold: id, amount: 0 }]);
+  matches(t, [...server.batches.values()].flat(), [{ hold: id, amount: 0 }]);
   server.fault = () => undefined;
   const after = await budgets.hold(ITEMS);
   t.same([after.allowed, after.isAway, server.holds.has(after.id)], [false, true, false]);
@@ -228,7 +232,7 @@ t.test('close releases a hold in flight and prevents new ones', async (t) => {
 t.test('a token that cannot be sent is read again', async (t) => {
   let token = 'tok€n';
   const { budgets } = await open(t, { token: () => token, holdTimeoutMs: 5_000 }, steppedClock());
-  t.match(await budgets.hold(ITEMS), { allowed: false, isAway: true });
+  matches(t, await budgets.hold(ITEMS), { allowed: false, isAway: true });
   token = 'secret';
-  t.match(await budgets.hold(ITEMS), { allowed: true });
+  matches(t, await budgets.hold(ITEMS), { allowed: true });
 });

@@ -11,6 +11,7 @@ import type { CallRecord } from '../../src/client/calls/call-record.js';
 import { NumberedIds } from '../../src/runtime/numbered-id.js';
 import { systemRandom } from '../../src/runtime/random.js';
 import { systemClock } from '../../src/runtime/time/clock.js';
+import { matches } from '../fixtures/match.js';
 
 const at = new Date().toISOString();
 const callOf = (microusd: number, user = 'ann'): CallRecord => ({
@@ -62,7 +63,7 @@ t.test('a 404 delays no settlement, and the records wait on disk', async (t) => 
   client.record({ ...callOf(0), outcome: 'killed' });
   t.equal(await client.close(), 0);
   t.same(Object.keys(all('usage')[0]), ['budget', 'subject', 'amount', 'at', 'hold']);
-  t.match(client.callCounts, { waiting: 2, lost: 0 });
+  matches(t, client.callCounts, { waiting: 2, lost: 0 });
   state.hasRoute = true;
   await open(folder).close();
   t.same([all('usage').length, all('calls').length], [2, 2]);
@@ -151,5 +152,5 @@ t.test('a full queue keeps the totals of the records that it drops', async (t) =
     2_000,
   );
   t.equal(records.at(-1).requestId, 'req_2000', 'the newest records are kept');
-  t.match(queue.counts, { waiting: 0, lost: 0 });
+  matches(t, queue.counts, { waiting: 0, lost: 0 });
 });

@@ -9,6 +9,7 @@ import { seededRandom } from '../../src/runtime/random.js';
 import { type Clock, systemClock } from '../../src/runtime/time/clock.js';
 import { fastClock } from '../fixtures/fast-clock.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
+import { matches } from '../fixtures/match.js';
 import { type ScriptedBudgets, startScriptedBudgets } from '../fixtures/mocks/budgets.js';
 import { until } from '../fixtures/replicas/toy-actor.js';
 
@@ -44,7 +45,7 @@ t.test('budgets connect through the given agent', async (t) => {
     };
     return { agent: Object.assign(new Agent(), { createConnection }) };
   });
-  t.match(await budgets.hold([ITEM]), { allowed: true });
+  matches(t, await budgets.hold([ITEM]), { allowed: true });
   t.equal(connections, 1);
 });
 
@@ -54,9 +55,9 @@ t.test('a new token is used after any rejection of the old one', async (t) => {
     const { server, budgets } = await open(t, () => ({ token: () => token }));
     const rejection = { status, body: { code: 'rejected' } };
     server.fault = () => (server.requests.at(-1)?.token === 'Bearer new' ? undefined : rejection);
-    t.match(await budgets.hold([ITEM]), { problem: 'rejected' });
+    matches(t, await budgets.hold([ITEM]), { problem: 'rejected' });
     token = 'new';
-    t.match(await budgets.hold([ITEM]), { allowed: true }, `after ${status}`);
+    matches(t, await budgets.hold([ITEM]), { allowed: true }, `after ${status}`);
   }
 });
 
@@ -93,7 +94,7 @@ t.test('a denial is repeated once, after the subject’s settlements are sent', 
   server.fault = (path) => (isHold(path) && server.batches.size === 0 ? DENIED : undefined);
   budgets.settle(first, [{ ...ITEM, amount: 1 }]);
   const second = await budgets.hold([ITEM]);
-  t.match(second, { allowed: true });
+  matches(t, second, { allowed: true });
 
   server.fault = (path) => (isHold(path) ? DENIED : undefined);
   const holdRequests = () => server.requests.splice(0).filter(({ path }) => isHold(path)).length;
@@ -111,13 +112,16 @@ t.test('a denial stands if the repeated request gets no response', async (t) => 
   const failure = { status: 503, headers: { 'retry-after': '5' } };
   server.fault = (path, attempt) => (path.endsWith('/holds') && attempt === 1 ? DENIED : failure);
   budgets.settle({ id: 'earlier' }, [ITEM]);
-  t.match(await budgets.hold([ITEM], { whenAway: 'allow' }), { allowed: false, isAway: false });
+  matches(t, await budgets.hold([ITEM], { whenAway: 'allow' }), { allowed: false, isAway: false });
 });
 
 t.test('an ID whose settlement is still buffered allows nothing', async (t) => {
   const { budgets } = await open(t);
   budgets.settle(await budgets.hold([ITEM], { id: 'one' }), [ITEM]);
-  t.match(await budgets.hold([ITEM], { id: 'one' }), { allowed: false, problem: 'hold_mismatch' });
+  matches(t, await budgets.hold([ITEM], { id: 'one' }), {
+    allowed: false,
+    problem: 'hold_mismatch',
+  });
 });
 
 t.test('units are dropped only for a replica that does not know the field', async (t) => {
@@ -129,12 +133,12 @@ t.test('units are dropped only for a replica that does not know the field', asyn
     server.fault = () => (hasUnit() ? { status: 422, body } : undefined);
   };
   rejectUnits('must be left out: there is no such field');
-  t.match(await Promise.all([budgets.hold(items), budgets.hold(items)]), [
+  matches(t, await Promise.all([budgets.hold(items), budgets.hold(items)]), [
     { allowed: true },
     { allowed: true },
   ]);
   rejectUnits('must be one of microusd, tokens, requests');
-  t.match(await budgets.hold(items), { allowed: false, problem: 'validation_failed' });
+  matches(t, await budgets.hold(items), { allowed: false, problem: 'validation_failed' });
 });
 
 t.test('buffered usage is written again after the spool was cleaned', async (t) => {

@@ -15,6 +15,7 @@ import { unusedProxy } from '../../src/runtime/proxy-environment.js';
 import { seededRandom } from '../../src/runtime/random.js';
 import { systemClock } from '../../src/runtime/time/clock.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
+import { matches } from '../fixtures/match.js';
 import {
   delta,
   EPOCH,
@@ -71,7 +72,7 @@ t.test('it resumes from its version, and acknowledges it on the new connection',
   second.send(heartbeat(7));
   await until(() => second.acked.length > 0);
   t.same(second.acked, [7]);
-  t.match(last('disconnected'), { code: 1006 });
+  matches(t, last('disconnected'), { code: 1006 });
 });
 
 for (const [what, frames] of [
@@ -200,7 +201,7 @@ t.test('after a system sleep it reconnects immediately, despite any backoff', as
   t.ok((follower.copy.ageMs(currentMoment(clock)) ?? 0) >= 3_600_000, 'the list keeps aging');
   const second = await server.connection(1);
   const event = events.find(({ type }) => type === 'disconnected');
-  t.match(event, { reason: 'the machine resumed from sleep', retryInMs: 0 });
+  matches(t, event, { reason: 'the machine resumed from sleep', retryInMs: 0 });
   second.socket.close(1013, '{"retryAfterMs":60000}');
   await until(() => !follower.isConnected);
   sleptMs += 3_600_000;
@@ -329,7 +330,7 @@ t.test('an ignored proxy environment variable is reported', async (t) => {
   t.equal(unusedProxy({ HTTP_PROXY: '' }), '');
   t.equal(unusedProxy({ HTTP_PROXY: 'http://p:1', NODE_USE_ENV_PROXY: '1' }), '');
   for (const name of ['http_proxy', 'HTTPS_PROXY', 'ALL_PROXY']) {
-    t.match(unusedProxy({ [name]: 'http://p:1' }), `${name} is set but ignored`);
+    matches(t, unusedProxy({ [name]: 'http://p:1' }), `${name} is set but ignored`);
   }
 });
 
@@ -343,7 +344,7 @@ t.test('it reconnects although the token function hangs', async (t) => {
     await server.close();
   });
   await until(() => follower.isConnected);
-  t.match(events[0], { type: 'disconnected', reason: 'reading the token timed out' });
+  matches(t, events[0], { type: 'disconnected', reason: 'reading the token timed out' });
 });
 
 t.test('it continues after a listener throws, and rethrows the exception', async (t) => {

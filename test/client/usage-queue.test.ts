@@ -5,6 +5,7 @@ import type { UsageEvent } from '../../src/client/usage/usage-events.js';
 import { seededRandom } from '../../src/runtime/random.js';
 import type { FastClock } from '../fixtures/fast-clock.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
+import { matches } from '../fixtures/match.js';
 import {
   type Fault,
   type ScriptedBudgets,
@@ -116,7 +117,7 @@ t.test('usage of a budget unknown to a replica is retried for 10 minutes', async
   clock.advance(600_000);
   await until(() => events.length > 0);
   const record = { budget: 'never', subject: 'bob', amount: 8, hold: 'h', at: /Z$/ };
-  t.match(events, [{ type: 'refused', code: 'budget_unknown', record }]);
+  matches(t, events, [{ type: 'refused', code: 'budget_unknown', record }]);
   t.same(budgets.counts, { waiting: 0, counted: 3, refused: 1, lost: 0 });
   t.ok([...server.batches.keys()].every((id) => id.length <= 256));
 });
@@ -147,18 +148,18 @@ t.test('rejected records are reported, and the rest are counted', async (t) => {
   };
   await budgets.flush();
   await until(() => events.length === 4);
-  t.match(events, [
+  matches(t, events, [
     { type: 'refused', code: 'record_invalid', record: { amount: 4 } },
     { type: 'refused', code: 'record_invalid', record: { amount: 8n } },
     { type: 'refused', code: 'time_out_of_range', record: { at: late.toISOString() } },
     { type: 'late', hold: 'h' },
   ]);
-  t.match(budgets.counts, { counted: 1, refused: 3 });
+  matches(t, budgets.counts, { counted: 1, refused: 3 });
   server.fault = () => ({ status: 422, body: { code: 'validation_failed' } });
   budgets.report([use(16)]);
   await budgets.flush();
   await until(() => events.length === 5);
-  t.match(events[4], { type: 'refused', code: 'validation_failed', record: { amount: 16 } });
+  matches(t, events[4], { type: 'refused', code: 'validation_failed', record: { amount: 16 } });
 });
 
 t.test('the queue is bounded, and overflow is reported and counted', async (t) => {
@@ -169,7 +170,8 @@ t.test('the queue is bounded, and overflow is reported and counted', async (t) =
   t.ok(waiting > 5 && waiting < 20, `${waiting} wait`);
   t.equal(waiting + lost, 100);
   await until(() => events.filter(({ type }) => type === 'lost').length === lost);
-  t.match(
+  matches(
+    t,
     events.find(({ type }) => type === 'lost'),
     { reason: 'full', record: use(1) },
   );
@@ -203,7 +205,7 @@ t.test('usage older than a week is dropped, because it might count twice', async
   await until(() => budgets.counts.lost === 1);
   const sent = server.requests.length;
   await until(() => events.some(({ type }) => type === 'lost'));
-  t.match(events.at(-1), { type: 'lost', reason: 'too old', record: use(1) });
+  matches(t, events.at(-1), { type: 'lost', reason: 'too old', record: use(1) });
   await budgets.flush();
   t.equal(server.requests.length, sent);
 });
@@ -229,12 +231,12 @@ t.test('close sends the remaining usage and reports what it could not send', asy
   t.equal(server.used(), 1);
   budgets.report([use(2)]);
   await until(() => events.length === 1);
-  t.match(events, [{ type: 'lost', reason: 'closed', record: use(2) }]);
+  matches(t, events, [{ type: 'lost', reason: 'closed', record: use(2) }]);
   const other = await open(t);
   other.server.fault = () => 'silent';
   other.budgets.report([use(4), use(8)]);
   t.equal(await other.budgets.close({ timeoutMs: 2_000 }), 2);
-  t.match(other.events, [{ reason: 'closed' }, { reason: 'closed' }]);
+  matches(t, other.events, [{ reason: 'closed' }, { reason: 'closed' }]);
   t.same(other.budgets.counts, { waiting: 0, counted: 0, refused: 0, lost: 2 });
 });
 
@@ -252,13 +254,13 @@ t.test('a new token is tried as soon as the old one is rejected', async (t) => {
   budgets.report([use(2)]);
   t.equal(await budgets.flush(), 0);
   t.same([server.used(), events], [3, []]);
-  t.match(await budgets.hold([use(1)]), { allowed: true, isAway: false });
+  matches(t, await budgets.hold([use(1)]), { allowed: true, isAway: false });
   token = 'old';
   server.fault = () => ({ status: 401, body: { code: 'token_unknown' } });
   budgets.report([use(4)]);
   await until(() => events.length === 1);
-  t.match(events, [{ type: 'delayed', status: 401, reason: 'token_unknown' }]);
-  t.match(await budgets.hold([use(1)], { whenAway: 'allow' }), {
+  matches(t, events, [{ type: 'delayed', status: 401, reason: 'token_unknown' }]);
+  matches(t, await budgets.hold([use(1)], { whenAway: 'allow' }), {
     allowed: false,
     isAway: false,
     problem: 'token_unknown',
@@ -282,5 +284,5 @@ t.test('a record with an object as its subject is rejected before batching', asy
   budgets.report([use(1), use(2, JSON.parse('{"__proto__":1}'))]);
   await budgets.flush();
   t.equal(server.requests[0]!.body.records.length, 1, 'a server would reject the whole body');
-  t.match(budgets.counts, { counted: 1, refused: 1 });
+  matches(t, budgets.counts, { counted: 1, refused: 1 });
 });

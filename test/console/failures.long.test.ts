@@ -7,6 +7,7 @@ import { IdentityProvider } from '../fixtures/http/identity-provider.js';
 import { HALOS_HOST, HOST, hasNginx, startNginx } from '../fixtures/http/nginx.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import { requireInstalled } from '../fixtures/installed.js';
+import { matches } from '../fixtures/match.js';
 import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
 import {
   ADMIN_TOKEN,
@@ -70,7 +71,7 @@ if (requireInstalled(t, 'chromium', hasChromium()) && requireInstalled(t, 'nginx
   });
 
   t.test('polls are compressed, conditional and marked as background', async (t) => {
-    t.match((await page.reload())?.headers(), { 'content-encoding': 'br' });
+    matches(t, (await page.reload())?.headers(), { 'content-encoding': 'br' });
     const poll = await page.waitForResponse(/\/api\/v1\/me\?background=1$/);
     t.equal(poll.status(), 304);
   });
@@ -86,7 +87,7 @@ if (requireInstalled(t, 'chromium', hasChromium()) && requireInstalled(t, 'nginx
         throw new TypeError('the connection broke');
       };
     } true`);
-    t.match(await tab.act('Create gateway', { Name: 'edge' }), 'Audit reference: ev_');
+    matches(t, await tab.act('Create gateway', { Name: 'edge' }), 'Audit reference: ev_');
     t.equal((await halo.servers[0]!.admin('GET', '/api/v1/gateways')).json.items.length, 1);
   });
 
@@ -119,7 +120,7 @@ if (requireInstalled(t, 'chromium', hasChromium()) && requireInstalled(t, 'nginx
     await page.getByText('Halos is unavailable').waitFor({ state: 'detached' });
     await tab.submit();
     await tab.press('Done');
-    t.match((await halo.servers[1]!.admin('GET', '/api/v1/kill-list')).json.entries, [
+    matches(t, (await halo.servers[1]!.admin('GET', '/api/v1/kill-list')).json.entries, [
       { id: 'runaway' },
     ]);
   });

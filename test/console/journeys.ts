@@ -5,6 +5,7 @@ import { promisify } from 'node:util';
 import type { Test } from 'tap';
 import { followKillList } from '../../src/client/gateway.js';
 import type { ConsoleTab } from '../fixtures/http/console-tab.js';
+import { matches } from '../fixtures/match.js';
 import { type HaloServer, newInstallation } from '../fixtures/programs/halo-server.js';
 
 /** One server, with an administrator (olga) and an employee without roles (emma) signed in. */
@@ -59,7 +60,7 @@ async function stopAgent(t: Test, { server, admin }: Scene): Promise<void> {
   t.teardown(() => gateway.close());
   await admin.sees('Confirmed by every connected gateway', admin.dialog);
   await admin.sees('Not connected: spare', admin.dialog);
-  t.match(gateway.find('agent', 'runaway'), { reason: 'a test', by: 'olga' });
+  matches(t, gateway.find('agent', 'runaway'), { reason: 'a test', by: 'olga' });
   await admin.dialog.getByRole('link', { name: /^ev_/ }).click();
   await admin.sees('olga killed agent runaway');
   await admin.navigate('Kill list');
@@ -86,7 +87,7 @@ async function explainDenial(t: Test, { server, admin }: Scene): Promise<void> {
   t.equal(await admin.page.getByLabel('Target').inputValue(), 'intruder', 'filters are in the URL');
   await admin.press('Export');
   await admin.sees('halo-verify --key chain-key halos-audit.jsonl');
-  t.match(await admin.download('Download'), ref);
+  matches(t, await admin.download('Download'), ref);
   await admin.press('Close');
 }
 
@@ -101,13 +102,13 @@ async function offboard(t: Test, { server, admin }: Scene): Promise<void> {
   await admin.fill({ ...REASON, 'to confirm': 'leave' });
   t.ok(await admin.dialog.locator('[type=submit]').isDisabled(), 'the name must be exact');
   await admin.submit({ 'to confirm': 'leaver' });
-  t.match(JSON.parse(await admin.download('Download receipt', admin.dialog)), {
+  matches(t, JSON.parse(await admin.download('Download receipt', admin.dialog)), {
     ended: { devices: 1 },
   });
   await admin.press('Done');
   t.not(await server.authenticate(credential), 'in');
   await admin.act('Reinstate', REASON);
-  t.match((await server.admin('GET', '/api/v1/users/leaver')).json, { active: true });
+  matches(t, (await server.admin('GET', '/api/v1/users/leaver')).json, { active: true });
 }
 
 async function requestAccess(t: Test, { server, admin, employee }: Scene): Promise<void> {
@@ -188,25 +189,26 @@ async function manageBudgets(t: Test, { server, admin }: Scene): Promise<void> {
   await admin.sees('$12.50 reported in 30 days');
   const card = (name: string): ReturnType<ConsoleTab['row']> =>
     admin.page.getByRole('region', { name });
-  t.match(
+  matches(
+    t,
     await admin.download('Export CSV', card('Current period')),
     `"'=cmd()",100,12.5,0,87.5\r\n`,
   );
-  t.match(await admin.download('Export CSV', card('Daily usage')), ',12.5,0\r\n');
+  matches(t, await admin.download('Export CSV', card('Daily usage')), ',12.5,0\r\n');
   await admin.page.getByRole('link', { name: '=cmd()' }).click();
   await admin.page.getByRole('heading', { name: '=cmd()' }).waitFor();
   await admin.act('Set limit', { 'New limit': '20.07', ...REASON });
   await admin.act('Adjust', { Amount: '-2.5', ...REASON });
-  t.match(await budgetState(), { limit: 20_070_000, used: 10_000_000 });
+  matches(t, await budgetState(), { limit: 20_070_000, used: 10_000_000 });
   await admin.act('Remove override');
-  t.match(await budgetState(), { limit: 100_000_000 });
+  matches(t, await budgetState(), { limit: 100_000_000 });
   const items = [{ budget: 'agents', subject: '=cmd()', amount: 3_000_000 }];
   await server.admin('POST', '/api/v1/holds', { id: 'stuck', items });
   await admin.load('/budgets/agents');
   await admin.page.getByRole('link', { name: '$3.00' }).click();
   await admin.act('Release', REASON, admin.row('stuck'));
   await admin.sees('No open holds');
-  t.match(await budgetState(), { used: 10_000_000, held: 0 });
+  matches(t, await budgetState(), { used: 10_000_000, held: 0 });
 }
 
 async function manageGateways(t: Test, { server, admin }: Scene): Promise<void> {
@@ -221,7 +223,7 @@ async function manageGateways(t: Test, { server, admin }: Scene): Promise<void> 
 
 async function endSessions(t: Test, { server, admin, employee }: Scene): Promise<void> {
   await admin.load('/people/emma');
-  t.match(await admin.act('Sign out everywhere'), 'Ended 1 session');
+  matches(t, await admin.act('Sign out everywhere'), 'Ended 1 session');
   await employee.sees('Your session has ended');
   await admin.navigate('My access');
   await admin.press('End session');

@@ -4,6 +4,7 @@ import t from 'tap';
 import { hasChromium, startChromium } from '../fixtures/http/chromium.js';
 import { ConsoleTab } from '../fixtures/http/console-tab.js';
 import { requireInstalled } from '../fixtures/installed.js';
+import { matches } from '../fixtures/match.js';
 import { HaloServer, newInstallation } from '../fixtures/programs/halo-server.js';
 
 if (requireInstalled(t, 'chromium', hasChromium())) {
@@ -25,6 +26,6 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     t.equal(await tab.page.evaluate(lines), 1);
     const label = `getComputedStyle(
       document.querySelector('[aria-label=Sessions] td'), '::before').content`;
-    t.match(await tab.page.evaluate(label), 'Signed in');
+    matches(t, await tab.page.evaluate(label), 'Signed in');
   });
 }

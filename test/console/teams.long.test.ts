@@ -11,6 +11,7 @@ import { ConsoleTab } from '../fixtures/http/console-tab.js';
 import { scimOf } from '../fixtures/http/scim-client.js';
 import { requireInstalled } from '../fixtures/installed.js';
 import { KEYS, MANDATE_POLICY, claimsOf as mandateClaims, signed } from '../fixtures/mandates.js';
+import { matches } from '../fixtures/match.js';
 import { HaloServer, newInstallation } from '../fixtures/programs/halo-server.js';
 import { spend } from './journeys.js';
 
@@ -105,10 +106,10 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     await tab.submit(REASON);
     await tab.press('Done');
     await tab.sees('Killed', tab.row('research'));
-    t.match(await admit(device.credential), { admitted: false, code: /killed/ });
+    matches(t, await admit(device.credential), { admitted: false, code: /killed/ });
     t.same(await layoutFindings(), []);
     await tab.act('Lift kill');
-    t.match(await admit(device.credential), { admitted: true });
+    matches(t, await admit(device.credential), { admitted: true });
   });
 
   t.test('a user’s screen shows their teams and leads to the paying one', async (t) => {

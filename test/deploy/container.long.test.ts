@@ -18,6 +18,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { call } from '../fixtures/http/http-client.js';
+import { matches } from '../fixtures/match.js';
 import { freePort } from '../fixtures/postgres/server.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 import {
@@ -96,9 +97,9 @@ const served = (data: string): string[] => [
 t.test('the image is based on a Node 24 tag and runs as an unprivileged user', async (t) => {
   const [build = [], final = []] = dockerfileStages();
   t.equal(dockerfileStages().length, 2);
-  t.match(build[0], { name: 'FROM', text: 'node:24-trixie-slim AS build' });
-  t.match(final[0], { name: 'FROM', text: 'node:24-trixie-slim' });
-  t.match(instructions('USER'), [/^[1-9]\d*:[1-9]\d*$/], 'a numeric non-root user');
+  matches(t, build[0], { name: 'FROM', text: 'node:24-trixie-slim AS build' });
+  matches(t, final[0], { name: 'FROM', text: 'node:24-trixie-slim' });
+  matches(t, instructions('USER'), [/^[1-9]\d*:[1-9]\d*$/], 'a numeric non-root user');
   t.same(instructions('STOPSIGNAL'), ['SIGTERM']);
   t.same(instructions('COPY'), [`--from=build ${INSTALLED} ${INSTALLED}`]);
   t.equal(instructions('RUN').length, 1, 'no extra install step');
@@ -160,7 +161,7 @@ t.test('the commands run by name, even after the folder is moved', (t) => {
     const PATH = `${moved}/bin:${process.env.PATH}`;
     for (const name of Object.keys(bin)) {
       const { stdout } = spawnSync(name, ['--version'], { cwd: '/', env: { PATH } });
-      t.match(String(stdout), version, name);
+      matches(t, String(stdout), version, name);
     }
   } finally {
     renameSync(moved, installed);
@@ -228,13 +229,13 @@ t.test('without the native HTTP library, a server logs that and still serves', a
     .filter((line) => line.includes('"front":'));
   t.equal(lines.length, 1);
   const expected = { level: 'info', front: 'portable', why: WITHOUT_NATIVE };
-  t.match(JSON.parse(lines[0] ?? ''), expected);
+  matches(t, JSON.parse(lines[0] ?? ''), expected);
   const admin = readFileSync(join(data, 'admin-token'), 'utf8').trim();
   const status = await call(url, 'GET', '/v1/status', { bearer: admin });
-  t.match(status, { json: { front: 'portable' } });
+  matches(t, status, { json: { front: 'portable' } });
   const metricsUrl = /"metricsUrl":"([^"]+)"/.exec(said())?.[1] ?? '';
   const metrics = await call(metricsUrl, 'GET', '/metrics');
-  t.match(metrics.text, 'halo_http_threads{front="portable"} 1');
+  matches(t, metrics.text, 'halo_http_threads{front="portable"} 1');
   const enrolled = await enrollWithProof(url, admin);
   const bearer: string = enrolled.json.credential;
   t.equal((await call(url, 'GET', '/api/v1/auth/device', { bearer })).status, 200);

@@ -14,6 +14,7 @@ import {
 import { readServeOptions, SERVE_OPTIONS } from '../../src/server/options.js';
 import { readShadowOptions, SHADOW_OPTIONS } from '../../src/shadow/options.js';
 import { requirePrograms } from '../fixtures/installed.js';
+import { matches, throwsWith } from '../fixtures/match.js';
 import {
   CHART,
   type ChartRenderer,
@@ -97,7 +98,7 @@ function testManifests(charts: ChartRenderer): void {
     t.same(faultsOf(all.filter(isTyped)), []);
     t.notOk(all.some(({ kind }) => kind === 'Secret'));
     const wrong = { ...only(rendered[0]!.manifests, 'StatefulSet'), spec: { replica: 1 } };
-    t.match(faultsOf([wrong]), [/"replica"' does not exist/], 'a typo is detected');
+    matches(t, faultsOf([wrong]), [/"replica"' does not exist/], 'a typo is detected');
   });
 
   t.test('the shipped alerts match the pods’ job label', async (t) => {
@@ -105,7 +106,7 @@ function testManifests(charts: ChartRenderer): void {
     const { spec } = only(manifests, 'ServiceMonitor');
     const job = spec.endpoints[0].relabelings.find((each: any) => each.targetLabel === 'job');
     const alerts = readFileSync(join(ROOT, 'deploy/prometheus/halos-alerts.yaml'), 'utf8');
-    t.match(alerts, `up{job="${job.replacement}"}`);
+    matches(t, alerts, `up{job="${job.replacement}"}`);
     const ports = manifests
       .filter(({ kind }) => kind === 'Service')
       .flatMap((service) => service.spec.ports)
@@ -124,21 +125,22 @@ function testManifests(charts: ChartRenderer): void {
 
   t.test('the chart installs this version', async (t) => {
     const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
-    t.match(parse(chartFile('Chart.yaml')), { version, appVersion: version });
+    matches(t, parse(chartFile('Chart.yaml')), { version, appVersion: version });
   });
 }
 
 function testInvalidValues(charts: ChartRenderer): void {
   t.test('the schema accepts valid values and rejects misspelled ones', async (t) => {
     for (const name of EXAMPLES) {
-      t.match(
+      matches(
+        t,
         helm('lint', '--strict', CHART, '--values', join(CHART, 'ci', name)),
         '0 chart(s) failed',
       );
     }
     const asPart = { global: { region: 'eu' }, enabled: true };
     t.doesNotThrow(() => charts.render(IMAGE, asPart), 'also as a subchart');
-    t.throws(() => charts.render(IMAGE, { server: { persistance: {} } }), {
+    throwsWith(t, () => charts.render(IMAGE, { server: { persistance: {} } }), {
       message: /persistance/,
     });
   });
@@ -157,7 +159,7 @@ function testInvalidValues(charts: ChartRenderer): void {
       'runAsNonRoot',
       'seccompProfile',
     ]);
-    t.throws(() => charts.render(IMAGE, { server: { preStopSeconds: null } }), {
+    throwsWith(t, () => charts.render(IMAGE, { server: { preStopSeconds: null } }), {
       message: /preStopSeconds/,
     });
   });
@@ -167,10 +169,12 @@ function testInvalidValues(charts: ChartRenderer): void {
     for (const name of REFUSED) {
       const [place, reason] = REASONS[name]!;
       const file = join(CHART, 'ci/refused', name);
-      t.throws(() => charts.render(IMAGE, file), { message: `at '${place}'` }, name);
-      t.throws(() => charts.renderWithoutSchema(IMAGE, file), { message: reason }, name);
+      throwsWith(t, () => charts.render(IMAGE, file), { message: `at '${place}'` }, name);
+      throwsWith(t, () => charts.renderWithoutSchema(IMAGE, file), { message: reason }, name);
     }
-    t.throws(() => charts.renderWithoutSchema({}), { message: /specify the image that you built/ });
+    throwsWith(t, () => charts.renderWithoutSchema({}), {
+      message: /specify the image that you built/,
+    });
   });
 }
 
@@ -199,7 +203,7 @@ function testPods(charts: ChartRenderer): void {
     for (const [name, kind, expected] of expectations) {
       const { manifests } = charts.render(join(CHART, `ci/${name}-values.yaml`));
       const options = optionsOf(only(manifests, kind));
-      t.match(options, expected, name);
+      matches(t, options, expected, name);
       const { spec } = only(manifests, kind).spec.template;
       const { command } = spec.containers[0].lifecycle.preStop.exec;
       const seconds = Number(command[1]) + options.shutdownGraceMs / 1_000;
@@ -215,7 +219,7 @@ function testMigrations(charts: ChartRenderer): void {
     const pod = manifests.find(({ kind }) => kind === 'StatefulSet')?.spec.template.spec;
     const [sidecar] = pod.initContainers;
     const [server] = pod.containers;
-    t.match(sidecar, { restartPolicy: 'Always', securityContext: server.securityContext });
+    matches(t, sidecar, { restartPolicy: 'Always', securityContext: server.securityContext });
     for (const arg of ['--root=/halos/policy', '--link=current', '--period=30s'])
       t.ok(sidecar.args.includes(arg), arg);
     t.ok(server.args.includes('--policy-dir=/halos/policy/current/policy'));
@@ -223,9 +227,13 @@ function testMigrations(charts: ChartRenderer): void {
       const mount = volumeMounts.find(({ name }: { name: string }) => name === 'policy');
       t.equal(mount.mountPath, '/halos/policy');
     }
-    t.throws(() => charts.render(example, { server: { policy: { existingConfigMap: 'p' } } }), {
-      message: /gitSync cannot be combined/,
-    });
+    throwsWith(
+      t,
+      () => charts.render(example, { server: { policy: { existingConfigMap: 'p' } } }),
+      {
+        message: /gitSync cannot be combined/,
+      },
+    );
   });
 
   t.test('the migration Job has the servers’ scheduling settings', async (t) => {
@@ -238,7 +246,7 @@ function testMigrations(charts: ChartRenderer): void {
     };
     const { manifests } = charts.render(join(CHART, 'ci/cluster-values.yaml'), given);
     const pod = only(manifests, 'Job').spec.template;
-    t.match(pod.metadata, { labels: given.commonLabels, annotations: podAnnotations });
+    matches(t, pod.metadata, { labels: given.commonLabels, annotations: podAnnotations });
     // These fields apply only to the servers' pods.
     const own = [
       'serviceAccountName',
@@ -251,7 +259,7 @@ function testMigrations(charts: ChartRenderer): void {
     );
     t.same(Object.keys(pod.spec).sort(), [...fields, 'restartPolicy'].sort());
     const { containers, volumes, restartPolicy, ...place } = pod.spec;
-    t.match(servers, place);
+    matches(t, servers, place);
     t.same(faultsOf([only(manifests, 'Job')]), []);
   });
 
@@ -271,7 +279,7 @@ function testMigrations(charts: ChartRenderer): void {
     });
     const { metadata, spec } = only(manifests, 'Job').spec.template;
     const [{ args, env, envFrom, volumeMounts }] = spec.containers;
-    t.match(metadata.labels, podLabels);
+    matches(t, metadata.labels, podLabels);
     t.same(
       [spec.affinity, spec.serviceAccountName, spec.initContainers],
       [{ nodeAffinity: {} }, 'cloud-sql', [sidecar]],
@@ -300,12 +308,12 @@ function testLabels(charts: ChartRenderer): void {
       },
     });
     const { metadata, spec } = only(manifests, 'StatefulSet');
-    t.match(metadata['labels'], { team: 'agents', [version]: 'ours' });
-    t.match(spec.template.metadata, {
+    matches(t, metadata['labels'], { team: 'agents', [version]: 'ours' });
+    matches(t, spec.template.metadata, {
       labels: { team: 'platform' },
       annotations: { [main]: 'git-sync' },
     });
-    t.match(spec.template.metadata.labels, spec.selector.matchLabels, 'required by Kubernetes');
+    matches(t, spec.template.metadata.labels, spec.selector.matchLabels, 'required by Kubernetes');
     t.equal(only(manifests, 'ServiceMonitor').metadata['labels'].team, 'monitoring');
     t.equal(only(manifests, 'PersistentVolumeClaim').metadata['annotations'][keep], 'delete');
   });
@@ -332,7 +340,7 @@ function testUpgrades(charts: ChartRenderer): void {
     const kept = only(before, 'PersistentVolumeClaim').metadata['annotations'];
     t.equal(kept['helm.sh/resource-policy'], 'keep');
     const job = only(between.manifests, 'Job');
-    t.match(job.metadata['annotations'], { 'helm.sh/hook': 'pre-install,pre-upgrade' });
+    matches(t, job.metadata['annotations'], { 'helm.sh/hook': 'pre-install,pre-upgrade' });
     t.notOk(job.spec.template.spec.serviceAccountName, 'runs before the account exists');
   });
 
@@ -351,9 +359,9 @@ function testUpgrades(charts: ChartRenderer): void {
       Object.fromEntries(
         pod.containers[0].volumeMounts.map(({ name, mountPath }: any) => [name, mountPath]),
       );
-    t.match(mounts({ containers }), mounts(spec.template.spec));
+    matches(t, mounts({ containers }), mounts(spec.template.spec));
     const { backend, signingKeyFile, checkpointFile } = optionsOf(only(before, 'StatefulSet'));
     const { dataDir } = backend;
-    t.match(optionsOf(job!), { dataDir, signingKeyFile, checkpointFile, retire: true });
+    matches(t, optionsOf(job!), { dataDir, signingKeyFile, checkpointFile, retire: true });
   });
 }

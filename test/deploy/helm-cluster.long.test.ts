@@ -8,6 +8,7 @@ import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import t from 'tap';
 import { requirePrograms } from '../fixtures/installed.js';
+import { matches } from '../fixtures/match.js';
 import { pause } from '../fixtures/programs/halo-server.js';
 import { type Kubernetes, startKubernetes } from '../fixtures/programs/kubernetes.js';
 import { CHART, type Manifest, manifestsIn, openChartRenderer, ROOT } from './fixtures/chart.js';
@@ -161,7 +162,7 @@ if (requirePrograms(t, 'helm', 'etcd', 'kube-apiserver')) {
     t.equal(await strategy(), 'RollingUpdate');
     await helm(cluster, 'rollback', 'halos');
     t.equal(await strategy(), 'Recreate');
-    t.match(await workloads(cluster), { 'halos-shadow': 1 });
+    matches(t, await workloads(cluster), { 'halos-shadow': 1 });
   });
 
   t.test('every pod in the examples and in the docs is admitted', async (t) => {

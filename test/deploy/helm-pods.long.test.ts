@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { GatewaySite } from '../fixtures/gateway/site.js';
 import { requirePrograms } from '../fixtures/installed.js';
+import { matches } from '../fixtures/match.js';
 import { HALOS, POLICIES, SCHEMA } from '../fixtures/policy-files.js';
 import { startCluster } from '../fixtures/postgres/database.js';
 import type { HaloServer } from '../fixtures/programs/halo-server.js';
@@ -98,7 +99,7 @@ function testPods(charts: ChartRenderer): void {
       if (status !== 0) t.comment(stderr);
     }
     const restoring = rendered('cluster', RESTORE)('Job');
-    t.match(pods.run(restoring, objects), { status: 0, stdout: /storage epoch is now/ });
+    matches(t, pods.run(restoring, objects), { status: 0, stdout: /storage epoch is now/ });
     const replicas = await Promise.all(
       ['halos-0', 'halos-1'].map((pod) => pods.start(inCluster('StatefulSet'), pod, objects)),
     );
@@ -127,7 +128,7 @@ function testPods(charts: ChartRenderer): void {
       },
     });
     const budget = await worker.call('GET', '/api/v1/shadow-budget', { token: JOB_TOKEN });
-    t.match(budget, { status: 200, json: { limit: SHADOW.limit } });
+    matches(t, budget, { status: 200, json: { limit: SHADOW.limit } });
   });
 
   t.test('the chart’s gateway pod starts and serves its models', async (t) => {
@@ -146,6 +147,6 @@ function testPods(charts: ChartRenderer): void {
     );
     const { credential } = await server.enroll();
     const { json } = await gateway.call('GET', '/v1/models', { token: credential });
-    t.match(json.data, [{ id: 'mini' }]);
+    matches(t, json.data, [{ id: 'mini' }]);
   });
 }

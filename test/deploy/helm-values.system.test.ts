@@ -3,6 +3,7 @@ import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { requirePrograms } from '../fixtures/installed.js';
+import { matches, throwsWith } from '../fixtures/match.js';
 import {
   CHART,
   chartFile,
@@ -32,8 +33,8 @@ if (requirePrograms(t, 'helm')) {
       server: { extraEnv, extraPodSpec, service: { extraSpec: { type: 'NodePort' } } },
     });
     const pod = podOf(find(manifests, 'StatefulSet', 'halos'));
-    t.match(pod, extraPodSpec);
-    t.match(podOf(find(manifests, 'Job', 'halos-migrate')), extraPodSpec);
+    matches(t, pod, extraPodSpec);
+    matches(t, podOf(find(manifests, 'Job', 'halos-migrate')), extraPodSpec);
     t.same(pod.containers[0].env, extraEnv);
     t.equal(find(manifests, 'Service', 'halos').spec.type, 'NodePort');
   });
@@ -89,7 +90,7 @@ if (requirePrograms(t, 'helm')) {
 
   t.test('a name that a Service cannot have is rejected before anything is created', async (t) => {
     for (const release of ['1st', 'eu.prod']) {
-      t.throws(() => template(release, 'files'), { message: /set fullnameOverride/ });
+      throwsWith(t, () => template(release, 'files'), { message: /set fullnameOverride/ });
     }
     t.ok(find(template('1st', 'files', '--set=fullnameOverride=first'), 'Service', 'first'));
   });
@@ -113,7 +114,7 @@ if (requirePrograms(t, 'helm')) {
         'halos',
       ).spec.unhealthyPodEvictionPolicy;
     t.same([policyOn('1.25.16'), policyOn('1.27.0-gke.1')], [undefined, 'AlwaysAllow']);
-    t.throws(() => template('halos', 'git-sync', '--kube-version=1.28.9'), {
+    throwsWith(t, () => template('halos', 'git-sync', '--kube-version=1.28.9'), {
       message: /requires Kubernetes 1\.29/,
     });
   });
@@ -125,7 +126,7 @@ if (requirePrograms(t, 'helm')) {
     const [{ args, ports }] = podOf(find(manifests, 'StatefulSet', 'halos-gateway')).containers;
     t.ok(args.includes('--egress-listen=0.0.0.0:8101'));
     t.same(ports.at(-1), { name: 'egress', containerPort: 8101 });
-    t.match(find(manifests, 'Service', 'halos-gateway-egress').spec, {
+    matches(t, find(manifests, 'Service', 'halos-gateway-egress').spec, {
       type: 'ClusterIP',
       ports: [{ port: 8101, targetPort: 'egress' }],
     });

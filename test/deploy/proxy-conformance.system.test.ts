@@ -4,6 +4,7 @@ import { freshSecret, startFront } from '../fixtures/http/http-front.js';
 import { hasNginx } from '../fixtures/http/nginx.js';
 import { closing, MockUpstream, respondingWith } from '../fixtures/http/proxy-upstreams.js';
 import { reportMissing } from '../fixtures/installed.js';
+import { matches } from '../fixtures/match.js';
 import { hasHaproxy, startHaproxy } from './fixtures/haproxy.js';
 import { nginxProxy, PROXIES, plainProxy, type RunningProxy, send } from './fixtures/proxies.js';
 
@@ -136,14 +137,14 @@ for (const [name, isInstalled, start] of PROXIES) {
     paths.push('catalog', 'hooks', 'hooks/calls', 'decisions/ev_1');
     for (const url of paths.map((path) => `/api/v1/${path}`)) {
       t.equal((await send(proxy, `POST ${url}`, [...headers, JSON_TYPE], '{}')).status, 200);
-      t.match(halos.requests.at(-1), { method: 'POST', url, bodyBytes: 2 });
+      matches(t, halos.requests.at(-1), { method: 'POST', url, bodyBytes: 2 });
       const names = ['authorization', 'idempotency-key', 'content-type', 'x-forwarded-for'];
       const passed = names.flatMap((one) => halos.last(one));
       t.same(passed, [authorization, 'k', 'application/json', '127.0.0.1']);
     }
     const large = [`Authorization: ${authorization}`, 'Content-Length: 1500000', JSON_TYPE];
     await send(proxy, 'POST /api/v1/hooks/calls', large, ' '.repeat(1_500_000));
-    t.match(halos.requests.at(-1), { bodyBytes: 1_500_000 }, 'a hook’s large call');
+    matches(t, halos.requests.at(-1), { bodyBytes: 1_500_000 }, 'a hook’s large call');
     const others = ['/api/v1/decisions/ev_1/approve', '/api/v1/devices/dev_1/revoke'];
     for (const url of others) await send(proxy, `POST ${url}`, headers, '{}');
     const reached = application.requests.slice(before).map(({ url }) => url);

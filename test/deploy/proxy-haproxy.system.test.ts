@@ -4,6 +4,7 @@ import { call, rawRequest } from '../fixtures/http/http-client.js';
 import { ADMIN_TOKEN, DEVICE_ID, GATEWAY_TOKEN, startFront } from '../fixtures/http/http-front.js';
 import { StreamClient } from '../fixtures/http/stream-client.js';
 import { reportMissing } from '../fixtures/installed.js';
+import { matches } from '../fixtures/match.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 import { hasHaproxy, startHaproxy } from './fixtures/haproxy.js';
 
@@ -38,7 +39,7 @@ if (!hasHaproxy()) {
     t.match(old.text, /^HTTP\/1\.1 400 /, 'Halos cannot parse HTTP/1.0');
     const forged = { 'x-forwarded-for': '10.9.9.9', forwarded: 'for=10.9.9.9' };
     await getDevice(forged);
-    t.match(one.log.lines.at(-1), { client: '127.0.0.1' });
+    matches(t, one.log.lines.at(-1), { client: '127.0.0.1' });
 
     const stream = await StreamClient.open(proxy.url, { token: GATEWAY_TOKEN });
     t.teardown(() => stream.destroy());

@@ -6,6 +6,7 @@ import t from 'tap';
 import { hasNginx, startNginx, visit } from '../fixtures/http/nginx.js';
 import { MockUpstream } from '../fixtures/http/proxy-upstreams.js';
 import { requireInstalled } from '../fixtures/installed.js';
+import { matches } from '../fixtures/match.js';
 import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
 
 t.test('an address gets ten failed attempts in total, and no other is blocked', async (t) => {
@@ -21,7 +22,7 @@ t.test('an address gets ten failed attempts in total, and no other is blocked', 
   const attempt = (from: string) => visit(nginx, '/', { bearer: 'a-guess', from });
   for (let count = 0; count < 10; count += 1) t.equal((await attempt('127.0.0.8')).status, 401);
   const blocked = await attempt('127.0.0.8');
-  t.match(blocked, { status: 429, json: { status: 429, retryable: true } });
+  matches(t, blocked, { status: 429, json: { status: 429, retryable: true } });
   const seconds = Number(blocked.headers['retry-after']);
   t.ok(seconds >= 1 && seconds <= 60, `retry after ${seconds} s`);
   t.equal((await attempt('127.0.0.9')).status, 401);

@@ -12,6 +12,7 @@ import {
 } from '../fixtures/http/http-front.js';
 import { HOST, hasNginx, startNginx, visit } from '../fixtures/http/nginx.js';
 import { reportMissing } from '../fixtures/installed.js';
+import { matches } from '../fixtures/match.js';
 
 if (!hasNginx()) {
   reportMissing(t, 'nginx');
@@ -28,8 +29,8 @@ if (!hasNginx()) {
     const headers = { ...many, 'x-forwarded-for': '10.9.9.9', 'x-request-id': 'r-1' };
     const path = `/api/v1/devices/${DEVICE_ID}`;
     const readResponse = await visit(nginx, path, { bearer: ADMIN_TOKEN, headers });
-    t.match(readResponse, { status: 200, headers: { 'x-request-id': 'r-1' } });
-    t.match(front.log.lines.at(-1), { client: '127.0.0.1' });
+    matches(t, readResponse, { status: 200, headers: { 'x-request-id': 'r-1' } });
+    matches(t, front.log.lines.at(-1), { client: '127.0.0.1' });
     const revoked = await visit(nginx, `${path}/revoke`, {
       method: 'POST',
       bearer: ADMIN_TOKEN,
@@ -37,7 +38,7 @@ if (!hasNginx()) {
       body: Buffer.from('{"reason":"lost"}'),
     });
     t.equal(revoked.status, 200);
-    t.match(front.actor.last('revoke')?.payload, { reason: 'lost', idempotency: {} });
+    matches(t, front.actor.last('revoke')?.payload, { reason: 'lost', idempotency: {} });
 
     const scim = (path: string, body: object): ReturnType<typeof visit> =>
       visit(nginx, `/scim/v2/${path}`, {
@@ -59,6 +60,6 @@ if (!hasNginx()) {
     });
     t.teardown(() => stream.terminate());
     const [frame] = await once(stream, 'message');
-    t.match(JSON.parse(String(frame)), { type: 'snapshot', version: 7 });
+    matches(t, JSON.parse(String(frame)), { type: 'snapshot', version: 7 });
   });
 }

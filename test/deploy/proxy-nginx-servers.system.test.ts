@@ -5,6 +5,7 @@ import { COMMIT_WAIT_MS } from '../../src/runtime/streams/freshness.js';
 import { hasNginx, type Nginx, startNginx, visit } from '../fixtures/http/nginx.js';
 import { MockUpstream } from '../fixtures/http/proxy-upstreams.js';
 import { reportMissing } from '../fixtures/installed.js';
+import { matches } from '../fixtures/match.js';
 import { freePort } from '../fixtures/postgres/server.js';
 import { type HaloCluster, startHaloCluster } from '../fixtures/programs/halo-cluster.js';
 import { eventually, HaloServer, pause } from '../fixtures/programs/halo-server.js';
@@ -76,8 +77,8 @@ if (!hasNginx()) {
     }
     t.same(application.last('x-halo-device'), [device.id]);
     t.same(application.last('x-halo-user'), ['%C3%BCn%C3%AF%20%25']);
-    t.match(application.requests.at(-1), { bodyBytes: 200_000 });
-    t.match(await visit(nginx, '/'), { status: 401, headers: { 'www-authenticate': 'Bearer' } });
+    matches(t, application.requests.at(-1), { bodyBytes: 200_000 });
+    matches(t, await visit(nginx, '/'), { status: 401, headers: { 'www-authenticate': 'Bearer' } });
     const unknown = device.credential.replace(/.$/, (last) => (last === 'a' ? 'b' : 'a'));
     t.equal((await visit(nginx, '/', { bearer: unknown })).status, 401);
     t.equal((await visit(nginx, '/', { bearer: 'x'.repeat(7_000) })).status, 401);
@@ -99,7 +100,7 @@ if (!hasNginx()) {
         .flatMap(({ output }) => output.split('\n').slice(0, -1))
         .filter((line) => line.includes(id));
     await eventually(() => lines().length > 0, 20_000, 'the log line');
-    t.match(JSON.parse(lines()[0] ?? ''), { client: '127.0.0.7', code: 'credential_missing' });
+    matches(t, JSON.parse(lines()[0] ?? ''), { client: '127.0.0.7', code: 'credential_missing' });
   });
 
   t.test('a device enrolls and rotates through nginx; admin routes are not exposed', async (t) => {
@@ -121,7 +122,7 @@ if (!hasNginx()) {
     const rotated = await send(`/api/v1/devices/${device.id}/rotate`, credential, {});
     t.equal(rotated.status, 200);
     t.equal((await visit(nginx, '/', { bearer: rotated.json.credential })).status, 200);
-    t.match(await send('/api/v1/enroll', '', { ...form, name: 1 }), {
+    matches(t, await send('/api/v1/enroll', '', { ...form, name: 1 }), {
       status: 422,
       json: { code: 'validation_failed' },
     });
@@ -141,7 +142,7 @@ if (!hasNginx()) {
     // Outlasts the read lease of the request above.
     await pause(COMMIT_WAIT_MS);
     const duringOutage = await visit(nginx, '/', { bearer: credential });
-    t.match(duringOutage, {
+    matches(t, duringOutage, {
       status: 503,
       headers: { 'retry-after': '1' },
       json: { retryable: true },

@@ -14,6 +14,7 @@ import {
 } from '../fixtures/http/nginx.js';
 import { closing, MockUpstream, respondingWith, silent } from '../fixtures/http/proxy-upstreams.js';
 import { reportMissing } from '../fixtures/installed.js';
+import { matches } from '../fixtures/match.js';
 import { freePort } from '../fixtures/postgres/server.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 
@@ -83,7 +84,7 @@ if (!hasNginx()) {
         bodyBytes: 0,
       },
     ]);
-    t.match(application.requests, [{ method: 'POST', url: '/a/page?with=query', bodyBytes: 6 }]);
+    matches(t, application.requests, [{ method: 'POST', url: '/a/page?with=query', bodyBytes: 6 }]);
   });
 
   t.test('an invalid request ID or traceparent is not forwarded', async (t) => {
@@ -166,7 +167,7 @@ if (!hasNginx()) {
           label,
         );
         if (method === 'HEAD') continue;
-        t.match(response.json, { status, requestId: 'mine', type: 'about:blank' }, label);
+        matches(t, response.json, { status, requestId: 'mine', type: 'about:blank' }, label);
         t.equal(response.json.retryable, status === 429 || status === 503, label);
       }
     }
@@ -178,7 +179,7 @@ if (!hasNginx()) {
     for (const status of [401, 403, 404, 429, 500, 503]) {
       application.behavior = respondingWith(status, { 'x-from': 'application' });
       const response = await visit(nginx, '/', { bearer: 'credential' });
-      t.match(response, { status, headers: { 'x-from': 'application' } });
+      matches(t, response, { status, headers: { 'x-from': 'application' } });
       t.not(response.headers['content-type'], 'application/problem+json');
     }
   });
@@ -207,7 +208,7 @@ if (!hasNginx()) {
     for (const one of halos) one.behavior = respondingWith(503, { 'retry-after': '9' });
     for (let index = 1; index <= 10; index += 1) {
       const response = await visit(nginx, '/', { bearer: 'credential' });
-      t.match(response, { status: 503, headers: { 'retry-after': '9' } });
+      matches(t, response, { status: 503, headers: { 'retry-after': '9' } });
       t.same(
         halos.map(({ requests: noted }) => noted.length),
         [index, index],
@@ -227,7 +228,7 @@ if (!hasNginx()) {
     for (const one of halos) one.behavior = silent;
     const startedMs = Date.now();
     const response = await visit(nginx, '/', { bearer: 'credential' });
-    t.match(response, { status: 503, headers: { 'retry-after': '1' } });
+    matches(t, response, { status: 503, headers: { 'retry-after': '1' } });
     // Each replica gets three seconds (deploy/proxy/nginx); the nginx default is a minute.
     t.ok(Date.now() - startedMs < 30_000);
   });
@@ -283,8 +284,8 @@ if (!hasNginx()) {
     for (const headers of [{}, { 'transfer-encoding': 'chunked' }]) {
       const response = await visit(nginx, '/', { method: 'PUT', bearer: 'one', headers, body });
       t.equal(response.status, 200);
-      t.match(application.requests.at(-1), { method: 'PUT', bodyBytes: body.length });
-      t.match(halos[0]?.requests.at(-1), { method: 'HEAD', bodyBytes: 0 });
+      matches(t, application.requests.at(-1), { method: 'PUT', bodyBytes: body.length });
+      matches(t, halos[0]?.requests.at(-1), { method: 'HEAD', bodyBytes: 0 });
       t.same(halos[0]?.last('content-length'), []);
       t.same(halos[0]?.last('transfer-encoding'), []);
     }
@@ -299,8 +300,8 @@ if (!hasNginx()) {
     const path = `/${'p'.repeat(7_000)}`;
     const cookie = 'c'.repeat(7_000);
     t.equal((await visit(nginx, path, { bearer: 'one', headers: { cookie } })).status, 200);
-    t.match(application.requests, [{ url: path }]);
-    t.match(halos[0]?.requests, [{ url: '/api/v1/auth/device' }]);
+    matches(t, application.requests, [{ url: path }]);
+    matches(t, halos[0]?.requests, [{ url: '/api/v1/auth/device' }]);
     t.equal((await visit(nginx, path + path)).status, 414, 'URL length is limited');
   });
 
@@ -328,7 +329,7 @@ if (!hasNginx()) {
       '/api/v1/enrollment-tokens',
     ]) {
       t.equal((await visit(nginx, path)).status, 401, `${path} is protected`);
-      t.match(halos[0]?.requests.at(-1), { url: '/api/v1/auth/device' });
+      matches(t, halos[0]?.requests.at(-1), { url: '/api/v1/auth/device' });
     }
   });
 
@@ -337,7 +338,7 @@ if (!hasNginx()) {
     const plain = await call(`http://127.0.0.1:${nginx.plainPort}`, 'GET', '/a', {
       headers: { host: HOST },
     });
-    t.match(plain, { status: 301, headers: { location: `https://${HOST}/a` } });
+    matches(t, plain, { status: 301, headers: { location: `https://${HOST}/a` } });
     const session = connectHttp2(`https://127.0.0.1:${nginx.port}`, {
       ca: nginx.certificate,
       servername: HOST,

@@ -8,6 +8,7 @@ import { HOST, hasNginx, startNginx, visit } from '../fixtures/http/nginx.js';
 import { MockUpstream } from '../fixtures/http/proxy-upstreams.js';
 import { startSignIn } from '../fixtures/http/sign-in-fronts.js';
 import { reportMissing } from '../fixtures/installed.js';
+import { matches } from '../fixtures/match.js';
 import { ScriptedSessions } from '../fixtures/mocks/sessions.js';
 import { freePort } from '../fixtures/postgres/server.js';
 import { hasCaddy, startCaddy } from './fixtures/caddy.js';
@@ -50,7 +51,7 @@ async function checkSite(
   for (const method of ['GET', 'POST']) {
     const response = await get('/page?group=other', { cookie, ...spoofed }, method);
     t.equal(response.status, 200, response.text);
-    t.match(application.requests.at(-1), { method, url: '/page?group=other' });
+    matches(t, application.requests.at(-1), { method, url: '/page?group=other' });
     const identityHeaders = application.requests
       .at(-1)
       ?.headers.filter(([name]) => name.startsWith('x-halo'));
@@ -92,9 +93,9 @@ async function checkSite(
     t.equal((await get('/a', { cookie: held, ...NAVIGATING }, 'POST')).status, 401);
   }
   const posted = await get('/a', BROWSER, 'POST');
-  t.match(posted, { status: 401, text: PAGE_STYLE }, 'a browser gets an error page');
+  matches(t, posted, { status: 401, text: PAGE_STYLE }, 'a browser gets an error page');
   const signIn = await get('/auth/nothing-here', { cookie, ...NAVIGATING });
-  t.match(signIn, { status: 404, json: { code: 'route_unknown' } }, 'Halos serves /auth/');
+  matches(t, signIn, { status: 404, json: { code: 'route_unknown' } }, 'Halos serves /auth/');
   t.equal(application.requests.length, seen, 'no other request was forwarded');
 }
 
@@ -189,7 +190,7 @@ for (const [name, isInstalled, start] of PLAIN_PROXIES) {
     const alone = await start(await freePort(), site.application.port, undefined);
     t.teardown(() => alone.stop());
     const page = await call(alone.url, 'GET', '/', { headers: BROWSER });
-    t.match(page, { status: 503, text: PAGE_STYLE }, 'an error page when no replica responds');
+    matches(t, page, { status: 503, text: PAGE_STYLE }, 'an error page when no replica responds');
   });
 
   t.test(`a visitor behind ${name} signs in to reach a page, and signs out`, async (t) => {
@@ -204,13 +205,13 @@ for (const [name, isInstalled, start] of PLAIN_PROXIES) {
     const browser = new Browser({});
     const address = `${origin}/a%20page?of=x&and=y`;
     const page = await browser.open(address);
-    t.match(page, { status: 200, text: 'page', url: address });
+    matches(t, page, { status: 200, text: 'page', url: address });
     t.ok(page.trail.length > 3, 'via the identity provider');
     t.same(application.last('x-halo-user'), ['ann@example.com']);
-    t.match(application.requests, [{ url: '/a%20page?of=x&and=y' }]);
+    matches(t, application.requests, [{ url: '/a%20page?of=x&and=y' }]);
     t.same((await browser.open(address)).trail, [address], 'the next one needs no sign-in');
     await browser.open(`${origin}/auth/logout`, { method: 'POST', headers: { origin } });
     const untilLogin = { until: `${origin}/auth/login` };
-    t.match((await browser.open(address, untilLogin)).trail, [address, /auth\/login/]);
+    matches(t, (await browser.open(address, untilLogin)).trail, [address, /auth\/login/]);
   });
 }

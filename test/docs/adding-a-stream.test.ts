@@ -8,6 +8,7 @@ import { ADMIN_TOKEN, startFront } from '../fixtures/http/http-front.js';
 import { labelsActor } from '../fixtures/labels/actor.js';
 import { labels } from '../fixtures/labels/contract.js';
 import { labelRoutes } from '../fixtures/labels/routes.js';
+import { matches } from '../fixtures/match.js';
 import { codeOf } from '../fixtures/postgres/stores.js';
 import { onEachBackend } from '../fixtures/replicas/each-backend.js';
 
@@ -37,13 +38,13 @@ onEachBackend(
     const idempotency = { principal: 'admin:root', call: 'PUT /labels 1', bodyHmac: '0' };
     const again = { ...set, label: 'bar', idempotency };
     const first = await two.ask(labels).set(again);
-    t.match(first, { label: 'bar', setAtMs: Number });
+    matches(t, first, { label: 'bar', setAtMs: Number });
     await one.ask(labels).set(set);
     t.same(await one.ask(labels).set(again), first, 'the first response is replayed');
     const reserved = { ...set, label: 'halos:own' };
     t.equal(await codeOf(() => one.ask(labels).set(reserved)), 'label_reserved');
     t.equal(await labelOf(one), 'kiosk');
-    t.match(await one.recorded(), [
+    matches(t, await one.recorded(), [
       { kind: 'label.set', by: { id: 'root' }, data: { device: 'dev_1', label: 'kiosk' } },
       { kind: 'label.set', data: { label: 'bar' } },
       { kind: 'label.set', data: { label: 'kiosk' } },
@@ -61,16 +62,16 @@ onEachBackend(
     const set = (label: string) =>
       call(front.url, 'PUT', '/api/v1/labels/dev_1', { bearer: ADMIN_TOKEN, body: { label } });
     const { json: label } = await set('kiosk');
-    t.match(label, { device: 'dev_1', label: 'kiosk', setAt: /^20.*Z$/ });
+    matches(t, label, { device: 'dev_1', label: 'kiosk', setAt: /^20.*Z$/ });
     const list = async (query: string) =>
       (await call(front.url, 'GET', `/api/v1/labels?${query}`, { bearer: ADMIN_TOKEN })).json;
     t.same(await list('limit=1'), { items: [label] }, 'the only page');
     await one.ask(labels).set({ device: 'dev_2', label: 'bar', by: adminParty('root') });
     const { items, next } = await list('limit=1');
     t.same(items, [label]);
-    t.match(await list(`cursor=${next}`), { items: [{ device: 'dev_2' }], next: undefined });
-    t.match(await list('cursor=!'), { code: 'cursor_invalid' });
-    t.match(await set('halos:own'), {
+    matches(t, await list(`cursor=${next}`), { items: [{ device: 'dev_2' }], next: undefined });
+    matches(t, await list('cursor=!'), { code: 'cursor_invalid' });
+    matches(t, await set('halos:own'), {
       status: 409,
       json: { code: 'label_reserved', title: 'Label is reserved', retryable: false },
     });

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import t from 'tap';
 import { SERVE_OPTIONS } from '../../src/server/options.js';
+import { matches } from '../fixtures/match.js';
 
 const ROOT = new URL('../../../', import.meta.url);
 const { commandPages } = await import(new URL('scripts/command-pages.mjs', ROOT).href);
@@ -16,12 +17,12 @@ t.test('the pages are current; `npm run docs:generate` updates them', async (t) 
 t.test('the CLI reference includes nested commands of every program', async (t) => {
   const commands = ['halo audit tail', 'halo-server migrate', 'halo-shadow compare', 'halo-verify'];
   for (const command of commands) {
-    t.match(pages['docs/reference/cli.md'], `# ${command}\n\n\`\`\`text\nUsage: ${command} `);
+    matches(t, pages['docs/reference/cli.md'], `# ${command}\n\n\`\`\`text\nUsage: ${command} `);
   }
 });
 
 t.test('the configuration reference has a row for every server option', async (t) => {
   const page = pages['docs/reference/configuration.md'];
   for (const { name } of SERVE_OPTIONS) t.match(page, new RegExp(`^\\| \`--${name}[ \`]`, 'm'));
-  t.match(page, '| `--metrics-listen <HOST:PORT>` | `HALO_METRICS_LISTEN` | ');
+  matches(t, page, '| `--metrics-listen <HOST:PORT>` | `HALO_METRICS_LISTEN` | ');
 });

@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { acceptPolicy } from '../../src/policy/policy.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
+import { matches } from '../fixtures/match.js';
 import { HaloServer, newInstallation } from '../fixtures/programs/halo-server.js';
 import { runAcrossReload } from './token-reload.js';
 
@@ -45,7 +46,7 @@ t.test('the documented commands grant a role and revoke it', async (t) => {
     /^ended +\d{4}-\d\d-\d\d \d\d:\d\d UTC by admin: Shift ended early\.$/m,
     /access-request\.approved/,
   ]) {
-    t.match(stdout, line);
+    matches(t, stdout, line);
   }
 });
 

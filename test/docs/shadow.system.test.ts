@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { NOT_TAKEN } from '../../src/actors/spending/shadow-budget/contract.js';
 import { avoidMidnight } from '../cli/fixtures/midnight.js';
+import { matches } from '../fixtures/match.js';
 import { completing, openProvider } from '../fixtures/mocks/provider.js';
 import { eventually, HaloServer } from '../fixtures/programs/halo-server.js';
 
@@ -51,7 +52,7 @@ t.test('the documented commands lead from an empty folder to a comparison', asyn
   await worker.ready();
   environment['HALO_URL'] = worker.url;
   const sent = await sh(block('"id": "request-1"').replace('http://127.0.0.1:8090', worker.url));
-  t.match(JSON.parse(sent), { pairs: [{ candidate: 'mini' }] });
+  matches(t, JSON.parse(sent), { pairs: [{ candidate: 'mini' }] });
   const inspecting = block('compare --job-token-file');
   await eventually(async () => /^mini +1 +0 /m.test(await sh(inspecting)), 20_000, 'a comparison');
   t.match(await sh(inspecting), /^remaining +\$4\.99/m);

@@ -2,6 +2,7 @@
 import t from 'tap';
 import { accessEdit } from '../../src/actors/identity/requests/edit-files.js';
 import { rolesFile } from '../../src/actors/identity/sessions/settings.js';
+import { rejectsWith } from '../fixtures/match.js';
 
 const edit = accessEdit({ user: 'bob', kind: 'repository', item: 'payments' }, rolesFile);
 const schemaWith = (attributes: string) => async () =>
@@ -15,5 +16,5 @@ t.test('a grant is added once, and comments are kept', async (t) => {
 });
 
 t.test('a grant that the schema does not declare is not proposed', async (t) => {
-  await t.rejects(edit.apply('', schemaWith('')), { message: /according to the schema/ });
+  await rejectsWith(t, edit.apply('', schemaWith('')), { message: /according to the schema/ });
 });

@@ -3,6 +3,7 @@ import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { requirePrograms } from '../fixtures/installed.js';
+import { matches } from '../fixtures/match.js';
 import { eventually, HaloServer, newInstallation } from '../fixtures/programs/halo-server.js';
 import { CONTRACT_FILE, forgeAt, testForge } from '../fixtures/releases/forge-contract.js';
 import { startGitea } from '../fixtures/releases/gitea.js';
@@ -86,7 +87,7 @@ if (requirePrograms(t, 'gitea', 'git')) {
       await reaches(id, 'open');
       const pulls = await pullsWith(id);
       t.equal(pulls.length, 1, 'concurrent approvals open one pull request');
-      t.match(pulls[0], { html_url: (await shown(id)).url, body: '`Ask @ops.`' });
+      matches(t, pulls[0], { html_url: (await shown(id)).url, body: '`Ask @ops.`' });
     }
     t.equal(await proposed(ann, 'roles.yaml'), `${ROLES}    - ann\n`);
     t.match(await proposed(bob, 'halos.yaml'), /id: bob[\s\S]*kind: repository, item: payments/);
@@ -95,7 +96,7 @@ if (requirePrograms(t, 'gitea', 'git')) {
     const withdrawn = await create('cat');
     const redundant = await create('zoe');
     for (const id of [withdrawn, redundant]) {
-      t.match((await act(id, 'approve')).json, {
+      matches(t, (await act(id, 'approve')).json, {
         status: 'approved',
         pullRequest: { state: 'pending' },
       });
@@ -105,8 +106,8 @@ if (requirePrograms(t, 'gitea', 'git')) {
     proxy.intercept = undefined;
     await reaches(redundant, 'unnecessary');
     for (const id of [ann, withdrawn]) await reaches(id, 'closed');
-    t.match(await pullsWith(ann), [{ state: 'closed' }], 'ending a request closes it');
+    matches(t, await pullsWith(ann), [{ state: 'closed' }], 'ending a request closes it');
     t.same(await pullsWith(withdrawn), [], 'one that ended during the outage is never opened');
-    t.match(await pullsWith(bob), [{ state: 'open' }]);
+    matches(t, await pullsWith(bob), [{ state: 'open' }]);
   });
 }

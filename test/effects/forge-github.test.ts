@@ -1,6 +1,7 @@
 /** The GitHub client against a mock of GitHub's documented responses. */
 import t from 'tap';
 import { toFailure } from '../../src/runtime/failure.js';
+import { matches, rejectsWith } from '../fixtures/match.js';
 import {
   CONTRACT_FILE,
   forgeAt,
@@ -29,15 +30,15 @@ testForge(t, {
 t.test('a merged pull request is recognized', async (t) => {
   await proposeLine(forge, 'merged');
   Object.assign(github.pulls.at(-1)!, { state: 'closed', merged_at: '2026-01-31T12:00:00Z' });
-  t.match(await proposeLine(forge, 'merged'), { state: 'merged' });
+  matches(t, await proposeLine(forge, 'merged'), { state: 'merged' });
 });
 
 t.test('a large file, a wrong token and a rate limit are reported', async (t) => {
   github.main.set('large.txt', 'x'.repeat(2 ** 20 + 1));
-  await t.rejects(proposeLine(forge, 'large', 'large.txt'), { message: /too large/ });
-  await t.rejects(proposeLine(forgeAt('github', proxy.url, 'wrong'), 'denied'), {
+  await rejectsWith(t, proposeLine(forge, 'large', 'large.txt'), { message: /too large/ });
+  await rejectsWith(t, proposeLine(forgeAt('github', proxy.url, 'wrong'), 'denied'), {
     message: /status 401/,
   });
   github.retryAfterSeconds = 60;
-  t.match(await proposeLine(forge, 'limited').catch(toFailure), { retryAfterSeconds: 60 });
+  matches(t, await proposeLine(forge, 'limited').catch(toFailure), { retryAfterSeconds: 60 });
 });

@@ -18,6 +18,7 @@ import { systemRandom } from '../../src/runtime/random.js';
 import { systemClock } from '../../src/runtime/time/clock.js';
 import { StoreError } from '../../src/storage/store-error.js';
 import { WebhookReceiver } from '../actors/audit/fixtures/webhook-receiver.js';
+import { matches } from '../fixtures/match.js';
 import { settingsOf } from '../fixtures/policy-settings.js';
 import { codeOf } from '../fixtures/postgres/stores.js';
 import { newInstallation } from '../fixtures/programs/halo-server.js';
@@ -92,13 +93,17 @@ onEachBackend(
       t.equal(await codeOf(() => controller.tick()), failure);
       t.same([github.pulls.length, eventIds()], [1, [`${run}.rolled-back`]], `${tick} tick`);
     }
-    t.match(github.branches.get(`halos-${run}.pull-request`)?.get('releases.yaml'), 'current: a');
-    t.match(await one.ask(releases).get(ROLLOUT), { state: 'running' });
+    matches(
+      t,
+      github.branches.get(`halos-${run}.pull-request`)?.get('releases.yaml'),
+      'current: a',
+    );
+    matches(t, await one.ask(releases).get(ROLLOUT), { state: 'running' });
 
     failure = undefined;
     // A new controller has no backoff to wait out.
     await new Controller(environment, new ReleaseEffects(environment), term).tick();
-    t.match(await one.ask(releases).get(ROLLOUT), { state: 'rolled_back' });
-    t.match((await one.ask(killList).list()).entries, [{ kind: 'rollout', id: run }]);
+    matches(t, await one.ask(releases).get(ROLLOUT), { state: 'rolled_back' });
+    matches(t, (await one.ask(killList).list()).entries, [{ kind: 'rollout', id: run }]);
   },
 );

@@ -21,6 +21,7 @@ import {
   WITHIN_MS,
 } from '../fixtures/gateway/site.js';
 import { openTunnel } from '../fixtures/gateway/tunnel.js';
+import { matches } from '../fixtures/match.js';
 import { ADMIN_TOKEN, eventually, HaloServer } from '../fixtures/programs/halo-server.js';
 import { runInProcess } from '../fixtures/programs/run-in-process.js';
 import { patientUrl } from './fixtures/patient-url.js';
@@ -69,7 +70,7 @@ t.test('a call is recorded without its content, on its day in the policy’s zon
   await gateway.settled();
   const { items } = await get('/calls');
   t.equal(items.length, 1, 'an unknown credential leaves no record');
-  t.match(items[0], {
+  matches(t, items[0], {
     requestId: reply.headers['x-halo-request-id'],
     kind: 'model',
     outcome: 'ok',
@@ -91,26 +92,29 @@ t.test('a call is recorded without its content, on its day in the policy’s zon
   t.notMatch(JSON.stringify(items), /confidential|Hello|halo_device/);
   const day = new Days(ZONE).at(Date.parse(items[0].at));
   t.not(day, items[0].at.slice(0, 10));
-  t.match(await get('/spend?by=day,team'), { zone: ZONE, items: [{ day, team: 'red', calls: 1 }] });
+  matches(t, await get('/spend?by=day,team'), {
+    zone: ZONE,
+    items: [{ day, team: 'red', calls: 1 }],
+  });
 });
 
 t.test('an error’s request ID leads to the policy, budget or kill that caused it', async (t) => {
   const { credential, user } = await site.device();
   const free = await gateway.call(credential, { body: requestFor('chat', { model: 'free' }) });
   const denied = await explained(t, free);
-  t.match(denied, { user, model: 'free', outcome: 'policy_denied', reason: /not-free/ });
-  t.match(free.text, denied.decision);
+  matches(t, denied, { user, model: 'free', outcome: 'policy_denied', reason: /not-free/ });
+  matches(t, free.text, denied.decision);
   t.match((await halo('calls', denied.requestId)).out, /^reason +Halos denied .*not-free/m);
-  t.match((await get(`/search?q=${denied.requestId}`)).items, [{ kind: 'call' }]);
+  matches(t, (await get(`/search?q=${denied.requestId}`)).items, [{ kind: 'call' }]);
 
   const [stream] = await gateway.begin(credential, streamOf('messages'));
   await site.kill(t, 'model', 'claude');
   const cut = await explained(t, await stream.ended);
-  t.match(cut, { outcome: 'killed', kill: 'model:claude', estimated: true });
+  matches(t, cut, { outcome: 'killed', kill: 'model:claude', estimated: true });
   t.equal(cut.microusd, (await site.spent(user)).used);
 
   await site.setLimit(user, 1);
-  t.match(await explained(t, await gateway.call(credential)), {
+  matches(t, await explained(t, await gateway.call(credential)), {
     outcome: 'insufficient_quota',
     budget: 'spend',
     subject: user,
@@ -119,7 +123,7 @@ t.test('an error’s request ID leads to the policy, budget or kill that caused 
   await site.kill(t, 'user', user);
   for (const attempt of ['first', 'second']) {
     const killed = await explained(t, await gateway.call(credential));
-    t.match(killed, { user, outcome: 'killed', kill: `user:${user}` }, attempt);
+    matches(t, killed, { user, outcome: 'killed', kill: `user:${user}` }, attempt);
   }
 });
 
@@ -132,19 +136,19 @@ t.test('tool calls and tunnels are recorded, and their names are escaped in outp
     t,
     await gateway.call(credential, { path: '/mcp/ops', body, headers }),
   );
-  t.match(tool, { kind: 'tool', user, tool: 'ops/=1+1', outcome: 'policy_denied' });
+  matches(t, tool, { kind: 'tool', user, tool: 'ops/=1+1', outcome: 'policy_denied' });
   t.notMatch(JSON.stringify(tool), 'confidential');
   const proxy = await gateway.inner.egress.listen({ host: '127.0.0.1', port: 0 });
   const host = new URL(site.provider.url).host;
   await (await openTunnel(proxy, host, `Bearer ${credential}`)).closed;
   await gateway.settled();
-  t.match((await get(`/calls?user=${encodeURIComponent(user)}`)).items[0], {
+  matches(t, (await get(`/calls?user=${encodeURIComponent(user)}`)).items[0], {
     kind: 'tunnel',
     host,
     outcome: 'policy_denied',
   });
-  t.match((await halo('calls', '--user', user)).out, 'eve\ufffd ');
-  t.match((await halo('calls', '--user', user, '--csv')).out, `"'=cmd|""x"""`);
+  matches(t, (await halo('calls', '--user', user)).out, 'eve\ufffd ');
+  matches(t, (await halo('calls', '--user', user, '--csv')).out, `"'=cmd|""x"""`);
 });
 
 t.test('halo reports spend, follows calls and explains invalid input', async (t) => {
@@ -178,13 +182,17 @@ t.test('halo reports spend, follows calls and explains invalid input', async (t)
   );
   const { out: table } = await halo('spend', '--by', 'model', '--user', user, '--since', '2d');
   t.match(table, /^MODEL +COST.*\nmini +\$0\.0012 +3 +300 +0% +60\nTotal: \$0\.0012 /);
-  t.match((await halo('spend', '--user', user, '--csv')).out, `\r\n"${user}",3,300,0,60,1200,0,0`);
-  t.match(await halo('spend', '--by', 'color'), { exitCode: 2, err: /list of day, user/ });
-  t.match(await halo('spend', '--since', '2026-02-30'), { exitCode: 2, err: /--since must be/ });
-  t.match(await halo('spend', '--since', '2999-01-01'), { exitCode: 1, err: /is after/ });
-  t.match(await halo('calls', 'req_missing'), { exitCode: 1, out: /No calls found/ });
-  t.match(await get('/spend?by=color'), { code: 'validation_failed' });
-  t.match(await get('/calls?cursor=x'), { code: 'cursor_invalid' });
+  matches(
+    t,
+    (await halo('spend', '--user', user, '--csv')).out,
+    `\r\n"${user}",3,300,0,60,1200,0,0`,
+  );
+  matches(t, await halo('spend', '--by', 'color'), { exitCode: 2, err: /list of day, user/ });
+  matches(t, await halo('spend', '--since', '2026-02-30'), { exitCode: 2, err: /--since must be/ });
+  matches(t, await halo('spend', '--since', '2999-01-01'), { exitCode: 1, err: /is after/ });
+  matches(t, await halo('calls', 'req_missing'), { exitCode: 1, out: /No calls found/ });
+  matches(t, await get('/spend?by=color'), { code: 'validation_failed' });
+  matches(t, await get('/calls?cursor=x'), { code: 'cursor_invalid' });
 });
 
 async function tracedGateway(t: Test, endpoint: string): Promise<HaloServer> {
@@ -246,7 +254,7 @@ t.test(
       [span.name, span.kind, span.traceId.toString('hex'), span.parentSpanId.toString('hex')],
       ['chat claude', 3, trace, parent],
     );
-    t.has(valuesOf(span), {
+    matches(t, valuesOf(span), {
       'gen_ai.operation.name': 'chat',
       'gen_ai.provider.name': 'anthropic',
       'gen_ai.request.model': 'claude',

@@ -5,6 +5,7 @@ import t from 'tap';
 import { runHaloGateway } from '../../src/cli/halo-gateway/program.js';
 import { readGatewayConfig } from '../../src/gateway/config/config.js';
 import { MODELS, PROVIDER_KEY, writeGatewayFiles } from '../fixtures/gateway/site.js';
+import { matches } from '../fixtures/match.js';
 
 const PROVIDER_URL = 'http://127.0.0.1:1';
 
@@ -31,19 +32,19 @@ t.test('init writes files that check accepts once they have a key', async (t) =>
     const directory = join(t.testdir(), provider);
     const file = ['--config-file', join(directory, 'gateway.yaml')];
     const init = ['init', '--provider', provider, '--model', `${model}, made-up`, ...file];
-    t.match(await run(...init), { code: 0, err: /No price is known for made-up/ });
+    matches(t, await run(...init), { code: 0, err: /No price is known for made-up/ });
     const prices = readFileSync(join(directory, 'prices.yaml'), 'utf8');
     t.match(prices, /@pydantic\/genai-prices \d+\.\d+/);
-    t.match(await run('check', ...file), { code: 1, err: /\.key contains no key/ });
+    matches(t, await run('check', ...file), { code: 1, err: /\.key contains no key/ });
     const key = join(directory, `${provider}.key`);
     t.equal(statSync(key).mode & 0o777, 0o600);
     writeFileSync(key, PROVIDER_KEY);
-    t.match(await run('check', ...file), {
+    matches(t, await run('check', ...file), {
       code: 0,
       err: /^warning: .* no price for made-up.*\n$/,
     });
     t.equal((await readGatewayConfig(file[1]!)).models.get(model)?.price?.isFree, false);
-    t.match(await run(...init), { code: 1, err: /already exists/ });
+    matches(t, await run(...init), { code: 1, err: /already exists/ });
   }
 });
 
@@ -54,7 +55,7 @@ t.test('init for a local server needs no key, and every commented option is vali
   const option =
     /^( *)# (?=(onOutage|shadow|[a-z]+(Url|Cap|Tools|File)|mcp|egress):| {2}(cred|budgets: a))/gm;
   writeFileSync(path, readFileSync(path, 'utf8').replace(option, '$1'));
-  t.match(await readGatewayConfig(path), {
+  matches(t, await readGatewayConfig(path), {
     onOutage: { credentialsMs: 900_000, allowsUnbudgeted: true },
     shadow: { sample: 0.1 },
     mcp: { servers: [{ name: 'ops' }] },
@@ -93,7 +94,7 @@ t.test('check names the line and cause of a mistake, and never a key', async (t)
   ] as const) {
     const path = join(writeGatewayFiles(parent, PROVIDER_URL, config), 'gateway.yaml');
     const { code, err } = await run('check', '--config-file', path);
-    t.match([code, err], [1, message]);
+    matches(t, [code, err], [1, message]);
     t.notMatch(err, PROVIDER_KEY.slice(-16));
   }
 });
@@ -106,7 +107,7 @@ t.test('check warns if the only budget is per root, and reads files from Windows
     writeFileSync(join(directory, name), `\uFEFF${text}\r\n\r\n`, 'utf16le');
   }
   const path = join(directory, 'gateway.yaml');
-  t.match(await run('check', '--config-file', path), {
+  matches(t, await run('check', '--config-file', path), {
     code: 0,
     out: /budgets +tree \(microusd per root\)/,
     err: /each new token starts a new one/,
@@ -124,7 +125,7 @@ t.test('a missing or malformed option of halo-gateway is a usage error', async (
     [['init', '--provider', 'openai'], /--model/],
     [['init', '--provider', 'other', '--model', 'a'], /anthropic/],
   ] as const) {
-    t.match(await run(...args), { code: 2, err: message });
+    matches(t, await run(...args), { code: 2, err: message });
   }
 });
 

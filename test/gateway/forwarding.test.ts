@@ -6,6 +6,7 @@ import { fastClock } from '../fixtures/fast-clock.js';
 import { APIS, open, PATHS, requestFor, streamOf } from '../fixtures/gateway/client.js';
 import { bodyFor, COST, chatChunk, event, eventsFor } from '../fixtures/gateway/replies.js';
 import { GatewaySite, MODELS, PROVIDER_KEY, WITHIN_MS } from '../fixtures/gateway/site.js';
+import { matches } from '../fixtures/match.js';
 import { eventually, pause } from '../fixtures/programs/halo-server.js';
 
 const site = await GatewaySite.start(t);
@@ -22,7 +23,7 @@ t.test('unknown fields, headers and queries reach the provider intact', async (t
   t.equal(reply.text, JSON.stringify(bodyFor('/messages')));
   t.equal(provider.last.body.toString(), body);
   t.equal(provider.last.url, '/v1/messages?beta=true');
-  t.match(provider.last.headers, { ...headers, 'x-api-key': PROVIDER_KEY });
+  matches(t, provider.last.headers, { ...headers, 'x-api-key': PROVIDER_KEY });
 });
 
 t.test('credentials, cookies and account headers never reach the provider', async (t) => {
@@ -47,7 +48,7 @@ t.test('credentials, cookies and account headers never reach the provider', asyn
   await gateway.call(credential, { path: `${PATHS.chat}?key=${credential}&a=1`, headers });
   t.notMatch(JSON.stringify([provider.last.headers, provider.last.url]), /private|halo_device/);
   t.equal(provider.last.url, '/v1/chat/completions?a=1');
-  t.match(provider.last.headers, {
+  matches(t, provider.last.headers, {
     authorization: `Bearer ${PROVIDER_KEY}`,
     'accept-encoding': 'identity',
   });
@@ -137,7 +138,7 @@ t.test('a provider error passes with its Retry-After, and its 401 becomes 502', 
   };
   const limited = await respond(429, { 'retry-after': '7', 'set-cookie': 'a=1', 'x-new': 'b' });
   t.equal(limited.outcome, '429 theirs');
-  t.match(limited.headers, { 'retry-after': '7', 'x-new': 'b' });
+  matches(t, limited.headers, { 'retry-after': '7', 'x-new': 'b' });
   t.notOk(limited.headers['set-cookie']);
   const unauthorized = await respond(401);
   t.same(
@@ -168,7 +169,7 @@ t.test('a key that the provider echoes reaches no response and no log', async (t
     await new Promise(setImmediate);
   }
   upstream.response.end();
-  t.match((await reply.ended).text, '"message":"****');
+  matches(t, (await reply.ended).text, '"message":"****');
   void provider.next().then(({ response }) => {
     response.writeHead(400, { 'content-encoding': 'gzip' }).end(gzipSync(message));
   });
@@ -181,7 +182,7 @@ t.test('the log has each call’s caller, model, tokens and cost, and no content
   await gateway.call(credential);
   await gateway.call(credential, { body: { model: 'confidential' } });
   const counts = { inputTokens: 100, outputTokens: 20, costMicrousd: COST };
-  t.match(gateway.logs.slice(-2), [
+  matches(t, gateway.logs.slice(-2), [
     { user, device: id, model: 'mini', provider: 'openai', outcome: 'ok', status: 200, ...counts },
     { user, outcome: 'model_not_found', status: 404, costMicrousd: 0 },
   ]);
@@ -252,7 +253,7 @@ t.test('a call ends after 15 minutes of silence, and after an hour in any case',
     clock.advance(5 * 60_000);
     minutes += 5;
   }
-  t.match(busy.text, 'maximum duration');
+  matches(t, busy.text, 'maximum duration');
   t.ok(minutes >= 60);
   await eventually(() => timed.inner.admission.running === 0, WITHIN_MS);
 });
@@ -269,7 +270,10 @@ t.test('other routes and unknown models get 404 in the client’s dialect', asyn
     t.equal((await gateway.call(credential, { method, path })).outcome, '404 route_not_found');
   }
   const wrong = await gateway.call(credential, { path: PATHS.messages });
-  t.match(wrong.json, { type: 'error', error: { type: 'not_found_error', message: /openai API/ } });
+  matches(t, wrong.json, {
+    type: 'error',
+    error: { type: 'not_found_error', message: /openai API/ },
+  });
   t.equal(wrong.headers['x-should-retry'], 'false');
   t.equal((await gateway.call(credential, { body: '{"model":' })).outcome, '400 request_invalid');
   t.equal(provider.calls.length, calls);
@@ -284,7 +288,7 @@ t.test('a stream with another content type is still relayed and priced as one', 
     const reply = await opening;
     upstream.finish(1);
     t.notMatch((await reply.ended).text, 'prompt_tokens');
-    t.match(gateway.logs.at(-1), { outcome: 'ok', costMicrousd: COST });
+    matches(t, gateway.logs.at(-1), { outcome: 'ok', costMicrousd: COST });
   }
   const whole = JSON.stringify(bodyFor(PATHS.chat));
   void provider.next().then(({ response }) => response.end(whole));
@@ -319,5 +323,5 @@ t.test('an empty bearer token falls back to x-api-key, and a BOM is reported', a
   const headers = { authorization: 'Bearer ', 'x-api-key': credential };
   t.equal((await gateway.call('', { headers })).outcome, '200');
   const body = `\ufeff${JSON.stringify(requestFor('chat'))}`;
-  t.match((await gateway.call(credential, { body })).json.error.message, 'byte order mark');
+  matches(t, (await gateway.call(credential, { body })).json.error.message, 'byte order mark');
 });

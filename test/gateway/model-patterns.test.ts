@@ -8,6 +8,7 @@ import { GatewayMetrics } from '../../src/gateway/metrics.js';
 import { NO_CHARGE } from '../../src/gateway/models/charge.js';
 import { silentLog } from '../../src/runtime/log/log.js';
 import { systemClock } from '../../src/runtime/time/clock.js';
+import { matches } from '../fixtures/match.js';
 
 const FALLBACK = 'fallback: {input: 15, output: 75}';
 const PATTERNS = '[{name: claude-*, provider: a}, {name: gpt-*, provider: o}]';
@@ -47,8 +48,8 @@ t.test('a price comes from the file, then the catalog, then the fallback', async
 
 t.test('without a fallback, an unknown model has no price', async (t) => {
   const { models, warnings } = await open(t, PATTERNS, 'prices: {}');
-  t.match(models.get('claude-next-9'), { name: 'claude-next-9', price: undefined });
-  t.match(warnings, [/no fallback, so new models of claude-\* are rejected/]);
+  matches(t, models.get('claude-next-9'), { name: 'claude-next-9', price: undefined });
+  matches(t, warnings, [/no fallback, so new models of claude-\* are rejected/]);
 });
 
 t.test('an entry with its own limits and no pattern uses only the price file', async (t) => {
@@ -70,9 +71,9 @@ t.test('a dated alias has the name of its model, and reaches the provider as it 
     ['gpt-4o-2024-08-06', 'gpt-4o'],
     ['gpt-4-0613', 'gpt-4'],
   ]) {
-    t.has(models.get(providerModel!), { name, providerModel });
+    matches(t, models.get(providerModel!), { name, providerModel });
   }
-  t.has(models.get('gpt-5-codex'), { name: 'gpt-5-codex', providerModel: undefined });
+  matches(t, models.get('gpt-5-codex'), { name: 'gpt-5-codex', providerModel: undefined });
 });
 
 t.test('a named entry covers its aliases, and the longest pattern wins', async (t) => {
@@ -81,7 +82,7 @@ t.test('a named entry covers its aliases, and the longest pattern wins', async (
     `[{name: "*", provider: o}, {name: claude-*, provider: a},
       {name: claude-opus-4-1, provider: a, outputCap: 5}]`,
   );
-  t.has(models.get('claude-opus-4-1-20250805'), { outputCap: 5, priceSource: 'catalog' });
+  matches(t, models.get('claude-opus-4-1-20250805'), { outputCap: 5, priceSource: 'catalog' });
   t.equal(models.get('claude-x')?.provider.name, 'a');
   t.equal(models.get('other')?.provider.name, 'o');
 });
@@ -158,7 +159,7 @@ t.test('only a valid version that two polls have read is loaded', async (t) => {
   rmSync(prices);
   await poll(3);
   t.equal(user.config, second);
-  t.match(errors, { length: 1, 0: { reason: /prices.yaml cannot be read/ } });
+  matches(t, errors, { length: 1, 0: { reason: /prices.yaml cannot be read/ } });
   writeFileSync(prices, 'fallback: {input: 1, output: 2}');
   await poll(2);
   t.same([user.config.models.get('gpt-next')?.rates?.input, user.problem], [1, undefined]);

@@ -8,6 +8,7 @@ import { type ModelRequest, modelOf } from '../../src/gateway/models/model-reque
 import { StoredContext } from '../../src/gateway/models/stored-context.js';
 import { Price } from '../../src/pricing/price.js';
 import { readUsage } from '../../src/pricing/usage.js';
+import { throwsWith } from '../fixtures/match.js';
 import { endpointNamed, MODEL, prepared } from './fixtures/prepared.js';
 
 const outcomeOf = (...args: Parameters<typeof prepared>): string => {
@@ -54,7 +55,7 @@ t.test('a body that a provider might read differently gets 400', async (t) => {
   ]) {
     t.equal(outcomeOf('chat', body), 'request_invalid', JSON.stringify(body.slice(0, 40)));
   }
-  t.throws(() => new JsonObject(Buffer.from('{"a":"\xff"}', 'latin1')), { message: /UTF-8/ });
+  throwsWith(t, () => new JsonObject(Buffer.from('{"a":"\xff"}', 'latin1')), { message: /UTF-8/ });
   const harmless = '{"a":{"n":1,"n":2},"b":"\\",\\"b\\":\\\\","background":false,"n":null}';
   t.equal(prepared('chat', harmless).body.toString(), harmless);
 });
@@ -81,8 +82,8 @@ t.test('a model name is matched exactly, and can be replaced for the provider', 
   const find = (text: string) =>
     modelOf(new JsonObject(Buffer.from(text)).decoded('model'), endpointNamed('chat'), models);
   for (const name of ['größe', 'gr\\u00f6ße']) t.equal(find(`{"model":"${name}"}`), MODEL);
-  t.throws(() => find('{"model":"Größe"}'), { code: 'model_not_found' });
-  t.throws(() => find('{"model":1}'), { code: 'request_invalid' });
+  throwsWith(t, () => find('{"model":"Größe"}'), { code: 'model_not_found' });
+  throwsWith(t, () => find('{"model":1}'), { code: 'request_invalid' });
   const { body } = prepared('chat', { model: 'mini' }, { providerModel: 'theirs' });
   t.equal(body.toString(), '{"model":"theirs"}');
 });

@@ -5,6 +5,7 @@ import { finalCharge } from '../../src/gateway/models/charge.js';
 import { ResponseReader } from '../../src/gateway/models/response-reader.js';
 import { APIS, type Api, PATHS } from '../fixtures/gateway/client.js';
 import { COST, chatChunk, event, eventsFor, TEXT } from '../fixtures/gateway/replies.js';
+import { matches } from '../fixtures/match.js';
 import { prepared } from './fixtures/prepared.js';
 
 const latin1 = (text: string): string => Buffer.from(text).toString('latin1');
@@ -106,13 +107,13 @@ t.test('without final usage, output is estimated from bytes or time, up to the h
     const cut = [latin1(eventsFor(PATHS[api]).slice(0, -2).join(''))];
     const input = api === 'messages' ? 100 : 1_667;
     const charged = (output: number) => ({ isEstimated: true, microusd: input * 2 + output * 10 });
-    t.match(read(api, cut, 10), charged(Math.ceil(bytes / 3)), `${api} by bytes`);
-    t.match(read(api, cut, 1_500), charged(75), `${api} by time`);
-    t.match(read(api, cut, 60_000), charged(1_000), `${api} at the hold`);
+    matches(t, read(api, cut, 10), charged(Math.ceil(bytes / 3)), `${api} by bytes`);
+    matches(t, read(api, cut, 1_500), charged(75), `${api} by time`);
+    matches(t, read(api, cut, 60_000), charged(1_000), `${api} at the hold`);
   }
   const usage = { prompt_tokens: 7, completion_tokens: 1 };
   const running = event({ choices: [{ delta: { content: 'abcdefghi' } }], usage });
-  t.match(read('chat', [running]), { isEstimated: true, microusd: 7 * 2 + 3 * 10 });
+  matches(t, read('chat', [running]), { isEstimated: true, microusd: 7 * 2 + 3 * 10 });
   const huge = read('messages', [start({ input_tokens: 1e6, output_tokens: 1 })]);
   t.equal(huge.microusd, 5_000 * 4 + 1_000 * 10);
 });

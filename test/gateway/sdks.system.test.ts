@@ -5,6 +5,7 @@ import OpenAI from 'openai';
 import t from 'tap';
 import { COST, TEXT } from '../fixtures/gateway/replies.js';
 import { GatewaySite } from '../fixtures/gateway/site.js';
+import { rejectsWith } from '../fixtures/match.js';
 
 // Otherwise a developer's LangSmith settings would send these calls there.
 for (const name of Object.keys(process.env)) {
@@ -76,7 +77,7 @@ for (const [name, client] of Object.entries(CLIENTS)) {
 
     await t.test('a stream that is cut', async (t) => {
       const arriving = site.provider.next();
-      const failing = t.rejects(client.stream(credential), { message: /is killed: a test/ });
+      const failing = rejectsWith(t, client.stream(credential), { message: /is killed: a test/ });
       const upstream = await arriving;
       upstream.send(upstream.events.slice(0, 4).join(''));
       await gateway.call(credential, { method: 'GET', path: '/v1/models' });
@@ -87,7 +88,7 @@ for (const [name, client] of Object.entries(CLIENTS)) {
     await site.setLimit(user, 0);
     for (const call of [client.plain, client.stream]) {
       const logged = gateway.logs.length;
-      await t.rejects(call(credential), { message: /budget spend of .* is full/ });
+      await rejectsWith(t, call(credential), { message: /budget spend of .* is full/ });
       t.same(
         gateway.logs.slice(logged).flatMap(({ outcome }) => outcome ?? []),
         ['insufficient_quota'],

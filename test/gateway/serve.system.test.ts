@@ -16,6 +16,7 @@ import { GatewaySite, spawnGateway, WITHIN_MS } from '../fixtures/gateway/site.j
 import type { ProviderCall } from '../fixtures/gateway/stand-in.js';
 import { HOST, hasNginx, startNginx } from '../fixtures/http/nginx.js';
 import { requireInstalled } from '../fixtures/installed.js';
+import { matches } from '../fixtures/match.js';
 import { runCommand } from '../fixtures/programs/halo-program.js';
 import { eventually, type HaloServer } from '../fixtures/programs/halo-server.js';
 import { installShadow, JOB_TOKEN } from '../fixtures/programs/shadow-workers.js';
@@ -118,7 +119,7 @@ t.test('the reference lists the gateway’s metrics, errors and log fields', asy
   const { level, time, thread, msg, ...fields } = JSON.parse(
     /.*"outcome":"ok".*/.exec(shared.output)![0],
   );
-  for (const field of Object.keys(fields)) t.match(REFERENCE, `\`${field}\``);
+  for (const field of Object.keys(fields)) matches(t, REFERENCE, `\`${field}\``);
 });
 
 t.test('SIGTERM lets calls finish within --shutdown-grace, and cuts the rest', async (t) => {
@@ -200,7 +201,7 @@ t.test('sampled chat completions reach halo-shadow, and a full queue drops jobs'
     sample.add(Buffer.from(eventsFor('').join('')).toString('latin1'));
     sample.submit(5);
   }
-  t.match((await arriving).json.production, {
+  matches(t, (await arriving).json.production, {
     response: { choices: [{ message: { content: TEXT } }] },
     usage: { prompt_tokens: 100 },
   });

@@ -8,6 +8,7 @@ import { localCall } from '../../src/hooks/tool-calls.js';
 import { acceptPolicy } from '../../src/policy/policy.js';
 import { COMMANDS } from '../cli/fixtures/shell-commands.js';
 import { STARTER } from '../fixtures/hooks/starter.js';
+import { matches, throwsWith } from '../fixtures/match.js';
 
 const directory = '/Users/ann/project';
 const workspace = {
@@ -90,11 +91,11 @@ t.test('policies see each simple command, its arguments, and what is computed', 
     },
     { action: 'file:write', resource: '/var/$LOG', inside: false, computed: true },
   ]);
-  t.match(shellCall('git push $(flags)', workspace).actions, [
+  matches(t, shellCall('git push $(flags)', workspace).actions, [
     { command: 'git push $(…)', computed: true },
     { resource: 'flags' },
   ]);
-  t.match(shellCall('cat ../project-2/x', workspace).actions[1], { inside: false });
+  matches(t, shellCall('cat ../project-2/x', workspace).actions[1], { inside: false });
 });
 
 t.test('file contents are replaced with their size and hash', async (t) => {
@@ -142,7 +143,7 @@ t.test('a command beyond a limit is rejected with advice', async (t) => {
     [`cat /${'a/'.repeat(3_000)}`, /a path is longer/],
   ];
   for (const [command, message] of cases) {
-    const error = t.throws(() => shellCall(command, workspace), message);
+    const error = throwsWith(t, () => shellCall(command, workspace), message);
     t.type(error, UnusableCall);
   }
   t.equal(decide(`cat > a <<EOF\n${'line\n'.repeat(100_000)}EOF`), 'allow', 'a large file is fine');

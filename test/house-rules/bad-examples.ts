@@ -23,13 +23,13 @@ const sizes: RuleExamples[] = [
   {
     rule: 'function-length',
     bad: [
-      src(`function long() {\n${many(61, '  work();')}}\n`),
-      src(`const long = () => {\n${many(61, '  work();')}};\n`),
-      [testFile(`t.test('long', () => {\n${many(61, '  work();')}});\n`)],
-      src(`class Long {\n  method() {\n${many(61, '    work();')}  }\n}\n`),
+      src(`function long() {\n${many(71, '  work();')}}\n`),
+      src(`const long = () => {\n${many(71, '  work();')}};\n`),
+      [testFile(`t.test('long', () => {\n${many(71, '  work();')}});\n`)],
+      src(`class Long {\n  method() {\n${many(71, '    work();')}  }\n}\n`),
     ],
     good: [
-      src(`function short() {\n${many(60, '  work();')}}\n`),
+      src(`function short() {\n${many(70, '  work();')}}\n`),
       src(`const list = () => [\n${many(200, '  1,')}];\n`),
       [testFile(`function suite() {\n${many(40, "  t.test('x', () => {\n  work();\n  });")}}\n`)],
     ],
@@ -279,6 +279,20 @@ const tests: RuleExamples[] = [
     rule: 'test-names-are-sentences',
     bad: [[testFile("t.test('works', () => {});")], [testFile("test('two words', () => {});")]],
     good: [[testFile("t.test('a spent token is refused', () => {});")]],
+  },
+  {
+    rule: 'exact-matches',
+    bad: [
+      [testFile('t.match(result, { late: [] });')],
+      [testFile("t.match(status, 'compliant');")],
+      [testFile('t.has(result, expected);')],
+      [testFile("await t.rejects(call, { code: 'ok' });")],
+    ],
+    good: [
+      [testFile('matches(t, result, { late: [] });')],
+      [testFile('t.match(text, /^ready/); t.match(text, containing(name));')],
+      [testFile("t.throws(read, RangeError); await t.rejects(call, 'it is rejected');")],
+    ],
   },
   {
     rule: 'no-file-timeouts',

@@ -1,6 +1,13 @@
-/** House rules about tests: unique names that are sentences, and no timeouts of their own. */
+/** House rules about tests: unique names that are sentences, exact assertions, and no timeouts. */
 import ts from 'typescript';
-import { lineOf, type SourceUnit, type TreeRule, type UnitRule, walk } from './source.js';
+import {
+  lineOf,
+  type SourceUnit,
+  type TreeRule,
+  type UnitRule,
+  type Violation,
+  walk,
+} from './source.js';
 
 interface NamedTest {
   readonly name: string;
@@ -85,6 +92,39 @@ const noFileTimeouts: UnitRule = {
           })),
 };
 
-export const testNameRules: readonly UnitRule[] = [testNamesAreSentences, noFileTimeouts];
+/** tap's assertions that compare their second argument loosely. */
+const LOOSE = /(^|\.)t\.(match\w*|has|hasStrict|notHas\w*|resolveMatch|rejects|throws)$/;
+
+/** Whether tap compares this argument as a reader expects. */
+function isUnambiguous(method: string, pattern: ts.Expression): boolean {
+  const text = pattern.getText();
+  if (ts.isRegularExpressionLiteral(pattern) || /^(new RegExp|containing)\(/.test(text))
+    return true;
+  // These two also take an error class, or the assertion's own message.
+  const isMessage = ts.isStringLiteralLike(pattern) || ts.isTemplateExpression(pattern);
+  return /(rejects|throws)$/.test(method) && (isMessage || /^\w*Error$/.test(text));
+}
+
+const exactMatches: UnitRule = {
+  name: 'exact-matches',
+  check: (unit) => {
+    const found: Violation[] = [];
+    walk(unit.tree, (node) => {
+      if (!ts.isCallExpression(node) || !ts.isPropertyAccessExpression(node.expression)) return;
+      const pattern = node.arguments[1];
+      const method = node.expression.getText();
+      if (pattern === undefined || !LOOSE.test(method) || isUnambiguous(method, pattern)) return;
+      const message = `${method} compares loosely: use test/fixtures/match.ts`;
+      found.push({ path: unit.path, line: lineOf(unit, node), message });
+    });
+    return found;
+  },
+};
+
+export const testNameRules: readonly UnitRule[] = [
+  testNamesAreSentences,
+  noFileTimeouts,
+  exactMatches,
+];
 
 export const testNameTreeRules: readonly TreeRule[] = [uniqueTestNames];

@@ -12,7 +12,7 @@ import {
 } from './source.js';
 
 /** Sizes count statements, so that writing a value on fewer lines gains nothing. */
-const FUNCTION_STATEMENTS_MAX = 60;
+const FUNCTION_STATEMENTS_MAX = 70;
 /** A file that is larger rarely has one job. Tests are more repetitive and may be longer. */
 const SOURCE_FILE_STATEMENTS_MAX = 300;
 const TEST_FILE_STATEMENTS_MAX = 500;

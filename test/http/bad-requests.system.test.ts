@@ -16,6 +16,7 @@ import {
   secretsIn,
   startFront,
 } from '../fixtures/http/http-front.js';
+import { matches } from '../fixtures/match.js';
 import { credentialFor, goodBody, pathOf } from './fixtures/http-bodies.js';
 
 const needsToken = (route: Route): boolean => needsCredential(route.callers);
@@ -55,7 +56,12 @@ t.test('an unsupported method gets 405 with the allowed methods', async (t) => {
       const response = await call(front.url, method, pathOf({ path }, 'x'), {
         bearer: ADMIN_TOKEN,
       });
-      t.match(response, { status: 405, json: { code: 'method_not_allowed' } }, `${method} ${path}`);
+      matches(
+        t,
+        response,
+        { status: 405, json: { code: 'method_not_allowed' } },
+        `${method} ${path}`,
+      );
       t.equal(response.headers['allow'], allow.join(', '));
     }
   }
@@ -83,7 +89,7 @@ t.test('an unknown path gets 404, with or without a credential', async (t) => {
   for (const path of paths) {
     for (const sent of [{}, { bearer: ADMIN_TOKEN }]) {
       const response = await call(front.url, 'GET', path, sent);
-      t.match(response, { status: 404, json: { code: 'route_unknown' } }, path);
+      matches(t, response, { status: 404, json: { code: 'route_unknown' } }, path);
     }
   }
 });
@@ -138,7 +144,7 @@ t.test('a duplicate of a single-valued header is rejected', async (t) => {
           `Content-Length: ${text.length}\r\n\r\n${text}`,
       );
       t.match(response.text, /^HTTP\/1\.1 400 /, `${route.operationId}: ${twice.slice(0, 20)}`);
-      t.match(response.text, '"headers_invalid"');
+      matches(t, response.text, '"headers_invalid"');
     }
   }
   t.equal(front.actor.calls.length, 0);
@@ -215,12 +221,12 @@ t.test('JSON of the wrong shape gets 422, naming the field but not the value', a
     for (const body of ['null', 'true', '7', '"halo"', '[]', '[{}]', deep]) {
       const response = await send(front, route, { body, ...JSON_TYPE });
       assertDocumented(t, route, response, 'validation_failed');
-      t.match(response.json.errors, [{ in: 'body', pointer: '' }]);
+      matches(t, response.json.errors, [{ in: 'body', pointer: '' }]);
     }
     const good = goodBody(route) as Record<string, unknown>;
     const unknown = await send(front, route, { body: { ...good, evil: CREDENTIAL } });
     assertDocumented(t, route, unknown, 'validation_failed');
-    t.match(unknown.json.errors, [{ in: 'body', pointer: '/evil' }]);
+    matches(t, unknown.json.errors, [{ in: 'body', pointer: '/evil' }]);
     const odd = await send(front, route, { body: { ...good, [CREDENTIAL]: 1 } });
     assertDocumented(t, route, odd, 'validation_failed');
     const shape = route.body?.struct.schema as Readonly<Record<string, Struct<unknown, unknown>>>;
@@ -235,13 +241,13 @@ t.test('JSON of the wrong shape gets 422, naming the field but not the value', a
         if (value === true && route.operationId === 'requireDirectory') continue;
         const response = await send(front, route, { body: { ...good, [key]: value } });
         assertDocumented(t, route, response, 'validation_failed');
-        t.match(response.json.errors, [{ in: 'body', pointer: `/${key}` }], key);
+        matches(t, response.json.errors, [{ in: 'body', pointer: `/${key}` }], key);
       }
       const { [key]: _, ...rest } = good;
       if (isOptional(shape[key] as Struct<unknown, unknown>)) continue;
       const missing = await send(front, route, { body: rest });
       assertDocumented(t, route, missing, 'validation_failed');
-      t.match(missing.json.errors, [{ pointer: `/${key}`, detail: /^is missing/ }]);
+      matches(t, missing.json.errors, [{ pointer: `/${key}`, detail: /^is missing/ }]);
     }
   }
   t.equal(front.actor.calls.length, 0);
@@ -302,7 +308,7 @@ t.test('a body over the limit gets 413, however its length is declared', async (
     ]) {
       const response = await rawRequest(front.port, head + rest);
       t.match(response.text, /^HTTP\/1\.1 413 /, `${route.operationId} ${rest.slice(0, 40)}`);
-      t.match(response.text, '"body_too_large"');
+      matches(t, response.text, '"body_too_large"');
     }
     const fits = await send(front, route, { body: padded(limit), ...JSON_TYPE });
     t.not(fits.status, 413, 'exactly the limit is read');
@@ -329,7 +335,7 @@ t.test('badly encoded paths and queries get 400', async (t) => {
       const [, parameter = 'id'] =
         /\{(jti|key|ref|lease|digest|name|user|run)\}/.exec(route.path) ?? [];
       const pointer = `/${parameter}`;
-      t.match(response.json.errors, [{ in: 'path', pointer }]);
+      matches(t, response.json.errors, [{ in: 'path', pointer }]);
     }
   }
   const list = ROUTES.find(({ operationId }) => operationId === 'listDevices') as Route;
@@ -355,6 +361,6 @@ t.test('badly encoded paths and queries get 400', async (t) => {
   ]) {
     const answer = await query(text);
     assertDocumented(t, list, answer, 'validation_failed');
-    t.match(answer.json.errors, [{ in: 'query' }], text);
+    matches(t, answer.json.errors, [{ in: 'query' }], text);
   }
 });

@@ -9,6 +9,7 @@ import { defineRoute } from '../../src/http/routes/route.js';
 import { fields, name } from '../../src/http/schema/schema.js';
 import { call } from '../fixtures/http/http-client.js';
 import { startFront } from '../fixtures/http/http-front.js';
+import { matches, throwsWith } from '../fixtures/match.js';
 
 t.test('cookies are read as browsers and proxies send them', (t) => {
   const cookies = cookiesIn([
@@ -35,9 +36,9 @@ t.test('HTML is served only if Accept prefers it to JSON', (t) => {
   }
   const odd = { type: '', title: '<b>', status: 400, code: 'c', requestId: '"&', retryable: false };
   const { text, headers } = problemPage(odd, { href: '/a?b="&c', text: "it's" });
-  t.match(text, '<h1>&lt;b&gt;</h1>');
-  t.match(text, '<a href="/a?b=&quot;&amp;c">it&#39;s</a>');
-  t.match(headers['content-security-policy'], "default-src 'none'");
+  matches(t, text, '<h1>&lt;b&gt;</h1>');
+  matches(t, text, '<a href="/a?b=&quot;&amp;c">it&#39;s</a>');
+  matches(t, headers['content-security-policy'], "default-src 'none'");
   t.end();
 });
 
@@ -47,7 +48,7 @@ t.test('a URL in a query is read with or without encoding', (t) => {
   t.same(read('to=/a&e=f'), { to: '/a', e: 'f' });
   t.same(read('e=%26&to=/a?b=%26&b=d&to=e'), { e: '&', to: '/a?b=%26&b=d&to=e' });
   t.same(read('auto=/a?b'), { auto: '/a?b' });
-  t.throws(() => read('e=1&e=2&to=/a?b'), { message: httpProblems.url_invalid.code });
+  throwsWith(t, () => read('e=1&e=2&to=/a?b'), { message: httpProblems.url_invalid.code });
   t.end();
 });
 
@@ -78,7 +79,7 @@ t.test('a form route parses its body and can set several cookies', async (t) => 
     call(front.url, 'POST', '/form', { headers: { 'content-type': contentType }, body });
   const { status, headers, text } = await send('other=1&a=x%20y', `${type};charset=UTF-8`);
   t.equal(status, 303);
-  t.match(headers, { location: '/x y', 'set-cookie': ['c=1', 'd=2'], 'content-length': '0' });
+  matches(t, headers, { location: '/x y', 'set-cookie': ['c=1', 'd=2'], 'content-length': '0' });
   t.notOk('content-type' in headers);
   t.equal(text, '');
   for (const [body, contentType, code] of [

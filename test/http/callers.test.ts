@@ -12,6 +12,7 @@ import {
   SESSIONS,
   startFront,
 } from '../fixtures/http/http-front.js';
+import { matches } from '../fixtures/match.js';
 
 function route(name: string, callers: Route['callers'], dialect?: Dialect): Route {
   return defineRoute({
@@ -75,13 +76,13 @@ t.test('a dialect formats the errors of its own route only', async (t) => {
   const routes = [route('other', ['gateway'], dialect), route('usual', ['gateway'])];
   const front = await startFront({ routes });
   t.teardown(() => front.close());
-  t.match(await call(front.url, 'GET', '/other'), {
+  matches(t, await call(front.url, 'GET', '/other'), {
     status: 400,
     headers: { 'content-type': 'application/json' },
     json: { error: 'credential_missing' },
   });
   t.strictSame((await call(front.url, 'PUT', '/other')).json, { error: 'method_not_allowed' });
-  t.match(await call(front.url, 'GET', '/usual'), {
+  matches(t, await call(front.url, 'GET', '/usual'), {
     status: 401,
     json: { code: 'credential_missing' },
   });

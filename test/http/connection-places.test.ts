@@ -6,6 +6,7 @@ import { type Clock, systemClock } from '../../src/runtime/time/clock.js';
 import { connectionShare } from '../../src/server/connection-share.js';
 import { call, rawRequest } from '../fixtures/http/http-client.js';
 import { CapturedLog, type Front, startFront, until } from '../fixtures/http/http-front.js';
+import { matches } from '../fixtures/match.js';
 
 const CONNECTIONS_MAX = 20;
 const HEALTH = 'GET /healthz HTTP/1.1\r\nHost: a\r\n\r\n';
@@ -85,10 +86,10 @@ t.test('at the limit it stops accepting until there is capacity, and logs once',
   const lines = () =>
     front.log.lines.filter(({ connectionsMax }) => connectionsMax === CONNECTIONS_MAX);
   const logged = () => lines().filter(({ level }) => level !== 'debug');
-  t.match(logged(), [{ level: 'warn', message: /Open-file limit reached/ }]);
+  matches(t, logged(), [{ level: 'warn', message: /Open-file limit reached/ }]);
   pass(11_000);
   await until(() => logged().length === 2);
-  t.match(logged(), [{}, { level: 'info', failures: 2 }]);
+  matches(t, logged(), [{}, { level: 'info', failures: 2 }]);
 });
 
 t.test('a server that stops during a pause does not listen again', async (t) => {
@@ -108,7 +109,7 @@ t.test('the limit is divided among threads, and logged if it is low', async (t) 
   t.equal(connectionShare(file, threads, log, 1_048_576), 524_240);
   t.strictSame(log.lines, []);
   t.equal(connectionShare(file, threads, log, 1_024), 464);
-  t.match(log.lines, [{ level: 'warn', openFilesMax: 1_024, connectionsMax: 928 }]);
+  matches(t, log.lines, [{ level: 'warn', openFilesMax: 1_024, connectionsMax: 928 }]);
   const database = { kind: 'postgres', connectionsMax: 100 } as const;
   const postgres = { backend: { ...database, urlFile: '', directUrlFile: null } };
   const options = postgres as unknown as Parameters<typeof connectionShare>[0];

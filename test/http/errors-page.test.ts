@@ -3,6 +3,7 @@ import t from 'tap';
 import { allProblems } from '../../src/server/routes.js';
 import { call } from '../fixtures/http/http-client.js';
 import { startFront } from '../fixtures/http/http-front.js';
+import { matches } from '../fixtures/match.js';
 
 t.test('the type of each problem links to its anchor on the errors page', async (t) => {
   const front = await startFront();
@@ -10,7 +11,7 @@ t.test('the type of each problem links to its anchor on the errors page', async 
   const rejected = await call(front.url, 'GET', '/nowhere');
   const { pathname, hash } = new URL(rejected.json.type, front.url);
   const page = await call(front.url, 'GET', pathname);
-  t.match(page, { status: 200, headers: { 'content-type': 'text/html; charset=utf-8' } });
+  matches(t, page, { status: 200, headers: { 'content-type': 'text/html; charset=utf-8' } });
   t.ok(page.text.includes(`<h2 id="${hash.slice(1)}">`));
   const missing = [...allProblems().keys()].filter((code) => !page.text.includes(`id="${code}"`));
   t.strictSame(missing, []);

@@ -17,6 +17,7 @@ import {
   startFront,
   until,
 } from '../fixtures/http/http-front.js';
+import { matches } from '../fixtures/match.js';
 
 const CHECK = '/api/v1/budgets/spend/check';
 const BODY = { subject: 'ann', amount: 3 };
@@ -66,7 +67,7 @@ t.test('a second check skips the token lookup and gets the same response', async
   const second = await check(front, { headers });
   t.equal(front.gateways.calls.length, 1);
   t.equal(second.headers['x-request-id'], 'r-1');
-  t.match(second.headers, { ratelimit: /a=6/, 'content-type': 'application/json' });
+  matches(t, second.headers, { ratelimit: /a=6/, 'content-type': 'application/json' });
   const [one, other] = [first, second].map(({ headers: { date: _, ...rest }, status, text }) => {
     return { rest, status, text };
   });
@@ -74,7 +75,7 @@ t.test('a second check skips the token lookup and gets the same response', async
   const [firstPayload, again] = front.budgets.calls.map(({ payload }) => payload);
   const tokenFields = { gatewayToken: digestOf(GATEWAY_TOKEN) };
   t.strictSame(again, { ...(firstPayload as object), gateway: GATEWAY_ID, ...tokenFields });
-  t.match(counted(front), { requests: [{ status: 200, count: 2 }], inFlight: 0 });
+  matches(t, counted(front), { requests: [{ status: 200, count: 2 }], inFlight: 0 });
   t.strictSame(front.log.lines, [], 'successes log at debug only');
 });
 
@@ -85,7 +86,7 @@ t.test('a slow first call is not stale, since its actor verifies the token', asy
   await pause(1_100);
   front.budgets.last('check')?.sink.answered(CHECKED, 0);
   t.equal((await response).status, 200);
-  t.match(front.budgets.calls, [{ payload: { gatewayToken: digestOf(GATEWAY_TOKEN) } }]);
+  matches(t, front.budgets.calls, [{ payload: { gatewayToken: digestOf(GATEWAY_TOKEN) } }]);
 });
 
 const fails =
@@ -140,8 +141,8 @@ function lines({ log }: Front): unknown[] {
 
 t.test('a replaced token is evicted from the cache', async (t) => {
   const front = await start(t, fails('token_unknown'));
-  t.match(await check(front), { status: 401, json: { code: 'token_unknown' } });
-  t.match(front.limiter.calls, [{ payload: { class: 'gateway' } }]);
+  matches(t, await check(front), { status: 401, json: { code: 'token_unknown' } });
+  matches(t, front.limiter.calls, [{ payload: { class: 'gateway' } }]);
   front.budgets.respond = () => ({ answer: CHECKED });
   t.equal((await check(front)).status, 200);
   t.equal(front.gateways.calls.length, 2, 'the token is looked up again');
@@ -166,11 +167,11 @@ t.test('a body may arrive in pieces, and its client may disconnect', async (t) =
   await until(() => counted(front).inFlight === 1);
   socket.write('ect":"ann"}');
   await until(() => front.budgets.calls.length === 2);
-  t.match(front.budgets.last('check')?.payload, { subject: 'ann', amount: 1 });
+  matches(t, front.budgets.last('check')?.payload, { subject: 'ann', amount: 1 });
   t.equal(counted(front).inFlight, 1);
   socket.resetAndDestroy();
   await until(() => counted(front).inFlight === 0);
-  t.match(front.log.lines, [{ code: 'aborted', status: 0, client: '127.0.0.1' }]);
+  matches(t, front.log.lines, [{ code: 'aborted', status: 0, client: '127.0.0.1' }]);
   front.budgets.last('check')?.sink.answered(CHECKED, 0);
   t.equal(front.server.snapshot().aborted, 1);
 });
@@ -182,6 +183,6 @@ t.test('a response during a drain closes its connection', async (t) => {
   front.server.stopAccepting();
   const drained = front.server.drain(5_000);
   front.budgets.last('check')?.sink.answered(CHECKED, 0);
-  t.match(await response, { status: 200, headers: { connection: 'close' } });
+  matches(t, await response, { status: 200, headers: { connection: 'close' } });
   await drained;
 });

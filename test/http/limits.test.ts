@@ -11,6 +11,7 @@ import {
   until,
 } from '../fixtures/http/http-front.js';
 import { PushFront } from '../fixtures/http/push-front.js';
+import { matches } from '../fixtures/match.js';
 
 /** The limit for request line and headers (docs/operations/reverse-proxy.md). */
 const HEAD_BYTES_MAX = 16 * 1024;
@@ -113,9 +114,9 @@ t.test('a body of 64 KB is read, by length and in chunks; one byte more is 413',
     const whole = `${bytes.toString(16)}\r\n${body}\r\n`;
     const end = '0\r\n\r\n';
     const withLength = [`${head}Content-Length: ${bytes}\r\n\r\n`, body];
-    t.match(await inPieces(port, withLength), status, `${bytes} bytes by length`);
-    t.match(await inPieces(port, [chunked, whole, end]), status, `${bytes} bytes in one chunk`);
-    t.match(await inPieces(port, [chunked, ...chunks, end]), status, `${bytes} bytes in chunks`);
+    matches(t, await inPieces(port, withLength), status, `${bytes} bytes by length`);
+    matches(t, await inPieces(port, [chunked, whole, end]), status, `${bytes} bytes in one chunk`);
+    matches(t, await inPieces(port, [chunked, ...chunks, end]), status, `${bytes} bytes in chunks`);
   }
 });
 
@@ -129,7 +130,7 @@ t.test('idempotency keys are limited to 255 characters, and request IDs to 128',
       headers: { 'idempotency-key': key },
     });
   t.equal((await mint('k'.repeat(255))).status, 201);
-  t.match(await mint('k'.repeat(256)), { status: 400, json: { code: 'headers_invalid' } });
+  matches(t, await mint('k'.repeat(256)), { status: 400, json: { code: 'headers_invalid' } });
   const named = async (id: string): Promise<string | undefined> =>
     (await call(front.url, 'GET', '/healthz', { headers: { 'x-request-id': id } })).headers[
       'x-request-id'

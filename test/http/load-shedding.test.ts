@@ -28,6 +28,7 @@ import {
   SESSIONS,
   startFront,
 } from '../fixtures/http/http-front.js';
+import { matches } from '../fixtures/match.js';
 
 const AUTH = '/api/v1/auth/device';
 const DEVICE = `/api/v1/devices/${DEVICE_ID}`;
@@ -126,8 +127,8 @@ t.test('a long iteration with many requests rejects the rest immediately', async
   const { front, clock } = await start(t);
   const callCount = front.actor.calls.length;
   const rejected = await exhaustAllowance(front, clock);
-  t.match(rejected.json, { status: 503, code: 'overloaded', retryable: true });
-  t.match(rejected.headers, {
+  matches(t, rejected.json, { status: 503, code: 'overloaded', retryable: true });
+  matches(t, rejected.headers, {
     'content-type': 'application/problem+json',
     'cache-control': 'no-store',
     'retry-after': /^\d+$/,
@@ -199,9 +200,9 @@ t.test('requests that can end an overload, and health checks, are not shed', asy
     t.equal((await call(front.url, 'GET', path)).status, 200, path);
   }
   const listed = await call(front.url, 'GET', DEVICE, { bearer: ADMIN_TOKEN });
-  t.match(listed, { status: 503, json: { code: 'overloaded' } }, 'reads are shed');
+  matches(t, listed, { status: 503, json: { code: 'overloaded' } }, 'reads are shed');
   const head = await call(front.url, 'HEAD', AUTH, { bearer: CREDENTIAL });
-  t.match(head, { status: 200, text: '' }, 'HEAD has no fast path');
+  matches(t, head, { status: 200, text: '' }, 'HEAD has no fast path');
 });
 
 t.test('shed requests are counted individually and logged in aggregate', async (t) => {
@@ -212,23 +213,24 @@ t.test('shed requests are counted individually and logged in aggregate', async (
   await call(front.url, 'GET', DEVICE, { bearer: ADMIN_TOKEN });
   const body = { token: freshSecret('enroll'), name: 'laptop', platform: 'linux' };
   const enrolling = await call(front.url, 'POST', '/api/v1/enroll', { body });
-  t.match(enrolling, { status: 503, json: { code: 'overloaded' } }, 'enrollment is shed');
+  matches(t, enrolling, { status: 503, json: { code: 'overloaded' } }, 'enrollment is shed');
   const { requests, failures, inFlight } = front.server.snapshot();
   const shed = requests.filter(({ status }) => status === 503);
   t.equal(
     shed.reduce((sum, { count }) => sum + count, 0),
     23,
   );
-  t.match(
+  matches(
+    t,
     failures.filter(({ count }) => count > 0),
     [{ code: 'overloaded', count: 23 }],
   );
   t.equal(inFlight, 0);
   const lines = (): unknown[] => front.log.lines.filter(({ level }) => level === 'warn');
-  t.match(lines(), [{ refused: 1 }], 'logged immediately');
+  matches(t, lines(), [{ refused: 1 }], 'logged immediately');
   clock.move(1_500);
   await authenticate(front);
-  t.match(lines(), [{ refused: 1 }, { refused: 23 }], 'the others a second later');
+  matches(t, lines(), [{ refused: 1 }, { refused: 23 }], 'the others a second later');
   t.equal(front.log.lines.filter(({ status }) => status === 503).length, 0, 'no per-request log');
 });
 

@@ -7,6 +7,7 @@ import { ActorMetrics, type ActorSnapshot } from '../../src/runtime/actors/actor
 import { type Log, silentLog } from '../../src/runtime/log/log.js';
 import { call, rawRequest } from '../fixtures/http/http-client.js';
 import { ADMIN_TOKEN, CREDENTIAL, startFront } from '../fixtures/http/http-front.js';
+import { matches } from '../fixtures/match.js';
 
 interface Metric {
   readonly type: string;
@@ -52,7 +53,7 @@ async function scrape(snapshot: () => MetricsSnapshot): Promise<Map<string, Metr
   try {
     const response = await call(listener.url, 'GET', '/metrics');
     t.equal(response.status, 200);
-    t.match(response.headers['content-type'], 'text/plain');
+    matches(t, response.headers['content-type'], 'text/plain');
     return parsed(response.text);
   } finally {
     await listener.close();
@@ -159,12 +160,12 @@ t.test('the listener serves one path, and a failed scrape gets 503', async (t) =
   };
   const listener = await MetricsListener.open(where, failing, log);
   t.teardown(() => listener.close());
-  t.match(await call(listener.url, 'GET', '/metrics?x=1'), { status: 503 });
-  t.match(lines, [{ fields: { error: /no snapshot/ }, message: 'Failed to collect metrics.' }]);
+  matches(t, await call(listener.url, 'GET', '/metrics?x=1'), { status: 503 });
+  matches(t, lines, [{ fields: { error: /no snapshot/ }, message: 'Failed to collect metrics.' }]);
   for (const path of ['/metrics/', '/healthz', '/x']) {
-    t.match(await call(listener.url, 'GET', path), { status: 404, text: '' }, path);
+    matches(t, await call(listener.url, 'GET', path), { status: 404, text: '' }, path);
   }
-  t.match(await call(listener.url, 'POST', '/metrics'), {
+  matches(t, await call(listener.url, 'POST', '/metrics'), {
     status: 405,
     headers: { allow: 'GET, HEAD' },
   });

@@ -3,6 +3,7 @@ import { connect } from 'node:net';
 import t, { type Test } from 'tap';
 import { rawRequest } from '../fixtures/http/http-client.js';
 import { ADMIN_TOKEN, type Front, IS_PORTABLE, startFront } from '../fixtures/http/http-front.js';
+import { matches } from '../fixtures/match.js';
 
 const HEAD = `GET /api/v1/devices HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer ${ADMIN_TOKEN}\r\n`;
 
@@ -44,12 +45,12 @@ t.test('a half-closed client gets a delayed response only on the portable server
 
 t.test('an empty line before a request is accepted only by the portable server', async (t) => {
   const response = await responseTo(await start(t), `\r\n${HEAD}\r\n`);
-  t.match(response, IS_PORTABLE ? /^HTTP\/1\.1 200 / : /^HTTP\/1\.1 505 /);
+  matches(t, response, IS_PORTABLE ? /^HTTP\/1\.1 200 / : /^HTTP\/1\.1 505 /);
 });
 
 t.test('HTTP/1.0 is served only by the portable server, which then closes', async (t) => {
   const response = await responseTo(await start(t), 'GET /healthz HTTP/1.0\r\n\r\n');
-  t.match(response, IS_PORTABLE ? /^HTTP\/1\.1 200 .*connection: close/is : /^HTTP\/1\.1 505 /);
+  matches(t, response, IS_PORTABLE ? /^HTTP\/1\.1 200 .*connection: close/is : /^HTTP\/1\.1 505 /);
 });
 
 t.test('100 Continue is sent for Expect in any letter case', async (t) => {

@@ -14,6 +14,7 @@ import type { Problem } from '../../src/runtime/problem.js';
 import { AUTHENTICATIONS, allProblems, ROUTES } from '../../src/server/routes.js';
 import { call } from '../fixtures/http/http-client.js';
 import { ADMIN_TOKEN, CREDENTIAL, startFront } from '../fixtures/http/http-front.js';
+import { matches } from '../fixtures/match.js';
 import { ScriptedSessions } from '../fixtures/mocks/sessions.js';
 import { credentialFor, goodBody, pathOf } from './fixtures/http-bodies.js';
 
@@ -112,7 +113,7 @@ const document = openApiDocument(
 
 t.test('the document has the structure of OpenAPI 3.1', (t) => {
   t.match(document.openapi, /^3\.1\.\d+$/);
-  t.match(document.info, { title: String, version: '1.2.3', license: { name: 'Apache-2.0' } });
+  matches(t, document.info, { title: String, version: '1.2.3', license: { name: 'Apache-2.0' } });
   const operationIds = new Set<string>();
   for (const [path, item] of Object.entries<Json>(document.paths)) {
     t.match(path, /^\/[\w{}/.-]*$/, 'a path begins with a slash');
@@ -172,7 +173,7 @@ t.test('every route and each of its error codes is documented', (t) => {
     }
     t.equal(operation.requestBody !== undefined, route.body !== undefined);
   }
-  t.match(document.paths['/api/v1/kill-list/stream'].get, {
+  matches(t, document.paths['/api/v1/kill-list/stream'].get, {
     security: [{ gateway: [] }],
     parameters: [{ name: 'since', in: 'query', required: false }],
     responses: { 101: { description: String }, 426: { 'x-halo-codes': ['upgrade_required'] } },
@@ -238,7 +239,7 @@ t.test('responses match their declared struct and JSON Schema', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const served = await call(front.url, 'GET', '/openapi.json');
-  t.match(served.json, { openapi: /^3\.1/, info: { version: '0.0.0' } });
+  matches(t, served.json, { openapi: /^3\.1/, info: { version: '0.0.0' } });
   t.same(served.json.paths, JSON.parse(JSON.stringify(document.paths)), 'the served paths match');
   const isJson = ({ answers: [first] }: Route): boolean =>
     first?.body !== undefined && first.mediaType === undefined;

@@ -18,6 +18,7 @@ import { canonicalUser } from '../../src/policy/request/user-name.js';
 import { seededRandom } from '../../src/runtime/random.js';
 import { systemClock } from '../../src/runtime/time/clock.js';
 import { ROUTES } from '../../src/server/routes.js';
+import { throwsWith } from '../fixtures/match.js';
 
 t.test('canonicalizing a user name is idempotent', (t) => {
   for (const [given, canonical] of [
@@ -107,7 +108,7 @@ t.test('behind trusted proxies, the client is the rightmost untrusted hop', (t) 
   const many = `203.0.113.7${', 10.1.1.1'.repeat(40)}`;
   t.equal(addresses.of(PROXY, { ...none, xForwardedFor: many }), '10.1.1.1', 'bounded');
   for (const wrong of ['x', '10.0.0.0/33', '::/129', '10.0.0.0/-1', '', '300.1.1.1']) {
-    t.throws(() => new ClientAddresses([wrong]), {
+    throwsWith(t, () => new ClientAddresses([wrong]), {
       message: `not an IP address or CIDR range: ${wrong}`,
     });
   }
@@ -223,7 +224,7 @@ t.test('JSON that is valid and unambiguous is read as JSON.parse reads it', (t) 
     t.same(parseJsonBody(Buffer.from(`\ufeff${text}\r\n`)), JSON.parse(text), 'with BOM and CRLF');
   }
   for (const text of ['{"a":1,"a":1}', '[[{"x":[],"x":[]}]]', '{"a":1 , "\\u0061" : 2}']) {
-    t.throws(() => parseJsonBody(Buffer.from(text)), { message: 'body_invalid_json' }, text);
+    throwsWith(t, () => parseJsonBody(Buffer.from(text)), { message: 'body_invalid_json' }, text);
   }
   t.end();
 });

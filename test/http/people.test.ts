@@ -26,6 +26,7 @@ import {
   startFront,
   USER,
 } from '../fixtures/http/http-front.js';
+import { matches } from '../fixtures/match.js';
 import { goodBody, pathOf } from './fixtures/http-bodies.js';
 
 /** The roles that satisfy each role in a route's list of callers. */
@@ -89,7 +90,7 @@ t.test('each route allows exactly its roles, by session or by token', async (t) 
           );
         } else {
           const detail = `This operation requires the role ${roles[0]}.`;
-          t.match(response, { status: 403, json: { code: 'role_missing', detail } }, what);
+          matches(t, response, { status: 403, json: { code: 'role_missing', detail } }, what);
         }
       }
     }
@@ -103,7 +104,8 @@ t.test('the OpenAPI document names the role that each route needs', (t) => {
     // The last entry of each scheme carries the role.
     const schemes: object = Object.assign({}, ...paths[path][method.toLowerCase()].security);
     const needed = allowedRoles(callers)?.slice(0, 1);
-    t.match(
+    matches(
+      t,
       { admin: undefined, session: undefined, ...schemes },
       { admin: needed, session: needed ?? (callers.includes('session') ? [] : undefined) },
       operationId,
@@ -118,7 +120,7 @@ t.test('no route changes anything for a page of another site', async (t) => {
   for (const route of CHANGING) {
     const headers = { cookie: cookieOf('admin'), 'sec-fetch-site': 'cross-site' };
     const response = await send(front, route, headers);
-    t.match(response, { status: 403, json: { code: 'cross_site_request' } }, route.operationId);
+    matches(t, response, { status: 403, json: { code: 'cross_site_request' } }, route.operationId);
   }
   t.ok(CHANGING.length > 20);
   t.equal(front.actor.calls.length + front.gateways.calls.length, 0);
@@ -200,15 +202,16 @@ t.test('an invalid session gets its own error and is not rate limited', async (t
   };
   const good = SESSIONS.get('admin') ?? '';
   const over = { status: 401, json: { code: 'session_over', detail: /Sign in again/ } };
-  t.match(await getDevice(freshSecret('session')), over, 'an ended session');
-  t.match(await getDevice(NEIGHBOR_SECRET), over, 'a sibling-host secret');
-  t.match(
+  matches(t, await getDevice(freshSecret('session')), over, 'an ended session');
+  matches(t, await getDevice(NEIGHBOR_SECRET), over, 'a sibling-host secret');
+  matches(
+    t,
     await getDevice(''),
     { status: 401, json: { code: 'credential_missing' } },
     'a cleared cookie',
   );
   for (const odd of ['x', good.slice(0, -1), freshSecret('access'), ADMIN_TOKEN]) {
-    t.match(await getDevice(odd), over, 'a malformed cookie');
+    matches(t, await getDevice(odd), over, 'a malformed cookie');
   }
   const fails = [
     ['user_killed', 403],
@@ -219,12 +222,12 @@ t.test('an invalid session gets its own error and is not rate limited', async (t
   for (const [code, status] of fails) {
     answer = { answer: failure(code) };
     const rejected = await getDevice(good);
-    t.match(rejected, { status, json: { code } }, code);
+    matches(t, rejected, { status, json: { code } }, code);
     t.notOk('set-cookie' in rejected.headers, 'the cookie stays');
   }
   const person = { id: 'ses_1', user: USER, groups: [], roles: ROLES, isNeighbor: false };
   answer = { answer: packPerson(person), freshSinceMs: systemClock.monotonicMs() - 1_100 };
-  t.match(await getDevice(good), { status: 503, json: { code: 'stale' } });
+  matches(t, await getDevice(good), { status: 503, json: { code: 'stale' } });
   t.equal(front.limiter.calls.length, 0, 'no failed attempt is counted');
 });
 
@@ -248,12 +251,12 @@ t.test('an actor can distinguish a user from an admin token of the same name', a
   const keyed = { 'idempotency-key': 'k' };
   await revoke(front, { ...OWN_PAGE, ...keyed });
   const person = { type: 'user', id: USER };
-  t.match(front.actor.last('revoke')?.payload, {
+  matches(t, front.actor.last('revoke')?.payload, {
     by: person,
     idempotency: { principal: `user:${USER}` },
   });
   await revoke(front, { authorization: `Bearer ${token}`, ...keyed });
-  t.match(front.actor.last('revoke')?.payload, {
+  matches(t, front.actor.last('revoke')?.payload, {
     by: { ...ROOT, id: USER },
     idempotency: { principal: `admin:${USER}` },
   });
@@ -261,9 +264,9 @@ t.test('an actor can distinguish a user from an admin token of the same name', a
   const headers = { ...OWN_PAGE, ...keyed, cookie: cookieOf('admin') };
   const deprovisioning = { headers, body: { reason: 'left' } };
   const out = await call(front.url, 'POST', '/api/v1/users/bob/deprovision', deprovisioning);
-  t.match(out, { status: 200, json: { by: USER } }, 'responses have only the name');
+  matches(t, out, { status: 200, json: { by: USER } }, 'responses have only the name');
   await call(front.url, 'POST', rotate, { headers });
-  t.match(front.actor.last('rotate')?.payload, {
+  matches(t, front.actor.last('rotate')?.payload, {
     caller: { kind: 'admin', by: person },
     idempotency: { principal: `user:${USER}` },
   });

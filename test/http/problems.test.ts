@@ -12,6 +12,7 @@ import { RUNTIME_CODES } from '../../src/runtime/failure.js';
 import { type Problem, problemError, problemFailure, problems } from '../../src/runtime/problem.js';
 import { AUTHENTICATIONS, allProblems, ROUTES } from '../../src/server/routes.js';
 import { STORE_CODES } from '../../src/storage/store-error.js';
+import { matches } from '../fixtures/match.js';
 
 const catalog = allProblems();
 const all = [...catalog.values()];
@@ -23,7 +24,7 @@ t.test('docs/reference/errors.md has every problem; `npm run errors-page` writes
   );
   const page = readFileSync('docs/reference/errors.md', 'utf8');
   t.equal(page, errorsPage(page));
-  for (const { code } of all) t.match(page, `\n### ${code}\n`);
+  for (const { code } of all) matches(t, page, `\n### ${code}\n`);
 });
 
 t.test('every problem that a module declares is listed by a route', async (t) => {
@@ -100,7 +101,7 @@ t.test('an error uses its problem’s detail unless it is given its own', (t) =>
     },
   });
   t.same(problemFailure(full), { failure: 'full', detail: 'Full.', retryAfterSeconds: 2 });
-  t.match(problemError(full, 'All 7 are taken.'), {
+  matches(t, problemError(full, 'All 7 are taken.'), {
     code: 'full',
     message: 'All 7 are taken.',
     retryAfterSeconds: 2,
@@ -136,7 +137,7 @@ t.test('a 401 has a Bearer challenge, and no error is cacheable', (t) => {
 t.test('an error response has the RFC 9457 members and Halos’ extensions', (t) => {
   for (const problem of all) {
     const { code, title, status, retryAfterSeconds } = problem;
-    t.match(problemDetails(problem, 'r-1'), {
+    matches(t, problemDetails(problem, 'r-1'), {
       type: `/docs/errors#${code}`,
       title,
       status,

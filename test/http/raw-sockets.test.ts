@@ -14,6 +14,7 @@ import {
   startFront,
   until,
 } from '../fixtures/http/http-front.js';
+import { matches } from '../fixtures/match.js';
 
 const AUTH = `Authorization: Bearer ${CREDENTIAL}`;
 const PATH = '/api/v1/auth/device';
@@ -74,7 +75,7 @@ t.test('malformed requests are rejected or time out, and the server survives', a
     t.equal((await call(front.url, 'GET', '/healthz')).status, 200, `${what}: still healthy`);
   });
   await Promise.all(waiting);
-  t.match(front.server.snapshot(), { inFlight: 0 });
+  matches(t, front.server.snapshot(), { inFlight: 0 });
   t.equal(front.actor.calls.length, SERVED.length);
 });
 

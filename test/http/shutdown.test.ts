@@ -11,6 +11,7 @@ import {
   startFront,
   until,
 } from '../fixtures/http/http-front.js';
+import { matches, rejectsWith } from '../fixtures/match.js';
 
 const get = (path: string, bearer: string): string =>
   `GET ${path} HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer ${bearer}\r\n\r\n`;
@@ -40,16 +41,16 @@ function open(port: number): Connection {
 t.test('readiness is reported with its reasons, and health never depends on it', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
-  t.match(await call(front.url, 'GET', '/readyz'), { status: 200, json: { status: 'ready' } });
+  matches(t, await call(front.url, 'GET', '/readyz'), { status: 200, json: { status: 'ready' } });
   front.server.setReadiness({ ready: false, reasons: ['storage is not writable'] });
   const response = await call(front.url, 'GET', '/readyz');
-  t.match(response, {
+  matches(t, response, {
     status: 503,
     headers: { 'retry-after': '1', 'content-type': 'application/problem+json' },
     json: { code: 'not_ready', reasons: ['storage is not writable'], retryable: true },
   });
-  t.match(await call(front.url, 'HEAD', '/readyz'), { status: 503, text: '' });
-  t.match(await call(front.url, 'GET', '/healthz'), { status: 200, json: { status: 'ok' } });
+  matches(t, await call(front.url, 'HEAD', '/readyz'), { status: 503, text: '' });
+  matches(t, await call(front.url, 'GET', '/healthz'), { status: 200, json: { status: 'ok' } });
   front.server.setReadiness({ ready: true, reasons: [] });
   t.equal((await call(front.url, 'GET', '/readyz')).status, 200);
 });
@@ -57,7 +58,7 @@ t.test('readiness is reported with its reasons, and health never depends on it',
 t.test('a server is not ready until its readiness is set', async (t) => {
   const front = await startFront({ readiness: 'untold' });
   t.teardown(() => front.close());
-  t.match(await call(front.url, 'GET', '/readyz'), {
+  matches(t, await call(front.url, 'GET', '/readyz'), {
     status: 503,
     json: { reasons: ['starting'] },
   });
@@ -112,7 +113,7 @@ t.test('requests in flight complete before their connections close', async (t) =
   await until(() => waiting.every(({ text }) => text().includes('\r\n\r\n')));
   for (const connection of waiting) {
     t.match(connection.text(), /^HTTP\/1\.1 200 OK/);
-    t.match(connection.text().toLowerCase(), 'connection: close');
+    matches(t, connection.text().toLowerCase(), 'connection: close');
   }
   await until(() => waiting.slice(0, 2).every((connection) => connection.isClosed()));
   front.server.close();
@@ -147,7 +148,7 @@ t.test('a request that races the start of a drain is served before closing', asy
   await until(() => kept.every((connection) => connection.isClosed()));
   for (const { text } of kept.slice(0, 2)) {
     t.match(text(), /HTTP\/1\.1 200 OK.*HTTP\/1\.1 200 OK/s);
-    t.match(text().toLowerCase(), 'connection: close');
+    matches(t, text().toLowerCase(), 'connection: close');
   }
   t.notMatch(
     kept[2]?.text().toLowerCase(),
@@ -194,7 +195,7 @@ t.test('new connections are refused after stopAccepting', async (t) => {
   t.teardown(() => front.close());
   front.server.stopAccepting();
   front.server.stopAccepting();
-  await t.rejects(call(front.url, 'GET', '/healthz'), { code: 'ECONNREFUSED' });
+  await rejectsWith(t, call(front.url, 'GET', '/healthz'), { code: 'ECONNREFUSED' });
 });
 
 t.test('close is idempotent, and listen can be called only once', async (t) => {
@@ -211,7 +212,7 @@ t.test('close is idempotent, and listen can be called only once', async (t) => {
 t.test('an address in use causes an error that names it', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
-  await t.rejects(startFront({ options: { port: front.port } }), {
+  await rejectsWith(t, startFront({ options: { port: front.port } }), {
     message: `cannot listen on 127.0.0.1:${front.port}`,
   });
   await t.rejects(startFront({ options: { trustedProxies: ['10.0.0.0/33'] } }), /10\.0\.0\.0\/33/);
@@ -233,6 +234,6 @@ t.test('a mutation is carried out even if its client disconnects', async (t) => 
   await until(() => front.server.snapshot().inFlight === 0);
   front.actor.calls[0]?.sink.answered({ failure: 'overloaded' }, 0);
   await until(() => front.log.lines.length === 1);
-  t.match(front.log.lines, [{ code: 'aborted', status: 0, method: 'POST' }]);
-  t.match(front.server.snapshot(), { aborted: 1 });
+  matches(t, front.log.lines, [{ code: 'aborted', status: 0, method: 'POST' }]);
+  matches(t, front.server.snapshot(), { aborted: 1 });
 });

@@ -5,6 +5,7 @@ import { ChurnFleet, faultOf } from '../../load/data/churn-fleet.js';
 import type { LoadDevice } from '../../load/data/devices.js';
 import type { ChurnJob, ChurnResult } from '../../load/generators/churn-process.js';
 import { runJob } from '../../load/generators/job-process.js';
+import { matches } from '../fixtures/match.js';
 
 /** Several times more than a run revokes, so some stay active even if enrollments are slow. */
 const devices: LoadDevice[] = Array.from({ length: 100 }, (_, index) => ({
@@ -45,10 +46,10 @@ t.test('every replica is checked for changes that another has acknowledged', asy
   fleet.revoking(known);
   t.same(fleet.liveDevices, [devices[0]], 'no other device is revoked');
   fleet.wasRevoked(known);
-  t.match(fleet.nextPendingCheck(), { known, replica: 0 });
-  t.match(fleet.nextPendingCheck(), { known, replica: 1 });
+  matches(t, fleet.nextPendingCheck(), { known, replica: 0 });
+  matches(t, fleet.nextPendingCheck(), { known, replica: 1 });
   fleet.wasEnrolled(devices[7]!, 1);
-  t.match(fleet.nextPendingCheck(), { known: { device: devices[7] }, replica: 0 });
+  matches(t, fleet.nextPendingCheck(), { known: { device: devices[7] }, replica: 0 });
   t.equal(fleet.nextPendingCheck(), undefined);
   t.same(fleet.liveDevices, [devices[0], devices[7]]);
   t.same(fleet.revoked, [known.device]);
@@ -142,17 +143,17 @@ async function churnOnce(t: Test, server: ToyServer, timing: typeof TIMING): Pro
 
 t.test('a correct server passes the churn run', async (t) => {
   const result = await churn(t, 'nothing');
-  t.match(result, { wrong: 0, firstWrong: '', unavailable: 0, broken: 0 });
+  matches(t, result, { wrong: 0, firstWrong: '', unavailable: 0, broken: 0 });
   t.ok(result.sent >= DUE, `${result.sent} sent`);
   for (const kind of KINDS) t.ok(result.kinds[kind], kind);
   t.ok(result.revoked.length > 0 && result.live.length > 0);
 });
 
 t.test('a server that forgets revocations or enrollments is detected', async (t) => {
-  t.match(await churn(t, 'revocations'), {
+  matches(t, await churn(t, 'revocations'), {
     firstWrong: /just revoked: A revoked device got 200/,
   });
-  t.match(await churn(t, 'enrollments'), {
+  matches(t, await churn(t, 'enrollments'), {
     firstWrong: /An active device got 401/,
   });
 });

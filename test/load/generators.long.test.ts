@@ -13,6 +13,7 @@ import { AutocannonGenerator } from '../../load/generators/generator-autocannon.
 import { WrkGenerator } from '../../load/generators/generator-wrk.js';
 import { LatencyHistogram } from '../../load/report/statistics.js';
 import { reportMissing } from '../fixtures/installed.js';
+import { matches } from '../fixtures/match.js';
 
 const CONNECTIONS = 8;
 /** Usually yields thousands of responses. wrk rounds it up to one second. */
@@ -144,7 +145,7 @@ function checkGenerator(name: string, make: (t: Test) => Generator): void {
     const generator = make(t);
     const { result, durationMs, seen } = await runForLongEnough(t, generator);
     const [left, right] = seen;
-    t.match(result, { errors: 0, wrong: 0, firstWrong: '' });
+    matches(t, result, { errors: 0, wrong: 0, firstWrong: '' });
     t.ok(result.answered > RESPONSES_MIN, `${result.answered} answers`);
     const { elapsedMs } = result;
     t.ok(elapsedMs > 0.8 * durationMs && elapsedMs < durationMs + 5_000, `took ${elapsedMs} ms`);
@@ -155,7 +156,7 @@ function checkGenerator(name: string, make: (t: Test) => Generator): void {
     t.equal(new Set([...left.credentials, ...right.credentials]).size, answers.length);
     t.ok(latencyOf(result).count >= result.answered);
     const again = await generator.run(job((await serve(t)).url));
-    t.match(again, { errors: 0, wrong: 0 }, 'a second job counts from zero');
+    matches(t, again, { errors: 0, wrong: 0 }, 'a second job counts from zero');
   });
 
   const faults: readonly (readonly [what: string, fault: Fault])[] = [

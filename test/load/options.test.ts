@@ -1,6 +1,7 @@
 import t from 'tap';
 import { parseLoadOptions } from '../../load/harness/options.js';
 import { PROFILES } from '../../load/harness/profile-list.js';
+import { matches } from '../fixtures/match.js';
 
 function silently<Result>(act: () => Result): { result: Result; output: string } {
   const { write: out } = process.stdout;
@@ -109,7 +110,7 @@ t.test('load help lists every option and is not an error', async (t) => {
   const { result, output } = silently(() => parseLoadOptions(['--help']));
   t.same(result, { kind: 'help' });
   for (const option of ['--backend', '--replicas', '--rate', '--duration', '--devices', '--json']) {
-    t.match(output, option);
+    matches(t, output, option);
   }
 });
 
@@ -120,17 +121,17 @@ t.test('help, --list and the unknown-profile error name every profile', async (t
   const help = silently(() => parseLoadOptions(['--help'])).output;
   const wrong = silently(() => parseLoadOptions(['device-typo'])).output;
   for (const { name, summary } of PROFILES) {
-    t.match(list.output, `${name} `);
-    t.match(list.output, summary);
-    t.match(help, summary);
-    t.match(wrong, name);
+    matches(t, list.output, `${name} `);
+    matches(t, list.output, summary);
+    matches(t, help, summary);
+    matches(t, wrong, name);
   }
 });
 
 t.test('profiles with connections or a fixed rate have their own defaults', async (t) => {
-  t.match(parseLoadOptions(['idle-streams']), { options: { streams: 10_000, replicas: 1 } });
-  t.match(parseLoadOptions(['kill-fanout', '--streams', '7']), { options: { streams: 7 } });
-  t.match(parseLoadOptions(['device-auth-churn']), {
+  matches(t, parseLoadOptions(['idle-streams']), { options: { streams: 10_000, replicas: 1 } });
+  matches(t, parseLoadOptions(['kill-fanout', '--streams', '7']), { options: { streams: 7 } });
+  matches(t, parseLoadOptions(['device-auth-churn']), {
     options: { rate: 5_000, replicas: 2, backend: 'postgres' },
   });
 });

@@ -10,6 +10,7 @@ import {
   treeCpuMs,
   usageOf,
 } from '../../load/harness/process-usage.js';
+import { throwsWith } from '../fixtures/match.js';
 
 /** Spawns a process that burns `cpuMs` of CPU time, reports that, and waits to be killed. */
 function spinner(cpuMs: number, command = process.execPath): ReturnType<typeof spawn> {
@@ -60,5 +61,5 @@ t.test('measuring an exited process throws', async (t) => {
   await once(child.stdout!, 'data');
   child.kill('SIGKILL');
   await once(child, 'exit');
-  t.throws(() => usageOf(child.pid!), { code: 'ENOENT' });
+  throwsWith(t, () => usageOf(child.pid!), { code: 'ENOENT' });
 });

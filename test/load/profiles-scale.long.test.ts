@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import t from 'tap';
+import { matches } from '../fixtures/match.js';
 import { checkedReport, folder, run } from './fixtures/load-run.js';
 
 t.test('the cost of a large directory at start-up is measured', async (t) => {
@@ -58,7 +59,7 @@ t.test('idle connections and mass reconnection are measured', async (t) => {
     '--json',
     json,
   );
-  t.match(checkedReport(t, idle, json).facts, { streams: 60 });
+  matches(t, checkedReport(t, idle, json).facts, { streams: 60 });
   const storm = await run(
     directory,
     'reconnect-storm',

@@ -11,6 +11,7 @@ import {
   reportText,
   verdict,
 } from '../../load/report/report.js';
+import { matches, throwsWith } from '../fixtures/match.js';
 
 const options: LoadOptions = {
   profile: 'device-auth',
@@ -167,10 +168,10 @@ t.test('the report fits the line width and does not identify the machine', async
     'enroll',
     'FAILED',
   ]) {
-    t.match(text, wanted);
+    matches(t, text, wanted);
   }
-  t.match(text, 'first incorrect response from halos: status 500');
-  t.match(text, 'somethingPerSecond: 123456');
+  matches(t, text, 'first incorrect response from halos: status 500');
+  matches(t, text, 'somethingPerSecond: 123456');
   t.same(Object.keys(report.machine).sort(), [
     'architecture',
     'cores',
@@ -192,7 +193,7 @@ t.test('actor overhead is the CPU time of Halos minus that of the lookup baselin
     measured('fastify-pg', 60),
   ];
   const ratios = deviceAuthRatios(all);
-  t.match(ratios, { cpuOfBare: 2, cpuOfLookUp: 1.25, hopAndCatchUpUs: 2 });
+  matches(t, ratios, { cpuOfBare: 2, cpuOfLookUp: 1.25, hopAndCatchUpUs: 2 });
 });
 
 t.test('fsync latency is measured on a temporary file', async (t) => {
@@ -200,5 +201,5 @@ t.test('fsync latency is measured on a temporary file', async (t) => {
   const { p50Ms, p99Ms } = fsyncTimes(directory);
   t.ok(p50Ms > 0 && p99Ms >= p50Ms && p99Ms < 60_000, `${p50Ms} ms, p99 ${p99Ms} ms`);
   t.same(readdirSync(directory), []);
-  t.throws(() => fsyncTimes(`${directory}/absent`), { code: 'ENOENT' });
+  throwsWith(t, () => fsyncTimes(`${directory}/absent`), { code: 'ENOENT' });
 });

@@ -7,6 +7,7 @@ import { acceptPolicy } from '../../src/policy/policy.js';
 import { checkPolicy } from '../../src/policy/validation/check-policy.js';
 import { readPolicyDirectory } from '../../src/server/policy/policy-directory.js';
 import { SETTINGS_FILES } from '../../src/server/policy/settings-files.js';
+import { matches, rejectsWith } from '../fixtures/match.js';
 import { policyFiles } from '../fixtures/policy-files.js';
 
 function directory(t: Test): string {
@@ -24,7 +25,7 @@ t.test('only regular files are read, and others with policy names are rejected',
   t.strictSame(names, ['agents.cedar', 'halos.yaml', 'schema.cedarschema']);
   const odd = join(policy, 'odd.cedar');
   const refused = async (message: RegExp): Promise<void> => {
-    await t.rejects(readPolicyDirectory(policy), { message });
+    await rejectsWith(t, readPolicyDirectory(policy), { message });
     rmSync(odd, { recursive: true });
   };
   symlinkSync('/etc/passwd', odd);
@@ -48,7 +49,9 @@ t.test('CR line endings are normalized, and invalid UTF-8 is reported', async (t
   const file = 'schema.cedarschema';
   const { issues, ready } = checkPolicy(files);
   t.equal(ready, undefined);
-  t.match(issues, [{ severity: 'error', code: 'file_invalid', file, line: 2, message: /UTF-8/ }]);
+  matches(t, issues, [
+    { severity: 'error', code: 'file_invalid', file, line: 2, message: /UTF-8/ },
+  ]);
   t.equal(issues.length, 1, 'no follow-on errors');
 });
 
@@ -132,12 +135,14 @@ t.test('file size, file count and total size are limited', async (t) => {
   const policy = join(directory(t), 'policy');
   const large = join(policy, 'large.cedar');
   writeFileSync(large, '/'.repeat(1_048_577));
-  await t.rejects(readPolicyDirectory(policy), { message: /^large\.cedar is larger than 1048576/ });
+  await rejectsWith(t, readPolicyDirectory(policy), {
+    message: /^large\.cedar is larger than 1048576/,
+  });
   rmSync(large);
   for (let i = 0; i < 4; i += 1) writeFileSync(join(policy, `${i}.cedar`), '/'.repeat(1_048_576));
-  await t.rejects(readPolicyDirectory(policy), { message: /is larger than 4194304 bytes$/ });
+  await rejectsWith(t, readPolicyDirectory(policy), { message: /is larger than 4194304 bytes$/ });
   for (let i = 0; i < 1_000; i += 1) writeFileSync(join(policy, `${i}.cedar`), '');
-  await t.rejects(readPolicyDirectory(policy), { message: /has more than 1000 files$/ });
+  await rejectsWith(t, readPolicyDirectory(policy), { message: /has more than 1000 files$/ });
 });
 
 t.test('a symlink swap during a read yields all old or all new files', async (t) => {
@@ -159,7 +164,7 @@ t.test('a symlink swap during a read yields all old or all new files', async (t)
     t.equal(texts.size, 1, [...texts].join());
   }
   rmSync(link);
-  await t.rejects(readPolicyDirectory(link), { message: /cannot be found$/ });
+  await rejectsWith(t, readPolicyDirectory(link), { message: /cannot be found$/ });
 });
 
 t.test('a Kubernetes volume is read through its symlinks', async (t) => {
@@ -190,7 +195,7 @@ t.test('an error in a settings file has a specific message and position', async 
     const { issues } = acceptPolicy([{ name: 'budgets.yaml', text }], SETTINGS_FILES);
     const [{ line, column, message } = { line: 0, column: 0, message: '' }] = issues;
     t.equal(issues.length, 1, text);
-    t.match(message, expectedMessage);
+    matches(t, message, expectedMessage);
     t.equal(`${line}:${column}`, place, text);
   }
   for (const text of ['budgets:\n  - {name:a}\n', 'budgets:\n  - {name:\u00a0a}\n']) {
@@ -201,5 +206,5 @@ t.test('an error in a settings file has a specific message and position', async 
     [{ name: 'budgets.yaml', text: 'budgets:\u00a0\n  - {name: a}\n' }],
     SETTINGS_FILES,
   );
-  t.match(pasted.issues, [{ line: 1, message: /no-break space/ }]);
+  matches(t, pasted.issues, [{ line: 1, message: /no-break space/ }]);
 });

@@ -8,6 +8,7 @@ import type { PolicyIssue } from '../../src/policy/validation/issue.js';
 import { silentLog } from '../../src/runtime/log/log.js';
 import { SETTINGS_FILES } from '../../src/server/policy/settings-files.js';
 import { readShadowConfig } from '../../src/shadow/config.js';
+import { matches } from '../fixtures/match.js';
 
 function read(name: string, text: string): { settings: any; issues: string[] } {
   const issues: PolicyIssue[] = [];
@@ -43,7 +44,7 @@ t.test('a file that only grants access can be commented out entirely', (t) => {
     ] as const) {
       t.strictSame(read(name, text), { ...read(name, spelledOut), issues: [] }, name);
     }
-    t.match(read('budgets.yaml', text).issues, [/has no content/], 'limits are not dropped');
+    matches(t, read('budgets.yaml', text).issues, [/has no content/], 'limits are not dropped');
   }
   t.end();
 });

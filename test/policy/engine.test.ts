@@ -6,6 +6,7 @@ import { CONDITION_DEPTH_MAX } from '../../src/policy/analysis/depth.js';
 import { ENGINE_PERIOD_MS } from '../../src/policy/engine/restarting-engine.js';
 import { openPolicy } from '../../src/policy/policy.js';
 import { type CheckedPolicy, checkPolicy } from '../../src/policy/validation/check-policy.js';
+import { matches } from '../fixtures/match.js';
 import { policyFiles } from '../fixtures/policy-files.js';
 import type { ThreadRequest, ThreadResults } from './fixtures/deciding-thread.js';
 
@@ -52,7 +53,7 @@ const REPEATING: Readonly<Record<string, (levels: number) => string>> = {
 t.test('a condition with exponential evaluation cost is rejected', async (t) => {
   for (const [name, condition] of Object.entries(REPEATING)) {
     t.not(checked(condition(5)).ready, undefined, name);
-    t.match(checked(condition(12)).issues, [{ code: 'too_deep', file: 'x.cedar' }], name);
+    matches(t, checked(condition(12)).issues, [{ code: 'too_deep', file: 'x.cedar' }], name);
   }
 });
 
@@ -69,7 +70,7 @@ t.test('a condition at the depth limit is evaluated, and a deeper one is rejecte
     t.equal(policy?.decide(request, gateway).decision, 'allow', name);
     const deeper = checked(condition(CONDITION_DEPTH_MAX - beside + 1));
     t.equal(deeper.ready, undefined, name);
-    t.match(deeper.issues, [{ code: 'too_deep', file: 'x.cedar', line: 2, column: 3 }], name);
+    matches(t, deeper.issues, [{ code: 'too_deep', file: 'x.cedar', line: 2, column: 3 }], name);
   }
 });
 

@@ -3,6 +3,7 @@ import t from 'tap';
 import { acceptPolicy, type Policy } from '../../src/policy/policy.js';
 import type { PolicyRequest } from '../../src/policy/request/request.js';
 import { policyDigest } from '../../src/policy/validation/check-policy.js';
+import { matches } from '../fixtures/match.js';
 import { HALOS, POLICIES, policyFiles, SCHEMA } from '../fixtures/policy-files.js';
 
 const gateway = { type: 'gateway', id: 'gw_1' };
@@ -242,7 +243,7 @@ t.test('annotations are ignored, except for near misses of @approval', async (t)
   ]) {
     const { policy, issues } = outcomeWith(`@${name}("required")`);
     t.notOk(policy, name);
-    t.match(issues[0]?.message, `@${name} does not request approval: use @approval("required")`);
+    matches(t, issues[0]?.message, `@${name} does not request approval: use @approval("required")`);
   }
 });
 
@@ -569,11 +570,11 @@ t.test('a policy that would crash the engine is rejected without affecting other
     `${many('if principal == Agent::"a" then true else ')}false`,
   ]) {
     const found = errors({ 'x.cedar': `\n${permit(condition)}` });
-    t.match(found, [/^too_deep x\.cedar:[12]:1$/]);
+    matches(t, found, [/^too_deep x\.cedar:[12]:1$/]);
     t.equal(one.decide(request(), gateway).decision, 'allow', 'the accepted policy still works');
   }
   const deepSchema = `entity Tool { a: ${many('Set<')}Long${many('>')} };`;
-  t.match(errors({ 'schema.cedarschema': deepSchema }), [/^too_deep schema/]);
+  matches(t, errors({ 'schema.cedarschema': deepSchema }), [/^too_deep schema/]);
   const list = many('Agent::"a"', ', ');
   t.equal(accepted({ 'x.cedar': permit(`principal in [${list}]`) }).policies, 5, 'a long list');
 });

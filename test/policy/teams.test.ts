@@ -8,6 +8,7 @@ import { YamlReader } from '../../src/config/yaml-reader.js';
 import { teamsFile, teamsWith } from '../../src/policy/files/teams-file.js';
 import { acceptPolicy } from '../../src/policy/policy.js';
 import type { PolicyIssue } from '../../src/policy/validation/issue.js';
+import { matches } from '../fixtures/match.js';
 
 const PERMIT = 'permit (principal is User, action, resource);';
 const TEAMS = 'teams:\n  - {name: a, users: [Ann]}\n  - {name: b, groups: [g], agents: [bot]}';
@@ -29,15 +30,17 @@ t.test('a caller has every matching team, in file order', async (t) => {
 });
 
 t.test('invalid settings name the file, the line and the cause', async (t) => {
-  t.match(read(`${TEAMS}\n  - {name: A, users: [x]}`).issues, [/^teams.yaml:4 duplicate/]);
-  t.match(read(`${TEAMS}\n  - {name: c, user: [x]}`).issues, [/^teams.yaml:4 .*user/]);
+  matches(t, read(`${TEAMS}\n  - {name: A, users: [x]}`).issues, [/^teams.yaml:4 duplicate/]);
+  matches(t, read(`${TEAMS}\n  - {name: c, user: [x]}`).issues, [/^teams.yaml:4 .*user/]);
   for (const members of [
     'users: ["a@x, b@x"]',
     'users: ["*@x"]',
     'groups: ["g "]',
     'agents: ["Agent::a"]',
   ]) {
-    t.match(read(`${TEAMS}\n  - {name: c, ${members}}`).issues, [/^teams.yaml:4 .*match nobody/]);
+    matches(t, read(`${TEAMS}\n  - {name: c, ${members}}`).issues, [
+      /^teams.yaml:4 .*match nobody/,
+    ]);
   }
   for (const [fields, cause] of [
     ['per: team, teamLimits: {c: 1}', 'has no team c'],
@@ -47,7 +50,7 @@ t.test('invalid settings name the file, the line and the cause', async (t) => {
     ['per: team, subjects: user', 'contradicts'],
     ['per: group', 'per'],
   ] as const) {
-    t.match(read(TEAMS, fields).issues, [new RegExp(`^budgets.yaml:2 .*${cause}`)], fields);
+    matches(t, read(TEAMS, fields).issues, [new RegExp(`^budgets.yaml:2 .*${cause}`)], fields);
   }
 });
 

@@ -11,6 +11,7 @@ import { fingerprintPolicyDirectory } from '../../src/server/policy/policy-direc
 import { checkDirectory } from '../../src/server/policy/policy-tasks.js';
 import { PolicyWatch, policyPool } from '../../src/server/policy/policy-watch.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
+import { matches } from '../fixtures/match.js';
 import { POLICIES, policyFiles } from '../fixtures/policy-files.js';
 import { quickEnough } from '../fixtures/quick-enough.js';
 
@@ -101,7 +102,7 @@ t.test('files are loaded only after they and any temporary copies stop changing'
   t.equal(await pollAfter(REST_MS), undefined, 'reported once');
   writeFileSync(join(path, 'agents.cedar'), '');
   t.equal(await pollAfter(0), undefined);
-  t.match(await pollAfter(REST_MS), {
+  matches(t, await pollAfter(REST_MS), {
     policy: undefined,
     issues: [{ code: 'file_invalid', file: 'agents.cedar', message: /empty/ }],
   });
@@ -110,7 +111,7 @@ t.test('files are loaded only after they and any temporary copies stop changing'
   t.ok((await pollAfter(REST_MS))?.policy, 'the previous policy is accepted again');
   write([{ name: 'forbids.CEDAR', text: 'forbid (principal, action, resource);' }]);
   t.equal(await pollAfter(0), undefined);
-  t.match(await pollAfter(REST_MS), {
+  matches(t, await pollAfter(REST_MS), {
     policy: undefined,
     issues: [{ file: 'forbids.CEDAR', message: /move it to forbids\.cedar$/ }],
   });
@@ -146,7 +147,7 @@ t.test('a stopped worker pool is reported as the reason, and retried later', asy
   write(policyFiles());
   await pollAfter(0);
   const message = /^the policy could not be validated: ./;
-  t.match(await pollAfter(REST_MS), { policy: undefined, issues: [{ file: '.', message }] });
+  matches(t, await pollAfter(REST_MS), { policy: undefined, issues: [{ file: '.', message }] });
   pool = working;
   t.equal(await pollAfter(LATER_MS - 1), undefined, 'not twice a second');
   t.ok((await pollAfter(1))?.policy);
@@ -159,7 +160,7 @@ t.test('a validation that times out is aborted, and the next policy is validated
   write(manyEntities());
   await pollAfter(0);
   const message = 'the policy could not be validated: validation timed out';
-  t.match(await pollAfter(REST_MS), { policy: undefined, issues: [{ message }] });
+  matches(t, await pollAfter(REST_MS), { policy: undefined, issues: [{ message }] });
   deadlineMs = LATER_MS;
   write(policyFiles());
   await pollAfter(0);

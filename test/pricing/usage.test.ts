@@ -2,6 +2,7 @@
 import fc from 'fast-check';
 import t from 'tap';
 import { type Dialect, readUsage, readUsageObject, UsageReader } from '../../src/pricing/usage.js';
+import { matches } from '../fixtures/match.js';
 
 const none = { input: 0, cacheRead: 0, cacheWrite: 0, cacheWrite1h: 0, output: 0 };
 const chat = (usage: unknown) => readUsage('openai', { choices: [{ message: {} }], usage });
@@ -87,7 +88,7 @@ t.test('zeros, nulls and invalid counts mean that usage is missing', async (t) =
 
 t.test('running counts in a streamed chat are final only after the last choice', async (t) => {
   const running = chunk({ prompt_tokens: 20, completion_tokens: 1 });
-  t.match(streamed('openai', running), { isFinal: false, usage: { output: 1 } });
+  matches(t, streamed('openai', running), { isFinal: false, usage: { output: 1 } });
   const last = { choices: [], usage: { prompt_tokens: 20, completion_tokens: 9 } };
   const zeros = chunk({ prompt_tokens: 0, completion_tokens: 0 });
   const reader = streamed('openai', running, chunk(null, 'stop'), last, zeros);
@@ -124,7 +125,7 @@ t.test('Anthropic cache counts may repeat, arrive late or exceed their breakdown
       { type: 'message', ...first },
     ],
   };
-  t.has(after(extras).usage, {
+  matches(t, after(extras).usage, {
     ...expected,
     input: 1005,
     output: 109,

@@ -10,6 +10,7 @@ import { delay } from '../../src/runtime/time/clock.js';
 import { StoreError } from '../../src/storage/store-error.js';
 import type { StorageTypes } from '../../src/writes/storage-types.js';
 import { CapturedLog } from '../fixtures/http/http-front.js';
+import { matches } from '../fixtures/match.js';
 import { callActor, Gate, openToy } from '../fixtures/replicas/toy-actor.js';
 import { ModelDatabase } from '../simulation/model/model-database.js';
 import { ModelStore } from '../simulation/model/model-store.js';
@@ -88,7 +89,7 @@ t.test('a commit is not repeated when its broadcast fails', async (t) => {
     },
   });
   failing = true;
-  t.match(await ask('say', 'one', 'two'), [
+  matches(t, await ask('say', 'one', 'two'), [
     { failure: 'outcome_unknown' },
     { failure: 'outcome_unknown' },
   ]);
@@ -106,7 +107,7 @@ t.test('scheduled work runs serially in the write queue and reports failures', a
   t.equal(commits(), 5, 'with each round of background work');
   const warnings = log.lines.filter(({ level }) => level === 'warn');
   t.equal(warnings.length, 5);
-  t.match(warnings[0], { kind: 'say', message: /scheduled write/ });
+  matches(t, warnings[0], { kind: 'say', message: /scheduled write/ });
   Object.assign(faults, { commit: undefined, slowMs: 2_500 });
   await clock.advance(5_000);
   t.same(await ask('all', 0), ['due']);

@@ -10,6 +10,7 @@ import type {
 } from '../../src/runtime/actors/protocol.js';
 import { systemClock } from '../../src/runtime/time/clock.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
+import { matches } from '../fixtures/match.js';
 import { callActor, Gate, openToy, type Toy, until } from '../fixtures/replicas/toy-actor.js';
 import { SimulatedClock } from '../simulation/simulated-clock.js';
 
@@ -73,7 +74,7 @@ t.test('identical queries in one iteration are sent once and share the response'
   const lost = [ask(), ask()];
   channel.sendNow();
   channel.detach();
-  t.match(await Promise.all(lost), [
+  matches(t, await Promise.all(lost), [
     { failure: 'actor_restarted' },
     { failure: 'actor_restarted' },
   ]);
@@ -146,10 +147,11 @@ t.test('a closed port fails reads, and leaves sent writes with an unknown outcom
   await until(() => toy.events.includes('write 1'));
   const unsent = callActor(ref, 'write', 2);
   channel.detach();
-  t.match(await read, { failure: 'actor_restarted' });
-  t.match(await write, { failure: 'outcome_unknown' });
-  t.match(await unsent, { failure: 'actor_restarted' }, 'never sent');
-  t.match(
+  matches(t, await read, { failure: 'actor_restarted' });
+  matches(t, await write, { failure: 'outcome_unknown' });
+  matches(t, await unsent, { failure: 'actor_restarted' }, 'never sent');
+  matches(
+    t,
     await callActor(ref, 'read', 2),
     { failure: 'actor_restarted' },
     'new calls are rejected',
@@ -171,7 +173,7 @@ t.test('a request to an unresponsive actor thread fails at its deadline', async 
   await clock.runUntil(() => false, READ_DEADLINE_MS);
   t.same(answers, []);
   await clock.runUntil(() => answers.length === 2, WRITE_DEADLINE_MS);
-  t.match(answers, [{ failure: 'deadline_exceeded' }, { failure: 'outcome_unknown' }]);
+  matches(t, answers, [{ failure: 'deadline_exceeded' }, { failure: 'outcome_unknown' }]);
 });
 
 /** Sends a request, and records whether the response arrived before `ask` returned. */
@@ -192,7 +194,7 @@ t.test('a request that cannot be sent fails asynchronously', async (t) => {
   t.teardown(() => channel.detach());
   const detached = sendAndObserve(channel.ref('toy'));
   await until(() => detached.answer !== undefined);
-  t.match(detached, { early: false, answer: { failure: 'actor_restarted' } });
+  matches(t, detached, { early: false, answer: { failure: 'actor_restarted' } });
   channel.attach({ postMessage: () => undefined, close: () => undefined });
   const ref = channel.ref('toy');
   let lost = 0;
@@ -203,12 +205,17 @@ t.test('a request that cannot be sent fails asynchronously', async (t) => {
   fill(131_072, { operator: false });
   const full = sendAndObserve(ref);
   await until(() => full.answer !== undefined);
-  t.match(full, { early: false, answer: { failure: 'overloaded' } });
+  matches(t, full, { early: false, answer: { failure: 'overloaded' } });
   t.equal(lost, 0);
   fill(1_024, { operator: true });
   const operator = sendAndObserve(ref, { operator: true });
   await until(() => operator.answer !== undefined);
-  t.match(operator, { early: false, answer: { failure: 'overloaded' } }, 'the reserve is limited');
+  matches(
+    t,
+    operator,
+    { early: false, answer: { failure: 'overloaded' } },
+    'the reserve is limited',
+  );
   t.equal(channel.pendingCount, 131_072 + 1_024, 'operators had their reserve');
 });
 
@@ -220,5 +227,5 @@ t.test('a full queue in the same thread rejects asynchronously', async (t) => {
   const rejected = sendAndObserve(toy.ref);
   t.equal(await first, 1);
   await until(() => rejected.answer !== undefined);
-  t.match(rejected, { early: false, answer: { failure: 'overloaded' } });
+  matches(t, rejected, { early: false, answer: { failure: 'overloaded' } });
 });

@@ -1,6 +1,7 @@
 /** The CPU pool runs tasks on other cores, and rejects excess work as overload. */
 import t from 'tap';
 import { openCpuPool } from '../../src/runtime/threads/cpu-pool.js';
+import { rejectsWith } from '../fixtures/match.js';
 
 const TASKS = new URL('../../src/actors/identity/devices/cpu-tasks.js', import.meta.url);
 const FRAGILE = new URL('./fixtures/fragile-tasks.js', import.meta.url);
@@ -28,7 +29,7 @@ t.test('a closed pool rejects new tasks and starts no worker', async (t) => {
   const pool = openCpuPool(TASKS, 1);
   await pool.close();
   const proof = { publicKey: 'x', message: 'm', signature: 'y' };
-  await t.rejects(pool.run('verifyProof', proof), { code: 'actor_restarted' });
+  await rejectsWith(t, pool.run('verifyProof', proof), { code: 'actor_restarted' });
 });
 
 for (const how of ['throw', 'exit']) {
@@ -37,7 +38,10 @@ for (const how of ['throw', 'exit']) {
     t.teardown(() => pool.close());
     process.env['FRAGILE_START'] = how;
     const waiting = [undefined, undefined, new AbortController().signal].map((signal) =>
-      t.rejects(pool.run('double', 1, signal), { code: 'overloaded', message: /could not start/ }),
+      rejectsWith(t, pool.run('double', 1, signal), {
+        code: 'overloaded',
+        message: /could not start/,
+      }),
     );
     await Promise.all(waiting);
     delete process.env['FRAGILE_START'];

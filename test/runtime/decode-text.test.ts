@@ -1,6 +1,7 @@
 /** Text files decode to what their author saw, or are rejected with a line number. */
 import t from 'tap';
 import { decodeText, TextError } from '../../src/runtime/text/decode-text.js';
+import { throwsWith } from '../fixtures/match.js';
 
 const TEXT = 'für\nalle ✓\n\n// end\n';
 
@@ -34,7 +35,9 @@ t.test('ambiguous text is rejected with its line number', async (t) => {
   ];
   for (const [bytes, message] of invalid) {
     t.throws(() => decodeText(bytes), TextError);
-    t.throws(() => decodeText(bytes), { message: new RegExp(`^${message.replace('+', '\\+')}`) });
-    t.throws(() => decodeText(bytes), { message: /^(?!.*hunter2)/ });
+    throwsWith(t, () => decodeText(bytes), {
+      message: new RegExp(`^${message.replace('+', '\\+')}`),
+    });
+    throwsWith(t, () => decodeText(bytes), { message: /^(?!.*hunter2)/ });
   }
 });

@@ -7,6 +7,7 @@ import { LEASE_TTL_MAX_MS, LEASE_TTL_MIN_MS, leaseTiming } from '../../src/runti
 import { seededRandom } from '../../src/runtime/random.js';
 import { STEP_DOWN_PREFIX } from '../../src/storage/lease-table.js';
 import { StoreError } from '../../src/storage/store-error.js';
+import { matches } from '../fixtures/match.js';
 import { ModelDatabase } from '../simulation/model/model-database.js';
 import { SimulatedClock } from '../simulation/simulated-clock.js';
 import { type ElectingOptions, ElectingProcess } from './fixtures/electing-process.js';
@@ -109,9 +110,9 @@ t.test('one of three candidates leads, and keeps its token while it renews', asy
   t.ok(leader.trusted().length === 1, 'it still leads');
   for (const other of world.processes.filter((one) => one !== leader)) {
     t.equal(other.begun.length, 0);
-    t.match(other.elector.inspect(), [{ isLeader: false, holder: 'p0.1', changes: 1 }]);
+    matches(t, other.elector.inspect(), [{ isLeader: false, holder: 'p0.1', changes: 1 }]);
   }
-  t.match(leader.elector.inspect(), [{ isLeader: true, holder: 'p0.1', changes: 1 }]);
+  matches(t, leader.elector.inspect(), [{ isLeader: true, holder: 'p0.1', changes: 1 }]);
 });
 
 t.test('a leader that stops hands over its lease within half a second', async (t) => {

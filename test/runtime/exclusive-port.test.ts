@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import t from 'tap';
 import { listenFailure, proveFreePort } from '../../src/runtime/threads/exclusive-port.js';
+import { matches, rejectsWith } from '../fixtures/match.js';
 
 const HOST = '127.0.0.1';
 
@@ -21,14 +22,14 @@ t.test('a port that is in use is rejected', async (t) => {
   await once(server, 'listening');
   t.teardown(() => server.close());
   const { port } = server.address() as AddressInfo;
-  await t.rejects(proveFreePort(HOST, port), { code: 'port_taken' });
+  await rejectsWith(t, proveFreePort(HOST, port), { code: 'port_taken' });
 });
 
 t.test('a free port that cannot be bound is reported with the reason', async (t) => {
   const message = 'Cannot listen on 192.0.2.1:80: the address is not available on this machine.';
-  await t.rejects(proveFreePort('192.0.2.1', 80), { code: 'port_refused', message });
+  await rejectsWith(t, proveFreePort('192.0.2.1', 80), { code: 'port_refused', message });
   const denied = Object.assign(new Error('no'), { code: 'EACCES' });
-  t.match(listenFailure('listen', { host: HOST, port: 80 }, denied), {
+  matches(t, listenFailure('listen', { host: HOST, port: 80 }, denied), {
     code: 'port_refused',
     message: /permission denied for this port/,
   });

@@ -7,6 +7,7 @@ import t from 'tap';
 import { LogLines } from '../../src/runtime/log/log-lines.js';
 import { systemClock } from '../../src/runtime/time/clock.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
+import { matches } from '../fixtures/match.js';
 import { until } from '../fixtures/replicas/toy-actor.js';
 
 keepAlive(t);
@@ -107,5 +108,5 @@ t.test('a process with an unread pipe runs to the end with its first lines intac
   t.ok(dropped > 5_000 && dropped < 8_000, `${dropped} of two threads, counted together`);
   const bytes = Buffer.alloc(4_096);
   const first = bytes.subarray(0, readSync(pipe, bytes)).toString();
-  t.match(JSON.parse(first.slice(0, first.indexOf('\n'))), { msg: 'A line.' });
+  matches(t, JSON.parse(first.slice(0, first.indexOf('\n'))), { msg: 'A line.' });
 });

@@ -11,6 +11,7 @@ import { Lane, type Message } from '../../src/runtime/actors/lane.js';
 import { CodedError, isFailure } from '../../src/runtime/failure.js';
 import { delay } from '../../src/runtime/time/clock.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
+import { matches } from '../fixtures/match.js';
 import { callActor, Gate, openToy, until } from '../fixtures/replicas/toy-actor.js';
 import { SimulatedClock } from '../simulation/simulated-clock.js';
 
@@ -81,9 +82,9 @@ t.test('a full queue rejects immediately, except for the operator reserve', asyn
   const running = callActor(toy.ref, 'write', 0);
   await until(() => toy.events.includes('write 1'));
   const waiting = [callActor(toy.ref, 'write', 1), callActor(toy.ref, 'write', 2)];
-  t.match(await callActor(toy.ref, 'write', 3), { failure: 'overloaded', retryAfterSeconds: 1 });
+  matches(t, await callActor(toy.ref, 'write', 3), { failure: 'overloaded', retryAfterSeconds: 1 });
   const operator = callActor(toy.ref, 'write', 'kill', { operator: true });
-  t.match(await callActor(toy.ref, 'write', 'kill too', { operator: true }), {
+  matches(t, await callActor(toy.ref, 'write', 'kill too', { operator: true }), {
     failure: 'overloaded',
   });
   gate.open();
@@ -158,7 +159,7 @@ t.test('a request that expires in the queue fails and never runs', async (t) => 
   await clock.runUntil(() => ran.length === 1, 1);
   ask(2);
   await clock.runUntil(() => answers.length === 1, 2 * WRITE_DEADLINE_MS);
-  t.match(answers, [{ failure: 'deadline_exceeded' }]);
+  matches(t, answers, [{ failure: 'deadline_exceeded' }]);
   gate.open();
   ask(3);
   await clock.runUntil(() => answers.length === 3, 1);
@@ -170,14 +171,14 @@ t.test('a write that misses its deadline under the lock counts as expired', asyn
   const toy = await openToy({ write: async () => [DEADLINE_EXCEEDED, 'done'] });
   t.teardown(() => toy.host.close());
   await Promise.all([1, 2].map((payload) => callActor(toy.ref, 'write', payload)));
-  t.match(toy.host.snapshots(), [{ expired: 1 }]);
+  matches(t, toy.host.snapshots(), [{ expired: 1 }]);
 });
 
 t.test('a failed catch-up fails only its own batch', async (t) => {
   const toy = await openToy();
   t.teardown(() => toy.host.close());
   toy.handlers = { refresh: () => Promise.reject(new CodedError('store_unavailable', 'gone')) };
-  t.match(await callActor(toy.ref, 'read', 1), { failure: 'store_unavailable' });
+  matches(t, await callActor(toy.ref, 'read', 1), { failure: 'store_unavailable' });
   toy.handlers = {};
   t.equal(await callActor(toy.ref, 'read', 2), 2);
   t.same(toy.events.filter((event) => event === 'open').length, 1, 'no restart');
@@ -194,8 +195,8 @@ t.test('a bug in a handler fails pending requests and restarts the actor', async
   };
   const answers = await Promise.all(['a', 'bug', 'b'].map((p) => callActor(toy.ref, 'read', p)));
   t.equal(answers[0], 'a', 'responded before the bug');
-  t.match(answers[1], { failure: 'actor_restarted' });
-  t.match(answers[2], { failure: 'actor_restarted' });
+  matches(t, answers[1], { failure: 'actor_restarted' });
+  matches(t, answers[2], { failure: 'actor_restarted' });
   await until(() => toy.events.filter((event) => event === 'open').length === 2);
   await until(() => toy.host.snapshots()[0]!.state === 'running');
   t.equal(await callActor(toy.ref, 'read', 'c'), 'c');
@@ -206,7 +207,7 @@ t.test('a bug while a commit runs leaves its outcome unknown', async (t) => {
   const toy = await openToy();
   t.teardown(() => toy.host.close());
   toy.handlers = { write: () => Promise.reject(new TypeError('a bug')) };
-  t.match(await callActor(toy.ref, 'write', 1), { failure: 'outcome_unknown' });
+  matches(t, await callActor(toy.ref, 'write', 1), { failure: 'outcome_unknown' });
 });
 
 t.test('too many crashes in the window are reported once, and the actor stays down', async (t) => {
@@ -219,7 +220,7 @@ t.test('too many crashes in the window are reported once, and the actor stays do
   };
   for (let crash = 0; crash < 6; crash += 1) {
     await until(() => toy.host.snapshots()[0]!.state === 'running');
-    t.match(await callActor(toy.ref, 'read', crash), { failure: 'actor_restarted' });
+    matches(t, await callActor(toy.ref, 'read', crash), { failure: 'actor_restarted' });
   }
   t.same(toy.exhausted, ['toy']);
   t.equal(toy.host.snapshots()[0]!.state, 'stopped');
@@ -233,8 +234,8 @@ t.test('requests get store_unavailable while a view is being reopened', async (t
     refresh: () => Promise.reject(new MustReopen('another history', undefined)),
     open: () => gate.opened,
   };
-  t.match(await callActor(toy.ref, 'read', 1), { failure: 'store_unavailable' });
-  t.match(await callActor(toy.ref, 'write', 1), { failure: 'store_unavailable' });
+  matches(t, await callActor(toy.ref, 'read', 1), { failure: 'store_unavailable' });
+  matches(t, await callActor(toy.ref, 'write', 1), { failure: 'store_unavailable' });
   toy.handlers = {};
   gate.open();
   await until(() => toy.host.snapshots()[0]!.state === 'running');
@@ -263,6 +264,6 @@ t.test('drained waits for running work; close is idempotent and fails later call
   t.equal(await reading, 1);
   await waiting;
   await Promise.all([toy.host.close(), toy.host.close()]);
-  t.match(await callActor(toy.ref, 'read', 2), { failure: 'actor_restarted' });
+  matches(t, await callActor(toy.ref, 'read', 2), { failure: 'actor_restarted' });
   t.equal(toy.events.filter((event) => event === 'close').length, 1);
 });

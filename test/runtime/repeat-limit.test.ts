@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import t from 'tap';
 import type { LogFields } from '../../src/runtime/log/log.js';
 import { RepeatLimit } from '../../src/runtime/log/repeat-limit.js';
+import { matches } from '../fixtures/match.js';
 import { SimulatedClock } from '../simulation/simulated-clock.js';
 
 t.test('each minute logs five identical lines, fifty similar ones, then a count', async (t) => {
@@ -19,7 +20,7 @@ t.test('each minute logs five identical lines, fifty similar ones, then a count'
   for (let n = 0; n < 100; n += 1) limit.write({ device: `d${n}` }, 'Another.');
   t.equal(lines.splice(0).length, 50);
   await clock.advance(60_000);
-  t.match(lines.splice(0), [
+  matches(t, lines.splice(0), [
     { message: 'Failed.', n: 99, suppressed: 95 },
     { message: 'Another.', suppressed: 50 },
   ]);
@@ -45,5 +46,5 @@ t.test('the logger limits warnings and errors, and reports the count at exit', a
     ['info', 'warn', 'error'].map((name) => lines.filter(({ level }) => level === name).length),
     [20, 6, 6],
   );
-  t.match(lines.slice(-2), [{ suppressed: 15 }, { suppressed: 15 }]);
+  matches(t, lines.slice(-2), [{ suppressed: 15 }, { suppressed: 15 }]);
 });

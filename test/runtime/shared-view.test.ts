@@ -6,6 +6,7 @@ import { silentLog } from '../../src/runtime/log/log.js';
 import type { SharedStreams } from '../../src/runtime/streams/shared-view.js';
 import { StreamActor } from '../../src/runtime/streams/stream-actor.js';
 import { systemClock } from '../../src/runtime/time/clock.js';
+import { rejectsWith } from '../fixtures/match.js';
 
 interface Entry {
   readonly stream: string;
@@ -166,9 +167,9 @@ t.test('an actor that starts after a restore does not get the old shared view', 
   const journal = new Journal();
   const old = await openActor(journal);
   journal.epoch = 'second';
-  await t.rejects(openActor(journal), { code: 'store_unavailable' });
+  await rejectsWith(t, openActor(journal), { code: 'store_unavailable' });
   t.same(await (await openActor(journal)).read(), []);
-  await t.rejects(old.read(), MustReopen);
+  await rejectsWith(t, old.read(), MustReopen);
 });
 
 t.test('a record that a shared view cannot apply stops every actor that uses it', async (t) => {
@@ -178,7 +179,7 @@ t.test('a record that a shared view cannot apply stops every actor that uses it'
   const early = two.read();
   journal.isManual = false;
   journal.append('unknown');
-  await t.rejects(one.read(), MustReopen);
+  await rejectsWith(t, one.read(), MustReopen);
   journal.deliveries[0]!();
-  await t.rejects(early, MustReopen);
+  await rejectsWith(t, early, MustReopen);
 });

@@ -8,6 +8,7 @@ import type { CatchUp, Position } from '../../src/storage/store.js';
 import { StoreError } from '../../src/storage/store-error.js';
 import type { StorageTypes } from '../../src/writes/storage-types.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
+import { matches, rejectsWith } from '../fixtures/match.js';
 import { manualClock } from '../fixtures/replicas/device-replica.js';
 import { Gate, silentContext } from '../fixtures/replicas/toy-actor.js';
 import { ModelDatabase } from '../simulation/model/model-database.js';
@@ -101,7 +102,7 @@ t.test('a half-committed batch is never reported as having had no effect', async
       if (commits === 3) throw new StoreError('history_changed', 'restored');
     },
   });
-  await t.rejects(actor.write(set(['a', '1'], ['b', '1'])), {
+  await rejectsWith(t, actor.write(set(['a', '1'], ['b', '1'])), {
     name: 'MustReopen',
     code: 'outcome_unknown',
   });
@@ -120,7 +121,7 @@ t.test('a changed history is noticed on a later page, too', async (t) => {
     true,
   );
   await other.write(set(['a', '1'], ['b', '1'], ['c', '1']));
-  await t.rejects(async () => actor.refresh(), { name: 'MustReopen' });
+  await rejectsWith(t, async () => actor.refresh(), { name: 'MustReopen' });
 });
 
 t.test('a write that gets its lock after its deadline does not undo a later one', async (t) => {
@@ -140,6 +141,6 @@ t.test('a write that gets its lock after its deadline does not undo a later one'
   nowMs = 1_000;
   await other.write(set(['a', 'killed']));
   connected.open();
-  t.match(await writing, [{ failure: 'deadline_exceeded' }, 'set']);
+  matches(t, await writing, [{ failure: 'deadline_exceeded' }, 'set']);
   t.equal(slow.read('all', 0), 'a=killed b=lifted');
 });

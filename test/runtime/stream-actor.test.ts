@@ -10,6 +10,7 @@ import { systemClock } from '../../src/runtime/time/clock.js';
 import { StoreError } from '../../src/storage/store-error.js';
 import type { StorageTypes } from '../../src/writes/storage-types.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
+import { matches, rejectsWith } from '../fixtures/match.js';
 import { manualClock } from '../fixtures/replicas/device-replica.js';
 import { Gate, silentContext } from '../fixtures/replicas/toy-actor.js';
 import { putValue } from '../fixtures/stored-values.js';
@@ -121,7 +122,7 @@ t.test('the decisions of a failed commit are discarded', async (t) => {
     },
   });
   failing = true;
-  t.match(await actor.write(say('one', 'two')), [
+  matches(t, await actor.write(say('one', 'two')), [
     { failure: 'store_unavailable' },
     { failure: 'store_unavailable' },
   ]);
@@ -138,7 +139,7 @@ t.test('the next catch-up resolves an unknown outcome', async (t) => {
     },
   });
   losing = true;
-  t.match(await actor.write(say('one')), [{ failure: 'outcome_unknown' }]);
+  matches(t, await actor.write(say('one')), [{ failure: 'outcome_unknown' }]);
   t.equal(actor.read('all', 0), '', 'not applied speculatively');
   await actor.refresh();
   t.equal(actor.read('all', 0), 'one');
@@ -147,8 +148,8 @@ t.test('the next catch-up resolves an unknown outcome', async (t) => {
 t.test('a rejected write, or a bug in its decision, fails only that write', async (t) => {
   const { actor } = await open();
   const answers = await actor.write(say('one', 'refused', 'two', 'bug', 'three'));
-  t.match(answers[1], { failure: 'internal_error' });
-  t.match(answers[3], { failure: 'internal_error' });
+  matches(t, answers[1], { failure: 'internal_error' });
+  matches(t, answers[3], { failure: 'internal_error' });
   t.same([answers[0], answers[2], answers[4]], [1, 2, 3]);
   t.equal(actor.read('all', 0), 'one two three');
 });
@@ -159,8 +160,8 @@ t.test('a changed history triggers a replay and a new epoch for all replicas', a
   const backup = database.takeBackup();
   await actor.write(say('two', 'three'));
   database.restore(backup);
-  await t.rejects(async () => actor.refresh(), MustReopen);
-  await t.rejects(async () => other.refresh(), MustReopen);
+  await rejectsWith(t, async () => actor.refresh(), MustReopen);
+  await rejectsWith(t, async () => other.refresh(), MustReopen);
   await actor.open();
   t.equal(actor.read('all', 0), 'one');
 });
@@ -168,7 +169,7 @@ t.test('a changed history triggers a replay and a new epoch for all replicas', a
 t.test('a record that this binary cannot read invalidates the view', async (t) => {
   const { actor, other } = await open();
   const own = other.write(say('unreadable'));
-  await t.rejects(own, { name: 'MustReopen', code: 'outcome_unknown' }, 'it was committed');
-  await t.rejects(async () => actor.refresh(), MustReopen);
-  await t.rejects(actor.open(), { code: 'incompatible' });
+  await rejectsWith(t, own, { name: 'MustReopen', code: 'outcome_unknown' }, 'it was committed');
+  await rejectsWith(t, async () => actor.refresh(), MustReopen);
+  await rejectsWith(t, actor.open(), { code: 'incompatible' });
 });

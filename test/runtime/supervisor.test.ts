@@ -6,6 +6,7 @@ import { type ActorThreadSpec, Supervisor } from '../../src/runtime/threads/supe
 import { systemClock } from '../../src/runtime/time/clock.js';
 import { heapBytes } from '../fixtures/heap.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
+import { matches, rejectsWith } from '../fixtures/match.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 import { until } from '../fixtures/replicas/toy-actor.js';
 import type { AskingControl } from './fixtures/asking-thread.js';
@@ -69,7 +70,7 @@ function untilHealthy(supervisor: Supervisor<AskingControl>): Promise<number> {
 
 t.test('a running HTTP thread is a readiness problem until it listens', async (t) => {
   const { supervisor } = await start(t, undefined, [], 'opens late');
-  t.has((await supervisor.inspect()).problems, ['thread front-0 is not listening yet']);
+  matches(t, (await supervisor.inspect()).problems, ['thread front-0 is not listening yet']);
   await supervisor.eachFront(async (control) => control.finishOpening(), RESPONSE_MAX_MS);
   await untilHealthy(supervisor);
 });
@@ -79,7 +80,7 @@ t.test('HTTP threads call actor threads over dedicated ports', async (t) => {
   t.equal(await ask('read', 'hello'), 'hello');
   const { actors, store, problems } = await supervisor.inspect();
   t.same(problems, []);
-  t.match(actors, [{ name: 'echo', thread: 'actors-0', state: 'running' }]);
+  matches(t, actors, [{ name: 'echo', thread: 'actors-0', state: 'running' }]);
   t.same(store, { opened: 1 });
 });
 
@@ -90,7 +91,7 @@ t.test('an actor calls an actor on another thread, also after either restarts', 
     while ((await ask('relay', 'read')) !== 'echo');
   };
   await relayed();
-  t.match(await ask('relay', 'exit'), { failure: 'actor_restarted' });
+  matches(t, await ask('relay', 'exit'), { failure: 'actor_restarted' });
   await relayed();
   await ask('exit');
   await relayed();
@@ -119,8 +120,8 @@ for (const death of ['exit', 'throw', 'exhaust-memory']) {
     const { supervisor, ask, fatal } = await start(t);
     const pending = ask('never');
     const dying = ask(death);
-    t.match(await pending, { failure: 'actor_restarted' });
-    if (death !== 'throw') t.match(await dying, { failure: 'actor_restarted' });
+    matches(t, await pending, { failure: 'actor_restarted' });
+    if (death !== 'throw') matches(t, await dying, { failure: 'actor_restarted' });
     await untilAnswered(ask);
     t.same((await supervisor.inspect()).problems, []);
     t.same(fatal, []);
@@ -131,18 +132,18 @@ t.test('an actor that crashes repeatedly is fatal for the process', async (t) =>
   const { supervisor, ask, fatal } = await start(t);
   for (let crash = 0; crash < 6; crash += 1) {
     await untilAnswered(ask);
-    t.match(await ask('bug'), { failure: 'actor_restarted' });
+    matches(t, await ask('bug'), { failure: 'actor_restarted' });
   }
   await until(() => fatal.length > 0);
-  t.match(fatal, ['The actor echo crashed too often.']);
-  t.match((await supervisor.inspect()).problems, ['actor echo is stopped']);
+  matches(t, fatal, ['The actor echo crashed too often.']);
+  matches(t, (await supervisor.inspect()).problems, ['actor echo is stopped']);
 });
 
 t.test('stop is idempotent, also when it is called concurrently', async (t) => {
   const { supervisor } = await start(t);
   await Promise.all([supervisor.stop(), supervisor.stop()]);
   await supervisor.stop();
-  t.match((await supervisor.inspect()).problems, ['thread front-0 is stopped']);
+  matches(t, (await supervisor.inspect()).problems, ['thread front-0 is stopped']);
 });
 
 const HUNG_FOR_MS = 5_000;
@@ -153,8 +154,8 @@ t.test('an actor thread that hangs fails pending requests and is replaced', asyn
   const { supervisor, ask, fatal } = await start(t, IMPATIENT);
   const pending = ask('never');
   const hanging = ask('hang');
-  t.match(await pending, { failure: 'actor_restarted' });
-  t.match(await hanging, { failure: 'actor_restarted' });
+  matches(t, await pending, { failure: 'actor_restarted' });
+  matches(t, await hanging, { failure: 'actor_restarted' });
   await untilAnswered(ask);
   t.same((await supervisor.inspect()).problems, []);
   t.same(fatal, []);
@@ -184,7 +185,7 @@ t.test('a thread that never finishes loading fails the start', async (t) => {
     },
     async () => undefined,
   );
-  await t.rejects(supervisor.start(), { message: 'Thread actors-0 did not load in time.' });
+  await rejectsWith(t, supervisor.start(), { message: 'Thread actors-0 did not load in time.' });
   await supervisor.stop();
   t.same(fatal, []);
 });
@@ -209,5 +210,5 @@ t.test('a call from the main thread fails when its target thread exits', async (
   });
   await ask('exit');
   await untilAnswered(ask);
-  t.match(failure, { code: 'actor_restarted', message: /actors-0 exited/ });
+  matches(t, failure, { code: 'actor_restarted', message: /actors-0 exited/ });
 });

@@ -2,6 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import t from 'tap';
+import { matches } from '../fixtures/match.js';
 
 const MODULE = new URL('../../src/runtime/log/pino-log.js', import.meta.url).href;
 const PROGRAM = `
@@ -20,11 +21,12 @@ t.test('every thread logs text to a terminal and JSON to a pipe', options, async
     const env = { ...process.env, NODE: process.execPath, SHELL: '/bin/sh' };
     return spawnSync('script', args, { cwd, env, encoding: 'utf8' }).stdout.trim().split(/\r?\n/);
   };
-  t.match(lines('"$NODE" log.mjs'), [
+  matches(t, lines('"$NODE" log.mjs'), [
     /^[\d:.]+Z INFO {2}Started\. thread=main count=1$/,
     /^[\d:.]+Z INFO {2}Started\. thread=worker count=1$/,
   ]);
-  t.match(
+  matches(
+    t,
     lines('"$NODE" log.mjs | cat').map((line) => JSON.parse(line)),
     ['main', 'worker'].map((thread) => ({ thread, level: 'info', count: 1, msg: 'Started.' })),
   );

@@ -6,6 +6,7 @@ import t, { type Test } from 'tap';
 import { silentLog } from '../../src/runtime/log/log.js';
 import { Watchdog } from '../../src/runtime/threads/watchdog.js';
 import { systemClock } from '../../src/runtime/time/clock.js';
+import { matches } from '../fixtures/match.js';
 
 const PROGRAM = fileURLToPath(new URL('./fixtures/held-process.js', import.meta.url));
 /** The fixture's processes end within three seconds; a busy machine may take longer. */
@@ -29,7 +30,7 @@ t.test('a process that blocks during shutdown is killed at its deadline', async 
   const { ended, output } = await run(t, 'armed');
   t.ok(Date.now() - beganMs >= 1_000, 'not earlier, despite two requests');
   t.equal(ended, 'SIGKILL');
-  t.match(JSON.parse(output), {
+  matches(t, JSON.parse(output), {
     level: 'error',
     thread: 'watchdog',
     msg: 'Killing the process.',
@@ -40,7 +41,7 @@ t.test('a process that blocks during shutdown is killed at its deadline', async 
 t.test('a process with a blocked main thread is killed even without a shutdown', async (t) => {
   const { ended, output } = await run(t, 'silent');
   t.equal(ended, 'SIGKILL');
-  t.match(JSON.parse(output), { reason: 'The main thread is not responding.' });
+  matches(t, JSON.parse(output), { reason: 'The main thread is not responding.' });
 });
 
 t.test('a main thread that sends heartbeats is never killed', async (t) => {
@@ -61,6 +62,6 @@ t.test('a watchdog thread that fails is logged and replaced', async (t) => {
   const [first] = (await started) as [Worker];
   const replaced = once(process, 'worker');
   first.emit('error', new Error('EMFILE'));
-  t.match(logged, [/watchdog thread failed/]);
+  matches(t, logged, [/watchdog thread failed/]);
   t.not((await replaced)[0], first);
 });

@@ -2,6 +2,7 @@
 import t from 'tap';
 import { CurrentServer, serverRun } from '../../src/storage/postgres/connection/current-server.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
+import { rejectsWith, throwsWith } from '../fixtures/match.js';
 import { hasPgbouncer, startPgbouncer } from '../fixtures/postgres/pgbouncer.js';
 import { startStandby } from '../fixtures/postgres/standby.js';
 import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
@@ -28,7 +29,7 @@ t.test('after a failover every replica moves to the new primary and stays there'
   }
   const other = halo.storage((await halo.cluster.database()).url)[1]!;
   const elsewhere = ['--database-pooled', '--database-direct-url-file', other];
-  await t.rejects(halo.add(elsewhere, url), { message: /point to different databases/ });
+  await rejectsWith(t, halo.add(elsewhere, url), { message: /point to different databases/ });
   const [a] = replicas as [HaloServer];
   const all = async (ask: (server: HaloServer) => Promise<unknown>): Promise<string> =>
     [...new Set(await Promise.all(replicas.map(ask)))].join();
@@ -91,14 +92,14 @@ t.test('the newer server is current; among unrelated ones, the probe decides', a
   current.accept(promoted);
   t.notOk(another.is(first));
   const obsolete = { code: 'store_unavailable', message: /old primary/ };
-  t.throws(() => another.accept(first), obsolete);
-  t.throws(() => another.follow(first), obsolete, 'regardless of the hostname');
+  throwsWith(t, () => another.accept(first), obsolete);
+  throwsWith(t, () => another.follow(first), obsolete, 'regardless of the hostname');
   const restarted = serverRun(7n, 2, 1_100);
   const clockSetBack = serverRun(7n, 2, 500);
   current.accept(restarted);
-  t.throws(() => current.accept(clockSetBack), { message: /a different server/ });
+  throwsWith(t, () => current.accept(clockSetBack), { message: /a different server/ });
   const stranger = serverRun(8n, 1, 2_000);
-  t.throws(() => current.accept(stranger), { message: /a different server/ });
+  throwsWith(t, () => current.accept(stranger), { message: /a different server/ });
   for (const run of [clockSetBack, stranger]) {
     current.follow(run);
     t.ok(another.is(run));

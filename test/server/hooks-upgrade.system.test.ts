@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { STARTER, writeFiles } from '../fixtures/hooks/starter.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
+import { matches } from '../fixtures/match.js';
 import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
 import { eventually, HaloServer, newInstallation } from '../fixtures/programs/halo-server.js';
 import { LAST_RELEASE, testWithRelease } from './fixtures/released-build.js';
@@ -40,9 +41,11 @@ testWithRelease(
     const call = async () =>
       (await current.call('POST', '/api/v1/hooks/calls', { token, body })).json;
     const { approval } = await call();
-    t.match((await old.admin('GET', '/api/v1/approvals')).json.items, [{ arguments: { command } }]);
+    matches(t, (await old.admin('GET', '/api/v1/approvals')).json.items, [
+      { arguments: { command } },
+    ]);
     await old.admin('POST', `/api/v1/decisions/${approval}/approve`, { reason: 'a test' });
-    t.match(await call(), { decision: 'allow', approval });
+    matches(t, await call(), { decision: 'allow', approval });
 
     const gateway = (await old.admin('POST', '/api/v1/gateways', { name: 'test' })).json.token;
     const results = { device, user: 'ann', agent: 'codex', session: 'bare', withinMs: 0 };
@@ -51,6 +54,6 @@ testWithRelease(
     const flags = async () =>
       (await old.admin('GET', '/api/v1/audit?kind=hook.missing')).json.items;
     await eventually(async () => (await flags()).length > 0, 60_000, 'the record');
-    t.match(await flags(), [{ data: { device, session: 'bare' } }]);
+    matches(t, await flags(), [{ data: { device, session: 'bare' } }]);
   },
 );

@@ -15,6 +15,7 @@ import {
   type ServeOptionName,
   type ServeOptions,
 } from '../../src/server/options.js';
+import { matches, throwsWith } from '../fixtures/match.js';
 
 function read(line: string, environment: Record<string, string> = {}): ServeOptions {
   const command = new Command('serve').exitOverride().configureOutput({ writeErr: () => {} });
@@ -176,8 +177,8 @@ t.test('conflicting serve options are usage errors', async (t) => {
     ['--database-url-file u --signing-key-file k', /requires --admin-token-file/],
   ];
   for (const [line, message] of invalid) {
-    t.throws(() => read(line), new UsageError(''), line);
-    t.throws(() => read(line), message, line);
+    throwsWith(t, () => read(line), new UsageError(''), line);
+    throwsWith(t, () => read(line), message, line);
   }
   t.throws(
     () => read('--database-url-file u', { HALO_DATA_DIR: 'd' }),
@@ -223,7 +224,7 @@ t.test('a URL in place of a file is rejected and never echoed', async (t) => {
       read(`${POSTGRES} --${option} ${secret}`);
       t.fail(`${option} accepted a URL`);
     } catch (error) {
-      t.match(error, { message: /not a URL/ });
+      matches(t, error, { message: /not a URL/ });
       t.notMatch(String(error), /hunter2/);
     }
   }

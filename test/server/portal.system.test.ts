@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { ROLES } from '../../src/credentials/roles.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
+import { matches } from '../fixtures/match.js';
 import type { HaloCluster } from '../fixtures/programs/halo-cluster.js';
 import {
   ADMIN_TOKEN,
@@ -42,7 +43,7 @@ async function selfService(t: Test, one: HaloServer, two: HaloServer): Promise<v
   await post(two, `/requests/${requested.json.id}/approve`, { reason: 'ok' });
   await post(two, '/budgets/spend/adjust', { subject: 'eve', amount: 400, reason: 'r' });
   const { json: me } = await eve('GET', '/me');
-  t.match(me, { kind: 'user', name: 'eve', grants: [{ id: requested.json.id }], demo: false });
+  matches(t, me, { kind: 'user', name: 'eve', grants: [{ id: requested.json.id }], demo: false });
   t.same(
     [me.roles, me.permanentRoles, me.requestable],
     [['viewer'], [], [{ kind: 'role', item: 'viewer', seconds: 600 }]],
@@ -90,7 +91,7 @@ async function roles(t: Test, one: HaloServer): Promise<void> {
     context,
   });
   const [pending] = (await get(one, '/approvals')).items;
-  t.match(pending, { resourceAttributes: { owner: 'finance' }, context: { amount: 500 } });
+  matches(t, pending, { resourceAttributes: { owner: 'finance' }, context: { amount: 500 } });
   t.notMatch(pending.context.env, context.env.slice(-30), 'secrets are masked');
   await eventually(async () => (await get(one, `/evidence/by-ref/${ref}`)).record, WITHIN_MS);
   const session = (await (await signIn(one, 'zed'))('GET', '/me')).json.session.id;
@@ -207,7 +208,8 @@ async function auditRefs(t: Test, one: HaloServer, two: HaloServer): Promise<voi
         'x-halo-evidence',
       );
       await eventually(async () => !(await get(two, `/evidence/by-ref/${ref}`)).pending, WITHIN_MS);
-      t.match(
+      matches(
+        t,
         (await get(two, `/evidence/by-ref/${ref}`)).record,
         { kind, by: { id: 'ada' } },
         `${path} ${attempt}`,

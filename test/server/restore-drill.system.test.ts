@@ -9,6 +9,7 @@ import { runHalo } from '../../src/cli/halo/program.js';
 import { runHaloServer } from '../../src/cli/halo-server/program.js';
 import { followKillList, type KillList } from '../../src/client/gateway.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
+import { matches } from '../fixtures/match.js';
 import { PostgresArchive } from '../fixtures/postgres/archive.js';
 import {
   allChained,
@@ -94,7 +95,7 @@ t.test('a database is restored to a point in time for all-new replicas', async (
   const moved = (url: string): string => url.replace(/:\d+\//, `:${server.port}/`);
   const owner = urlFileOf(moved(halo.database.ownerUrl));
   const args = ['migrate', '--new-epoch', '--database-url-file', owner];
-  t.match(await runInProcess(runHaloServer, args), { exitCode: 0 });
+  matches(t, await runInProcess(runHaloServer, args), { exitCode: 0 });
   const files = [published, join(folder, 'published-by-nobody')];
   const [withCheckpoints, withoutCheckpoints] = (await Promise.all(
     files.map((file) => halo.add(['--checkpoint-file', file], moved(halo.database.url))),
@@ -111,7 +112,7 @@ t.test('a database is restored to a point in time for all-new replicas', async (
   await eventually(reportsRewind, SOON_MS, 'the replica’s report of lost records');
   await run(withCheckpoints, 'audit', 'accept-restore');
   const redone = await run(withoutCheckpoints, 'audit', 'redo', evidence);
-  t.match(redone, `${late.id} of dora: must enroll again\n`);
+  matches(t, redone, `${late.id} of dora: must enroll again\n`);
   await eventually(() => killed(gateway).length === 3, SOON_MS, 'three kills');
   for (const each of [withCheckpoints, withoutCheckpoints]) {
     t.equal(await each.authenticate(kept.credential), 'in');
@@ -120,5 +121,5 @@ t.test('a database is restored to a point in time for all-new replicas', async (
 
   await run(withCheckpoints, 'audit', 'export', evidence);
   const verified = await runCommand('halo-verify', evidence);
-  t.match(verified, { code: 0, out: /^verified/ });
+  matches(t, verified, { code: 0, out: /^verified/ });
 });

@@ -2,6 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { matches } from '../fixtures/match.js';
 import { policyFiles } from '../fixtures/policy-files.js';
 import { freePort } from '../fixtures/postgres/server.js';
 import { eventually, HaloServer, newInstallation } from '../fixtures/programs/halo-server.js';
@@ -37,7 +38,7 @@ t.test('sessions get 503 until the first policy is loaded', async (t) => {
   }, WITHIN_MS);
   for (const path of ['/api/v1/kill-list', '/api/v1/me', '/api/v1/auth/session']) {
     const expected = { status: 503, json: { code: 'roles_awaited' } };
-    t.match(await server.call('GET', path, { headers }), expected, path);
+    matches(t, await server.call('GET', path, { headers }), expected, path);
   }
 
   writeFileSync(join(folder, 'roles.yaml'), ROLES);

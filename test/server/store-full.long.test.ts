@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { openBudgets } from '../../src/client/gateway.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
+import { matches } from '../fixtures/match.js';
 import {
   ADMIN_TOKEN,
   eventually,
@@ -37,13 +38,14 @@ t.test('a full server rejects holds, then usage, serves the rest, and restarts',
     granted += holds.length;
   }
   const full = { status: 503, json: { code: 'store_full' } };
-  t.match(await post('holds', holdOf(granted)), full, `after ${granted} holds`);
-  t.match(await post('holds', holdOf(0)), { json: { allowed: true } }, 'an existing hold stays');
+  matches(t, await post('holds', holdOf(granted)), full, `after ${granted} holds`);
+  matches(t, await post('holds', holdOf(0)), { json: { allowed: true } }, 'an existing hold stays');
   t.equal(await used(), granted);
   const library = openBudgets({ url: server.url, token: ADMIN_TOKEN, holdTimeoutMs: 5_000 });
-  t.match(await library.hold([ITEM]), { allowed: false, isAway: true });
+  matches(t, await library.hold([ITEM]), { allowed: false, isAway: true });
   const together = [ITEM, { ...ITEM, amount: 2_000_000_000 }];
-  t.match(
+  matches(
+    t,
     await Promise.all(together.map((item) => library.hold([item], { whenAway: 'allow' }))),
     [{ isAway: true }, { allowed: false, refusedBy: [{ budget: 'b' }] }],
     'an over-limit hold is denied even when batched with one over capacity',
@@ -62,19 +64,21 @@ t.test('a full server rejects holds, then usage, serves the rest, and restarts',
     await post('usage', { batchId: `n${first}`, records });
   }
   const settling = { batchId: 's', records: [{ ...ITEM, amount: 3, at, hold: holdOf(0).id }] };
-  t.match(await post('usage', settling), { json: { applied: true } }, 'it can be settled');
+  matches(t, await post('usage', settling), { json: { applied: true } }, 'it can be settled');
   // A batch's rejected records are stored with it.
   const large = (n: number) => ({ batchId: `u${n}`, records: Array(1_000).fill({}) });
   let batches = 0;
   while (batches < REQUESTS_MAX && (await post('usage', large(batches))).status === 200)
     batches += 1;
-  t.match(await post('usage', large(batches)), full);
-  t.match(await post('usage', settling), { json: { applied: false } });
-  t.match(await server.admin('PUT', '/api/v1/kill-list/agent/a', { reason: 'r' }), { status: 200 });
+  matches(t, await post('usage', large(batches)), full);
+  matches(t, await post('usage', settling), { json: { applied: false } });
+  matches(t, await server.admin('PUT', '/api/v1/kill-list/agent/a', { reason: 'r' }), {
+    status: 200,
+  });
 
   await server.stop('SIGKILL');
   server = spawn();
   await server.ready();
-  t.match(await post('holds', holdOf(granted)), full);
+  matches(t, await post('holds', holdOf(granted)), full);
   t.equal(await used(), granted + 2);
 });

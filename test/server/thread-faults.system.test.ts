@@ -3,6 +3,7 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
+import { matches } from '../fixtures/match.js';
 import { policyFiles } from '../fixtures/policy-files.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 import { fromStatus } from '../fixtures/programs/server-status.js';
@@ -40,7 +41,7 @@ t.test('the last valid policy survives the loss of the decision thread', async (
     action: 'tool:call',
     resource: { type: 'Tool', id: 'search' },
   });
-  t.match(json, { decision: 'allow', reasons: ['agents-call-tools'] });
+  matches(t, json, { decision: 'allow', reasons: ['agents-call-tools'] });
 });
 
 t.test('an actor with a bug is restarted, and its caller fails immediately', async (t) => {

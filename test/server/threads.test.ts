@@ -9,6 +9,7 @@ import {
 import { divideConnections } from '../../src/service/connection-budget.js';
 import { usableCores } from '../../src/service/cores.js';
 import { threadHeapMaxMib, usableMemoryBytes } from '../../src/service/heap.js';
+import { matches } from '../fixtures/match.js';
 
 const defaults = { frontThreads: null, actorThreads: null, policyDir: null };
 /** The default of `--database-max-conns`, and the most that the main thread reserves. */
@@ -85,7 +86,7 @@ t.test('too few connections for the threads is a usage error', async (t) => {
   } catch (thrown) {
     error = thrown;
   }
-  t.match(error, { code: 'usage', message: /at least 6/ });
+  matches(t, error, { code: 'usage', message: /at least 6/ });
   t.equal(exitCodeOf(error), EXIT_USAGE);
 });
 

@@ -3,6 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { COMMIT_WAIT_MS } from '../../src/runtime/streams/freshness.js';
+import { matches } from '../fixtures/match.js';
 import { policyFiles } from '../fixtures/policy-files.js';
 import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
 import {
@@ -39,14 +40,14 @@ t.test('requests get 503 while PostgreSQL is down, and succeed after its restart
   };
   for (let count = 0; count < 20; count += 1) await ask();
   for (const { status, headers, json } of seen) {
-    t.match({ status, code: json.code }, { status: 503, code: 'store_unavailable' });
+    matches(t, { status, code: json.code }, { status: 503, code: 'store_unavailable' });
     t.match(headers.get('retry-after'), /^\d+$/);
   }
   const tookMs = await eventually(async () => (await readyz(server)) === 503, UNREADY_WITHIN_MS);
   t.comment(`unready after ${tookMs} ms`);
   t.equal((await server.call('GET', '/healthz')).status, 200, 'the process is still alive');
   const status = async (): Promise<any> => (await server.admin('GET', '/v1/status')).json;
-  t.match((await status()).readiness, { ready: false, reasons: [/storage is not writable/] });
+  matches(t, (await status()).readiness, { ready: false, reasons: [/storage is not writable/] });
   const warnings = () =>
     server.output
       .slice(loggedAtStartup)

@@ -19,6 +19,7 @@ import { systemRandom } from '../../src/runtime/random.js';
 import { firstToken } from '../../src/runtime/text/secret-lines.js';
 import { type Clock, systemClock } from '../../src/runtime/time/clock.js';
 import { parseAdminTokens, watchAdminTokens } from '../../src/service/admin-tokens.js';
+import { rejectsWith, throwsWith } from '../fixtures/match.js';
 
 const ANN = 'a'.repeat(32);
 const BOB = `halo_admin_${'b'.repeat(40)}`;
@@ -67,7 +68,8 @@ t.test('an invalid token file is reported by line, without revealing its content
     [Array.from({ length: 257 }, (_, index) => `${ANN}${index}`).join('\n'), /more than 256/],
   ];
   for (const [text, message] of invalid) {
-    t.throws(
+    throwsWith(
+      t,
       () => parseAdminTokens(text),
       { code: 'admin_tokens_invalid', message },
       text.slice(0, 50),
@@ -207,7 +209,7 @@ t.test('a folder holds one token per file, named by the file', async (t) => {
 
 t.test('an invalid file is rejected at startup, and a closed watch stops polling', async (t) => {
   const folder = t.testdir({ bad: 'short\n', good: `ann:${ANN}\n` });
-  await t.rejects(startWatch(join(folder, 'bad')), {
+  await rejectsWith(t, startWatch(join(folder, 'bad')), {
     code: 'admin_tokens_invalid',
     message: /bad: the token file/,
   });

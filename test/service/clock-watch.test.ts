@@ -3,6 +3,7 @@ import t from 'tap';
 import { systemClock } from '../../src/runtime/time/clock.js';
 import { ClockWatch } from '../../src/service/clock-watch.js';
 import { CapturedLog } from '../fixtures/http/http-front.js';
+import { matches } from '../fixtures/match.js';
 
 t.test('a clock that differs from the database’s is in the log and in the metrics', async (t) => {
   const log = new CapturedLog();
@@ -19,8 +20,8 @@ t.test('a clock that differs from the database’s is in the log and in the metr
   nowMs += 3_600_000;
   for (let looks = 0; looks < 3; looks += 1) t.equal(compare(nowMs - 3_600_300), 3_600_000);
   const logged = () => log.lines.filter(({ level }) => level !== 'debug');
-  t.match(logged(), [{ level: 'warn', aheadSeconds: 3_600 }]);
+  matches(t, logged(), [{ level: 'warn', aheadSeconds: 3_600 }]);
   nowMs -= 3_600_000;
   t.equal(compare(nowMs), 0);
-  t.match(logged(), [{}, { level: 'info', failures: 3 }]);
+  matches(t, logged(), [{}, { level: 'info', failures: 3 }]);
 });

@@ -4,6 +4,7 @@ import { silentLog } from '../../src/runtime/log/log.js';
 import { type Clock, systemClock } from '../../src/runtime/time/clock.js';
 import { Comparison, comparisonText } from '../../src/shadow/comparison.js';
 import { type Killed, NOTHING_KILLED } from '../../src/shadow/killed.js';
+import { matches, rejectsWith } from '../fixtures/match.js';
 import {
   completing,
   openProvider,
@@ -166,7 +167,7 @@ t.test('a request that was never sent costs nothing, and its cause is logged onc
   const byName = warnings.sort((one, other) =>
     JSON.stringify(one) < JSON.stringify(other) ? -1 : 1,
   );
-  t.match(byName, [
+  matches(t, byName, [
     { candidate: 'small', reason: 'refused', status: 401 },
     { candidate: 'tls', reason: 'unreachable', error: 'ERR_SSL_WRONG_VERSION_NUMBER' },
   ]);
@@ -203,14 +204,14 @@ t.test('a candidate’s request matches the reservation and omits caller metadat
     stream_options: { include_usage: true },
   });
   const bytes = Buffer.byteLength(JSON.stringify(call?.body));
-  t.match(reserved[0]?.calls, [{ candidate: 'small', amount: bytes + 80 }]);
+  matches(t, reserved[0]?.calls, [{ candidate: 'small', amount: bytes + 80 }]);
 });
 
 t.test('no provider is called without a reservation', async (t) => {
   const provider = await openProvider(t, { small: completing('Hé', [10, 5]) });
   const { worker, budget, settled, idle } = openWorker(t, [candidateOf(provider, 'small')]);
   budget.isAway = true;
-  await t.rejects(worker.take(jobOf('job')), { code: 'store_unavailable' });
+  await rejectsWith(t, worker.take(jobOf('job')), { code: 'store_unavailable' });
   t.equal(worker.inFlight, 0);
   budget.isAway = false;
   await worker.take(jobOf('later'));
@@ -231,15 +232,15 @@ t.test('a repeated job is not called again, and a lost response loses no call', 
   await idle();
   t.equal(provider.calls.length, 1);
   budget.loses.push(true);
-  t.match(await worker.take(jobOf('lost')), [{ reserved: Number }]);
+  matches(t, await worker.take(jobOf('lost')), [{ reserved: Number }]);
   await idle();
   t.same([provider.calls.length, settled.length], [2, 2]);
   budget.loses.push(true, true);
-  await t.rejects(worker.take(jobOf('lost twice')), { code: 'outcome_unknown' });
+  await rejectsWith(t, worker.take(jobOf('lost twice')), { code: 'outcome_unknown' });
   budget.loses.push(true);
   const taking = worker.take(jobOf('lost, and then the store'));
   budget.isAway = true;
-  await t.rejects(taking, { code: 'outcome_unknown' });
+  await rejectsWith(t, taking, { code: 'outcome_unknown' });
   t.equal(worker.inFlight, 0);
 });
 

@@ -3,6 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { readShadowConfig } from '../../src/shadow/config.js';
+import { matches } from '../fixtures/match.js';
 
 const CANDIDATE = `
   - name: small
@@ -27,7 +28,7 @@ t.test('defaults are applied, and key files are read as editors save them', asyn
     path,
     CONFIG.replace('5000000', () => '$5'),
   );
-  t.match(await readShadowConfig(path, () => undefined), {
+  matches(t, await readShadowConfig(path, () => undefined), {
     limit: 5_000_000,
     retentionMs: 30 * 86_400_000,
     production: null,
@@ -68,7 +69,7 @@ t.test('a number with a dot as thousands separator is accepted with a warning', 
   const warned: string[] = [];
   const config = await readShadowConfig(join(folder, 'shadow.yaml'), (_, why) => warned.push(why));
   t.equal(config.candidates[0]?.maxOutputTokens, 4);
-  t.match(warned, [/^Line 9: 4.000 is parsed as 4/]);
+  matches(t, warned, [/^Line 9: 4.000 is parsed as 4/]);
 });
 
 t.test('an error names its line and contains no secret', async (t) => {
@@ -111,7 +112,7 @@ t.test('an error names its line and contains no secret', async (t) => {
     const error = await readShadowConfig(join(folder, name), () => undefined).catch(
       (one: Error) => one,
     );
-    t.match(error, { code: 'shadow_config_invalid', message }, name);
+    matches(t, error, { code: 'shadow_config_invalid', message }, name);
     t.notMatch(String(error), /sk-\d|hunter2/);
   }
 });

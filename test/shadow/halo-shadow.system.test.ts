@@ -3,6 +3,7 @@ import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { runHaloShadow } from '../../src/cli/halo-shadow/program.js';
+import { matches } from '../fixtures/match.js';
 import { completing, openProvider, silent } from '../fixtures/mocks/provider.js';
 import { type Ran, runOn } from '../fixtures/programs/halo-program.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
@@ -55,8 +56,8 @@ t.test('spending survives a worker’s crash, and a new scope starts at zero', a
   const [used] = await shadowBudgetOf(worker);
   t.ok(used > held && used <= LIMIT, `${used} of ${LIMIT}, ${held} held`);
   const metrics = await (await fetch(`${worker.metricsUrl}/metrics`)).text();
-  t.match(metrics, 'halo_shadow_calls_total{candidate="quick",outcome="answered"}');
-  t.match(metrics, 'halo_shadow_budget_microusd{scope="halo-shadow",part="limit"} 1000');
+  matches(t, metrics, 'halo_shadow_calls_total{candidate="quick",outcome="answered"}');
+  matches(t, metrics, 'halo_shadow_budget_microusd{scope="halo-shadow",part="limit"} 1000');
   await worker.stop('SIGKILL');
   const next = await shadow.start(data);
   t.same(await shadowBudgetOf(next), [used, held], 'interrupted calls stay charged in full');
@@ -118,7 +119,7 @@ t.test('an export decrypts with the key, and reveals nothing without it', async 
     'all holds settled',
   );
   const held = await command('compare', ...data);
-  t.match(held, { code: 3, err: /another process|in use|held/i });
+  matches(t, held, { code: 3, err: /another process|in use|held/i });
   await worker.stop();
   const all = await command('export-pairs', ...data);
   const lines = all.out.trimEnd().split('\n');
@@ -137,9 +138,9 @@ t.test('an export decrypts with the key, and reveals nothing without it', async 
   const wrongKey = join(shadow.folder, 'wrong-key');
   writeFileSync(wrongKey, Buffer.alloc(32, 8).toString('base64'));
   const wrong = await runOn(all.out, ...decrypt, wrongKey);
-  t.match(wrong, { code: 1, out: '', err: /line 1: no key with ID/ });
+  matches(t, wrong, { code: 1, out: '', err: /line 1: no key with ID/ });
   const compared = await command('compare', '--json', ...data);
-  t.match(JSON.parse(compared.out).candidates, [
+  matches(t, JSON.parse(compared.out).candidates, [
     { candidate: 'other', pairs: 2, failed: {}, answers: { cost: 2, characters: 2 } },
     {
       candidate: 'small',
@@ -150,7 +151,7 @@ t.test('an export decrypts with the key, and reveals nothing without it', async 
   ]);
   const config = ['--config-file', shadow.configFile];
   const budget = await command('budget', '--json', ...config, ...data);
-  t.match(JSON.parse(budget.out), { limit: 1_000_000, used: 34, held: 0, remaining: 999_966 });
+  matches(t, JSON.parse(budget.out), { limit: 1_000_000, used: 34, held: 0, remaining: 999_966 });
 });
 
 t.test('invalid usage is reported with the options to use', async (t) => {
@@ -179,6 +180,6 @@ t.test('invalid usage is reported with the options to use', async (t) => {
   for (const [args, expectedMessage] of wrong) {
     const { code, err } = await command(...args);
     t.equal(code, 2);
-    t.match(err, expectedMessage);
+    matches(t, err, expectedMessage);
   }
 });

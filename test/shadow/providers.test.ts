@@ -7,6 +7,7 @@ import { candidateRequest } from '../../src/shadow/candidate-request.js';
 import { Comparison, comparisonText } from '../../src/shadow/comparison.js';
 import { retryAfterMs } from '../../src/shadow/provider-error.js';
 import { StreamedResponse } from '../../src/shadow/response.js';
+import { matches, throwsWith } from '../fixtures/match.js';
 import { completing, openProvider, sending, silent } from '../fixtures/mocks/provider.js';
 import { candidateOf, jobOf, KEY, openWorker, pairIn } from '../fixtures/mocks/shadow-worker.js';
 
@@ -34,7 +35,8 @@ t.test('a streamed response is limited by its content, not by its framing', asyn
     event({ content: large }),
     event({ tool_calls: [{ function: { arguments: large } }] }),
   ]) {
-    t.throws(
+    throwsWith(
+      t,
       () => streamOf('data: {}\n\n', ...Array(5).fill(piece === large ? `data: ${large}` : piece)),
       { message: 'too_long' },
     );
@@ -98,7 +100,7 @@ t.test('a candidate gets everything that shapes the response, or is not called',
   const history = [{ role: 'assistant', content: null, tool_calls: [], audio: null }];
   t.same(sent({ messages: history }).messages, [{ role: 'assistant', content: null }]);
   const functions = { functions: [{ name: 'look' }], function_call: 'auto' };
-  t.match(sent(functions, { takes: ['tools'] }), functions);
+  matches(t, sent(functions, { takes: ['tools'] }), functions);
   for (const request of [
     { system: 'Dutch' },
     { logit_bias: { 1: 5 } },
@@ -123,11 +125,12 @@ t.test('failures and other models stay out of a row’s figures', async (t) => {
   add('small', 0, { failure: 'refused', cause: '400 unsupported_value' });
   add('large', 100);
   const figures = { cost: 10, characters: 10, latencyMs: { p95: 10 } };
-  t.match(comparison.result(), [
+  matches(t, comparison.result(), [
     { model: 'small', pairs: 3, failedCost: 500, answers: figures, production: figures },
     { model: 'large', pairs: 1, answers: { cost: 100 } },
   ]);
-  t.match(
+  matches(
+    t,
     comparisonText(comparison.result()),
     'one failed: empty 1, refused 1; cost $0.000500; last cause: 400 unsupported_value',
   );
@@ -153,9 +156,9 @@ t.test('a rejection keeps its reason, and Retry-After pauses the candidate', asy
     [cause, JSON.parse(plain).answer.error],
     ['429 unsupported_value temperature', 'No temperature for [key].'],
   );
-  t.match(await worker.take(jobOf('early')), [{ reason: 'rate_limited' }]);
+  matches(t, await worker.take(jobOf('early')), [{ reason: 'rate_limited' }]);
   skippedMs = 30_000;
-  t.match(await worker.take(jobOf('later')), [{ pair: String }]);
+  matches(t, await worker.take(jobOf('later')), [{ pair: String }]);
   const after = (headers: Record<string, string>) => retryAfterMs(new Headers(headers), 0);
   t.same(
     [
@@ -184,7 +187,7 @@ t.test('reasoning over the cap is charged, then reserved; cached input costs les
     production: { response: 'Hi', latencyMs: 1, usage: cached },
   });
   await idle();
-  t.match(pairIn(settled[0]!), { answer: { cost: 2_010 }, production: { cost: 3_000 } });
+  matches(t, pairIn(settled[0]!), { answer: { cost: 2_010 }, production: { cost: 3_000 } });
   const [second] = await worker.take(jobOf('second'));
   t.ok((second?.reserved ?? 0) >= 2_010, `reserved ${second?.reserved}`);
 });
@@ -231,7 +234,8 @@ t.test('queued bytes are bounded, and every accepted job is settled', async (t) 
     [true, true, true, false, false],
   );
   await idle();
-  t.match(
+  matches(
+    t,
     await worker.take(job('alone', 100_000)),
     [{ pair: String }],
     'an idle worker takes any job',

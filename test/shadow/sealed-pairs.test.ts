@@ -9,6 +9,7 @@ import {
   unseal,
 } from '../../src/shadow/pair-keys.js';
 import { decryptLine, lineOf } from '../../src/shadow/stored-pairs.js';
+import { matches, throwsWith } from '../fixtures/match.js';
 
 const newKey = (): string => Buffer.from(systemRandom.bytes(32)).toString('base64');
 const keyOf = (text: string): PairKey => parsePairKeys(text)[0]!;
@@ -24,13 +25,14 @@ t.test('a pair under another ID, or changed in any part, is rejected', async (t)
   const pair = seal(key, 'pair-1', TEXT, systemRandom);
   t.equal(unseal([key], 'pair-1', pair), TEXT);
   const notAuthentic = { code: 'pair_not_authentic' };
-  t.throws(() => unseal([key], 'pair-2', pair), notAuthentic);
+  throwsWith(t, () => unseal([key], 'pair-2', pair), notAuthentic);
   const parts = partsOf(pair);
   for (const [index, part] of parts.entries()) {
     const bytes = Buffer.from(part, 'base64url');
     bytes[0]! ^= 1;
     const sealed = parts.with(index, bytes.toString('base64url')).join('.');
-    t.throws(
+    throwsWith(
+      t,
       () => unseal([key], 'pair-1', { ...pair, sealed } as never),
       notAuthentic,
       `part ${index}`,
@@ -45,7 +47,7 @@ t.test('a truncated authentication tag is rejected', async (t) => {
   for (const bytes of [4, 8, 12, 15, 0]) {
     const short = Buffer.from(tag, 'base64url').subarray(0, bytes).toString('base64url');
     const sealed = [nonce, hidden, short].join('.');
-    t.throws(() => unseal([key], 'pair-1', { ...pair, sealed } as never), {
+    throwsWith(t, () => unseal([key], 'pair-1', { ...pair, sealed } as never), {
       code: 'pair_not_authentic',
     });
   }
@@ -59,7 +61,7 @@ t.test('after a rotation, the new key encrypts and both keys decrypt', async (t)
   const after = seal(both[0], 'b', TEXT, systemRandom);
   t.not('keyId' in before && before.keyId, 'keyId' in after && after.keyId);
   t.same([unseal(both, 'a', before), unseal(both, 'b', after)], [TEXT, TEXT]);
-  t.throws(() => unseal([keyOf(old)], 'b', after), { code: 'pair_key_missing' });
+  throwsWith(t, () => unseal([keyOf(old)], 'b', after), { code: 'pair_key_missing' });
 });
 
 t.test('a key is read however its file was saved, and mistakes are reported', async (t) => {
@@ -80,7 +82,7 @@ t.test('a key is read however its file was saved, and mistakes are reported', as
   }
   for (const name of ['short', 'quoted', 'empty', 'missing']) {
     const error = await readPairKeys(`${folder}/${name}`).catch((one: Error) => one);
-    t.match(error, { code: 'pair_key_invalid', message: name });
+    matches(t, error, { code: 'pair_key_invalid', message: name });
     t.notMatch(String(error), base64, 'the error does not echo the input');
   }
 });
@@ -94,6 +96,9 @@ t.test('an exported line round-trips, sealed or not', async (t) => {
     t.equal(decryptLine(line, 1, [key]), TEXT);
   }
   for (const line of ['{', '[]', '{"id":"a","v":2,"plain":"x"}', '{"id":"a","v":1}']) {
-    t.throws(() => decryptLine(line, 7, [key]), { code: 'pair_unreadable', message: /^line 7 / });
+    throwsWith(t, () => decryptLine(line, 7, [key]), {
+      code: 'pair_unreadable',
+      message: /^line 7 /,
+    });
   }
 });

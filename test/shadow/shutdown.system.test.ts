@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import t from 'tap';
 import { runHaloShadow } from '../../src/cli/halo-shadow/program.js';
+import { matches } from '../fixtures/match.js';
 import { openProvider, silent } from '../fixtures/mocks/provider.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 import { runInProcess } from '../fixtures/programs/run-in-process.js';
@@ -21,7 +22,10 @@ t.test('a hung call does not block shutdown, and is settled at its full cost', a
   await eventually(() => provider.calls.length === 1, 30_000, 'the call');
   t.equal(await worker.stop(), 0);
   const args = ['budget', '--json', '--config-file', shadow.configFile, ...data];
-  t.has(JSON.parse((await runInProcess(runHaloShadow, args)).out), { used: reserved, held: 0 });
+  matches(t, JSON.parse((await runInProcess(runHaloShadow, args)).out), {
+    used: reserved,
+    held: 0,
+  });
   for (const secret of [PROVIDER_KEY, JOB_TOKEN, 'nobody may see']) {
     t.notMatch(worker.output, secret);
   }

@@ -1,5 +1,6 @@
 /** Tests the linearizability checker on a read/write register. */
 import t from 'tap';
+import { matches } from '../fixtures/match.js';
 import { type Step, unexplained } from './explain.js';
 
 type Write = { readonly set: number; readonly lost?: true };
@@ -47,7 +48,7 @@ t.test('a contradiction names the call at which every ordering fails', async (t)
     [step(1, 2, { set: 1 }), step(3, 4, { saw: 1 }), step(5, 6, { saw: 2 })],
     0,
   );
-  t.match(found, { state: 1, gaveUp: false, stuck: [{ label: '{"saw":2}' }] });
+  matches(t, found, { state: 1, gaveUp: false, stuck: [{ label: '{"saw":2}' }] });
 });
 
 t.test('many simultaneous calls do not make the search explode', async (t) => {

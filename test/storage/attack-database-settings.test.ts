@@ -10,6 +10,7 @@ import { NotificationListener } from '../../src/storage/postgres/connection/list
 import { PostgresProbe } from '../../src/storage/postgres/connection/probe.js';
 import { check, migrate } from '../../src/storage/postgres/migration/migrate.js';
 import type { PostgresStore } from '../../src/storage/postgres/postgres-store.js';
+import { matches, rejectsWith } from '../fixtures/match.js';
 import { openDatabases, type TestDatabase } from '../fixtures/postgres/database.js';
 import { holdLocks } from '../fixtures/postgres/held-locks.js';
 import { codeOf, openStore, until } from '../fixtures/postgres/stores.js';
@@ -59,7 +60,7 @@ async function settingsOf(database: TestDatabase): Promise<Record<string, unknow
 
 t.test('a direct connection sets its own timeouts and isolation level', async (t: Test) => {
   const settings = await settingsOf(await harshDatabase());
-  t.has(settings, {
+  matches(t, settings, {
     default_transaction_isolation: 'read committed',
     lock_timeout: '3000',
     idle_session_timeout: '0',
@@ -149,9 +150,9 @@ t.test('rows hidden from the role are never treated as missing', async (t: Test)
     await view.append(unkeyed('a', 'one'));
     await all('ENABLE');
     for (const [name, read] of Object.entries(READS)) {
-      await t.rejects(read(store, view), expected, `${name}, pooled: ${pooled}`);
+      await rejectsWith(t, read(store, view), expected, `${name}, pooled: ${pooled}`);
     }
-    await t.rejects(check({ url: database.url }), {
+    await rejectsWith(t, check({ url: database.url }), {
       code: 'database_unsuitable',
       message: /hides rows .* in halo_audit, .*halo_journal, /,
     });
@@ -160,7 +161,8 @@ t.test('rows hidden from the role are never treated as missing', async (t: Test)
   }
   await all('ENABLE');
   const auditor = await EvidenceReader.open({ url: database.url });
-  await t.rejects(
+  await rejectsWith(
+    t,
     auditor.table(() => undefined),
     expected,
     'an audit read fails too',
@@ -168,8 +170,8 @@ t.test('rows hidden from the role are never treated as missing', async (t: Test)
   await auditor.close();
   await check({ url: database.ownerUrl });
   await all('FORCE');
-  await t.rejects(check({ url: database.ownerUrl }), { code: 'database_unsuitable' });
-  await t.rejects(migrate({ url: database.ownerUrl }), { code: 'database_unsuitable' });
+  await rejectsWith(t, check({ url: database.ownerUrl }), { code: 'database_unsuitable' });
+  await rejectsWith(t, migrate({ url: database.ownerUrl }), { code: 'database_unsuitable' });
 });
 
 t.test('a connection stays usable despite an idle session timeout', async (t: Test) => {
@@ -246,7 +248,7 @@ t.test('a replica whose commits would not be durable is not ready', async (t: Te
   });
   await probe.ping();
   await database.sql(`ALTER DATABASE ${database.name} SET synchronous_commit = off`);
-  await t.rejects(probe.ping(), { code: 'store_unavailable', message: /synchronous_commit/ });
+  await rejectsWith(t, probe.ping(), { code: 'store_unavailable', message: /synchronous_commit/ });
   await database.sql(`ALTER DATABASE ${database.name} SET synchronous_commit = remote_write`);
   await probe.ping();
 });

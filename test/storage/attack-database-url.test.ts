@@ -2,6 +2,7 @@
 import t from 'tap';
 import { clientConfig } from '../../src/storage/postgres/connection/client-config.js';
 import { DatabaseError } from '../../src/storage/postgres/database-error.js';
+import { throwsWith } from '../fixtures/match.js';
 
 function errorFor(url: string): string {
   try {
@@ -38,7 +39,9 @@ t.test('an invalid port is rejected instead of falling back to the default', asy
 t.test('a password that truncates the URL is rejected with a hint, and not echoed', async (t) => {
   for (const password of ['pa#ss', 'pa/ss', 'pa?ss', '12#ss']) {
     const read = (): unknown => clientConfig({ url: `postgres://u:${password}@127.0.0.1/d` });
-    t.throws(read, { message: /^The database URL [a-zA-Z ]+: in a password, encode # as %23, / });
+    throwsWith(t, read, {
+      message: /^The database URL [a-zA-Z ]+: in a password, encode # as %23, /,
+    });
   }
 });
 

@@ -4,6 +4,7 @@
 import { cpSync, mkdirSync, readdirSync, renameSync, rmSync, unlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { rejectsWith } from '../fixtures/match.js';
 import { openInProcess } from '../fixtures/replicas/file-store-in-process.js';
 import { body, codeOf, unkeyed, View } from './contract/view.js';
 
@@ -51,7 +52,7 @@ for (const [what, harm] of Object.entries(HARM)) {
       await codeOf(() => view.store.count([{ key: 'k', delta: 1, ttlMs: null }])),
       'store_unavailable',
     );
-    await t.rejects(probe(store), { code: 'store_unavailable', message: /removed or moved/ });
+    await rejectsWith(t, probe(store), { code: 'store_unavailable', message: /removed or moved/ });
     t.same(await view.catchUp(), [], 'reads continue');
   });
 }

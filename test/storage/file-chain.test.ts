@@ -20,6 +20,7 @@ import { ChainSegments } from '../../src/storage/file/chain/chain-segments.js';
 import { systemFileSystem } from '../../src/storage/file/directory/file-system.js';
 import type { Store } from '../../src/storage/store.js';
 import { ChainVerifier } from '../../src/verify/chain-verifier.js';
+import { rejectsWith } from '../fixtures/match.js';
 import { codeOf, until } from '../fixtures/postgres/stores.js';
 import {
   type EvidenceParts,
@@ -169,10 +170,10 @@ t.test('segments are repaired only from the log', async (t) => {
   const changed = Buffer.from(whole);
   changed[begin(5) + 30] = (changed[begin(5) + 30] ?? 0) ^ 1;
   writeFileSync(path, changed);
-  await t.rejects(async () => open(dataDir), { code: 'damaged', message: /line 6, / });
+  await rejectsWith(t, async () => open(dataDir), { code: 'damaged', message: /line 6, / });
   t.comment('so is a record that is not in the log');
   writeFileSync(path, Buffer.concat([whole, Buffer.from(`${lines[19]}\n`)]));
-  await t.rejects(async () => open(dataDir), { code: 'damaged' });
+  await rejectsWith(t, async () => open(dataDir), { code: 'damaged' });
   writeFileSync(path, whole);
   opened = open(dataDir);
   t.teardown(() => opened.close());
@@ -213,7 +214,8 @@ t.test('segments keep the records of deleted logs, and old ones may be archived'
   t.equal(data.chain, (JSON.parse(genesis) as { hash: string }).hash, 'the id is the genesis hash');
   await opened.close();
   renameSync(join(dataDir, 'chain', segments(dataDir).at(-1) ?? ''), join(dataDir, 'archive', 'x'));
-  await t.rejects(
+  await rejectsWith(
+    t,
     async () => open(dataDir, options),
     { code: 'damaged' },
     'the newest is required',

@@ -13,6 +13,7 @@ import {
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { encodeLine } from '../../src/storage/file/log/line-format.js';
+import { matches, rejectsWith } from '../fixtures/match.js';
 import type { InProcess } from '../fixtures/replicas/file-store-in-process.js';
 import { keyed, View } from './contract/view.js';
 import { findFault, runWorkload, STREAMS } from './fixtures/file-crash-workload.js';
@@ -196,7 +197,7 @@ for (const [where, logBytesMin] of [
     const at = bytes.lastIndexOf('["j","a",', bytes.indexOf('"revoked"'));
     bytes[at + 2]! ^= 1;
     writeFileSync(path, bytes);
-    await t.rejects(View.replay(opened.connect(), ['a']), { code: 'damaged' });
+    await rejectsWith(t, View.replay(opened.connect(), ['a']), { code: 'damaged' });
     // Otherwise the next snapshot would omit the record and replace the file that has it.
     await appendUntil(logged('Failed to write a snapshot'));
   });
@@ -241,7 +242,7 @@ t.test('a missing log is reported by name', async (t) => {
   renameSync(log, `${log}.away`);
   const failure = failureOf(dataDir);
   t.equal(failure?.code, 'damaged');
-  t.match(failure?.message, log);
+  matches(t, failure?.message, log);
   renameSync(`${log}.away`, log.replace(/\d{10}/, '0000000099'));
   t.equal(failureOf(dataDir)?.code, 'damaged', 'a later log does not replace it');
 });

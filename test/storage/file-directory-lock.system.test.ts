@@ -11,6 +11,7 @@ import { systemRandom } from '../../src/runtime/random.js';
 import { startStorageThread } from '../../src/storage/file/client/storage-thread.js';
 import { lockDirectory } from '../../src/storage/file/directory/directory-lock.js';
 import { type FileSystem, systemFileSystem } from '../../src/storage/file/directory/file-system.js';
+import { rejectsWith } from '../fixtures/match.js';
 
 const CONTENDER = fileURLToPath(new URL('./fixtures/file-lock-contender.js', import.meta.url));
 const CONTENDERS = 20;
@@ -133,7 +134,7 @@ t.test('a data directory with a path longer than a socket address can be held', 
   mkdirSync(dataDir, { recursive: true });
   const environment = { dataDir, fileSystem: systemFileSystem, random: systemRandom };
   const lock = await lockDirectory(environment);
-  await t.rejects(lockDirectory(environment), { code: 'directory_held' });
+  await rejectsWith(t, lockDirectory(environment), { code: 'directory_held' });
   lock.release();
   lock.release();
   (await lockDirectory(environment)).release();
@@ -158,7 +159,9 @@ t.test('a slow process releases a lock number below that of a newer holder', asy
   later.listen(join(dataDir, 'later.sock'));
   await once(later, 'listening');
   linkSync(join(dataDir, 'later.sock'), join(dataDir, 'lock-2.sock'));
-  await t.rejects(lockDirectory({ ...environment, fileSystem: slow }), { code: 'directory_held' });
+  await rejectsWith(t, lockDirectory({ ...environment, fileSystem: slow }), {
+    code: 'directory_held',
+  });
   t.same(lockNames(dataDir), ['lock-2.sock']);
 });
 
@@ -174,7 +177,7 @@ t.test('a file that is not a socket does not lock the directory', async (t) => {
 t.test('the storage thread holds its directory until it is closed', async (t) => {
   const dataDir = t.testdir();
   const first = await startStorageThread({ dataDir });
-  await t.rejects(startStorageThread({ dataDir }), { code: 'directory_held' });
+  await rejectsWith(t, startStorageThread({ dataDir }), { code: 'directory_held' });
   t.equal(await outcome(dataDir), 'directory_held');
   await first.close();
   const second = await startStorageThread({ dataDir });

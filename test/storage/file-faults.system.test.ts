@@ -7,6 +7,7 @@ import { systemClock } from '../../src/runtime/time/clock.js';
 import { FileStore } from '../../src/storage/file/client/file-store.js';
 import { startStorageThread } from '../../src/storage/file/client/storage-thread.js';
 import { type FileSystem, systemFileSystem } from '../../src/storage/file/directory/file-system.js';
+import { rejectsWith } from '../fixtures/match.js';
 import { body, codeOf, unkeyed, View } from './contract/view.js';
 import { openPatiently } from './fixtures/file-patient-store.js';
 
@@ -100,7 +101,7 @@ t.test('after a failed sync nothing more is written, and its outcome is unknown'
   failing.clear();
   const code = await codeOf(() => view.append(unkeyed('a', 3)));
   t.equal(code, 'store_unavailable', 'even after the disk recovers');
-  await t.rejects(probe(opened), { code: 'store_unavailable', message: /Failed to sync/ });
+  await rejectsWith(t, probe(opened), { code: 'store_unavailable', message: /Failed to sync/ });
   t.same(await view.catchUp(), [], 'acknowledged data stays readable');
   await opened.close();
   const again = openPatiently(dataDir);

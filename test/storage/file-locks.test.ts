@@ -6,6 +6,7 @@ import { FileStore } from '../../src/storage/file/client/file-store.js';
 import { startStorageThread } from '../../src/storage/file/client/storage-thread.js';
 import type { Answer, GrantedUnitOfWork } from '../../src/storage/file/protocol.js';
 import { IDLE_HOLDER_MAX_MS, LOCK_WAIT_MAX_MS } from '../../src/storage/file/writer/units.js';
+import { matches, rejectsWith } from '../fixtures/match.js';
 import { type InProcess, openInProcess } from '../fixtures/replicas/file-store-in-process.js';
 import { putValue } from '../fixtures/stored-values.js';
 import { codeOf, unkeyed, View } from './contract/view.js';
@@ -106,7 +107,7 @@ t.test('when the storage thread dies, pending calls reject and the data survives
   const store = new FileStore({ port: port2, heads, dataDir }, systemClock);
   const view = await View.replay(store, ['a']);
   await view.append(unkeyed('a', 1));
-  await t.rejects(startStorageThread({ dataDir }), { code: 'directory_held' });
+  await rejectsWith(t, startStorageThread({ dataDir }), { code: 'directory_held' });
   const pending = Promise.all([
     ...Array.from({ length: 50 }, (_, i) =>
       codeOf(() => store.count([{ key: `k${i}`, delta: 1, ttlMs: null }])),
@@ -125,7 +126,7 @@ t.test('when the storage thread dies, pending calls reject and the data survives
   t.ok(again.bodies('a').length >= 1, 'thread exit released the directory');
   await again.store.close();
   await thread.close();
-  await t.rejects(thread.probe(), { code: 'store_unavailable' });
+  await rejectsWith(t, thread.probe(), { code: 'store_unavailable' });
 });
 
 t.test('a normal close of the storage thread is not reported as a death', async (t) => {
@@ -171,7 +172,7 @@ t.test('idle locks are released after a timeout, and the late write is rejected'
     counters: [],
     evidence: [],
   });
-  t.match(late, { ok: false, code: 'store_unavailable' });
+  matches(t, late, { ok: false, code: 'store_unavailable' });
   t.equal((await View.replay(view.store, ['a'])).bodies('a').length, 1);
 });
 
@@ -241,7 +242,10 @@ t.test('a unit of work writes once, and only for its own client', async (t) => {
   const { unit } = await holder.hold(view);
   const write = { type: 'write', unit, kv: [], documents: [], counters: [], evidence: [] };
   const append = (value: string): object => ({ ...write, appends: [unkeyed('a', value)] });
-  t.match(await stranger.call({ ...append('stranger') }), { ok: false, code: 'store_unavailable' });
+  matches(t, await stranger.call({ ...append('stranger') }), {
+    ok: false,
+    code: 'store_unavailable',
+  });
   stranger.port.postMessage({ type: 'abort', unit });
   await settle();
   const answers: Answer[] = [];

@@ -14,6 +14,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
 import { removeReplaced, replaceFile } from '../../src/storage/file/directory/atomic-file.js';
+import { rejectsWith } from '../fixtures/match.js';
 
 async function write(path: string, text: string): Promise<void> {
   const file = await replaceFile(path, 0o600);
@@ -43,7 +44,7 @@ t.test('pipes and open descriptors are written to directly', async (t) => {
   const pipe = join(folder, 'pipe');
   execFileSync('mkfifo', [pipe]);
   const impatient = replaceFile(pipe, 0o600, constants.O_NONBLOCK);
-  await t.rejects(impatient, { code: 'ENXIO' }, 'no reader');
+  await rejectsWith(t, impatient, { code: 'ENXIO' }, 'no reader');
   const read = readFile(pipe, 'utf8');
   await write(pipe, 'through');
   t.equal(await read, 'through');
@@ -53,7 +54,7 @@ t.test('pipes and open descriptors are written to directly', async (t) => {
   await write(`/proc/self/fd/${log}`, 'after');
   closeSync(log);
   t.equal(readFileSync(join(folder, 'log'), 'utf8'), 'before after');
-  await t.rejects(replaceFile(folder, 0o600), { code: 'EISDIR' });
+  await rejectsWith(t, replaceFile(folder, 0o600), { code: 'EISDIR' });
   writeFileSync(join(folder, 'file'), '');
-  await t.rejects(replaceFile(join(folder, 'file/below'), 0o600), { code: 'ENOTDIR' });
+  await rejectsWith(t, replaceFile(join(folder, 'file/below'), 0o600), { code: 'ENOTDIR' });
 });

@@ -9,6 +9,7 @@ import type { FileSystem } from '../../src/storage/file/directory/file-system.js
 import { finishUpgrade } from '../../src/storage/file/directory/finish-upgrade.js';
 import { encodeLine } from '../../src/storage/file/log/line-format.js';
 import { storeTime } from '../../src/storage/file/writer/store-clock.js';
+import { matches, rejectsWith } from '../fixtures/match.js';
 import { type InProcess, openInProcess } from '../fixtures/replicas/file-store-in-process.js';
 import { putValue } from '../fixtures/stored-values.js';
 import { body, keyed, unkeyed, View } from './contract/view.js';
@@ -165,7 +166,7 @@ t.test('expired rows are left out of a snapshot, and IDs continue after it', asy
   await opened.close();
   const text = readFileSync(join(dataDir, names(dataDir, 'snapshot')[0] ?? ''), 'utf8');
   t.notMatch(text, 'brief secret');
-  t.match(text, 'lasting');
+  matches(t, text, 'lasting');
   const again = openInProcess(dataDir);
   t.teardown(() => again.close());
   const reopened = await View.replay(again.connect(), ['a', 'b']);
@@ -244,14 +245,14 @@ t.test('a store keeps its envelope format until the upgrade is finished', async 
   await finishUpgrade({ dataDir });
   for (const format of [FORMAT_OLDEST - 1, FORMAT_NEWEST + 1]) {
     older(format);
-    await t.rejects(startStorageThread({ dataDir }), { code: 'incompatible' });
+    await rejectsWith(t, startStorageThread({ dataDir }), { code: 'incompatible' });
   }
 });
 
 t.test('finishing an upgrade fails while the directory is locked', async (t) => {
   const dataDir = t.testdir();
   const thread = await startStorageThread({ dataDir });
-  await t.rejects(finishUpgrade({ dataDir }), { code: 'directory_held' });
+  await rejectsWith(t, finishUpgrade({ dataDir }), { code: 'directory_held' });
   await thread.close();
 });
 

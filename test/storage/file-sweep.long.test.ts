@@ -2,6 +2,7 @@
 import t from 'tap';
 import { type Expiring, Sweep } from '../../src/storage/file/tables/expiry.js';
 import { Tables } from '../../src/storage/file/tables/tables.js';
+import { matches } from '../fixtures/match.js';
 
 t.test('a table that gets 400 rows a second stops growing', async (t) => {
   // Time is counted in the sweeper's periods of 30 s.
@@ -34,7 +35,7 @@ t.test('replaced, deleted and swept documents release their capacity', async (t)
   tables.apply(['d', 'k', 'ab', 1, 'x', 5]);
   t.same(listed(), ['a', 'ab', 'c']);
   t.equal(tables.sweep(10, 5), 3);
-  t.has(tables.documents, { size: 0, bytes: 0 });
+  matches(t, tables.documents, { size: 0, bytes: 0 });
   tables.apply(['d', 'k', 'a', 1, 'x', 9]);
   t.same(listed(), ['a']);
 });

@@ -2,6 +2,7 @@
 import { readdirSync } from 'node:fs';
 import t from 'tap';
 import { readMigrations } from '../../src/storage/postgres/migration/migrations.js';
+import { matches, throwsWith } from '../fixtures/match.js';
 
 const HEADER = '-- min-binary-schema: 1\nSELECT 1;\n';
 
@@ -32,7 +33,7 @@ t.test('a misnamed, missing or headerless migration file is rejected', async (t)
   };
   for (const [name, files] of Object.entries(bad)) {
     const folder = t.testdir({ [name]: files });
-    t.throws(() => readMigrations(`${folder}/${name}`), { code: 'migration_invalid' }, name);
+    throwsWith(t, () => readMigrations(`${folder}/${name}`), { code: 'migration_invalid' }, name);
   }
 });
 
@@ -41,7 +42,7 @@ t.test('the header and the name are read', async (t) => {
     '0001_init.sql': HEADER,
     '0002_more_tables.sql': '-- min-binary-schema: 2\nSELECT 2;\n',
   });
-  t.match(readMigrations(folder), [
+  matches(t, readMigrations(folder), [
     { version: 1, name: 'init', minBinary: 1 },
     { version: 2, name: 'more_tables', minBinary: 2, sql: /SELECT 2/ },
   ]);

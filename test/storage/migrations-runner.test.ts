@@ -15,6 +15,7 @@ import {
   plan,
 } from '../../src/storage/postgres/migration/migrate.js';
 import { type Migration, readMigrations } from '../../src/storage/postgres/migration/migrations.js';
+import { matches, rejectsWith } from '../fixtures/match.js';
 import { startCluster } from '../fixtures/postgres/database.js';
 
 const cluster = await startCluster();
@@ -35,7 +36,7 @@ t.test('an empty database is migrated once, and then there is nothing to do', as
   // Test databases are disposable, so these durability settings are off.
   const hazards = ['fsync', 'full_page_writes'];
   t.same(await plan({ url }), { version: 0, target, pending: all, hazards });
-  await t.rejects(check({ url }), {
+  await rejectsWith(t, check({ url }), {
     code: 'schema_behind',
     message: /version 0, .* requires \d+: run halo-server migrate/,
   });
@@ -46,12 +47,13 @@ t.test('an empty database is migrated once, and then there is nothing to do', as
   t.same(await check({ url }), done);
   t.same(await check({ url: database.url }), done, 'the serving role can check too');
   const [store] = await database.sql('SELECT epoch, write_format FROM halo_store');
-  t.match(
+  matches(
+    t,
     store,
     { epoch: /^[0-9a-f]{16}$/, write_format: FORMAT_NEWEST },
     'an empty database gets the newest format',
   );
-  t.match(await database.sql('SELECT seq FROM halo_audit_head'), [{ seq: '-1' }]);
+  matches(t, await database.sql('SELECT seq FROM halo_audit_head'), [{ seq: '-1' }]);
 });
 
 t.test('each database gets its own epoch', async (t) => {
@@ -87,25 +89,30 @@ t.test('only one of twelve concurrent connections applies the migrations', async
 t.test('a migration that fails leaves the database as it was', async (t) => {
   const { ownerUrl: url, sql } = await cluster.emptyDatabase();
   const migrations = withNext('CREATE TABLE halo_next (a integer); SELECT 1 / 0;');
-  await t.rejects(migrate({ url, migrations }), {
+  await rejectsWith(t, migrate({ url, migrations }), {
     code: 'migration_invalid',
     message: /\(next\) failed with 22012/,
   });
   t.same(await sql("SELECT relname FROM pg_class WHERE relname LIKE 'halo%'"), []);
-  t.match(await migrate({ url }), { from: 0, to: newest.length });
+  matches(t, await migrate({ url }), { from: 0, to: newest.length });
 });
 
 t.test('a newer database is accepted while each newer migration accepts the binary', async (t) => {
   const { ownerUrl: url } = await cluster.database();
   const additive = withNext('CREATE TABLE halo_next (a integer);');
-  t.match(await migrate({ url, migrations: additive }), {
+  matches(t, await migrate({ url, migrations: additive }), {
     from: newest.length,
     to: newest.length + 1,
     applied: [{ name: 'next' }],
   });
-  t.match(await check({ url }), { version: newest.length + 1, target: newest.length });
-  t.match(await migrate({ url }), { applied: [] }, 'a rolled back binary has nothing to migrate');
-  t.match(await plan({ url }), { pending: [] });
+  matches(t, await check({ url }), { version: newest.length + 1, target: newest.length });
+  matches(
+    t,
+    await migrate({ url }),
+    { applied: [] },
+    'a rolled back binary has nothing to migrate',
+  );
+  matches(t, await plan({ url }), { pending: [] });
 });
 
 t.test('a newer database that no longer supports the binary is rejected', async (t) => {
@@ -115,7 +122,8 @@ t.test('a newer database that no longer supports the binary is rejected', async 
   const expectedError = { code: 'schema_ahead', message: /use a newer release/ };
   await t.rejects(check({ url }), expectedError);
   await t.rejects(migrate({ url }), expectedError);
-  t.match(
+  matches(
+    t,
     await check({ url, migrations: withNext('', version) }),
     { version },
     'the newer one runs',
@@ -126,7 +134,7 @@ t.test('an existing database keeps the format that older binaries read', async (
   const { ownerUrl: url, sql } = await cluster.database();
   await sql('UPDATE halo_store SET write_format = 1');
   await migrate({ url, migrations: withNext('CREATE TABLE halo_next (a integer);') });
-  t.match(await sql('SELECT write_format FROM halo_store'), [{ write_format: 1 }]);
+  matches(t, await sql('SELECT write_format FROM halo_store'), [{ write_format: 1 }]);
 });
 
 t.test('finish raises the format once no live replica needs the old one', async (t) => {
@@ -136,14 +144,14 @@ t.test('finish raises the format once no live replica needs the old one', async 
   await sql(`INSERT INTO halo_replicas VALUES
     ('old-1', 1, clock_timestamp() + interval '1 minute'),
     ('old-dead', 1, clock_timestamp() - interval '1 second')`);
-  await t.rejects(finish({ url }), { code: 'replica_too_old', message: /Replica old-1 / });
-  t.match(await sql('SELECT write_format FROM halo_store'), [{ write_format: 1 }]);
+  await rejectsWith(t, finish({ url }), { code: 'replica_too_old', message: /Replica old-1 / });
+  matches(t, await sql('SELECT write_format FROM halo_store'), [{ write_format: 1 }]);
   await sql("DELETE FROM halo_replicas WHERE replica = 'old-1'");
   t.same(await finish({ url }), { from: 1, to: FORMAT_NEWEST });
-  t.match(await sql('SELECT write_format FROM halo_store'), [{ write_format: FORMAT_NEWEST }]);
+  matches(t, await sql('SELECT write_format FROM halo_store'), [{ write_format: FORMAT_NEWEST }]);
   t.same(await finish({ url }), { from: FORMAT_NEWEST, to: FORMAT_NEWEST });
   await sql(`UPDATE halo_store SET write_format = ${FORMAT_NEWEST + 1}`);
-  await t.rejects(finish({ url }), { code: 'schema_ahead' });
+  await rejectsWith(t, finish({ url }), { code: 'schema_ahead' });
 });
 
 t.test('a migration waits for a dump, reports the blocker, and blocks no one', async (t) => {
@@ -165,15 +173,17 @@ t.test('a migration waits for a dump, reports the blocker, and blocks no one', a
     onWaiting: (message) => notices.push(message),
   });
   while (notices.length === 0) await reader.query('SELECT 1 FROM halo_journal');
-  t.match(notices, [/^Waiting for tables that are in use by process \d+ \(a-dump, postgres\)\.$/]);
+  matches(t, notices, [
+    /^Waiting for tables that are in use by process \d+ \(a-dump, postgres\)\.$/,
+  ]);
   await dump.query('COMMIT');
-  t.match(await migrating, { applied: [{ name: 'next' }] });
+  matches(t, await migrating, { applied: [{ name: 'next' }] });
 });
 
 t.test('a database that is not UTF8 is rejected before anything is created', async (t) => {
   await cluster.server.sql("CREATE DATABASE latin ENCODING 'LATIN1' TEMPLATE template0");
   const url = cluster.server.superuserUrl('latin');
-  await t.rejects(migrate({ url }), { code: 'database_unsuitable', message: /LATIN1/ });
+  await rejectsWith(t, migrate({ url }), { code: 'database_unsuitable', message: /LATIN1/ });
   t.same(
     await cluster.server.sql("SELECT 1 FROM pg_class WHERE relname LIKE 'halo%'", 'latin'),
     [],
@@ -191,12 +201,12 @@ t.test('a database without durable commits is rejected', async (t) => {
 
 t.test('a role that cannot create tables gets an explanatory migration error', async (t) => {
   const { url } = await cluster.emptyDatabase();
-  await t.rejects(migrate({ url }), { code: 'store_unavailable', message: /42501/ });
+  await rejectsWith(t, migrate({ url }), { code: 'store_unavailable', message: /42501/ });
 });
 
 t.test('an unreachable server is reported with its address and a next step', async (t) => {
   const error = await plan({ url: 'postgres://u:pass-w0rd@127.0.0.1:1/x' }).catch((e: Error) => e);
   const message = /database at 127\.0\.0\.1:1 failed \(ECONNREFUSED\): check that it is running/;
-  t.match(error, { code: 'store_unavailable', message });
+  matches(t, error, { code: 'store_unavailable', message });
   t.notMatch((error as Error).stack, 'pass-w0rd');
 });

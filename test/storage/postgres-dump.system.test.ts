@@ -5,6 +5,7 @@ import t from 'tap';
 import { check, migrate } from '../../src/storage/postgres/migration/migrate.js';
 import { readMigrations } from '../../src/storage/postgres/migration/migrations.js';
 import { requireInstalled } from '../fixtures/installed.js';
+import { matches, rejectsWith } from '../fixtures/match.js';
 import { findPostgres, hasPostgres, SUPERUSER } from '../fixtures/postgres/binaries.js';
 import { startCluster } from '../fixtures/postgres/database.js';
 
@@ -36,8 +37,13 @@ t.test('a dump from before an upgrade is restored, and can be upgraded again', a
   run(dump);
   await upgrade();
   run('pg_restore --clean --if-exists --single-transaction halos.dump --dbname=halos');
-  await t.rejects(upgrade(), { message: /already exists.*repeat the restore/ });
+  await rejectsWith(t, upgrade(), { message: /already exists.*repeat the restore/ });
   run(restore);
-  t.match(await check({ url }), { version: known.length }, 'the serving role has its privileges');
-  t.match(await upgrade(), { applied: [{ name: 'later' }] });
+  matches(
+    t,
+    await check({ url }),
+    { version: known.length },
+    'the serving role has its privileges',
+  );
+  matches(t, await upgrade(), { applied: [{ name: 'later' }] });
 });

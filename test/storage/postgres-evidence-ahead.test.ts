@@ -3,6 +3,7 @@ import t, { type Test } from 'tap';
 import type { ChainLinker } from '../../src/storage/evidence-store.js';
 import type { PostgresStore } from '../../src/storage/postgres/postgres-store.js';
 import { type EvidenceDatabase, openEvidence } from '../fixtures/audit/database.js';
+import { matches, rejectsWith } from '../fixtures/match.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
 
 const cluster = await openDatabases();
@@ -34,7 +35,7 @@ async function open(t: Test): Promise<Draining> {
   const ahead = one.another({ linker: counting });
   await one.record(...NAMES.slice(0, 5));
   await one.record(...NAMES.slice(5));
-  t.match(await ahead.evidence.drain(LIMIT), { events: LIMIT });
+  matches(t, await ahead.evidence.drain(LIMIT), { events: LIMIT });
   t.same(linked, ['abc', 'def'], 'the next batch is linked while the first is written');
   return { ...one, ahead, linked };
 }
@@ -45,7 +46,7 @@ async function assertChained(
   names: readonly string[],
 ): Promise<void> {
   t.same(await one.chained(), names);
-  t.match(await one.verified(), { status: 'verified', pending: 0 });
+  matches(t, await one.verified(), { status: 'verified', pending: 0 });
 }
 
 t.test('a batch linked in advance is not linked again', async (t) => {
@@ -83,7 +84,7 @@ t.test('a change to a row after it was linked in advance is detected', async (t)
   };
   for (const [code, sql] of Object.entries(changes)) {
     await database.sql(sql);
-    await t.rejects(ahead.evidence.drain(LIMIT), { code, message: /^outbox row \d+: / });
+    await rejectsWith(t, ahead.evidence.drain(LIMIT), { code, message: /^outbox row \d+: / });
     await database.sql(`
       DELETE FROM halo_evidence_outbox;
       INSERT INTO halo_evidence_outbox OVERRIDING SYSTEM VALUE TABLE kept`);
@@ -98,9 +99,9 @@ t.test('a row that cannot be chained is reported only when its batch is due', as
   await one.database.sql(
     `UPDATE halo_evidence_outbox SET mac = repeat('0', 64) WHERE writer_count = 5`,
   );
-  t.match(await one.store.evidence.drain(LIMIT), { events: LIMIT });
+  matches(t, await one.store.evidence.drain(LIMIT), { events: LIMIT });
   for (const _ of NAMES) {
-    await t.rejects(one.store.evidence.drain(LIMIT), { code: 'evidence_forged' });
+    await rejectsWith(t, one.store.evidence.drain(LIMIT), { code: 'evidence_forged' });
   }
   t.same(await one.chained(), NAMES.slice(0, LIMIT));
 });

@@ -6,6 +6,7 @@ import pg from 'pg';
 import t, { type Test } from 'tap';
 import { type EvidenceDatabase, linkerWith, openEvidence } from '../fixtures/audit/database.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
+import { matches } from '../fixtures/match.js';
 import { openDatabases, startCluster } from '../fixtures/postgres/database.js';
 import { codeOf, timed, until } from '../fixtures/postgres/stores.js';
 
@@ -35,7 +36,7 @@ async function tables({ database }: EvidenceDatabase): Promise<string> {
 async function assertChained(t: Test, one: EvidenceDatabase): Promise<void> {
   await until('the rest is drained', () => one.settle().then(() => true));
   t.same(await one.chained(), ['before', 'first', 'second', 'third']);
-  t.match(await one.verified(), { status: 'verified', pending: 0, records: 5 });
+  matches(t, await one.verified(), { status: 'verified', pending: 0, records: 5 });
 }
 
 /** SQL that makes one statement fail, and SQL that undoes it. */
@@ -229,7 +230,7 @@ t.test('an event that is numbered first but committed last is never skipped', as
   const commitWithin = await queueLate(t, one, 'within the drain');
   await one.record('early');
   const linker = linkerWith(one.parts.store.linker, async () => void (await commitWithin()));
-  t.match(await one.another({ linker }).evidence.drain(10), { events: 1 });
+  matches(t, await one.another({ linker }).evidence.drain(10), { events: 1 });
   t.equal(await one.settle(), 1);
   await commitAfter();
   t.equal(await one.settle(), 1);

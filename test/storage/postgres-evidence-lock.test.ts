@@ -5,6 +5,7 @@
 import t from 'tap';
 import { SERVE_OPTIONS } from '../../src/server/options.js';
 import { linkerWith, openEvidence } from '../fixtures/audit/database.js';
+import { matches } from '../fixtures/match.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
 import { holdDrains } from '../fixtures/postgres/drain-lock.js';
 import { codeOf, streamLocks, until } from '../fixtures/postgres/stores.js';
@@ -20,7 +21,7 @@ t.test('each drain tries the lock again, without caching it or waiting for it', 
   const replicas = [one.store, one.another()];
   for (const { evidence } of [...replicas, ...replicas]) {
     await one.record('in turn');
-    t.match(await evidence.drain(10), { events: 1 }, 'the previous holder released the lock');
+    matches(t, await evidence.drain(10), { events: 1 }, 'the previous holder released the lock');
   }
   await one.record('waits');
   const release = await holdDrains(t, one.database.url);
@@ -32,7 +33,7 @@ t.test('each drain tries the lock again, without caching it or waiting for it', 
     const result = await one.store.evidence.drain(10);
     return result.kind === 'drained' && result.events === 1;
   });
-  t.match(await one.verified(), { status: 'verified', pending: 0 });
+  matches(t, await one.verified(), { status: 'verified', pending: 0 });
 });
 
 t.test('recording an event never waits for a drain', async (t) => {
@@ -78,7 +79,7 @@ t.test('a writer that bypasses the lock cannot fork the chain', async (t) => {
   };
   for (const [constraint, sql] of Object.entries(forks)) {
     const refused: unknown = await database.sql(sql).catch((error: unknown) => error);
-    t.match(refused, { constraint }, 'not even as the superuser');
+    matches(t, refused, { constraint }, 'not even as the superuser');
   }
   await one.record('c');
   await database.sql(`

@@ -1,6 +1,7 @@
 /** A database is restored while a writer keeps recording audit events. */
 import t from 'tap';
 import { openEvidence, recordIn } from '../fixtures/audit/database.js';
+import { matches } from '../fixtures/match.js';
 import { copyTables } from '../fixtures/postgres/backup.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
 import { codeOf } from '../fixtures/postgres/stores.js';
@@ -32,7 +33,7 @@ for (const isChained of [false, true]) {
     t.equal(await epochNow(), after, 'replaced only once');
     await one.settle();
     t.same(await one.chained(), ['kept', 'kept', 'new', 'new']);
-    t.match(await one.verified(), { status: 'verified', pending: 0 });
+    matches(t, await one.verified(), { status: 'verified', pending: 0 });
   });
 }
 

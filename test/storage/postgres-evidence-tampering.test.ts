@@ -1,6 +1,7 @@
 /** Tampering with the outbox stops the drain, is reported with its row, and is never skipped. */
 import t from 'tap';
 import { openEvidence } from '../fixtures/audit/database.js';
+import { matches, rejectsWith } from '../fixtures/match.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
 
 const cluster = await openDatabases();
@@ -122,7 +123,7 @@ t.test('any tampering with a pending event stops the drain at its row', async (t
       message?: string;
     };
     t.equal(error.code, code, name);
-    t.match(error.message, pattern, name);
+    matches(t, error.message, pattern, name);
     const row = /^outbox row (\d+): /.exec(error.message ?? '')?.[1];
     t.ok(
       ids.some(({ id }) => String(id) === row),
@@ -139,7 +140,7 @@ t.test('any tampering with a pending event stops the drain at its row', async (t
   }
   await one.settle();
   t.same(await one.chained(), ['zero', 'one', 'two', 'three']);
-  t.match(await one.verified(), { status: 'verified', pending: 0 });
+  matches(t, await one.verified(), { status: 'verified', pending: 0 });
 });
 
 t.test('a chained row cannot be chained again, whatever writer it claims', async (t) => {
@@ -151,7 +152,7 @@ t.test('a chained row cannot be chained again, whatever writer it claims', async
   await database.sql(`
     INSERT INTO halo_evidence_outbox OVERRIDING SYSTEM VALUE TABLE chained;
     DELETE FROM halo_evidence_writers`);
-  await t.rejects(store.evidence.drain(10), {
+  await rejectsWith(t, store.evidence.drain(10), {
     code: 'write_refused',
     message: /halo_audit_ref_key/,
   });
@@ -179,7 +180,7 @@ t.test('an authentic row that this binary cannot read waits for a newer one', as
       INSERT INTO halo_evidence_outbox (ref, record, writer, writer_count, mac_key_id, mac)
       VALUES (${values.join(', ')})`);
     await one.record(`behind ${code}`);
-    await t.rejects(store.evidence.drain(10), { code, message: /^outbox row \d+: / });
+    await rejectsWith(t, store.evidence.drain(10), { code, message: /^outbox row \d+: / });
     t.same(await store.evidence.find(newer.ref), {
       pending: true,
       event: { ref: newer.ref, text },

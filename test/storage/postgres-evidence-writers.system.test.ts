@@ -8,6 +8,7 @@ import { seededRandom } from '../../src/runtime/random.js';
 import { type EvidenceDatabase, openEvidence, recordIn } from '../fixtures/audit/database.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import { reportMissing } from '../fixtures/installed.js';
+import { matches } from '../fixtures/match.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
 import { hasPgbouncer, startPgbouncer } from '../fixtures/postgres/pgbouncer.js';
 import { codeOf, until } from '../fixtures/postgres/stores.js';
@@ -202,7 +203,7 @@ async function killInTurn(
     [],
     `all ${acknowledged.length} acknowledged events`,
   );
-  t.match(await one.verified(), { status: 'verified', pending: 0, records: rows.length });
+  matches(t, await one.verified(), { status: 'verified', pending: 0, records: rows.length });
 }
 
 t.test('killing writers and chainers loses, duplicates and forks nothing', async (t) => {

@@ -5,6 +5,7 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import pg from 'pg';
 import t, { type Test } from 'tap';
+import { matches } from '../fixtures/match.js';
 import { openDatabases, SHARED_PORT, startCluster } from '../fixtures/postgres/database.js';
 import { until } from '../fixtures/postgres/stores.js';
 
@@ -57,7 +58,7 @@ t.test('processes that need the binaries concurrently on a new machine all get t
   for (const { url } of holders) {
     const client = new pg.Client({ connectionString: url });
     await client.connect();
-    t.match((await client.query('SHOW server_version')).rows, [{ server_version: /^18/ }]);
+    matches(t, (await client.query('SHOW server_version')).rows, [{ server_version: /^18/ }]);
     await client.end();
   }
   for (const holder of holders) {

@@ -3,6 +3,7 @@ import pg from 'pg';
 import t, { type Test } from 'tap';
 import { seededRandom, systemRandom } from '../../src/runtime/random.js';
 import { lockNumber } from '../../src/storage/postgres/unit-of-work.js';
+import { matches } from '../fixtures/match.js';
 import { startCluster } from '../fixtures/postgres/database.js';
 import { keyed, openStore, streamLocks, until } from '../fixtures/postgres/stores.js';
 import { unkeyed, View } from './contract/view.js';
@@ -69,7 +70,7 @@ t.test('a stream that commits later with lower ids is not skipped', async (t) =>
   await view.commit({ streams: ['late'] }, () => ({ appends: [unkeyed('late', 2)] }));
   t.same(await view.catchUp(), [], 'the newer id is read, the older is not visible yet');
   await slow.query('COMMIT');
-  t.match(await view.catchUp(), [{ stream: 'early', body: '1' }]);
+  matches(t, await view.catchUp(), [{ stream: 'early', body: '1' }]);
 });
 
 t.test('lock and read in one statement miss what is committed during the wait', async (t) => {
@@ -108,7 +109,7 @@ t.test('a key that is written over and over keeps one row, on few pages', async 
     const appends = Array.from({ length: 20 }, (_, key) => keyed('a', `k${key}`, body));
     await view.append(...appends);
   }
-  t.match(await sql('SELECT count(*)::int AS n FROM halo_journal'), [{ n: 20 }]);
+  matches(t, await sql('SELECT count(*)::int AS n FROM halo_journal'), [{ n: 20 }]);
   const [size] = await sql("SELECT pg_relation_size('halo_journal')::int AS bytes");
   t.ok(Number(size?.bytes) < (6_000 * 250) / 2, `6,000 versions take ${size?.bytes} bytes`);
 });

@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import t, { type Test } from 'tap';
 import { outcomeUnknown, provesRollback } from '../../src/storage/postgres/database-error.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
+import { matches } from '../fixtures/match.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
 import { codeOf, openStore, until } from '../fixtures/postgres/stores.js';
 import { body, unkeyed, View } from './contract/view.js';
@@ -72,7 +73,12 @@ t.test('only an error of the statement itself proves that nothing was done', asy
   for (const serverError of ['PANIC 53100', 'ERROR 08P01', 'FATAL 57P01'])
     t.notOk(proves(serverError), serverError);
   const unknown = outcomeUnknown({ severity: 'PANIC', code: '53100' });
-  t.match(unknown, { code: 'outcome_unknown', message: /its disk is full/ }, 'includes the cause');
+  matches(
+    t,
+    unknown,
+    { code: 'outcome_unknown', message: /its disk is full/ },
+    'includes the cause',
+  );
 });
 
 t.test('a unit of work that writes nothing never has an unknown outcome', async (t) => {

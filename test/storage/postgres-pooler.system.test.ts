@@ -7,6 +7,7 @@ import { check, finish, migrate, plan } from '../../src/storage/postgres/migrati
 import { openEvidence, recordIn } from '../fixtures/audit/database.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import { reportMissing } from '../fixtures/installed.js';
+import { matches, rejectsWith } from '../fixtures/match.js';
 import { startCluster } from '../fixtures/postgres/database.js';
 import { hasPgbouncer, startPgbouncer } from '../fixtures/postgres/pgbouncer.js';
 import { codeOf, openStore, until } from '../fixtures/postgres/stores.js';
@@ -67,8 +68,9 @@ if (hasPgbouncer()) {
     const { url } = await cluster.database();
     const store = openStore(t, pooler.urlOf(url));
     const hint = { code: 'store_unavailable', message: /requires --database-pooled/ };
-    await t.rejects(store.kv.get(['k']), hint);
-    await t.rejects(
+    await rejectsWith(t, store.kv.get(['k']), hint);
+    await rejectsWith(
+      t,
       store.replay(['a'], () => undefined),
       hint,
     );
@@ -126,7 +128,7 @@ if (hasPgbouncer()) {
     const { ownerUrl, url } = await cluster.emptyDatabase();
     const owner = { url: pooler.urlOf(ownerUrl) };
     await migrate(owner);
-    t.match(await plan(owner), { pending: [] });
+    matches(t, await plan(owner), { pending: [] });
     await check({ url: pooler.urlOf(url) });
     await finish(owner);
     const options = { url: pooler.urlOf(url), pooled: true, replica: 'one', clock: systemClock };
@@ -143,7 +145,7 @@ if (hasPgbouncer()) {
     const url = kept.urlOf(directUrl);
     const options = { url, directUrl, pooled: true, replica: 'one', clock: systemClock };
     const differ = { code: 'database_unsuitable', message: /point to different databases/ };
-    await t.rejects(new PostgresProbe(options).compare(), differ);
+    await rejectsWith(t, new PostgresProbe(options).compare(), differ);
 
     const clients = Array.from({ length: 3 }, () => new pg.Client({ connectionString: url }));
     for (const client of clients) {

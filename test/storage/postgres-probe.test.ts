@@ -7,6 +7,7 @@ import { systemClock } from '../../src/runtime/time/clock.js';
 import { FORMAT_NEWEST } from '../../src/storage/envelope.js';
 import { PING_MAX_MS, PostgresProbe } from '../../src/storage/postgres/connection/probe.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
+import { rejectsWith } from '../fixtures/match.js';
 import {
   startCluster,
   type TestCluster,
@@ -230,6 +231,6 @@ t.test('a ping times out even between two connections', async (t) => {
   const pinged = probe.ping();
   // All timers fire, as after a pause, so none remains to end a wait on the next connection.
   for (const due of timers) due();
-  await t.rejects(pinged, { code: 'store_unavailable', message: /did not respond within/ });
+  await rejectsWith(t, pinged, { code: 'store_unavailable', message: /did not respond within/ });
   await recovers(probe);
 });

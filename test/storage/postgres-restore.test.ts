@@ -5,6 +5,7 @@ import t, { type Test } from 'tap';
 import { FORMAT_NEWEST } from '../../src/storage/envelope.js';
 import { check } from '../../src/storage/postgres/migration/migrate.js';
 import type { Position } from '../../src/storage/store.js';
+import { matches, rejectsWith } from '../fixtures/match.js';
 import { takeBackup } from '../fixtures/postgres/backup.js';
 import { startCluster, type TestDatabase } from '../fixtures/postgres/database.js';
 import { type PostgresServer, startPostgres } from '../fixtures/postgres/server.js';
@@ -69,7 +70,7 @@ t.test('a journal that is suddenly empty is not served as a new history', async 
   await database.sql('CREATE TABLE journal AS TABLE halo_journal');
   await database.sql('TRUNCATE halo_journal');
   t.equal(await codeOf(() => view.catchUp()), 'history_changed');
-  await t.rejects(view.store.replaceEpoch(epoch), {
+  await rejectsWith(t, view.store.replaceEpoch(epoch), {
     code: 'store_unavailable',
     message: /lost all of its records/,
   });
@@ -168,7 +169,7 @@ t.test('a standby or recovering server is rejected, and a promoted one accepted'
   const url = new URL(database.url);
   url.port = String(standby.port);
   const store = openStore(t, url.href);
-  t.match(await check({ url: url.href }), { readOnly: /standby/ });
+  matches(t, await check({ url: url.href }), { readOnly: /standby/ });
   t.equal(await codeOf(() => store.catchUp(view.position)), 'store_unavailable');
   t.equal(await codeOf(() => store.replay(['a'], () => undefined)), 'store_unavailable');
   t.equal(

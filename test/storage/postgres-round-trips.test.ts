@@ -4,6 +4,7 @@ import { systemClock } from '../../src/runtime/time/clock.js';
 import { documentName, type Locked, type Position } from '../../src/storage/store.js';
 import { openEvidence } from '../fixtures/audit/database.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
+import { matches } from '../fixtures/match.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
 import { codeOf, keyed } from '../fixtures/postgres/stores.js';
 
@@ -74,7 +75,7 @@ for (const pooled of [false, true]) {
     site.trips = 0;
     const { documents, records } = await store.catchUp(position, keys);
     t.equal(site.trips, 1);
-    t.match(records, [{ stream: 'kills', key: 'agent' }]);
+    matches(t, records, [{ stream: 'kills', key: 'agent' }]);
     t.strictSame(documents, new Map(keys.map((key, at) => [documentName(key), ['1'][at]])));
   });
 }

@@ -2,6 +2,7 @@
 import t, { type Test } from 'tap';
 import { check, migrate } from '../../src/storage/postgres/migration/migrate.js';
 import { openEvidence, recordIn } from '../fixtures/audit/database.js';
+import { matches, rejectsWith } from '../fixtures/match.js';
 import { openDatabases, type TestDatabase } from '../fixtures/postgres/database.js';
 import { codeOf, keyed, openStore } from '../fixtures/postgres/stores.js';
 import { unkeyed, View } from './contract/view.js';
@@ -53,7 +54,7 @@ t.test('appends continue on a journal that was copied manually', async (t) => {
     ALTER TABLE copied RENAME TO halo_journal;
     GRANT SELECT, INSERT, UPDATE, DELETE ON halo_journal TO halo_serving`);
   await one.append(keyed('a', 'k', 'after'));
-  t.match(await other.catchUp(), [{ key: 'k', body: '"after"' }]);
+  matches(t, await other.catchUp(), [{ key: 'k', body: '"after"' }]);
 });
 
 const numbering = 'ALTER TABLE halo_evidence_outbox ALTER COLUMN id';
@@ -79,7 +80,7 @@ t.test('audit events are chained in order, even if outbox IDs are reset', async 
   await one.database.sql(`${numbering} SET CACHE 50`);
   await Promise.all(names('cached', 40).map((name) => one.record(name, `${name} too`)));
   t.equal(await one.settle(), 80);
-  t.match(await one.verified(), { status: 'verified', pending: 0 });
+  matches(t, await one.verified(), { status: 'verified', pending: 0 });
 });
 
 t.test('a pending outbox ID is never reused, and migrate repairs the sequence', async (t) => {
@@ -90,7 +91,7 @@ t.test('a pending outbox ID is never reused, and migrate repairs the sequence', 
   await one.record(...names('more', 10));
   await one.database.sql(`${numbering} RESTART WITH 1; ${numbering} SET CACHE 50`);
   const refused = recordIn(one.store, [one.event('refused')]);
-  await t.rejects(refused, { code: 'store_unavailable', message: /run halo-server migrate/ });
+  await rejectsWith(t, refused, { code: 'store_unavailable', message: /run halo-server migrate/ });
   await migrate({ url: one.database.ownerUrl });
   t.equal(await codeOf(() => one.record('mended')), undefined);
   t.equal(await one.settle(), 15);
@@ -98,7 +99,7 @@ t.test('a pending outbox ID is never reused, and migrate repairs the sequence', 
 
   await one.database.sql(`${numbering} DROP IDENTITY`);
   const url = one.database.ownerUrl;
-  await t.rejects(check({ url }), { code: 'database_unsuitable', message: /run halo-server/ });
+  await rejectsWith(t, check({ url }), { code: 'database_unsuitable', message: /run halo-server/ });
   await migrate({ url });
   await check({ url });
   t.equal(await codeOf(() => one.record('numbered')), undefined);

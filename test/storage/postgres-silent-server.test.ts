@@ -5,6 +5,7 @@ import { GuardedClient } from '../../src/storage/postgres/connection/guarded-cli
 import { check, migrate, plan } from '../../src/storage/postgres/migration/migrate.js';
 import { readMigrations } from '../../src/storage/postgres/migration/migrations.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
+import { matches, rejectsWith } from '../fixtures/match.js';
 import { startCluster } from '../fixtures/postgres/database.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 
@@ -18,7 +19,7 @@ t.test('a schema check on a silent server times out', async (t) => {
   proxy.watch((chunk) => (chunk.includes('halo_schema_migrations') ? 'drop' : 'pass'));
   const url = proxy.urlOf(database.url);
   const late = { code: 'store_unavailable', message: /timeout/ };
-  await Promise.all([t.rejects(check({ url }), late), t.rejects(plan({ url }), late)]);
+  await Promise.all([rejectsWith(t, check({ url }), late), rejectsWith(t, plan({ url }), late)]);
 });
 
 function withNext(sql: string) {
@@ -33,16 +34,18 @@ t.test('a migration whose connection goes silent releases its locks and fails', 
   // The statement after the one that locks the journal never arrives.
   proxy.watch((chunk) => (chunk.includes('INSERT INTO halo_schema_migrations') ? 'drop' : 'pass'));
   const migrations = withNext('ALTER TABLE halo_journal ADD COLUMN added_later text');
-  await t.rejects(migrate({ url: proxy.urlOf(own.ownerUrl), migrations, silenceMaxMs: 600 }), {
+  await rejectsWith(t, migrate({ url: proxy.urlOf(own.ownerUrl), migrations, silenceMaxMs: 600 }), {
     code: 'store_unavailable',
   });
-  t.match(await migrate({ url: own.ownerUrl, migrations }), { applied: [{ name: 'next' }] });
+  matches(t, await migrate({ url: own.ownerUrl, migrations }), { applied: [{ name: 'next' }] });
 });
 
 t.test('a slow migration is not mistaken for a silent one', async (t) => {
   const { ownerUrl: url } = await cluster.database();
   const migrations = withNext('SELECT pg_sleep(3)');
-  t.match(await migrate({ url, migrations, silenceMaxMs: 1_500 }), { applied: [{ name: 'next' }] });
+  matches(t, await migrate({ url, migrations, silenceMaxMs: 1_500 }), {
+    applied: [{ name: 'next' }],
+  });
 });
 
 t.test('a connection is closed though the server does not close its end', async (t) => {

@@ -10,6 +10,7 @@ import { openCpuPool } from '../../src/runtime/threads/cpu-pool.js';
 import type { ChainedRecord, EvidenceStore } from '../../src/storage/evidence-store.js';
 import { ChainBuilder, TEST_KEYS } from '../fixtures/audit/chains.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
+import { matches } from '../fixtures/match.js';
 import { runCommand } from '../fixtures/programs/halo-program.js';
 import { ADMIN_TOKEN, HaloServer, newInstallation } from '../fixtures/programs/halo-server.js';
 
@@ -56,7 +57,7 @@ t.test('a server continues without an archived segment, and the chain verifies',
 
   server = await HaloServer.start(installation, ['--data-dir', dataDir]);
   const last = await decide(server, 'small');
-  t.match((await server.admin('GET', `/v1/evidence/by-ref/${last}`)).json, { pending: false });
+  matches(t, (await server.admin('GET', `/v1/evidence/by-ref/${last}`)).json, { pending: false });
   t.equal((await server.admin('GET', `/v1/evidence/by-ref/${first}`)).status, 404);
   const page = await server.admin('GET', '/api/v1/audit?limit=1');
   t.equal(page.json.items[0].seq, archived, 'starts at the oldest remaining record');
@@ -69,12 +70,12 @@ t.test('a server continues without an archived segment, and the chain verifies',
   const verdict = async (...args: string[]): Promise<unknown> =>
     JSON.parse((await runCommand('halo-verify', ...args, '--json')).out);
   const beginning = { status: 'incomplete', firstBad: { seq: 0, check: 'beginning' } };
-  t.match(await verdict(path('rest.jsonl')), beginning);
-  t.match(await verdict('--data-dir', dataDir), beginning);
+  matches(t, await verdict(path('rest.jsonl')), beginning);
+  matches(t, await verdict('--data-dir', dataDir), beginning);
   for (const name of segmentsOf(dataDir)) {
     renameSync(join(dataDir, 'chain', name), join(path('archive'), name));
   }
-  t.match(await verdict(path('archive')), { status: 'verified' }, 'all in one directory again');
+  matches(t, await verdict(path('archive')), { status: 'verified' }, 'all in one directory again');
 });
 
 /** A `VerifiedPrefix` over an audit log that returns the current `chain.records` on each read. */
@@ -134,7 +135,7 @@ t.test('only a modified record raises an alarm', async (t) => {
   t.same(logged, []);
   chain.records = records.slice(0, 600);
   t.equal(await prefix.refresh(), 63, 'it starts over');
-  t.match(logged, [/records have changed/]);
+  matches(t, logged, [/records have changed/]);
 });
 
 function flipped(digit: string): string {

@@ -12,6 +12,7 @@ import type { Store } from '../../src/storage/store.js';
 import { OutboxVerifier } from '../../src/verify/outbox-rules.js';
 import { ChainBuilder, edit, forge, keyOfSeed } from '../fixtures/audit/chains.js';
 import { rawVerifyCpuUs, runProgram } from '../fixtures/audit/verify-program.js';
+import { matches } from '../fixtures/match.js';
 import { openDatabases, type TestDatabase } from '../fixtures/postgres/database.js';
 import { openStore, until } from '../fixtures/postgres/stores.js';
 import {
@@ -110,7 +111,7 @@ t.test('a chain in a database is verified, also against its key and a checkpoint
     join(dir, 'checkpoint'),
   ]);
   t.equal(exitCode, 0);
-  t.match(result, { ok: true, pinned: true, pending: 0, records: 10 });
+  matches(t, result, { ok: true, pinned: true, pending: 0, records: 10 });
   const { exitCode: other, result: accused } = await verify([
     '--database-url-file',
     (await chained(t)).urlFile,
@@ -127,7 +128,7 @@ t.test('pending events are counted and not reported as errors', async (t) => {
   await enqueue(t, one, 5);
   const { exitCode, result } = await verify(['--database-url-file', one.urlFile]);
   t.equal(exitCode, 0);
-  t.match(result, { ok: true, pending: 5 });
+  matches(t, result, { ok: true, pending: 5 });
 });
 
 t.test('an audit log verifies while it is being written', async (t) => {
@@ -347,7 +348,7 @@ t.test('a duplicate between two pages is not skipped', async (t) => {
     await one.database.sql(`INSERT INTO halo_audit SELECT * FROM halo_audit WHERE seq = ${at}`);
     const { exitCode, result } = await verify(['--database-url-file', one.urlFile]);
     t.equal(exitCode, 10, `${at}`);
-    t.match(result.firstBad, { seq: at + 1, check: 'seq' });
+    matches(t, result.firstBad, { seq: at + 1, check: 'seq' });
     await one.database.sql(`DELETE FROM halo_audit WHERE ctid IN
       (SELECT max(ctid) FROM halo_audit WHERE seq = ${at})`);
   }

@@ -18,6 +18,7 @@ import {
   TEST_KEYS,
 } from '../fixtures/audit/chains.js';
 import { rawVerifyCpuUs, runProgram, TEST_PUBLIC_PEM } from '../fixtures/audit/verify-program.js';
+import { matches } from '../fixtures/match.js';
 
 async function run(
   args: readonly string[],
@@ -46,7 +47,7 @@ t.test('a chain without a pin is verified and called self-asserted', async (t) =
   const { exitCode, out, err } = await run([join(dir, 'chain.jsonl')]);
   t.equal(exitCode, 0);
   t.match(out, /^verified\nrecords {3}9\nchain {5}[0-9a-f]{64}\nhead {6}8 [0-9a-f]{64}\n/);
-  t.match(out, 'self-asserted');
+  matches(t, out, 'self-asserted');
   t.equal(err, '');
 });
 
@@ -54,7 +55,7 @@ t.test('a pinned chain is verified against the key, as PEM too', async (t) => {
   const dir = t.testdir({ 'chain.jsonl': good, 'key.pem': TEST_PUBLIC_PEM });
   const { exitCode, out } = await run([join(dir, 'chain.jsonl'), '--key', join(dir, 'key.pem')]);
   t.equal(exitCode, 0);
-  t.match(out, 'pinned    yes');
+  matches(t, out, 'pinned    yes');
 });
 
 t.test('a successful result explains what it does not prove', async (t) => {
@@ -68,14 +69,14 @@ t.test('a successful result explains what it does not prove', async (t) => {
   const { out } = await run([join(dir, 'archived')]);
   t.match(out, /^NOT VERIFIED: incomplete\n/);
   t.match(out, /record {4}0\ncheck {5}beginning\n(.+\n){2}record {4}8\ncheck {5}end\n/);
-  t.match(out, 'unchecked 2 to 6: ');
+  matches(t, out, 'unchecked 2 to 6: ');
   t.notMatch(out, 'pinned');
   const pinned = await run([join(dir, 'archived'), '--key', join(dir, 'key')]);
-  t.match(pinned.out, 'pinned    yes');
+  matches(t, pinned.out, 'pinned    yes');
   t.notMatch(pinned.out, 'unchecked');
   const restored = await run([join(dir, 'restored')]);
   t.match(restored.out, /^verified\n/);
-  t.match(restored.out, 'restores  1: published records were lost');
+  matches(t, restored.out, 'restores  1: published records were lost');
 });
 
 t.test('a failure reports its location and the expected and actual values', async (t) => {
@@ -84,10 +85,10 @@ t.test('a failure reports its location and the expected and actual values', asyn
   const { exitCode, out } = await run([path]);
   t.equal(exitCode, 10);
   t.match(out, /^NOT VERIFIED: tampered with\n/);
-  t.match(out, 'record    5\ncheck     seq\nexpected  5\nfound     50\n');
+  matches(t, out, 'record    5\ncheck     seq\nexpected  5\nfound     50\n');
   const json = JSON.parse((await run([path, '--json'])).out);
   t.same(json.firstBad, { seq: 5, check: 'seq', expected: '5', found: '50' });
-  t.match(json, { ok: false, pinned: false, records: 5, status: 'tampered' });
+  matches(t, json, { ok: false, pinned: false, records: 5, status: 'tampered' });
 });
 
 /** Returns the note, on one line, for a pin that does not match. */
@@ -101,7 +102,8 @@ async function noteOn(chain: readonly string[], option: string, pin: string): Pr
 t.test('the note on an unknown pinned key lists harmless causes', async (t) => {
   const { lines } = new ChainBuilder().checkpoint();
   const note = await noteOn(lines, '--key', publicHexOf(TEST_KEYS[1]));
-  t.match(
+  matches(
+    t,
     note,
     'mistyped --key gives the same result, as does a key that is newer than the last record here',
   );
@@ -117,25 +119,29 @@ t.test('a mismatched pinned checkpoint is reported with its origin', async (t) =
   const rewritten = forgeFrom(lines, 3, keyOne, (fields) => {
     fields['data'] = {};
   });
-  t.match(await noteOn(rewritten, '--checkpoint', pin), 'A key of this audit log signed');
-  t.match(await noteOn(rewritten, '--checkpoint', pin), 'a different history');
-  t.match(
+  matches(t, await noteOn(rewritten, '--checkpoint', pin), 'A key of this audit log signed');
+  matches(t, await noteOn(rewritten, '--checkpoint', pin), 'a different history');
+  matches(
+    t,
     await noteOn(lines.slice(0, 4), '--checkpoint', pin),
     'attests to more records than are present',
   );
   for (const other of [foreign, unsigned]) {
-    t.match(
+    matches(
+      t,
       await noteOn(rewritten, '--checkpoint', other),
       'The pinned checkpoint was not signed by any key',
     );
-    t.match(
+    matches(
+      t,
       await noteOn(lines.slice(0, 4), '--checkpoint', other),
       'The pinned checkpoint was not signed by any key',
     );
   }
   t.equal(await noteOn(rewritten.slice(2), '--checkpoint', pin), '', 'its keys are unknown');
   const rotated = new ChainBuilder().addSome(2).rotate(keyTwo).addSome(2).checkpoint().lines;
-  t.match(
+  matches(
+    t,
     await noteOn(rotated, '--checkpoint', pin),
     'A key of this audit log signed',
     'a retired key',
@@ -154,8 +160,8 @@ t.test('the accepted restore that lost a pinned checkpoint is named', async (t) 
   };
   const good = restored(JSON.parse(last).hash);
   const note = 'Record 4 accepts the loss of the pinned checkpoint';
-  t.match(await noteOn(good, '--checkpoint', last), note);
-  t.match(await noteOn(good, '--checkpoint', first), note);
+  matches(t, await noteOn(good, '--checkpoint', last), note);
+  matches(t, await noteOn(good, '--checkpoint', first), note);
   t.notMatch(
     await noteOn(restored('0'.repeat(64)), '--checkpoint', last),
     note,
@@ -181,12 +187,12 @@ t.test('damage from opening a file as text is explained', async (t) => {
     for (const args of [[join(dir, 'chain')], ['--data-dir', join(dir, 'data')]]) {
       const { exitCode, out } = await run(args);
       t.ok([10, 11].includes(exitCode));
-      t.match(out, verdict);
-      t.match(out, notes);
+      matches(t, out, verdict);
+      matches(t, out, notes);
     }
   }
   const dir = t.testdir({ more: `${good}\n` });
-  t.match((await run([join(dir, 'more')])).out, 'found     an empty line');
+  matches(t, (await run([join(dir, 'more')])).out, 'found     an empty line');
 });
 
 t.test('a modified record is reported as such, whatever else its line contains', async (t) => {
@@ -212,7 +218,7 @@ t.test('a file that is not an audit log is reported by name', async (t) => {
 t.test('an uppercase key is accepted', async (t) => {
   const key = publicHexOf(TEST_KEYS[0]).toUpperCase();
   const dir = t.testdir({ chain: good, key });
-  t.match((await run([join(dir, 'chain'), '--key', join(dir, 'key')])).out, 'pinned    yes');
+  matches(t, (await run([join(dir, 'chain'), '--key', join(dir, 'key')])).out, 'pinned    yes');
 });
 
 t.test('audit log contents cannot control the terminal', async (t) => {
@@ -264,10 +270,10 @@ t.test('a usage error is distinguished from a verification failure', async (t) =
   for (const [args, message] of wrong) {
     const { exitCode, err } = await run(args);
     t.equal(exitCode, 2, args.join(' '));
-    t.match(err, message);
+    matches(t, err, message);
   }
   t.equal((await run(['--help'])).exitCode, 0);
-  t.match(await run(['--version']), { exitCode: 0, out: /^\d+\.\d+\.\d+\n$/ });
+  matches(t, await run(['--version']), { exitCode: 0, out: /^\d+\.\d+\.\d+\n$/ });
 });
 
 t.test('progress is shown on a terminal only, and is gone at the end', async (t) => {
@@ -282,14 +288,17 @@ t.test('lines that span read chunks are reassembled', async (t) => {
   const chain = new ChainBuilder();
   for (let index = 0; index < 20; index += 1) chain.add('x.y', { note: '€'.repeat(40_000) });
   const dir = t.testdir({ chain: exportOf(chain.checkpoint().lines) });
-  t.match(JSON.parse((await run([join(dir, 'chain'), '--json'])).out), { ok: true, records: 22 });
+  matches(t, JSON.parse((await run([join(dir, 'chain'), '--json'])).out), {
+    ok: true,
+    records: 22,
+  });
 });
 
 t.test('a file without line breaks is not read to its end', async (t) => {
   const dir = t.testdir({ chain: 'x'.repeat(5_000_000) });
   const { exitCode, out } = await run([join(dir, 'chain'), '--json']);
   t.equal(exitCode, 10);
-  t.match(JSON.parse(out).firstBad, { seq: 0, check: 'line' });
+  matches(t, JSON.parse(out).firstBad, { seq: 0, check: 'line' });
 });
 
 t.test('a maximally nested line is validated like any other', async (t) => {
@@ -297,7 +306,7 @@ t.test('a maximally nested line is validated like any other', async (t) => {
   const dir = t.testdir({ chain: good.replace('"masked":[]', `"masked":[${nest}]`) });
   const { exitCode, out } = await run([join(dir, 'chain'), '--json']);
   t.equal(exitCode, 10);
-  t.match(JSON.parse(out).firstBad, { seq: 0, check: 'fields' });
+  matches(t, JSON.parse(out).firstBad, { seq: 0, check: 'fields' });
 });
 
 t.test('a line that is cut between two segments is reported', async (t) => {
@@ -308,7 +317,7 @@ t.test('a line that is cut between two segments is reported', async (t) => {
   });
   const { exitCode, out } = await run([dir, '--json']);
   t.equal(exitCode, 10);
-  t.match(JSON.parse(out).firstBad, { seq: 3, check: 'line' });
+  matches(t, JSON.parse(out).firstBad, { seq: 3, check: 'line' });
 });
 
 t.test('a data directory is verified while a server writes into it', async (t) => {
@@ -323,13 +332,13 @@ t.test('a data directory is verified while a server writes into it', async (t) =
   });
   const { exitCode, out } = await run(['--data-dir', dir, '--json']);
   t.equal(exitCode, 0, out);
-  t.match(JSON.parse(out), { ok: true, records: 6 }, 'a partial last line is ignored');
+  matches(t, JSON.parse(out), { ok: true, records: 6 }, 'a partial last line is ignored');
   t.equal((await run([join(dir, 'chain')])).exitCode, 11, 'without a writer it fails');
   t.equal((await run(['--data-dir', join(dir, 'chain')])).exitCode, 12, 'no data directory');
   await writeFile(join(dir, 'chain', '0000000000000004.jsonl'), exportOf(lines.slice(5)));
   const gap = await run(['--data-dir', dir, '--json']);
   t.equal(gap.exitCode, 10);
-  t.match(JSON.parse(gap.out).firstBad, { seq: 4, check: 'seq' });
+  matches(t, JSON.parse(gap.out).firstBad, { seq: 4, check: 'seq' });
 });
 
 t.test('tampering with a data directory is reported as in an export', async (t) => {
@@ -344,7 +353,7 @@ t.test('tampering with a data directory is reported as in an export', async (t) 
     const dir = t.testdir({ chain: { [`${first.padStart(16, '0')}.jsonl`]: segment } });
     const { exitCode, out } = await run(['--data-dir', dir, '--json']);
     t.equal(exitCode, 10, name);
-    t.match(JSON.parse(out).firstBad, { seq, check }, name);
+    matches(t, JSON.parse(out).firstBad, { seq, check }, name);
     tried += 1;
   }
   t.ok(tried > 40, `${tried} cases`);
@@ -419,5 +428,5 @@ t.test('the real program locates a bad signature in the middle of a long log', a
   );
   const { exitCode, out } = await runProgram(join(dir, 'chain'));
   t.equal(exitCode, 10);
-  t.match(JSON.parse(out), { records: 1500, firstBad: { seq: 1500, check: 'signature' } });
+  matches(t, JSON.parse(out), { records: 1500, firstBad: { seq: 1500, check: 'signature' } });
 });

@@ -7,6 +7,7 @@ import { firstBadSignature } from '../../src/verify/signatures.js';
 import { type LineChunk, verifyLines } from '../../src/verify/verify-lines.js';
 import { goodChain } from '../fixtures/audit/cases.js';
 import { ChainBuilder, exportOf, TEST_KEYS } from '../fixtures/audit/chains.js';
+import { matches, rejectsWith } from '../fixtures/match.js';
 
 const seed = Number(process.env['SEED'] ?? Date.now() % 2 ** 31);
 t.comment(`seed ${seed}`);
@@ -161,7 +162,7 @@ t.test('the earliest of several faults is reported, even if it is found last', a
     batchesMax: 9,
   });
   release();
-  t.match(await result, {
+  matches(t, await result, {
     status: 'tampered',
     records: 2,
     finding: { seq: 2, check: 'signature' },
@@ -175,7 +176,7 @@ t.test('a verification that cannot check signatures fails instead of passing', a
     checkSignatures: () => Promise.reject(new Error('the pool died')),
     batchesMax: 2,
   });
-  await t.rejects(result, { message: 'the pool died' });
+  await rejectsWith(t, result, { message: 'the pool died' });
 });
 
 t.test('no more batches are in flight than allowed', async (t) => {
@@ -205,7 +206,7 @@ t.test('the verifier emits one claim for each record that it accepts', async (t)
     const claim = verifier.accept(line);
     const key = seq > 6 ? TEST_KEYS[1] : TEST_KEYS[0];
     const publicKey = Buffer.from(key.publicKey).toString('hex');
-    t.match(claim, { seq, hash: chain.records[seq]!.hash, publicKey });
+    matches(t, claim, { seq, hash: chain.records[seq]!.hash, publicKey });
   }
   t.equal(verifier.finish({ isTorn: false, endsAtHead: false }).status, 'verified');
 });

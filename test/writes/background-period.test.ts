@@ -2,6 +2,7 @@
 import t from 'tap';
 import { actor } from '../../src/runtime/actors/contract.js';
 import { type StreamEnvironment, streamActor } from '../../src/writes/stream.js';
+import { matches } from '../fixtures/match.js';
 
 t.test('a background period that would delay recovery from an outage is rejected', async (t) => {
   const define = (backgroundPeriodMs: number) =>
@@ -13,6 +14,6 @@ t.test('a background period that would delay recovery from an outage is rejected
       },
       { backgroundPeriodMs },
     );
-  t.match(define(2_000), { bounds: { backgroundPeriodMs: 2_000 } });
+  matches(t, define(2_000), { bounds: { backgroundPeriodMs: 2_000 } });
   t.throws(() => define(2_001), /background period of idle would delay recovery/);
 });

@@ -25,6 +25,7 @@ import type { AuditEventKindName } from '../../src/writes/audit-event-kinds.js';
 import { TEST_MASKING } from '../fixtures/audit/chains.js';
 import { AUDIT_EVENT_KINDS } from '../fixtures/audit/event-kinds.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
+import { matches } from '../fixtures/match.js';
 import { evidenceParts, newSigningKeyPem } from '../fixtures/replicas/chaining-replica.js';
 import { manualClock } from '../fixtures/replicas/device-replica.js';
 import { openOnModel, type RecordedEvent } from '../fixtures/replicas/recording-replica.js';
@@ -224,7 +225,7 @@ t.test('every audit kind is valid and belongs to a write or a replica', (t) => {
   for (const [kind, { by }] of Object.entries(AUDIT_EVENT_KINDS)) {
     const allowsUsers = !by.includes('admin') || by.includes('user');
     t.ok(allowsUsers, `${kind}: users may do what admin tokens may`);
-    t.match(kind, KIND_PATTERN);
+    matches(t, kind, KIND_PATTERN);
     t.ok(kind.length <= KIND_CHARACTERS_MAX && !kind.startsWith(CHAIN_KIND_PREFIX), kind);
   }
   t.end();
@@ -276,7 +277,7 @@ t.test('the docs page lists the audit kinds with the descriptions from the code'
   });
   t.strictSame(rows.sort(), expected.sort());
   for (const { by } of Object.values(AUDIT_EVENT_KINDS)) {
-    for (const type of by) t.match(page, `\n| \`${type}\` | `, `the page documents ${type}`);
+    for (const type of by) matches(t, page, `\n| \`${type}\` | `, `the page documents ${type}`);
   }
   t.end();
 });

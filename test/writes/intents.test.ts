@@ -5,6 +5,7 @@ import type { ActiveTerm } from '../../src/runtime/leases/thread-terms.js';
 import { seededRandom } from '../../src/runtime/random.js';
 import { StoreError } from '../../src/storage/store-error.js';
 import { INTENT_KIND, type IntentRecord, performFenced } from '../../src/writes/intents.js';
+import { rejectsWith } from '../fixtures/match.js';
 import { Dice } from '../simulation/dice.js';
 import { ModelDatabase } from '../simulation/model/model-database.js';
 import { ModelLeases } from '../simulation/model/model-leases.js';
@@ -133,7 +134,9 @@ t.test('a fenced intent starts no effect', async (t) => {
   const { store, leases, term } = await oneTerm();
   await leases.release([term.fence]);
   const done: string[] = [];
-  await t.rejects(performFenced({ store, effects: noted(done) }, term, INTENT), { code: 'fenced' });
+  await rejectsWith(t, performFenced({ store, effects: noted(done) }, term, INTENT), {
+    code: 'fenced',
+  });
   t.same(done, []);
 });
 
@@ -142,7 +145,7 @@ t.test('no effect starts if the term ends between the intent and the effect', as
   term.isOver = true;
   const done: string[] = [];
   const acting = performFenced({ store, effects: noted(done) }, term, INTENT);
-  await t.rejects(acting, { code: 'term_over' });
+  await rejectsWith(t, acting, { code: 'term_over' });
   t.same(done, []);
 });
 
@@ -160,16 +163,20 @@ t.test('a completed effect is not repeated, but one with an unknown outcome is',
     },
   ]);
   const other = { ...INTENT, key: 'other' };
-  await t.rejects(performFenced({ store, effects: failing }, term, other), { message: 'cut off' });
+  await rejectsWith(t, performFenced({ store, effects: failing }, term, other), {
+    message: 'cut off',
+  });
   const found = noted(done, async () => 'done');
   t.equal(await performFenced({ store, effects: found }, term, other), 'known');
   t.same(done, ['k'], 'the lookup found it');
   const third = { ...INTENT, key: 'third' };
-  await t.rejects(performFenced({ store, effects: failing }, term, third), { message: 'cut off' });
+  await rejectsWith(t, performFenced({ store, effects: failing }, term, third), {
+    message: 'cut off',
+  });
   t.equal(await performFenced({ store, effects: noted(done) }, term, third), 'performed');
   t.same(done, ['k', 'third']);
   const unknown = { ...INTENT, kind: 'nothing' };
-  await t.rejects(performFenced({ store, effects: noted(done) }, term, unknown), {
+  await rejectsWith(t, performFenced({ store, effects: noted(done) }, term, unknown), {
     code: 'effect_unknown',
   });
 });
@@ -182,13 +189,15 @@ t.test('an urgent effect runs despite a storage error, but never after its term'
     commit: { value: () => Promise.reject(new StoreError('store_unavailable', 'Down.')) },
   }) as ModelStore;
   const broken = { store: failing, effects: noted(done) };
-  await t.rejects(performFenced(broken, term, INTENT), { code: 'store_unavailable' });
+  await rejectsWith(t, performFenced(broken, term, INTENT), { code: 'store_unavailable' });
   t.equal(await performFenced(broken, term, urgent), 'performed');
   const found = { store: failing, effects: noted(done, async () => 'done') };
   t.equal(await performFenced(found, term, urgent), 'known');
   await leases.release([term.fence]);
-  await t.rejects(performFenced({ store, effects: noted(done) }, term, urgent), { code: 'fenced' });
+  await rejectsWith(t, performFenced({ store, effects: noted(done) }, term, urgent), {
+    code: 'fenced',
+  });
   term.isOver = true;
-  await t.rejects(performFenced(broken, term, urgent), { code: 'term_over' });
+  await rejectsWith(t, performFenced(broken, term, urgent), { code: 'term_over' });
   t.same(done, ['k']);
 });

@@ -6,6 +6,7 @@ import { pairsOf } from '../../../src/actors/spending/shadow-budget/state.js';
 import { type Random, seededRandom } from '../../../src/runtime/random.js';
 import { systemClock } from '../../../src/runtime/time/clock.js';
 import type { StreamEnvironment } from '../../../src/writes/stream.js';
+import { matches } from '../../fixtures/match.js';
 import { type BackendReplica, onEachBackend } from '../../fixtures/replicas/each-backend.js';
 
 const MINUTE_MS = 60_000;
@@ -85,7 +86,7 @@ onEachBackend(
     await one.pass(30 * MINUTE_MS);
     t.same(await budgetState(two), [37, 30], 'also after the reservation has expired');
     const pairs = await two.ask(shadowBudget).pairs({ after: '', limit: 10 });
-    t.match(pairs, [{ id: 'pair-answered', summary: '1' }]);
+    matches(t, pairs, [{ id: 'pair-answered', summary: '1' }]);
     t.equal((await pairsOf(two.store, ['pair-answered'])).get('pair-answered')?.text, '2');
     await one.pass(HOUR_MS);
     t.same(await two.ask(shadowBudget).pairs({ after: '', limit: 10 }), [], 'kept for an hour');
@@ -124,7 +125,7 @@ onEachBackend(
   async (one, two, t) => {
     await reserve(one, 'lost', 30);
     const spend = { budget: 'test', subject: 'halo-shadow' };
-    t.match(await two.ask(budgets).explain(spend), { used: 30, held: 30 });
+    matches(t, await two.ask(budgets).explain(spend), { used: 30, held: 30 });
     await two
       .ask(budgets)
       .adjust({ ...spend, amount: -30, reason: 'never called', by: { type: 'admin', id: 'root' } });

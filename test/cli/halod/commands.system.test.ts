@@ -6,6 +6,7 @@ import { runHalod } from '../../../src/cli/halod/program.js';
 import { GATEWAY_AUDIENCE } from '../../../src/gateway/models/model-routes.js';
 import { PATHS, requestFor } from '../../fixtures/gateway/client.js';
 import { GatewaySite, WITHIN_MS } from '../../fixtures/gateway/site.js';
+import { matches } from '../../fixtures/match.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { runInProcess } from '../../fixtures/programs/run-in-process.js';
 import { enrollmentToken, Machine, Network, POSTURE_YAML, WEEK_MS } from './fixtures/machine.js';
@@ -48,7 +49,7 @@ t.test('an owner reads the hint, and the running daemon reports the fix', async 
   const machine = newMachine();
   machine.writeFacts('disk.json', '{"diskEncrypted": false}');
   const ran = await machine.enroll(await enrollmentToken(server, 'ann'));
-  t.match(ran, { exitCode: 0, out: /^Enrolled as dev_\S+ for ann\./, err: /Turn on disk/ });
+  matches(t, ran, { exitCode: 0, out: /^Enrolled as dev_\S+ for ann\./, err: /Turn on disk/ });
   t.match((await machine.halod('status')).out, /posture +noncompliant\n.*\nhint +Turn on disk/);
 
   const stop = new AbortController();
@@ -56,16 +57,16 @@ t.test('an owner reads the hint, and the running daemon reports the fix', async 
   const reports = countReports();
   const running = machine.run(['run', '--interval', '24h'], { stopSignal: () => stop.signal });
   await eventually(() => reports() > 0, WITHIN_MS, 'the first report');
-  t.match(await machine.halod('run', '--once'), { exitCode: 1, err: /already running/ });
+  matches(t, await machine.halod('run', '--once'), { exitCode: 1, err: /already running/ });
   t.equal(await server.authenticate(await machine.token()), 'in');
   machine.writeFacts('disk.json', '{"diskEncrypted": true}');
   const isFixed = async () => /posture +compliant/.test((await machine.halod('status')).out);
   await eventually(isFixed, WITHIN_MS, 'compliance');
   stop.abort();
-  t.match(await running, { exitCode: 0 });
+  matches(t, await running, { exitCode: 0 });
 
   const { out } = await machine.halod('status', '--json');
-  t.match(JSON.parse(out), { state: 'active', user: 'ann', facts: { arch: process.arch } });
+  matches(t, JSON.parse(out), { state: 'active', user: 'ann', facts: { arch: process.arch } });
   t.notMatch(out + ran.out + ran.err, /halo_(device|enroll)_/);
   t.equal(statSync(machine.path).mode & 0o777, 0o700);
   const files = readdirSync(machine.path).filter((name) => /\.(json|pem|tmp)$/.test(name));
@@ -85,17 +86,17 @@ t.test('halod token works as the API key helper of an agent behind the gateway',
     return (await gateway.call(key, sent)).outcome;
   };
   const agent = await machine.halod('token', '--agent=assistant', '--audience', GATEWAY_AUDIENCE);
-  t.match(agent, { exitCode: 0, out: /^[\w-]+\.[\w-]+\.[\w-]+\n$/, err: /^$/ });
+  matches(t, agent, { exitCode: 0, out: /^[\w-]+\.[\w-]+\.[\w-]+\n$/, err: /^$/ });
   const cached = await machine.token();
   machine.aheadMs = WEEK_MS + 60_000;
   await machine.halod('run', '--once');
   const rotated = await machine.token();
   t.not(rotated, cached);
   for (const key of [agent.out.trim(), cached, rotated]) t.equal(await call(key), '200');
-  t.match(await machine.halod('token', '--agent', 'other'), { exitCode: 1, out: /^$/ });
-  t.match(await machine.halod('token', '--audience', 'x'), { exitCode: 2 });
+  matches(t, await machine.halod('token', '--agent', 'other'), { exitCode: 1, out: /^$/ });
+  matches(t, await machine.halod('token', '--audience', 'x'), { exitCode: 2 });
   await revoke(machine);
-  t.match(await machine.halod('token', '--agent', 'assistant'), { exitCode: 3, out: /^$/ });
+  matches(t, await machine.halod('token', '--agent', 'assistant'), { exitCode: 3, out: /^$/ });
   t.equal(await call(rotated), '401 credential_invalid');
 });
 
@@ -107,13 +108,13 @@ t.test('the daemon keeps retrying while killed, and exits with 3 when revoked', 
   t.teardown(() => stop.abort());
   const running = machine.run(['run'], { stopSignal: () => stop.signal });
   await eventually(() => attempts() >= 3, WITHIN_MS, 'retries');
-  t.match(await machine.halod('status'), { exitCode: 0, out: /state +killed/ });
+  matches(t, await machine.halod('status'), { exitCode: 0, out: /state +killed/ });
   await revoke(machine);
   const { exitCode, err } = await running;
   t.equal(exitCode, 3);
   t.equal(err.match(/device_killed/g)?.length, 1, 'an unchanged error is logged once');
-  t.match(await machine.halod('status'), { exitCode: 3, out: /state +revoked/ });
-  t.match(await machine.halod('token'), { exitCode: 3, out: /^$/ });
+  matches(t, await machine.halod('status'), { exitCode: 3, out: /state +revoked/ });
+  matches(t, await machine.halod('token'), { exitCode: 3, out: /^$/ });
 });
 
 t.test('an outage or a proxy’s 403 keeps the credential and the last posture', async (t) => {
@@ -122,7 +123,7 @@ t.test('an outage or a proxy’s 403 keeps the credential and the last posture',
   machine.aheadMs = WEEK_MS + 60_000;
   for (const status of [302, 401, 403, 503]) {
     network.canned = () => ({ status, body: '<html>' });
-    t.match(await machine.halod('run', '--once'), { exitCode: 1, err: `returned ${status}` });
+    matches(t, await machine.halod('run', '--once'), { exitCode: 1, err: `returned ${status}` });
   }
   t.same(machine.identity, before);
   t.equal(await machine.token(), before.credential);
@@ -149,36 +150,36 @@ t.test('an identity is replaced only if it was revoked, or by force', async (t) 
   const machine = await enrolled();
   const first = machine.identity;
   const token = await enrollmentToken(server, 'ann');
-  t.match(await machine.enroll(token), { exitCode: 2, err: /already enrolled/ });
+  matches(t, await machine.enroll(token), { exitCode: 2, err: /already enrolled/ });
   const voided = await enrollmentToken(server, 'bob');
   await server.admin('POST', '/api/v1/enrollment-tokens/void', { user: 'bob' });
-  t.match(await machine.enroll(voided, '--force'), { exitCode: 1, err: /token_invalid/ });
+  matches(t, await machine.enroll(voided, '--force'), { exitCode: 1, err: /token_invalid/ });
   t.same(machine.identity, first);
   await revoke(machine);
-  t.match(await machine.enroll(token), { exitCode: 0 });
+  matches(t, await machine.enroll(token), { exitCode: 0 });
 
   const { id } = machine.identity;
   const { credential } = (await server.admin('POST', `/api/v1/devices/${id}/rotate`)).json;
   writeFileSync(join(machine.path, 'device.json'), '{"url":');
-  t.match(await machine.halod('token'), { exitCode: 2, err: /is damaged/ });
-  t.match(await machine.enroll(credential, '--force'), { exitCode: 0 });
-  t.match(machine.identity, { id, credential }, 'a credential from an administrator is adopted');
+  matches(t, await machine.halod('token'), { exitCode: 2, err: /is damaged/ });
+  matches(t, await machine.enroll(credential, '--force'), { exitCode: 0 });
+  matches(t, machine.identity, { id, credential }, 'a credential from an administrator is adopted');
 });
 
 t.test('a damaged key or status file does not lock the device out', async (t) => {
   const machine = newMachine();
   mkdirSync(join(machine.path, 'status.json'), { recursive: true });
   writeFileSync(join(machine.path, 'device-key.pem'), '');
-  t.match(await machine.enroll(await enrollmentToken(server, 'ann')), { exitCode: 0 });
+  matches(t, await machine.enroll(await enrollmentToken(server, 'ann')), { exitCode: 0 });
   t.equal(await server.authenticate(await machine.token()), 'in');
-  t.match(await machine.halod('run', '--once'), { exitCode: 0, err: /cannot write .*status/ });
+  matches(t, await machine.halod('run', '--once'), { exitCode: 0, err: /cannot write .*status/ });
 });
 
 t.test('a forced enrollment names the device that it leaves behind', async (t) => {
   const machine = await enrolled();
   const { id } = machine.identity;
   const { err } = await machine.enroll(await enrollmentToken(server, 'ann'), '--force');
-  t.match(err, `revoke the previous device, ${id}`);
+  matches(t, err, `revoke the previous device, ${id}`);
   const again = await machine.enroll(machine.identity.credential, '--force');
   t.notMatch(again.err, 'previous device');
 });
@@ -193,7 +194,7 @@ t.test('halod token prints the credential despite an unsupported proxy', async (
       (words, console) => runHalod(words, { ...console, environment }),
       [command, '--state-dir', machine.path],
     );
-  t.match(await halod('token'), { exitCode: 0, out: identity.credential });
+  matches(t, await halod('token'), { exitCode: 0, out: identity.credential });
   t.match((await halod('status')).out, /error +ALL_PROXY must be an http/);
 });
 
@@ -201,7 +202,7 @@ t.test('a token file is read as editors save it, and mistakes are named', async 
   const file = join(site.directory, 'enrollment-token');
   const printed = `\ufefftoken    ${await enrollmentToken(server, 'ann')}\r\nexpires  soon\r\n`;
   writeFileSync(file, Buffer.from(printed, 'utf16le'));
-  t.match(await newMachine().enroll('', '--token-file', file), { exitCode: 0 });
+  matches(t, await newMachine().enroll('', '--token-file', file), { exitCode: 0 });
   const token = await enrollmentToken(server, 'ann');
   const machine = newMachine();
   const mistakes: [string, string[], RegExp][] = [
@@ -215,11 +216,11 @@ t.test('a token file is read as editors save it, and mistakes are named', async 
   ];
   for (const [input, args, err] of mistakes) {
     const ran = await machine.enroll(input, ...args);
-    t.match(ran, { exitCode: 2, err });
+    matches(t, ran, { exitCode: 2, err });
     t.notMatch(ran.err, token);
   }
-  t.match(await machine.halod('run'), { exitCode: 2, err: /no device is enrolled/ });
+  matches(t, await machine.halod('run'), { exitCode: 2, err: /no device is enrolled/ });
   mkdirSync(join(machine.path, 'photos'), { recursive: true });
   chmodSync(machine.path, 0o755);
-  t.match(await machine.enroll(token), { exitCode: 2, err: /other users can access/ });
+  matches(t, await machine.enroll(token), { exitCode: 2, err: /other users can access/ });
 });

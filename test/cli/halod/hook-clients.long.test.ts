@@ -13,6 +13,7 @@ import { WITHIN_MS } from '../../fixtures/gateway/site.js';
 import { ScriptedModel, type Step } from '../../fixtures/hooks/scripted-model.js';
 import { TcpProxy } from '../../fixtures/http/tcp-proxy.js';
 import { requireInstalled, requirePrograms } from '../../fixtures/installed.js';
+import { matches } from '../../fixtures/match.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { NewSetup, programPath } from '../../fixtures/programs/new-setup.js';
 
@@ -97,7 +98,7 @@ async function prepare(t: Test, name: string, client: Client) {
   await setup.up();
   copyFileSync(programPath('halod'), join(home, 'halod.js'));
   const { out, err } = await setup.spawn(process.execPath, ['halod.js', 'setup', name]);
-  t.match(out, 'checked in enforce mode');
+  matches(t, out, 'checked in enforce mode');
   t.notMatch(err, 'warning');
   const proxy = await TcpProxy.start({
     host: '127.0.0.1',
@@ -130,7 +131,7 @@ async function testDecisions(t: Test, { shell, write }: Client, machine: Machine
     shell('./git push --force'),
   ]);
   t.same(['allowed', 'forbidden', '.mcp.json', 'git-ran'].filter(has), ['allowed']);
-  t.match(results.slice(1), [
+  matches(t, results.slice(1), [
     /Only the user can change/,
     /Only the user can change/,
     /A force push/,
@@ -147,7 +148,7 @@ async function testDecisions(t: Test, { shell, write }: Client, machine: Machine
   const [blocked] = await run([{ ...shell('touch offline'), before: () => proxy.refuse() }]);
   proxy.heal();
   t.notOk(has('offline'));
-  t.match(blocked, 'Halos blocked this call');
+  matches(t, blocked, 'Halos blocked this call');
 
   const program = join(setup.home, 'halod.js');
   await run([{ ...shell('touch crashed'), before: () => rmSync(program) }]);
@@ -182,7 +183,8 @@ async function testDetection(t: Test, client: Client, machine: Machine): Promise
     [session],
     'only this session is flagged',
   );
-  t.match(
+  matches(
+    t,
     (await setup.admin('GET', '/overview')).problems.find(
       ({ code }: any) => code === 'hook_missing',
     ),

@@ -6,6 +6,7 @@ import { hookSetting, trustCodexHook } from '../../../src/cli/halod/setup/hook-s
 import { readTable, replaceSettings } from '../../../src/cli/halod/setup/settings.js';
 import { systemRandom } from '../../../src/runtime/random.js';
 import { systemClock } from '../../../src/runtime/time/clock.js';
+import { matches } from '../../fixtures/match.js';
 
 const TARGET: Target = {
   home: '~',
@@ -25,7 +26,7 @@ t.test(
       const hooksOf = (target: Target) =>
         settings(target).filter(({ path }) => path[0] === 'hooks');
       const command = "'/my bin/halod' hook codex --gateway-mcp a-b";
-      t.match(hooksOf(TARGET), [
+      matches(t, hooksOf(TARGET), [
         { isItem: true, value: { hooks: [{ command, onFailure: 'block' }] } },
       ]);
       t.same(hooksOf({ ...TARGET, hookMode: undefined }), []);
@@ -40,7 +41,7 @@ t.test(
     const file = join(directory, 'config.toml');
     const setting = hookSetting(file, ['halod', 'hook', 'codex']);
     await replaceSettings(join(directory, 'record.json'), [setting], systemRandom);
-    t.match(await trustCodexHook(setting, { PATH: directory }, systemClock), {
+    matches(t, await trustCodexHook(setting, { PATH: directory }, systemClock), {
       settings: [
         {
           path: ['hooks', 'state', `${file}:pre_tool_use:1:0`],
@@ -81,7 +82,7 @@ t.test('a user’s later hooks stay trusted when setup is repeated or undone', a
     }
     const { PreToolUse, state } = (await readTable(file))['hooks'] as any;
     const { [key(2)]: ours, ...others } = state;
-    t.match(PreToolUse, [{ matcher: 'own-1' }, { matcher: 'own-2' }], steps.join());
+    matches(t, PreToolUse, [{ matcher: 'own-1' }, { matcher: 'own-2' }], steps.join());
     t.same(others, {
       [key(0)]: { trusted_hash: 'hash-1' },
       [key(1)]: { trusted_hash: 'hash-2' },

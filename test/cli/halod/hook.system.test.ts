@@ -11,6 +11,7 @@ import { GatewaySite, WITHIN_MS } from '../../fixtures/gateway/site.js';
 import { STARTER } from '../../fixtures/hooks/starter.js';
 import { keepAlive } from '../../fixtures/keep-alive.js';
 import { claimsOf, MANDATE_POLICY, signed } from '../../fixtures/mandates.js';
+import { matches } from '../../fixtures/match.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { programPath } from '../../fixtures/programs/new-setup.js';
 import { enrollmentToken, Machine, Network } from './fixtures/machine.js';
@@ -112,7 +113,7 @@ t.test('the strictest action decides, and the call has one audit record', async 
   t.match(await bash('git push -f'), /^ask: .*A force push can discard/);
   t.match(await bash('git push -f', ['codex']), /^deny: .*this client cannot ask/);
   const records = await recordsOf(id, 4);
-  t.match(records, [
+  matches(t, records, [
     {
       decision: 'allow',
       resource: { type: 'Program', id: 'git' },
@@ -126,7 +127,7 @@ t.test('the strictest action decides, and the call has one audit record', async 
   const timeline = async () =>
     (await server.admin('GET', `/api/v1/calls?session=of-${user}`)).json.items;
   await eventually(async () => (await timeline()).length === 4, WITHIN_MS, 'the call records');
-  t.match((await timeline()).reverse(), [
+  matches(t, (await timeline()).reverse(), [
     { kind: 'hook', tool: 'Bash: git, head', outcome: 'ok', user, team: 'staff', device: id },
     { outcome: 'policy_denied', reason: 'file:read: protect-credentials.', decision: /^ev_/ },
     { outcome: 'confirmation_required' },
@@ -157,7 +158,7 @@ t.test('file tools, patches, fetches and other tools become actions', async (t) 
     [use('mcp__db__drop', { force: true }), /Tool::"db\/drop": no-forced-tools/],
     [use('mcp__my_ops__drop', { force: true }, ['codex', '--gateway-mcp', 'a,my-ops']), /^silent/],
   ];
-  for (const [result, expected] of cases) t.match(await result, expected);
+  for (const [result, expected] of cases) matches(t, await result, expected);
   t.notMatch(JSON.stringify(await recordsOf(id, cases.length - 1)), 'the-content');
 });
 
@@ -207,7 +208,7 @@ t.test('a mandate is matched automatically, if it covers all that needs approval
     resources: ['Program::terraform'],
   };
   const jws = await signed(claimsOf(chain, { ...scope, user: own.user, uses: 2 }));
-  t.match(await server.admin('POST', '/api/v1/mandates', { jws }), { status: 201 });
+  matches(t, await server.admin('POST', '/api/v1/mandates', { jws }), { status: 201 });
   t.match(await other.bash('terraform apply'), /needs approval/);
   t.match(await own.bash('terraform apply && kubectl delete pod web'), /needs approval/);
   const results = await Promise.all([1, 2, 3, 4].map((n) => own.bash(`terraform apply plan-${n}`)));
@@ -218,7 +219,7 @@ t.test('a confirmation is a denial in the modes in which Claude Code may not ask
   const { use } = await laptop(t);
   const push = (permission_mode: string) =>
     use('Bash', { command: 'git push -f' }, undefined, { permission_mode });
-  t.match(await Promise.all(['acceptEdits', 'auto', 'bypassPermissions'].map(push)), [
+  matches(t, await Promise.all(['acceptEdits', 'auto', 'bypassPermissions'].map(push)), [
     /^ask/,
     /^deny/,
     /^deny/,
@@ -246,7 +247,7 @@ t.test('a malformed or oversized event is blocked before any request', async (t)
   for (const [result, expected] of cases)
     t.match(await result, new RegExp(`^exit 2: .*${expected.source}`));
   const silent = await machine.run(['hook', 'codex'], { input: () => new PassThrough() });
-  t.match(silent, { exitCode: 2, err: /no event arrived/ });
+  matches(t, silent, { exitCode: 2, err: /no event arrived/ });
 });
 
 t.test('the program caches its code, and blocks the call however it fails', async (t) => {
@@ -263,15 +264,15 @@ t.test('the program caches its code, and blocks the call however it fails', asyn
   const cache = join(machine.path, 'hook-code');
   t.same(await run('ls'), { code: 0, out: '', err: '' });
   const { ino } = statSync(cache);
-  t.match(await run('cat ~/.netrc'), { code: 0, out: /"deny"/ });
+  matches(t, await run('cat ~/.netrc'), { code: 0, out: /"deny"/ });
   t.equal(statSync(cache).ino, ino, 'the cache is used');
   writeFileSync(cache, 'of another version');
-  t.match(await run('terraform apply', '--wait', '1s'), { code: 0, out: /still pending/ });
+  matches(t, await run('terraform apply', '--wait', '1s'), { code: 0, out: /still pending/ });
   t.ok(statSync(cache).size > 10_000, 'or else replaced');
-  t.match(await run('ls', '--wait', 'soon'), { code: 2, err: /--wait/ });
-  t.match(await run('ls', '--unknown'), { code: 2, err: /unknown option/ });
+  matches(t, await run('ls', '--wait', 'soon'), { code: 2, err: /--wait/ });
+  matches(t, await run('ls', '--unknown'), { code: 2, err: /unknown option/ });
   network.canned = () => ({ status: 503, body: '', headers: { 'retry-after': '60' } });
-  t.match(await run('ls'), { code: 2, err: /Halos blocked this call/ });
+  matches(t, await run('ls'), { code: 2, err: /Halos blocked this call/ });
 });
 
 t.test('a gateway shows @message, and denies what needs a confirmation', async (t) => {

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { digestOf, mintSecret } from '../../../src/credentials/secrets.js';
 import { systemRandom } from '../../../src/runtime/random.js';
+import { matches } from '../../fixtures/match.js';
 import { HaloServer, newInstallation } from '../../fixtures/programs/halo-server.js';
 import { enrollmentToken, Machine, Network, WEEK_MS } from './fixtures/machine.js';
 
@@ -108,7 +109,7 @@ t.test('an older replica delays a rotation, and can confirm one that was applied
     '/reports': { status: 404, body: '{"code":"route_unknown"}' },
   };
   network.canned = (path) => responses[path];
-  t.match(await machine.halod('run', '--once'), { exitCode: 1, err: /must be upgraded/ });
+  matches(t, await machine.halod('run', '--once'), { exitCode: 1, err: /must be upgraded/ });
   t.equal(await machine.token(), credential);
 
   network.canned = () => undefined;
@@ -117,10 +118,10 @@ t.test('an older replica delays a rotation, and can confirm one that was applied
   await machine.halod('run', '--once');
   network.fails = () => false;
   t.not(await server.authenticate(credential), 'in');
-  t.match(await machine.halod('status'), { out: /active\n.*rotation in progress/ });
+  matches(t, await machine.halod('status'), { out: /active\n.*rotation in progress/ });
 
   network.canned = (path) => responses[path];
-  t.match(await machine.halod('run', '--once'), { err: /rotated the credential/ });
+  matches(t, await machine.halod('run', '--once'), { err: /rotated the credential/ });
   t.equal(await server.authenticate(machine.identity.credential), 'in');
 });
 
@@ -129,7 +130,7 @@ t.test('a captive portal’s 200 does not confirm a rotation', async (t) => {
   const { credential } = machine.identity;
   for (const body of ['<html>', '{}']) {
     network.canned = (path) => (path === '/reports' ? undefined : { status: 200, body });
-    t.match(await machine.halod('run', '--once'), { exitCode: 1 });
+    matches(t, await machine.halod('run', '--once'), { exitCode: 1 });
     t.equal(await machine.token(), credential);
   }
 });

@@ -7,6 +7,7 @@ import { proxyFor } from '../../../src/cli/halod/proxy.js';
 import { type Attempt, Schedule } from '../../../src/cli/halod/schedule.js';
 import { seededRandom } from '../../../src/runtime/random.js';
 import { systemClock } from '../../../src/runtime/time/clock.js';
+import { matches } from '../../fixtures/match.js';
 
 const DONE = { isFailed: false, retryAfterMs: 0 };
 const FAILED = { isFailed: true, retryAfterMs: 0 };
@@ -91,12 +92,12 @@ t.test('fact files are read as editors save them, and bad ones are skipped', asy
     writeFileSync(join(directory, name), content);
   mkdirSync(join(directory, 'folder.json'));
   const builtIn = collectFacts(join(directory, 'missing'), '1.2.3');
-  t.match(builtIn.facts, { os: String, osVersion: /\d/, halodVersion: '1.2.3' });
+  matches(t, builtIn.facts, { os: String, osVersion: /\d/, halodVersion: '1.2.3' });
   const { facts, warnings } = collectFacts(directory, '1.2.3');
   t.strictSame(facts, { ...builtIn.facts, a: 1, b: 'é', 'Screen lock': null });
   t.equal(warnings.length, Object.keys(bad).length + 1);
   for (const [name, [, why]] of Object.entries(bad)) {
-    t.match(warnings.find((warning) => warning.includes(name))?.split(name)[1], why, name);
+    matches(t, warnings.find((warning) => warning.includes(name))?.split(name)[1], why, name);
   }
 });
 

@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
 import { HOST, hasNginx, startNginx } from '../../fixtures/http/nginx.js';
+import { matches } from '../../fixtures/match.js';
 import { eventually, HaloServer, newInstallation } from '../../fixtures/programs/halo-server.js';
 import { enrollmentToken, Machine, Network, POSTURE_YAML } from './fixtures/machine.js';
 
@@ -58,13 +59,13 @@ t.test('kill -9 in enrollment or rotation leaves no lock and a working credentia
   const machine = new Machine(directory, network.url);
   const killedAt = async (fatal: string, child: ChildProcess): Promise<void> => {
     network.fails = (step) => step === fatal && child.kill('SIGKILL');
-    t.match(await ended(child), { code: 'SIGKILL' }, fatal);
+    matches(t, await ended(child), { code: 'SIGKILL' }, fatal);
     network.fails = () => false;
   };
   const token = await enrollmentToken(server, 'ann');
   const enroll = () => start(machine, ['enroll', '--url', network.url], token);
   for (const step of ['response /enroll', 'response /device']) await killedAt(step, enroll());
-  t.match(await ended(enroll()), { code: 0 });
+  matches(t, await ended(enroll()), { code: 0 });
   const before = { ...machine.identity, rotatedAtMs: 0 };
   writeFileSync(join(machine.path, 'device.json'), JSON.stringify(before));
   for (const step of ['request /rotate', 'response /rotate', 'response /device']) {
@@ -75,10 +76,10 @@ t.test('kill -9 in enrollment or rotation leaves no lock and a working credentia
   t.teardown(() => void daemon.kill('SIGKILL'));
   const ending = ended(daemon);
   await eventually(() => machine.identity.credential !== before.credential, 60_000, 'rotation');
-  t.match(await ended(start(machine, ['run'])), { code: 1, err: /already running/ });
+  matches(t, await ended(start(machine, ['run'])), { code: 1, err: /already running/ });
   t.equal(await server.authenticate((await ended(start(machine, ['token']))).out.trim()), 'in');
   daemon.kill('SIGTERM');
-  t.match(await ending, { code: 0 });
+  matches(t, await ending, { code: 0 });
 });
 
 async function listening(t: Test, listener: ReturnType<typeof createServer>): Promise<number> {
@@ -122,12 +123,12 @@ if (hasNginx()) {
     const caFile = join(directory, 'ca.pem');
     writeFileSync(caFile, nginx.certificate.replaceAll('\n', '\r\n'));
     const enroll = ['enroll', '--url', machine.url, '--ca-file', caFile];
-    t.match(await halod(enroll.slice(0, 3)), { code: 1, err: /use --ca-file/ });
+    matches(t, await halod(enroll.slice(0, 3)), { code: 1, err: /use --ca-file/ });
     const otherName = [...enroll, '--url', 'https://other.example.com'];
-    t.match(await halod(otherName), { code: 1, err: /does not match/ });
+    matches(t, await halod(otherName), { code: 1, err: /does not match/ });
     machine.writeFacts('disk.json', '{"diskEncrypted": false}');
-    t.match(await halod(enroll), { code: 0 });
-    t.match(await halod(['run', '--once'], ''), { code: 1, err: /proxy returned 407/ });
+    matches(t, await halod(enroll), { code: 0 });
+    matches(t, await halod(['run', '--once'], ''), { code: 1, err: /proxy returned 407/ });
 
     const get = async (path: string): Promise<number> => {
       const headers = { authorization: `Bearer ${await machine.token()}` };
@@ -141,7 +142,7 @@ if (hasNginx()) {
     machine.writeFacts('disk.json', '{"diskEncrypted": true}');
     const due = { ...machine.identity, rotatedAtMs: 0 };
     writeFileSync(join(machine.path, 'device.json'), JSON.stringify(due));
-    t.match(await halod(['run', '--once']), { code: 0, err: /posture compliant.*\n.*rotated/ });
+    matches(t, await halod(['run', '--once']), { code: 0, err: /posture compliant.*\n.*rotated/ });
     t.equal(await get('/'), 200);
   });
 }

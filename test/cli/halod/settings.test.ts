@@ -6,6 +6,7 @@ import { CLIENTS, type ClientName } from '../../../src/cli/halod/setup/clients.j
 import { replaceSettings } from '../../../src/cli/halod/setup/settings.js';
 import { parseToml } from '../../../src/cli/halod/setup/toml-patch.js';
 import { systemRandom } from '../../../src/runtime/random.js';
+import { matches, rejectsWith } from '../../fixtures/match.js';
 
 const URL = 'https://models.example';
 const DOCS = [{ name: 'docs.v2', url: `${URL}/mcp/docs.v2` }];
@@ -51,7 +52,7 @@ t.test('other JSON settings survive, and undo restores the replaced ones', async
   await setUp();
   const { env, model, apiKeyHelper } = JSON.parse(read('dotfile'));
   t.strictSame([model, env], ['opus', { A: '1', ANTHROPIC_BASE_URL: URL }]);
-  t.match(apiKeyHelper, `'/it'\\''s here/halod' token --agent claude-code`);
+  matches(t, apiKeyHelper, `'/it'\\''s here/halod' token --agent claude-code`);
   t.match(read('dotfile'), /^\{\r\n\t"model"/);
   t.ok(lstatSync(join(home, '.claude/settings.json')).isSymbolicLink());
   t.equal(statSync(join(home, 'dotfile')).mode & 0o777, 0o640);
@@ -86,7 +87,7 @@ t.test('TOML keeps its comments, strings and what Codex adds later', async (t) =
   const path = '.codex/config.toml';
   const { home, setUp, undo, read } = machine(t, 'codex', { '.codex': { 'config.toml': TOML } });
   await setUp();
-  t.has(parseToml(read(path)), {
+  matches(t, parseToml(read(path)), {
     model_provider: 'halos',
     web_search: 'disabled',
     notes: parseToml(TOML)['notes'],
@@ -113,7 +114,7 @@ t.test('a file that cannot be edited is named, and none is changed', async (t) =
   ] as const) {
     await t.test(String(message), async (t) => {
       const { setUp, undo } = machine(t, client, files);
-      await t.rejects(setUp(), message);
+      await rejectsWith(t, setUp(), message);
       t.same(await undo(), []);
     });
   }

@@ -13,6 +13,7 @@ import { CLOUD_KEY, MockCloud } from '../../fixtures/gateway/mock-cloud.js';
 import { COST, TEXT } from '../../fixtures/gateway/replies.js';
 import { GatewaySite, MODELS, PROGRAM, writeGatewayFiles } from '../../fixtures/gateway/site.js';
 import type { ProviderCall } from '../../fixtures/gateway/stand-in.js';
+import { matches } from '../../fixtures/match.js';
 
 const site = await GatewaySite.start(t);
 const cloud = await MockCloud.start();
@@ -94,7 +95,7 @@ t.test('URL, body and authentication match those of the vendors’ SDKs', async 
     const client = new Anthropic({ ...SDK, baseURL: gateway.url, apiKey: credential });
     const through = await callsOf(client as never, 'claude');
     t.strictSame(through, await callsOf(vendor as never, providerModel), provider.cloud.type);
-    t.match(through, { text: TEXT, calls: { length: 3 } });
+    matches(t, through, { text: TEXT, calls: { length: 3 } });
   }
   const scopes = cloud.tokenCalls.filter(({ path }) => path === '/azure').map(({ url }) => url);
   t.same([scopes.length > 1, new Set(scopes).size], [true, 1], 'the same Entra scope');
@@ -166,7 +167,7 @@ for (const [type, provider] of Object.entries(PROVIDERS)) {
     const headers = Object.fromEntries(names.map((name) => [name, 'chosen']));
     const path = `${PATHS.messages}?$userProject=chosen&fields=chosen`;
     const reply = await gateway.call(credential, { ...MESSAGE, path, headers });
-    t.match([reply.status, reply.json.token], [400, /\*{20}/]);
+    matches(t, [reply.status, reply.json.token], [400, /\*{20}/]);
     t.notMatch(JSON.stringify([reply.text, reply.headers]), /mock-\d/);
     t.notMatch(JSON.stringify([cloud.last.url, cloud.last.headers]), /chosen/);
   });
@@ -228,7 +229,7 @@ const ALL = Object.entries(PROVIDERS).map(([name, one]) => ({
 t.test('check --connect verifies credentials, and ignores the proxy variables', async (t) => {
   const proxy = site.provider.url;
   const result = await check(ALL, { HTTPS_PROXY: proxy, HTTP_PROXY: proxy });
-  t.match(result, { code: 0, out: /ok +bedrock: .*\nok +vertex: .*\nok +azure: / });
+  matches(t, result, { code: 0, out: /ok +bedrock: .*\nok +vertex: .*\nok +azure: / });
   t.same(result.loaded, ['@aws-sdk', '@azure', 'google-auth-library']);
   t.same(site.provider.calls, []);
 });

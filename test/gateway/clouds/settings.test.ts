@@ -7,6 +7,7 @@ import { runHaloGateway } from '../../../src/cli/halo-gateway/program.js';
 import { adapted } from '../../../src/gateway/clouds/adapt.js';
 import { readGatewayConfig } from '../../../src/gateway/config/config.js';
 import { writeGatewayFiles } from '../../fixtures/gateway/site.js';
+import { matches, rejectsWith } from '../../fixtures/match.js';
 import { runInProcess } from '../../fixtures/programs/run-in-process.js';
 
 const directory = t.testdir();
@@ -63,7 +64,7 @@ t.test('init lists the providers of one dialect for failover, each at its price'
   const options = ['--provider', 'bedrock,anthropic', '--aws-region', 'us-east-1'];
   await runInProcess(runHalo, ['init', whole, ...options, '--provider-key-file', key]);
   const { models } = await readGatewayConfig(join(whole, 'gateway.yaml'));
-  t.match(models.get('claude-sonnet-4-6')?.candidates, [
+  matches(t, models.get('claude-sonnet-4-6')?.candidates, [
     { provider: { name: 'bedrock', key: null, priceFactor: 1.1 } },
     { provider: { name: 'anthropic', key: 'a-direct-key' } },
   ]);
@@ -86,7 +87,7 @@ t.test('a wrong setting is rejected with its cause', async (t) => {
     [{ url, proxy: 'http://me:hidden@proxy:3128' }, /^(?!.*hidden).*proxyKeyFile/],
     [{ url, proxy: 'proxy:3128' }, /http or https URL/],
   ] as const) {
-    await t.rejects(read(provider), { message: cause });
+    await rejectsWith(t, read(provider), { message: cause });
   }
   for (const [server, cause] of [
     [{ keyFile: 'key', basic: { user: 'me', passwordFile: 'key' } }, /supply the header auth/],
@@ -96,7 +97,7 @@ t.test('a wrong setting is rejected with its cause', async (t) => {
     writeFileSync(join(directory, 'two-lines'), 'one\r\ntwo');
     const text = JSON.stringify(server).replace('two-lines', '../two-lines');
     const mcp = [{ name: 'ops', url, ...JSON.parse(text) }];
-    await t.rejects(read({ url }, {}, { mcp, publicUrl: url }), { message: cause });
+    await rejectsWith(t, read({ url }, {}, { mcp, publicUrl: url }), { message: cause });
   }
 });
 
@@ -130,7 +131,7 @@ t.test('both init commands write a valid setup for each cloud, without a key', a
     const whole = join(directory, type);
     const file = join(directory, `only-${type}`, 'gateway.yaml');
     const missing = await runInProcess(runHalo, ['init', whole, '--provider', type]);
-    t.match(missing, { exitCode: 2, err: `needs ${options[0]}` });
+    matches(t, missing, { exitCode: 2, err: `needs ${options[0]}` });
     const { out } = await runInProcess(runHalo, ['init', whole, '--provider', type, ...options]);
     t.match(out, /^(?!.*API key).*check --connect/s);
     const more = ['--model', 'claude-sonnet-4-6', '--config-file', file];
@@ -138,7 +139,7 @@ t.test('both init commands write a valid setup for each cloud, without a key', a
     for (const path of [join(whole, 'gateway.yaml'), file]) {
       const { models, warnings } = await readGatewayConfig(path);
       t.same(warnings, []);
-      t.match(models.get('claude-sonnet-4-6'), { provider: { cloud }, rates: { input: 3 } });
+      matches(t, models.get('claude-sonnet-4-6'), { provider: { cloud }, rates: { input: 3 } });
     }
   }
 });

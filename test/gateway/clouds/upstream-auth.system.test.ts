@@ -18,6 +18,7 @@ import {
 } from '../../fixtures/gateway/site.js';
 import type { ProviderCall } from '../../fixtures/gateway/stand-in.js';
 import { selfSigned } from '../../fixtures/http/certificate.js';
+import { matches } from '../../fixtures/match.js';
 
 const site = await GatewaySite.start(t, {
   'schema.cedarschema': `entity User; entity Agent; entity Mcp_Server;
@@ -74,7 +75,7 @@ t.test('providers and MCP servers are reached through their proxy', async (t) =>
   t.same(tunnels.splice(0), Array(2).fill(new URL(provider.url).host));
   t.equal(provider.last.headers['proxy-authorization'], undefined);
   const denied = await (await gatewayWith({ proxy: PROXY.proxy })).call(credential);
-  t.match([denied.outcome, denied.text], ['502 provider_unreachable', /PROXY_407/]);
+  matches(t, [denied.outcome, denied.text], ['502 provider_unreachable', /PROXY_407/]);
 });
 
 t.test('TLS is verified through the proxy, which token requests use too', async (t) => {
@@ -111,7 +112,11 @@ t.test('Basic authentication and headers from files replace the client’s', asy
   const { authorization, 'x-key': key, 'x-app': app } = provider.last.headers;
   const expected = [basic(`halos:${CLIENT_SECRET}`), 'Token first-secret', 'other-secret'];
   t.same([authorization, key, app], expected);
-  t.match(reply.json.result, { authorization: /^Basic \*+$/, 'x-key': /^\*+$/, 'x-app': /^\*+$/ });
+  matches(t, reply.json.result, {
+    authorization: /^Basic \*+$/,
+    'x-key': /^\*+$/,
+    'x-app': /^\*+$/,
+  });
 });
 
 t.test('an OAuth token is shared, hidden, and replaced after a rejection', async (t) => {
@@ -156,9 +161,13 @@ t.test('the caller arrives as a JWT that only that server can use', async (t) =>
     t.equal((await site.server.call('GET', '/api/v1/me', { token })).status, 401);
     return payload;
   };
-  t.match(await claimsFor(credential), { sub: `user:${user}`, user, teams: [] });
+  matches(t, await claimsFor(credential), { sub: `user:${user}`, user, teams: [] });
   const agent = await site.agentToken('planner', { audience: `${GATEWAY_URL}/mcp/ops` });
-  t.match(await claimsFor(agent), { sub: 'agent:planner', agent: 'planner', chain: ['planner'] });
+  matches(t, await claimsFor(agent), {
+    sub: 'agent:planner',
+    agent: 'planner',
+    chain: ['planner'],
+  });
 
   await (await site.gateway(t, withServer({}))).call(credential, forged);
   t.equal(provider.last.headers['x-halo-caller'], undefined);

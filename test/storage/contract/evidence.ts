@@ -12,6 +12,7 @@ import {
 import type { Changes, Store } from '../../../src/storage/store.js';
 import { ChainVerifier } from '../../../src/verify/chain-verifier.js';
 import { happened } from '../../fixtures/audit/contract-evidence.js';
+import { rejectsWith } from '../../fixtures/match.js';
 import { putValue } from '../../fixtures/stored-values.js';
 import type { ContractBackend, ContractStore } from '../contract.js';
 import { codeOf, contend, unkeyed, View } from './view.js';
@@ -138,7 +139,8 @@ function registerUnits(backend: ContractBackend): void {
     const { store } = await open(t, backend);
     const evidence = [happened('lost')];
     const position = await store.replay(['a'], () => undefined);
-    await t.rejects(
+    await rejectsWith(
+      t,
       store.commit({ streams: ['a'], position }, () => {
         throw new Error('no');
       }),

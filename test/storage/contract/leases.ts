@@ -3,6 +3,7 @@ import t from 'tap';
 import type { ClaimedLease, Fence, LeaseStore } from '../../../src/runtime/leases/lease.js';
 import { seededRandom } from '../../../src/runtime/random.js';
 import { STEP_DOWN_PREFIX } from '../../../src/storage/lease-table.js';
+import { matches } from '../../fixtures/match.js';
 import { putValue } from '../../fixtures/stored-values.js';
 import type { ContractBackend } from '../contract.js';
 import { BRIEF_MS, body, codeOf, LIFE_MS, outlive, pass, unkeyed, View } from './view.js';
@@ -45,15 +46,15 @@ function registerClaims(backend: ContractBackend): void {
     const one = opened.leases();
     const other = opened.leases();
     const first = await claim(one, 'a');
-    t.match(first, { lease: 'l', granted: true, holder: 'a', stepDownToken: null });
+    matches(t, first, { lease: 'l', granted: true, holder: 'a', stepDownToken: null });
     t.ok(first.token >= 1 && first.remainingMs > LONG_MS - 5_000 && first.remainingMs <= LONG_MS);
     const denied = await claim(other, 'b');
-    t.match(denied, { granted: false, holder: 'a', token: first.token });
+    matches(t, denied, { granted: false, holder: 'a', token: first.token });
     t.ok(denied.remainingMs > LONG_MS - 10_000, 'reports the remaining time');
     const renewed = await claim(other, 'a', 2 * LONG_MS);
-    t.match(renewed, { granted: true, holder: 'a', token: first.token });
+    matches(t, renewed, { granted: true, holder: 'a', token: first.token });
     const [row] = await opened.store.leases();
-    t.match(row, { lease: 'l', holder: 'a', token: first.token });
+    matches(t, row, { lease: 'l', holder: 'a', token: first.token });
     t.ok((row?.remainingMs ?? 0) > LONG_MS, 'a renewal lengthens it');
   });
 
@@ -114,9 +115,9 @@ function registerTakeovers(backend: ContractBackend): void {
     const [row] = await opened.store.leases();
     t.ok((row?.remainingMs ?? 1) <= 0, 'it is listed as expired');
     const second = await claim(leases, 'b', LIFE_MS);
-    t.match(second, { granted: true, holder: 'b' });
+    matches(t, second, { granted: true, holder: 'b' });
     t.ok(second.token > first.token);
-    t.match(await claim(leases, 'a'), { granted: false, holder: 'b', token: second.token });
+    matches(t, await claim(leases, 'a'), { granted: false, holder: 'b', token: second.token });
     await outlive(opened);
     const third = await claim(leases, 'b');
     t.ok(third.granted && third.token > second.token, 'the same holder gets a new term');
@@ -131,12 +132,12 @@ function registerTakeovers(backend: ContractBackend): void {
       const first = await claim(leases, 'a');
       await leases.release([{ ...first, token: first.token + 1 }]);
       await leases.release([{ ...first, holder: 'b' }]);
-      t.match(await claim(leases, 'b'), { granted: false }, 'the term is still active');
+      matches(t, await claim(leases, 'b'), { granted: false }, 'the term is still active');
       await leases.release([first]);
       const second = await claim(leases, 'b');
       t.ok(second.granted && second.token > first.token);
       await leases.release([first]);
-      t.match(await claim(leases, 'c'), { granted: false, holder: 'b' });
+      matches(t, await claim(leases, 'c'), { granted: false, holder: 'b' });
       await leases.release([]);
     },
   );

@@ -1,6 +1,7 @@
 /** Contract: documents, counters, last-seen times and sweeping. */
 import t from 'tap';
 import type { DocumentChange, Store } from '../../../src/storage/store.js';
+import { matches } from '../../fixtures/match.js';
 import type { ContractBackend } from '../contract.js';
 import { contend, LIFE_MS, outlive, storeTimeMs, View } from './view.js';
 
@@ -108,7 +109,7 @@ function registerDocuments(backend: ContractBackend): void {
       t.equal(locked.documents.size, 0);
       return { documents: [put('k', 'b', '3')] };
     });
-    t.match((await store.documents([{ kind: 'k', id: 'b' }]))[0], { version: 1, body: '3' });
+    matches(t, (await store.documents([{ kind: 'k', id: 'b' }]))[0], { version: 1, body: '3' });
   });
 }
 

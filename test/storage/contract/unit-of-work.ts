@@ -2,6 +2,7 @@
 import t from 'tap';
 import { FORMAT_NEWEST, FORMAT_OLDEST } from '../../../src/storage/envelope.js';
 import { COMMIT_ATTEMPTS_MAX, documentName } from '../../../src/storage/store.js';
+import { rejectsWith } from '../../fixtures/match.js';
 import { putValue } from '../../fixtures/stored-values.js';
 import type { ContractBackend } from '../contract.js';
 import { body, codeOf, contend, keyed, unkeyed, View } from './view.js';
@@ -50,7 +51,8 @@ export function registerUnitOfWork(backend: ContractBackend): void {
     const view = await View.replay(opened.store, ['a']);
     const before = view.position;
     const thrown = new Error('not today');
-    await t.rejects(
+    await rejectsWith(
+      t,
       view.commit({}, () => {
         throw thrown;
       }),

@@ -9,6 +9,7 @@ import type { PublishedCheckpoints } from '../../../../src/storage/published-che
 import type { Store } from '../../../../src/storage/store.js';
 import { StoreError } from '../../../../src/storage/store-error.js';
 import { checkpointsInMemory } from '../../../fixtures/audit/checkpoints-in-memory.js';
+import { matches } from '../../../fixtures/match.js';
 import { codeOf, until } from '../../../fixtures/postgres/stores.js';
 import {
   type ChainingReplica,
@@ -43,7 +44,7 @@ t.test('after a lost checkpoint, recording stops until an operator accepts the l
   const published = checkpointsInMemory([{ seq: 999, hash: 'a'.repeat(64) }]);
   const one = await open(t, published);
   t.notOk(one.allowed());
-  t.match(evidenceProblems(one.host.snapshots()), [/^chain_rewound: .* checkpoint 999 /]);
+  matches(t, evidenceProblems(one.host.snapshots()), [/^chain_rewound: .* checkpoint 999 /]);
   t.equal(await codeOf(() => one.audit.checkpoint({ by })), 'chain_rewound');
   t.same(await kinds(one), []);
   await one.audit.acceptRestore({ by });

@@ -3,6 +3,7 @@ import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from '
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { verdictOf } from '../../../fixtures/audit/verify-verdict.js';
+import { matches } from '../../../fixtures/match.js';
 import { holdDrains } from '../../../fixtures/postgres/drain-lock.js';
 import { allChained, startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
 import { type Ran, runCommand, spawnCommand } from '../../../fixtures/programs/halo-program.js';
@@ -29,7 +30,7 @@ function follow(t: Test, place: readonly string[]) {
   const printed = async (text: string, what: string): Promise<void> => {
     const isSettled = (): boolean => output.includes(text) || child.exitCode !== null;
     await eventually(isSettled, READY_WITHIN_MS, what);
-    t.match(output, text, what);
+    matches(t, output, text, what);
   };
   return { printed, stop };
 }
@@ -66,11 +67,11 @@ t.test('a data directory can be read while no server is using it', async (t) => 
   const unsigned = await halo('export', file, ...place);
   t.equal(unsigned.code, 0);
   t.match(unsigned.err, /without a signing key the export has no final checkpoint/);
-  t.match(await verdictOf(file), { status: 'incomplete', records: 5 }, 'no final checkpoint');
+  matches(t, await verdictOf(file), { status: 'incomplete', records: 5 }, 'no final checkpoint');
 
   const signed = await halo('export', file, ...place, ...key, '--json');
-  t.match(JSON.parse(signed.out), { file, records: 6, endsInCheckpoint: true });
-  t.match(await verdictOf(file), { status: 'verified', records: 6 });
+  matches(t, JSON.parse(signed.out), { file, records: 6, endsInCheckpoint: true });
+  matches(t, await verdictOf(file), { status: 'verified', records: 6 });
   const published = JSON.parse(readFileSync(join(dataDir, 'published-checkpoints.json'), 'utf8'));
   t.equal(published.checkpoints.at(-1).seq, 5, 'the server keeps the checkpoint');
   const standard = await halo('export', '-', ...place, ...key);
@@ -78,7 +79,7 @@ t.test('a data directory can be read while no server is using it', async (t) => 
 
   const again = await HaloServer.start(installation, place);
   t.teardown(() => again.stop('SIGKILL'));
-  t.match((await again.admin('GET', '/api/v1/audit?tail=1')).json.items, [{ seq: 7 }]);
+  matches(t, (await again.admin('GET', '/api/v1/audit?tail=1')).json.items, [{ seq: 7 }]);
 });
 
 t.test('a directory without an audit log is left untouched', async (t) => {
@@ -135,5 +136,5 @@ t.test('a database can be read with or without running servers', async (t) => {
   url.password = 'reads';
   const auditor = await halo('export', file, ...urlFile('auditor.url', url.href));
   t.equal(auditor.code, 0, `a read-only role works: ${auditor.err}`);
-  t.match(await verdictOf(file), { status: 'verified' }, 'it ended in a checkpoint already');
+  matches(t, await verdictOf(file), { status: 'verified' }, 'it ended in a checkpoint already');
 });

@@ -14,6 +14,7 @@ import {
   startFront,
   until,
 } from '../../../fixtures/http/http-front.js';
+import { matches, rejectsWith } from '../../../fixtures/match.js';
 
 const PATH = '/api/v1/audit/export';
 
@@ -74,7 +75,7 @@ t.test('the export is the chain, line for line, and ends in a fresh checkpoint',
   const response = await call(front.url, 'GET', PATH, { bearer: ADMIN_TOKEN });
   t.equal(response.status, 200);
   t.equal(response.text, lines.map((line) => `${line}\n`).join(''));
-  t.match(response.headers, {
+  matches(t, response.headers, {
     'content-type': 'application/x-ndjson',
     'content-disposition': 'attachment; filename="evidence.jsonl"',
     'cache-control': 'no-store',
@@ -178,7 +179,9 @@ t.test('an HTTP client reports a truncated export as an error', async (t) => {
         ? { answer: failure('store_unavailable') }
         : chain(call),
   });
-  await t.rejects(call(front.url, 'GET', PATH, { bearer: ADMIN_TOKEN }), { code: 'ECONNRESET' });
+  await rejectsWith(t, call(front.url, 'GET', PATH, { bearer: ADMIN_TOKEN }), {
+    code: 'ECONNRESET',
+  });
   t.match(front.log.text(), /A streamed response was cut off/);
 });
 
@@ -187,7 +190,7 @@ t.test('a failure before the first line returns a normal error response', async 
   const front = await open(t, { audit: () => ({ answer: rewound }) });
   const response = await call(front.url, 'GET', PATH, { bearer: ADMIN_TOKEN });
   t.equal(response.status, 409);
-  t.match(response.json, { code: 'chain_rewound', detail: rewound.detail });
+  matches(t, response.json, { code: 'chain_rewound', detail: rewound.detail });
 });
 
 t.test('at most two exports run concurrently', async (t) => {
@@ -196,7 +199,7 @@ t.test('at most two exports run concurrently', async (t) => {
   await settledPages(front);
   const rejected = await call(front.url, 'GET', PATH, { bearer: ADMIN_TOKEN });
   t.equal(rejected.status, 503);
-  t.match(rejected.json, { code: 'overloaded', retryable: true });
+  matches(t, rejected.json, { code: 'overloaded', retryable: true });
   sockets[0]?.destroy();
   const answer = await new Promise<IncomingMessage>((resolve) => {
     const again = (): void => {

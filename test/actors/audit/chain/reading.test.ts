@@ -13,6 +13,7 @@ import { systemClock } from '../../../../src/runtime/time/clock.js';
 import { verdictOf } from '../../../fixtures/audit/verify-verdict.js';
 import { call, type Received } from '../../../fixtures/http/http-client.js';
 import { ADMIN_TOKEN, startFront } from '../../../fixtures/http/http-front.js';
+import { matches, rejectsWith } from '../../../fixtures/match.js';
 import { openDatabases, type TestDatabase } from '../../../fixtures/postgres/database.js';
 import { holdDrains } from '../../../fixtures/postgres/drain-lock.js';
 import { openStore, until } from '../../../fixtures/postgres/stores.js';
@@ -77,7 +78,7 @@ t.test('a ref resolves as soon as it is issued, and permanently', async (t) => {
   for (const path of paths) {
     await until('it is chained', async () => !(await get(`${path}/${ref}`)).json.pending);
     const { json } = await get(`${path}/${ref}`);
-    t.match(json, { ref, seq: Number, pending: false, record: { ref, kind: 'test.asked' } });
+    matches(t, json, { ref, seq: Number, pending: false, record: { ref, kind: 'test.asked' } });
     t.same((await get(`${path}/${json.seq}`)).json, json, 'also found by seq');
     for (const unknown of ['999999', '9999999999999999', 'ev_x', `${ref}x`, '-1', '%27']) {
       const response = await get(`${path}/${unknown}`);
@@ -102,7 +103,7 @@ t.test('pagination reaches the head, and the kind filter searches the whole log'
   const { json } = await get('/api/v1/audit?kind=test.tenth');
   t.equal(json.items.length, 6);
   t.ok(json.items.every(({ kind }: { kind: string }) => kind === 'test.tenth'));
-  t.match(json.head, { seq: 61, hash: /^[0-9a-f]{64}$/ });
+  matches(t, json.head, { seq: 61, hash: /^[0-9a-f]{64}$/ });
   const tail = (await get('/api/v1/audit?tail=3')).json;
   t.same(
     tail.items.map(({ seq }: { seq: number }) => seq),
@@ -119,7 +120,7 @@ t.test('pagination reaches the head, and the kind filter searches the whole log'
   t.same((await get('/api/v1/audit?after=61')).json.items, []);
   const at = json.items[2].at;
   const since = await get(`/api/v1/audit?since=${at}&kind=test.tenth`);
-  t.match(since.json.items[0].at, at);
+  matches(t, since.json.items[0].at, at);
   const [until] = (await get(`/api/v1/audit?tail=1&until=${at}`)).json.items;
   t.ok(until.at < at);
   const wrong = ['after=-1', 'after=x', 'limit=0', 'limit=501', 'tail=0', 'kind=A', 'x=1'];
@@ -160,18 +161,18 @@ t.test('a third party can verify an export without the server', async (t) => {
   await writer;
   const lines = text.split('\n').slice(0, -1);
   t.equal(JSON.parse(lines.at(-1) ?? '').kind, KIND_CHECKPOINT);
-  t.match(await verifyFile(t, text, one), { ok: true, pinned: true, records: lines.length });
+  matches(t, await verifyFile(t, text, one), { ok: true, pinned: true, records: lines.length });
   const cut = `${lines.slice(0, -1).join('\n')}\n`;
-  t.match(await verifyFile(t, cut, one), { ok: false, status: 'incomplete' });
+  matches(t, await verifyFile(t, cut, one), { ok: false, status: 'incomplete' });
   const changed = text.replace('"n":"77"', '"n":"78"');
-  t.match(await verifyFile(t, changed, one), { ok: false, firstBad: { check: 'hash' } });
+  matches(t, await verifyFile(t, changed, one), { ok: false, firstBad: { check: 'hash' } });
 });
 
 t.test('records of the maximum size can be exported and paged', async (t) => {
   const one = await server(t, 2);
   const large = 'x'.repeat(EVENT_BYTES_MAX - 1_000);
   for (let count = 0; count < 9; count += 1) await one.replica.record('test.large', { n: large });
-  await t.rejects(one.replica.record('test.too-large', { n: 'x'.repeat(EVENT_BYTES_MAX) }), {
+  await rejectsWith(t, one.replica.record('test.too-large', { n: 'x'.repeat(EVENT_BYTES_MAX) }), {
     code: 'evidence_too_large',
   });
   await until('all are chained', async () => {
@@ -187,7 +188,7 @@ t.test('records of the maximum size can be exported and paged', async (t) => {
   t.same(seen, [...Array(13).keys()]);
   const { text } = await one.get('/api/v1/audit/export');
   t.ok(text.length > 9 * large.length);
-  t.match(await verifyFile(t, text, one), { ok: true, records: 14 });
+  matches(t, await verifyFile(t, text, one), { ok: true, records: 14 });
 });
 
 t.test('a record with invalid JSON does not hide the others', async (t) => {
@@ -196,8 +197,8 @@ t.test('a record with invalid JSON does not hide the others', async (t) => {
   const { status, json } = await one.get('/api/v1/audit');
   t.equal(status, 200);
   t.equal(json.items.length, 6);
-  t.match(json.items[3], { seq: 3, ref: /^ev_/, damaged: true });
-  t.match((await one.get('/v1/evidence/by-ref/3')).json.record, { damaged: true });
+  matches(t, json.items[3], { seq: 3, ref: /^ev_/, damaged: true });
+  matches(t, (await one.get('/v1/evidence/by-ref/3')).json.record, { damaged: true });
   t.ok(json.verified.upTo < 3, 'it is not verified');
 });
 
@@ -206,14 +207,14 @@ t.test('checkpoints and key rotations are attributed to the operator', async (t)
   const one = await server(t, 3, both);
   const checkpoint = await one.post('/api/v1/audit/checkpoint');
   t.equal(checkpoint.status, 200);
-  t.match(checkpoint.json, {
+  matches(t, checkpoint.json, {
     seq: 5,
     record: { kind: KIND_CHECKPOINT, by: { type: 'admin', id: 'root' }, data: { size: 5 } },
   });
   t.equal((await one.post('/api/v1/audit/rotate-key', { nextKeyId: 'x' })).status, 422);
   const missing = await one.post('/api/v1/audit/rotate-key', { nextKeyId: 'a'.repeat(32) });
   t.equal(missing.status, 409);
-  t.match(missing.json, { code: 'signing_key_missing', detail: String });
+  matches(t, missing.json, { code: 'signing_key_missing', detail: String });
   const rotated = await one.post('/api/v1/audit/rotate-key');
   t.equal(rotated.status, 200, rotated.text);
   t.equal(rotated.json.record.kind, KIND_KEY_ROTATED);
@@ -223,5 +224,5 @@ t.test('checkpoints and key rotations are attributed to the operator', async (t)
   t.equal(same.status, 422, 'a key is not rotated to itself');
   t.equal((await one.post('/api/v1/audit/accept-restore')).json.code, 'chain_not_rewound');
   const { text } = await one.get('/api/v1/audit/export');
-  t.match(await verifyFile(t, text, one), { ok: true, pinned: true });
+  matches(t, await verifyFile(t, text, one), { ok: true, pinned: true });
 });

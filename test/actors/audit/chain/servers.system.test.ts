@@ -6,6 +6,7 @@ import { parseKeyring } from '../../../../src/audit-format/keyring.js';
 import { runHalo } from '../../../../src/cli/halo/program.js';
 import { runHaloVerify } from '../../../../src/cli/halo-verify/program.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { matches } from '../../../fixtures/match.js';
 import { until } from '../../../fixtures/postgres/stores.js';
 import { startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
 import {
@@ -93,11 +94,11 @@ for (const [name, open] of [
     });
     for (let round = 0; round < 3; round += 1) {
       const live = await verify([...place, ...pins]);
-      t.match(live, { exitCode: 0, ok: true, pinned: true }, 'while it is being written');
+      matches(t, live, { exitCode: 0, ok: true, pinned: true }, 'while it is being written');
       const exported = await halo(site, b, 'export', path('export'));
       t.equal(exported.exitCode, 0, exported.err);
       const offline = await verify([path('export'), ...pins]);
-      t.match(offline, { exitCode: 0, ok: true, pinned: true }, 'and from a file, offline');
+      matches(t, offline, { exitCode: 0, ok: true, pinned: true }, 'and from a file, offline');
       t.ok(offline.records >= live.records);
     }
     writing = false;
@@ -111,11 +112,11 @@ for (const [name, open] of [
     const { ref, seq } = JSON.parse(out);
     for (const server of servers) {
       const found = await server.admin('GET', `/v1/evidence/by-ref/${ref}`);
-      t.match(found.json, { ref, seq, pending: false, record: { kind: 'device.enrolled' } });
+      matches(t, found.json, { ref, seq, pending: false, record: { kind: 'device.enrolled' } });
       t.same((await server.admin('GET', `/api/v1/evidence/by-ref/${seq}`)).json, found.json);
     }
     for (const server of servers) t.equal(await server.stop(), 0);
     const last = await verify([...place, ...pins]);
-    t.match(last, { exitCode: 0, ok: true, pending: name === 'files' ? undefined : 0 });
+    matches(t, last, { exitCode: 0, ok: true, pending: name === 'files' ? undefined : 0 });
   });
 }

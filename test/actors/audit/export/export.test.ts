@@ -3,6 +3,7 @@ import t from 'tap';
 import { DELIVERY_MAX_MS } from '../../../../src/actors/audit/export/forwarder.js';
 import { sinkStatuses } from '../../../../src/actors/audit/export/status.js';
 import { CodedError } from '../../../../src/runtime/failure.js';
+import { matches } from '../../../fixtures/match.js';
 import { ExportWorld, LEASE_TTL_MS, Receiver } from '../fixtures/exporting-replica.js';
 
 const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
@@ -32,7 +33,7 @@ t.test('a sink receives existing and later records once and in order', async (t)
     'byte for byte',
   );
   const cursor = await world.cursor('siem');
-  t.match(cursor, { seq: 28, hash: (await world.records()).at(-1)?.hash, failure: null });
+  matches(t, cursor, { seq: 28, hash: (await world.records()).at(-1)?.hash, failure: null });
   t.ok(cursor.deliveredAtMs !== null && cursor.deliveredAtMs <= world.clock.wallMs());
   await world.clock.advance(6_000);
   t.strictSame(one.facts().sinks, [{ name: 'siem', lagRecords: 0, delivered: 29, errors: 0 }]);
@@ -94,7 +95,7 @@ t.test('one replica forwards, and all replicas report the same status', async (t
   await world.clock.advance(10);
   const answers = await pendingStatus;
   for (const [status] of answers) {
-    t.match(status, { name: 'siem', cursor: 30, head: 30, lagRecords: 0, lagSeconds: 0 });
+    matches(t, status, { name: 'siem', cursor: 30, head: 30, lagRecords: 0, lagSeconds: 0 });
     t.ok(status?.leader?.startsWith(`${leader?.name}.`), 'the leader is named');
   }
   await Promise.all(replicas.map((replica) => replica.stop()));
@@ -111,12 +112,12 @@ t.test('a term ends immediately even if a sink hangs, leaving no leader', async 
   await Promise.all([one.stop(), two.stop()]);
   t.pass('no time had to pass');
   const statuses = await sinkStatuses(world.store, world.clock, [receiver.sink('siem')]);
-  t.match(statuses, [{ leader: null, cursor: -1, head: 3, lagRecords: 4 }]);
+  matches(t, statuses, [{ leader: null, cursor: -1, head: 3, lagRecords: 4 }]);
   const third = world.replica('third', [receiver.sink('siem')]);
   await world.clock.advance(10);
   const pendingStatus = third.client.sinks();
   await world.clock.advance(10);
-  t.match(await pendingStatus, [{ leader: /^third\./ }]);
+  matches(t, await pendingStatus, [{ leader: /^third\./ }]);
   await third.stop();
 });
 
@@ -141,7 +142,7 @@ t.test('a cursor restored during a delivery is not overwritten', async (t) => {
   respond();
   await world.until('delivery resumes', () => receiver.seqs.length >= 16);
   t.strictSame(receiver.seqs, [...upTo(9), 4, 5, 6, 7, 8, 9], 'resumed from the restored cursor');
-  t.match(await world.cursor('siem'), { seq: 9, failure: null });
+  matches(t, await world.cursor('siem'), { seq: 9, failure: null });
   await one.stop();
 });
 
@@ -177,7 +178,7 @@ t.test('hashicorp/vault#5361: a hanging sink blocks no other sink', async (t) =>
   t.equal(world.clock.monotonicMs() - beganMs, 20_000);
   t.equal(hanging.inFlight, 1, 'one delivery is in flight');
   await world.until('the failure is counted', () => (one.facts().sinks[0]?.errors ?? 0) > 1);
-  t.match(await world.cursor('deaf'), { seq: -1, failure: { code: /^sink_(timeout|hangs)$/ } });
+  matches(t, await world.cursor('deaf'), { seq: -1, failure: { code: /^sink_(timeout|hangs)$/ } });
   t.equal(hanging.inFlight, 1, 'no second delivery starts');
   await one.stop();
   t.pass('stops despite the hanging sink');
@@ -200,11 +201,11 @@ t.test('a delivery that times out is aborted and retried', async (t) => {
   await world.until('the delivery is aborted', () => aborted === 1);
   t.ok(world.clock.monotonicMs() - beganMs >= DELIVERY_MAX_MS);
   await world.clock.advance(100);
-  t.match(await world.cursor('siem'), { failure: { code: 'sink_timeout', attempts: 1 } });
+  matches(t, await world.cursor('siem'), { failure: { code: 'sink_timeout', attempts: 1 } });
   receiver.behave = async () => undefined;
   await world.until('it is delivered', () => receiver.seqs.length === 6);
   t.strictSame(receiver.seqs, upTo(5));
-  t.match(await world.cursor('siem'), { failure: null });
+  matches(t, await world.cursor('siem'), { failure: null });
   await one.stop();
 });
 
@@ -225,14 +226,14 @@ t.test('retries to a failing sink back off to once a minute', async (t) => {
   t.ok(pauses.every((ms) => ms >= 250 && ms <= 61_000));
   t.ok((pauses.at(-1) ?? 0) >= 30_000, 'the delay grows');
   t.strictSame(sizes.slice(0, 6), [16, 7, 3, 1, 1, 1], 'retries use smaller batches');
-  t.match(await world.cursor('siem'), {
+  matches(t, await world.cursor('siem'), {
     failure: { code: 'webhook_refused', message: 'it answered 404' },
   });
   const pendingStatus = one.client.sinks();
   await world.clock.advance(10);
   const [status] = await pendingStatus;
-  t.match(status, { cursor: -1, head: 25, lagRecords: 26, lastDeliveredAtMs: null });
-  t.match(status?.lastError, { code: 'webhook_refused', message: 'it answered 404' });
+  matches(t, status, { cursor: -1, head: 25, lagRecords: 26, lastDeliveredAtMs: null });
+  matches(t, status?.lastError, { code: 'webhook_refused', message: 'it answered 404' });
   t.ok((status?.lastError?.attempts ?? 0) >= 14);
   const failureLogs = one
     .messages()
@@ -283,7 +284,7 @@ t.test('a deposed forwarder cannot move the cursor, and its successor redelivers
   t.ok(one.leads('siem'), 'unaware of the lost lease');
   respond();
   await world.until('it was fenced', () => one.fenced > 0, 1_000);
-  t.match(await world.cursor('siem'), { seq: 5 }, 'the cursor is unchanged');
+  matches(t, await world.cursor('siem'), { seq: 5 }, 'the cursor is unchanged');
   t.strictSame(receiver.seqs, upTo(9), 'the sink accepted the batch');
   receiver.behave = async () => undefined;
   await world.until('the next term resumes', () => receiver.seqs.length === 14);
@@ -332,11 +333,11 @@ t.test('a storage outage is retried and does not count as a sink failure', async
   await world.until('it is delivered', () => receiver.kept.length === 5);
   // Long enough for the backoff to reach a minute, if this counted as a sink failure.
   await world.clock.advance(300_000);
-  t.match(await world.cursor('siem'), { seq: 2, failure: null });
+  matches(t, await world.cursor('siem'), { seq: 2, failure: null });
   t.equal(one.facts().sinks[0]?.errors, 0);
   one.hooks = {};
   await world.clock.advance(6_000);
-  t.match(await world.cursor('siem'), { seq: 4 });
+  matches(t, await world.cursor('siem'), { seq: 4 });
   t.strictSame(receiver.kept, upTo(4));
   await one.stop();
 });

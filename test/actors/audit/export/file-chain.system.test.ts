@@ -12,6 +12,7 @@ import { systemClock } from '../../../../src/runtime/time/clock.js';
 import type { DirectLinker } from '../../../../src/storage/chain-linker.js';
 import type { Store } from '../../../../src/storage/store.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { matches } from '../../../fixtures/match.js';
 import { until } from '../../../fixtures/postgres/stores.js';
 import { newInstallation } from '../../../fixtures/programs/halo-server.js';
 import { evidenceParts, newSigningKeyPem } from '../../../fixtures/replicas/chaining-replica.js';
@@ -101,7 +102,7 @@ t.test('every segment is forwarded in order, and so are later records', async (t
   t.strictSame(seqs, range(0, 25_000));
   await record(store, 10);
   await until('the rest is forwarded', () => seqs.length === 25_011);
-  t.match(await status(), { leader: 'one', lastError: null });
+  matches(t, await status(), { leader: 'one', lastError: null });
   await stop();
 });
 
@@ -121,7 +122,7 @@ t.test('a sink stalls on an archived segment it needs until the segment returns'
   const stop = run();
   const failure = async () => (await status())?.lastError;
   await until('the error is reported', async () => (await failure())?.code === 'records_archived');
-  t.match(await failure(), {
+  matches(t, await failure(), {
     message: /missing records 10000 to 25000, and no segment contains the first/,
   });
   t.strictSame(seqs, range(0, 9_999), 'nothing is skipped');

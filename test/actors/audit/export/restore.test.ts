@@ -7,6 +7,7 @@ import {
   type SinkCursor,
 } from '../../../../src/actors/audit/export/state.js';
 import type { ChainedRecord, EvidenceStore } from '../../../../src/storage/evidence-store.js';
+import { matches, rejectsWith } from '../../../fixtures/match.js';
 import { ExportWorld, Receiver } from '../fixtures/exporting-replica.js';
 
 const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
@@ -39,8 +40,8 @@ t.test('export resumes from an earlier cursor if the newest records are lost', a
   // Only the chain is rolled back, not the cursor, as if the table had been truncated.
   world.database.evidence = backup;
   await world.until('it is noticed', () => one.lines.length > 0);
-  t.match(one.lines[0], { fields: { sink: 'siem', fromSeq: 65, toSeq: 5 } });
-  t.match(await world.cursor('siem'), { seq: 5, restored: { resumedAfterSeq: 5 } });
+  matches(t, one.lines[0], { fields: { sink: 'siem', fromSeq: 65, toSeq: 5 } });
+  matches(t, await world.cursor('siem'), { seq: 5, restored: { resumedAfterSeq: 5 } });
   await world.chain(20);
   const head = await world.head();
   await world.until('the new records are delivered', () => receiver.seqs.at(-1) === head);
@@ -52,7 +53,8 @@ t.test('export resumes from an earlier cursor if the newest records are lost', a
   t.strictSame(texts(receiver).slice(-(head - 5)), chain.slice(6), 'all of the new history');
   const pendingStatus = one.client.sinks();
   await world.clock.advance(10);
-  t.match(
+  matches(
+    t,
     (await pendingStatus)[0],
     { cursor: head, restored: { resumedAfterSeq: 5 } },
     'the restore is reported',
@@ -107,7 +109,7 @@ t.test('a new epoch is reported and sent with later batches', async (t) => {
   t.strictSame(receiver.seqs, upTo(6), 'no duplicates');
   t.not(before?.epoch, 'fedcba9876543210');
   t.equal(receiver.batches.at(-1)?.epoch, 'fedcba9876543210');
-  t.match(await world.cursor('siem'), { restored: { resumedAfterSeq: 3 } });
+  matches(t, await world.cursor('siem'), { restored: { resumedAfterSeq: 3 } });
   await two.stop();
 });
 
@@ -133,7 +135,7 @@ t.test('undelivered archived segments stop a sink and are named in the error', a
   const records = await world.records();
   const chain = archivedUpTo(records, 19);
   const behind = nextRecords(chain, cursorBehind(records, 9), 10);
-  await t.rejects(behind, { code: 'records_archived', message: /records 10 to 19/ });
+  await rejectsWith(t, behind, { code: 'records_archived', message: /records 10 to 19/ });
   const next = await nextRecords(chain, cursorBehind(records, 19), 10);
   t.equal(next.kind === 'records' && next.records[0]?.seq, 20, 'the cursor record may be archived');
   const fromStart = await nextRecords(chain, CURSOR_AT_BEGINNING, 10);
@@ -143,7 +145,7 @@ t.test('undelivered archived segments stop a sink and are named in the error', a
     'a new sink starts at the oldest',
   );
   const whole = { ...archivedUpTo(records, 19), mode: 'deferred' } as EvidenceStore;
-  await t.rejects(nextRecords(whole, CURSOR_AT_BEGINNING, 10), { code: 'damaged' });
+  await rejectsWith(t, nextRecords(whole, CURSOR_AT_BEGINNING, 10), { code: 'damaged' });
 });
 
 t.test('a missing or altered record is not skipped', async (t) => {
@@ -157,7 +159,7 @@ t.test('a missing or altered record is not skipped', async (t) => {
   const next = await nextRecords(without, cursorBehind(records, 3), 10);
   t.strictSame(next.kind === 'records' && next.records.map(({ seq }) => seq), [4, 5, 6]);
   const atGap = nextRecords(without, cursorBehind(records, 6), 10);
-  await t.rejects(atGap, { code: 'damaged', message: /record 7 / });
+  await rejectsWith(t, atGap, { code: 'damaged', message: /record 7 / });
   const forged = records.map((one) => (one.seq === 5 ? { ...one, prevHash: 'x' } : one));
   const upToForged = await nextRecords(archivedUpTo(forged, -1), cursorBehind(records, 3), 10);
   t.strictSame(upToForged.kind === 'records' && upToForged.records.map(({ seq }) => seq), [4]);

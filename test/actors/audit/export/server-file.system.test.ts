@@ -1,6 +1,7 @@
 /** The content of a file sink, with the file backend. */
 import { statSync } from 'node:fs';
 import t from 'tap';
+import { matches } from '../../../fixtures/match.js';
 import type { HaloServer } from '../../../fixtures/programs/halo-server.js';
 import { act } from '../fixtures/chained-acts.js';
 import { allWritten, lines, open } from '../fixtures/file-sink-site.js';
@@ -20,6 +21,6 @@ t.test('the file matches the chain byte for byte and has mode 0600', async (t) =
   t.strictSame(lines(site.path).slice(0, chain.length), chain);
   t.equal(statSync(site.path).mode & 0o777, 0o600);
   const { json } = await server.admin('GET', '/api/v1/audit/sinks');
-  t.match(json.items[0], { name: 'archive', type: 'file', lastError: null });
+  matches(t, json.items[0], { name: 'archive', type: 'file', lastError: null });
   t.match(json.items[0].leader, /^rep_/, 'the file backend holds every lease');
 });

@@ -1,6 +1,7 @@
 /** Replicas on one PostgreSQL that forward their chain: leaders die, receivers misbehave. */
 import { createHmac } from 'node:crypto';
 import t from 'tap';
+import { matches } from '../../../fixtures/match.js';
 import type { HaloCluster } from '../../../fixtures/programs/halo-cluster.js';
 import { eventually, type HaloServer } from '../../../fixtures/programs/halo-server.js';
 import { epochOf } from '../../../fixtures/programs/server-status.js';
@@ -54,7 +55,7 @@ t.test('the other replica takes over when a sink’s leader is killed', async (t
   await allDelivered(t, site, receiver);
   t.ok((await leaderOf(site)) === other, 'the takeover');
   const [status] = await sinksOf(other);
-  t.match(status, { name: 'siem', lastError: null });
+  matches(t, status, { name: 'siem', lastError: null });
   t.ok(status?.leader?.startsWith('rep_'));
   const repeats = receiver.records.length - receiver.kept.length;
   t.ok(repeats <= 10, `${repeats} duplicates`);
@@ -126,7 +127,7 @@ t.test('a delivery that hangs times out, is reported and is repeated', async (t)
   t.equal(receiver.accepted.length, 0);
   const failed = async (): Promise<boolean> => (await sinksOf(b))[0]?.lastError != null;
   await eventually(failed, 30_000, 'the error on every replica');
-  t.match((await sinksOf(a))[0], { cursor: -1, lastError: { code: /timeout/ } });
+  matches(t, (await sinksOf(a))[0], { cursor: -1, lastError: { code: /timeout/ } });
   receiver.responseMode = 200;
   await allDelivered(t, site, receiver);
 });
@@ -147,7 +148,7 @@ t.test('a failing sink delays no other, and catches up when it recovers', async 
   const isRetried = async () => ((await sinksOf(b))[0]?.lastError?.attempts ?? 0) > 1;
   await eventually(isRetried, 30_000, 'a second failed attempt');
   t.equal(bad.accepted.length, 0);
-  t.match(await sinksOf(b), [
+  matches(t, await sinksOf(b), [
     { name: 'bad', cursor: -1 },
     { name: 'good', lastError: null },
   ]);
@@ -175,7 +176,7 @@ t.test('deliveries are signed JSON lines with headers that identify the batch', 
   await allDelivered(t, site, receiver);
   const epoch = await epochOf(servers[0] as HaloServer);
   for (const { headers, body } of receiver.accepted) {
-    t.match(headers, { 'content-type': 'application/x-ndjson' });
+    matches(t, headers, { 'content-type': 'application/x-ndjson' });
     const lines = body.split('\n').slice(0, -1);
     const [first, last] = [lines[0], lines.at(-1)].map((line) => JSON.parse(line ?? '').seq);
     t.equal(headers['x-halo-event-id'], `audit-siem-${epoch}-${first}-${last}`);

@@ -5,6 +5,7 @@ import t, { type Test } from 'tap';
 import type { SinkSettings } from '../../../../src/actors/audit/export/sink-settings.js';
 import { readAuditSinks } from '../../../../src/actors/audit/export/sinks-file.js';
 import { type LogFields, silentLog } from '../../../../src/runtime/log/log.js';
+import { matches, rejectsWith } from '../../../fixtures/match.js';
 
 const SECRET = 'a-secret-of-a-webhook-with-41-characters';
 const OLD_SECRET = 'an-older-secret-of-a-webhook-so-long-too';
@@ -67,21 +68,21 @@ sinks:
 t.test('JSON and an empty list of sinks are accepted', async (t) => {
   const json = JSON.stringify({ sinks: [{ name: 'a', type: 'file', path: '/var/log/a.jsonl' }] });
   const { sinks } = await read(t, json);
-  t.match(sinks, [{ name: 'a', type: 'file', path: '/var/log/a.jsonl' }]);
+  matches(t, sinks, [{ name: 'a', type: 'file', path: '/var/log/a.jsonl' }]);
   t.strictSame((await read(t, 'sinks: []')).sinks, []);
 });
 
 t.test('a secret that others can read causes a warning, not an error', async (t) => {
   const { warnings, sinks } = await read(t, `sinks:${WEBHOOK}`, 0o644);
   t.equal(sinks.length, 1, 'the sink is still loaded');
-  t.match(warnings, [{ file: /secrets\/new$/ }]);
+  matches(t, warnings, [{ file: /secrets\/new$/ }]);
 });
 
 t.test('a URL without TLS requires allowPrivate', async (t) => {
   const http = WEBHOOK.replace('https:', 'http:');
   const { sinks } = await read(t, `sinks:${http}    allowPrivate: true\n`);
-  t.match(sinks, [{ url: 'http://siem.example.com/halos', allowPrivate: true }]);
-  await t.rejects(read(t, `sinks:${http}`), { message: /line 4: url must be an https URL/ });
+  matches(t, sinks, [{ url: 'http://siem.example.com/halos', allowPrivate: true }]);
+  await rejectsWith(t, read(t, `sinks:${http}`), { message: /line 4: url must be an https URL/ });
 });
 
 const sink = (...lines: readonly string[]): string => `sinks:\n  - ${lines.join('\n    ')}\n`;
@@ -153,7 +154,7 @@ for (const [what, [text, expectedMessage]] of Object.entries(WRONG)) {
       () => undefined,
       (cause: unknown) => cause as Error & { code: string },
     );
-    t.match(error, { code: 'audit_sinks_invalid', message: expectedMessage });
+    matches(t, error, { code: 'audit_sinks_invalid', message: expectedMessage });
     t.match(error?.message, /sinks\.yaml cannot be used: /);
     t.notMatch(error?.message, /hunter2/, 'the value is not echoed');
   });
@@ -162,5 +163,5 @@ for (const [what, [text, expectedMessage]] of Object.entries(WRONG)) {
 t.test('a missing file is rejected', async (t) => {
   const missing = join(t.testdir(), 'sinks.yaml');
   const expected = { code: 'audit_sinks_invalid', message: /no such file/ };
-  await t.rejects(readAuditSinks(missing, silentLog), expected);
+  await rejectsWith(t, readAuditSinks(missing, silentLog), expected);
 });

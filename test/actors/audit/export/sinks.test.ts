@@ -26,6 +26,7 @@ import { systemClock } from '../../../../src/runtime/time/clock.js';
 import type { ChainedRecord } from '../../../../src/storage/evidence-store.js';
 import { ChainBuilder } from '../../../fixtures/audit/chains.js';
 import { selfSigned } from '../../../fixtures/http/certificate.js';
+import { matches, rejectsWith } from '../../../fixtures/match.js';
 import { eventually } from '../../../fixtures/programs/halo-server.js';
 import { WebhookReceiver } from '../fixtures/webhook-receiver.js';
 
@@ -106,7 +107,7 @@ t.test('a complete last line is kept even without its line feed', async (t) => {
   }
   const pipe = join(t.testdir(), 'pipe');
   execFileSync('mkfifo', [pipe]);
-  await t.rejects(fileSink(t, pipe).deliver(batch(0, 4), open), { code: 'sink_no_file' });
+  await rejectsWith(t, fileSink(t, pipe).deliver(batch(0, 4), open), { code: 'sink_no_file' });
 });
 
 t.test('a torn line left by another process between terms is repaired', async (t) => {
@@ -150,11 +151,11 @@ t.test('foreign lines in the file do not block delivery', async (t) => {
 t.test('an unwritable path fails with the system error code', async (t) => {
   const folder = t.testdir();
   mkdirSync(join(folder, 'a-folder'));
-  await t.rejects(fileSink(t, join(folder, 'a-folder')).deliver(batch(0, 1), open), {
+  await rejectsWith(t, fileSink(t, join(folder, 'a-folder')).deliver(batch(0, 1), open), {
     code: 'EISDIR',
   });
   const missing = fileSink(t, join(folder, 'missing', 'audit.jsonl'));
-  await t.rejects(missing.deliver(batch(0, 1), open), { code: 'ENOENT' });
+  await rejectsWith(t, missing.deliver(batch(0, 1), open), { code: 'ENOENT' });
   mkdirSync(join(folder, 'missing'));
   chmodSync(join(folder, 'missing'), 0o700);
   await missing.deliver(batch(0, 1), open);
@@ -185,7 +186,7 @@ t.test('the signature covers timestamp and body, with both secrets in a rotation
   await webhook(received.url, { previousSecret: 'old-secret' }).deliver(batch(3, 3), open);
   const [first, second] = received.accepted;
   t.equal(first?.body, text(0, 2));
-  t.match(first?.headers, {
+  matches(t, first?.headers, {
     'content-type': 'application/x-ndjson',
     'x-halo-event-id': `audit-siem-${EPOCH}-0-2`,
   });
@@ -206,7 +207,7 @@ t.test('any status but 2xx is a failure, and redirects are not followed', async 
   for (const status of [301, 307, 400, 404, 413, 500, 503]) {
     received.responseMode = status;
     const expected = { code: 'webhook_refused', message: `the webhook returned status ${status}` };
-    await t.rejects(sink.deliver(batch(0, 1), open), expected);
+    await rejectsWith(t, sink.deliver(batch(0, 1), open), expected);
   }
   t.equal(received.calls.length, 7);
   for (const status of [200, 202, 204]) {
@@ -255,7 +256,7 @@ t.test('an aborted delivery closes its connection', async (t) => {
   const delivering = webhook(received.url).deliver(batch(0, 1), stop.signal);
   await eventually(() => received.inFlight === 1, 10_000, 'it was sent');
   stop.abort();
-  await t.rejects(delivering, { code: 'webhook_unreachable' });
+  await rejectsWith(t, delivering, { code: 'webhook_unreachable' });
   await eventually(() => received.inFlight === 0, 10_000, 'the connection is closed');
 });
 
@@ -264,10 +265,10 @@ t.test('a refused connection and an unknown host have different messages', async
   const { url } = received;
   await received.close();
   const refused = webhook(url).deliver(batch(0, 1), open);
-  await t.rejects(refused, { message: 'the webhook is unreachable (ECONNREFUSED)' });
+  await rejectsWith(t, refused, { message: 'the webhook is unreachable (ECONNREFUSED)' });
   const none: ResolveHost = () => Promise.reject(new Error('no such host'));
   const unknown = webhook('https://nowhere.example/', {}, none).deliver(batch(0, 1), open);
-  await t.rejects(unknown, {
+  await rejectsWith(t, unknown, {
     code: 'webhook_unreachable',
     message: 'the webhook host was not found',
   });
@@ -277,10 +278,10 @@ t.test('private addresses are rejected unless allowed', async (t) => {
   const received = await receiver(t);
   const rejection = { code: 'webhook_address_refused' };
   const closed = { allowPrivate: false };
-  await t.rejects(webhook(received.url, closed).deliver(batch(0, 1), open), rejection);
+  await rejectsWith(t, webhook(received.url, closed).deliver(batch(0, 1), open), rejection);
   const local: ResolveHost = async () => [{ address: '127.0.0.1', family: 4 }];
   const named = webhook('https://inside.example/', closed, local);
-  await t.rejects(named.deliver(batch(0, 1), open), rejection);
+  await rejectsWith(t, named.deliver(batch(0, 1), open), rejection);
   t.equal(received.calls.length, 0, 'no request was sent');
   const privates = ['127.0.0.1', '10.1.2.3', '172.16.0.1', '192.168.1.1', '169.254.169.254'];
   const more = ['100.64.0.1', '0.0.0.0', '224.0.0.1', '255.255.255.255', '::1', '::'];
@@ -324,7 +325,7 @@ t.test('the certificate must match the host and have a trusted issuer', async (t
   const { port } = server.address() as AddressInfo;
   const local: ResolveHost = async () => [{ address: '127.0.0.1', family: 4 }];
   const sink = webhook(`https://siem.example:${port}/`, {}, local);
-  await t.rejects(sink.deliver(batch(0, 1), open), {
+  await rejectsWith(t, sink.deliver(batch(0, 1), open), {
     message: 'the webhook is unreachable (DEPTH_ZERO_SELF_SIGNED_CERT)',
   });
   t.strictSame(names, ['siem.example'], 'SNI uses the host name');

@@ -4,6 +4,7 @@ import { KillHistory } from '../../../../src/actors/control/decisions/kill-histo
 import type { Party } from '../../../../src/audit-format/event.js';
 import { adminParty, userParty } from '../../../../src/writes/audit-event-kinds.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { matches, rejectsWith } from '../../../fixtures/match.js';
 import { HALOS, policyFiles, SCHEMA } from '../../../fixtures/policy-files.js';
 import {
   type DecisionCall,
@@ -35,19 +36,20 @@ t.test('a verdict is still reported after the approval has expired', async (t) =
     [denied!, 'denied'],
     [redeemed!, 'redeemed'],
   ] as const) {
-    t.match(await two.decisions.get({ ref }), { approval: { status, by: by.id } }, status);
+    matches(t, await two.decisions.get({ ref }), { approval: { status, by: by.id } }, status);
     const settled = await two.decisions.deny({ ref, by: adminParty('bob'), reason: 'late' });
-    t.match(
+    matches(
+      t,
       settled,
       { isDone: false, approval: { status, by: by.id } },
       `${status}: already settled`,
     );
   }
-  t.match(await two.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval: approved! })), {
+  matches(t, await two.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval: approved! })), {
     decision: 'deny',
     reasons: ['approval_unknown'],
   });
-  t.match(await one.decisions.get({ ref: pending! }), { approval: { status: 'expired' } });
+  matches(t, await one.decisions.get({ ref: pending! }), { approval: { status: 'expired' } });
   const late = two.decisions.approve({ ref: pending!, by, reason: 'late' });
   t.equal(await codeOf(late), 'approval_unknown');
 });
@@ -94,7 +96,7 @@ permit (principal is Device, action, resource is Tool);`;
       t.equal(await codeOf(two.decisions.approve({ ref, by, reason: 'mine' })), 'approval_own');
       t.equal(await codeOf(two.decisions.deny({ ref, by, reason: 'mine' })), 'approval_own');
     }
-    t.match(await two.decisions.approve({ ref, by: adminParty('bob'), reason: 'fine' }), {
+    matches(t, await two.decisions.approve({ ref, by: adminParty('bob'), reason: 'fine' }), {
       isDone: true,
     });
   }
@@ -125,11 +127,12 @@ t.test('an approval does not override a later kill or policy denial', async (t) 
   clock.advance(1_000);
   await two.kills.kill({ kind: 'agent', id: 'a', reason: 'stolen', by: adminParty('root') });
   const killed = await one.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval: before }));
-  t.match(killed, { reasons: ['killed:agent/a'] });
+  matches(t, killed, { reasons: ['killed:agent/a'] });
   await two.kills.lift({ kind: 'agent', id: 'a', by: adminParty('root') });
   const lifted = await one.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval: before }));
-  t.match(lifted, { decision: 'deny', reasons: ['approval_before_kill'] });
-  t.match(
+  matches(t, lifted, { decision: 'deny', reasons: ['approval_before_kill'] });
+  matches(
+    t,
     one.acts.at(-1)?.data,
     { decision: 'deny', approval: before },
     'the audit event names it',
@@ -138,12 +141,12 @@ t.test('an approval does not override a later kill or policy denial', async (t) 
   const after = await approved();
   const none = '@id("none") forbid (principal, action, resource is Tool);';
   await swap(policyFiles({ 'more.cedar': none }));
-  t.match(await two.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval: after })), {
+  matches(t, await two.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval: after })), {
     reasons: ['none'],
   });
   await swap(policyFiles());
   const allowed = await two.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval: after }));
-  t.match(allowed, { decision: 'allow' });
+  matches(t, allowed, { decision: 'allow' });
 });
 
 t.test('deprovisioning denies a user and invalidates earlier approvals', async (t) => {
@@ -159,10 +162,10 @@ permit (principal is User, action, resource is Tool);`;
   clock.advance(1_000);
   await two.directory.deprovision({ user: 'ann', reason: 'she left', by: adminParty('root') });
   const out = { decision: 'deny', reasons: ['deprovisioned:user/ann'] };
-  t.match(await one.decisions.decide(decisionCall(input)), out, 'as principal');
-  t.match(await one.decisions.decide(decisionCall(input, { ...own, approval: ref })), out);
+  matches(t, await one.decisions.decide(decisionCall(input)), out, 'as principal');
+  matches(t, await one.decisions.decide(decisionCall(input, { ...own, approval: ref })), out);
   await two.directory.reinstate({ user: 'ann', reason: 'she is back', by: adminParty('root') });
-  t.match(await one.decisions.decide(decisionCall(input, { ...own, approval: ref })), {
+  matches(t, await one.decisions.decide(decisionCall(input, { ...own, approval: ref })), {
     decision: 'deny',
     reasons: ['approval_before_kill'],
   });
@@ -189,7 +192,7 @@ t.test('any approver can withdraw an approval until it is redeemed', async (t) =
   for (const ref of [approved, redeemed]) {
     await one.decisions.approve({ ref, by: adminParty('ann'), reason: 'fine' });
   }
-  t.match(await two.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval: redeemed })), {
+  matches(t, await two.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval: redeemed })), {
     decision: 'allow',
   });
   for (const ref of [pending, approved]) {
@@ -198,22 +201,22 @@ t.test('any approver can withdraw an approval until it is redeemed', async (t) =
       by: adminParty('bob'),
       reason: 'no more',
     });
-    t.match(withdrawn, { isDone: true, approval: { status: 'withdrawn', by: 'bob' } });
-    t.match(two.acts.at(-1), {
+    matches(t, withdrawn, { isDone: true, approval: { status: 'withdrawn', by: 'bob' } });
+    matches(t, two.acts.at(-1), {
       kind: 'decision.withdrawn',
       data: { decision: ref, reason: 'no more' },
     });
     const used = await one.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval: ref }));
-    t.match(used, { decision: 'deny', reasons: ['approval_withdrawn'] });
+    matches(t, used, { decision: 'deny', reasons: ['approval_withdrawn'] });
     const late = await one.decisions.approve({ ref, by: adminParty('ann'), reason: 'fine' });
-    t.match(late, { isDone: false, approval: { status: 'withdrawn', by: 'bob' } });
+    matches(t, late, { isDone: false, approval: { status: 'withdrawn', by: 'bob' } });
   }
   const spent = await two.decisions.withdraw({
     ref: redeemed,
     by: adminParty('bob'),
     reason: 'late',
   });
-  t.match(spent, { isDone: false, approval: { status: 'redeemed' } });
+  matches(t, spent, { isDone: false, approval: { status: 'redeemed' } });
 });
 
 t.test('pending approvals are paged, and other refs are rejected with a reason', async (t) => {
@@ -235,7 +238,7 @@ t.test('pending approvals are paged, and other refs are rejected with a reason',
   }
   t.same([found, after], [waiting, '']);
   const [first] = (await one.decisions.waiting({ limit: 1, after: '' })).items;
-  t.match(first?.asked, {
+  matches(t, first?.asked, {
     by: { type: 'gateway', id: 'gw_1' },
     principal: { type: 'Agent', id: 'a' },
     action: 'tool:call',
@@ -252,7 +255,7 @@ t.test('pending approvals are paged, and other refs are rejected with a reason',
   ] as const) {
     for (const verb of ['approve', 'deny', 'withdraw'] as const) {
       const rejected = two.decisions[verb]({ ref, by: adminParty('ann'), reason: 'fine' });
-      await t.rejects(rejected, { code: 'approval_unknown', message: why }, verb);
+      await rejectsWith(t, rejected, { code: 'approval_unknown', message: why }, verb);
     }
   }
 });

@@ -7,6 +7,7 @@ import { runHalo } from '../../../../src/cli/halo/program.js';
 import { CHECKPOINTS_NAME } from '../../../../src/command-line/data-location.js';
 import { verdictOf } from '../../../fixtures/audit/verify-verdict.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { matches } from '../../../fixtures/match.js';
 import { policyFiles } from '../../../fixtures/policy-files.js';
 import { openDatabases } from '../../../fixtures/postgres/database.js';
 import { startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
@@ -61,13 +62,13 @@ const EXPENSIVE = [...SEARCH, '--context', '{"amount":500}'];
 
 t.test('policy check reports file, line, column and an exit code', async (t) => {
   const good = await halo('policy', 'check', policyDir());
-  t.match(good, { code: 0, out: /^accepted: 4 policies, digest [0-9a-f]{64}\n$/ });
+  matches(t, good, { code: 0, out: /^accepted: 4 policies, digest [0-9a-f]{64}\n$/ });
   const bad = policyDir({ 'x.cedar': '\npermit (principal, action, resource);' });
   const result = await halo('policy', 'check', bad);
   t.equal(result.code, 1);
   t.match(result.out, /^x\.cedar:2:1: error: .* \(permit_unconditional\)\nrejected: 1 errors\n$/);
   const json = await halo('policy', 'check', bad, '--json');
-  t.match(json.json, { accepted: false, issues: [{ file: 'x.cedar', line: 2, column: 1 }] });
+  matches(t, json.json, { accepted: false, issues: [{ file: 'x.cedar', line: 2, column: 1 }] });
   t.equal((await halo('policy', 'check', '/nonexistent')).code, 1);
   t.equal((await halo('policy', 'check')).code, 2);
 });
@@ -84,23 +85,23 @@ t.test('the commands work against a server', async (t) => {
   const tokenFile = join(installation.directory, 'operator');
   writeFileSync(tokenFile, 'a-token-for-tests-of-40-characters-00000', { mode: 0o600 });
   const to = ['--url', server.url, '--token-file', tokenFile, '--json'];
-  t.match(await halo('check', ...SEARCH, ...to), { code: 0, json: { decision: 'allow' } });
-  t.match(await halo('check', 'User::u', 'tool:call', 'Tool::x', ...to), {
+  matches(t, await halo('check', ...SEARCH, ...to), { code: 0, json: { decision: 'allow' } });
+  matches(t, await halo('check', 'User::u', 'tool:call', 'Tool::x', ...to), {
     code: 1,
     json: { decision: 'deny' },
   });
   const expensive = await halo('check', ...EXPENSIVE, ...to);
-  t.match(expensive, { code: 1, json: { decision: 'needs_approval' } });
+  matches(t, expensive, { code: 1, json: { decision: 'needs_approval' } });
   const own = await halo('approve', expensive.json.ref, '--reason', 'mine', ...to);
-  t.match(own, { code: 1, err: /another user must do this.*approval_own/ });
-  t.match(await halo('approve', expensive.json.ref, ...to), { code: 2, err: /--reason/ });
+  matches(t, own, { code: 1, err: /another user must do this.*approval_own/ });
+  matches(t, await halo('approve', expensive.json.ref, ...to), { code: 2, err: /--reason/ });
   const nope = await halo('approve', 'ev_nope', '--reason', 'x', ...to);
-  t.match(nope, { code: 2, err: /ev_nope is not a valid ref/ });
+  matches(t, nope, { code: 2, err: /ev_nope is not a valid ref/ });
   const { ref } = expensive.json;
-  t.match(await halo('approvals', ...to), { code: 0, json: { items: [{ ref }], more: false } });
+  matches(t, await halo('approvals', ...to), { code: 0, json: { items: [{ ref }], more: false } });
   const withdrawn = await halo('withdraw', ref, '--reason', 'no more', ...to);
-  t.match(withdrawn, { code: 0, json: { status: 'withdrawn' } });
-  t.match(await halo('approvals', ...to), { code: 0, json: { items: [] } });
+  matches(t, withdrawn, { code: 0, json: { status: 'withdrawn' } });
+  matches(t, await halo('approvals', ...to), { code: 0, json: { items: [] } });
   // The status is a snapshot, which omits a thread that is slow to respond.
   let digest = '';
   await eventually(async () => {
@@ -108,9 +109,12 @@ t.test('the commands work against a server', async (t) => {
     return digest !== '';
   }, 20_000);
   const shown = await halo('policy', 'show', digest, ...to.slice(0, -1));
-  t.match(shown, { code: 0, out: /^--- halos\.yaml\nversion: 1$/m });
-  t.match(await halo('check', 'a', 'b', 'c', ...to), { code: 2, err: /Type::id/ });
-  t.match(await halo('check', ...SEARCH, '--attrs', '7', ...to), { code: 2, err: /JSON object/ });
+  matches(t, shown, { code: 0, out: /^--- halos\.yaml\nversion: 1$/m });
+  matches(t, await halo('check', 'a', 'b', 'c', ...to), { code: 2, err: /Type::id/ });
+  matches(t, await halo('check', ...SEARCH, '--attrs', '7', ...to), {
+    code: 2,
+    err: /JSON object/,
+  });
 });
 
 t.test('offline commands on the file backend are audited, and fail if a server runs', async (t) => {
@@ -128,34 +132,34 @@ t.test('offline commands on the file backend are audited, and fail if a server r
     policy,
     '--json',
   ];
-  t.match(await halo('check', ...SEARCH, ...place), {
+  matches(t, await halo('check', ...SEARCH, ...place), {
     code: 3,
     err: /is using the data directory/,
   });
   await started.stop('SIGTERM');
-  t.match(await halo('check', ...SEARCH, ...place), { code: 0, json: { pending: false } });
+  matches(t, await halo('check', ...SEARCH, ...place), { code: 0, json: { pending: false } });
   const expensive = await halo('check', ...EXPENSIVE, ...place);
-  t.match(expensive, { code: 1, json: { decision: 'needs_approval' } });
+  matches(t, expensive, { code: 1, json: { decision: 'needs_approval' } });
   const own = await halo('approve', expensive.json.ref, '--reason', 'x', ...place);
-  t.match(own, { code: 1, err: /may not approve or deny their own/ });
-  t.match(await verdictOf('--data-dir', dataDir), { status: 'verified' });
+  matches(t, own, { code: 1, err: /may not approve or deny their own/ });
+  matches(t, await verdictOf('--data-dir', dataDir), { status: 'verified' });
   const withBadPolicy = place.map((word) => (word === policy ? badPolicyDir() : word));
-  t.match(await halo('check', ...SEARCH, ...withBadPolicy), { code: 1, err: /x\.cedar:1:1/ });
+  matches(t, await halo('check', ...SEARCH, ...withBadPolicy), { code: 1, err: /x\.cedar:1:1/ });
   writeFileSync(join(dataDir, CHECKPOINTS_NAME), LOST_CHECKPOINT);
-  t.match(await halo('check', ...SEARCH, ...place), { code: 1, err: LOST });
+  matches(t, await halo('check', ...SEARCH, ...place), { code: 1, err: LOST });
   rmSync(join(dataDir, CHECKPOINTS_NAME));
-  t.match(await halo('check', ...SEARCH, '--policy-dir', policy), { code: 2 });
+  matches(t, await halo('check', ...SEARCH, '--policy-dir', policy), { code: 2 });
   const typo = place.map((word) => (word === dataDir ? `${dataDir}-typo` : word));
-  t.match(await halo('check', ...SEARCH, ...typo), {
+  matches(t, await halo('check', ...SEARCH, ...typo), {
     code: 1,
     err: /check that it is a data directory/,
   });
   t.notOk(existsSync(`${dataDir}-typo`), 'no empty data directory is created');
-  t.match(await halo('check', 'Agent::""', 'tool:call', 'Tool::x', ...place), {
+  matches(t, await halo('check', 'Agent::""', 'tool:call', 'Tool::x', ...place), {
     code: 2,
     err: /an ID must be text of 1 to 256 characters/,
   });
-  t.match(await halo('approve', expensive.json.ref, '--reason', 'a\nb', ...place), { code: 2 });
+  matches(t, await halo('approve', expensive.json.ref, '--reason', 'a\nb', ...place), { code: 2 });
 });
 
 t.test('on PostgreSQL, a command chains its own records while a server runs', async (t) => {
@@ -182,7 +186,7 @@ t.test('on PostgreSQL, a command chains its own records while a server runs', as
     const found = await servers[0]?.call('GET', `/v1/evidence/by-ref/${json.ref}`, {
       token: 'a-token-for-tests-of-40-characters-00000',
     });
-    t.match(found?.json, { pending: false, record: { by: { id: userInfo().username } } });
+    matches(t, found?.json, { pending: false, record: { by: { id: userInfo().username } } });
   }
   const gateway = await servers[0]?.call('POST', '/api/v1/gateways', {
     token: 'a-token-for-tests-of-40-characters-00000',
@@ -200,19 +204,19 @@ t.test('on PostgreSQL, a command chains its own records while a server runs', as
   await Promise.all(servers.map((server) => server.stop('SIGTERM')));
   const alone = await halo('check', ...SEARCH, ...place);
   t.equal(alone.code, 0);
-  t.match(await halo('approve', expensive?.json.ref, '--reason', 'fine', ...place), {
+  matches(t, await halo('approve', expensive?.json.ref, '--reason', 'fine', ...place), {
     code: 0,
     json: { status: 'approved', by: userInfo().username },
   });
-  t.match(await halo('deny', expensive?.json.ref, '--reason', 'late', ...place), {
+  matches(t, await halo('deny', expensive?.json.ref, '--reason', 'late', ...place), {
     code: 1,
     json: { status: 'approved' },
   });
   const withBadPolicy = place.map((word) => (word === policy ? badPolicyDir() : word));
-  t.match(await halo('check', ...SEARCH, ...withBadPolicy), { code: 1, err: /x\.cedar:1:1/ });
+  matches(t, await halo('check', ...SEARCH, ...withBadPolicy), { code: 1, err: /x\.cedar:1:1/ });
   const waiting = await database.sql('SELECT record FROM halo_evidence_outbox');
   t.same(waiting, [], 'also with no server and a rejected policy');
-  t.match(await verdictOf('--database-url-file', urlFile), { status: 'verified' });
+  matches(t, await verdictOf('--database-url-file', urlFile), { status: 'verified' });
 });
 
 t.test('a command does not extend a chain that lacks a published checkpoint', async (t) => {
@@ -226,9 +230,9 @@ t.test('a command does not extend a chain that lacks a published checkpoint', as
   const check = () => halo('check', ...SEARCH, ...data, '--policy-dir', policyDir(), '--json');
   const checkpoints = `${keyFile}.${CHECKPOINTS_NAME}`;
   writeFileSync(checkpoints, LOST_CHECKPOINT);
-  t.match(await check(), { code: 0, json: { decision: 'allow', pending: true }, err: LOST });
+  matches(t, await check(), { code: 0, json: { decision: 'allow', pending: true }, err: LOST });
   t.same(await database.sql('SELECT seq FROM halo_audit'), []);
   rmSync(checkpoints);
-  t.match(await check(), { code: 0, json: { pending: false }, err: '' });
+  matches(t, await check(), { code: 0, json: { pending: false }, err: '' });
   t.same(await database.sql('SELECT record FROM halo_evidence_outbox'), [], 'the outbox is empty');
 });

@@ -18,6 +18,7 @@ import { PolicyWatch, policyPool } from '../../../../src/server/policy/policy-wa
 import { OpenUnitOfWork } from '../../../../src/writes/unit-of-work.js';
 import { testRecorder } from '../../../fixtures/audit/test-recorder.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { matches } from '../../../fixtures/match.js';
 import { HALOS, POLICIES, policyFiles } from '../../../fixtures/policy-files.js';
 import { until } from '../../../fixtures/postgres/stores.js';
 import { decisionCall, openDecidingReplicas } from '../../../fixtures/replicas/decision-replica.js';
@@ -36,24 +37,24 @@ t.test('the last valid policy stays active whatever happens to its directory', a
     );
     t.strictSame(rejected.reasons, ['no_policy_permits'], what);
   };
-  t.match(await spoil(undefined), { issues: [{ file: '.', code: 'file_invalid' }] });
+  matches(t, await spoil(undefined), { issues: [{ file: '.', code: 'file_invalid' }] });
   await assertStillDecides('without a directory');
   await restore();
   await assertStillDecides('after a restore from backup');
-  t.match(await spoil([]), { issues: [{ file: 'schema.cedarschema' }, { file: '*.cedar' }] });
+  matches(t, await spoil([]), { issues: [{ file: 'schema.cedarschema' }, { file: '*.cedar' }] });
   await assertStillDecides('with an empty one');
   const half = POLICIES.slice(0, POLICIES.length / 2);
-  t.match(await spoil(policyFiles({ 'agents.cedar': half })), { issues: [{ code: 'syntax' }] });
+  matches(t, await spoil(policyFiles({ 'agents.cedar': half })), { issues: [{ code: 'syntax' }] });
   await assertStillDecides('with half a file');
   const deep = `permit (principal is User, action, resource) 
 when { ${'('.repeat(3_000)}true${')'.repeat(3_000)} };`;
-  t.match(await spoil(policyFiles({ 'x.cedar': deep })), { issues: [{ code: 'too_deep' }] });
+  matches(t, await spoil(policyFiles({ 'x.cedar': deep })), { issues: [{ code: 'too_deep' }] });
   await assertStillDecides('with nesting that would crash the engine');
   await swap(policyFiles());
   await assertStillDecides('when it is back');
   await swap(policyFiles({ 'x.cedar': '\nforbid (principal in Team::"gone", action, resource);' }));
   const issue = { code: 'entity_unnamed', file: 'x.cedar', line: 2 };
-  t.match(one.log.lines.at(-1), { level: 'warn', issue }, 'the active policy has a warning');
+  matches(t, one.log.lines.at(-1), { level: 'warn', issue }, 'the active policy has a warning');
 });
 
 t.test('settings are shared at the moment when their policy becomes active', async (t) => {
@@ -130,7 +131,7 @@ t.test('an accepted policy is found by its digest on any replica after a change'
   }
   t.equal(await one.decisions.policy('0'.repeat(64)), null);
   const [accepted] = one.acts.filter(({ kind }) => kind === 'policy.accepted');
-  t.match(accepted?.data, { digest: policyDigest(first), replica: 'r1' });
+  matches(t, accepted?.data, { digest: policyDigest(first), replica: 'r1' });
 });
 
 t.test('the policy archive is bounded and evicts the least recently accepted', (t) => {

@@ -3,6 +3,7 @@ import t from 'tap';
 import { adminParty } from '../../../../src/writes/audit-event-kinds.js';
 import type { Idempotency } from '../../../../src/writes/idempotency.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { matches } from '../../../fixtures/match.js';
 import { POLICIES, policyFiles } from '../../../fixtures/policy-files.js';
 import {
   decisionCall,
@@ -41,9 +42,9 @@ t.test('an allow is re-evaluated, not replayed, after a kill', async (t) => {
     t.equal(first.decision, 'allow', kind);
     await two.kills.kill({ kind, id, reason: 'stolen', by: adminParty('root') });
     const again = await one.decisions.decide(call);
-    t.match(again, { decision: 'deny', reasons: [`killed:${kind}/${id}`] });
+    matches(t, again, { decision: 'deny', reasons: [`killed:${kind}/${id}`] });
     t.not(again.ref, first.ref, 'a new audit record');
-    t.match(await one.decisions.get({ ref: again.ref }), { decision: 'deny' });
+    matches(t, await one.decisions.get({ ref: again.ref }), { decision: 'deny' });
     t.strictSame(await two.decisions.decide(call), again, 'the new decision is replayed');
     await two.kills.lift({ kind, id, by: adminParty('root') });
   }
@@ -66,7 +67,7 @@ t.test('an allow is not replayed once a policy forbids it or requires approval',
   );
   const none = '@id("none") forbid (principal, action, resource is Tool);';
   await swap(policyFiles({ 'more.cedar': none }));
-  t.match(await one.decisions.decide(decisionCall({}, { idempotency: free! })), {
+  matches(t, await one.decisions.decide(decisionCall({}, { idempotency: free! })), {
     reasons: ['none'],
   });
 });
@@ -82,7 +83,8 @@ t.test('a redeemed approval is replayed to the redeeming call until it expires',
     first,
   );
   const other = { ...idempotency, call: 'decide 2' };
-  t.match(
+  matches(
+    t,
     await two.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval, idempotency: other })),
     {
       decision: 'deny',
@@ -90,7 +92,7 @@ t.test('a redeemed approval is replayed to the redeeming call until it expires',
     },
   );
   clock.advance(1_800_000);
-  t.match(await two.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval, idempotency })), {
+  matches(t, await two.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval, idempotency })), {
     decision: 'deny',
     reasons: ['approval_unknown'],
   });
@@ -107,7 +109,7 @@ t.test('a replayed allow consumes an approval if it now needs one', async (t) =>
   const again = await two.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval, idempotency }));
   t.equal(again.decision, 'allow');
   t.not(again.ref, first.ref);
-  t.match(await one.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval })), {
+  matches(t, await one.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval })), {
     reasons: ['approval_redeemed'],
   });
 });

@@ -7,6 +7,7 @@ import { adminParty } from '../../../../src/writes/audit-event-kinds.js';
 import { call } from '../../../fixtures/http/http-client.js';
 import { ADMIN_TOKEN, startFront } from '../../../fixtures/http/http-front.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { matches } from '../../../fixtures/match.js';
 import { policyFiles } from '../../../fixtures/policy-files.js';
 import {
   decisionCall,
@@ -33,14 +34,14 @@ when { resource has owner && resource.owner == principal };`;
     return one.decisions.decide(decisionCall({ principal: { type: 'User', id }, resource }));
   };
   for (const id of ['ann', 'Ann', ' ANN ']) {
-    t.match(await decide(id), { decision: 'deny', reasons: ['not-ann'] }, id);
+    matches(t, await decide(id), { decision: 'deny', reasons: ['not-ann'] }, id);
   }
-  t.match(await decide('bob'), { decision: 'allow' });
+  matches(t, await decide('bob'), { decision: 'allow' });
   for (const owner of [{ type: 'User', id: 'Bob' }, { __entity: { type: 'User', id: 'BOB' } }]) {
-    t.match(await decide('bob', { owner }), { decision: 'deny', reasons: ['own'] });
+    matches(t, await decide('bob', { owner }), { decision: 'deny', reasons: ['own'] });
   }
   await two.kills.kill({ kind: 'user', id: 'bob', reason: 'left', by: adminParty('root') });
-  t.match(await decide('BOB'), { decision: 'deny', reasons: ['killed:user/bob'] });
+  matches(t, await decide('BOB'), { decision: 'deny', reasons: ['killed:user/bob'] });
   const device = { type: 'device', id: 'dev_1', user: 'eve' } as const;
   const own = decisionCall({ principal: { type: 'User', id: 'Eve' } }, { caller: device });
   t.equal((await one.decisions.decide(own)).decision, 'allow', 'the calling device');
@@ -93,8 +94,8 @@ when { principal has of.boss && principal.of.boss == User::"ann" &&
   ];
   for (const [reason, changes, recorded] of cases) {
     const call = decisionCall({ action: 'send', resource: tool, ...changes });
-    t.match(await one.decisions.decide(call), { decision: 'deny', reasons: [reason] });
-    t.match(one.acts.at(-1)?.data, recorded, reason);
+    matches(t, await one.decisions.decide(call), { decision: 'deny', reasons: [reason] });
+    matches(t, one.acts.at(-1)?.data, recorded, reason);
   }
 });
 
@@ -120,11 +121,11 @@ when { context has now && context.now >= datetime("2026-09-21T15:43:20Z") };`;
   await one.decisions.approve({ ref: approval, by: adminParty('ann'), reason: 'fine' });
   clock.advance(20 * 60_000);
   const redeemed = decisionCall(expensive(8), { approval });
-  t.match(await two.decisions.decide(redeemed), { decision: 'allow' }, 'it is 20:03');
+  matches(t, await two.decisions.decide(redeemed), { decision: 'allow' }, 'it is 20:03');
   clock.advance(60 * 60_000);
-  t.match(await two.decisions.decide(decisionCall()), { reasons: ['late'] }, 'it is 21:03');
+  matches(t, await two.decisions.decide(decisionCall()), { reasons: ['late'] }, 'it is 21:03');
   clock.advance(60 * 60_000);
-  t.match(await two.decisions.decide(decisionCall()), { reasons: ['over'] }, 'it is 22:03');
+  matches(t, await two.decisions.decide(decisionCall()), { reasons: ['over'] }, 'it is 22:03');
 });
 
 t.test('a caller cannot supply attributes for its principal', async (t) => {
@@ -148,12 +149,23 @@ when { resource has tier && resource.tier == "low" };`,
       },
       { type: 'gateway', id: 'gw_1' },
     );
-  t.match(decide('a', 'a', { team: 'sre' }), { decision: 'deny', reasons: [/^request_invalid/] });
-  t.match(decide('b', 'b', { tier: 'low' }), { decision: 'deny' }, 'attributes cannot be omitted');
-  t.match(decide('b', 'b', { team: 'ops' }), { decision: 'allow' }, 'declared attributes win');
-  t.match(decide('b', 'b', {}), { decision: 'allow' });
-  t.match(decide('a', 'b', { team: 'sre' }), { decision: 'deny', reasons: ['no_policy_permits'] });
-  t.match(decide('b', 'a', { tier: 'high' }), { decision: 'allow' });
+  matches(t, decide('a', 'a', { team: 'sre' }), {
+    decision: 'deny',
+    reasons: [/^request_invalid/],
+  });
+  matches(
+    t,
+    decide('b', 'b', { tier: 'low' }),
+    { decision: 'deny' },
+    'attributes cannot be omitted',
+  );
+  matches(t, decide('b', 'b', { team: 'ops' }), { decision: 'allow' }, 'declared attributes win');
+  matches(t, decide('b', 'b', {}), { decision: 'allow' });
+  matches(t, decide('a', 'b', { team: 'sre' }), {
+    decision: 'deny',
+    reasons: ['no_policy_permits'],
+  });
+  matches(t, decide('b', 'a', { tier: 'high' }), { decision: 'allow' });
 });
 
 t.test('an invalid request is rejected without affecting others', async (t) => {
@@ -190,7 +202,7 @@ t.test('excessive nesting is rejected with or without an Idempotency-Key', async
     const headers = { 'content-type': 'application/json', ...key };
     const sent = { bearer: ADMIN_TOKEN, headers, body };
     const rejected = await call(front.url, 'POST', '/api/v1/decisions', sent);
-    t.match(rejected, { status: 422, json: { code: 'evidence_invalid' } });
+    matches(t, rejected, { status: 422, json: { code: 'evidence_invalid' } });
   }
 });
 
@@ -207,15 +219,15 @@ t.test('prototype property names are treated as ordinary names', async (t) => {
       Object.keys(canonicalRequest(decisionCall({ context }).request).context ?? {}),
       Object.keys(context),
     );
-    t.match(await one.decisions.decide(decisionCall({ context })), {
+    matches(t, await one.decisions.decide(decisionCall({ context })), {
       decision: 'deny',
       reasons: [/^request_invalid/],
     });
     const resource = { type: 'Tool', id: 'x', attrs: context };
-    t.match(await one.decisions.decide(decisionCall({ resource })), { decision: 'deny' });
+    matches(t, await one.decisions.decide(decisionCall({ resource })), { decision: 'deny' });
   }
   for (const action of ['__proto__', 'constructor', 'toString', '']) {
-    t.match(await one.decisions.decide(decisionCall({ action })), { decision: 'deny' }, action);
+    matches(t, await one.decisions.decide(decisionCall({ action })), { decision: 'deny' }, action);
   }
   t.equal(Object.hasOwn(Object.prototype, 'amount'), false);
 });
@@ -225,10 +237,10 @@ t.test('an approval is not redeemed by a request with another context', async (t
   const { ref: approval } = await one.decisions.decide(decisionCall(NEEDS_APPROVAL));
   await one.decisions.approve({ ref: approval, by: adminParty('ann'), reason: 'fine' });
   const context = { amount: 500, env: 'test' };
-  t.match(await one.decisions.decide(decisionCall({ context }, { approval })), {
+  matches(t, await one.decisions.decide(decisionCall({ context }, { approval })), {
     reasons: ['approval_of_another_request'],
   });
-  t.match(await one.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval })), {
+  matches(t, await one.decisions.decide(decisionCall(NEEDS_APPROVAL, { approval })), {
     decision: 'allow',
   });
 });
@@ -248,7 +260,7 @@ t.test('a type with an underscore can be killed', async (t) => {
     reason: 'stolen',
     by: adminParty('root'),
   });
-  t.match(await one.decisions.decide(call), { reasons: ['killed:mcp-tool/search'] });
+  matches(t, await one.decisions.decide(call), { reasons: ['killed:mcp-tool/search'] });
 });
 
 t.test('reasons never contain attribute or context values', async (t) => {

@@ -5,6 +5,7 @@ import { exactKey } from '../../../../src/actors/control/decisions/exact-request
 import { decisionOf } from '../../../../src/actors/control/decisions/pending-approvals.js';
 import { killList } from '../../../../src/actors/control/kill-list/contract.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { matches, rejectsWith } from '../../../fixtures/match.js';
 import { type BackendReplica, onEachBackend } from '../../../fixtures/replicas/each-backend.js';
 import { BY_ROOT, deploy, outcomeOf, register, WANTED } from './mandates/fixtures/replicas.js';
 
@@ -33,7 +34,7 @@ onEachBackend('an approver can reveal what masking hides', WANTED, async (one, t
   await approve(two, ref);
   t.equal(await outcomeOf(deploy(one, { arguments: HIDDEN })), 'allow');
   t.equal(await stored(two, ref), undefined);
-  await t.rejects(two.ask(decisions).reveal({ ref, by }), { code: 'nothing_to_reveal' });
+  await rejectsWith(t, two.ask(decisions).reveal({ ref, by }), { code: 'nothing_to_reveal' });
 });
 
 onEachBackend('an exact request ends with its approval', WANTED, async (one, two, t) => {
@@ -57,7 +58,7 @@ onEachBackend('large arguments are audited by size and HMAC', WANTED, async (one
   const large = 'word '.repeat(200_000);
   t.ok((await recorded(fitting)).arguments?.['region'] === fitting);
   const { ref, context, arguments: digest } = await recorded(large);
-  t.match(digest, { omitted: true, bytes: large.length + 13, hmac: /^\w+\.[\w-]+$/ });
+  matches(t, digest, { omitted: true, bytes: large.length + 13, hmac: /^\w+\.[\w-]+$/ });
   t.same(context['arguments'], undefined);
   t.ok((await two.ask(decisions).reveal({ ref, by })).arguments?.['region'] === large);
   await approve(two, ref);
@@ -68,7 +69,7 @@ onEachBackend('large arguments are audited by size and HMAC', WANTED, async (one
 onEachBackend('a rounded integer is rejected only for an approval', WANTED, async (one, _, t) => {
   const call = { arguments: { atoms: 6.022e23 } };
   t.equal(await outcomeOf(deploy(one, call, { action: 'inspect' })), 'allow');
-  await t.rejects(deploy(one, call), { code: 'evidence_invalid', message: /2\^53/ });
+  await rejectsWith(t, deploy(one, call), { code: 'evidence_invalid', message: /2\^53/ });
 });
 
 onEachBackend('one approval allows each round of a call once', WANTED, async (one, two, t) => {
@@ -89,7 +90,7 @@ onEachBackend('one approval allows each round of a call once', WANTED, async (on
   do {
     const racing = await Promise.all([one, two, one, two].map((at) => round(at, 'a')));
     const allowed = racing.filter(({ decision }) => decision === 'allow');
-    t.match(allowed, { length: 1, 0: { approval: waiting.ref } });
+    matches(t, allowed, { length: 1, 0: { approval: waiting.ref } });
     ref = allowed[0]!.ref;
     rounds += 1;
   } while (await awaitInput(ref, 'a'));

@@ -1,6 +1,7 @@
 /** Decisions on two real replicas, and servers without a valid policy. */
 import { join } from 'node:path';
 import t from 'tap';
+import { matches } from '../../../fixtures/match.js';
 import { until } from '../../../fixtures/postgres/stores.js';
 import { startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
 import {
@@ -25,7 +26,7 @@ t.test('no policy denies everything, and an invalid one keeps the server unready
   ]);
   t.teardown(() => plain.stop('SIGKILL'));
   const { json } = await decide(plain, ADMIN_TOKEN, input());
-  t.match(json, { decision: 'deny', reasons: ['no_policy'], ref: /^ev_/ });
+  matches(t, json, { decision: 'deny', reasons: ['no_policy'], ref: /^ev_/ });
   const policy = new PolicyLink({ 'schema.cedarschema': undefined });
   const storage = ['--data-dir', join(installation.directory, 'b')];
   const server = HaloServer.spawn(installation, storage, ['--policy-dir', policy.path]);

@@ -11,6 +11,7 @@ import { silentLog } from '../../../../src/runtime/log/log.js';
 import { systemClock } from '../../../../src/runtime/time/clock.js';
 import { adminParty } from '../../../../src/writes/audit-event-kinds.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { matches } from '../../../fixtures/match.js';
 import {
   type BackendReplica,
   onEachBackend,
@@ -60,7 +61,12 @@ onPostgres('replicas sum connections and report the lowest version', WANTED, asy
   const startMs = Date.now();
   await report(a, 'front-0', 2, 3);
   await report(a, 'front-1', 1, 2);
-  t.match(await seenBy(a), { connections: 3, ackVersion: 2 }, 'immediate on the reporting replica');
+  matches(
+    t,
+    await seenBy(a),
+    { connections: 3, ackVersion: 2 },
+    'immediate on the reporting replica',
+  );
   const { ackAtMs = 0 } = await sees(b, 3, 2);
   t.ok(ackAtMs >= startMs - 1 && ackAtMs <= Date.now() + 1, 'the ack time is current');
   await report(b, 'front-0', 1, 0);
@@ -83,17 +89,17 @@ onEachBackend('only connected gateways can be behind', WANTED, async (a, b, t) =
   const { version } = await b.ask(killList).kill({ ...KILL, id: 'd' });
   t.same(await behind(), [gateway], 'behind after a kill on another replica');
   await report(a, 'f', 1, version);
-  t.match(await a.ask(gateways).list({ behind: true, limit: 9 }), { items: [], epoch, version });
+  matches(t, await a.ask(gateways).list({ behind: true, limit: 9 }), { items: [], epoch, version });
 });
 
 onEachBackend('acks of a future version or another epoch do not count', WANTED, async (a, _, t) => {
   const { gateway, report, seenBy, behind } = await prepare(a);
   await report(a, 'f', 1, 99);
-  t.match(await seenBy(a), { connections: 1, ackVersion: 3 });
+  matches(t, await seenBy(a), { connections: 1, ackVersion: 3 });
   await a.ask(killList).kill({ ...KILL, id: 'd' });
   t.same(await behind(), [gateway], 'a future ack does not count');
   await report(a, 'f', 1, 4, 'ffffffffffffffff');
-  t.match(await seenBy(a), { connections: 0 });
+  matches(t, await seenBy(a), { connections: 0 });
 });
 
 onPostgres(
@@ -106,13 +112,13 @@ onPostgres(
       recordAcks(sql, start, [{ gateway, connections, ackVersion: 1 }], ttlMs);
     await record(`${epoch}.dead`, 5, 600_000);
     await record('0000000000000000.old', 7, 600_000);
-    t.match(await seenBy(a), { connections: 5, ackVersion: 1 }, 'of this epoch only');
+    matches(t, await seenBy(a), { connections: 5, ackVersion: 1 }, 'of this epoch only');
     await record(`${epoch}.dead`, 5, 0);
-    t.match(await seenBy(a), { connections: 0, ackVersion: undefined });
+    matches(t, await seenBy(a), { connections: 0, ackVersion: undefined });
     await report(b, 'f', 1, 3);
     await sees(a, 1, 3);
     await b.host.close();
-    t.match(await seenBy(a), { connections: 0 });
+    matches(t, await seenBy(a), { connections: 0 });
     const left = await sql.read(
       { name: '', text: 'SELECT replica_start FROM halo_gateway_acks' },
       [],

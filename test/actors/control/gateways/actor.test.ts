@@ -12,6 +12,7 @@ import { type Clock, systemClock } from '../../../../src/runtime/time/clock.js';
 import { adminParty } from '../../../../src/writes/audit-event-kinds.js';
 import type { Idempotency } from '../../../../src/writes/idempotency.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { matches } from '../../../fixtures/match.js';
 import { codeOf } from '../../../fixtures/replicas/device-replica.js';
 import { until } from '../../../fixtures/replicas/toy-actor.js';
 import { type GatewayReplica, openGatewayReplicas } from '../fixtures/gateway-replica.js';
@@ -34,7 +35,11 @@ t.test('only a gateway’s token authenticates it, on every replica', async (t) 
   const [a, b] = replicas as [GatewayReplica, GatewayReplica];
   const one = await a.gateways.create(EDGE);
   const other = await b.gateways.create(EDGE);
-  t.match(one, { id: /^gw_[0-9a-f-]{36}$/, name: 'edge', token: /^halo_gateway_[0-9A-Za-z]{49}$/ });
+  matches(t, one, {
+    id: /^gw_[0-9a-f-]{36}$/,
+    name: 'edge',
+    token: /^halo_gateway_[0-9A-Za-z]{49}$/,
+  });
   t.not(one.id, other.id, 'two gateways may share a name');
   t.equal(await b.authenticate(one.token), one.id);
   t.equal(await a.authenticate(other.token), other.id);

@@ -22,6 +22,7 @@ import { seededRandom } from '../../../../src/runtime/random.js';
 import { adminParty } from '../../../../src/writes/audit-event-kinds.js';
 import { testRecorder } from '../../../fixtures/audit/test-recorder.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { matches } from '../../../fixtures/match.js';
 import {
   codeOf,
   enrol,
@@ -92,12 +93,17 @@ t.test('a change increments the version, and a repeated kill does not', async (t
   t.equal(ending.version, 2, 'a new expiry is a change');
   t.equal((await b.kill(KILL)).version, 3, 'so is removing the expiry');
   const lift = { kind: 'device', id: 'dev_1', by: adminParty('root') };
-  t.match(await a.lift(lift), { version: 4, lifted: true });
-  t.match(await b.lift(lift), { version: 4, lifted: false });
+  matches(t, await a.lift(lift), { version: 4, lifted: true });
+  matches(t, await b.lift(lift), { version: 4, lifted: false });
   t.same((await b.list()).entries, []);
   await a.kill({ ...KILL, id: ' dev_2 ' });
-  t.match(await b.lift({ ...lift, id: 'dev_2' }), { lifted: true }, 'as stored by older releases');
-  t.match(await b.lift({ ...lift, id: 'dev_2' }), { lifted: false });
+  matches(
+    t,
+    await b.lift({ ...lift, id: 'dev_2' }),
+    { lifted: true },
+    'as stored by older releases',
+  );
+  matches(t, await b.lift({ ...lift, id: 'dev_2' }), { lifted: false });
   const past = { ...KILL, expiresAtMs: clock.wallMs() };
   t.equal(await codeOf(a.kill(past)), 'kill_already_expired');
 });
@@ -145,7 +151,7 @@ t.test('every change is broadcast once and in order on every replica', async (t)
   const [broadcast = []] = broadcasts;
   const quiet = broadcast.length;
   await until(() => broadcast.slice(quiet).some((one) => one.type === 'unchanged'));
-  t.match(broadcast.at(-1), { type: 'unchanged', version: 3 }, 'freshness is broadcast too');
+  matches(t, broadcast.at(-1), { type: 'unchanged', version: 3 }, 'freshness is broadcast too');
 });
 
 t.test('a killed device or user is denied on the next request, until a lift', async (t) => {
@@ -216,7 +222,7 @@ t.test('the list is bounded, and a lift makes room for another kill', async (t) 
   await a.lift({ kind: 'agent', id: 'agent-7', by: adminParty('root') });
   await a.kill({ ...KILL, kind: 'agent', id: 'one more' });
   const fresh = await openReplica(new ModelStore(database), clock, seededRandom(3));
-  t.match(fresh.host.snapshots()[0]?.facts, { cursors: {} });
+  matches(t, fresh.host.snapshots()[0]?.facts, { cursors: {} });
   await fresh.host.close();
   t.equal((await a.list()).version, KILL_LIST_ENTRIES_MAX + 2);
 });

@@ -7,6 +7,7 @@ import t, { type Test } from 'tap';
 import { runHalo } from '../../../../src/cli/halo/program.js';
 import type { Console } from '../../../../src/command-line/console.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { matches } from '../../../fixtures/match.js';
 import {
   delta,
   EPOCH,
@@ -118,7 +119,10 @@ t.test('kills are listed, and a kind can still be named list', async (t) => {
   t.equal((await halo('kill', 'list')).out, 'No active kills.\n');
   await halo('kill', 'list', 'x', '--reason', 'r');
   t.same(asked, ['GET /api/v1/kill-list', 'GET /api/v1/kill-list', 'PUT /api/v1/kill-list/list/x']);
-  t.match(await halo('kill', 'agent', '--reason', 'r'), { exitCode: 2, err: /a kind and an ID/ });
+  matches(t, await halo('kill', 'agent', '--reason', 'r'), {
+    exitCode: 2,
+    err: /a kind and an ID/,
+  });
 });
 
 t.test('an unknown kind, device or user causes a warning and a confirmation prompt', async (t) => {
@@ -142,19 +146,19 @@ t.test('an unknown kind, device or user causes a warning and a confirmation prom
   };
   for (const [kind, err] of Object.entries(warnings)) {
     const script = haloAt(t, url);
-    t.match(await script(...kill, kind, ' dev_none '), { exitCode: 0, out: /^killed/, err });
+    matches(t, await script(...kill, kind, ' dev_none '), { exitCode: 0, out: /^killed/, err });
     t.ok(requests.includes(`PUT /api/v1/kill-list/${kind}/dev_none`), 'whitespace is trimmed');
     requests.length = 0;
     const no = await haloAt(t, url, async () => false)(...kill, kind, 'dev_none');
-    t.match(no, { exitCode: 1, out: '', err: /\nhalo: nothing was killed\n$/ });
+    matches(t, no, { exitCode: 1, out: '', err: /\nhalo: nothing was killed\n$/ });
     t.notOk(requests.some((line) => line.startsWith('PUT')));
     const yes = await haloAt(t, url, async () => true)(...kill, kind, 'dev_none');
-    t.match(yes, { exitCode: 0, out: /^killed/, err });
+    matches(t, yes, { exitCode: 0, out: /^killed/, err });
     const unasked = haloAt(t, url, () => Promise.reject(new Error('asked')));
-    t.match(await unasked(...kill, kind, 'dev_none', '--yes'), { exitCode: 0, err });
+    matches(t, await unasked(...kill, kind, 'dev_none', '--yes'), { exitCode: 0, err });
   }
   const known = await haloAt(t, url, async () => false)(...kill, 'device', 'dev_1');
-  t.match(known, { exitCode: 0, err: '' });
+  matches(t, known, { exitCode: 0, err: '' });
 });
 
 t.test('a kill expires after a duration or at a time', async (t) => {
@@ -199,7 +203,7 @@ t.test('--wait names gateways that miss the timeout and exits with code 1', asyn
   const partly = 'by every connected gateway; not connected: edge-1';
   t.same(await waited([gateway('east', 8), gateway('edge-1')]), [1, partly]);
   const { halo } = await mockServer(t, [killed, list([], 1, 'ffffffffffffffff')]);
-  t.match(await halo(...kill), { exitCode: 1, err: /storage history changed/ });
+  matches(t, await halo(...kill), { exitCode: 1, err: /storage history changed/ });
 });
 
 t.test('lift prints the version, and reports when nothing was killed', async (t) => {
@@ -210,7 +214,7 @@ t.test('lift prints the version, and reports when nothing was killed', async (t)
   ]);
   const lift = ['lift', 'user', 'Ann B'];
   t.same((await halo(...lift)).out, 'version  9\n');
-  t.match(await halo(...lift), {
+  matches(t, await halo(...lift), {
     exitCode: 0,
     out: 'lifted   nothing: user Ann B was not killed\nversion  9\n',
   });
@@ -224,7 +228,7 @@ t.test('the gateway list fetches every page', async (t) => {
     list([gateway('idle')], 9),
   ]);
   const { value } = JSON.parse(`{"value":${(await halo('gateway', '--json')).out}}`);
-  t.match(value, { items: [{ name: 'east' }, { name: 'west' }, { name: 'idle' }], version: 9 });
+  matches(t, value, { items: [{ name: 'east' }, { name: 'west' }, { name: 'idle' }], version: 9 });
   t.notOk('next' in value);
   t.same(asked, [
     'GET /api/v1/gateways?limit=500',
@@ -254,7 +258,7 @@ t.test('gateways are listed with their versions, created, rotated and removed', 
   t.equal((await halo('gateway', 'list', '--behind')).out, 'No gateway is behind version 8.\n');
   t.equal((await halo('gateway', 'create', 'edge')).out, 'id     gw_1\ntoken  halo_gateway_x\n');
   t.equal((await halo('gateway', 'rotate', 'gw_1', '--overlap', '0s')).out, 'halo_gateway_y\n');
-  t.match(await halo('gateway', 'remove', 'gw_1'), { exitCode: 0, out: /^id {7}gw_1\nremoved/ });
+  matches(t, await halo('gateway', 'remove', 'gw_1'), { exitCode: 0, out: /^id {7}gw_1\nremoved/ });
   t.same(asked, [
     'GET /api/v1/gateways?limit=500',
     'GET /api/v1/gateways?limit=500&behind=true',
@@ -309,7 +313,7 @@ t.test('watch exits with code 1 on a version gap or an invalid token', async (t)
   first.send(snapshot(7, []));
   first.send(delta(8, 9, ['b']));
   const gap = await watching;
-  t.match(gap, { exitCode: 1, err: /version gap: received 9 after 7\n/ });
+  matches(t, gap, { exitCode: 1, err: /version gap: received 9 after 7\n/ });
   t.same(
     gap.out
       .trim()
@@ -318,7 +322,7 @@ t.test('watch exits with code 1 on a version gap or an invalid token', async (t)
     ['list', 'gap'],
   );
   server.upgradeError = { status: 401 };
-  t.match(await halo('gateway', 'watch'), {
+  matches(t, await halo('gateway', 'watch'), {
     exitCode: 1,
     err: /\/token is not a gateway token.*`halo gateway create`/,
   });
@@ -359,7 +363,7 @@ t.test('an invalid command line exits with code 2 before any request', async (t)
     ['gateway', 'rotate', 'gw_1', '--overlap', '2h'],
     ['gateway', 'watch', '--for', '0s'],
   ]) {
-    t.match(await halo(...args), { exitCode: 2, out: '' }, args.join(' '));
+    matches(t, await halo(...args), { exitCode: 2, out: '' }, args.join(' '));
   }
   t.same(asked, []);
 });

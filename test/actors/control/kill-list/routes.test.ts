@@ -16,6 +16,7 @@ import {
   startFront,
 } from '../../../fixtures/http/http-front.js';
 import { GATEWAY_TOKEN as PUSH_TOKEN, PushFront } from '../../../fixtures/http/push-front.js';
+import { matches } from '../../../fixtures/match.js';
 
 const LIST = '/api/v1/kill-list';
 const TAG = `"${EPOCH}.7"`;
@@ -27,7 +28,7 @@ t.test('a gateway and a viewer get the list under its version as the entity tag'
   t.teardown(() => front.close());
   for (const sent of [admin, gateway]) {
     const list = await call(front.url, 'GET', LIST, sent);
-    t.match(list, { status: 200, headers: { etag: TAG, 'cache-control': 'private, no-cache' } });
+    matches(t, list, { status: 200, headers: { etag: TAG, 'cache-control': 'private, no-cache' } });
     t.same(list.json, {
       epoch: EPOCH,
       version: 7,
@@ -51,7 +52,7 @@ t.test('a poll with the current ETag gets 304 without reading the list', async (
       ...gateway,
       headers: { 'if-none-match': tag },
     });
-    t.match(poll, { status: 304, text: '', headers: { etag: TAG } }, tag);
+    matches(t, poll, { status: 304, text: '', headers: { etag: TAG } }, tag);
   }
   t.equal(lists(), before, 'the list was not read');
   for (const tag of [`"${EPOCH}.6"`, '"ffffffffffffffff.7"', EPOCH]) {
@@ -59,7 +60,7 @@ t.test('a poll with the current ETag gets 304 without reading the list', async (
       ...gateway,
       headers: { 'if-none-match': tag },
     });
-    t.match(poll, { status: 200, json: { version: 7 }, headers: { etag: TAG } }, tag);
+    matches(t, poll, { status: 200, json: { version: 7 }, headers: { etag: TAG } }, tag);
   }
 });
 
@@ -74,14 +75,15 @@ t.test('a gateway token grants access to the list only', async (t) => {
     ['DELETE', `${LIST}/agent/a`],
   ];
   for (const [method, path] of rejected) {
-    t.match(
+    matches(
+      t,
       await call(front.url, method, path, gateway),
       { json: { code: 'token_unknown' } },
       path,
     );
   }
   t.equal(front.gateways.calls.length, 0);
-  t.match(await call(front.url, 'GET', LIST, { bearer: CREDENTIAL }), {
+  matches(t, await call(front.url, 'GET', LIST, { bearer: CREDENTIAL }), {
     status: 401,
     json: { code: 'token_unknown' },
   });
@@ -95,7 +97,7 @@ t.test('an unknown gateway token counts as a gateway failure and reads no list',
   const wrong = [freshSecret('gateway'), `${GATEWAY_TOKEN.slice(0, -1)}?`, 'halo_gateway_x'];
   for (const bearer of wrong) {
     const response = await call(front.url, 'GET', LIST, { bearer });
-    t.match(response, { status: 401, json: { code: 'token_unknown' } });
+    matches(t, response, { status: 401, json: { code: 'token_unknown' } });
   }
   t.same(
     front.limiter.calls.map(({ payload }) => (payload as { class: string }).class),
@@ -104,7 +106,7 @@ t.test('an unknown gateway token counts as a gateway failure and reads no list',
   t.equal(front.gateways.calls.length, 1, 'a token with a wrong checksum is not looked up');
   t.equal(front.kills.calls.length, before);
   await call(front.url, 'GET', LIST, { bearer: freshSecret('admin') });
-  t.match(front.limiter.last('failed')?.payload, { class: 'admin' });
+  matches(t, front.limiter.last('failed')?.payload, { class: 'admin' });
 });
 
 t.test('a gateway gets 503 and Retry-After while its token cannot be checked', async (t) => {
@@ -121,7 +123,7 @@ t.test('a gateway gets 503 and Retry-After while its token cannot be checked', a
   for (fault of ['store_unavailable', 'overloaded', 'deadline_exceeded', 'stale']) {
     const response = await call(front.url, 'GET', LIST, gateway);
     const headers = { 'retry-after': fault === 'stale' ? '1' : '3' };
-    t.match(response, { status: 503, json: { code: fault }, headers });
+    matches(t, response, { status: 503, json: { code: fault }, headers });
   }
   t.equal(front.limiter.calls.length, 0, 'not a failed attempt');
 });
@@ -132,8 +134,8 @@ t.test('a kill carries its caller and accepts an expiry in any UTC offset', asyn
   const kill = (path: string, body: object) =>
     call(front.url, 'PUT', LIST + path, { ...admin, body });
   const answer = await kill('/agent/a%2Fb%20c', { reason: 'leaked' });
-  t.match(answer, { status: 200, json: { epoch: EPOCH, version: 7, entry: { id: 'a/b c' } } });
-  t.match(front.kills.last('kill'), {
+  matches(t, answer, { status: 200, json: { epoch: EPOCH, version: 7, entry: { id: 'a/b c' } } });
+  matches(t, front.kills.last('kill'), {
     payload: { kind: 'agent', id: 'a/b c', reason: 'leaked', by: ROOT },
     options: { operator: true },
   });
@@ -160,7 +162,8 @@ t.test('a kill carries its caller and accepts an expiry in any UTC offset', asyn
     4_073_544_000_000,
   ]) {
     const rejected = await kill('/agent/a', { reason: 'r', expiresAt });
-    t.match(
+    matches(
+      t,
       rejected,
       { status: 422, json: { errors: [{ pointer: '/expiresAt' }] } },
       `${expiresAt}`,
@@ -173,17 +176,17 @@ t.test('killing a user in any spelling kills the user', async (t) => {
   t.teardown(() => front.close());
   for (const id of ['Alice', '%20ALICE', 'alice']) {
     await call(front.url, 'PUT', `${LIST}/user/${id}`, { ...admin, body: { reason: 'r' } });
-    t.match(front.kills.last('kill')?.payload, { kind: 'user', id: 'alice' });
+    matches(t, front.kills.last('kill')?.payload, { kind: 'user', id: 'alice' });
     await call(front.url, 'DELETE', `${LIST}/user/${id}`, admin);
-    t.match(front.kills.last('lift')?.payload, { kind: 'user', id: 'alice', by: ROOT });
+    matches(t, front.kills.last('lift')?.payload, { kind: 'user', id: 'alice', by: ROOT });
   }
   await call(front.url, 'PUT', `${LIST}/agent/Alice`, { ...admin, body: { reason: 'r' } });
-  t.match(front.kills.last('kill')?.payload, { id: 'Alice' }, 'other IDs are not normalized');
+  matches(t, front.kills.last('kill')?.payload, { id: 'Alice' }, 'other IDs are not normalized');
   const blank = await call(front.url, 'PUT', `${LIST}/user/%20`, {
     ...admin,
     body: { reason: 'r' },
   });
-  t.match(blank, { status: 422, json: { errors: [{ in: 'path', pointer: '/id' }] } });
+  matches(t, blank, { status: 422, json: { errors: [{ in: 'path', pointer: '/id' }] } });
 });
 
 t.test('a kind is a lower-case word', async (t) => {
@@ -196,7 +199,12 @@ t.test('a kind is a lower-case word', async (t) => {
   }
   for (const kind of ['Agent', '1a', '-a', 'a_b', 'a%2Fb', 'a%0A', `a${'b'.repeat(64)}`]) {
     const rejected = await kill(kind);
-    t.match(rejected, { status: 422, json: { errors: [{ in: 'path', pointer: '/kind' }] } }, kind);
+    matches(
+      t,
+      rejected,
+      { status: 422, json: { errors: [{ in: 'path', pointer: '/kind' }] } },
+      kind,
+    );
   }
 });
 
@@ -205,9 +213,9 @@ t.test('kill list errors include their reason', async (t) => {
   const front = await startFront({ kills: () => ({ answer: rejection }) });
   t.teardown(() => front.close());
   const kill = () => call(front.url, 'PUT', `${LIST}/agent/a`, { ...admin, body: { reason: 'r' } });
-  t.match(await kill(), { status: 409, json: { code: 'kill_list_full', detail: /limit of 3/ } });
+  matches(t, await kill(), { status: 409, json: { code: 'kill_list_full', detail: /limit of 3/ } });
   rejection = failure('kill_already_expired', 'expiresAt must be in the future.');
-  t.match(await kill(), { status: 422, json: { code: 'kill_already_expired' } });
+  matches(t, await kill(), { status: 422, json: { code: 'kill_already_expired' } });
 });
 
 t.test('a retried mutation carries its key to the actor', async (t) => {
@@ -242,12 +250,12 @@ t.test('gateways are created, listed, rotated and removed', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());
   const path = '/api/v1/gateways';
-  t.match(await call(front.url, 'POST', path, { ...admin, body: { name: 'edge' } }), {
+  matches(t, await call(front.url, 'POST', path, { ...admin, body: { name: 'edge' } }), {
     status: 201,
     json: { id: GATEWAY_ID, name: 'edge', token: GATEWAY_TOKEN },
   });
   const list = await call(front.url, 'GET', path, admin);
-  t.match(list.json, {
+  matches(t, list.json, {
     items: [{ id: GATEWAY_ID, connections: 2, ackVersion: 6, ackAt: '2026-01-31T12:00:00.000Z' }],
     epoch: EPOCH,
     version: 7,
@@ -255,19 +263,19 @@ t.test('gateways are created, listed, rotated and removed', async (t) => {
   t.same(front.gateways.last('list')?.payload, { behind: false, limit: 100 });
   await call(front.url, 'GET', `${path}?behind=true`, admin);
   t.same(front.gateways.last('list')?.payload, { behind: true, limit: 100 });
-  t.match(await call(front.url, 'GET', `${path}?behind=yes`, admin), {
+  matches(t, await call(front.url, 'GET', `${path}?behind=yes`, admin), {
     status: 422,
     json: { errors: [{ in: 'query', pointer: '/behind', detail: 'must be `true` or `false`' }] },
   });
   const rotate = await call(front.url, 'POST', `${path}/${GATEWAY_ID}/rotate`, admin);
   t.same(rotate.json, { token: GATEWAY_TOKEN });
-  t.match(front.gateways.last('rotate')?.payload, { id: GATEWAY_ID, overlapSeconds: 300 });
+  matches(t, front.gateways.last('rotate')?.payload, { id: GATEWAY_ID, overlapSeconds: 300 });
   const removed = await call(front.url, 'DELETE', `${path}/${GATEWAY_ID}`, admin);
-  t.match(removed, {
+  matches(t, removed, {
     status: 200,
     json: { id: GATEWAY_ID, removedAt: '2026-01-31T12:00:00.000Z' },
   });
-  t.match(front.gateways.last('remove')?.options, { operator: true });
+  matches(t, front.gateways.last('remove')?.options, { operator: true });
 });
 
 t.test('a gateway page has a cursor that is valid within one epoch', async (t) => {
@@ -286,12 +294,14 @@ t.test('a gateway page has a cursor that is valid within one epoch', async (t) =
   t.same(front.gateways.last('list')?.payload, input);
   const ofDevices = Buffer.from(`${EPOCH}.7`, 'latin1').toString('base64url');
   for (const cursor of [ofDevices, `${next}x`, next.slice(0, 40)]) {
-    t.match(await get(`cursor=${cursor}`), { status: 400, json: { code: 'cursor_invalid' } });
+    matches(t, await get(`cursor=${cursor}`), { status: 400, json: { code: 'cursor_invalid' } });
   }
-  t.match(await get('limit=501'), { status: 422 });
-  t.match(await call(front.url, 'GET', `/api/v1/devices?cursor=${next}`, admin), { status: 400 });
+  matches(t, await get('limit=501'), { status: 422 });
+  matches(t, await call(front.url, 'GET', `/api/v1/devices?cursor=${next}`, admin), {
+    status: 400,
+  });
   epoch = 'fedcba9876543210';
-  t.match(await get(`cursor=${next}`), { status: 400, json: { code: 'cursor_invalid' } });
+  matches(t, await get(`cursor=${next}`), { status: 400, json: { code: 'cursor_invalid' } });
 });
 
 t.test('polls are served from the mirror, each after its own catch-up read', async (t) => {
@@ -327,5 +337,5 @@ t.test('polls are served from the mirror, each after its own catch-up read', asy
   t.equal(newer.entries.at(-1).id, 'newer', 'no stale response is cached');
   t.equal(headers['etag'], `"${EPOCH}.9003"`);
   push.failing = failure('store_unavailable');
-  t.match(await poll(), { status: 503, json: { code: 'store_unavailable' } });
+  matches(t, await poll(), { status: 503, json: { code: 'store_unavailable' } });
 });

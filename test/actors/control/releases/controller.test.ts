@@ -10,6 +10,7 @@ import { reports } from '../../../../src/actors/control/reports/contract.js';
 import { ROWS_MAX } from '../../../../src/actors/control/reports/state.js';
 import type { ActiveTerm } from '../../../../src/runtime/leases/thread-terms.js';
 import { adminParty } from '../../../../src/writes/audit-event-kinds.js';
+import { matches } from '../../../fixtures/match.js';
 import { settingsOf } from '../../../fixtures/policy-settings.js';
 import { type BackendReplica, onEachBackend } from '../../../fixtures/replicas/each-backend.js';
 
@@ -132,5 +133,8 @@ onEachBackend('observations add up, once each, to a rollback', WANTED, async (on
   t.equal((await one.ask(releases).get(NAME)).state, 'running');
   await two.ask(reports).observe({ ...report, id: 'second' });
   await tick(0);
-  t.match(await one.ask(releases).get(NAME), { state: 'rolled_back', reason: /3 of its 3 users/ });
+  matches(t, await one.ask(releases).get(NAME), {
+    state: 'rolled_back',
+    reason: /3 of its 3 users/,
+  });
 });

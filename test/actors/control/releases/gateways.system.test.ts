@@ -3,6 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { openReleases } from '../../../../src/client/gateway.js';
+import { matches } from '../../../fixtures/match.js';
 import { startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
 import { eventually, HaloServer, newInstallation } from '../../../fixtures/programs/halo-server.js';
 import { startGateway } from '../../../fixtures/releases/model-gateway.js';
@@ -47,7 +48,7 @@ t.test('a value or metric that a gateway lacks is not counted, and is shown', as
   client.record(client.variant('ranker', 'unit'), { errors: 0 });
   t.ok(await client.close());
   await eventually(async () => (await get('try-c')).verdict?.problems, SOON_MS);
-  t.match((await get('try-c')).verdict, {
+  matches(t, (await get('try-c')).verdict, {
     requests: { current: 0, candidate: 0 },
     problems: [/edge cannot serve c/, /edge does not report the metric quality/],
   });
@@ -80,7 +81,7 @@ testWithRelease(
   async (t, program) => {
     const old = await HaloServer.start(halo.installation, halo.storage(), options, program);
     t.teardown(() => old.stop());
-    t.match(await get('try-b', old), { state: 'rolled_back', reason: /failed every call/ });
+    matches(t, await get('try-b', old), { state: 'rolled_back', reason: /failed every call/ });
     const client = await connect(old);
     for (let unit = 0; unit < 40; unit += 1)
       client.record(client.variant('ranker', `${unit}`), { errors: 0, quality: 1 }, 'ann');

@@ -3,6 +3,7 @@ import t from 'tap';
 import type { Command, Trial, Verdict } from '../../../../src/actors/control/releases/contract.js';
 import { newRelease, Transition } from '../../../../src/actors/control/releases/lifecycle.js';
 import type { ReleaseSpec } from '../../../../src/actors/control/releases/settings.js';
+import { matches, throwsWith } from '../../../fixtures/match.js';
 
 const FACTS = { requests: { current: 9, candidate: 1 }, ratio: 'ok', intervals: [] } as const;
 const GOOD: Verdict = { action: 'promote', reason: 'acceptable', ...FACTS };
@@ -37,41 +38,43 @@ t.test('a pause freezes the timer and the share, but not rollback', async (t) =>
   const { tick, command, edit } = rolloutOf(0.1, 0.5);
   command(60, 'pause');
   command(500, 'pause');
-  t.match(tick(900), { state: 'paused', step: 1 });
+  matches(t, tick(900), { state: 'paused', step: 1 });
   command(1_000, 'resume');
-  t.match(tick(1_039), { state: 'running', run: 'run_1' });
-  t.match(tick(1_040), { step: 2 });
+  matches(t, tick(1_039), { state: 'running', run: 'run_1' });
+  matches(t, tick(1_040), { step: 2 });
   command(1_050, 'pause');
-  t.match(edit(1_060, { steps: stepsOf(0.1, 0.3) }), { state: 'paused', share: 0.5 });
-  t.match(command(1_070, 'resume'), { state: 'running', share: 0.3 });
+  matches(t, edit(1_060, { steps: stepsOf(0.1, 0.3) }), { state: 'paused', share: 0.5 });
+  matches(t, command(1_070, 'resume'), { state: 'running', share: 0.3 });
   command(1_080, 'pause');
-  t.match(tick(1_090, BAD), { state: 'rolled_back' });
-  t.throws(() => command(1_100, 'resume'), { code: 'trial_inactive' });
+  matches(t, tick(1_090, BAD), { state: 'rolled_back' });
+  throwsWith(t, () => command(1_100, 'resume'), { code: 'trial_inactive' });
 });
 
 t.test('a step that was probably worse advances only by approval or a verdict', async (t) => {
   const held = (reason: Verdict['reason']): Verdict => ({ action: 'hold', reason, ...FACTS });
   const { tick, command } = rolloutOf(0.1, 0.2, 0.5, 0.9);
-  t.match(tick(50, held('probably_worse')), { state: 'running' });
-  t.match(tick(100, held('undecided')), { step: 2 }, 'only the end of a step matters');
-  t.match(tick(200, held('probably_worse')), { state: 'waiting', reason: /probably worse/ });
-  t.match(tick(210, held('undecided')), { state: 'waiting', step: 2 });
-  t.match(command(220, 'approve'), { step: 3, isSuspect: undefined });
+  matches(t, tick(50, held('probably_worse')), { state: 'running' });
+  matches(t, tick(100, held('undecided')), { step: 2 }, 'only the end of a step matters');
+  matches(t, tick(200, held('probably_worse')), { state: 'waiting', reason: /probably worse/ });
+  matches(t, tick(210, held('undecided')), { state: 'waiting', step: 2 });
+  matches(t, command(220, 'approve'), { step: 3, isSuspect: undefined });
   tick(320, held('probably_worse'));
-  t.match(tick(330, GOOD), { step: 4 });
+  matches(t, tick(330, GOOD), { step: 4 });
 });
 
 t.test('only a restart retries a value that was rolled back', async (t) => {
   const { tick, command, edit, stable } = rolloutOf(0.1, 0.5);
   tick(100);
   command(110, 'rollback');
-  t.match(tick(1_000), { state: 'rolled_back' });
+  matches(t, tick(1_000), { state: 'rolled_back' });
   edit(1_000, { current: 'a' });
-  t.throws(() => command(1_000, 'restart'), { message: /set current to "b" in releases\.yaml/ });
-  t.match(edit(1_000, { current: 'b' }), { state: 'rolled_back' });
-  t.match(command(1_000, 'restart'), { state: 'running', step: 1, run: 'run_3' });
+  throwsWith(t, () => command(1_000, 'restart'), {
+    message: /set current to "b" in releases\.yaml/,
+  });
+  matches(t, edit(1_000, { current: 'b' }), { state: 'rolled_back' });
+  matches(t, command(1_000, 'restart'), { state: 'running', step: 1, run: 'run_3' });
   tick(1_100);
-  t.match(tick(1_200), { state: 'completed' });
+  matches(t, tick(1_200), { state: 'completed' });
   t.equal(stable(), 'b');
   command(1_300, 'rollback');
   t.equal(stable(), 'a');
@@ -79,8 +82,8 @@ t.test('only a restart retries a value that was rolled back', async (t) => {
 
 t.test('returning to the stable value cancels a rollout', async (t) => {
   const { edit } = rolloutOf(0.1);
-  t.match(edit(10, { current: 'a' }), { state: 'canceled' });
-  t.match(edit(20, { current: 'b' }), { state: 'running', run: 'run_2' });
+  matches(t, edit(10, { current: 'a' }), { state: 'canceled' });
+  matches(t, edit(20, { current: 'b' }), { state: 'running', run: 'run_2' });
 });
 
 t.test('editing the steps never skips one', async (t) => {
@@ -93,16 +96,16 @@ t.test('editing the steps never skips one', async (t) => {
   ] as const) {
     const { tick, edit } = rolloutOf(0.1, 0.5, 0.9);
     tick(100);
-    t.match(edit(110, { steps: stepsOf(...shares) }), expected, shares.join());
+    matches(t, edit(110, { steps: stepsOf(...shares) }), expected, shares.join());
   }
 });
 
 t.test('a longer step cannot be approved before its new end', async (t) => {
   const { tick, edit, command } = rolloutOf(0.1);
   edit(0, { steps: [{ share: 0.1, forMs: 100, isManual: true }] });
-  t.match(tick(100), { state: 'waiting' });
+  matches(t, tick(100), { state: 'waiting' });
   edit(110, { steps: [{ share: 0.1, forMs: 500, isManual: true }] });
-  t.match(tick(120), { state: 'running', reason: undefined });
-  t.throws(() => command(130, 'approve'), { code: 'not_waiting' });
-  t.match(tick(500), { state: 'waiting', run: 'run_1' });
+  matches(t, tick(120), { state: 'running', reason: undefined });
+  throwsWith(t, () => command(130, 'approve'), { code: 'not_waiting' });
+  matches(t, tick(500), { state: 'waiting', run: 'run_1' });
 });

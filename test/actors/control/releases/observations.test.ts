@@ -8,6 +8,7 @@ import {
 } from '../../../../src/actors/control/releases/observed.js';
 import { verdictOf } from '../../../../src/actors/control/releases/verdict.js';
 import { RunObserver } from '../../../../src/client/releases/run-observations.js';
+import { matches } from '../../../fixtures/match.js';
 
 const METRICS = [{ name: 'errors', tolerance: 0.1, floor: 0.005 }];
 const EMPTY = { worked: [], failed: [], gaps: [] };
@@ -58,7 +59,7 @@ t.test('a gap is listed until its gateway has reported without it for a while', 
   const before = merged(NOTHING_OBSERVED, { ...EMPTY, gaps, id: '1', gateway: 'edge' }, 0);
   const after = (gateway: string, nowMs: number) =>
     gapTexts(merged(before, { ...EMPTY, id: '2', gateway }, nowMs));
-  t.match(after('edge', 60_000), [/edge cannot serve b/]);
+  matches(t, after('edge', 60_000), [/edge cannot serve b/]);
   t.equal(after('other', 600_000).length, 1);
   t.strictSame(after('edge', 600_000), []);
 });
@@ -69,7 +70,7 @@ t.test('a probably worse candidate on a few devices is held, with an explanation
       current: { count: 100, sums: [2] },
       candidate: { count: calls, sums: [0.3 * calls] },
     }));
-  t.match(verdictOf(devices(5, 20), 0.2, METRICS), {
+  matches(t, verdictOf(devices(5, 20), 0.2, METRICS), {
     action: 'hold',
     reason: 'probably_worse',
     explanation: /errors rose from 0.02 to 0.3.*about 300 more candidate requests, from more/,
@@ -82,7 +83,7 @@ t.test('a candidate that never works does not advance because both arms fail', a
   for (const length of [5, 40]) {
     const arm = { count: 200, sums: [200] };
     const all = Array.from({ length }, () => ({ current: arm, candidate: arm }));
-    t.match(verdictOf(all, 0.5, METRICS), {
+    matches(t, verdictOf(all, 0.5, METRICS), {
       action: 'hold',
       reason: 'insufficient_data',
       explanation: /failed in both arms/,

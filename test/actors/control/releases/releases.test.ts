@@ -4,6 +4,7 @@ import { historyKey, isIntact } from '../../../../src/actors/control/releases/hi
 import { readTotals } from '../../../../src/actors/control/releases/report-rows.js';
 import { reports } from '../../../../src/actors/control/reports/contract.js';
 import { adminParty } from '../../../../src/writes/audit-event-kinds.js';
+import { matches } from '../../../fixtures/match.js';
 import { codeOf } from '../../../fixtures/postgres/stores.js';
 import { onEachBackend } from '../../../fixtures/replicas/each-backend.js';
 
@@ -42,7 +43,7 @@ onEachBackend(
       put('restarted', 1),
     ];
     t.same(await Promise.all(sent), [true, true, false, false, true]);
-    t.match(await readTotals(one.store, run), [{ candidate: { count: 40, sums: [2] } }]);
+    matches(t, await readTotals(one.store, run), [{ candidate: { count: 40, sums: [2] } }]);
     t.equal(await codeOf(() => put('first', 4, {})), 'metric_missing');
 
     await two.ask(releases).command({
@@ -58,7 +59,8 @@ onEachBackend(
       spec: { id: 'r', current: 'b', metrics, steps: [], force: [] },
       fence,
     });
-    t.match(
+    matches(
+      t,
       await two.ask(releases).configs(),
       [{ current: 'a' }],
       'a rejected value stays inactive',

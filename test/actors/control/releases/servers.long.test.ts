@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { followKillList, openReleases } from '../../../../src/client/gateway.js';
 import { requirePrograms } from '../../../fixtures/installed.js';
+import { matches } from '../../../fixtures/match.js';
 import { startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
 import { runCommand } from '../../../fixtures/programs/halo-program.js';
 import {
@@ -94,19 +95,23 @@ if (requirePrograms(t, 'gitea', 'git')) {
     write('policy/releases.yaml', promoted + webhook);
     await reaches('rollouts/ranker', 'waiting');
     const { run } = await get('rollouts/ranker');
-    t.match((await get('search?q=RANK')).items, [{ kind: 'rollout', id: 'ranker' }]);
+    matches(t, (await get('search?q=RANK')).items, [{ kind: 'rollout', id: 'ranker' }]);
     const isWaiting = ({ code }: { code: string }): boolean => code === 'rollout_waiting';
     await eventually(async () => (await get('overview')).problems.some(isWaiting), SOON_MS);
     const approve = () =>
       server().admin('POST', '/api/v1/rollouts/ranker/approve', { run, step: 1 });
-    t.match((await approve()).json, { state: 'running', step: 2, share: 0.5 });
-    t.match(await approve(), { status: 409, json: { code: 'not_waiting' } });
+    matches(t, (await approve()).json, { state: 'running', step: 2, share: 0.5 });
+    matches(t, await approve(), { status: 409, json: { code: 'not_waiting' } });
     const where = ['--url', server().url, '--token-file', halo.installation.tokenFile];
-    t.match(await runCommand('halo', 'exp', 'rollback', 'ranker', '--reason', 'Slow.', ...where), {
-      code: 0,
-      out: /rolled back: Slow/,
-    });
-    t.match((await get('kill-list')).entries, [{ kind: 'rollout' }, { kind: 'rollout' }]);
+    matches(
+      t,
+      await runCommand('halo', 'exp', 'rollback', 'ranker', '--reason', 'Slow.', ...where),
+      {
+        code: 0,
+        out: /rolled back: Slow/,
+      },
+    );
+    matches(t, (await get('kill-list')).entries, [{ kind: 'rollout' }, { kind: 'rollout' }]);
     t.match(await proposed('rollouts/ranker'), /current: a # keep this comment/);
     t.equal((await gitea.api('GET', `${repo}/pulls?state=all`)).length, 2);
   });
@@ -119,7 +124,7 @@ if (requirePrograms(t, 'gitea', 'git')) {
         token,
         body,
       });
-      t.match(json, { value, reason: 'SPLIT', metadata: { run, arm, reporter } });
+      matches(t, json, { value, reason: 'SPLIT', metadata: { run, arm, reporter } });
     }
   });
 

@@ -3,6 +3,7 @@ import t from 'tap';
 import { releasesFile } from '../../../../src/actors/control/releases/settings.js';
 import { YamlReader } from '../../../../src/config/yaml-reader.js';
 import type { PolicyIssue } from '../../../../src/policy/validation/issue.js';
+import { matches } from '../../../fixtures/match.js';
 
 function read(...releases: readonly string[]) {
   const issues: PolicyIssue[] = [];
@@ -44,7 +45,7 @@ t.test('each mistake is reported once, with its line', async (t) => {
   for (const [expected, ...releases] of cases) {
     const { errors } = read(...releases);
     t.equal(errors.length, 1, errors.join());
-    t.match(errors[0], expected);
+    matches(t, errors[0], expected);
   }
 });
 
@@ -55,5 +56,5 @@ t.test('a key that looks like a number keeps its spelling', async (t) => {
     settings?.releases[0]?.force.map(({ value }) => value),
     ['1.10', '007', 'True'],
   );
-  t.match(read(`${R}, force: {1.10: [x], "1.10": [y]}`).errors, [/unique/]);
+  matches(t, read(`${R}, force: {1.10: [x], "1.10": [y]}`).errors, [/unique/]);
 });

@@ -2,6 +2,7 @@
 import t from 'tap';
 import { verdictOf } from '../../../../src/actors/control/releases/verdict.js';
 import { seededRandom } from '../../../../src/runtime/random.js';
+import { matches } from '../../../fixtures/match.js';
 
 const METRICS = [{ name: 'errors', tolerance: 0.1, floor: 0.005 }];
 const RUNS = 40;
@@ -44,5 +45,5 @@ t.test('a small share that happens to include no laptop is not taken for a crash
     current: { count: reporter % 2 === 0 ? 2_000 : 4_000, sums: [0] },
     candidate: { count: 0, sums: [0] },
   }));
-  t.match(verdictOf(totals, 0.01, METRICS), { action: 'hold', ratio: 'ok' });
+  matches(t, verdictOf(totals, 0.01, METRICS), { action: 'hold', ratio: 'ok' });
 });

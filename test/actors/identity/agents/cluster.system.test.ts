@@ -6,6 +6,7 @@ import { seedSessions } from '../../../../load/data/sessions.js';
 import { runHaloServer } from '../../../../src/cli/halo-server/program.js';
 import { claimsOf, delegationForm, exchangeForm, TOOLS } from '../../../fixtures/agents/issuer.js';
 import { agentSite, authenticated, exchanged, postForm } from '../../../fixtures/agents/site.js';
+import { matches } from '../../../fixtures/match.js';
 import { startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
 import { afterOutage, HaloServer } from '../../../fixtures/programs/halo-server.js';
 import { runInProcess } from '../../../fixtures/programs/run-in-process.js';
@@ -105,7 +106,10 @@ for (const [cause, kind, request] of CAUSES) {
 t.test('a retry after a storage outage succeeds', async (t) => {
   const form = exchangeForm(await site.cluster.token('planner'));
   await halo.cluster.server.halt();
-  t.match(await postForm(one, form), { status: 503, json: { error: 'temporarily_unavailable' } });
+  matches(t, await postForm(one, form), {
+    status: 503,
+    json: { error: 'temporarily_unavailable' },
+  });
   await halo.cluster.server.start();
   t.equal((await afterOutage(() => postForm(one, form))).status, 200);
 });

@@ -25,6 +25,7 @@ import {
   workloadEntry,
 } from '../../../fixtures/agents/issuer.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { matches } from '../../../fixtures/match.js';
 import { settingsOf } from '../../../fixtures/policy-settings.js';
 import { type BackendReplica, onEachBackend } from '../../../fixtures/replicas/each-backend.js';
 
@@ -133,7 +134,7 @@ onEachBackend('a workload token is exchanged once and audited', wanted, async (o
   t.match(await front(two).outcome(form), /already used/);
   t.equal(await front(two).status(token), 'active');
   const events = await one.recorded();
-  t.match(events, [{ kind: 'agent-token.issued', by: { id: 'planner-pod' }, data: { jti } }]);
+  matches(t, events, [{ kind: 'agent-token.issued', by: { id: 'planner-pod' }, data: { jti } }]);
   t.equal(events.length, 1);
   await one.pass(901_000);
   t.equal(await front(two).status(token), 'agent_token_expired');
@@ -167,7 +168,7 @@ onEachBackend('invalid tokens are rejected', wanted, async (one, _two, t) => {
     [withSpareBits(good), /not a well-formed/],
   ];
   for (const [token, expected] of cases) {
-    t.match(await front(one).outcome(exchangeForm(token)), expected);
+    matches(t, await front(one).outcome(exchangeForm(token)), expected);
   }
   const withoutId = await cluster.token('planner', { jti: undefined });
   const token = await issue(exchangeForm(withoutId));
@@ -376,6 +377,6 @@ onEachBackend('a revocation lasts 48 hours, then frees its slot', wanted, async 
   await revoke('c');
   const fresh = await one.another();
   t.strictSame(await listed(fresh), ['b', 'c']);
-  t.match(fresh.host.snapshots(), [{ facts: { revocations: 2 } }]);
+  matches(t, fresh.host.snapshots(), [{ facts: { revocations: 2 } }]);
   t.equal((await one.recorded()).filter(({ kind }) => kind === 'agent-token.revoked').length, 3);
 });

@@ -16,6 +16,7 @@ import {
   type UpstreamBehavior,
 } from '../../../fixtures/http/proxy-upstreams.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { matches, throwsWith } from '../../../fixtures/match.js';
 import { settingsOf } from '../../../fixtures/policy-settings.js';
 
 keepAlive(t);
@@ -66,10 +67,10 @@ t.test('a cluster’s tokens do not throttle the key rotation of another', async
   const west = await served(t);
   west.server.behavior = publishing(stranger);
   const verify = verifierOf({ east: east.source, west: west.source });
-  for (const _ of [1, 2]) t.match(await verify(stranger.token('a')), { workload: 'west' });
+  for (const _ of [1, 2]) matches(t, await verify(stranger.token('a')), { workload: 'west' });
   t.equal(east.server.requests.length, 1);
   east.server.behavior = publishing(old, next);
-  await t.resolveMatch(verify(next.token('a')), { workload: 'east' });
+  matches(t, await verify(next.token('a')), { workload: 'east' });
 });
 
 t.test('an issuer without key IDs can rotate its key', async (t) => {
@@ -138,7 +139,7 @@ t.test('unsafe entries are rejected with the cause', async (t) => {
   ];
   for (const [change, message] of faults) {
     const text = JSON.stringify({ workloads: [workloadEntry('a', change)] });
-    t.throws(() => settingsOf({ 'workloads.yaml': text }), message);
+    throwsWith(t, () => settingsOf({ 'workloads.yaml': text }), message);
   }
 });
 

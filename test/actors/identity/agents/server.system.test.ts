@@ -19,6 +19,7 @@ import {
   postForm,
 } from '../../../fixtures/agents/site.js';
 import { scimOf } from '../../../fixtures/http/scim-client.js';
+import { matches } from '../../../fixtures/match.js';
 import { runCommand } from '../../../fixtures/programs/halo-program.js';
 import {
   ADMIN_TOKEN,
@@ -85,7 +86,7 @@ async function approveAs(user: string, ref: string) {
 
 t.test('a standard library verifies a token with the published keys', async (t) => {
   const { json } = await server.call('GET', '/.well-known/openid-configuration');
-  t.match(json, { issuer: PUBLIC_URL, token_endpoint: `${PUBLIC_URL}/oauth/token` });
+  matches(t, json, { issuer: PUBLIC_URL, token_endpoint: `${PUBLIC_URL}/oauth/token` });
   const keys = createRemoteJWKSet(new URL(json.jwks_uri.replace(PUBLIC_URL, server.url)));
   const expected = { issuer: PUBLIC_URL, audience: TOOLS, typ: 'at+jwt' };
   t.equal((await jwtVerify(await workload('coder'), keys, expected)).payload.sub, 'agent:coder');
@@ -101,11 +102,11 @@ t.test('the token endpoint follows OAuth', async (t) => {
     [{ ...form, subject_token: 'x'.repeat(20_000) }, 'invalid_request'],
   ];
   for (const [sent, error] of errors) {
-    t.match(await postForm(server, sent), { status: 400, json: { error } });
+    matches(t, await postForm(server, sent), { status: 400, json: { error } });
   }
   const sent = `${new URLSearchParams(form)}&audience=${MODELS}&scope=&client_id=x`;
   const { json, headers } = await postForm(server, sent);
-  t.match(json, { token_type: 'Bearer', expires_in: 900, scope: 'read write' });
+  matches(t, json, { token_type: 'Bearer', expires_in: 900, scope: 'read write' });
   t.strictSame(claimsOf(json.access_token).aud, [TOOLS, MODELS]);
   t.equal(headers.get('cache-control'), 'no-store');
 });
@@ -128,30 +129,33 @@ t.test('forward auth and introspection accept only a valid, matching token', asy
   t.equal(await authenticated(server, actor, 'audience=halo:actor'), '403 audience_mismatch');
   const introspect = (sent: string, by = gateway) =>
     postForm(server, { token: sent }, '/oauth/introspect', by);
-  t.match((await introspect(token)).json, { active: true, client_id: 'coder', scope: 'read' });
+  matches(t, (await introspect(token)).json, { active: true, client_id: 'coder', scope: 'read' });
   for (const unusable of [actor, 'text']) {
     t.strictSame((await introspect(unusable)).json, { active: false });
   }
-  t.match(await introspect(token, ADMIN_TOKEN), { status: 401, json: { error: 'invalid_client' } });
+  matches(t, await introspect(token, ADMIN_TOKEN), {
+    status: 401,
+    json: { error: 'invalid_client' },
+  });
 });
 
 t.test('only the owner obtains a personal token', async (t) => {
   const ann = await server.enroll('ann');
   const bob = await server.enroll('bob');
-  t.match(await personal(bob.credential), { status: 403, json: { code: 'principal_not_own' } });
+  matches(t, await personal(bob.credential), { status: 403, json: { code: 'principal_not_own' } });
   t.equal((await personal(bob.credential, 'reviewer')).status, 403, 'it has no personal entry');
   const { status, json } = await personal(ann.credential);
   t.equal(status, 201);
   const path = `/api/v1/auth/agent/page?audience=${TOOLS}`;
   const { headers } = await server.call('POST', path, { token: json.access_token });
-  t.match(Object.fromEntries(headers), {
+  matches(t, Object.fromEntries(headers), {
     'x-halo-agent': 'assistant',
     'x-halo-user': 'ann',
     'x-halo-root': claimsOf(json.access_token).jti,
   });
   const found = await server.admin('GET', '/api/v1/search?q=Assist');
-  t.match(found.json.items, [{ kind: 'agent', id: 'assistant', state: 'active' }]);
-  t.match((await server.admin('GET', '/api/v1/agents')).json.items.slice(0, 2), [
+  matches(t, found.json.items, [{ kind: 'agent', id: 'assistant', state: 'active' }]);
+  matches(t, (await server.admin('GET', '/api/v1/agents')).json.items.slice(0, 2), [
     { name: 'assistant', owner: { user: 'ann' }, personal: true },
     { name: 'coder', workloads: ['coder-pod'] },
   ]);
@@ -255,14 +259,17 @@ t.test('halo token exchanges, renews, issues, explains and revokes', async (t) =
   const source = file('source', `\ufeff${await site.cluster.token('planner')}\r\n`);
   const exchange = ['exchange', source, '--audience', TOOLS, '--holder-key-file', file('holder')];
   const { jti } = claimsOf((await halo(...exchange)).out);
-  t.match(await halo(...exchange, '--output', file('agent')), { code: 0 });
+  matches(t, await halo(...exchange, '--output', file('agent')), { code: 0 });
   t.equal(claimsOf(readFileSync(file('agent'), 'utf8')).jti, jti);
   t.equal(statSync(file('agent')).mode & 0o777, 0o600);
   const actor = file('actor', await site.cluster.token('coder'));
   const child = file('child', (await halo('exchange', file('agent'), '--actor-file', actor)).out);
-  t.match(await halo('revoke', jti, '--reason', 'Leaked.', ...admin), { code: 0 });
-  t.match(await halo('explain', child, ...admin), { code: 1, out: /was revoked.*planner.*coder/s });
-  t.match(await halo(...exchange), { code: 1, err: /was revoked.*exchange_rejected/ });
+  matches(t, await halo('revoke', jti, '--reason', 'Leaked.', ...admin), { code: 0 });
+  matches(t, await halo('explain', child, ...admin), {
+    code: 1,
+    out: /was revoked.*planner.*coder/s,
+  });
+  matches(t, await halo(...exchange), { code: 1, err: /was revoked.*exchange_rejected/ });
   const device = ['--token-file', file('device', (await server.enroll('ann')).credential)];
   const issued = await halo('issue', 'assistant', '--audience', TOOLS, ...device);
   t.equal(await authenticated(server, issued.out.trim()), 'allowed');

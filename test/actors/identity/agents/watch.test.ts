@@ -8,6 +8,7 @@ import type { Output } from '../../../../src/command-line/command.js';
 import { type Clock, systemClock } from '../../../../src/runtime/time/clock.js';
 import { Issuer } from '../../../fixtures/agents/issuer.js';
 import { MockUpstream } from '../../../fixtures/http/proxy-upstreams.js';
+import { matches, rejectsWith } from '../../../fixtures/match.js';
 import { runCommand } from '../../../fixtures/programs/halo-program.js';
 
 const issued = (token: string) =>
@@ -36,9 +37,9 @@ t.test(
     t.teardown(() => server.stop());
     const args = ['token', 'exchange', join(directory, 'source'), '--watch'];
     const url = ['--url', `http://127.0.0.1:${server.port}`];
-    t.match(await runCommand('halo', ...args, ...url), { code: 2, err: /requires --output/ });
+    matches(t, await runCommand('halo', ...args, ...url), { code: 2, err: /requires --output/ });
     const ran = await runCommand('halo', ...args, ...url, '--output', output);
-    t.match(ran, { code: 1, err: /Unavailable\. \(retrying.*Revoked\.\n$/s });
+    matches(t, ran, { code: 1, err: /Unavailable\. \(retrying.*Revoked\.\n$/s });
     t.equal(readFileSync(output, 'utf8'), 'second');
     t.strictSame(server.last('authorization'), [], 'no admin token is sent');
   },
@@ -62,5 +63,5 @@ t.test('it renews soon after the machine wakes from sleep', async (t) => {
 
 t.test('a token passed in place of its file is not printed', async (t) => {
   const message = /^expected the path of a file, but got a token$/;
-  await t.rejects(readToken(await new Issuer().token('a')), { message });
+  await rejectsWith(t, readToken(await new Issuer().token('a')), { message });
 });

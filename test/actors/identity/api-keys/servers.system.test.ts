@@ -5,6 +5,7 @@ import t from 'tap';
 import { agentSite } from '../../../fixtures/agents/site.js';
 import { streamOf } from '../../../fixtures/gateway/client.js';
 import { GATEWAY_URL, GatewaySite, WITHIN_MS } from '../../../fixtures/gateway/site.js';
+import { matches } from '../../../fixtures/match.js';
 import { startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
 import {
   ADMIN_TOKEN,
@@ -57,7 +58,8 @@ t.test('a key calls models as its user, and nothing else', async (t) => {
   t.equal(await outcome(key), '200');
   await gateway.settled();
   t.equal((await site.spent('ann')).used, 400);
-  t.match(
+  matches(
+    t,
     gateway.logs.find(({ user }) => user === 'ann'),
     { key: id },
   );
@@ -82,7 +84,7 @@ t.test('a revocation ends a running call on another replica, and is audited', as
   t.same([await outcome(key), await outcome(next.key)], ['401 credential_invalid', '200']);
   const audited = async () => (await server.admin('GET', '/api/v1/audit?target=bob')).text;
   await eventually(async () => /api-key.revoked/.test(await audited()), WITHIN_MS, 'the record');
-  t.match(await audited(), 'api-key.created');
+  matches(t, await audited(), 'api-key.created');
   t.notMatch(await audited(), key);
 });
 
@@ -149,18 +151,18 @@ t.test('users manage only their own keys, and only an administrator exempts one'
   ]);
   const wanted = { user: 'ann', name: 'report' };
   const plain = await ann('POST', '', wanted);
-  t.match(await ann('POST', '', { ...wanted, postureExempt: true }), { code: 'role_missing' });
-  t.match(await ann('POST', '', { ...wanted, user: 'bob' }), { code: 'role_missing' });
-  t.match(await bob('POST', '', { ...wanted, user: 'bob' }), { code: 'self_enrollment_denied' });
+  matches(t, await ann('POST', '', { ...wanted, postureExempt: true }), { code: 'role_missing' });
+  matches(t, await ann('POST', '', { ...wanted, user: 'bob' }), { code: 'role_missing' });
+  matches(t, await bob('POST', '', { ...wanted, user: 'bob' }), { code: 'self_enrollment_denied' });
   t.same((await bob('GET', '')).items, []);
-  t.match(await bob('GET', '?user=ann'), { code: 'role_missing' });
-  t.match(await bob('DELETE', `/${plain.id}`), { code: 'api_key_not_found' });
+  matches(t, await bob('GET', '?user=ann'), { code: 'role_missing' });
+  matches(t, await bob('DELETE', `/${plain.id}`), { code: 'api_key_not_found' });
   const exempt = await olga('POST', '', { ...wanted, postureExempt: true });
   t.equal(await admitted(own, plain.key, { requirePosture: true }), 'posture_unknown');
   t.equal(await admitted(own, exempt.key, { requirePosture: true }), 'in');
-  t.match(await ann('DELETE', `/${plain.id}`), { id: plain.id });
+  matches(t, await ann('DELETE', `/${plain.id}`), { id: plain.id });
   const receipt = await own.admin('POST', '/api/v1/users/olga/deprovision', WHY);
-  t.match(receipt.json.created.items, [{ kind: 'api-key', id: exempt.id, user: 'ann' }]);
+  matches(t, receipt.json.created.items, [{ kind: 'api-key', id: exempt.id, user: 'ann' }]);
 });
 
 testWithRelease(t, LAST_RELEASE, 'an older replica grants a key nothing', async (t, released) => {

@@ -7,6 +7,7 @@ import { directory } from '../../../../src/actors/identity/directory/contract.js
 import { SESSIONS_STREAM, sessionRecord } from '../../../../src/actors/identity/sessions/state.js';
 import { digestOf } from '../../../../src/credentials/secrets.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { matches } from '../../../fixtures/match.js';
 import { eventually } from '../../../fixtures/programs/halo-server.js';
 import { type BackendReplica, onEachBackend } from '../../../fixtures/replicas/each-backend.js';
 import {
@@ -96,7 +97,7 @@ onEachBackend('deprovisioning and sign-out follow a rename', WANTED, async (one,
     '/api/v1/users/ann/deprovision',
     WHY,
   );
-  t.match(json, {
+  matches(t, json, {
     known: true,
     otherNames: ['ann.b'],
     identity: { subject: 's1' },
@@ -126,10 +127,10 @@ onEachBackend('a rename does not allow self-approval', WANTED, async (one, two, 
     .json;
   const { ref } = await useTool(one, 'eve');
   const renamed = await signInAs(one, 's1', 'eve.b', ['ops']);
-  t.match(await send(renamed, 'POST', `/api/v1/requests/${id}/approve`, WHY), {
+  matches(t, await send(renamed, 'POST', `/api/v1/requests/${id}/approve`, WHY), {
     json: { code: 'request_own' },
   });
-  t.match(await send(renamed, 'POST', `/api/v1/decisions/${ref}/approve`, WHY), {
+  matches(t, await send(renamed, 'POST', `/api/v1/decisions/${ref}/approve`, WHY), {
     json: { code: 'approval_own' },
   });
 });
@@ -163,14 +164,14 @@ onEachBackend('an administrator relinks a user', WANTED, async (one, two, t) => 
   const old = await signInAs(one, 's1', 'ann');
   const { token } = await one.ask(devices).mintToken({ user: 'ann', ttlSeconds: 60, ...ROOT });
   const { credential } = await redeem(one, token);
-  t.match(await relink('nobody'), { code: 'user_unknown' });
-  t.match(await relink('boss'), { code: 'relink_own' });
-  t.match(await relink('ann', 's9'), { code: 'relink_own' });
+  matches(t, await relink('nobody'), { code: 'user_unknown' });
+  matches(t, await relink('boss'), { code: 'relink_own' });
+  matches(t, await relink('ann', 's9'), { code: 'relink_own' });
   const receipt = await relink('ann');
-  t.match(receipt, { active: true, ended: { sessions: 1, devices: 1 } });
-  t.match(receipt, { by: 'boss', ...WHY, ref: /^ev_/ }, 'the receipt describes the relink');
+  matches(t, receipt, { active: true, ended: { sessions: 1, devices: 1 } });
+  matches(t, receipt, { by: 'boss', ...WHY, ref: /^ev_/ }, 'the receipt describes the relink');
   const event = (await one.recorded()).find(({ kind }) => kind === 'user.relinked');
-  t.match(event, { by: { id: 'boss' }, data: { user: 'ann', before: { subject: 's1' } } });
+  matches(t, event, { by: { id: 'boss' }, data: { user: 'ann', before: { subject: 's1' } } });
   t.equal(await rolesIn(two, old), 'session_over');
   t.equal(await outcome(two.ask(devices).authenticate(digestOf(credential))), 'device_revoked');
   t.equal(await outcome(signInAs(two, 's9', 'ann')), 'identity_conflict', 'not the relinker');
@@ -178,8 +179,8 @@ onEachBackend('an administrator relinks a user', WANTED, async (one, two, t) => 
   t.equal(await outcome(signInAs(two, 's1', 'ann')), 'identity_conflict');
 
   await signInAs(one, 's5', 'bob');
-  t.match(await relink('ann', 's5'), { code: 'identity_conflict' });
-  t.match(await relink('ann', 's3'), { identity: { subject: 's3' } });
+  matches(t, await relink('ann', 's5'), { code: 'identity_conflict' });
+  matches(t, await relink('ann', 's3'), { identity: { subject: 's3' } });
   t.equal(await outcome(signInAs(two, 's4', 'ann')), 'identity_conflict');
   t.equal(await outcome(signInAs(two, 's3', 'ann')), 'ok');
 });

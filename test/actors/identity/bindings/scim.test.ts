@@ -5,6 +5,7 @@ import { killList } from '../../../../src/actors/control/kill-list/contract.js';
 import { directory } from '../../../../src/actors/identity/directory/contract.js';
 import { SCIM_STREAM, scimRecord } from '../../../../src/actors/identity/directory/scim/records.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { matches } from '../../../fixtures/match.js';
 import { eventually } from '../../../fixtures/programs/halo-server.js';
 import { onEachBackend } from '../../../fixtures/replicas/each-backend.js';
 import {
@@ -35,7 +36,8 @@ onEachBackend('a new user cannot take over a departed user’s name', WANTED, as
   t.equal(await outcome(provision(two, 'ann', 'second')), 'user_name_taken');
   t.equal(await outcome(provision(two, 'ann')), 'user_name_taken');
   t.equal(await outcome(patch(two, id, { externalId: 'second', active: true })), 'user_name_taken');
-  t.match(
+  matches(
+    t,
     await provision(two, 'ann', 'first'),
     { id, groups: [{ name: 'ops' }] },
     'the user is restored',
@@ -88,9 +90,9 @@ onEachBackend('revocations follow a re-creation', WANTED, async (one, two, t) =>
   const { id } = await provision(one, 'ann', 'first');
   await one.ask(directory).deprovision({ user: 'ann', ...ROOT });
   await one.ask(directory).deletePerson({ id, by: OKTA });
-  t.match(await provision(two, 'ann.b', 'first'), { active: false });
+  matches(t, await provision(two, 'ann.b', 'first'), { active: false });
   const late = await provision(two, 'ann.c');
-  t.match(await patch(two, late.id, { externalId: 'first' }), { active: false });
+  matches(t, await patch(two, late.id, { externalId: 'first' }), { active: false });
 
   const bob = await provision(one, 'bob', 'b');
   await one.ask(killList).kill({ kind: 'user', id: 'bob', ...ROOT });

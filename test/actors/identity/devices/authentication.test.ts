@@ -16,6 +16,7 @@ import {
   startFront,
   until,
 } from '../../../fixtures/http/http-front.js';
+import { matches } from '../../../fixtures/match.js';
 
 const PATH = '/api/v1/auth/device';
 const METHODS = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS', 'TRACE', 'PROPFIND'];
@@ -28,7 +29,7 @@ t.test('a known device authenticates with any method and subpath', async (t) => 
       const response = await call(front.url, method, path, { bearer: CREDENTIAL });
       t.equal(response.status, 200, `${method} ${path}`);
       t.same(response.json, { device: { id: DEVICE_ID, user: 'ann' } });
-      t.match(response.headers, {
+      matches(t, response.headers, {
         'x-halo-device': DEVICE_ID,
         'x-halo-user': 'ann',
         'content-type': 'application/json',
@@ -122,7 +123,7 @@ t.test('only a credential with a bad checksum is reported as mistyped', async (t
   const middle = CREDENTIAL[30] === 'x' ? 'y' : 'x';
   const mistyped = CREDENTIAL.slice(0, 30) + middle + CREDENTIAL.slice(31);
   const response = await call(front.url, 'GET', PATH, { bearer: mistyped });
-  t.match(response.json, { code: 'device_unknown', detail: /checksum/ });
+  matches(t, response.json, { code: 'device_unknown', detail: /checksum/ });
   const guessed = await call(front.url, 'GET', PATH, { bearer: freshSecret('device') });
   t.equal(guessed.json.detail, undefined);
 });
@@ -143,8 +144,8 @@ t.test('a second Authorization header is rejected, whichever one is valid', asyn
     );
     // Not 400: nginx turns any auth_request status except 2xx, 401 and 403 into a 500.
     t.match(response.text, /^HTTP\/1\.1 401 /);
-    t.match(response.text, '"credential_missing"');
-    t.match(response.text, 'must appear exactly once');
+    matches(t, response.text, '"credential_missing"');
+    matches(t, response.text, 'must appear exactly once');
   }
   t.equal(front.actor.calls.length, 0);
   t.equal(front.limiter.calls.length, 0, 'not a failed attempt');
@@ -192,7 +193,7 @@ t.test('a device that requests a decision also gets Retry-After', async (t) => {
   const front = await startFront({ respond });
   t.teardown(() => front.close());
   const got = await call(front.url, 'GET', '/api/v1/decisions/ev_1', { bearer: CREDENTIAL });
-  t.match(got, { status: 503, json: { code: 'overloaded' }, headers: { 'retry-after': '3' } });
+  matches(t, got, { status: 503, json: { code: 'overloaded' }, headers: { 'retry-after': '3' } });
 });
 
 t.test('an allow based on a view older than a second returns 503 stale', async (t) => {
@@ -215,7 +216,7 @@ t.test('an allow based on a view older than a second returns 503 stale', async (
   nowMs += 10_000;
   freshSinceMs = nowMs - 60_000;
   const stale = await call(front.url, 'GET', PATH, { bearer: CREDENTIAL });
-  t.match(stale.json, { code: 'stale', retryable: true });
+  matches(t, stale.json, { code: 'stale', retryable: true });
   t.equal(stale.headers['x-halo-user'], undefined);
 });
 
@@ -230,10 +231,10 @@ t.test('the owner of a rejected credential is logged but not returned', async (t
   const rejected = await call(front.url, 'GET', PATH, { bearer: CREDENTIAL });
   t.equal(rejected.status, 403);
   t.notMatch(rejected.text, ' of ann');
-  t.match(front.log.lines, [{ code: 'device_revoked', about }]);
+  matches(t, front.log.lines, [{ code: 'device_revoked', about }]);
   const token = { token: freshSecret('enroll'), name: 'laptop', platform: 'linux' };
   t.notMatch((await call(front.url, 'POST', '/api/v1/enroll', { body: token })).text, ' of ann');
-  t.match(front.log.lines[1], { route: '/api/v1/enroll', about });
+  matches(t, front.log.lines[1], { route: '/api/v1/enroll', about });
 });
 
 t.test('a user name is percent-encoded and cannot inject a header', async (t) => {
@@ -269,7 +270,7 @@ t.test('an ID that is invalid in a header closes the connection', async (t) => {
   t.teardown(() => front.close());
   await t.rejects(call(front.url, 'GET', PATH, { bearer: CREDENTIAL }), 'the connection ends');
   t.equal(front.server.snapshot().inFlight, 0);
-  t.match(front.log.lines, [{ level: 'error' }]);
+  matches(t, front.log.lines, [{ level: 'error' }]);
   t.equal((await call(front.url, 'GET', '/healthz')).status, 200, 'the server is still up');
 });
 
@@ -286,7 +287,7 @@ t.test('bodies are ignored, of any size, chunked or announced with Expect', asyn
   for (const request of requests) {
     const response = await rawRequest(front.port, request);
     t.match(response.text, /^HTTP\/1\.1 200 OK/m);
-    t.match(response.text, DEVICE_ID);
+    matches(t, response.text, DEVICE_ID);
   }
 });
 
@@ -306,7 +307,7 @@ t.test('the request id and the trace of the caller are kept and logged', async (
   });
   t.equal(rejected.headers['x-request-id'], 'edge-17/a:b');
   t.equal(rejected.json.requestId, 'edge-17/a:b');
-  t.match(front.log.lines, [
+  matches(t, front.log.lines, [
     {
       level: 'info',
       message: 'Request completed.',
@@ -332,7 +333,7 @@ t.test('an allowed device is logged at debug level only if enabled', async (t) =
   const front = await startFront({ options: { logAllowed: true } });
   t.teardown(() => front.close());
   await call(front.url, 'GET', PATH, { bearer: CREDENTIAL });
-  t.match(front.log.lines, [{ level: 'debug', route: PATH, status: 200 }]);
+  matches(t, front.log.lines, [{ level: 'debug', route: PATH, status: 200 }]);
 });
 
 t.test('a client that disconnects before the response affects no other', async (t) => {
@@ -347,7 +348,7 @@ t.test('a client that disconnects before the response affects no other', async (
   await until(() => front.server.snapshot().inFlight === 0);
   front.actor.calls[0]?.sink.answered(packAllowed(DEVICE_ID, 'ann'), 0);
   front.actor.calls[0]?.sink.answered(failure('overloaded'), 0);
-  t.match(front.server.snapshot(), { aborted: 1, inFlight: 0 });
+  matches(t, front.server.snapshot(), { aborted: 1, inFlight: 0 });
   front.actor.respond = () => ({ answer: packAllowed(DEVICE_ID, 'ann') });
   t.equal((await call(front.url, 'GET', PATH, { bearer: CREDENTIAL })).status, 200);
 });

@@ -14,6 +14,7 @@ import {
   ROOT,
   startFront,
 } from '../../../fixtures/http/http-front.js';
+import { matches } from '../../../fixtures/match.js';
 
 const HMAC_KEY = hash('sha256', 'test', 'buffer');
 
@@ -39,7 +40,7 @@ t.test('an administrator mints a token for the canonical user name', async (t) =
     bearer: ADMIN_TOKEN,
     body: { user: '  Åsa\t' },
   });
-  t.match(minted, {
+  matches(t, minted, {
     status: 201,
     headers: { 'cache-control': 'no-store' },
     json: { token: ENROLLMENT_TOKEN, expiresAt: '2026-01-31T13:00:00.000Z' },
@@ -49,7 +50,7 @@ t.test('an administrator mints a token for the canonical user name', async (t) =
     const body = { user: 'x', ttlSeconds };
     const sent = { bearer: ADMIN_TOKEN, body };
     t.equal((await call(front.url, 'POST', '/api/v1/enrollment-tokens', sent)).status, 201);
-    t.match(front.actor.last('mintToken')?.payload, { ttlSeconds });
+    matches(t, front.actor.last('mintToken')?.payload, { ttlSeconds });
   }
 });
 
@@ -60,7 +61,7 @@ t.test('an administrator voids the tokens of a user', async (t) => {
     bearer: ADMIN_TOKEN,
     body: { user: 'ANN' },
   });
-  t.match(voided, { status: 200, json: { voidedUpTo: '2026-01-31T12:00:00.000Z' } });
+  matches(t, voided, { status: 200, json: { voidedUpTo: '2026-01-31T12:00:00.000Z' } });
   t.same(front.actor.last('voidTokens')?.payload, { user: 'ann', by: ROOT });
 });
 
@@ -68,7 +69,7 @@ t.test('a token enrolls a device, and the actor sees only its digest', async (t)
   const front = await startFront();
   t.teardown(() => front.close());
   const enrolled = await enroll(front, {});
-  t.match(enrolled, {
+  matches(t, enrolled, {
     status: 201,
     headers: { 'cache-control': 'no-store' },
     json: {
@@ -102,13 +103,13 @@ t.test('a malformed token is rejected without calling the actor', async (t) => {
   ];
   for (const token of wrong) {
     const rejected = await enroll(front, { token });
-    t.match(rejected, { status: 401, json: { code: 'enrollment_token_invalid' } });
+    matches(t, rejected, { status: 401, json: { code: 'enrollment_token_invalid' } });
     t.equal(rejected.headers['www-authenticate'], 'Bearer');
     t.notOk(rejected.text.includes(`"${token}"`), 'the token is not echoed');
   }
   t.equal(front.actor.calls.length, 0);
   const unknown = await enroll(front, { token: freshSecret('enroll') });
-  t.match(unknown, { status: 401, json: { code: 'enrollment_token_invalid' } });
+  matches(t, unknown, { status: 401, json: { code: 'enrollment_token_invalid' } });
   t.same(
     front.actor.calls.map(({ kind }) => kind),
     ['mayEnroll'],
@@ -122,7 +123,7 @@ t.test('a device key is passed on only with a proof that it signed this token', 
   const key = deviceKey();
   const good = { deviceKey: key.deviceKey, proof: key.proofOf(ENROLLMENT_TOKEN) };
   t.equal((await enroll(front, good)).status, 201);
-  t.match(front.actor.last('enroll')?.payload, { deviceKey: key.deviceKey });
+  matches(t, front.actor.last('enroll')?.payload, { deviceKey: key.deviceKey });
   const callCounts = () => front.actor.calls.filter(({ kind }) => kind === 'enroll').length;
   t.equal(callCounts(), 1);
   const wrong: [Record<string, unknown>, string][] = [
@@ -138,12 +139,15 @@ t.test('a device key is passed on only with a proof that it signed this token', 
   ];
   for (const [body, pointer] of wrong) {
     const rejected = await enroll(front, body);
-    t.match(rejected, { status: 422, json: { code: 'validation_failed', errors: [{ pointer }] } });
+    matches(t, rejected, {
+      status: 422,
+      json: { code: 'validation_failed', errors: [{ pointer }] },
+    });
   }
   t.equal(callCounts(), 1, 'no enrollment call');
   t.equal(front.limiter.calls.length, 0, 'not a failed attempt');
   const guessed = { ...good, token: freshSecret('enroll') };
-  t.match(await enroll(front, guessed), { json: { code: 'enrollment_token_invalid' } });
+  matches(t, await enroll(front, guessed), { json: { code: 'enrollment_token_invalid' } });
   t.equal(front.limiter.calls.length, 1, 'the token is checked before the proof');
 });
 
@@ -156,7 +160,7 @@ t.test('a non-canonical encoding of a device key is rejected', async (t) => {
   const twin = key.deviceKey.slice(0, -1) + alphabet[last + 1];
   t.same(Buffer.from(twin, 'base64url'), Buffer.from(key.deviceKey, 'base64url'));
   const rejected = await enroll(front, { deviceKey: twin, proof: key.proofOf(ENROLLMENT_TOKEN) });
-  t.match(rejected, { status: 422, json: { errors: [{ pointer: '/deviceKey' }] } });
+  matches(t, rejected, { status: 422, json: { errors: [{ pointer: '/deviceKey' }] } });
 });
 
 /** The idempotency data of the actor's last call of this kind. */
@@ -196,7 +200,7 @@ t.test('an idempotency key reaches the actor with the caller, route and body HMA
     },
   );
   const body = { token: ENROLLMENT_TOKEN, name: 'a', platform: 'b' };
-  t.match(await idempotencyOf(front, '/api/v1/enroll', 'enroll', { body, key: 'k' }), {
+  matches(t, await idempotencyOf(front, '/api/v1/enroll', 'enroll', { body, key: 'k' }), {
     principal: `enrollment:${digestOf(ENROLLMENT_TOKEN)}`,
   });
   const encoded = DEVICE_ID.replace('_', '%5F');
@@ -242,6 +246,6 @@ t.test('a key must be 1 to 255 visible ASCII characters', async (t) => {
     });
   t.equal((await status('k'.repeat(255))).status, 201);
   for (const key of ['', 'k'.repeat(256), 'a b', 'é', 'a\tb']) {
-    t.match(await status(key), { status: 400, json: { code: 'headers_invalid' } }, `“${key}”`);
+    matches(t, await status(key), { status: 400, json: { code: 'headers_invalid' } }, `“${key}”`);
   }
 });

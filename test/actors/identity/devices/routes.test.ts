@@ -14,6 +14,7 @@ import {
   ROOT,
   startFront,
 } from '../../../fixtures/http/http-front.js';
+import { matches } from '../../../fixtures/match.js';
 
 const cursorOf = (inside: string): string => Buffer.from(inside, 'latin1').toString('base64url');
 
@@ -50,7 +51,7 @@ t.test('the last page has no cursor, and every time is in UTC with milliseconds'
   t.teardown(() => front.close());
   const page = await call(front.url, 'GET', '/api/v1/devices', { bearer: ADMIN_TOKEN });
   t.notOk('next' in page.json);
-  t.match(page.json.items[0], {
+  matches(t, page.json.items[0], {
     revokedAt: '2023-11-14T22:13:20.123Z',
     revokedReason: 'lost',
     lastSeenAt: '2023-11-14T22:13:20.000Z',
@@ -87,7 +88,7 @@ t.test('a malformed cursor or one from another epoch is rejected', async (t) => 
     const page = await call(front.url, 'GET', `/api/v1/devices?cursor=${cursor}`, {
       bearer: ADMIN_TOKEN,
     });
-    t.match(page, { status: 400, json: { code: 'cursor_invalid' } }, cursor);
+    matches(t, page, { status: 400, json: { code: 'cursor_invalid' } }, cursor);
   }
 });
 
@@ -103,15 +104,15 @@ t.test('lists and devices have an ETag, and a matching request gets 304', async 
         bearer: ADMIN_TOKEN,
         headers: { 'if-none-match': condition },
       });
-      t.match(again, { status: 304, text: '', headers: { etag } }, condition);
+      matches(t, again, { status: 304, text: '', headers: { etag } }, condition);
     }
     const changed = await call(front.url, 'GET', path, {
       bearer: ADMIN_TOKEN,
       headers: { 'if-none-match': '"other"' },
     });
-    t.match(changed, { status: 200, text: first.text });
+    matches(t, changed, { status: 200, text: first.text });
     const head = await call(front.url, 'HEAD', path, { bearer: ADMIN_TOKEN });
-    t.match(head, { status: 200, text: '', headers: { etag } });
+    matches(t, head, { status: 200, text: '', headers: { etag } });
     t.equal(Number(head.headers['content-length']), Buffer.byteLength(first.text));
   }
 });
@@ -140,10 +141,10 @@ t.test('a device is found by its id, however the id is encoded in the path', asy
   const encoded = DEVICE_ID.replace('_', '%5F').replace('d', '%64');
   for (const id of [DEVICE_ID, encoded, `%20${DEVICE_ID}%C2%A0`]) {
     const found = await call(front.url, 'GET', `/api/v1/devices/${id}`, { bearer: ADMIN_TOKEN });
-    t.match(found, { status: 200, json: { id: DEVICE_ID } });
+    matches(t, found, { status: 200, json: { id: DEVICE_ID } });
   }
   const missing = await call(front.url, 'GET', '/api/v1/devices/dev_x', { bearer: ADMIN_TOKEN });
-  t.match(missing, { status: 404, json: { code: 'device_not_found' } });
+  matches(t, missing, { status: 404, json: { code: 'device_not_found' } });
   const odd = await call(front.url, 'GET', '/api/v1/devices/a%2Fb%25', { bearer: ADMIN_TOKEN });
   t.equal(odd.status, 404);
   t.same(front.actor.last('get')?.payload, 'a/b%', 'decoded once and only once');
@@ -164,12 +165,12 @@ t.test('a revocation names its caller and may use the capacity for operators', a
     bearer: ADMIN_TOKEN,
     body: { reason: 'lost' },
   });
-  t.match(revoked, {
+  matches(t, revoked, {
     status: 200,
     json: { id: DEVICE_ID, revokedAt: /Z$/, revokedReason: 'lost' },
   });
   t.same(front.actor.last('revoke')?.payload, { id: DEVICE_ID, reason: 'lost', by: ROOT });
-  t.match(front.actor.last('revoke')?.options, { operator: true });
+  matches(t, front.actor.last('revoke')?.options, { operator: true });
 });
 
 t.test('a device rotates with its credential, an administrator with a token', async (t) => {
@@ -177,7 +178,7 @@ t.test('a device rotates with its credential, an administrator with a token', as
   t.teardown(() => front.close());
   const path = `/api/v1/devices/${DEVICE_ID}/rotate`;
   const own = await call(front.url, 'POST', path, { bearer: CREDENTIAL });
-  t.match(own, { status: 200, json: { credential: CREDENTIAL } });
+  matches(t, own, { status: 200, json: { credential: CREDENTIAL } });
   t.equal(own.headers['cache-control'], 'no-store');
   t.same(front.actor.last('rotate')?.payload, {
     id: DEVICE_ID,
@@ -196,7 +197,7 @@ t.test('a device rotates with its credential, an administrator with a token', as
     [freshSecret('admin'), 401],
   ] as const) {
     const rejected = await call(front.url, 'POST', path, { bearer: token });
-    t.match(rejected, { status, json: { code: 'token_unknown' } });
+    matches(t, rejected, { status, json: { code: 'token_unknown' } });
   }
 });
 
@@ -221,7 +222,7 @@ t.test('a rotation error from the actor keeps its message', async (t) => {
     code = name;
     const path = `/api/v1/devices/${DEVICE_ID}/rotate`;
     const rejected = await call(front.url, 'POST', path, { bearer: CREDENTIAL });
-    t.match(rejected, { status, json: { code: name, status } });
+    matches(t, rejected, { status, json: { code: name, status } });
     const isDeviceCode = name !== 'outcome_unknown';
     t.equal(rejected.json.detail, isDeviceCode ? 'In words.' : undefined);
   }
@@ -246,7 +247,7 @@ t.test('a rotation with an invalid credential causes no write', async (t) => {
     (await call(front.url, 'POST', at, { bearer })).json.code;
   for (const bearer of ['halo_device_x', `${CREDENTIAL.slice(0, -1)}!`]) {
     t.equal(await code(bearer), 'device_unknown');
-    t.match(front.limiter.last('failed')?.payload, { class: 'device' });
+    matches(t, front.limiter.last('failed')?.payload, { class: 'device' });
   }
   t.equal(front.actor.calls.length, 0, 'a bad checksum needs no actor call');
   t.equal(await code(freshSecret('device')), 'device_unknown');

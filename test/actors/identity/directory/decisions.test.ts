@@ -9,6 +9,7 @@ import {
 import type { Append, Locked } from '../../../../src/storage/store.js';
 import { OpenUnitOfWork } from '../../../../src/writes/unit-of-work.js';
 import { testRecorder } from '../../../fixtures/audit/test-recorder.js';
+import { matches } from '../../../fixtures/match.js';
 
 const ADMIN = { type: 'admin', id: 'root' };
 const SERVICE = { type: 'directory-service', id: 'okta' };
@@ -30,19 +31,20 @@ function directoryOf(): (decide: (draft: DirectoryDraft) => unknown) => readonly
 t.test('a SCIM client cannot reinstate a user deprovisioned by an administrator', (t) => {
   const commit = directoryOf();
   commit((draft) => {
-    t.match(draft.deprovision('ann', SERVICE, 'left'), { active: false, generation: 1 });
-    t.match(draft.reinstate('ann', SERVICE, 'back'), { active: true, generation: 1 });
-    t.match(draft.deprovision('ann', SERVICE, 'left'), { active: false, generation: 2 });
+    matches(t, draft.deprovision('ann', SERVICE, 'left'), { active: false, generation: 1 });
+    matches(t, draft.reinstate('ann', SERVICE, 'back'), { active: true, generation: 1 });
+    matches(t, draft.deprovision('ann', SERVICE, 'left'), { active: false, generation: 2 });
   });
   commit((draft) => {
     const own = draft.deprovision('ann', ADMIN, 'stolen');
-    t.match(own, { active: false, generation: 2, endedAtMs: 2_000, last: { by: ADMIN } });
+    matches(t, own, { active: false, generation: 2, endedAtMs: 2_000, last: { by: ADMIN } });
     t.equal(
       draft.reinstate('ann', SERVICE, 'back').active,
       false,
       'an admin deprovisioned the user',
     );
-    t.match(
+    matches(
+      t,
       draft.deprovision('ann', SERVICE, 'left').last,
       { by: ADMIN },
       'still attributed to the admin',

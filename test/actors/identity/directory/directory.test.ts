@@ -9,6 +9,7 @@ import { COMMIT_WAIT_MS } from '../../../../src/runtime/streams/freshness.js';
 import { systemClock } from '../../../../src/runtime/time/clock.js';
 import { adminParty, userParty } from '../../../../src/writes/audit-event-kinds.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { matches } from '../../../fixtures/match.js';
 import { until } from '../../../fixtures/postgres/stores.js';
 import { codeOf, deviceAndUser } from '../../../fixtures/replicas/device-replica.js';
 import { onEachBackend } from '../../../fixtures/replicas/each-backend.js';
@@ -53,7 +54,7 @@ onEachBackend(
     const out = await one.ask(directory).deprovision(LEFT);
     const tookMs = systemClock.monotonicMs() - beganMs;
     t.ok(!one.store.isShared || tookMs >= COMMIT_WAIT_MS, 'waits for read leases to expire');
-    t.match(out, { user: 'ann', active: false, generation: 1, last: { reason: 'she left' } });
+    matches(t, out, { user: 'ann', active: false, generation: 1, last: { reason: 'she left' } });
     for (const { ask } of [two, one]) {
       t.equal(await authenticate(ask, device.credential), 'device_revoked');
       t.equal(await authenticate(ask, bobsDevice.credential), `${bobsDevice.id}bob`);
@@ -68,7 +69,7 @@ onEachBackend(
     t.same(await two.ask(directory).deprovision(LEFT), out, 'idempotent');
 
     const back = await two.ask(directory).reinstate(BACK);
-    t.match(back, { active: true, generation: 1 });
+    matches(t, back, { active: true, generation: 1 });
     const late = { tokenDigest: unspent, ...SHAPE };
     t.equal(await codeOf(one.ask(devices).enroll(late)), 'enrollment_token_invalid');
     const renewed = await enroll(one.ask);
@@ -94,8 +95,8 @@ onEachBackend(
     for (const by of [adminParty('root'), userParty('eve')]) {
       await one.ask(directory).deprovision({ ...LEFT, by });
       const kept = await two.ask(directory).reinstate({ ...BACK, by: scim });
-      t.match(kept, { active: false, last: { by } }, by.type);
-      t.match(await two.ask(directory).reinstate({ ...BACK, by }), { active: true });
+      matches(t, kept, { active: false, last: { by } }, by.type);
+      matches(t, await two.ask(directory).reinstate({ ...BACK, by }), { active: true });
     }
   },
 );
@@ -111,7 +112,7 @@ onEachBackend(
     await until('both are revoked', async () => (await revoked()).length === 2);
     const fresh = await one.another();
     for (const { id, credential } of ended) {
-      t.match(await fresh.ask(devices).get(id), { revokedAtMs: endedAtMs });
+      matches(t, await fresh.ask(devices).get(id), { revokedAtMs: endedAtMs });
       t.equal(await authenticate(fresh.ask, credential), 'device_revoked');
     }
     t.equal(await fresh.ask(devices).endedOf('ann'), 2);

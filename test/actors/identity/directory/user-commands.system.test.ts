@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { runHalo } from '../../../../src/cli/halo/program.js';
 import { scimOf } from '../../../fixtures/http/scim-client.js';
+import { matches } from '../../../fixtures/match.js';
 import { HaloServer, newInstallation } from '../../../fixtures/programs/halo-server.js';
 import { type RanInProcess, runInProcess } from '../../../fixtures/programs/run-in-process.js';
 
@@ -60,7 +61,7 @@ t.test('every command reports an unknown user, and still runs', async (t) => {
   for (const command of COMMANDS) {
     const [known, unknown] = await Promise.all([halo(...command('ann')), halo(...command('anne'))]);
     t.same([known.exitCode, known.err], [0, ''], command('ann').join(' '));
-    t.match(unknown, { exitCode: 0, err: /unknown user anne/ }, command('anne').join(' '));
+    matches(t, unknown, { exitCode: 0, err: /unknown user anne/ }, command('anne').join(' '));
   }
   t.equal((await halo('budget', 'explain', 'teams', 'sales')).err, '', 'the subject is not a user');
 });
@@ -69,7 +70,7 @@ t.test('halo user relink relinks one user or all, and validates its arguments', 
   const to = ['--issuer', 'https://id.example.com', '--subject', 's1'];
   t.match((await halo('user', 'relink', 'ann', ...to, ...REASON)).out, /^identity +s1 at https:/m);
   t.match((await halo('user', 'relink', '--all', ...REASON)).out, /^relinked +1$/m);
-  t.match(await halo('user', 'relink', 'anne', ...REASON), { exitCode: 1, err: /Unknown user/ });
+  matches(t, await halo('user', 'relink', 'anne', ...REASON), { exitCode: 1, err: /Unknown user/ });
   for (const args of [[], ['ann', '--all'], ['ann', '--subject', 's1'], ['--all', ...to]]) {
     t.equal((await halo('user', 'relink', ...args, ...REASON)).exitCode, 2, args.join(' '));
   }
@@ -81,5 +82,5 @@ t.test('the new name is killed before a SCIM rename returns', async (t) => {
   await halo('kill', 'user', 'bob', ...REASON);
   await scim('PUT', `/Users/${id}`, { userName: 'rob' });
   const { entries } = (await server.admin('GET', '/api/v1/kill-list')).json;
-  t.match(entries, [{ id: 'bob' }, { id: 'rob', reason: 'A test.' }]);
+  matches(t, entries, [{ id: 'bob' }, { id: 'rob', reason: 'A test.' }]);
 });

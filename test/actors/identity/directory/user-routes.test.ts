@@ -3,6 +3,7 @@ import t from 'tap';
 import { directory } from '../../../../src/actors/identity/directory/contract.js';
 import { adminParty, userParty } from '../../../../src/writes/audit-event-kinds.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { matches } from '../../../fixtures/match.js';
 import { onEachBackend } from '../../../fixtures/replicas/each-backend.js';
 import { openPage, signIn } from '../fixtures/signed-in.js';
 
@@ -18,12 +19,12 @@ onEachBackend('the audit record names the signed-in user', WANTED, async (one, t
   const send = await openPage(t, two, ACTORS);
   const ann = await signIn(one, 'ann', 'ops');
   const out = await send(ann.secret, 'POST', DEPROVISION, LEFT);
-  t.match(out, { status: 200, json: { active: false, by: 'ann' } });
+  matches(t, out, { status: 200, json: { active: false, by: 'ann' } });
   const act = { kind: 'user.deprovisioned', by: userParty('ann'), data: { user: 'bob' } };
-  t.match((await one.recorded()).at(-1), act);
+  matches(t, (await one.recorded()).at(-1), act);
   await one.ask(directory).deprovision({ user: 'ann', ...LEFT, by: adminParty('root') });
   const late = await send(ann.secret, 'POST', '/api/v1/users/bob/reinstate', LEFT);
-  t.match(late, { status: 401, json: { code: 'session_over' } }, 'not after their session ends');
+  matches(t, late, { status: 401, json: { code: 'session_over' } }, 'not after their session ends');
 });
 
 onEachBackend(
@@ -46,14 +47,14 @@ onEachBackend(
     t.same(await idsFor(bob.secret, '?user=BOB'), own);
     t.equal((await idsFor(ann.secret)).length, 3, 'an administrator sees all');
     const admin = { status: 403, json: { code: 'role_missing', detail: /role admin/ } };
-    t.match(await send(bob.secret, 'GET', '/api/v1/sessions?user=ann'), admin);
-    t.match(await send(bob.secret, 'POST', REVOKE, { user: 'ann' }), admin);
-    t.match(await send(bob.secret, 'POST', DEPROVISION, LEFT), admin);
+    matches(t, await send(bob.secret, 'GET', '/api/v1/sessions?user=ann'), admin);
+    matches(t, await send(bob.secret, 'POST', REVOKE, { user: 'ann' }), admin);
+    matches(t, await send(bob.secret, 'POST', DEPROVISION, LEFT), admin);
     const others = await send(bob.secret, 'POST', REVOKE, { sessionId: ann.session.id });
-    t.match(others, { status: 404, json: { code: 'session_not_found' } });
+    matches(t, others, { status: 404, json: { code: 'session_not_found' } });
     const single = await send(bob.secret, 'POST', REVOKE, { sessionId: again.session.id });
-    t.match(single, { status: 200, json: { revoked: 1 } });
-    t.match(await send(bob.secret, 'POST', REVOKE, { user: 'bob' }), { json: { revoked: 1 } });
+    matches(t, single, { status: 200, json: { revoked: 1 } });
+    matches(t, await send(bob.secret, 'POST', REVOKE, { user: 'bob' }), { json: { revoked: 1 } });
     t.equal((await send(bob.secret, 'GET', '/api/v1/sessions')).status, 401);
     t.same(await idsFor(ann.secret), [[ann.session.id, true]]);
   },

@@ -12,6 +12,7 @@ import { publicKeyOf } from '../../../../src/command-line/signing-key.js';
 import { HostLookup } from '../../../../src/effects/host-lookup.js';
 import { type Clock, systemClock } from '../../../../src/runtime/time/clock.js';
 import { pointerProblems } from '../../../../src/server/portal/fleet-check.js';
+import { matches, rejectsWith } from '../../../fixtures/match.js';
 import { runInProcess } from '../../../fixtures/programs/run-in-process.js';
 import { POINTER_KEYS, pointerJws, ReleaseRegistry } from '../../../fixtures/release-registry.js';
 
@@ -38,13 +39,16 @@ t.test('keygen and sign-pointer produce a pointer that verifies', async (t) => {
   const file = join(directory, 'stable.jws');
   const key = (await halo('keygen', keyFile)).out.trim();
   t.equal(statSync(keyFile).mode & 0o777, 0o600);
-  t.match(await halo('keygen', keyFile), { out: `${key}\n`, err: /already exists/ });
+  matches(t, await halo('keygen', keyFile), { out: `${key}\n`, err: /already exists/ });
   const sign = (...more: string[]) => halo('sign-pointer', '2.0', 'new', '--key', keyFile, ...more);
   const trust = { channel: 'stable', keys: [key] };
-  t.match(await sign('--previous', 'b2xk===7d', '--output', file), { exitCode: 0, out: /^Wrote/ });
+  matches(t, await sign('--previous', 'b2xk===7d', '--output', file), {
+    exitCode: 0,
+    out: /^Wrote/,
+  });
   const { pointer } = await verifyPointer(readFileSync(file, 'utf8').trim(), trust);
   const afterDays = (days: number): number => (pointer.sequence + days * 86_400) * 1000;
-  t.match(pointer, { version: '2.0', digest: 'new', expiresAtMs: afterDays(30) });
+  matches(t, pointer, { version: '2.0', digest: 'new', expiresAtMs: afterDays(30) });
   t.same(pointer.previous, [{ digest: 'b2xk==', untilMs: afterDays(7) }]);
   const { out } = await sign('--channel', 'beta', '--sequence', '20261226001');
   const beta = await verifyPointer(out.trim(), { ...trust, channel: 'beta' });
@@ -59,9 +63,12 @@ t.test('keygen and sign-pointer produce a pointer that verifies', async (t) => {
     [['--output', keyFile], /must not be the key file/],
     [many.flat(), /exceeds 16384 bytes/],
   ] as const) {
-    t.match(await sign(...args), { exitCode: 2, err });
+    matches(t, await sign(...args), { exitCode: 2, err });
   }
-  t.match(await halo('sign-pointer', '2.0', 'new', '--key', file), { exitCode: 2, err: /Ed25519/ });
+  matches(t, await halo('sign-pointer', '2.0', 'new', '--key', file), {
+    exitCode: 2,
+    err: /Ed25519/,
+  });
 });
 
 t.test('only a signed JWS of the pointer type with valid claims verifies', async (t) => {
@@ -79,7 +86,7 @@ t.test('only a signed JWS of the pointer type with valid claims verifies', async
     [await pointerJws(5, { sequence: '6' }), 'malformed', /claim sequence/],
     [await pointerJws(5, { previous: [{ digest: 'a' }] }), 'malformed', /previous.0.until/],
   ] as const) {
-    await t.rejects(verifyPointer(jws, TRUST), { code, message });
+    await rejectsWith(t, verifyPointer(jws, TRUST), { code, message });
   }
 });
 
@@ -92,7 +99,7 @@ t.test('a download accepts a BOM, UTF-16 and CRLF, and at most 16 KB', async (t)
   registry.serves = jws.padEnd(16 * 1024);
   t.equal(await download().text, jws);
   registry.serves = (response) => void response.write(jws.padEnd(16 * 1024 + 1));
-  await t.rejects(download().text, { code: 'too_large' });
+  await rejectsWith(t, download().text, { code: 'too_large' });
 });
 
 t.test(
@@ -100,8 +107,8 @@ t.test(
   async (t) => {
     const before = registry.requests;
     registry.serves = (response) => void response.writeHead(302, { location: '/other' }).end();
-    await t.rejects(download().text, { code: 'unreachable', message: /302, and redirects/ });
-    await t.rejects(download({ allowPrivate: false }).text, { message: /allowPrivate/ });
+    await rejectsWith(t, download().text, { code: 'unreachable', message: /302, and redirects/ });
+    await rejectsWith(t, download({ allowPrivate: false }).text, { message: /allowPrivate/ });
     t.equal(registry.requests, before + 1);
   },
 );
@@ -110,10 +117,10 @@ t.test('the deadline covers the name lookup and the body', async (t) => {
   const late = { code: 'unreachable', message: /within 5 seconds/ };
   const unresolved = download({ hosts: new HostLookup(() => new Promise(() => undefined)) });
   unresolved.expire();
-  await t.rejects(unresolved.text, late);
+  await rejectsWith(t, unresolved.text, late);
   const slow = download();
   registry.serves = (response) => void response.write('eyJ', () => slow.expire());
-  await t.rejects(slow.text, late);
+  await rejectsWith(t, slow.text, late);
 });
 
 t.test('the overview names a pointer’s most urgent problem', async (t) => {

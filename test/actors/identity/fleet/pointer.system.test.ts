@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { runHalo } from '../../../../src/cli/halo/program.js';
 import { runHaloServer } from '../../../../src/cli/halo-server/program.js';
+import { matches } from '../../../fixtures/match.js';
 import { openDatabases } from '../../../fixtures/postgres/database.js';
 import { eventually, HaloServer, newInstallation } from '../../../fixtures/programs/halo-server.js';
 import { runInProcess, urlFileOf } from '../../../fixtures/programs/run-in-process.js';
@@ -74,7 +75,7 @@ t.test('the pointer and its sequence survive an import and failovers', async (t)
     await halo('list'),
     /ann +linux +0\.9\.1 .* compliant\n.*bob .* never +unknown +The device/,
   );
-  t.match(JSON.parse(await halo('list', '--silent', '--json')).items, [{ id: silent.id }]);
+  matches(t, JSON.parse(await halo('list', '--silent', '--json')).items, [{ id: silent.id }]);
   t.equal(await halo('list', '--posture', 'noncompliant'), 'No devices.\n');
   await before.stop();
 
@@ -106,7 +107,11 @@ t.test('the pointer and its sequence survive an import and failovers', async (t)
   registry.serves = jws;
   await eventually(stepDown, WITHIN_MS);
   await pointerIs(two, code);
-  t.match((await get(one, '/fleet')).pointer, { state: 'valid', sequence: 5, digest: 'release-5' });
+  matches(t, (await get(one, '/fleet')).pointer, {
+    state: 'valid',
+    sequence: 5,
+    digest: 'release-5',
+  });
   t.same([(await checkCompliant(one)).status, (await checkCompliant(two)).status], [200, 200]);
 
   registry.serves = await pointerJws(6);

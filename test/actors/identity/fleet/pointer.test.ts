@@ -10,6 +10,7 @@ import { digestOf } from '../../../../src/credentials/secrets.js';
 import { HostLookup } from '../../../../src/effects/host-lookup.js';
 import { silentLog } from '../../../../src/runtime/log/log.js';
 import { fastClock } from '../../../fixtures/fast-clock.js';
+import { matches, rejectsWith } from '../../../fixtures/match.js';
 import { settingsOf } from '../../../fixtures/policy-settings.js';
 import { eventually } from '../../../fixtures/programs/halo-server.js';
 import {
@@ -80,7 +81,7 @@ onEachBackend('bad pointers are rejected, also after a failover', WANTED, async 
   for (const [code, jws] of [...bad, ...bad.slice(-1)]) t.equal(await next.fetch(jws), code);
   const tooLong = pointerJws(6, { exp: NOW_SECONDS + 91 * DAY_SECONDS });
   t.equal(await next.fetch(tooLong), 'lifetime_exceeded');
-  await t.rejects(old.fetch(pointerJws(9)), { code: 'fenced' });
+  await rejectsWith(t, old.fetch(pointerJws(9)), { code: 'fenced' });
   t.equal(await postureOn(two), 'compliant current');
   t.equal(await next.fetch(pointerJws(5, { iat: 1 })), 5, 'the same pointer clears the error');
   const rejected = bad.map(([code]) => `rejected ${code}`);
@@ -104,7 +105,7 @@ onEachBackend('a pointer outlasts an outage until it expires', WANTED, async (on
   const { fetch } = await lead(one);
   t.equal(await fetch(outage), 'unreachable');
   t.same(await both(), ['unknown unknown', 'unknown unknown']);
-  t.match(await two.ask(fleet).summary(), { pointer: { state: 'missing', channel: 'stable' } });
+  matches(t, await two.ask(fleet).summary(), { pointer: { state: 'missing', channel: 'stable' } });
   const previous = [{ digest: 'release-4', until: NOW_SECONDS + DAY_SECONDS }];
   await fetch(pointerJws(5, { previous }));
   await fetch(outage);
@@ -113,7 +114,7 @@ onEachBackend('a pointer outlasts an outage until it expires', WANTED, async (on
   t.same(await both(), ['compliant current', 'noncompliant outdated']);
   await one.pass(9 * DAY_MS);
   t.same(await both(), ['unknown unknown', 'unknown unknown']);
-  t.match(await two.ask(fleet).pointer(), { state: 'expired', error: { code: 'unreachable' } });
+  matches(t, await two.ask(fleet).pointer(), { state: 'expired', error: { code: 'unreachable' } });
   const replayed = pointerJws(4, { exp: NOW_SECONDS + 20 * DAY_SECONDS });
   t.equal(await fetch(replayed), 'sequence_lower', 'the sequence outlasts the pointer');
   t.same(await audited(one), ['accepted 5', 'rejected sequence_lower']);
@@ -144,7 +145,7 @@ onEachBackend('each channel keeps its own sequence', WANTED, async (one, _two, t
   await (await lead(one)).fetch(pointerJws(5));
   const policy = registry.policy([first], 'beta');
   const beta = await one.another(policy);
-  t.match(await beta.ask(fleet).pointer(), { state: 'missing' });
+  matches(t, await beta.ask(fleet).pointer(), { state: 'missing' });
   t.equal(await (await lead(beta, policy)).fetch(pointerJws(1, { channel: 'beta' })), 1);
 
   const { fetch, poller, clock, stop } = await lead(one);

@@ -13,6 +13,7 @@ import { AcceptedSettings } from '../../../../src/writes/accepted-settings.js';
 import { adminParty } from '../../../../src/writes/audit-event-kinds.js';
 import { BAD, GOOD, HINT, POSTURE_YAML } from '../../../fixtures/fleet.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { matches, rejectsWith } from '../../../fixtures/match.js';
 import { type BackendReplica, onEachBackend } from '../../../fixtures/replicas/each-backend.js';
 
 keepAlive(root);
@@ -64,15 +65,17 @@ onEachBackend(
   async (one, two, t) => {
     const device = await enroll(one);
     t.equal(await postureAt(two, device), 'unknown report_missing');
-    await t.rejects(two.ask(fleet).authenticate(device.digest), { code: 'posture_unknown' });
-    t.match(await report(one, device, BAD), {
+    await rejectsWith(t, two.ask(fleet).authenticate(device.digest), { code: 'posture_unknown' });
+    matches(t, await report(one, device, BAD), {
       posture: 'noncompliant',
       reasons: [{ fact: 'diskEncrypted', hint: HINT }],
     });
-    await t.rejects(two.ask(fleet).authenticate(device.digest), { code: 'posture_noncompliant' });
+    await rejectsWith(t, two.ask(fleet).authenticate(device.digest), {
+      code: 'posture_noncompliant',
+    });
     await report(one, device, GOOD, { atMs: Date.UTC(2999, 0) });
     t.ok(isCacheable(await two.ask(fleet).authenticate(device.digest)));
-    t.match(await report(one, device, BAD, { kind: 'other' }), { posture: 'compliant' });
+    matches(t, await report(one, device, BAD, { kind: 'other' }), { posture: 'compliant' });
     t.equal(await postureAt(await one.another({}), device), 'unknown no_policy');
     await one.pass(29 * MINUTE_MS);
     const nearEnd = await two
@@ -98,21 +101,21 @@ onEachBackend(
   WANTED,
   async (one, two, t) => {
     const annPosture = () => two.ask(fleet).userPosture('ann');
-    t.match(await annPosture(), { posture: 'unknown', reasons: [{ code: 'no_devices' }] });
+    matches(t, await annPosture(), { posture: 'unknown', reasons: [{ code: 'no_devices' }] });
     const good = await enroll(one);
     const silent = await enroll(one);
     const bad = await enroll(one);
     await report(one, good, GOOD);
     await report(one, bad, BAD);
-    t.match(await annPosture(), { posture: 'noncompliant', device: bad.id });
+    matches(t, await annPosture(), { posture: 'noncompliant', device: bad.id });
     await one.ask(devices).revoke({ id: bad.id, reason: 'lost', by });
-    t.match(await annPosture(), { posture: 'unknown', device: silent.id });
+    matches(t, await annPosture(), { posture: 'unknown', device: silent.id });
     await one.ask(devices).revoke({ id: silent.id, reason: 'lost', by });
     t.equal(await postureAt(two, silent), 'noncompliant revoked report_missing');
-    t.match(await annPosture(), { posture: 'compliant' });
+    matches(t, await annPosture(), { posture: 'compliant' });
     await one.ask(killList).kill({ kind: 'user', id: 'ann', reason: 'incident', by });
     t.equal(await postureAt(two, good), 'noncompliant killed');
-    await t.rejects(two.ask(fleet).authenticate(good.digest), { code: 'device_killed' });
+    await rejectsWith(t, two.ask(fleet).authenticate(good.digest), { code: 'device_killed' });
     await one.ask(killList).lift({ kind: 'user', id: 'ann', by });
     t.equal(await postureAt(two, good), 'compliant');
     await one.ask(directory).deprovision({ user: 'ann', reason: 'left', by });
@@ -159,7 +162,7 @@ onEachBackend(
       'noncompliant release_outdated',
       'unknown release_unknown',
     ]);
-    t.match(await two.ask(fleet).devicePosture(previous), {
+    matches(t, await two.ask(fleet).devicePosture(previous), {
       release: 'current',
       validUntilMs: untilMs,
     });
@@ -183,7 +186,7 @@ onEachBackend(
     await report(one, good, { ...GOOD, halodVersion: '1.2.0' });
     await report(one, bad, BAD);
     await one.ask(devices).revoke({ id: gone.id, reason: 'lost', by });
-    t.match(await two.ask(fleet).summary(), {
+    matches(t, await two.ask(fleet).summary(), {
       configured: true,
       devices: 3,
       silent: 1,
@@ -225,7 +228,12 @@ onEachBackend(
     );
     const results = await Promise.all(kinds);
     t.same(results.sort(), [...Array(5).fill('report_kinds_exceeded'), ...Array(7).fill('stored')]);
-    t.match(await report(two, good, BAD), { posture: 'noncompliant' }, 'a known kind is accepted');
+    matches(
+      t,
+      await report(two, good, BAD),
+      { posture: 'noncompliant' },
+      'a known kind is accepted',
+    );
   },
 );
 
@@ -237,8 +245,8 @@ onEachBackend(
   { actors: ['devices', 'directory', 'kill-list', awaitingPolicy] },
   async (one, _two, t) => {
     const device = await enroll(one);
-    await t.rejects(one.ask(fleet).authenticate(device.digest), { code: 'stale' });
-    await t.rejects(one.ask(fleet).devicePosture({ id: device.id }), { code: 'stale' });
-    await t.rejects(one.ask(fleet).userPosture('ann'), { code: 'stale' });
+    await rejectsWith(t, one.ask(fleet).authenticate(device.digest), { code: 'stale' });
+    await rejectsWith(t, one.ask(fleet).devicePosture({ id: device.id }), { code: 'stale' });
+    await rejectsWith(t, one.ask(fleet).userPosture('ann'), { code: 'stale' });
   },
 );

@@ -15,6 +15,7 @@ import {
   sendReport,
 } from '../../../fixtures/fleet.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { matches } from '../../../fixtures/match.js';
 import {
   ADMIN_TOKEN,
   type CallOptions,
@@ -79,7 +80,7 @@ t.test('a cached authentication ends with a failing report, a kill or a revocati
     token: credential,
   });
   t.equal(headers.get('x-halo-device'), id);
-  t.match((await sendReport(server, credential, BAD)).json, { reasons: [{ hint: HINT }] });
+  matches(t, (await sendReport(server, credential, BAD)).json, { reasons: [{ hint: HINT }] });
   t.equal(await enforced(server, credential), '403 posture_noncompliant');
   t.equal((await get('/auth/device', { token: credential })).status, 200);
   await sendReport(server, credential, GOOD);
@@ -111,7 +112,7 @@ t.test('reports are limited and masked', async (t) => {
     nul: '\0',
   });
   const { json, text } = await get(`/fleet/reports?reporter=${id}`);
-  t.match(json.items, [{ reporter: `device:${id}`, data: { password: '[masked]', nul: '\0' } }]);
+  matches(t, json.items, [{ reporter: `device:${id}`, data: { password: '[masked]', nul: '\0' } }]);
   t.notMatch(text, credential);
   const burst = await Promise.all(
     Array.from({ length: 9 }, () => sendReport(server, credential, {}, { kind: 'burst' })),
@@ -153,7 +154,9 @@ t.test('owners and devices see only their own posture', async (t) => {
   await sendReport(server, own.credential, BAD);
   const eve = await signIn('eve');
   for (const caller of [eve, { token: own.credential }]) {
-    t.match((await get(`/devices/${own.id}/posture`, caller)).json, { reasons: [{ hint: HINT }] });
+    matches(t, (await get(`/devices/${own.id}/posture`, caller)).json, {
+      reasons: [{ hint: HINT }],
+    });
     t.equal((await get(`/devices/${other.id}/posture`, caller)).status, 404);
   }
   const { items } = (await get('/me/posture', eve)).json;
@@ -162,7 +165,7 @@ t.test('owners and devices see only their own posture', async (t) => {
     [own.id],
   );
   t.equal((await get('/fleet/devices', eve)).status, 403);
-  t.match((await get('/users/EVE/posture', gateway)).json, {
+  matches(t, (await get('/users/EVE/posture', gateway)).json, {
     posture: 'noncompliant',
     device: own.id,
   });
@@ -242,5 +245,5 @@ t.test('halo check evaluates posture without a server', async (t) => {
     ...offline,
     '--json',
   ]);
-  t.match(ran.out, '"decision":"allow"', ran.err);
+  matches(t, ran.out, '"decision":"allow"', ran.err);
 });

@@ -15,6 +15,7 @@ import {
 } from '../../../fixtures/fleet.js';
 import { TcpProxy } from '../../../fixtures/http/tcp-proxy.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { matches } from '../../../fixtures/match.js';
 import { openDatabases } from '../../../fixtures/postgres/database.js';
 import {
   afterOutage,
@@ -74,7 +75,7 @@ t.test('an import keeps reports with their receipt times', async (t) => {
     start(['--database-url-file', file('proxied', proxy.urlOf(database.url))]),
   ]);
   const { json } = await one.admin('GET', '/api/v1/fleet/reports');
-  t.match(json.items, [{ receivedAt, data: GOOD }]);
+  matches(t, json.items, [{ receivedAt, data: GOOD }]);
   t.equal(await enforced(two, device.credential), 'admitted');
 });
 
@@ -107,8 +108,8 @@ t.test('a storage outage never yields compliant', async (t) => {
     two.call('GET', path, { token }),
   ]);
   t.same([status, own.status], [503, 503]);
-  t.match(deviceResponse.json, unknown);
-  t.match(userResponse.json, unknown);
+  matches(t, deviceResponse.json, unknown);
+  matches(t, userResponse.json, unknown);
   proxy.heal();
   const recovered = await afterOutage(() =>
     two.call('GET', '/api/v1/auth/compliant-device', { token }),

@@ -10,6 +10,7 @@ import { readSettings } from '../../../../src/policy/files/settings-file.js';
 import type { PolicyIssue } from '../../../../src/policy/validation/issue.js';
 import { POSTURE_YAML } from '../../../fixtures/fleet.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { matches } from '../../../fixtures/match.js';
 import { settingsOf } from '../../../fixtures/policy-settings.js';
 import { runInProcess } from '../../../fixtures/programs/run-in-process.js';
 
@@ -56,7 +57,7 @@ t.test('each operator passes, fails, or finds the fact mistyped', async (t) => {
     t.equal(resultOf(text, { f: '[masked]' }), 'fact_masked');
   }
   const inherited = [{ fact: 'constructor', op: 'ne', value: 'x' }] as const;
-  t.match(checkRules(inherited, {}, 'linux'), [{ code: 'fact_missing' }]);
+  matches(t, checkRules(inherited, {}, 'linux'), [{ code: 'fact_missing' }]);
 });
 
 t.test('a rule applies only to its platforms, in any letter case', async (t) => {
@@ -95,7 +96,7 @@ t.test('mistakes are reported with their line', async (t) => {
     [release(`url: https://example.com/a\n  keys: [${'A'.repeat(43)}]`), /^error 4: .*Ed25519/],
     [release('url: https://example.com/a\n  keys: []'), /^error 4: .*1 to 16 keys/],
   ];
-  for (const [text, expected] of cases) t.match(issuesOf(text), expected, text.slice(0, 70));
+  for (const [text, expected] of cases) matches(t, issuesOf(text), expected, text.slice(0, 70));
 });
 
 t.test('halo policy check reads a file in UTF-16 with a BOM and CRLF', async (t) => {
@@ -105,7 +106,7 @@ t.test('halo policy check reads a file in UTF-16 with a BOM and CRLF', async (t)
     writeFileSync(join(directory, 'posture.yaml'), saved);
     return runInProcess(runHalo, ['policy', 'check', directory]);
   };
-  t.match(await check(POSTURE_YAML), { exitCode: 0 });
+  matches(t, await check(POSTURE_YAML), { exitCode: 0 });
   const { exitCode, out, err } = await check(POSTURE_YAML.replace('op: eq', 'op: is'));
   t.equal(exitCode, 1);
   t.match(out + err, /posture\.yaml:3:\d+/);

@@ -3,6 +3,7 @@ import t from 'tap';
 import { requestsFile } from '../../../../src/actors/identity/requests/settings.js';
 import { readSettings } from '../../../../src/policy/files/settings-file.js';
 import type { PolicyIssue } from '../../../../src/policy/validation/issue.js';
+import { matches } from '../../../fixtures/match.js';
 
 const HOOK = 'requests: []\nwebhook: ';
 const FAULTS: ReadonlyArray<readonly [text: string, place: string, message: RegExp]> = [
@@ -24,7 +25,7 @@ t.test('an error in requests.yaml has its line and column', (t) => {
     readSettings([{ name: 'requests.yaml', text }], [requestsFile], issues);
     const [issue] = issues;
     t.equal(`${issue?.line}:${issue?.column}`, place, text);
-    t.match(issue?.message, message);
+    matches(t, issue?.message, message);
   }
   t.end();
 });

@@ -20,6 +20,7 @@ import { adminParty, userParty } from '../../../../src/writes/audit-event-kinds.
 import type { EvidenceRecorder } from '../../../../src/writes/audit-recorder.js';
 import type { StreamEnvironment } from '../../../../src/writes/stream.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { matches } from '../../../fixtures/match.js';
 import { codeOf } from '../../../fixtures/replicas/device-replica.js';
 import { type BackendReplica, onEachBackend } from '../../../fixtures/replicas/each-backend.js';
 import { openPage, signIn } from '../fixtures/signed-in.js';
@@ -69,7 +70,7 @@ onEachBackend('a role is granted temporarily, on every replica', WANTED, async (
   const { id } = await createRequest(one);
   t.same(await rolesAndCacheability(two, secret), ['', true]);
   const approved = await two.ask(requests).approve({ id, ...by('bob') });
-  t.match(approved, { isDone: true, request: { status: 'approved', decision: { by: 'bob' } } });
+  matches(t, approved, { isDone: true, request: { status: 'approved', decision: { by: 'bob' } } });
   for (const replica of [one, two])
     t.same(await rolesAndCacheability(replica, secret), ['approver', true]);
   await one.pass(HOUR_MS - MINUTE_MS / 2);
@@ -80,7 +81,7 @@ onEachBackend('a role is granted temporarily, on every replica', WANTED, async (
   );
   await one.pass(MINUTE_MS / 2);
   for (const replica of [one, two]) t.same(await rolesAndCacheability(replica, secret), ['', true]);
-  t.match(await one.ask(requests).get({ id }), { status: 'ended' });
+  matches(t, await one.ask(requests).get({ id }), { status: 'ended' });
 });
 
 onEachBackend(
@@ -96,19 +97,19 @@ onEachBackend(
     t.equal(await devicesFor(), 403);
     const body = { kind: 'role', item: 'approver', reason: 'on call' };
     const result = await sendTwo(ann, 'POST', '/api/v1/requests', body);
-    t.match(result, { status: 201, json: { status: 'pending', user: 'ann', seconds: 3600 } });
+    matches(t, result, { status: 201, json: { status: 'pending', user: 'ann', seconds: 3600 } });
     const path = `/api/v1/requests/${result.json.id}`;
     const again = await sendOne(ann, 'POST', '/api/v1/requests', body);
-    t.match(again, { status: 409, json: { code: 'request_pending', id: result.json.id } });
-    t.match(await sendOne(ann, 'POST', `${path}/approve`, body), { status: 403 });
+    matches(t, again, { status: 409, json: { code: 'request_pending', id: result.json.id } });
+    matches(t, await sendOne(ann, 'POST', `${path}/approve`, body), { status: 403 });
     t.equal((await sendOne(bob, 'POST', `${path}/approve`, { reason: 'yes' })).status, 200);
     t.equal(await devicesFor(), 200, 'without another sign-in');
     t.equal((await sendOne(ann, 'POST', `${path}/end`, { reason: 'done' })).status, 200);
     t.equal(await devicesFor(), 403);
     const late = await sendOne(bob, 'POST', `${path}/end`, { reason: 'done' });
     const decision = { status: 'ended', by: 'bob' };
-    t.match(late, { status: 409, json: { code: 'not_in_force', decision } });
-    t.match(await sendOne(bob, 'POST', `${path}/deny`, { reason: 'no' }), {
+    matches(t, late, { status: 409, json: { code: 'not_in_force', decision } });
+    matches(t, await sendOne(bob, 'POST', `${path}/deny`, { reason: 'no' }), {
       status: 409,
       json: { code: 'already_decided', decision },
     });
@@ -133,8 +134,8 @@ onEachBackend(
     t.equal(await codeOf(approve({ id, ...by('ann', 'admin') })), 'request_own');
     t.equal(await codeOf(deny({ id, ...by('ann', 'admin') })), 'request_own');
     t.equal(await codeOf(approve({ id, ...by('bob') })), 'role_not_held');
-    t.match(await end({ id, ...by('bob') }), { isDone: false, request: { status: 'pending' } });
-    t.match(await approve({ id, ...by('root', 'admin') }), { isDone: true });
+    matches(t, await end({ id, ...by('bob') }), { isDone: false, request: { status: 'pending' } });
+    matches(t, await approve({ id, ...by('root', 'admin') }), { isDone: true });
 
     const token = adminParty('Root');
     const forEve = await createRequest(one, { user: 'eve', by: token });
@@ -144,13 +145,15 @@ onEachBackend(
     t.equal(await codeOf(approve({ ...asEve, ...by('root') })), 'request_own', 'signed in');
     const mistaken = await createRequest(one, { user: 'dan', by: token });
     const withdrawal = { id: mistaken.id, by: token, reason: 'not him' };
-    t.match(
+    matches(
+      t,
       await end(withdrawal),
       { isDone: true, request: { status: 'ended' } },
       'the requester may withdraw',
     );
-    t.match(await deny({ ...asEve, ...by('bob') }), { request: { status: 'denied' } });
-    t.match(
+    matches(t, await deny({ ...asEve, ...by('bob') }), { request: { status: 'denied' } });
+    matches(
+      t,
       await createRequest(two, { user: 'eve' }),
       { status: 'pending' },
       'a new request is allowed',
@@ -168,7 +171,7 @@ onEachBackend(
     t.equal(await requestAccess({ kind: 'Role' }), 'request_not_listed');
     t.equal(await requestAccess({ seconds: 3601 }), 'request_too_long');
     const payments = { kind: 'repository', item: 'payments' };
-    t.match(await createRequest(one, payments), { seconds: 60 }, 'the default is capped');
+    matches(t, await createRequest(one, payments), { seconds: 60 }, 'the default is capped');
     const { id } = await createRequest(one, { item: 'admin', seconds: 7200 });
     const shorter = { 'requests.yaml': 'requests: [{kind: role, item: admin}]' };
     const changed = await one.another(shorter);
@@ -176,7 +179,7 @@ onEachBackend(
     t.equal(await codeOf(changed.ask(requests).approve(approve)), 'request_too_long');
     const without = await one.another({});
     t.equal(await codeOf(without.ask(requests).approve(approve)), 'request_not_listed');
-    t.match(await one.ask(requests).approve(approve), { isDone: true });
+    matches(t, await one.ask(requests).approve(approve), { isDone: true });
   },
 );
 
@@ -194,14 +197,14 @@ onEachBackend(
     t.equal(await codeOf(createRequest(one, { user: 'eve' })), 'user_inactive');
     await two.ask(directory).reinstate(left);
     for (const one of [out, given]) {
-      t.match(await two.ask(requests).get({ id: one.id }), { status: 'ended' });
+      matches(t, await two.ask(requests).get({ id: one.id }), { status: 'ended' });
     }
     await one.pass(7 * DAY_MS - MINUTE_MS);
-    t.match(await two.ask(requests).get({ id }), { status: 'pending' });
+    matches(t, await two.ask(requests).get({ id }), { status: 'pending' });
     await one.pass(MINUTE_MS);
-    t.match(await two.ask(requests).get({ id }), { status: 'expired' });
+    matches(t, await two.ask(requests).get({ id }), { status: 'expired' });
     const late = await two.ask(requests).approve({ id, ...by('bob') });
-    t.match(late, { isDone: false, request: { status: 'expired' } });
+    matches(t, late, { isDone: false, request: { status: 'expired' } });
   },
 );
 
@@ -214,10 +217,10 @@ onEachBackend(
     const require = (isRequired: boolean): Promise<unknown> =>
       two.ask(directory).require({ isRequired, by: adminParty('root') });
     await require(true);
-    t.match(await one.ask(requests).get({ id }), { status: 'ended' });
+    matches(t, await one.ask(requests).get({ id }), { status: 'ended' });
     t.equal(await one.ask(requests).endOver(undefined), 0);
     await require(false);
-    t.match(await one.ask(requests).get({ id }), { status: 'approved' });
+    matches(t, await one.ask(requests).get({ id }), { status: 'approved' });
   },
 );
 
@@ -236,7 +239,7 @@ onEachBackend('long-finished requests are no longer replayed', WANTED, async (on
   await createRequest(one, { item: 'admin' });
   t.equal(await records(), 2, 'the new request reuses the slot');
   t.equal(await codeOf(one.ask(requests).get({ id: first.id })), 'request_unknown');
-  t.match(await one.ask(requests).get({ id: kept.id }), { status: 'expired' });
+  matches(t, await one.ask(requests).get({ id: kept.id }), { status: 'expired' });
   const fresh = await one.another();
   const page = { limit: 9, after: '' };
   t.same(await fresh.ask(requests).list(page), await one.ask(requests).list(page));
@@ -259,10 +262,10 @@ onEachBackend('an invalid request is rejected with its field', WANTED, async (on
   for (const [pointer, body] of bad) {
     const response = await send(secret, 'POST', '/api/v1/requests', body);
     const errors = [{ pointer, detail: /^(is missing; )?must be / }];
-    t.match(response, { status: 422, json: { errors } }, JSON.stringify(body));
+    matches(t, response, { status: 422, json: { errors } }, JSON.stringify(body));
   }
   t.equal((await send(secret, 'GET', '/api/v1/requests?status=open')).status, 422);
-  t.match(await send(secret, 'GET', '/api/v1/requests/req_1'), { status: 404 });
+  matches(t, await send(secret, 'GET', '/api/v1/requests/req_1'), { status: 404 });
   t.same((await send(secret, 'GET', '/api/v1/requests')).json.items, []);
   t.equal((await send(secret, 'POST', '/api/v1/requests', { ...good, user: 'ANN' })).status, 201);
 });
@@ -289,8 +292,8 @@ onEachBackend(
     const approve = (): Promise<unknown> => one.ask(requests).approve({ id, ...by('bob') });
     t.equal(await codeOf(approve()), 'internal_error');
     for (const { ask } of [one, two])
-      t.match(await ask(requests).get({ id }), { status: 'pending' });
+      matches(t, await ask(requests).get({ id }), { status: 'pending' });
     BROKEN.isBroken = false;
-    t.match(await approve(), { isDone: true });
+    matches(t, await approve(), { isDone: true });
   },
 );

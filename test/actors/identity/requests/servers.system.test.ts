@@ -6,6 +6,7 @@ import t from 'tap';
 import { checkSession, seedSessions } from '../../../../load/data/sessions.js';
 import { showStatus } from '../../../../src/cli/halo/status.js';
 import type { Api } from '../../../../src/command-line/api.js';
+import { matches } from '../../../fixtures/match.js';
 import { type HaloCluster, startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
 import {
   eventually,
@@ -67,7 +68,7 @@ t.test('of concurrent duplicate requests or decisions, one succeeds', async (t) 
     const [created, duplicate] = attempts.sort((first, second) => first.status - second.status);
     t.equal(created?.status, 201);
     const { id } = created?.json ?? {};
-    t.match(duplicate, { status: 409, json: { code: 'request_pending', id } });
+    matches(t, duplicate, { status: 409, json: { code: 'request_pending', id } });
     const words = Array.from({ length: 20 }, (_, at) => (at % 2 === 0 ? 'approve' : 'deny'));
     const responses = await Promise.all(
       words.map((word, at) => decide(at % 4 < 2 ? one : two, id, word)),
@@ -77,12 +78,15 @@ t.test('of concurrent duplicate requests or decisions, one succeeds', async (t) 
     const { status } = done[0]?.json ?? {};
     for (const { json, status: code } of responses) {
       if (code !== 200)
-        t.match(json, { code: 'already_decided', decision: { status, by: 'boss' } });
+        matches(t, json, { code: 'already_decided', decision: { status, by: 'boss' } });
     }
     await eventually(() => eventsOf(receiver.accepted, id).length === 1, SOON_MS);
     const { headers, body } = receiver.accepted.at(-1) ?? { headers: {}, body: '' };
     t.equal(headers['x-halo-event-id'], `${id}.${status}`);
-    t.match(JSON.parse(body), { event: `access-request.${status}`, request: { id, item, status } });
+    matches(t, JSON.parse(body), {
+      event: `access-request.${status}`,
+      request: { id, item, status },
+    });
     const signed = `${String(headers['x-halo-timestamp'])}.${body}`;
     const signature = createHmac('sha256', SECRET).update(signed).digest('hex');
     t.equal(headers['x-halo-signature'], `v1=${signature}`);
@@ -94,7 +98,7 @@ t.test('a device requests access for its user, and sees no other requests', asyn
   const { id: device, credential: token } = await one.enroll('carl');
   const body = { kind: 'repository', item: 'payments', reason: 'a nightly build' };
   const created = await two.call('POST', '/api/v1/requests', { token, body });
-  t.match(created, { status: 201, json: { user: 'carl', askedBy: device, status: 'pending' } });
+  matches(t, created, { status: 201, json: { user: 'carl', askedBy: device, status: 'pending' } });
   const forEve = await two.call('POST', '/api/v1/requests', {
     token,
     body: { ...body, user: 'eve' },
@@ -108,7 +112,7 @@ t.test('a device requests access for its user, and sees no other requests', asyn
     401,
   );
   const back = await one.call('POST', `${path}/end`, { token, body: { reason: 'not needed' } });
-  t.match(back, { status: 200, json: { status: 'ended', endedBy: device } });
+  matches(t, back, { status: 200, json: { status: 'ended', endedBy: device } });
   t.equal(
     (await one.admin('POST', '/api/v1/requests', body)).status,
     422,
@@ -162,8 +166,8 @@ t.test('an ended event names another grant that continues the access', async (t)
     await eventually(() => find() !== undefined, SOON_MS);
     return JSON.parse(find()?.body ?? '');
   };
-  t.match(await end(ids[0]), { accessContinues: true, continuedBy: ids[1] });
-  t.match(await end(ids[1]), { accessContinues: false, continuedBy: undefined });
+  matches(t, await end(ids[0]), { accessContinues: true, continuedBy: ids[1] });
+  matches(t, await end(ids[1]), { accessContinues: false, continuedBy: undefined });
 });
 
 t.test('every replica reports a failing webhook, and its recovery', async (t) => {

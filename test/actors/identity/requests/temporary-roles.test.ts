@@ -6,6 +6,7 @@ import { gateways } from '../../../../src/actors/control/gateways/contract.js';
 import { devices } from '../../../../src/actors/identity/devices/contract.js';
 import { digestOf } from '../../../../src/credentials/secrets.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { matches } from '../../../fixtures/match.js';
 import { eventually } from '../../../fixtures/programs/halo-server.js';
 import { type BackendReplica, onEachBackend } from '../../../fixtures/replicas/each-backend.js';
 import {
@@ -144,7 +145,7 @@ onEachBackend('deprovisioning voids unused tokens, lists the rest', WANTED, asyn
     t.equal(await useGateway(restarted, token), 'token_unknown');
   const voided = async () => (await one.recorded()).filter(({ kind }) => kind === 'gateway.voided');
   await eventually(async () => (await voided()).length >= 2, SOON_MS);
-  t.match(await voided(), [{ data: { createdBy: 'chief' } }, { data: { createdBy: 'chief' } }]);
+  matches(t, await voided(), [{ data: { createdBy: 'chief' } }, { data: { createdBy: 'chief' } }]);
   const again = await post('boss', `/gateways/${spare.id}/rotate`, {});
   t.equal(await useGateway(two, again.token), 'ok', 'a rotation gives it a working token');
 });
@@ -160,6 +161,6 @@ onEachBackend(
     );
     await post('boss', `/devices/${device.id}/rotate`, {});
     t.same(await two.ask(devices).createdBy('chief'), []);
-    t.match(await two.ask(devices).createdBy('boss'), [{ id: device.id }]);
+    matches(t, await two.ask(devices).createdBy('boss'), [{ id: device.id }]);
   },
 );

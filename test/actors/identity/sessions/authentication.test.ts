@@ -12,6 +12,7 @@ import {
   startFront,
   until,
 } from '../../../fixtures/http/http-front.js';
+import { matches } from '../../../fixtures/match.js';
 import { ScriptedSessions } from '../../../fixtures/mocks/sessions.js';
 
 const PATH = '/api/v1/auth/session';
@@ -47,7 +48,7 @@ t.test('a signed-in user authenticates with any method and subpath', async (t) =
       const response = await call(front.url, method, path, { headers: { cookie } });
       t.equal(response.status, 200, `${method} ${path}`);
       t.same(response.json, { session: person });
-      t.match(response.headers, {
+      matches(t, response.headers, {
         'x-halo-user': 'ann',
         'x-halo-groups': 'staff,ops',
         'x-halo-roles': 'viewer',
@@ -58,7 +59,7 @@ t.test('a signed-in user authenticates with any method and subpath', async (t) =
     }
   }
   const head = await call(front.url, 'HEAD', PATH, { headers: { cookie } });
-  t.match(head, { status: 200, headers: { 'x-halo-groups': 'staff,ops' }, text: '' });
+  matches(t, head, { status: 200, headers: { 'x-halo-groups': 'staff,ops' }, text: '' });
 });
 
 t.test('names are percent-encoded, including a comma in a group', async (t) => {
@@ -82,7 +83,7 @@ t.test('a user in very many groups is authenticated with all of them', async (t)
     const request = `${method} ${PATH} HTTP/1.1\r\nHost: a\r\nCookie: ${headers.cookie}\r\n\r\n`;
     const { text } = await rawRequest(front.port, request, (all) => all.includes('\r\n\r\n'));
     t.match(text, /^HTTP\/1\.1 200 OK\r\n/, method);
-    t.match(text, `x-halo-groups: ${groups.join(',')}\r\n`);
+    matches(t, text, `x-halo-groups: ${groups.join(',')}\r\n`);
   }
 });
 
@@ -103,7 +104,7 @@ t.test('without a session cookie, a request fails without an actor call', async 
   for (const cookie of without) {
     const response = await get(cookie);
     const json = { code: 'session_missing', detail: /Sign in at \/auth\/login/ };
-    t.match(response, { status: 401, json }, cookie.slice(0, 30));
+    matches(t, response, { status: 401, json }, cookie.slice(0, 30));
   }
   t.same(sessions.kinds(), []);
 });
@@ -122,12 +123,12 @@ t.test('an unknown, malformed or ended session gets 401 but is not rate limited'
   ];
   for (const value of malformed) {
     const response = await get(`__Host-halo_session=${value}`);
-    t.match(response, { status: 401, json: { code: 'session_over' } });
+    matches(t, response, { status: 401, json: { code: 'session_over' } });
     t.notOk(response.text.includes(value), 'the value is not echoed');
   }
   t.same(sessions.kinds(), [], 'malformed values need no actor call');
   const unknown = await get(`__Host-halo_session=${freshSecret('session')}`);
-  t.match(unknown, { status: 401, json: { code: 'session_over' } });
+  matches(t, unknown, { status: 401, json: { code: 'session_over' } });
   t.equal(unknown.headers['set-cookie'], undefined);
   t.same(front.limiter.calls, []);
 });
@@ -136,9 +137,9 @@ t.test('a killed user gets 403, unless another cookie is valid', async (t) => {
   const { sessions, get } = await open(t);
   const killed = freshSecret('session');
   sessions.reject(killed, 'user_killed');
-  t.match(await get(`halo_session=${killed}`), { status: 403, json: { code: 'user_killed' } });
+  matches(t, await get(`halo_session=${killed}`), { status: 403, json: { code: 'user_killed' } });
   const over = `halo_session=${killed}; halo_session=${freshSecret('session')}`;
-  t.match(await get(over), { status: 403, json: { code: 'user_killed' } });
+  matches(t, await get(over), { status: 403, json: { code: 'user_killed' } });
   t.equal((await get(`halo_session=${killed}; halo_session=${sessions.signIn()}`)).status, 200);
 });
 
@@ -150,7 +151,7 @@ t.test('a storage outage returns 503, never 401, and changes no cookie', async (
     sessions.outage = failure(code, 'connect ECONNREFUSED', 3);
     const cookies = `halo_session=${freshSecret('session')}; halo_session=${secret}`;
     const response = await get(cookies, '?login=redirect', navigating);
-    t.match(response, { status: 503, json: { code }, headers: { 'retry-after': '3' } });
+    matches(t, response, { status: 503, json: { code }, headers: { 'retry-after': '3' } });
     t.equal(response.headers['set-cookie'], undefined);
   }
   sessions.outage = undefined;
@@ -166,9 +167,9 @@ t.test('any valid cookie is accepted, in any Cookie header', async (t) => {
   const bad = `halo_session=${freshSecret('session')}`;
   const access = `__Secure-halo_access=${sessions.signIn({ user: 'bob' }, 'access')}`;
   for (const cookie of [`${bad}; ${good}`, `${good}; ${bad}`, `halo_session=x;${good}`]) {
-    t.match(await get(cookie), { status: 200, json: { session: { user: 'ann' } } });
+    matches(t, await get(cookie), { status: 200, json: { session: { user: 'ann' } } });
   }
-  t.match(await get(`${bad}; ${access}`), { status: 200, json: { session: { user: 'bob' } } });
+  matches(t, await get(`${bad}; ${access}`), { status: 200, json: { session: { user: 'bob' } } });
   for (const cookies of [
     [bad, good],
     [good, bad],
@@ -200,7 +201,7 @@ t.test('after a slow lookup for one cookie, the others are not tried', async (t)
   t.teardown(() => front.close());
   const cookie = [1, 2, 3].map(() => `halo_session=${freshSecret('session')}`).join('; ');
   const response = await call(front.url, 'GET', PATH, { headers: { cookie } });
-  t.match(response, { status: 503, json: { code: 'stale' } });
+  matches(t, response, { status: 503, json: { code: 'stale' } });
   t.same(sessions.kinds(), ['authenticate']);
 });
 
@@ -224,7 +225,7 @@ t.test('a cookie that sibling hosts can set never overrides the __Host- cookie',
   const cookie = `__Secure-halo_access=${planted}; __Host-halo_session=${own}`;
   t.equal((await get(cookie)).headers['x-halo-user'], 'ann');
   const rejected = await get(`halo_session=${plain}`);
-  t.match(rejected.json, { code: 'session_missing' }, 'the plain name is only for HTTP');
+  matches(t, rejected.json, { code: 'session_missing' }, 'the plain name is only for HTTP');
 });
 
 t.test('only members of one of the required groups are allowed', async (t) => {
@@ -309,7 +310,7 @@ t.test('a navigation is redirected to the sign-in with a return URL', async (t) 
       const at = new URL(response.headers['location'] ?? '');
       t.equal(at.origin + at.pathname, 'https://halo.example.com/auth/login');
       t.equal(at.searchParams.get('return'), page);
-      t.match(response.headers, { 'cache-control': 'no-store', 'x-request-id': /./ });
+      matches(t, response.headers, { 'cache-control': 'no-store', 'x-request-id': /./ });
       t.equal(response.headers['set-cookie'], undefined);
     }
   }
@@ -370,7 +371,7 @@ t.test('an allow based on an outdated view returns 503 stale', async (t) => {
     return { answer, freshSinceMs: systemClock.monotonicMs() - 60_000 };
   };
   const response = await get(`halo_session=${secret}`);
-  t.match(response, { status: 503, json: { code: 'stale' } });
+  matches(t, response, { status: 503, json: { code: 'stale' } });
   t.equal(response.headers['x-halo-user'], undefined);
 });
 
@@ -390,7 +391,7 @@ t.test('a mistyped query parameter rejects every request', async (t) => {
     t.equal((await get(cookie, `/page${query}`)).status, 200, `/page${query}`);
     for (const sent of [cookie, '']) {
       const rejected = { status: 400, json: { code: 'auth_query_invalid' } };
-      t.match(await get(sent, query, { accept: 'text/html' }), rejected, query);
+      matches(t, await get(sent, query, { accept: 'text/html' }), rejected, query);
     }
   }
   const mixed = await get('', '?login=redirect&groups=ops', { accept: 'text/html' });

@@ -4,6 +4,7 @@ import { sessions } from '../../../../src/actors/identity/sessions/contract.js';
 import { digestOf } from '../../../../src/credentials/secrets.js';
 import { call } from '../../../fixtures/http/http-client.js';
 import { startFront } from '../../../fixtures/http/http-front.js';
+import { matches, rejectsWith } from '../../../fixtures/match.js';
 import { ScriptedSessions } from '../../../fixtures/mocks/sessions.js';
 import { onEachBackend } from '../../../fixtures/replicas/each-backend.js';
 
@@ -25,8 +26,8 @@ onEachBackend(
     await client.authenticatePoll(polling);
     await client.authenticate(working);
     await one.pass(0.6 * IDLE_MS);
-    await t.rejects(client.authenticatePoll(polling), { code: 'session_over' });
-    t.match(await client.authenticatePoll(working), 'bob');
+    await rejectsWith(t, client.authenticatePoll(polling), { code: 'session_over' });
+    matches(t, await client.authenticatePoll(working), 'bob');
   },
 );
 

@@ -21,6 +21,7 @@ import type { Store } from '../../../../src/storage/store.js';
 import { adminParty } from '../../../../src/writes/audit-event-kinds.js';
 import { testRecorder } from '../../../fixtures/audit/test-recorder.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { matches } from '../../../fixtures/match.js';
 import { settingsOf } from '../../../fixtures/policy-settings.js';
 import { until } from '../../../fixtures/postgres/stores.js';
 import { codeOf, manualClock } from '../../../fixtures/replicas/device-replica.js';
@@ -129,7 +130,7 @@ onEachBackend('sessions are ended one by one, or all of a user', WANTED, async (
   const { id } = second.session;
   const not = one.ask(sessions).revoke({ id, by: adminParty('root'), ofUser: 'bob' });
   t.equal(await codeOf(not), 'session_not_found');
-  t.match(await one.ask(sessions).revoke({ id, by: adminParty('root') }), { revoked: 1 });
+  matches(t, await one.ask(sessions).revoke({ id, by: adminParty('root') }), { revoked: 1 });
   t.equal(
     await codeOf(two.ask(sessions).revoke({ id, by: adminParty('root') })),
     'session_not_found',
@@ -179,7 +180,7 @@ onEachBackend(
     const here = await one.ask(sessions).signIn(attempt(from()));
     const elsewhere = await one.ask(sessions).signIn(attempt(from({ session: 'sid-2' })));
     const bySession = { issuer: ISSUER, session: 'sid-1', issuedAtMs: 0 };
-    t.match(await two.ask(sessions).signOutByProvider(bySession), { revoked: 1 });
+    matches(t, await two.ask(sessions).signOutByProvider(bySession), { revoked: 1 });
     t.equal(await userOrError(one.ask, here.secret), 'session_over');
     t.equal(await userOrError(one.ask, elsewhere.secret), 'ann');
     const late = one.ask(sessions).signIn(attempt(from({ issuedAtMs: 9_000 })));
@@ -189,7 +190,7 @@ onEachBackend(
     const newer = await two
       .ask(sessions)
       .signIn(attempt(from({ session: 's3', issuedAtMs: 2_001 })));
-    t.match(await two.ask(sessions).signOutByProvider(byPerson), { revoked: 1 });
+    matches(t, await two.ask(sessions).signOutByProvider(byPerson), { revoked: 1 });
     t.equal(await userOrError(one.ask, elsewhere.secret), 'session_over');
     t.equal(await userOrError(one.ask, newer.secret), 'ann', 'a newer session stays valid');
     const older = two.ask(sessions).signIn(attempt(from({ session: 's4', issuedAtMs: 2_000 })));

@@ -10,6 +10,7 @@ import {
   ROOT,
   startFront,
 } from '../../../fixtures/http/http-front.js';
+import { matches } from '../../../fixtures/match.js';
 
 async function leader(
   t: Test,
@@ -50,7 +51,7 @@ t.test('leases are listed with their remaining time', async (t) => {
     );
   }
   const { out } = await leader(t, {}, 'list', '--json');
-  t.match(JSON.parse(out), { items: [{ lease: 'audit-export-siem' }, { remainingMs: 12_345 }] });
+  matches(t, JSON.parse(out), { items: [{ lease: 'audit-export-siem' }, { remainingMs: 12_345 }] });
 });
 
 t.test('the terms of a lease are listed, the newest first', async (t) => {

@@ -1,6 +1,7 @@
 /** Leases, their history and step-down requests on real replicas. */
 import { join } from 'node:path';
 import t from 'tap';
+import { matches } from '../../../fixtures/match.js';
 import { eventually, HaloServer, newInstallation } from '../../../fixtures/programs/halo-server.js';
 import {
   awaitLeader,
@@ -17,7 +18,7 @@ t.test('all replicas report the same leases, and a step-down hands one over', as
   for (const server of [leader, other]) {
     const { holder, token } = (await controllerOf(server)) as LeaseView;
     t.same({ holder, token }, { holder: held.holder, token: held.token });
-    t.match(await termsOf(server), [{ token: held.token, holder: held.holder }]);
+    matches(t, await termsOf(server), [{ token: held.token, holder: held.holder }]);
   }
   const result = await other.admin('POST', '/api/v1/leases/controller/step-down');
   t.equal(result.status, 200);
@@ -49,7 +50,7 @@ t.test('all replicas report the same leases, and a step-down hands one over', as
     'the audit record',
   );
   const data = { lease: 'controller', holder: held.holder, term: held.token };
-  t.match(records, [{ data, masked: [] }], 'it names the ended term');
+  matches(t, records, [{ data, masked: [] }], 'it names the ended term');
 });
 
 t.test('a file backend server leads from the start, and again after a step-down', async (t) => {

@@ -3,6 +3,7 @@ import t from 'tap';
 import { type Aging, AgingMap } from '../../../../src/actors/replicas/limiter/aging-map.js';
 import { LocalBudget, TRACKED_MAX } from '../../../../src/actors/replicas/limiter/state.js';
 import { seededRandom } from '../../../../src/runtime/random.js';
+import { matches } from '../../../fixtures/match.js';
 
 const SEED = Number(process.env['SEED'] ?? Math.floor(Math.random() * 1_000_000));
 const LIFE_MS = 100;
@@ -56,7 +57,7 @@ t.test('eviction from a full map stays cheap', (t) => {
   const budget = new LocalBudget();
   const before = process.cpuUsage();
   for (let i = 0; i < TRACKED_MAX * 4; i += 1) budget.fail(`device/${i}`, i / 1_000);
-  t.match(budget, { tracked: TRACKED_MAX, evicted: TRACKED_MAX * 3 });
+  matches(t, budget, { tracked: TRACKED_MAX, evicted: TRACKED_MAX * 3 });
   // Takes about a second, or half a minute if eviction scans deleted entries.
   t.ok(process.cpuUsage(before).user / 1_000 < 15_000);
   t.end();

@@ -16,6 +16,7 @@ import {
   startFront,
   until,
 } from '../../../fixtures/http/http-front.js';
+import { matches } from '../../../fixtures/match.js';
 import { startLimitedFront } from '../fixtures/limited-front.js';
 
 const AUTH = '/api/v1/auth/device';
@@ -51,7 +52,7 @@ for (const failureClass of Object.keys(FAILING)) {
     t.teardown(() => front.close());
     t.same(await fail(front, failureClass, 10), Array(10).fill(401));
     const rejected = await FAILING[failureClass]!(front);
-    t.match(rejected, {
+    matches(t, rejected, {
       status: 429,
       headers: { 'content-type': 'application/problem+json', 'cache-control': 'no-store' },
       json: {
@@ -70,7 +71,7 @@ for (const failureClass of Object.keys(FAILING)) {
       front.server.snapshot().failures.map(({ code, count }) => [code, count]),
     );
     t.equal(failures.get('too_many_failures'), 1);
-    t.match(front.log.lines.at(-1), {
+    matches(t, front.log.lines.at(-1), {
       status: 429,
       code: 'too_many_failures',
       client: '127.0.0.1',
@@ -132,7 +133,7 @@ t.test('every kind of wrong credential counts, each in its class', async (t) => 
   const mistyped = `${CREDENTIAL.slice(0, -1)}${CREDENTIAL.endsWith('0') ? '1' : '0'}`;
   const wrong = [freshSecret('device'), mistyped, CREDENTIAL.slice(0, -1)];
   for (const bearer of [...wrong, freshSecret('gateway'), ADMIN_TOKEN, 'x', 'x'.repeat(900)]) {
-    t.match(await call(url, 'GET', `${AUTH}/a/b`, { bearer }), {
+    matches(t, await call(url, 'GET', `${AUTH}/a/b`, { bearer }), {
       status: 401,
       json: { code: 'device_unknown' },
     });
@@ -143,7 +144,7 @@ t.test('every kind of wrong credential counts, each in its class', async (t) => 
   front.limiter.calls.length = 0;
   for (const token of [freshSecret('enroll'), ENROLLMENT_TOKEN.slice(0, -1), CREDENTIAL]) {
     const rejected = await call(url, 'POST', ENROLL, enrollment(token));
-    t.match(rejected, { status: 401, json: { code: 'enrollment_token_invalid' } });
+    matches(t, rejected, { status: 401, json: { code: 'enrollment_token_invalid' } });
   }
   t.same(counted(front), Array(3).fill({ class: 'enrolment', address: '127.0.0.1' }));
   front.limiter.calls.length = 0;
@@ -167,7 +168,8 @@ t.test('an unavailable limiter turns only failed attempts into 503', async (t) =
   for (const [failureClass, attempt] of Object.entries(FAILING)) {
     for (const code of codes) {
       front.limiter.respond = () => ({ answer: failure(code, 'a detail', 2) });
-      t.match(
+      matches(
+        t,
         await attempt(front),
         { status: 503, headers: { 'retry-after': '2' }, json: { code, retryable: true } },
         `${failureClass}, ${code}`,
@@ -185,13 +187,13 @@ t.test('counting a failure preserves HEAD, detail and connection handling', asyn
   const mistyped = `${CREDENTIAL.slice(0, -1)}${CREDENTIAL.endsWith('0') ? '1' : '0'}`;
   t.match((await call(url, 'GET', AUTH, { bearer: mistyped })).json.detail, /checksum/);
   const head = await call(url, 'HEAD', AUTH, { bearer: freshSecret('device') });
-  t.match(head, { status: 401, text: '', headers: { 'www-authenticate': 'Bearer' } });
+  matches(t, head, { status: 401, text: '', headers: { 'www-authenticate': 'Bearer' } });
   t.ok(Number(head.headers['content-length']) > 50);
   const wrong = `Host: a\r\nAuthorization: Bearer ${freshSecret('admin')}\r\n`;
   const small = `POST /api/v1/enrollment-tokens HTTP/1.1\r\n${wrong}Content-Length: 2\r\n\r\n{}`;
   const then = `GET /healthz HTTP/1.1\r\nHost: a\r\n\r\n`;
   const kept = await rawRequest(port, small, (text) => text.includes('token_unknown'));
-  t.match(kept, { text: / 401 /, closed: false });
+  matches(t, kept, { text: / 401 /, closed: false });
   const socket = connect(port, '127.0.0.1');
   let text = '';
   socket.on('data', (chunk) => {
@@ -224,7 +226,7 @@ t.test('a client that disconnects while its failure is counted affects no other'
     await until(() => front.server.snapshot().inFlight === 0);
     front.limiter.calls[index]!.sink.answered(failure('too_many_failures', 'x', 60), 0);
   }
-  t.match(front.server.snapshot(), { aborted: 2, inFlight: 0, failures: [] });
+  matches(t, front.server.snapshot(), { aborted: 2, inFlight: 0, failures: [] });
   t.notOk(front.log.lines.some(({ level }) => level === 'error'));
   front.limiter.respond = () => ({ answer: 'within_budget' });
   t.same(await fail(front, 'device', 1), [401]);

@@ -6,6 +6,7 @@ import {
   FAILURE_WINDOW_MS,
   LocalBudget,
 } from '../../../../src/actors/replicas/limiter/state.js';
+import { matches } from '../../../fixtures/match.js';
 
 /** Fails often enough to be blocked. */
 function exhaust(budget: LocalBudget, key: string, nowMs: number): void {
@@ -52,13 +53,13 @@ t.test('expired entries are removed', (t) => {
   budget.fail('a', 0);
   exhaust(budget, 'b', 10);
   budget.fail('c', 20);
-  t.match(budget, { tracked: 3, blocked: 1 });
+  matches(t, budget, { tracked: 3, blocked: 1 });
   budget.forgetEnded(FAILURE_WINDOW_MS);
-  t.match(budget, { tracked: 2, blocked: 1 });
+  matches(t, budget, { tracked: 2, blocked: 1 });
   budget.forgetEnded(FAILURE_WINDOW_MS + 10);
-  t.match(budget, { tracked: 1, blocked: 0 });
+  matches(t, budget, { tracked: 1, blocked: 0 });
   budget.forgetEnded(FAILURE_WINDOW_MS + 20);
-  t.match(budget, { tracked: 0, evicted: 0 });
+  matches(t, budget, { tracked: 0, evicted: 0 });
   t.end();
 });
 
@@ -80,10 +81,10 @@ t.test('when full, the oldest unblocked entry is evicted first', (t) => {
 t.test('when all entries are blocked, the oldest block is evicted', (t) => {
   const budget = new LocalBudget(3);
   for (const [at, key] of ['a', 'b', 'c', 'd'].entries()) budget.block(key, at);
-  t.match(budget, { tracked: 3, blocked: 3, evicted: 1 });
+  matches(t, budget, { tracked: 3, blocked: 3, evicted: 1 });
   t.equal(budget.blockedForMs('a', 5), 0);
   t.ok(['b', 'c', 'd'].every((key) => budget.blockedForMs(key, 5) > 0));
   budget.fail('e', 6);
-  t.match(budget, { tracked: 3, blocked: 2, evicted: 2 });
+  matches(t, budget, { tracked: 3, blocked: 2, evicted: 2 });
   t.end();
 });

@@ -11,6 +11,7 @@ import { isFailure } from '../../../../src/runtime/failure.js';
 import { silentLog } from '../../../../src/runtime/log/log.js';
 import { systemRandom } from '../../../../src/runtime/random.js';
 import { type Clock, systemClock } from '../../../../src/runtime/time/clock.js';
+import { matches } from '../../../fixtures/match.js';
 import { openDatabases } from '../../../fixtures/postgres/database.js';
 import { holdLocks } from '../../../fixtures/postgres/held-locks.js';
 import { openStore, until } from '../../../fixtures/postgres/stores.js';
@@ -74,7 +75,7 @@ t.test('one address that fails on three replicas concurrently has one budget', a
     'SELECT key, count::int, expires_at - now() AS left, ' +
       "expires_at BETWEEN now() AND now() + interval '1 minute' AS inside FROM halo_counters",
   );
-  t.match(rows, [{ key: `auth-failures/device/${ADDRESS}`, inside: true }]);
+  matches(t, rows, [{ key: `auth-failures/device/${ADDRESS}`, inside: true }]);
   t.ok(Number(rows[0]!['count']) <= 13, `${rows[0]!['count']} writes`);
   t.ok(limiters.every((limiter) => limiter.facts().storeErrors === 0));
 });

@@ -5,6 +5,7 @@ import type { LimiterFacts } from '../../../../src/actors/replicas/limiter/contr
 import { mintSecret } from '../../../../src/credentials/secrets.js';
 import { systemRandom } from '../../../../src/runtime/random.js';
 import { fromAnotherAddress, TRUST_LOOPBACK } from '../../../fixtures/http/another-address.js';
+import { matches } from '../../../fixtures/match.js';
 import { type HaloCluster, startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
 import type { HaloServer } from '../../../fixtures/programs/halo-server.js';
 
@@ -127,5 +128,5 @@ t.test('the limiter’s counts appear in the metrics and on the status page', as
   }
   t.ok((await value('http_failures_total{code="too_many_failures"}')) >= 1);
   t.equal(await value('actor_up{actor="limiter"}'), 1);
-  t.match(await factsOf(server), { state: 'running', failures: { gateway: 0 } });
+  matches(t, await factsOf(server), { state: 'running', failures: { gateway: 0 } });
 });

@@ -7,6 +7,7 @@ import {
 import { FAILURE_WINDOW_MS } from '../../../../src/actors/replicas/limiter/state.js';
 import { isFailure } from '../../../../src/runtime/failure.js';
 import { StoreError } from '../../../../src/storage/store-error.js';
+import { matches } from '../../../fixtures/match.js';
 import {
   ADDRESS,
   type LimiterReplica,
@@ -33,9 +34,9 @@ t.test('ten failures are within the budget, then the address waits for a minute'
   t.equal(await replica.fail(), 60);
   await clock.advance(25_500);
   t.equal(await replica.fail(), 35, 'remaining time, rounded up');
-  t.match(replica.facts, { blocked: 1, tracked: 1, failures: { device: 12, admin: 0 } });
+  matches(t, replica.facts, { blocked: 1, tracked: 1, failures: { device: 12, admin: 0 } });
   await clock.advance(35_000);
-  t.match(replica.facts, { blocked: 0, tracked: 0 });
+  matches(t, replica.facts, { blocked: 0, tracked: 0 });
   t.equal(await replica.withinBudget(20), 10, 'the budget is reset');
 });
 
@@ -176,7 +177,7 @@ t.test('slow storage causes only a short delay, and its late response still bloc
   respond();
   await clock.advance(1);
   t.equal(await b.fail(), 60);
-  t.match(b.facts, { storeErrors: 1, writesDropped: 2, blocked: 1 });
+  matches(t, b.facts, { storeErrors: 1, writesDropped: 2, blocked: 1 });
 });
 
 t.test('a call that times out and then fails counts as one error', async (t) => {

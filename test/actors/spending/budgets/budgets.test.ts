@@ -4,6 +4,7 @@ import { budgetAuditEvents } from '../../../../src/actors/spending/budgets/audit
 import { budgets } from '../../../../src/actors/spending/budgets/contract.js';
 import { systemClock } from '../../../../src/runtime/time/clock.js';
 import { adminParty } from '../../../../src/writes/audit-event-kinds.js';
+import { matches } from '../../../fixtures/match.js';
 import { codeOf } from '../../../fixtures/postgres/stores.js';
 import { type BackendReplica, onEachBackend } from '../../../fixtures/replicas/each-backend.js';
 import { holdOf, item, releaseTestHold, useOf } from '../fixtures/budget-calls.js';
@@ -45,7 +46,7 @@ onEachBackend('a hold reserves all of its items or none', WANTED, async (one, tw
   const both = holdOf('both', item('spend', 5), item('calls', 1));
   const rejected = await one.ask(budgets).hold(both);
   const again = await two.ask(budgets).hold(both);
-  t.match(rejected, { allowed: false, refusedBy: [{ budget: 'calls', limit: 10, used: 10 }] });
+  matches(t, rejected, { allowed: false, refusedBy: [{ budget: 'calls', limit: 10, used: 10 }] });
   t.same(again, rejected);
   t.same(await useOf(two, 'spend'), [0, 0]);
   t.ok(await releaseTestHold(two, 'full'));
@@ -58,12 +59,12 @@ onEachBackend('a hold reserves all of its items or none', WANTED, async (one, tw
   t.equal(await one.ask(budgets).release({ gateway: 'gw_1', id: 'new', items }), null);
   t.ok(await releaseTestHold(one, 'new'));
   const made = await one.ask(budgets).hold(both);
-  t.match(made, { allowed: true });
+  matches(t, made, { allowed: true });
   t.same(await two.ask(budgets).hold(holdOf('both', ...both.items.toReversed())), made);
   t.same(await useOf(two, 'spend'), [5, 5]);
   const other = holdOf('both', item('spend', 6), item('calls', 1));
   t.equal(await codeOf(() => two.ask(budgets).hold(other)), 'hold_mismatch');
-  t.match(await one.ask(budgets).hold({ ...other, gateway: 'gw_2' }), { allowed: true });
+  matches(t, await one.ask(budgets).hold({ ...other, gateway: 'gw_2' }), { allowed: true });
   const unknown = holdOf('x', item('spend', 1), item('none', 1));
   t.equal(await codeOf(() => one.ask(budgets).hold(unknown)), 'budget_unknown');
   t.same(await useOf(one, 'spend'), [11, 11]);
@@ -84,20 +85,20 @@ onEachBackend('usage settles a hold in the hold’s slot', WANTED, async (one, t
   await one.ask(budgets).hold(holdOf('b', item('calls', 2)));
   await one.pass(2 * MINUTE_MS);
   t.same(await useOf(one, 'calls'), [0, 0], 'the day has ended');
-  t.match(await use('a', 3), { applied: true, late: [] });
+  matches(t, await use('a', 3), { applied: true, late: [] });
   t.same(await useOf(one, 'calls'), [0, 0], 'settled in the earlier day');
   t.same(await useOf(one, 'spend'), [8, 8], 'the other item is not settled');
   await one.pass(30 * MINUTE_MS);
   t.same(await useOf(one, 'spend'), [8, 8], 'an abandoned hold stays charged');
-  t.match(await use('a', 2, 'spend'), { late: ['a'] });
-  t.match(await use('a', 3, 'spend'), { late: [] });
-  t.match(await use('none', 4, 'spend'), { late: [] });
+  matches(t, await use('a', 2, 'spend'), { late: ['a'] });
+  matches(t, await use('a', 3, 'spend'), { late: [] });
+  matches(t, await use('none', 4, 'spend'), { late: [] });
   t.same(await useOf(one, 'spend'), [9, 0], 'the first replaces, others add');
   t.notOk(await releaseTestHold(one, 'a'));
   await one.pass(DAY_MS);
-  t.match(await use('b', 200), { applied: true, refused: [] }, 'an expired slot');
+  matches(t, await use('b', 200), { applied: true, refused: [] }, 'an expired slot');
   t.same(await useOf(two, 'calls'), [0, 0]);
-  t.match(await use('none', 200), { applied: true });
+  matches(t, await use('none', 200), { applied: true });
   t.same(await useOf(two, 'calls'), [200, 0], 'usage always counts');
 });
 
@@ -162,10 +163,10 @@ onEachBackend('a batch of usage counts once, wherever it is sent', WANTED, async
   t.same(await useOf(one, 'calls'), [0, 0]);
   const other = { ...batch(0), records: records.slice(1) };
   t.equal(await codeOf(() => two.ask(budgets).addUsage(other)), 'usage_mismatch');
-  t.match(await two.ask(budgets).addUsage({ ...batch(0), gateway: 'gw_2' }), { applied: true });
+  matches(t, await two.ask(budgets).addUsage({ ...batch(0), gateway: 'gw_2' }), { applied: true });
   await one.pass(6 * DAY_MS);
   await one.store.sweep(1_000);
-  t.match(await two.ask(budgets).addUsage(batch(0)), { applied: false });
+  matches(t, await two.ask(budgets).addUsage(batch(0)), { applied: false });
   t.same(await useOf(one, 'team/a'), [11, 0]);
 });
 
@@ -200,17 +201,17 @@ onEachBackend('one subject can have a temporary limit override', WANTED, async (
   t.ok(await hold(two, 'bob', 'bob'), 'others keep the default limit');
   const { atMs } = await one.ask(budgets).check(item('spend', 1));
   const more = { ...ann, limit: 1_000, untilMs: atMs + MINUTE_MS, reason: 'a demo' };
-  t.match(await two.ask(budgets).setLimit(more), { limit: 1_000, own: { reason: 'a demo' } });
+  matches(t, await two.ask(budgets).setLimit(more), { limit: 1_000, own: { reason: 'a demo' } });
   t.ok(await hold(one, 'more'));
   await one.pass(2 * MINUTE_MS);
-  t.match(await one.ask(budgets).check(item('spend', 1)), { limit: 30 });
+  matches(t, await one.ask(budgets).check(item('spend', 1)), { limit: 30 });
   const past = { ...more, untilMs: atMs };
   t.equal(await codeOf(() => one.ask(budgets).setLimit(past)), 'limit_already_expired');
   await two.ask(budgets).setLimit({ ...ann, limit: 7, reason: 'r' });
   await one.pass(400 * DAY_MS);
   await one.store.sweep(1_000);
-  t.match(await one.ask(budgets).explain(ann), { limit: 7, used: 0 }, 'it is never pruned');
-  t.match(await one.ask(budgets).removeLimit(ann), { limit: 100, own: null });
+  matches(t, await one.ask(budgets).explain(ann), { limit: 7, used: 0 }, 'it is never pruned');
+  matches(t, await one.ask(budgets).removeLimit(ann), { limit: 100, own: null });
   const kinds = (await one.recorded()).filter(({ by }) => by.id === 'root').map((one) => one.kind);
   const set = 'budget.limit-set';
   t.same(kinds, [set, set, set, 'budget.limit-removed']);
@@ -223,13 +224,16 @@ onEachBackend('a limit override applies only in its own unit', WANTED, async (on
     'budgets.yaml': BUDGETS.replace('microusd, period: 1d', 'requests, period: 1h'),
   };
   const newer = await one.another(requests);
-  t.match(await newer.ask(budgets).explain(ann), { limit: 100, own: null });
+  matches(t, await newer.ask(budgets).explain(ann), { limit: 100, own: null });
   const week = await one.another({ 'budgets.yaml': BUDGETS.replace('1d', '7d') });
-  t.match(await week.ask(budgets).explain(ann), { limit: 5_000_000 }, 'in any period');
-  t.match(await newer.ask(budgets).setLimit({ ...ann, limit: 7 }), { limit: 7, own: { limit: 7 } });
-  t.match(await one.ask(budgets).explain(ann), { limit: 100, own: null });
+  matches(t, await week.ask(budgets).explain(ann), { limit: 5_000_000 }, 'in any period');
+  matches(t, await newer.ask(budgets).setLimit({ ...ann, limit: 7 }), {
+    limit: 7,
+    own: { limit: 7 },
+  });
+  matches(t, await one.ask(budgets).explain(ann), { limit: 100, own: null });
   await one.ask(budgets).setLimit({ ...ann, limit: 0 });
-  t.match(await newer.ask(budgets).explain(ann), { limit: 0 }, 'zero applies in any period');
+  matches(t, await newer.ask(budgets).explain(ann), { limit: 0 }, 'zero applies in any period');
 });
 
 onEachBackend('adjustments apply to the newest slot first', WANTED, async (one, two, t) => {
@@ -276,7 +280,7 @@ onEachBackend('huge amounts saturate at the maximum safe integer', WANTED, async
     const { atMs } = await one.ask(budgets).check(item('spend', 1));
     const records = Array.from({ length: 12 }, () => ({ ...item('spend', amount), atMs }));
     const usage = { gateway: 'gw_1', batchId, records };
-    t.match(await one.ask(budgets).addUsage(usage), { applied: true });
+    matches(t, await one.ask(budgets).addUsage(usage), { applied: true });
     await one.pass(3_600_000);
   }
   const ann = {
@@ -288,7 +292,7 @@ onEachBackend('huge amounts saturate at the maximum safe integer', WANTED, async
   };
   const used = Number.MAX_SAFE_INTEGER;
   t.same(await one.ask(budgets).adjust(ann), { applied: 0, used });
-  t.match(await one.ask(budgets).hold(holdOf('h', item('spend', 1))), { allowed: false });
+  matches(t, await one.ask(budgets).hold(holdOf('h', item('spend', 1))), { allowed: false });
 });
 
 onEachBackend('an alert is recorded once per period', WANTED, async (one, two, t) => {
@@ -310,7 +314,7 @@ onEachBackend('an alert is recorded once per period', WANTED, async (one, two, t
     events.map(({ kind }) => kind),
     [0, 1].flatMap(() => ['budget.nearly-used', 'budget.refused']),
   );
-  t.match(events[1], { data: { budget: 'calls', subject: 'ann', limit: 10, used: 10 } });
+  matches(t, events[1], { data: { budget: 'calls', subject: 'ann', limit: 10, used: 10 } });
   for (const { kind, data } of events) {
     t.same(Object.keys(data), Object.keys(budgetAuditEvents[kind as 'budget.refused'].data).sort());
   }

@@ -1,6 +1,7 @@
 /** Ways in which a limit could be bypassed or misread, on both backends. */
 import { budgets } from '../../../../src/actors/spending/budgets/contract.js';
 import { adminParty } from '../../../../src/writes/audit-event-kinds.js';
+import { matches } from '../../../fixtures/match.js';
 import { codeOf } from '../../../fixtures/postgres/stores.js';
 import { type BackendReplica, onEachBackend } from '../../../fixtures/replicas/each-backend.js';
 import { holdOf, item, releaseTestHold, useOf } from '../fixtures/budget-calls.js';
@@ -21,7 +22,12 @@ onEachBackend('the ID of a finished hold allows nothing', WANTED, async (one, tw
   t.equal(await again('released'), 'hold_mismatch');
   t.equal(await again('partly settled'), 'hold_mismatch');
   await one.pass(1_201_000);
-  t.match(await two.ask(budgets).hold(hold('expired')), { allowed: true }, 'it is still charged');
+  matches(
+    t,
+    await two.ask(budgets).hold(hold('expired')),
+    { allowed: true },
+    'it is still charged',
+  );
   t.same(await useOf(two, 'spend'), [6, 5]);
 });
 
@@ -32,7 +38,7 @@ onEachBackend('a hold in the wrong unit charges nothing', WANTED, async (one, _t
   });
   t.equal(await codeOf(() => one.ask(budgets).hold(inUnit('tokens'))), 'unit_mismatch');
   const holds = [inUnit('tokens'), inUnit('microusd')];
-  t.match(await one.ask(budgets).holdEach({ gateway: 'gw_1', holds }), [
+  matches(t, await one.ask(budgets).holdEach({ gateway: 'gw_1', holds }), [
     { allowed: false, problem: 'unit_mismatch' },
     { allowed: true },
   ]);
@@ -54,7 +60,7 @@ onEachBackend('an expired override uncovers earlier ones', WANTED, async (one, t
   await one.ask(budgets).setLimit({ ...ANN, limit: 5 });
   await set(90, 100);
   await set(10, 5);
-  t.match((await set(20, 1)).own, { limit: 20, revertsTo: { limit: 10 } });
+  matches(t, (await set(20, 1)).own, { limit: 20, revertsTo: { limit: 10 } });
   await one.pass(2 * HOUR_MS);
   t.equal(await limit(), 10);
   await one.ask(budgets).adjust({ ...ANN, amount: 1 });
@@ -90,13 +96,13 @@ onEachBackend('a released hold is refunded once', WANTED, async (one, two, t) =>
   await use(one, 'earlier', 30);
   await one.ask(budgets).hold(holdOf('dead', item('spend', 20)));
   const input = { ...ANN, gateway: 'gw_1', id: 'dead', items: [item('spend', 20)] };
-  t.match(await two.ask(budgets).releaseAsAdmin(input), [{ amount: 20, unit: 'microusd' }]);
+  matches(t, await two.ask(budgets).releaseAsAdmin(input), [{ amount: 20, unit: 'microusd' }]);
   t.same(await two.ask(budgets).releaseAsAdmin(input), []);
   await use(one, 'late', 1, 'dead');
   t.same(await useOf(two, 'spend'), [31, 0]);
   const events = await one.recorded();
   t.equal(events.length, 1);
-  t.match(events[0], { kind: 'budget.hold-released', data: { hold: 'dead', amount: 20 } });
+  matches(t, events[0], { kind: 'budget.hold-released', data: { hold: 'dead', amount: 20 } });
 });
 
 const inZone = (zone: string) => ({

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { matches } from '../../../fixtures/match.js';
 import { holdLocks } from '../../../fixtures/postgres/held-locks.js';
 import { startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
 import {
@@ -93,7 +94,7 @@ t.test('a limit of 10 allows 10 of 200 concurrent holds on three replicas', asyn
   t.equal(await usedOf('ten', 'many'), 10);
   t.equal(await usedOf('spend', 'many'), 10, 'a denial charges no other budget');
   const { refusedBy } = answers.find(({ allowed }) => !allowed);
-  t.match(refusedBy, [{ budget: 'ten', subject: 'many', limit: 10, used: 10, resetAt: /Z$/ }]);
+  matches(t, refusedBy, [{ budget: 'ten', subject: 'many', limit: 10, used: 10, resetAt: /Z$/ }]);
   const madeMs = Date.parse(made[0].expiresAt) - 900_000;
   t.ok(beforeMs <= madeMs && madeMs <= Date.now(), 'a hold lasts 900 s by default');
 });
@@ -114,7 +115,7 @@ t.test('rows are locked in a fixed order, regardless of item order', async (t) =
   await waiting(1);
   t.equal((await database.sql(lock('ten'))).length, 1, 'a waiter locks no later row');
   await release();
-  t.match(await made, { allowed: true });
+  matches(t, await made, { allowed: true });
 });
 
 t.test('a limit lowered under load applies on every replica immediately', async (t) => {
@@ -134,9 +135,9 @@ t.test('a limit lowered under load applies on every replica immediately', async 
   const { json } = await first.admin('PUT', '/api/v1/budgets/spend/limits/busy', lower);
   isLowered = true;
   await Promise.all(load);
-  t.match(json, { limit: 20, used: allowed }, 'nothing is allowed after its commit');
+  matches(t, json, { limit: 20, used: allowed }, 'nothing is allowed after its commit');
   const checked = await postOk(2, 'budgets/spend/check', { subject: 'busy' });
-  t.match(checked, { allowed: false, limit: 20, used: allowed, remaining: 0, resetAt: /Z$/ });
+  matches(t, checked, { allowed: false, limit: 20, used: allowed, remaining: 0, resetAt: /Z$/ });
 });
 
 t.test('a gateway killed with an open hold stays charged', async (t) => {
@@ -148,7 +149,7 @@ t.test('a gateway killed with an open hold stays charged', async (t) => {
   gateway.kill('SIGKILL');
   t.same(await once(gateway, 'exit'), [null, 'SIGKILL']);
   await eventually(() => Date.now() > Date.parse(expiresAt) + 1, 5_000, 'the expiry');
-  t.match(await hold(1, subject, 'ten'), { allowed: false, refusedBy: [{ used: 10 }] });
+  matches(t, await hold(1, subject, 'ten'), { allowed: false, refusedBy: [{ used: 10 }] });
   const other = (await first.admin('POST', '/api/v1/gateways', { name: 'other' })).json;
   const released = await first.call('DELETE', `/api/v1/holds/${id}`, { token: other.token });
   t.strictSame(released.json, { released: false }, 'another gateway cannot release it');

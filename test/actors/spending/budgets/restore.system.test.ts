@@ -6,6 +6,7 @@ import { openBudgets } from '../../../../src/client/gateway.js';
 import { NumberedIds } from '../../../../src/runtime/numbered-id.js';
 import { systemRandom } from '../../../../src/runtime/random.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { matches } from '../../../fixtures/match.js';
 import {
   ADMIN_TOKEN,
   eventually,
@@ -64,6 +65,6 @@ t.test('a batch is deduplicated after its row expires, unless a restore lost it'
   const changed = { ...saved!, records: [...records, ...records] };
   t.same(await post('usage', changed), { applied: false }, 'only its dedup bit remains');
   t.same(await post('usage', lost!), { applied: true });
-  t.match(await post('holds', { id: holdId, items: [ITEM] }), { code: 'hold_mismatch' });
-  t.match(await post('budgets/b/check', { subject: 'ann' }), { used: CALLS + 2 });
+  matches(t, await post('holds', { id: holdId, items: [ITEM] }), { code: 'hold_mismatch' });
+  matches(t, await post('budgets/b/check', { subject: 'ann' }), { used: CALLS + 2 });
 });

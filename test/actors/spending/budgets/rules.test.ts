@@ -15,6 +15,7 @@ import { readSettings } from '../../../../src/policy/files/settings-file.js';
 import { canonicalUser } from '../../../../src/policy/request/user-name.js';
 import type { PolicyIssue } from '../../../../src/policy/validation/issue.js';
 import { adminParty } from '../../../../src/writes/audit-event-kinds.js';
+import { matches } from '../../../fixtures/match.js';
 import { codeOf } from '../../../fixtures/postgres/stores.js';
 import { type BackendReplica, onEachBackend } from '../../../fixtures/replicas/each-backend.js';
 import { holdOf, item, releaseTestHold, useOf } from '../fixtures/budget-calls.js';
@@ -73,7 +74,11 @@ onEachBackend(
     await one.ask(budgets).hold(holdOf('most', item('all', 98)));
     const { version } = (await rowOf(one, 'all'))!;
     const three = ['c', 'b', 'a'].map((id) => one.ask(budgets).hold(holdOf(id, item('all', 1))));
-    t.match(await Promise.all(three), [{ allowed: true }, { allowed: true }, { allowed: false }]);
+    matches(t, await Promise.all(three), [
+      { allowed: true },
+      { allowed: true },
+      { allowed: false },
+    ]);
     t.equal((await rowOf(one, 'all'))?.version, version + 1);
   },
 );
@@ -86,7 +91,7 @@ onEachBackend(
     await one.ask(budgets).hold(holdOf('settled', item('daily', 6)));
     await one.ask(budgets).hold(holdOf('released', item('daily', 4)));
     await one.pass(2 * MINUTE_MS);
-    t.match(await one.ask(budgets).hold(holdOf('today', item('daily', 10))), { allowed: true });
+    matches(t, await one.ask(budgets).hold(holdOf('today', item('daily', 10))), { allowed: true });
     await report(two, 'b', { ...item('daily', 1), atMs, hold: 'settled' });
     t.ok(await releaseTestHold(two, 'released'));
     t.same(await useOf(one, 'daily'), [10, 10]);
@@ -109,12 +114,12 @@ onEachBackend('usage may be 7 days old, and 5 minutes ahead', WANTED, async (one
   t.same(await useOf(one, 'all'), [1, 0]);
   const resetAtMs = nowMs + 62 * MINUTE_MS;
   const budgetState = () => one.ask(budgets).check(item('hourly', 1));
-  t.match(await budgetState(), { used: 4, resetAtMs }, 'future usage counts as current');
+  matches(t, await budgetState(), { used: 4, resetAtMs }, 'future usage counts as current');
   await one.pass(61 * MINUTE_MS);
   await one.ask(budgets).hold(holdOf('h', item('hourly', 1)));
-  t.match(await budgetState(), { used: 5, resetAtMs }, 'the oldest slot leaves first');
+  matches(t, await budgetState(), { used: 5, resetAtMs }, 'the oldest slot leaves first');
   await one.pass(2 * MINUTE_MS);
-  t.match(await budgetState(), { used: 1 });
+  matches(t, await budgetState(), { used: 1 });
 });
 
 onEachBackend('IDs are kept for 1 or 8 days, and counters for 95', WANTED, async (one, two, t) => {
@@ -138,10 +143,10 @@ onEachBackend('IDs are kept for 1 or 8 days, and counters for 95', WANTED, async
   t.same(await keptAt(DAY_MS - HOUR_MS), ids);
   t.same(await keptAt(DAY_MS + HOUR_MS), ['open']);
   t.same(await keptAt(8 * DAY_MS - HOUR_MS), ['open']);
-  t.match(await report(two, 'b', record), { applied: false });
+  matches(t, await report(two, 'b', record), { applied: false });
   t.same(await keptAt(8 * DAY_MS + HOUR_MS), []);
   const tooOld = { applied: true, refused: [{ code: 'time_out_of_range' }] };
-  t.match(await report(two, 'b', record), tooOld, 'a pruned batch cannot count again');
+  matches(t, await report(two, 'b', record), tooOld, 'a pruned batch cannot count again');
   const ann = { budget: 'daily', subject: 'ann', by: adminParty('root'), reason: 'r' };
   await one.ask(budgets).setLimit({ ...ann, limit: 7, untilMs: atMs + 200 * DAY_MS });
   await keptAt(95 * DAY_MS);
@@ -149,7 +154,7 @@ onEachBackend('IDs are kept for 1 or 8 days, and counters for 95', WANTED, async
   await keptAt(96 * DAY_MS);
   t.notOk(await rowOf(one, 'hourly'));
   await keptAt(199 * DAY_MS);
-  t.match(await two.ask(budgets).explain(ann), { limit: 7 }, 'an active limit keeps its row');
+  matches(t, await two.ask(budgets).explain(ann), { limit: 7 }, 'an active limit keeps its row');
 });
 
 onEachBackend('another unit, zone or spelling starts at zero', WANTED, async (one, _, t) => {
@@ -191,7 +196,7 @@ onEachBackend('alertAt fires once per length of a rolling period', WANTED, async
   await report(one, 'b', { ...item('all', 1), atMs: await passTo(one, 0) });
   await one.ask(budgets).adjust({ ...item('all', -60), by: adminParty('root'), reason: 'r' });
   const adjusted = { kind: 'budget.adjusted', data: { amount: -60, applied: -51, used: 0 } };
-  t.match((await one.recorded())[seen], adjusted, 'corrections are audited, usage is not');
+  matches(t, (await one.recorded())[seen], adjusted, 'corrections are audited, usage is not');
 });
 
 onEachBackend('a replica without the budget still recognizes a hold', WANTED, async (one, _, t) => {
@@ -216,7 +221,7 @@ onEachBackend('a batch is the same in any order of its fields', WANTED, async (o
   ];
   for (const [at, first] of orders.entries()) {
     await report(one, `b${at}`, first);
-    for (const again of orders) t.match(await report(two, `b${at}`, again), { applied: false });
+    for (const again of orders) matches(t, await report(two, `b${at}`, again), { applied: false });
     t.equal(await codeOf(() => report(two, `b${at}`, { ...first, amount: 2 })), 'usage_mismatch');
   }
   t.same(await useOf(one, 'all'), [3, 0]);
@@ -233,7 +238,7 @@ onEachBackend(
       'b',
       ...input.items.map((use) => ({ ...use, amount: 1, hold: 'h', atMs: 0 })),
     );
-    t.match(await one.store.documents([holdKey(input)]), [{ version: 2 }]);
+    matches(t, await one.store.documents([holdKey(input)]), [{ version: 2 }]);
     t.same(await useOf(one, 'all', 's31'), [1, 0]);
   },
 );

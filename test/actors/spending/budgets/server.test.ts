@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { runHalo } from '../../../../src/cli/halo/program.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { matches } from '../../../fixtures/match.js';
 import {
   eventually,
   type HaloResponse,
@@ -44,7 +45,7 @@ async function holdsTogether(
     { id: 'h4', items: [{ ...item, budget: 'none' }] },
     { id: 'h5', items: [{ ...item, amount: 1 }] },
   ];
-  t.match((await call('POST', 'hold-batches', { holds: input })).json.holds, [
+  matches(t, (await call('POST', 'hold-batches', { holds: input })).json.holds, [
     { id: 'h2', allowed: false, refusedBy: [{ used: 8 }] },
     { id: 'h3', allowed: true, expiresAt: /Z$/ },
     { id: 'h/1', allowed: false, problem: 'hold_mismatch' },
@@ -68,12 +69,12 @@ t.test('a gateway uses budgets over HTTP, and an admin manages them by CLI', asy
   const gateway = await newGateway(server);
   const item = { budget: 'team/ä', subject: 'a/b', amount: 8 };
   const held = await gateway.call('POST', 'holds', { id: 'h/1', items: [item], ttlSeconds: 60 });
-  t.match(held, { status: 200, json: { allowed: true, expiresAt: /Z$/ } });
+  matches(t, held, { status: 200, json: { allowed: true, expiresAt: /Z$/ } });
   const full = await gateway.call('POST', 'holds', { id: 'h2', items: [item] });
   const refusedBy = [{ budget: 'team/ä', subject: 'a/b', limit: 10, used: 8 }];
   t.strictSame(full.json, { allowed: false, refusedBy });
   const other = { id: 'h/1', items: [{ ...item, amount: 1 }] };
-  t.match(await gateway.call('POST', 'holds', other), {
+  matches(t, await gateway.call('POST', 'holds', other), {
     status: 422,
     json: { code: 'hold_mismatch' },
   });
@@ -92,36 +93,36 @@ t.test('a gateway uses budgets over HTTP, and an admin manages them by CLI', asy
   for (const applied of [true, false]) {
     t.strictSame((await gateway.call('POST', 'usage', usage)).json, { applied, refused });
   }
-  t.match(await gateway.call('POST', 'usage', { ...usage, records: [records[0]] }), {
+  matches(t, await gateway.call('POST', 'usage', { ...usage, records: [records[0]] }), {
     status: 422,
     json: { code: 'usage_mismatch' },
   });
   const spend = { id: 'h/3', items: [{ budget: 'spend', subject: 'ann', amount: 20 }] };
-  t.match((await gateway.call('POST', 'holds', spend)).json, { allowed: true });
+  matches(t, (await gateway.call('POST', 'holds', spend)).json, { allowed: true });
   const checked = await gateway.call('POST', 'budgets/spend/check', { subject: 'ann' });
   t.match(checked.headers.get('ratelimit'), /^"spend";a=999980;w=(3\d{3});r=999980;t=\1$/);
-  t.match(checked.headers.get('ratelimit-policy'), '"spend";q=1000000;qu="microusd";w=3600');
+  matches(t, checked.headers.get('ratelimit-policy'), '"spend";q=1000000;qu="microusd";w=3600');
   t.strictSame((await gateway.call('DELETE', 'holds/h%2F3')).json, { released: true });
   t.strictSame((await gateway.call('DELETE', 'holds/h%2F3')).json, { released: false });
-  t.match(await gateway.call('POST', 'budgets/none/check', { subject: 'ann' }), {
+  matches(t, await gateway.call('POST', 'budgets/none/check', { subject: 'ann' }), {
     status: 404,
     json: { code: 'budget_unknown' },
   });
   t.equal((await gateway.call('GET', 'budgets')).status, 401, 'gateways cannot list budgets');
   const bob = { budget: 'spend', subject: ' bob ', amount: 7 };
-  t.match((await gateway.call('POST', 'holds', { id: 'h ', items: [bob] })).json, {
+  matches(t, (await gateway.call('POST', 'holds', { id: 'h ', items: [bob] })).json, {
     allowed: true,
   });
   const limited = { limit: 5, reason: 'too much' };
   const blanks = await server.admin('PUT', '/api/v1/budgets/spend/limits/%20bob%20', limited);
-  t.match(blanks.json, { subject: 'bob', limit: 5, used: 7 }, 'whitespace is trimmed');
+  matches(t, blanks.json, { subject: 'bob', limit: 5, used: 7 }, 'whitespace is trimmed');
   t.strictSame((await gateway.call('DELETE', 'holds/h%20')).json, { released: true });
-  t.match(await gateway.call('POST', 'holds', { id: 'x', items: [{ ...bob, subject: ' ' }] }), {
+  matches(t, await gateway.call('POST', 'holds', { id: 'x', items: [{ ...bob, subject: ' ' }] }), {
     status: 422,
     json: { code: 'validation_failed' },
   });
   await server.admin('DELETE', `/api/v1/gateways/${gateway.id}`);
-  t.match(await gateway.call('POST', 'holds', spend), {
+  matches(t, await gateway.call('POST', 'holds', spend), {
     status: 401,
     json: { code: 'token_unknown' },
   });
@@ -162,7 +163,11 @@ async function onCommandLine(t: Test, server: HaloServer, halo: Halo): Promise<v
   t.match((await halo('adjust', ...team, '-3', '--reason', 'r')).out, /^applied +-3\nused +2\n$/);
   t.match((await halo('limit', ...team, '--remove')).out, /\nlimit +10 tokens, budget default\n/);
   const explained = await halo('explain', ...team, '--json');
-  t.match(JSON.parse(explained.out), { budget: { unit: 'tokens' }, used: 2, slots: [{ used: 2 }] });
+  matches(t, JSON.parse(explained.out), {
+    budget: { unit: 'tokens' },
+    used: 2,
+    slots: [{ used: 2 }],
+  });
   for (const args of [
     ['limit', ...team],
     ['limit', ...team, '5'],
@@ -172,7 +177,7 @@ async function onCommandLine(t: Test, server: HaloServer, halo: Halo): Promise<v
   ]) {
     t.equal((await halo(...args)).exitCode, 2, args.join(' '));
   }
-  t.match(await halo('explain', 'none', 'ann'), { exitCode: 1, err: /budget_unknown/ });
+  matches(t, await halo('explain', 'none', 'ann'), { exitCode: 1, err: /budget_unknown/ });
   await inDollars(t, halo);
   await cleanUp(t, server, halo);
 }
@@ -184,13 +189,13 @@ async function inDollars(t: Test, halo: Halo): Promise<void> {
   t.match(dollars.out, /\nlimit +\$1,200\.50, set by root/);
   t.equal(dollars.err, '');
   t.match((await limit('$2000', '--until', '1h')).out, /\nreverts to +\$1,200\.50\n/);
-  t.match(await limit('100'), { out: /\nlimit +\$0\.0001,/, err: /100 is read as microusd/ });
+  matches(t, await limit('100'), { out: /\nlimit +\$0\.0001,/, err: /100 is read as microusd/ });
   t.match((await limit('00')).err, /single quotes/, '$100 after shell expansion');
   await halo('adjust', 'spend', 'cy', '$3', '--reason', 'r');
   const credit = await halo('adjust', 'spend', 'cy', '$-0.25', '--reason', 'r');
   t.match(credit.out, /^applied +-\$0\.25\nused +\$2\.75\n$/);
   t.equal((await limit('$-1')).exitCode, 2);
-  t.match(await halo('limit', 'team/ä', 'cy', '$5', '--reason', 'r'), {
+  matches(t, await halo('limit', 'team/ä', 'cy', '$5', '--reason', 'r'), {
     exitCode: 2,
     err: /counts tokens, not dollars/,
   });
@@ -203,7 +208,7 @@ async function cleanUp(t: Test, server: HaloServer, halo: Halo): Promise<void> {
     { id: 'a/1', items: [{ ...item, unit: null }], ttlSeconds: null },
     { id: 'b', items: [item], ttlSeconds: 1 },
   ];
-  t.match((await call('POST', 'hold-batches', { holds })).json.holds, [
+  matches(t, (await call('POST', 'hold-batches', { holds })).json.holds, [
     { allowed: true },
     { allowed: true },
   ]);
@@ -216,7 +221,7 @@ async function cleanUp(t: Test, server: HaloServer, halo: Halo): Promise<void> {
   t.same(await listed(), ['by-hand', 'a/1', 'b'], 'also those of removed gateways and admins');
   const first = (await server.admin('GET', '/api/v1/holds?subject=dee&limit=2')).json;
   const rest = await server.admin('GET', `/api/v1/holds?subject=dee&cursor=${first.next}`);
-  t.match(rest.json.items, [{ id: 'b', gateway: id, items: [{ ...item, unit: 'microusd' }] }]);
+  matches(t, rest.json.items, [{ id: 'b', gateway: id, items: [{ ...item, unit: 'microusd' }] }]);
   await eventually(async () => (await listed('--expired')).length === 1, 20_000);
   t.match(
     (await halo('release', id, '--expired', '--reason', 'r')).out,
@@ -224,7 +229,10 @@ async function cleanUp(t: Test, server: HaloServer, halo: Halo): Promise<void> {
   );
   t.match((await halo('release', id, 'a/1', '--reason', 'r')).out, /\$0\.20/);
   t.match((await halo('holds', 'spend', 'dee')).out, /^GATEWAY.*\nadmin:root +by-hand .*\n$/);
-  t.match(await halo('release', id, 'none', '--reason', 'r'), { exitCode: 1, err: /hold_unknown/ });
+  matches(t, await halo('release', id, 'none', '--reason', 'r'), {
+    exitCode: 1,
+    err: /hold_unknown/,
+  });
 
   const at = new Date().toISOString();
   const records = Array.from({ length: 1_000 }, (_, run) => {

@@ -4,6 +4,7 @@ import { dollarsText, parseDollars } from '../../../../src/actors/spending/budge
 import { budgetsFile } from '../../../../src/actors/spending/budgets/settings.js';
 import { YamlReader } from '../../../../src/config/yaml-reader.js';
 import type { PolicyIssue } from '../../../../src/policy/validation/issue.js';
+import { matches } from '../../../fixtures/match.js';
 
 function read(fields: string) {
   const issues: PolicyIssue[] = [];
@@ -16,10 +17,10 @@ t.test('a zone in which no period can be computed is rejected', async (t) => {
   for (const period of ['day', 'month']) {
     for (const zone of ['PST', 'IST', 'BST']) {
       const { issues } = read(`unit: tokens, period: ${period}, zone: ${zone}, limit: 1`);
-      t.match(issues, [/^error .*time zone/], `${zone} for ${period}`);
+      matches(t, issues, [/^error .*time zone/], `${zone} for ${period}`);
     }
   }
-  t.match(read('unit: tokens, period: total, zone: PST, limit: 1'), {
+  matches(t, read('unit: tokens, period: total, zone: PST, limit: 1'), {
     budget: { zone: 'UTC' },
     issues: [/^warning .*UTC applies/],
   });
@@ -30,12 +31,12 @@ t.test('limits may be in dollars, and a small bare number draws a warning', asyn
   const spend = (limit: string) => read(`unit: microusd, period: day, limit: ${limit}`);
   t.same([spend('$100').budget?.limit, spend('$100').issues], [100_000_000, []]);
   t.equal(spend('$0.07').budget?.limit, 70_000);
-  t.match(spend('100.00'), { budget: { limit: 100 }, issues: [/^warning .*microusd.*\$100$/] });
+  matches(t, spend('100.00'), { budget: { limit: 100 }, issues: [/^warning .*microusd.*\$100$/] });
   t.same([...spend('0').issues, ...spend('50000000').issues], []);
   for (const wrong of ['12.50', '$-1', '$1.0000001', '$']) {
-    t.match(spend(wrong).issues, [/^error .*dollar amount/], wrong);
+    matches(t, spend(wrong).issues, [/^error .*dollar amount/], wrong);
   }
-  t.match(read('unit: tokens, period: day, limit: $5').issues, [/^error .*not tokens/]);
+  matches(t, read('unit: tokens, period: day, limit: $5').issues, [/^error .*not tokens/]);
   t.same(read('unit: tokens, period: day, limit: 100').issues, []);
 });
 
@@ -49,6 +50,6 @@ t.test('retain is a number of days, for total budgets', async (t) => {
   const retain = (period: string, days: string) =>
     read(`unit: tokens, period: ${period}, limit: 1, retain: ${days}`);
   t.equal(retain('total', '30d').budget?.retainDays, 30);
-  t.match(retain('total', '30').issues, [/^error .*days/]);
-  t.match(retain('day', '30d').issues, [/^warning .*total/]);
+  matches(t, retain('total', '30').issues, [/^error .*days/]);
+  matches(t, retain('day', '30d').issues, [/^warning .*total/]);
 });

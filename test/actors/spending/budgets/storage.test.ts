@@ -3,6 +3,7 @@ import { budgets } from '../../../../src/actors/spending/budgets/contract.js';
 import { NumberedIds } from '../../../../src/runtime/numbered-id.js';
 import { seededRandom } from '../../../../src/runtime/random.js';
 import { adminParty } from '../../../../src/writes/audit-event-kinds.js';
+import { matches } from '../../../fixtures/match.js';
 import { codeOf } from '../../../fixtures/postgres/stores.js';
 import { type BackendReplica, onEachBackend } from '../../../fixtures/replicas/each-backend.js';
 import { holdOf, item, useOf } from '../fixtures/budget-calls.js';
@@ -42,19 +43,19 @@ onEachBackend('numbered IDs count once after their rows expire', WANTED, async (
   t.same(await idsOf(one, 'budget-hold/gw_1'), [late, 'own']);
   t.same(await idsOf(one, 'budget-batch/gw_1'), [unacknowledged, 'own']);
   for (const id of [a, b, unacknowledged, 'own']) {
-    t.match(await settle(two, id), { applied: false });
+    matches(t, await settle(two, id), { applied: false });
     t.equal(
       await codeOf(() => two.ask(budgets).hold(holdOf(id, item('tree', 10)))),
       'hold_mismatch',
     );
   }
   t.equal(await codeOf(() => settle(two, 'own', 2)), 'usage_mismatch');
-  t.match(await settle(two, late), { applied: true, late: [late] }, 'a gap is not filled in');
+  matches(t, await settle(two, late), { applied: true, late: [late] }, 'a gap is not filled in');
   const more = [{ ...item('tree', 3), atMs, hold: a }];
   await one.ask(budgets).addUsage({ gateway, batchId: 'more', records: more });
   t.same(await useOf(two, 'tree'), [8, 0]);
   const other = { gateway: 'gw_2', batchId: a, records: [{ ...item('tree', 1), atMs }] };
-  t.match(await one.ask(budgets).addUsage(other), { applied: true }, 'IDs are per gateway');
+  matches(t, await one.ask(budgets).addUsage(other), { applied: true }, 'IDs are per gateway');
 
   await one.pass(9 * DAY_MS);
   t.same(await idsOf(one, 'budget-finished/budget-batch/gw_1'), []);
@@ -66,7 +67,7 @@ onEachBackend('a batch with rejected records keeps its row', WANTED, async (one,
   await one.ask(budgets).addUsage(usage);
   t.equal(await one.ask(budgets).acknowledgeUsage({ gateway, batchIds: [batchId] }), 0);
   await one.pass(DAY_MS);
-  t.match((await one.ask(budgets).addUsage(usage)).refused, [{ code: 'budget_unknown' }]);
+  matches(t, (await one.ask(budgets).addUsage(usage)).refused, [{ code: 'budget_unknown' }]);
 });
 
 onEachBackend('retain expires idle counters only', WANTED, async (one, two, t) => {
@@ -98,13 +99,13 @@ onEachBackend('a purge needs no policy, and lifts no cap', WANTED, async (one, t
   const subjects = await ask(budgets).subjectNames({ budget: 'tree', after: '', limit: 10 });
   const purge = (idleDays: number) =>
     ask(budgets).purge({ ...ADMIN, budget: 'tree', subjects, idleDays });
-  t.match(await purge(5), { purged: 0, kept: 4 });
-  t.match(await purge(2), { purged: 2, kept: 2 });
+  matches(t, await purge(5), { purged: 0, kept: 4 });
+  matches(t, await purge(2), { purged: 2, kept: 2 });
   t.same(await idsOf(one, 'budget-use/tree'), ['active', 'capped', 'holding']);
-  t.match(await two.ask(budgets).explain(item('tree', 0, 'capped')), { limit: 7, used: 0 });
-  t.match((await one.recorded()).at(-1), {
+  matches(t, await two.ask(budgets).explain(item('tree', 0, 'capped')), { limit: 7, used: 0 });
+  matches(t, (await one.recorded()).at(-1), {
     kind: 'budget.purged',
     data: { budget: 'tree', idleDays: 2, purged: 2, first: 'capped', last: 'idle' },
   });
-  t.match(await purge(0), { purged: 1 }, 'a hold that can be settled protects its counter');
+  matches(t, await purge(0), { purged: 1 }, 'a hold that can be settled protects its counter');
 });

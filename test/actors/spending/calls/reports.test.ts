@@ -7,6 +7,7 @@ import { addDays, Days } from '../../../../src/actors/spending/calls/days.js';
 import { NumberedIds } from '../../../../src/runtime/numbered-id.js';
 import { seededRandom, systemRandom } from '../../../../src/runtime/random.js';
 import { systemClock } from '../../../../src/runtime/time/clock.js';
+import { matches, rejectsWith } from '../../../fixtures/match.js';
 import { onEachBackend } from '../../../fixtures/replicas/each-backend.js';
 
 const WANTED = { actors: ['calls'] } as const;
@@ -116,7 +117,8 @@ onEachBackend('calls are filtered and paged, newest first', WANTED, async ({ ask
     records[1],
   ]);
   const sessions = await ask(calls).sessions({ filter: { session: 's' }, limit: 5 });
-  t.match(
+  matches(
+    t,
     sessions.toSorted((a, b) => b.calls - a.calls),
     [
       {
@@ -131,7 +133,7 @@ onEachBackend('calls are filtered and paged, newest first', WANTED, async ({ ask
     ],
   );
   const { items } = await ask(calls).spend({ ...RANGE, by: ['model'], filter: {} });
-  t.match(items, [{ model: 'mini', calls: 8, microusd: 400 }]);
+  matches(t, items, [{ model: 'mini', calls: 8, microusd: 400 }]);
   t.equal(items.length, 1, 'a denied call adds no row');
 });
 
@@ -159,11 +161,15 @@ onEachBackend('invalid ranges and huge reports are rejected', WANTED, async ({ a
     { from: addDays(TODAY, 2) },
     { from: TODAY, days: 3 },
   ]) {
-    await t.rejects(ask(calls).spend({ by: [], filter: {}, ...range }), { code: 'range_invalid' });
+    await rejectsWith(t, ask(calls).spend({ by: [], filter: {}, ...range }), {
+      code: 'range_invalid',
+    });
   }
   const records = Array.from({ length: 10_001 }, (_, at) =>
     call({ user: `u${at}`, kind: 'total' }),
   );
   await ask(calls).add({ records });
-  await t.rejects(ask(calls).spend({ by: ['user'], filter: {} }), { code: 'report_too_large' });
+  await rejectsWith(t, ask(calls).spend({ by: ['user'], filter: {} }), {
+    code: 'report_too_large',
+  });
 });

@@ -1,6 +1,7 @@
 /** Who may read which calls, and that records and totals survive an import. */
 import { join } from 'node:path';
 import t from 'tap';
+import { matches } from '../../../fixtures/match.js';
 import { openDatabases } from '../../../fixtures/postgres/database.js';
 import { HaloServer, newInstallation } from '../../../fixtures/programs/halo-server.js';
 import { importAndRetire } from '../../../fixtures/programs/import.js';
@@ -45,7 +46,7 @@ t.test('without a role, a user sees only their own calls', async (t) => {
     t.equal((await eve('GET', path)).status, 403);
     t.equal((await eve('GET', `/me${path}?user=bob`)).status, 422);
     const { text } = await eve('GET', `/me${path}${path === '/spend' ? '?by=user' : ''}`);
-    t.match(text, '"eve"');
+    matches(t, text, '"eve"');
     t.notMatch(text, '"bob"');
   }
   t.same((await eve('GET', '/me/calls?requestId=req_70')).json.items, []);
@@ -65,9 +66,9 @@ t.test('an import keeps records, totals and which batches were counted', async (
   const databases = await openDatabases();
   t.teardown(() => databases.stop());
   const urlFile = urlFileOf((await databases.database()).url);
-  t.match(await importAndRetire(dataDir, urlFile, installation.keyFile), { exitCode: 0 });
+  matches(t, await importAndRetire(dataDir, urlFile, installation.keyFile), { exitCode: 0 });
   const replica = await HaloServer.start(installation, ['--database-url-file', urlFile], options);
   t.teardown(() => replica.stop('SIGKILL'));
-  t.match(await send(replica), { applied: false });
+  matches(t, await send(replica), { applied: false });
   t.same(await read(replica), before);
 });

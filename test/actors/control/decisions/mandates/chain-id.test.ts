@@ -3,6 +3,7 @@ import t from 'tap';
 import { chainIdOf } from '../../../../../src/actors/control/decisions/mandates/reads.js';
 import type { EvidenceStore } from '../../../../../src/storage/evidence-store.js';
 import { keepAlive } from '../../../../fixtures/keep-alive.js';
+import { rejectsWith } from '../../../../fixtures/match.js';
 import { onEachBackend } from '../../../../fixtures/replicas/each-backend.js';
 import { audienceOf, BY_ROOT, WANTED } from './fixtures/replicas.js';
 
@@ -16,7 +17,7 @@ onEachBackend('a checkpoint supplies the chain ID', WANTED, async (one, _, t) =>
     head: () => evidence.head(),
     search: (search) => evidence.search(search),
   } as EvidenceStore;
-  await t.rejects(chainIdOf(withoutFirst), { code: 'store_unavailable' });
+  await rejectsWith(t, chainIdOf(withoutFirst), { code: 'store_unavailable' });
   await evidence.append({ kind: 'checkpoint', by: BY_ROOT.by });
   t.equal(await chainIdOf(withoutFirst), audience);
 });

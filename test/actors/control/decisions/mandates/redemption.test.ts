@@ -11,6 +11,7 @@ import { seededRandom } from '../../../../../src/runtime/random.js';
 import { userParty } from '../../../../../src/writes/audit-event-kinds.js';
 import { keepAlive } from '../../../../fixtures/keep-alive.js';
 import { claimsOf, KEYS, signed } from '../../../../fixtures/mandates.js';
+import { matches, rejectsWith } from '../../../../fixtures/match.js';
 import { onEachBackend } from '../../../../fixtures/replicas/each-backend.js';
 import {
   audienceOf,
@@ -45,10 +46,10 @@ onEachBackend('100 concurrent redemptions on three replicas', WANTED, async (one
   };
   const counted = await register(one);
   t.equal(await race(counted), 5);
-  t.match(await two.ask(decisions).mandate(counted), { status: 'exhausted', remainingUses: 0 });
+  matches(t, await two.ask(decisions).mandate(counted), { status: 'exhausted', remainingUses: 0 });
   const capped = await register(one, { budget: { field: 'cost', limit: 100 } });
   t.equal(await race(capped), 3);
-  t.match(await two.ask(decisions).mandate(capped), {
+  matches(t, await two.ask(decisions).mandate(capped), {
     remainingUses: 2,
     budget: { remaining: 10 },
   });
@@ -74,15 +75,23 @@ onEachBackend('scope, budget, retries and expiry', WANTED, async (one, two, t) =
   t.equal(await outcomeOf(deploy(two, { mandate }, cost(11))), held('exhausted'));
   t.equal(await outcomeOf(deploy(two, { mandate: 'none' })), held('unknown'));
   t.equal(await outcomeOf(deploy(two, { mandate }, { action: 'inspect' })), 'allow');
-  t.match(await one.ask(decisions).mandate(mandate), { remainingUses: 2 }, 'nothing was consumed');
+  matches(
+    t,
+    await one.ask(decisions).mandate(mandate),
+    { remainingUses: 2 },
+    'nothing was consumed',
+  );
 
   const retry = { mandate, ...withKey('a') };
   const first = await deploy(one, retry, cost(10));
-  t.match(first, { decision: 'allow', mandate });
+  matches(t, first, { decision: 'allow', mandate });
   t.same(await deploy(two, retry, cost(10)), first, 'a retry succeeds on a spent budget');
   await one.ask(decisions).revokeMandate({ id: mandate, ...BY_ROOT });
   t.equal(await outcomeOf(deploy(two, retry, cost(10))), held('revoked'));
-  t.match(await one.ask(decisions).mandate(mandate), { remainingUses: 1, revoked: { by: 'root' } });
+  matches(t, await one.ask(decisions).mandate(mandate), {
+    remainingUses: 1,
+    revoked: { by: 'root' },
+  });
 
   const longLived = await register(one);
   const page = await two.ask(decisions).mandates({ after: '', limit: 5, status: 'active' });
@@ -151,7 +160,7 @@ onEachBackend('kills and deprovisioning are permanent', WANTED, async (one, two,
   }
   const mandate = await register(one, ahead);
   await one.ask(directory).deprovision({ user: 'boss', ...BY_ROOT });
-  await t.rejects(register(one, ahead), { code: 'mandate_invalid', message: /deprovisioned/ });
+  await rejectsWith(t, register(one, ahead), { code: 'mandate_invalid', message: /deprovisioned/ });
   await one.ask(directory).reinstate({ user: 'boss', ...BY_ROOT });
   t.equal(await outcomeOf(deploy(two, { mandate })), held('signer_deprovisioned'));
 });
@@ -162,8 +171,8 @@ onEachBackend('registration', WANTED, async (one, two, t) => {
   const mandate = await registerJws(one, jws);
   await deploy(one, { mandate });
   t.equal(await registerJws(two, jws), mandate);
-  t.match(await two.ask(decisions).mandate(mandate), { remainingUses: 4 });
-  await t.rejects(registerJws(two, await signed({ ...claims, uses: 6 })), {
+  matches(t, await two.ask(decisions).mandate(mandate), { remainingUses: 4 });
+  await rejectsWith(t, registerJws(two, await signed({ ...claims, uses: 6 })), {
     code: 'mandate_conflict',
   });
   const fresh = { ...claims, jti: 'fresh' };
@@ -184,13 +193,13 @@ onEachBackend('registration', WANTED, async (one, two, t) => {
     [signed({ ...fresh, iat: fresh.iat + 900 }), /five minutes/],
     [signed({ ...fresh, actions: Array(900).fill('deploy') }), /8192 bytes/],
   ] as const) {
-    await t.rejects(registerJws(two, await invalid), { code: 'mandate_invalid', message });
+    await rejectsWith(t, registerJws(two, await invalid), { code: 'mandate_invalid', message });
   }
   const revoke = { id: mandate, ...BY_ROOT };
-  await t.rejects(one.ask(decisions).revokeMandate({ ...revoke, onlySigner: 'temp' }), {
+  await rejectsWith(t, one.ask(decisions).revokeMandate({ ...revoke, onlySigner: 'temp' }), {
     code: 'mandate_not_own',
   });
-  t.match(await one.ask(decisions).revokeMandate({ ...revoke, onlySigner: 'boss' }), {
+  matches(t, await one.ask(decisions).revokeMandate({ ...revoke, onlySigner: 'boss' }), {
     status: 'revoked',
   });
 });
@@ -200,7 +209,9 @@ onEachBackend('claims as JWT libraries write them, and warnings', WANTED, async 
   const iat = Date.now() / 1000 - 0.0001;
   const mandate = await register(one, { aud: [audience] as never, iat, exp: iat + 60 });
   t.equal(await outcomeOf(deploy(one, { mandate })), 'allow');
-  await t.rejects(register(one, { aud: [audience, 'other'] as never }), { message: /aud must/ });
+  await rejectsWith(t, register(one, { aud: [audience, 'other'] as never }), {
+    message: /aud must/,
+  });
   const full = { mandate: await register(one, { actions: ['Action::"deploy"'] }) };
   t.equal(await outcomeOf(deploy(one, full)), 'allow');
   t.equal(await outcomeOf(deploy(one, full, { action: 'restart' })), held('out_of_scope'));

@@ -17,6 +17,7 @@ import {
   signed,
   writeMandatePolicy,
 } from '../../../../fixtures/mandates.js';
+import { matches } from '../../../../fixtures/match.js';
 import { openDatabases } from '../../../../fixtures/postgres/database.js';
 import { HaloServer, newInstallation } from '../../../../fixtures/programs/halo-server.js';
 import { importAndRetire } from '../../../../fixtures/programs/import.js';
@@ -100,18 +101,21 @@ t.test('keygen never overwrites, and sign names the mistake in its files', async
       keyFile,
       ...policy,
     );
-  t.match(await sign(TERMS.replace('5', '0')), { exitCode: 2, err: /bad\.yaml:4:7: uses/ });
-  t.match(await sign(TERMS.replace('8h', '8d')), { exitCode: 2, err: /for must be 1s to 7d/ });
-  t.match(await sign(TERMS.replace('8h', '3600')), { exitCode: 2, err: /for: must be a duration/ });
-  t.match(await sign(TERMS.replace('Agent::', '')), { exitCode: 2, err: /Type::id/ });
-  t.match(await sign(TERMS, tokenFile), { exitCode: 2, err: /not an unencrypted Ed25519/ });
+  matches(t, await sign(TERMS.replace('5', '0')), { exitCode: 2, err: /bad\.yaml:4:7: uses/ });
+  matches(t, await sign(TERMS.replace('8h', '8d')), { exitCode: 2, err: /for must be 1s to 7d/ });
+  matches(t, await sign(TERMS.replace('8h', '3600')), {
+    exitCode: 2,
+    err: /for: must be a duration/,
+  });
+  matches(t, await sign(TERMS.replace('Agent::', '')), { exitCode: 2, err: /Type::id/ });
+  matches(t, await sign(TERMS, tokenFile), { exitCode: 2, err: /not an unencrypted Ed25519/ });
 });
 
 t.test('the file backend handles mandates with and without a server', async (t) => {
   const server = await start(['--data-dir', dataDir]);
   gatewayToken = (await server.admin('POST', '/api/v1/gateways', { name: 'edge' })).json.token;
   imported = (await json(...SIGN, ...at(server))).id;
-  t.match((await decide(server, { mandate: imported })).json, {
+  matches(t, (await decide(server, { mandate: imported })).json, {
     decision: 'allow',
     mandate: imported,
   });
@@ -124,15 +128,15 @@ t.test('the file backend handles mandates with and without a server', async (t) 
   );
   const { id } = await json('mandate', 'sign', saved, '--key', bossKey, ...offline);
   const check = ['check', 'Agent::builder', 'deploy', 'Service::web', '--mandate', id];
-  t.match(await json(...check, ...offline), { decision: 'allow', mandate: id, pending: false });
-  t.match(await json('mandate', 'revoke', id, '--reason', 'done', ...offline), {
+  matches(t, await json(...check, ...offline), { decision: 'allow', mandate: id, pending: false });
+  matches(t, await json('mandate', 'revoke', id, '--reason', 'done', ...offline), {
     status: 'revoked',
   });
   t.match(
     (await halo('mandate', 'list', ...offline)).out,
     /active .* 4 of 5 .*\n.*revoked .* 4 of 5/,
   );
-  t.match(await verdictOf('--data-dir', dataDir), { status: 'verified' });
+  matches(t, await verdictOf('--data-dir', dataDir), { status: 'verified' });
 });
 
 t.test('an import preserves counters, and an offline sign drains the outbox', async (t) => {
@@ -142,10 +146,10 @@ t.test('an import preserves counters, and an offline sign drains the outbox', as
   const { ref } = await json(...SIGN, ...offline);
   t.same(await database.sql('SELECT 1 FROM halo_evidence_outbox'), []);
   t.equal((await database.sql(`SELECT 1 FROM halo_audit WHERE ref = '${ref}'`)).length, 1);
-  t.match(await verdictOf(...onDatabase), { status: 'verified' });
+  matches(t, await verdictOf(...onDatabase), { status: 'verified' });
   replicas = await Promise.all([0, 1, 2].map(() => start(onDatabase)));
   const { json: mandate } = await replicas[0]!.admin('GET', `/api/v1/mandates/${imported}`);
-  t.match(mandate, { status: 'active', remainingUses: 4 });
+  matches(t, mandate, { status: 'active', remainingUses: 4 });
 });
 
 t.test('a crash and retries never exceed the uses or the budget', async (t) => {
@@ -188,7 +192,7 @@ t.test('SCIM groups give the role, and devices act only for their user', async (
   const registered = await post('', own.credential, body);
   t.equal(registered.status, 201);
   const mandate = registered.json.id;
-  t.match((await decide(two, { mandate })).json.reasons, ['changes', 'mandate_role_missing']);
+  matches(t, (await decide(two, { mandate })).json.reasons, ['changes', 'mandate_role_missing']);
   const group = await scim('POST', '/Groups', {
     displayName: 'release',
     members: [{ value: user }],
@@ -220,12 +224,12 @@ t.test('arguments are limited, listed for approval, and redeemed by repeating th
   const { approval } = (await decide(one, call)).json;
   const repeated = (await decide(two, call)).json;
   const listed = await halo('approvals', '--limit', '1000', ...at(two));
-  t.match(listed.out + listed.err, '{"apiKey":"[masked]","replicas":2}');
+  matches(t, listed.out + listed.err, '{"apiKey":"[masked]","replicas":2}');
   const mistaken = await two.admin('POST', `/api/v1/decisions/${repeated.ref}/approve`, WHY);
-  t.match(mistaken.json.detail, approval, 'the error names the ref to approve');
+  matches(t, mistaken.json.detail, approval, 'the error names the ref to approve');
   t.equal((await halo('approve', approval, '--reason', 'fine', ...at(two))).exitCode, 0);
-  t.match((await decide(two, call)).json, { decision: 'allow', approval });
-  t.match((await one.admin('GET', `/api/v1/decisions/${approval}`)).json.approval, {
+  matches(t, (await decide(two, call)).json, { decision: 'allow', approval });
+  matches(t, (await one.admin('GET', `/api/v1/decisions/${approval}`)).json.approval, {
     status: 'redeemed',
   });
 });
@@ -259,7 +263,7 @@ testWithRelease(
       server.admin('POST', `/api/v1/decisions/${approval}/approve`, WHY);
     t.equal((await approve(old)).status, 404);
     t.equal((await approve(one)).status, 200);
-    t.match((await decide(old, { context: call, approval })).json, {
+    matches(t, (await decide(old, { context: call, approval })).json, {
       decision: 'deny',
       reasons: ['approval_unknown'],
     });

@@ -5,6 +5,7 @@ import { decisions } from '../../../../../src/actors/control/decisions/contract.
 import { killList } from '../../../../../src/actors/control/kill-list/contract.js';
 import type { JsonObject } from '../../../../../src/audit-format/canonical-json.js';
 import { keepAlive } from '../../../../fixtures/keep-alive.js';
+import { matches } from '../../../../fixtures/match.js';
 import { type BackendReplica, onEachBackend } from '../../../../fixtures/replicas/each-backend.js';
 import { BY_ROOT, deploy, outcomeOf, register, WANTED, withKey } from './fixtures/replicas.js';
 
@@ -25,7 +26,7 @@ onEachBackend('policies see only the declared scalars', WANTED, async (one, _, t
   const inspect = (all: JsonObject, context = {}) =>
     outcomeOf(deploy(one, { arguments: all }, { action: 'inspect', context }));
   t.equal(await inspect({ replicas: 3, region: null, ratio: 0.5, list: [null, {}] }), 'allow');
-  t.match((await one.recorded()).at(-1)?.data, { arguments: null });
+  matches(t, (await one.recorded()).at(-1)?.data, { arguments: null });
   t.strictSame((await one.recorded()).at(-1)?.data['context'], { arguments: { replicas: 3 } });
   t.equal(await inspect({ replicas: 11 }, { arguments: { replicas: 1 } }), 'deny too-many');
   for (const replicas of ['11', 11.5, [11], { value: 11 }, true]) {
@@ -79,7 +80,8 @@ onEachBackend(
     t.equal(await outcomeOf(deploy(one, changed)), 'deny approval_of_another_request');
 
     const after = await race();
-    t.match(
+    matches(
+      t,
       after.filter(({ decision }) => decision === 'allow'),
       { length: 1, 0: { approval: refs[0] } },
     );
@@ -110,7 +112,7 @@ onEachBackend('retries, rejections, kills and expiry', WANTED, async (one, two, 
     await one.pass(HOUR_MS / 2);
     await answer(two, verb, approval);
     await one.pass(HOUR_MS * 0.75);
-    t.match(await deploy(two, CALL), {
+    matches(t, await deploy(two, CALL), {
       decision: 'deny',
       reasons: [`approval_${status}`],
       approval,
@@ -127,19 +129,19 @@ onEachBackend('retries, rejections, kills and expiry', WANTED, async (one, two, 
 
 onEachBackend('a mandate with arguments', WANTED, async (one, two, t) => {
   const mandate = await register(one, { budget: { field: 'arguments.replicas', limit: 5 } });
-  t.match(await deploy(two, { ...CALL, mandate }), { decision: 'allow', mandate });
-  t.match((await one.recorded()).at(-1)?.data, {
+  matches(t, await deploy(two, { ...CALL, mandate }), { decision: 'allow', mandate });
+  matches(t, (await one.recorded()).at(-1)?.data, {
     arguments: { options: { password: '[masked]' } },
   });
   const { approval, reasons } = await deploy(two, { ...CALL, mandate });
   t.same(reasons, ['changes', 'mandate_exhausted']);
   t.equal((await deploy(one, { ...CALL, mandate })).approval, approval);
   await answer(one, 'approve', approval);
-  t.match(await deploy(two, { ...CALL, mandate }), { decision: 'allow', approval });
+  matches(t, await deploy(two, { ...CALL, mandate }), { decision: 'allow', approval });
   const small = { arguments: { replicas: 1 } };
   await answer(one, 'deny', (await deploy(one, small)).approval);
   t.equal(await outcomeOf(deploy(two, { ...small, mandate })), 'deny approval_denied');
-  t.match(await one.ask(decisions).mandate(mandate), {
+  matches(t, await one.ask(decisions).mandate(mandate), {
     remainingUses: 4,
     budget: { remaining: 2 },
   });

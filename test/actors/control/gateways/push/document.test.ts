@@ -3,6 +3,7 @@ import t from 'tap';
 import { KillListDocument } from '../../../../../src/actors/control/gateways/push/kill-list-document.js';
 import { KillListMirror } from '../../../../../src/actors/control/gateways/push/kill-list-mirror.js';
 import type { KillEntry } from '../../../../../src/actors/control/kill-list/contract.js';
+import { matches, rejectsWith } from '../../../../fixtures/match.js';
 
 const EPOCH = '0123456789abcdef';
 
@@ -26,10 +27,10 @@ t.test('ETag, version and entries stay consistent when the list changes later', 
   const answer = await document.current();
   mirror.replace(at(2, 'one', 'two'));
   t.equal(answer.entityTag, `"${EPOCH}.1"`);
-  t.match(JSON.parse(answer.body().toString()), { version: 1, entries: [{ id: 'one' }] });
+  matches(t, JSON.parse(answer.body().toString()), { version: 1, entries: [{ id: 'one' }] });
   t.equal(JSON.parse(answer.body().toString()).entries.length, 1);
   const next = await document.current();
-  t.match(JSON.parse(next.body().toString()), { version: 2, entries: [{}, { id: 'two' }] });
+  matches(t, JSON.parse(next.body().toString()), { version: 2, entries: [{}, { id: 'two' }] });
 });
 
 t.test('each version is serialized once, with a current asOf', async (t) => {
@@ -51,7 +52,7 @@ t.test('each version is serialized once, with a current asOf', async (t) => {
 });
 
 t.test('without a list there is no document', async (t) => {
-  await t.rejects(new KillListDocument(feedOf(new KillListMirror())).current(), {
+  await rejectsWith(t, new KillListDocument(feedOf(new KillListMirror())).current(), {
     code: 'store_unavailable',
   });
 });

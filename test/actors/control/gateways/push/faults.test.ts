@@ -4,6 +4,7 @@ import { TICK_MS } from '../../../../../src/actors/control/gateways/push/kill-st
 import { type Clock, systemClock } from '../../../../../src/runtime/time/clock.js';
 import { until } from '../../../../fixtures/http/http-front.js';
 import { PushFront } from '../../../../fixtures/http/push-front.js';
+import { matches } from '../../../../fixtures/match.js';
 
 const FACTOR = 8;
 /** The longest wait takes five seconds on an idle machine. */
@@ -60,7 +61,7 @@ t.test('a client that never reads is closed with 4408 and blocks no other', asyn
     push.entries.clear();
   }
   t.equal(closed(), 1, `after ${round} rounds`);
-  t.match(push.front.server.snapshot().push, { streams: 1 });
+  matches(t, push.front.server.snapshot().push, { streams: 1 });
   slow.resume();
   await until(() => slow.closed !== undefined);
   t.equal(slow.closed?.code, 4408, 'closed once it reads');
@@ -109,7 +110,7 @@ t.test('after 10 s without updates, a replica closes and rejects connections', a
   await until(() => client.closed !== undefined, WITHIN_MS);
   t.equal(client.closed?.code, 1013);
   const rejected = await push.open().catch((error: unknown) => error);
-  t.match(rejected, { status: 503, code: 'store_unavailable' });
+  matches(t, rejected, { status: 503, code: 'store_unavailable' });
   push.confirm();
   const again = await push.open();
   await until(() => again.frames.length > 0);

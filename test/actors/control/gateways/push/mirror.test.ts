@@ -12,6 +12,7 @@ import type {
   KillListView,
 } from '../../../../../src/actors/control/kill-list/contract.js';
 import { GatewayList } from '../../../../fixtures/http/stream-client.js';
+import { matches } from '../../../../fixtures/match.js';
 
 const EPOCH = '0123456789abcdef';
 const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
@@ -135,7 +136,7 @@ t.test('a delta contains only the net change', async (t) => {
   const mirror = new KillListMirror();
   mirror.replace(history.views[0]!);
   for (let at = 0; at < 5; at += 1) mirror.applyBroadcast(history.broadcast(at, at + 1));
-  t.match(mirror.deltaFrom(0), { from: 0, version: 5, lift: [] });
+  matches(t, mirror.deltaFrom(0), { from: 0, version: 5, lift: [] });
   t.same(
     mirror.deltaFrom(0)?.set.map(({ id }) => id),
     ['a3'],

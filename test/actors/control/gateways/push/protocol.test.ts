@@ -11,6 +11,7 @@ import { call, rawRequest } from '../../../../fixtures/http/http-client.js';
 import { freshSecret, IS_PORTABLE, SESSIONS, until } from '../../../../fixtures/http/http-front.js';
 import { GATEWAY_TOKEN, PushFront } from '../../../../fixtures/http/push-front.js';
 import { GatewayList, NotUpgraded, StreamClient } from '../../../../fixtures/http/stream-client.js';
+import { matches } from '../../../../fixtures/match.js';
 
 async function start(t: { teardown(close: () => void): void }): Promise<PushFront> {
   const push = await PushFront.start();
@@ -34,7 +35,7 @@ t.test('without since, a client gets a snapshot and then deltas', async (t) => {
   push.kill('a');
   const client = await push.open();
   await until(() => client.frames.length > 0);
-  t.match(client.frames[0], {
+  matches(t, client.frames[0], {
     type: 'snapshot',
     epoch: push.epoch,
     version: 1,
@@ -45,7 +46,7 @@ t.test('without since, a client gets a snapshot and then deltas', async (t) => {
   await until(() => client.list.version === 2);
   push.lift('a');
   await until(() => client.list.version === 3);
-  t.match(client.ofType('delta'), [
+  matches(t, client.ofType('delta'), [
     { type: 'delta', from: 1, version: 2, set: [{ id: 'b' }], lift: [] },
     { type: 'delta', from: 2, version: 3, set: [], lift: [{ kind: 'agent', id: 'a' }] },
   ]);
@@ -57,10 +58,10 @@ t.test('a current client gets a heartbeat immediately, and a stale one a delta',
   push.kill('b');
   const current = await push.open({ since: push.position });
   await until(() => current.frames.length > 0);
-  t.match(current.frames[0], { type: 'heartbeat', version: 2, asOf: /^\d{4}-.*Z$/ });
+  matches(t, current.frames[0], { type: 'heartbeat', version: 2, asOf: /^\d{4}-.*Z$/ });
   const behind = await push.open({ since: `${push.epoch}.0` });
   await until(() => behind.frames.length > 0);
-  t.match(behind.frames[0], {
+  matches(t, behind.frames[0], {
     type: 'delta',
     from: 0,
     version: 2,
@@ -77,7 +78,7 @@ t.test('a foreign or invalid since gets a snapshot, and a future one must retry'
   for (const since of ['7', '', 'x.1', `${push.epoch}.01`, `${push.epoch}.${'9'.repeat(20)}`]) {
     const unread = await push.open({ since });
     await until(() => unread.frames.length > 0);
-    t.match(unread.frames[0], { type: 'snapshot', version: 1 }, `“${since}” gets a snapshot`);
+    matches(t, unread.frames[0], { type: 'snapshot', version: 1 }, `“${since}” gets a snapshot`);
   }
   const ahead = await push.open({ since: `${push.epoch}.2` });
   await until(() => ahead.closed !== undefined);
@@ -101,7 +102,7 @@ t.test('new connections wait for a catch-up read, shared per event-loop iteratio
     Array.from({ length: 50 }, () => push.open({ since: `${push.epoch}.0` })),
   );
   await until(() => clients.every(({ frames }) => frames.length > 0));
-  for (const { frames } of clients) t.match(frames[0], { type: 'delta', from: 0, version: 1 });
+  for (const { frames } of clients) matches(t, frames[0], { type: 'delta', from: 0, version: 1 });
   const calls = push.calls.slice(before);
   // With in-process clients, the portable server accepts one connection per iteration.
   if (!IS_PORTABLE) t.ok(calls.length < 30, `${calls.length} calls for 50 connections`);
@@ -137,16 +138,16 @@ t.test('a request is rejected before the upgrade with the usual error responses'
   const { url } = push.front;
   const open = (options: object) => rejectionOf(StreamClient.open(url, options));
   const token = GATEWAY_TOKEN;
-  t.match(await open({}), { status: 401, code: 'credential_missing' });
+  matches(t, await open({}), { status: 401, code: 'credential_missing' });
   const cookie = `${SESSION_COOKIE}=${SESSIONS.get('admin')}`;
   const upgrade = { ...UPGRADE, cookie, 'sec-fetch-site': 'same-origin' };
   const person = await call(url, 'GET', STREAM_PATH, { headers: upgrade });
-  t.match(person.json, { status: 401, code: 'credential_missing' }, 'gateway tokens only');
-  t.match(await open({ token: freshSecret('gateway') }), { status: 401, code: 'token_unknown' });
-  t.match(await open({ token, protocol: '' }), { status: 400, code: 'headers_invalid' });
-  t.match(await open({ token, protocol: 'other.v1' }), { status: 400 });
+  matches(t, person.json, { status: 401, code: 'credential_missing' }, 'gateway tokens only');
+  matches(t, await open({ token: freshSecret('gateway') }), { status: 401, code: 'token_unknown' });
+  matches(t, await open({ token, protocol: '' }), { status: 400, code: 'headers_invalid' });
+  matches(t, await open({ token, protocol: 'other.v1' }), { status: 400 });
   push.failing = failure('store_unavailable');
-  t.match(await open({ token }), { status: 503, code: 'store_unavailable' });
+  matches(t, await open({ token }), { status: 503, code: 'store_unavailable' });
   push.failing = undefined;
   const several = await push.open({ protocol: 'x, halo.kill-list.v1' });
   await until(() => several.frames.length > 0);
@@ -156,7 +157,7 @@ t.test('connections are rejected until the list is loaded', async (t) => {
   const push = await PushFront.start();
   t.teardown(() => push.close());
   push.failing = failure('store_unavailable');
-  t.match(await rejectionOf(push.open()), { status: 503, code: 'store_unavailable' });
+  matches(t, await rejectionOf(push.open()), { status: 503, code: 'store_unavailable' });
   push.failing = undefined;
   await until(() => push.calls.filter((kind) => kind === 'list').length > 1);
   const client = await push.open();
@@ -211,13 +212,13 @@ t.test('a gateway’s lowest acknowledged version is reported once a second', as
   await until(reported(0, 2));
   other.ack(1);
   await until(reported(1, 2));
-  t.match(push.reports.at(-1), { epoch: push.epoch, gateways: [{ gateway: 'gw_1' }] });
+  matches(t, push.reports.at(-1), { epoch: push.epoch, gateways: [{ gateway: 'gw_1' }] });
   t.ok(push.reports.length <= 4, 'in batches');
-  t.match(push.front.server.snapshot().push, { streams: 2, gateways: 1, gatewaysBehind: 0 });
+  matches(t, push.front.server.snapshot().push, { streams: 2, gateways: 1, gatewaysBehind: 0 });
   one.destroy();
   other.destroy();
   await until(() => push.reports.at(-1)?.gateways.length === 0);
-  t.match(push.front.server.snapshot().push, { streams: 0, opened: 2 });
+  matches(t, push.front.server.snapshot().push, { streams: 0, opened: 2 });
 });
 
 t.test('an invalidated token closes only its own connections', async (t) => {
@@ -241,7 +242,7 @@ t.test('an invalidated token closes only its own connections', async (t) => {
 t.test('connections per token are limited', async (t) => {
   const push = await start(t);
   await Promise.all(Array.from({ length: 100 }, () => push.open()));
-  t.match(await rejectionOf(push.open()), { status: 429, code: 'too_many_streams' });
+  matches(t, await rejectionOf(push.open()), { status: 429, code: 'too_many_streams' });
   push.clients[0]?.destroy();
   await until(() => push.front.server.snapshot().push?.streams === 99);
   await push.open();
@@ -257,10 +258,10 @@ t.test('a new epoch closes all connections, which restart with a snapshot', asyn
   push.confirm();
   await until(() => client.closed !== undefined);
   t.equal(client.closed?.code, 1012);
-  t.match(JSON.parse(client.closed?.reason ?? ''), { retryAfterMs: Number });
+  matches(t, JSON.parse(client.closed?.reason ?? ''), { retryAfterMs: Number });
   const again = await push.open({ since: `0123456789abcdef.1` });
   await until(() => again.frames.length > 0);
-  t.match(again.frames, [{ type: 'snapshot', epoch: push.epoch, version: 1, entries: [] }]);
+  matches(t, again.frames, [{ type: 'snapshot', epoch: push.epoch, version: 1, entries: [] }]);
 });
 
 t.test('the old epoch’s snapshot is not sent if a reconnect finds the new epoch', async (t) => {
@@ -272,7 +273,7 @@ t.test('the old epoch’s snapshot is not sent if a reconnect finds the new epoc
   push.entries.clear();
   const again = await push.open();
   await until(() => again.frames.length > 0);
-  t.match(again.frames[0], { type: 'snapshot', epoch: push.epoch });
+  matches(t, again.frames[0], { type: 'snapshot', epoch: push.epoch });
   t.same(again.frames[0]?.entries, []);
 });
 
@@ -341,7 +342,7 @@ t.test('push activity is exported as metrics', async (t) => {
     'halo_push_streams_opened_total{resumed="false"} 1',
     'halo_push_closed_total{code="1008"} 1',
   ]) {
-    t.match(text, line);
+    matches(t, text, line);
   }
 });
 
@@ -349,14 +350,14 @@ t.test('a request without an upgrade gets 426', async (t) => {
   const push = await start(t);
   const path = '/api/v1/kill-list/stream';
   for (const sent of [{}, { bearer: GATEWAY_TOKEN }, { headers: { upgrade: 'websocket' } }]) {
-    t.match(await call(push.front.url, 'GET', path, sent), {
+    matches(t, await call(push.front.url, 'GET', path, sent), {
       status: 426,
       headers: { upgrade: 'websocket', connection: /upgrade/i },
       json: { code: 'upgrade_required' },
     });
   }
-  t.match(await call(push.front.url, 'HEAD', path), { status: 426, text: '' });
-  t.match(await call(push.front.url, 'DELETE', path), {
+  matches(t, await call(push.front.url, 'HEAD', path), { status: 426, text: '' });
+  matches(t, await call(push.front.url, 'DELETE', path), {
     status: 405,
     headers: { allow: 'GET, HEAD' },
   });

@@ -6,6 +6,7 @@
 import t from 'tap';
 import { SCIM_TOKEN, startFront } from '../../../../fixtures/http/http-front.js';
 import { filterBy, type Scim, scimAt } from '../../../../fixtures/http/scim-client.js';
+import { matches } from '../../../../fixtures/match.js';
 
 const CORE = 'urn:ietf:params:scim:schemas:core:2.0:User';
 const GROUP = 'urn:ietf:params:scim:schemas:core:2.0:Group';
@@ -48,38 +49,39 @@ t.test('Okta: assigned, renamed, unassigned, assigned again, and a pushed group'
   const userName = 'test.user@okta.example';
   const page = '&startIndex=1&count=100';
   const first = await found('Users', `userName eq "${userName}"`, page);
-  t.match(first, { status: 200, json: { schemas: [LIST], totalResults: 0, Resources: [] } });
+  matches(t, first, { status: 200, json: { schemas: [LIST], totalResults: 0, Resources: [] } });
   const sent = { ...profile(userName), externalId: '00ujl29u0le5T6Aj10h7' };
   const created = await scim('POST', '/Users', sent);
   const { password: _none, ...kept } = sent as Record<string, unknown>;
-  t.match(created, { status: 201, json: kept });
+  matches(t, created, { status: 201, json: kept });
   const path = `/Users/${created.json.id}`;
-  t.match(await scim('POST', '/Users', sent), { status: 409 });
+  matches(t, await scim('POST', '/Users', sent), { status: 409 });
   const { meta: _times, ...read } = (await scim('GET', path)).json;
   const renamed = { ...read, name: { ...read.name, middleName: 'Excited' } };
-  t.match(await scim('PUT', path, renamed), { status: 200, json: renamed });
+  matches(t, await scim('PUT', path, renamed), { status: 200, json: renamed });
   const out = await patch(path, { op: 'replace', value: { active: false } });
-  t.match(out, { status: 200, json: { active: false, name: renamed.name } });
+  matches(t, out, { status: 200, json: { active: false, name: renamed.name } });
   const again = await found('Users', `userName eq "${userName.toUpperCase()}"`, page);
-  t.match(
+  matches(
+    t,
     again.json.Resources,
     [{ id: created.json.id, active: false }],
     'inactive users are listed',
   );
-  t.match(await scim('PUT', path, { ...read, active: true }), { json: { active: true } });
+  matches(t, await scim('PUT', path, { ...read, active: true }), { json: { active: true } });
 
   const pushed = await scim('POST', '/Groups', {
     schemas: [GROUP],
     displayName: 'Push',
     members: [],
   });
-  t.match(pushed, { status: 201, json: { displayName: 'Push', members: [] } });
+  matches(t, pushed, { status: 201, json: { displayName: 'Push', members: [] } });
   const group = `/Groups/${pushed.json.id}`;
   const members = [{ value: created.json.id, display: userName }];
   const named = { op: 'replace', value: { id: pushed.json.id, displayName: 'Push' } };
   t.equal((await patch(group, named)).status, 204, 'sent with each member change');
   const put = await scim('PUT', group, { schemas: [GROUP], displayName: 'Push', members });
-  t.match(put.json.members, members);
+  matches(t, put.json.members, members);
   const empty = { members: [], id: pushed.json.id, displayName: 'Push' };
   t.equal((await patch(group, { op: 'replace', value: empty })).status, 204);
   t.same((await scim('GET', group)).json.members, [], '“Push now” of an empty group');
@@ -87,7 +89,7 @@ t.test('Okta: assigned, renamed, unassigned, assigned again, and a pushed group'
 
 t.test('Entra: a connection test, a user cycle and a group cycle', async (t) => {
   const nobody = await found('Users', 'userName eq "5c1e0d5e-0000-4000-8000-000000000000"');
-  t.match(nobody, { status: 200, json: { totalResults: 0, Resources: [] } });
+  matches(t, nobody, { status: 200, json: { totalResults: 0, Resources: [] } });
   const userName = 'ann@entra.example';
   const sent = {
     ...profile(userName),
@@ -108,7 +110,7 @@ t.test('Entra: a connection test, a user cycle and a group cycle', async (t) => 
     { op: 'Replace', path: 'externalId', value: 'e-ann-2' },
     { op: 'Add', path: 'urn:ietf:params:scim:schemas:extension:Own:2.0:User:tag', value: 'x' },
   );
-  t.match(changed.json, {
+  matches(t, changed.json, {
     externalId: 'e-ann-2',
     nickName: 'Babs',
     name: { familyName: 'Updated' },
@@ -125,7 +127,7 @@ t.test('Entra: a connection test, a user cycle and a group cycle', async (t) => 
     displayName: 'Staff',
     meta: { resourceType: 'Group' },
   });
-  t.match(created, { status: 201, json: { displayName: 'Staff', members: [] } });
+  matches(t, created, { status: 201, json: { displayName: 'Staff', members: [] } });
   const group = `/Groups/${created.json.id}`;
   const value = [{ $ref: null, value: json.id }];
   t.equal((await patch(group, { op: 'Add', path: 'members', value })).status, 204);
@@ -141,7 +143,7 @@ t.test('Entra: a connection test, a user cycle and a group cycle', async (t) => 
 
 t.test('authentik: existing resources are adopted, and updates keep group members', async (t) => {
   const { json: config } = await scim('GET', '/ServiceProviderConfig');
-  t.match(config, { patch: { supported: true }, filter: { supported: true } });
+  matches(t, config, { patch: { supported: true }, filter: { supported: true } });
   const userName = 'ann+scim@authentik.example';
   const first = await scim('POST', '/Users', { ...profile(userName), externalId: 'uid' });
   t.equal((await scim('POST', '/Users', { ...profile(userName), externalId: 'uid' })).status, 409);
@@ -180,7 +182,7 @@ t.test('JumpCloud: a trial user and group, and then the real ones', async (t) =>
   );
   t.equal((await scim('DELETE', `/Groups/${group.id}`)).status, 204);
   const recreated = await scim('POST', '/Users', trial);
-  t.match(recreated, { status: 201, json: { active: true } }, 'the address is reused');
+  matches(t, recreated, { status: 201, json: { active: true } }, 'the address is reused');
 });
 
 t.test('OneLogin: a single email instead of a list, and member filters', async (t) => {
@@ -189,7 +191,7 @@ t.test('OneLogin: a single email instead of a list, and member filters', async (
     ...profile(userName),
     emails: { value: userName },
   });
-  t.match(created.json.emails, [{ value: userName }]);
+  matches(t, created.json.emails, [{ value: userName }]);
   const role = (await scim('POST', '/Groups', { displayName: 'Role' })).json;
   const path = `members[value eq "${created.json.id}"]`;
   t.equal((await patch(`/Groups/${role.id}`, { op: 'add', path })).status, 204);
@@ -206,11 +208,11 @@ t.test('OneLogin: a single email instead of a list, and member filters', async (
 
 t.test('every schema is listed, and can be fetched by its ID', async (t) => {
   const { json } = await scim('GET', '/Schemas');
-  t.match(json, { schemas: [LIST], totalResults: 3 });
+  matches(t, json, { schemas: [LIST], totalResults: 3 });
   for (const one of json.Resources) {
     t.same((await scim('GET', `/Schemas/${one.id}`)).json, one);
     t.ok(one.attributes.every(({ mutability }: any) => /^read(Only|Write)$/.test(mutability)));
   }
   t.equal((await scim('GET', '/ResourceTypes')).json.totalResults, 2);
-  t.match((await scim('GET', '/ResourceTypes/User')).json, { endpoint: '/Users', schema: CORE });
+  matches(t, (await scim('GET', '/ResourceTypes/User')).json, { endpoint: '/Users', schema: CORE });
 });

@@ -2,6 +2,7 @@
 import t from 'tap';
 import { ADMIN_TOKEN, SCIM_TOKEN, startFront } from '../../../../fixtures/http/http-front.js';
 import { filterBy, type Scim, scimAt } from '../../../../fixtures/http/scim-client.js';
+import { matches } from '../../../../fixtures/match.js';
 
 const CORE = 'urn:ietf:params:scim:schemas:core:2.0:User';
 const ENTERPRISE = 'urn:ietf:params:scim:schemas:extension:enterprise:2.0:User';
@@ -50,18 +51,25 @@ t.test('all ways to deactivate a user are equivalent, and show in the user’s s
   };
   for (const [way, send] of Object.entries(ways)) {
     const one = await person();
-    t.match(await userStatus(one.userName), { active: true, generation: 0 });
+    matches(t, await userStatus(one.userName), { active: true, generation: 0 });
     const { status, json } = await send(one);
     t.equal(status, way === 'a DELETE' ? 204 : 200, way);
     t.equal(json?.active, way === 'a DELETE' ? undefined : false);
     const by = { active: false, generation: 1, by: 'okta', ref: /^ev_/ };
-    t.match(await userStatus(one.userName), by, way);
+    matches(t, await userStatus(one.userName), by, way);
     if (way === 'a DELETE') continue;
     const { id, userName } = one;
     const later = await scim('PUT', `/Users/${id}`, { userName, title: 'Dr.' });
-    t.match(later.json, { active: false, title: 'Dr.' }, 'omitting `active` does not reactivate');
-    t.match((await scim('PUT', `/Users/${id}`, { userName, active: true })).json, { active: true });
-    t.match(await userStatus(userName), { active: true, generation: 1 });
+    matches(
+      t,
+      later.json,
+      { active: false, title: 'Dr.' },
+      'omitting `active` does not reactivate',
+    );
+    matches(t, (await scim('PUT', `/Users/${id}`, { userName, active: true })).json, {
+      active: true,
+    });
+    matches(t, await userStatus(userName), { active: true, generation: 1 });
   }
 });
 
@@ -78,7 +86,7 @@ t.test('attributes are stored as sent, and secrets are not stored', async (t) =>
   const one = await person(sent);
   const { emails, name } = sent;
   const kept = { emails, name, [ENTERPRISE]: { department: 'IT', manager: { value: 'm-1' } } };
-  t.match(one, { ...kept, schemas: [CORE, ENTERPRISE], active: true });
+  matches(t, one, { ...kept, schemas: [CORE, ENTERPRISE], active: true });
   for (const gone of ['password', 'roles', 'favouriteColour']) t.notOk(gone in one, gone);
 
   const path = `/Users/${one.id}`;
@@ -104,7 +112,7 @@ t.test('attributes are stored as sent, and secrets are not stored', async (t) =>
     },
     { op: 'remove', path: 'name.familyName' },
   );
-  t.match(json, {
+  matches(t, json, {
     id: one.id,
     active: true,
     displayName: 'Ann L.',
@@ -140,12 +148,12 @@ t.test('filters find resources and report correct totals', async (t) => {
     `id eq "${one.id}"`,
   ]) {
     const answer = await found(filter);
-    t.match(answer, { totalResults: 1, itemsPerPage: 1, startIndex: 1 }, filter);
+    matches(t, answer, { totalResults: 1, itemsPerPage: 1, startIndex: 1 }, filter);
     t.equal(answer.Resources[0]?.id, one.id, filter);
   }
   const nobody = { totalResults: 0, itemsPerPage: 0, Resources: [] };
-  t.match(await found('userName eq "nobody@example.com"'), nobody, 'no match is not a 404');
-  t.match(await found('userName eq "ann-1@example.com" and externalId eq "e-1"'), nobody);
+  matches(t, await found('userName eq "nobody@example.com"'), nobody, 'no match is not a 404');
+  matches(t, await found('userName eq "ann-1@example.com" and externalId eq "e-1"'), nobody);
   const written = await scim('GET', '/Users?filter=emails.value%20eq%20%22a+b@work.example%22');
   t.equal(written.json.totalResults, 1, '+ is literal if spaces are %20');
   const asForm = await scim('GET', '/Users?filter=externalId+eq+%22e-1%22');
@@ -154,13 +162,13 @@ t.test('filters find resources and report correct totals', async (t) => {
   const all = (await scim('GET', '/Users')).json;
   t.ok(all.totalResults > 5);
   const second = (await scim('GET', '/Users?startIndex=2&count=2&sortBy=userName')).json;
-  t.match(second, { totalResults: all.totalResults, itemsPerPage: 2, startIndex: 2 });
+  matches(t, second, { totalResults: all.totalResults, itemsPerPage: 2, startIndex: 2 });
   t.same(second.Resources, all.Resources.slice(1, 3), 'page order is stable');
-  t.match((await scim('GET', '/Users?count=0')).json, {
+  matches(t, (await scim('GET', '/Users?count=0')).json, {
     totalResults: all.totalResults,
     Resources: [],
   });
-  t.match((await scim('GET', '/Users?startIndex=5000')).json, { itemsPerPage: 0 });
+  matches(t, (await scim('GET', '/Users?startIndex=5000')).json, { itemsPerPage: 0 });
 });
 
 t.test('members are added and removed independently of each other', async (t) => {
@@ -202,7 +210,7 @@ t.test('members are added and removed independently of each other', async (t) =>
       value: [{ value: 'nobody' }],
     },
   );
-  t.match(unknown, { status: 400, json: { scimType: 'invalidValue' } });
+  matches(t, unknown, { status: 400, json: { scimType: 'invalidValue' } });
   t.same(await namesOf(), [c.userName], 'the patch is atomic');
   await change('an empty list names nobody', [c], { op: 'remove', path: 'members', value: [] });
   await change('OneLogin adds by a filter', [c, a], {
@@ -214,7 +222,7 @@ t.test('members are added and removed independently of each other', async (t) =>
   const renamed = { op: 'replace', value: { id: created.json.id, displayName: 'Operations' } };
   await change('Okta renames, and names the id', [a], renamed);
   const put = await scim('PUT', path, { displayName: 'Ops 2' });
-  t.match(put.json, { displayName: 'Ops 2', externalId: 'g-1', members: [{ value: a.id }] });
+  matches(t, put.json, { displayName: 'Ops 2', externalId: 'g-1', members: [{ value: a.id }] });
   t.same((await scim('GET', `/Users/${a.id}`)).json.groups[0].display, 'Ops 2');
   t.same((await userStatus(a.userName)).groups, ['Ops 2']);
 
@@ -258,8 +266,8 @@ t.test('invalid requests get SCIM error responses', async (t) => {
   for (const [what, status, scimType, sent] of cases) {
     const answer = await sent;
     t.equal(answer.status, status, what);
-    t.match(answer.headers.get('content-type'), 'application/scim+json');
-    t.match(answer.json, { schemas: [ERROR], status: String(status) }, what);
+    matches(t, answer.headers.get('content-type'), 'application/scim+json');
+    matches(t, answer.json, { schemas: [ERROR], status: String(status) }, what);
     t.equal(answer.json.scimType, scimType, what);
     t.ok(answer.json.detail, what);
   }
@@ -267,6 +275,6 @@ t.test('invalid requests get SCIM error responses', async (t) => {
   for (const authorization of ['something', `Bearer ${ADMIN_TOKEN}`, '']) {
     const response = await fetch(`${url}/scim/v2/Users`, { headers: { authorization } });
     t.equal(response.status, 401);
-    t.match(await response.json(), { schemas: [ERROR], status: '401' });
+    matches(t, await response.json(), { schemas: [ERROR], status: '401' });
   }
 });

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { SCIM_TOKEN, startFront } from '../../../../fixtures/http/http-front.js';
 import { filterBy, type Scim, scimAt } from '../../../../fixtures/http/scim-client.js';
+import { matches } from '../../../../fixtures/match.js';
 
 const ENTERPRISE = 'urn:ietf:params:scim:schemas:extension:enterprise:2.0:User';
 const WORK = { value: 'w@example.com', type: 'work', display: 'Work', primary: true };
@@ -55,7 +56,7 @@ t.test('strings in a filter are JSON strings', async (t) => {
   ]) {
     const { id } = await create('Users', { userName: JSON.parse(literal) });
     const { json } = await scim('GET', `/Users?${filterBy(`userName eq ${literal} and id pr`)}`);
-    t.match(json, { totalResults: 1, Resources: [{ id }] }, literal);
+    matches(t, json, { totalResults: 1, Resources: [{ id }] }, literal);
   }
   const user = await create('Users', { emails: [{ value: 'a\\b&c' }, HOME] });
   const path = String.raw`emails[value eq "a\\b\u0026c"]`;
@@ -147,7 +148,7 @@ t.test('a PATCH that cannot do what the RFC specifies changes nothing', async (t
   for (const [resource, op, path, value, scimType] of cases) {
     const before = await read(resource);
     const response = await patch(resource, { op, path, value });
-    t.match(response, { status: 400, json: { scimType } }, `${op} ${path}`);
+    matches(t, response, { status: 400, json: { scimType } }, `${op} ${path}`);
     t.strictSame(await read(resource), before);
   }
 });
@@ -170,7 +171,7 @@ t.test('a group PATCH that requests attributes returns them', async (t) => {
   const group = await create('Groups');
   const Operations = [{ op: 'replace', path: 'displayName', value: 'Renamed' }];
   const response = await scim('PATCH', `${pathOf(group)}?attributes=displayName`, { Operations });
-  t.match(response, { status: 200, json: { displayName: 'Renamed', members: undefined } });
+  matches(t, response, { status: 200, json: { displayName: 'Renamed', members: undefined } });
 });
 
 t.test('an entry that cannot be resolved does not keep a member in a group', async (t) => {
@@ -212,8 +213,8 @@ t.test('an invalid attribute does not keep a user active', async (t) => {
   ] as const) {
     const user = await create('Users', PROFILE);
     const response = await scim('Operations' in body ? 'PATCH' : 'PUT', pathOf(user), body);
-    t.match(response, { status, json: { detail: /removals in this request were applied/ } });
-    t.match(await read(user), { active: false, title: 'Dr.', userName: user.userName });
+    matches(t, response, { status, json: { detail: /removals in this request were applied/ } });
+    matches(t, await read(user), { active: false, title: 'Dr.', userName: user.userName });
   }
   const user = await create('Users');
   t.equal((await patch(user, off, { ...off, value: true }, 7)).status, 400);

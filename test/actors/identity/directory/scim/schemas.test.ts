@@ -2,6 +2,7 @@
 import t from 'tap';
 import { SCIM_TOKEN, startFront } from '../../../../fixtures/http/http-front.js';
 import { filterBy, type Scim, scimAt } from '../../../../fixtures/http/scim-client.js';
+import { matches } from '../../../../fixtures/match.js';
 
 const CORE = 'urn:ietf:params:scim:schemas:core:2.0:User';
 const CORE_GROUP = 'urn:ietf:params:scim:schemas:core:2.0:Group';
@@ -40,7 +41,7 @@ t.test('an extension may reuse the names of core attributes', async (t) => {
   const added = await patch(`/Users/${id}`, ...whole.map((one) => ({ op: 'add', ...one })));
   t.equal(added.status, 200, 'unstored attributes are ignored');
   await patch(`/Users/${id}`, { op: 'remove', path: OWN });
-  t.match((await scim('GET', `/Users/${id}`)).json, { ...sent, title: undefined });
+  matches(t, (await scim('GET', `/Users/${id}`)).json, { ...sent, title: undefined });
 
   const members = [{ value: id }];
   const group = { displayName: 'Staff', externalId: 'g-1', members };
@@ -51,7 +52,7 @@ t.test('an extension may reuse the names of core attributes', async (t) => {
       204,
     );
   }
-  t.match((await scim('GET', path)).json, group);
+  matches(t, (await scim('GET', path)).json, group);
 
   const found = (kind: string, filter: string) => scim('GET', `/${kind}?${filterBy(filter)}`);
   t.equal((await found('Users', `${CORE}:active eq true`)).json.totalResults, 1);

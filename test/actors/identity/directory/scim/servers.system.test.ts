@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { runHalo } from '../../../../../src/cli/halo/program.js';
 import { filterBy, type Scim, scimAt } from '../../../../fixtures/http/scim-client.js';
+import { matches } from '../../../../fixtures/match.js';
 import { type HaloCluster, startHaloCluster } from '../../../../fixtures/programs/halo-cluster.js';
 import { eventually, type HaloServer } from '../../../../fixtures/programs/halo-server.js';
 
@@ -93,7 +94,7 @@ t.test('a missing token file is created, and without the option SCIM gets 401', 
   const without = await halo.add();
   t.teardown(() => without.stop('SIGKILL'));
   t.equal((await scimAt(without.url, token)('GET', '/Users')).status, 401);
-  t.match((await without.admin('GET', '/api/v1/users/zoe')).json, { active: true });
+  matches(t, (await without.admin('GET', '/api/v1/users/zoe')).json, { active: true });
 });
 
 t.test('a valid token works from a rate-limited address, and can be replaced', async (t) => {
@@ -127,7 +128,7 @@ t.test('without the database, a SCIM client is asked to retry', async (t) => {
     for (const { status, headers, json } of responses) {
       t.equal(status, 503);
       t.ok(Number(headers.get('retry-after')) > 0);
-      t.match(json, { status: '503', schemas: ['urn:ietf:params:scim:api:messages:2.0:Error'] });
+      matches(t, json, { status: '503', schemas: ['urn:ietf:params:scim:api:messages:2.0:Error'] });
     }
   };
   await halo.cluster.server.halt('immediate');

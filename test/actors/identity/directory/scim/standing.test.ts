@@ -8,6 +8,7 @@ import type { Ask } from '../../../../../src/runtime/actors/contract.js';
 import { isFailure } from '../../../../../src/runtime/failure.js';
 import { adminParty } from '../../../../../src/writes/audit-event-kinds.js';
 import { keepAlive } from '../../../../fixtures/keep-alive.js';
+import { matches } from '../../../../fixtures/match.js';
 import { codeOf } from '../../../../fixtures/replicas/device-replica.js';
 import { onEachBackend } from '../../../../fixtures/replicas/each-backend.js';
 
@@ -47,7 +48,7 @@ onEachBackend('a rename deprovisions the old user name', WANTED, async (one, two
   const old = await enroll(one.ask, 'ann');
   await change(one.ask, id, { userName: 'ANN' });
   t.equal(await old(two.ask), 'in', 'names are case-insensitive');
-  t.match(await change(two.ask, id, { userName: 'ann.lee' }), { active: true });
+  matches(t, await change(two.ask, id, { userName: 'ann.lee' }), { active: true });
   t.equal(await old(one.ask), 'device_revoked', 'a rename revokes old credentials');
   t.equal(await codeOf(enroll(one.ask, 'ann')), 'user_inactive');
   const renewed = await enroll(one.ask, 'ann.lee');
@@ -56,7 +57,7 @@ onEachBackend('a rename deprovisions the old user name', WANTED, async (one, two
   await change(one.ask, id, { active: false });
   t.equal(await renewed(two.ask), 'device_revoked', 'renamed, then deprovisioned');
   for (const user of ['ann', 'ann.lee']) {
-    t.match(await two.ask(directory).get(user), { active: false }, user);
+    matches(t, await two.ask(directory).get(user), { active: false }, user);
   }
   t.notSame((await create(two.ask, 'ann')).id, id, 'the old name can be reused');
   t.equal(await old(two.ask), 'device_revoked');
@@ -68,14 +69,14 @@ onEachBackend(
   async (one, two, t) => {
     const { id } = await create(one.ask, 'ann');
     await two.ask(directory).deprovision({ user: 'ann', reason: 'stolen', ...ROOT });
-    t.match(await change(one.ask, id, { active: true }), { active: false });
+    matches(t, await change(one.ask, id, { active: true }), { active: false });
     t.equal(await codeOf(create(one.ask, 'ann')), 'user_name_taken');
-    t.match(await change(one.ask, id, { userName: 'anna', active: true }), { active: false });
+    matches(t, await change(one.ask, id, { userName: 'anna', active: true }), { active: false });
     t.equal(await codeOf(enroll(two.ask, 'anna')), 'user_inactive', 'also under another name');
     await one.ask(directory).deletePerson({ id, by: BY });
-    t.match(await create(one.ask, 'anna'), { active: false }, 'also when recreated');
+    matches(t, await create(one.ask, 'anna'), { active: false }, 'also when recreated');
     const back = { user: 'anna', reason: 'found', ...ROOT };
-    t.match(await two.ask(directory).reinstate(back), { active: true });
+    matches(t, await two.ask(directory).reinstate(back), { active: true });
     t.equal(await (await enroll(two.ask, 'anna'))(one.ask), 'in');
   },
 );
@@ -85,11 +86,11 @@ onEachBackend('a deactivated user returns under the same ID', WANTED, async (one
   const old = await enroll(one.ask, 'ann');
   t.equal(await codeOf(create(two.ask, 'Ann')), 'user_name_taken');
   await change(one.ask, id, { active: false });
-  t.match(await create(two.ask, 'Ann'), { id, active: true }, 'an Okta reassignment');
+  matches(t, await create(two.ask, 'Ann'), { id, active: true }, 'an Okta reassignment');
   t.equal(await old(one.ask), 'device_revoked', 'old devices stay revoked');
   await one.ask(directory).deletePerson({ id, by: BY });
   t.equal(await codeOf(two.ask(directory).getPerson(id)), 'directory_entry_not_found');
   const again = await create(two.ask, 'ann');
   t.notSame(again.id, id, 'a deleted user gets a new ID');
-  t.match(await one.ask(directory).get('ann'), { active: true, generation: 2 });
+  matches(t, await one.ask(directory).get('ann'), { active: true, generation: 2 });
 });

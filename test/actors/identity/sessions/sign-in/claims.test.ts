@@ -2,6 +2,7 @@
 import t from 'tap';
 import { personIn } from '../../../../../src/actors/identity/sessions/sign-in/claims.js';
 import { HOME, startSignIn } from '../../../../fixtures/http/sign-in-fronts.js';
+import { matches } from '../../../../fixtures/match.js';
 
 const LOGIN = `${HOME}/auth/login`;
 const ANN = { email: 'ann@example.com', email_verified: true };
@@ -55,7 +56,7 @@ t.test('userinfo completes the ID token and never weakens it', async (t) => {
     t.equal(await found.userOf(browser), user, label);
     t.equal(page.status, user === undefined ? 403 : 200, label);
   }
-  t.match(found.fronts[0]?.log.text(), 'The userinfo request failed');
+  matches(t, found.fronts[0]?.log.text(), 'The userinfo request failed');
   found.provider.responses.set('/me', [503, {}]);
   t.equal((await found.browser().open(LOGIN)).status, 502, 'an outage when userinfo is needed');
 });
@@ -73,7 +74,7 @@ t.test('a 4xx from the provider is not reported as an outage', async (t) => {
     ['/me', 403, { error: 'insufficient_scope' }],
   ] as const) {
     provider.responses.set(path, [status, body]);
-    t.match(await browser().open(LOGIN), rejected, `${path} ${status} ${JSON.stringify(body)}`);
+    matches(t, await browser().open(LOGIN), rejected, `${path} ${status} ${JSON.stringify(body)}`);
     provider.responses.clear();
   }
   provider.responses.set('/token', [503, { error: 'invalid_request' }]);
@@ -82,7 +83,7 @@ t.test('a 4xx from the provider is not reported as an outage', async (t) => {
   await t.test('a 4xx during discovery is not an outage either', async (t) => {
     const { browser, provider } = await startSignIn(t);
     provider.responses.set('/.well-known/openid-configuration', [404, 'Not found']);
-    t.match(await browser().open(LOGIN), rejected);
-    t.match(await browser().open(LOGIN), rejected, 'also while the retry is delayed');
+    matches(t, await browser().open(LOGIN), rejected);
+    matches(t, await browser().open(LOGIN), rejected, 'also while the retry is delayed');
   });
 });

@@ -16,6 +16,7 @@ import { Seal } from '../../../../../src/actors/identity/sessions/sign-in/seal.j
 import { declareOptions, gatherOptions } from '../../../../../src/command-line/option-table.js';
 import { isSameOrigin } from '../../../../../src/http/request/same-origin.js';
 import { systemRandom } from '../../../../../src/runtime/random.js';
+import { matches, throwsWith } from '../../../../fixtures/match.js';
 
 t.test('a sign-in returns only to a local path or a sibling host', (t) => {
   for (const [requested, leadsTo] of [
@@ -136,7 +137,7 @@ t.test('user and groups come in the forms that providers send', (t) => {
     { ...ann, email: '  ' },
     { ...ann, email: ['ann@example.com'] },
   ]) {
-    t.throws(() => personIn(claims, NAMES), { code: 'identity_incomplete' });
+    throwsWith(t, () => personIn(claims, NAMES), { code: 'identity_incomplete' });
   }
   t.equal(personIn({ email: 'a' }, { ...NAMES, trustsEmail: true }).user, 'a');
   t.equal(personIn({ upn: 'a' }, { ...NAMES, userClaim: 'upn' }).user, 'a');
@@ -158,7 +159,7 @@ t.test('a secret file may have a BOM or CRLF, and errors never quote the secret'
   ] as const) {
     writeFileSync(file, text);
     const error = await readClientSecret(file).catch((thrown: Error) => thrown);
-    t.match(String(error), why);
+    matches(t, String(error), why);
     t.notMatch(String(error), 'hunter2');
   }
   await t.rejects(readClientSecret(`${file}-none`), /ENOENT.*--oidc-client-secret-file/);
@@ -206,7 +207,7 @@ t.test('invalid or conflicting options are rejected with a suggested fix', (t) =
       /must include the openid scope/,
     ],
   ] as const) {
-    t.throws(() => read(line), { name: 'UsageError', message: expectedMessage }, line);
+    throwsWith(t, () => read(line), { name: 'UsageError', message: expectedMessage }, line);
   }
   t.equal(read('--session-max 30m').idleMs, 1_800_000, 'the default is capped');
   t.equal(read(`${here} --cookie-domain .Example.com`).cookieDomain, 'example.com');

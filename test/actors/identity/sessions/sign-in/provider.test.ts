@@ -10,6 +10,7 @@ import {
   IdentityProvider,
 } from '../../../../fixtures/http/identity-provider.js';
 import { HOME, type SignInFronts, startSignIn } from '../../../../fixtures/http/sign-in-fronts.js';
+import { matches } from '../../../../fixtures/match.js';
 import { eventually } from '../../../../fixtures/programs/halo-server.js';
 import { RealActors } from '../../../../fixtures/replicas/real-actors.js';
 
@@ -34,7 +35,7 @@ t.test('a provider outage ends no session, and sign-in recovers afterward', asyn
   await provider.stop();
   const page = await ann.open(url);
   t.equal(page.status, 502);
-  t.match(page.headers['retry-after'], '5');
+  matches(t, page.headers['retry-after'], '5');
   t.equal(await userOf(ann), 'ann@example.com', 'existing sessions stay valid');
   const out = await ann.open(`${HOME}/auth/logout`, {
     method: 'POST',
@@ -115,9 +116,9 @@ t.test('the client secret is sent as the provider expects, and can be rotated', 
   t.equal((await browser().open(LOGIN)).url, `${HOME}/`);
   const file = `${t.testdirName}/secret`;
   writeFileSync(file, 'another-secret\n');
-  t.match(await browser().open(LOGIN), { status: 403, text: /identity_provider_rejected/ });
+  matches(t, await browser().open(LOGIN), { status: 403, text: /identity_provider_rejected/ });
   const log = fronts[0]?.log.text() ?? '';
-  t.match(log, 'The identity provider rejected a request.');
+  matches(t, log, 'The identity provider rejected a request.');
   t.notMatch(log, 'another-secret');
   writeFileSync(file, CLIENT_SECRET);
   t.equal((await browser().open(LOGIN)).url, `${HOME}/`);
@@ -254,7 +255,7 @@ t.test('an unverified email is rejected unless it is trusted', async (t) => {
   const { browser } = await startSignIn(t, { provider: { claims } });
   const page = await browser().open(LOGIN);
   t.equal(page.status, 403);
-  t.match(page.text, 'identity_incomplete');
+  matches(t, page.text, 'identity_incomplete');
   const options = { trustsEmail: true };
   const trusting = await startSignIn(t, { provider: { claims }, options });
   t.equal((await trusting.browser().open(LOGIN)).url, `${HOME}/`);

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { Browser } from '../../../../fixtures/http/browser.js';
 import { CLIENT_SECRET, IdentityProvider } from '../../../../fixtures/http/identity-provider.js';
+import { matches } from '../../../../fixtures/match.js';
 import { startHaloCluster } from '../../../../fixtures/programs/halo-cluster.js';
 import { runCommand } from '../../../../fixtures/programs/halo-program.js';
 import {
@@ -54,10 +55,10 @@ t.test('a sign-in can span replicas, and a sign-out applies on all of them', asy
   at = one;
   t.equal((await ann.open(url)).url, `${HOME}/healthz`, 'the first replica sees it as used');
   const result = await ann.open(`${HOME}/api/v1/auth/session`);
-  t.match(result.headers, { 'x-halo-user': 'ann@example.com', 'x-halo-groups': 'ops,dev' });
+  matches(t, result.headers, { 'x-halo-user': 'ann@example.com', 'x-halo-groups': 'ops,dev' });
   t.match(await responseToHalves(Number(new URL(one?.url ?? '').port)), /^HTTP\/1.1 200 /);
   const out = { method: 'POST', headers: { origin: HOME }, until: provider.issuer };
-  t.match(new URL((await ann.open(`${HOME}/auth/logout`, out)).url).search, 'id_token_hint=ey');
+  matches(t, new URL((await ann.open(`${HOME}/auth/logout`, out)).url).search, 'id_token_hint=ey');
   t.same(await signedIn(two), []);
   const proxied = { 'x-forwarded-uri': '/healthz?a=b&c' };
   const forwardAuthUrl = `${HOME}/api/v1/auth/session?login=redirect`;
@@ -116,7 +117,7 @@ t.test('a stopped database signs no user out', async (t) => {
       ({ headers } = page);
       return page.status !== 503;
     }, SOON_MS);
-    t.match(headers, { 'x-halo-user': `${name}@example.com` });
+    matches(t, headers, { 'x-halo-user': `${name}@example.com` });
   }
   const again = await late.open(unfinished);
   t.comment(`the sign-in that the outage interrupted: ${again.status}`);
@@ -137,7 +138,7 @@ t.test('in dev mode, a printed URL signs a user in once', async (t) => {
   const browser = new Browser({});
   const login = await browser.open(`${server.url}/auth/login`);
   t.equal(login.status, 404);
-  t.match(login.text, 'halo login-link');
+  matches(t, login.text, 'halo login-link');
   const args = ['login-link', 'Ann', '--group', 'ops', '--group', 'dev <team>'];
   const to = ['--url', server.url, '--token-file', installation.tokenFile];
   const { code, out } = await runCommand('halo', ...args, ...to);
@@ -150,9 +151,9 @@ t.test('in dev mode, a printed URL signs a user in once', async (t) => {
   t.match(home.text, /Signed in as <b>ann<\/b>[\s\S]*Groups: ops, dev &lt;team&gt;/);
   t.match(browser.cookie('halo_session'), /^halo_session_/);
   const forwardAuth = await browser.open(`${server.url}/api/v1/auth/session`);
-  t.match(forwardAuth.headers, { 'x-halo-user': 'ann', 'x-halo-groups': 'ops,dev%20<team>' });
+  matches(t, forwardAuth.headers, { 'x-halo-user': 'ann', 'x-halo-groups': 'ops,dev%20<team>' });
   const { json } = await server.admin('GET', '/api/v1/sessions');
-  t.match(json.items, [{ user: 'ann', groups: ['ops', 'dev <team>'] }]);
+  matches(t, json.items, [{ user: 'ann', groups: ['ops', 'dev <team>'] }]);
   t.equal((await new Browser({}).open(address)).status, 400, 'single use');
   t.notMatch(server.output, 'halo_login_');
 });
