@@ -1,0 +1,58 @@
+import t from 'tap';
+import { isSameModel, isSameTool } from '../../src/runtime/text/aliases.js';
+
+const OPUS = [
+  'claude-opus-4',
+  'claude-opus-4-0',
+  'Claude-Opus-4',
+  'claude-opus-4-latest',
+  'claude-opus-4[1m]',
+  'claude-opus-4-20250514',
+  'claude-opus-4@20250514',
+  'anthropic/claude-opus-4',
+  'anthropic.claude-opus-4-20250514-v1:0',
+  'us-gov.anthropic.claude-opus-4-20250514-v1:0:200k',
+  'bedrock/global.anthropic.claude-opus-4-v1',
+  'arn:aws:bedrock:us-east-1::foundation-model/anthropic.claude-opus-4-20250514-v1:0',
+  'arn:aws:bedrock:eu-west-1:1:inference-profile/eu.anthropic.claude-opus-4-20250514-v1:0',
+  'projects/p/locations/global/publishers/anthropic/models/claude-opus-4@20250514',
+];
+
+t.test('dated and undated names, aliases and cloud IDs denote the same model', async (t) => {
+  const pairs = [
+    ...OPUS.flatMap((one) => OPUS.map((other) => [one, other] as const)),
+    ['claude-3-5-sonnet-v2@20241022', 'apac.anthropic.claude-3-5-sonnet-20241022-v2:0'],
+    ['claude-opus-4.1', 'claude-opus-4-1-20250805'],
+    ['gpt-4o', 'azure/gpt-4o-2024-08-06'],
+    ['gpt-35-turbo', 'gpt-3.5-turbo-0125'],
+    ['gpt-oss-120b', 'openai.gpt-oss-120b-1:0'],
+  ] as const;
+  t.strictSame(
+    pairs.filter(([one, other]) => !isSameModel(one, other)),
+    [],
+  );
+});
+
+t.test('a name is not a prefix, and two snapshots are different models', async (t) => {
+  const pairs = [
+    ...OPUS.map((one) => [one, 'claude-opus-4-1'] as const),
+    ...OPUS.map((one) => [one, 'us.anthropic.claude-opus-4-1-20250805-v1:0'] as const),
+    ['gpt-4o-2024-05-13', 'gpt-4o-2024-08-06'],
+    ['gpt-4o', 'gpt-4o-mini'],
+    ['gpt-4', 'gpt-4.1'],
+    ['deepseek-v2', 'deepseek-v3'],
+    ['team-a/default', 'team-b/default'],
+  ] as const;
+  t.strictSame(
+    pairs.filter(([one, other]) => isSameModel(one, other)),
+    [],
+  );
+});
+
+t.test('each client’s spelling denotes the same tool', async (t) => {
+  t.ok(isSameTool('prod-db/drop-table', 'prod_db/drop_table'));
+  t.ok(isSameTool('prod-db/repo.delete', 'prod-db/repo_delete'));
+  t.ok(isSameTool('prod--db/drop', 'prod/db__drop'));
+  t.notOk(isSameTool('prod-db/drop', 'prod-db/drop-table'));
+  t.notOk(isSameTool('prod/db-drop', 'prod-db/drop'));
+});
