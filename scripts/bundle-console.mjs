@@ -7,11 +7,14 @@ import { basename } from 'node:path';
 import { promisify } from 'node:util';
 import { brotliCompress, gzip } from 'node:zlib';
 import { build } from 'esbuild';
+import { AUDIT_EVENT_KINDS } from '../dist/src/server/modules.js';
 
 const SOURCE = 'src/console';
 const TARGET = 'dist/src/console';
 /** The only asset without a content hash: every version of the server must have it. */
 const BOOT = 'boot.js';
+
+const sentences = Object.entries(AUDIT_EVENT_KINDS).map(([kind, { sentence }]) => [kind, sentence]);
 
 const { outputFiles } = await build({
   entryPoints: {
@@ -24,6 +27,7 @@ const { outputFiles } = await build({
   entryNames: '[name]-[hash]',
   outdir: TARGET,
   loader: { '.svg': 'copy' },
+  define: { AUDIT_SENTENCES: JSON.stringify(Object.fromEntries(sentences.sort())) },
   bundle: true,
   minify: true,
   format: 'esm',

@@ -41,6 +41,13 @@ export interface CommandSpec {
   readonly prepare: (call: Invocation) => ServerCommand | Offline;
 }
 
+/** Commands below one word, such as `halo key`. */
+export interface CommandGroup {
+  readonly name: string;
+  readonly description: string;
+  readonly commands: readonly CommandSpec[];
+}
+
 export type ServerCommand = (api: Api, output: Output) => Promise<CommandOutput | undefined>;
 
 /** A command that needs no token file. It may call public routes at `serverUrl()`. */

@@ -9,24 +9,26 @@ import type { Random } from '../runtime/random.js';
 
 /**
  * The kind is part of the secret's prefix, so one of the wrong kind is rejected without a lookup.
+ * A module adds its own with `declare module`.
  */
-export type SecretKind =
-  | 'admin'
-  | 'enroll'
-  | 'device'
-  | 'gateway'
-  /** An API key, which only admissions accept. */
-  | 'key'
+export interface SecretKinds {
+  admin: true;
+  enroll: true;
+  device: true;
+  gateway: true;
   /** Sends jobs to `halo-shadow`. */
-  | 'job'
+  job: true;
   /** A user's session on the Halos host. */
-  | 'session'
+  session: true;
   /** The same session, for applications on sibling hosts that use forward auth. */
-  | 'access'
+  access: true;
   /** A SCIM client. */
-  | 'scim'
+  scim: true;
   /** A single-use sign-in, for servers without an identity provider. */
-  | 'login';
+  login: true;
+}
+
+export type SecretKind = keyof SecretKinds;
 
 const BASE62 = '0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz';
 /** 43 characters of base62 carry 256 bits. */

@@ -15,9 +15,11 @@ import { hookRoutes } from '../actors/control/hooks/routes.js';
 import { killListRoutes } from '../actors/control/kill-list/routes.js';
 import { releaseRoutes } from '../actors/control/releases/routes.js';
 import { reportRoutes } from '../actors/control/reports/routes.js';
+import type { CredentialKind } from '../actors/identity/agents/credential-kind.js';
 import { agentAuthentication } from '../actors/identity/agents/http/authentication-route.js';
 import { AGENT_CALLER_PROBLEMS } from '../actors/identity/agents/http/bearer.js';
 import { agentRoutes } from '../actors/identity/agents/http/routes.js';
+import { apiKeyCredential } from '../actors/identity/api-keys/admission.js';
 import { apiKeyRoutes, apiKeysCreatedBy } from '../actors/identity/api-keys/routes.js';
 import { deviceAuthentication } from '../actors/identity/devices/authentication-route.js';
 import { enrollmentRoutes } from '../actors/identity/devices/enrollment-routes.js';
@@ -28,7 +30,8 @@ import {
   knownByDevices,
   unprovisionedWithDevices,
 } from '../actors/identity/devices/routes.js';
-import { requiredRoutes } from '../actors/identity/directory/required-routes.js';
+import type { KnowsUser, ListCreated } from '../actors/identity/directory/receipt.js';
+import { type ListUsers, requiredRoutes } from '../actors/identity/directory/required-routes.js';
 import { directoryRoutes } from '../actors/identity/directory/routes.js';
 import { scimRoutes } from '../actors/identity/directory/scim/http/routes.js';
 import { compliantDeviceAuthentication } from '../actors/identity/fleet/authentication-route.js';
@@ -53,53 +56,79 @@ import { callRoutes } from '../actors/spending/calls/routes.js';
 import { acceptsSessions } from '../http/callers/caller-kinds.js';
 import { type Catalog, catalogOf } from '../http/problems/catalog.js';
 import type { AuthenticationRoute, Route } from '../http/routes/route.js';
-import { admissionRoutes } from './admissions/routes.js';
-import type { ActorName } from './contracts.js';
+import { admissionRoute } from './admissions/routes.js';
+import type { ModuleName } from './modules.js';
 import { operationRoutes } from './operation-routes.js';
 import { meRoutes } from './portal/me-routes.js';
 import { overviewRoutes } from './portal/overview-routes.js';
 import { searchRoutes } from './portal/search-routes.js';
 import { userListRoutes } from './portal/user-routes.js';
 
-/** Keyed by actor name, so that a missing actor is a compile error. */
-const ACTOR_ROUTES: Readonly<Record<ActorName, readonly Route[]>> = {
-  devices: [...enrollmentRoutes, ...deviceRoutes],
-  directory: [
-    ...directoryRoutes({
-      ended: {
-        devices: countEndedDevices,
-        sessions: countEndedSessions,
-        requests: countEndedRequests,
-      },
-      knows: [knownByDevices, knownBySessions],
-      created: [gatewaysCreatedBy, devicesCreatedBy, apiKeysCreatedBy],
-      seedBindings: seedSessionBindings,
-    }),
-    ...requiredRoutes([unprovisionedWithDevices, unprovisionedWithSessions]),
-  ],
-  sessions: sessionRoutes,
-  requests: requestRoutes,
-  'kill-list': killListRoutes,
-  gateways: [...killListStreamRoutes, ...gatewayRoutes],
-  decisions: [...decisionRoutes, ...mandateRoutes, ...policyRoutes],
-  budgets: [...budgetRoutes, ...budgetLimitRoutes, ...budgetCleanupRoutes],
-  'audit-chainer': auditRoutes,
-  'audit-export': auditSinkRoutes,
-  leader: leaseRoutes,
-  agents: agentRoutes,
-  releases: releaseRoutes,
-  reports: reportRoutes,
-  fleet: fleetRoutes,
-  calls: callRoutes,
-  catalog: catalogRoutes,
-  'api-keys': apiKeyRoutes,
-  limiter: [],
+/** What a module adds to the HTTP threads. */
+interface ModuleApi {
+  readonly routes: readonly Route[];
+  /** A credential that gateways admit. */
+  readonly credential?: CredentialKind;
+  /** Whether the module has ever stored something for a user. */
+  readonly knows?: KnowsUser;
+  /** The credentials that a user created, for the receipt of a deprovisioning. */
+  readonly created?: ListCreated;
+  /** Its users who would lose access if SCIM provisioning were required. */
+  readonly unprovisioned?: ListUsers;
+}
+
+/** Keyed by name, so that a missing module is a compile error. */
+const MODULE_APIS: Readonly<Record<Exclude<ModuleName, 'directory'>, ModuleApi>> = {
+  sessions: {
+    routes: sessionRoutes,
+    knows: knownBySessions,
+    unprovisioned: unprovisionedWithSessions,
+  },
+  requests: { routes: requestRoutes },
+  'kill-list': { routes: killListRoutes },
+  gateways: { routes: [...killListStreamRoutes, ...gatewayRoutes], created: gatewaysCreatedBy },
+  devices: {
+    routes: [...enrollmentRoutes, ...deviceRoutes],
+    knows: knownByDevices,
+    created: devicesCreatedBy,
+    unprovisioned: unprovisionedWithDevices,
+  },
+  decisions: { routes: [...decisionRoutes, ...mandateRoutes, ...policyRoutes] },
+  budgets: { routes: [...budgetRoutes, ...budgetLimitRoutes, ...budgetCleanupRoutes] },
+  'audit-chainer': { routes: auditRoutes },
+  'audit-export': { routes: auditSinkRoutes },
+  leader: { routes: leaseRoutes },
+  agents: { routes: agentRoutes },
+  releases: { routes: releaseRoutes },
+  reports: { routes: reportRoutes },
+  fleet: { routes: fleetRoutes },
+  calls: { routes: callRoutes },
+  catalog: { routes: catalogRoutes },
+  'api-keys': { routes: apiKeyRoutes, credential: apiKeyCredential, created: apiKeysCreatedBy },
+  limiter: { routes: [] },
 };
+const APIS = Object.values(MODULE_APIS);
+
+/** The directory reports on a user from what the other modules have. */
+const USER_ROUTES = [
+  ...directoryRoutes({
+    ended: {
+      devices: countEndedDevices,
+      sessions: countEndedSessions,
+      requests: countEndedRequests,
+    },
+    knows: APIS.flatMap(({ knows }) => knows ?? []),
+    created: APIS.flatMap(({ created }) => created ?? []),
+    seedBindings: seedSessionBindings,
+  }),
+  ...requiredRoutes(APIS.flatMap(({ unprovisioned }) => unprovisioned ?? [])),
+];
 
 export const ROUTES: readonly Route[] = [
-  ...Object.values(ACTOR_ROUTES).flat(),
+  ...APIS.flatMap(({ routes }) => routes),
+  ...USER_ROUTES,
   ...signInRoutes,
-  ...admissionRoutes,
+  admissionRoute(APIS.flatMap(({ credential }) => credential ?? [])),
   ...hookRoutes,
   ...loginLinkRoutes,
   ...meRoutes,

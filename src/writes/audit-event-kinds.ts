@@ -6,6 +6,7 @@
  */
 import type { Json } from '../audit-format/canonical-json.js';
 import type { Party } from '../audit-format/event.js';
+import type { RedoEvent } from './redo.js';
 
 export interface AuditEventKind {
   readonly when: string;
@@ -13,6 +14,13 @@ export interface AuditEventKind {
   readonly by: readonly string[];
   /** Describes each field. None may hold a secret, or a digest that could be brute-forced. */
   readonly data: Readonly<Record<string, string>>;
+  /** The console's wording. `{by}` is the initiator; any other `{path}` is a field of `data`. */
+  readonly sentence: string;
+  /**
+   * How `halo audit redo` reapplies the event after a restore has lost it, or why it need not. An
+   * event that removes access must be reapplied.
+   */
+  readonly restore: RedoEvent | string;
 }
 
 export type AuditEventTable = Readonly<Record<string, AuditEventKind>>;

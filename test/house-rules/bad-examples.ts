@@ -262,13 +262,14 @@ const imports: RuleExamples[] = [
   {
     rule: 'actor-folders',
     bad: [
-      actorFolder('state', 'actor'),
-      actorFolder('contract', 'actor'),
-      actorFolder('contract', 'state'),
+      actorFolder('module', 'state', 'actor'),
+      actorFolder('module', 'contract', 'actor'),
+      actorFolder('module', 'contract', 'state'),
+      actorFolder('contract', 'state', 'actor'),
       src('', 'src/actors/secrets.ts'),
     ],
     good: [
-      actorFolder('contract', 'state', 'actor', 'idempotency'),
+      actorFolder('module', 'contract', 'state', 'actor', 'idempotency'),
       src('', 'src/credentials/secrets.ts'),
     ],
   },

@@ -308,6 +308,9 @@ const ACTOR_FILES = ['contract.ts', 'state.ts', 'actor.ts'];
 /** Code that runs inside other actors, or only calls them. */
 const SHARED_BY_ACTORS = /^src\/actors\/(delivery\/|identity\/bindings$|control\/hooks$)/;
 
+/** Runs in `halo-shadow`, so it is not one of the server's modules. */
+const OUTSIDE_SERVER = /^src\/actors\/spending\/shadow-budget$/;
+
 const actorFolders: TreeRule = {
   name: 'actor-folders',
   check: (units) => {
@@ -318,7 +321,8 @@ const actorFolders: TreeRule = {
     );
     const homeless = loose.map((path) => ({ path, line: 1, message: 'a stream has a folder' }));
     const incomplete = [...folders].flatMap((folder) => {
-      const missing = ACTOR_FILES.filter((file) => !paths.has(`${folder}/${file}`));
+      const needed = OUTSIDE_SERVER.test(folder) ? ACTOR_FILES : ['module.ts', ...ACTOR_FILES];
+      const missing = needed.filter((file) => !paths.has(`${folder}/${file}`));
       if (missing.length === 0 || SHARED_BY_ACTORS.test(folder)) return [];
       return [{ path: folder, line: 1, message: `an actor's folder lacks ${missing.join(', ')}` }];
     });

@@ -5,8 +5,8 @@ import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { acceptPolicy } from '../../src/policy/policy.js';
 import { checkPolicy } from '../../src/policy/validation/check-policy.js';
+import { SETTINGS_FILES } from '../../src/server/modules.js';
 import { readPolicyDirectory } from '../../src/server/policy/policy-directory.js';
-import { SETTINGS_FILES } from '../../src/server/policy/settings-files.js';
 import { matches, rejectsWith } from '../fixtures/match.js';
 import { policyFiles } from '../fixtures/policy-files.js';
 

@@ -6,7 +6,7 @@ import { readHalosFile } from '../../src/policy/files/halos-file.js';
 import { readSettings } from '../../src/policy/files/settings-file.js';
 import type { PolicyIssue } from '../../src/policy/validation/issue.js';
 import { silentLog } from '../../src/runtime/log/log.js';
-import { SETTINGS_FILES } from '../../src/server/policy/settings-files.js';
+import { SETTINGS_FILES } from '../../src/server/modules.js';
 import { readShadowConfig } from '../../src/shadow/config.js';
 import { matches } from '../fixtures/match.js';
 

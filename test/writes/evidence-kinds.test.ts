@@ -2,26 +2,17 @@
 
 import { readFileSync } from 'node:fs';
 import t from 'tap';
-import type { auditChainer } from '../../src/actors/audit/chain/contract.js';
 import { ReplicaAuditor } from '../../src/actors/audit/chain/replica-auditor.js';
-import type { decisions } from '../../src/actors/control/decisions/contract.js';
-import type { gateways } from '../../src/actors/control/gateways/contract.js';
-import type { killList } from '../../src/actors/control/kill-list/contract.js';
-import type { agents } from '../../src/actors/identity/agents/contract.js';
-import type { devices } from '../../src/actors/identity/devices/contract.js';
-import type { directory } from '../../src/actors/identity/directory/contract.js';
-import type { requests } from '../../src/actors/identity/requests/contract.js';
-import type { sessions } from '../../src/actors/identity/sessions/contract.js';
-import type { budgets } from '../../src/actors/spending/budgets/contract.js';
 import {
   CHAIN_KIND_PREFIX,
   KIND_CHARACTERS_MAX,
   KIND_PATTERN,
 } from '../../src/audit-format/format.js';
-import type { KindsOf } from '../../src/runtime/actors/contract.js';
 import { seededRandom } from '../../src/runtime/random.js';
 import { ACTOR_NAMES, isActorWrite } from '../../src/server/contracts.js';
+import { MODULES } from '../../src/server/modules.js';
 import type { AuditEventKindName } from '../../src/writes/audit-event-kinds.js';
+import type { WriteAudit } from '../../src/writes/module.js';
 import { TEST_MASKING } from '../fixtures/audit/chains.js';
 import { AUDIT_EVENT_KINDS } from '../fixtures/audit/event-kinds.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
@@ -35,146 +26,11 @@ import { ACT_CASES } from './fixtures/act-cases.js';
 
 keepAlive(t);
 
-/** The kinds that a write records, or why it records nothing. */
-type Evidence = readonly AuditEventKindName[] | string;
-
-const DEVICES: Readonly<Record<KindsOf<typeof devices, 'write'>, Evidence>> = {
-  mintToken: ['enrollment-token.minted', 'enrollment-token.reissued'],
-  voidTokens: ['enrollment-tokens.voided'],
-  enroll: ['device.enrolled', 'device.enrolled-again'],
-  revoke: ['device.revoked'],
-  rotate: ['device.rotated', 'device.reissued'],
-  confirmFirstUse: 'It is a plain authentication; the enrolment that it ends is recorded.',
-  revokeEnded: ['device.revoked'],
-};
-const DIRECTORY: Readonly<Record<KindsOf<typeof directory, 'write'>, Evidence>> = {
-  deprovision: ['user.deprovisioned'],
-  reinstate: ['user.reinstated'],
-  signOut: ['user.signed-out'],
-  require: ['directory.required-set'],
-  relink: ['user.relinked'],
-  relinkAll: ['user.relinked'],
-  seedBindings: 'It indexes users whose provisioning is already recorded.',
-  createPerson: ['user.provisioned', 'user.reinstated', 'user.name-linked'],
-  createInactivePerson: ['user.provisioned', 'user.deprovisioned'],
-  changePerson: ['user.renamed', 'user.deprovisioned', 'user.reinstated'],
-  deletePerson: ['user.deprovisioned', 'directory.mass-removal'],
-  createGroup: ['directory-group.created', 'directory-group.members-changed'],
-  changeGroup: ['directory-group.renamed', 'directory-group.members-changed'],
-  deleteGroup: ['directory-group.deleted'],
-};
-const SESSIONS: Readonly<Record<KindsOf<typeof sessions, 'write'>, Evidence>> = {
-  signIn: ['session.started', 'session.ended', 'user.name-linked'],
-  seedBindings: ['user.name-linked'],
-  signOut: ['session.ended'],
-  signOutByProvider: ['session.ended'],
-  revoke: ['session.ended'],
-  noteUse: 'It is a plain use; the sign-in is recorded.',
-};
-const REQUESTS: Readonly<Record<KindsOf<typeof requests, 'write'>, Evidence>> = {
-  create: ['access-request.made'],
-  approve: ['access-request.approved'],
-  deny: ['access-request.denied'],
-  end: ['access-request.ended'],
-  endOver: ['access-request.ended'],
-};
-const KILL_LIST: Readonly<Record<KindsOf<typeof killList, 'write'>, Evidence>> = {
-  kill: ['kill-list.killed'],
-  lift: ['kill-list.lifted'],
-  followRenames: ['kill-list.killed'],
-  liftExpired: ['kill-list.expired'],
-};
-const GATEWAYS: Readonly<Record<KindsOf<typeof gateways, 'write'>, Evidence>> = {
-  create: ['gateway.created', 'gateway.reissued'],
-  rotate: ['gateway.rotated', 'gateway.reissued'],
-  remove: ['gateway.removed'],
-  settleTokens: ['gateway.voided'],
-};
-const STATEMENT = 'It appends its own record to the audit log.';
-const AUDIT: Readonly<Record<KindsOf<typeof auditChainer, 'write'>, Evidence>> = {
-  checkpoint: STATEMENT,
-  rotateKey: STATEMENT,
-  acceptRestore: STATEMENT,
-  noteTokens: ['admin-tokens.changed'],
-};
-const DECISIONS: Readonly<Record<KindsOf<typeof decisions, 'write'>, Evidence>> = {
-  decide: ['decision.made'],
-  approve: ['decision.approved'],
-  deny: ['decision.denied'],
-  withdraw: ['decision.withdrawn'],
-  listDenied: 'It only evaluates; the call itself is recorded.',
-  reveal: ['decision.revealed'],
-  noteHook: 'The gateway records the decision of such a call.',
-  checkHook: ['hook.missing'],
-  continueCall: 'It allows nothing; the decision of the follow-up is recorded.',
-  registerMandate: ['mandate.registered'],
-  revokeMandate: ['mandate.revoked'],
-  notePolicy: ['policy.accepted', 'policy.refused'],
-};
-const AGENTS: Readonly<Record<KindsOf<typeof agents, 'write'>, Evidence>> = {
-  exchange: ['agent-token.issued'],
-  issuePersonal: ['agent-token.issued'],
-  revoke: ['agent-token.revoked'],
-};
-const ONCE: Evidence = ['budget.nearly-used'];
-const BUDGETS: Readonly<Record<KindsOf<typeof budgets, 'write'>, Evidence>> = {
-  hold: [...ONCE, 'budget.refused'],
-  holdEach: [...ONCE, 'budget.refused'],
-  release: 'Usage is counted, not audited, because of its volume.',
-  addUsage: ONCE,
-  acknowledgeUsage: 'It changes only how a counted batch is stored.',
-  releaseAsAdmin: ['budget.hold-released'],
-  purge: ['budget.purged'],
-  setLimit: ['budget.limit-set'],
-  removeLimit: ['budget.limit-removed'],
-  adjust: ['budget.adjusted'],
-};
-/** These actors' own tests cover their event kinds. */
-const TESTED_ELSEWHERE = new Set([
-  'agents',
-  'api-keys',
-  'releases',
-  'fleet',
-  'decisions',
-  'leader',
-  'audit-chainer',
-  'budgets',
-  'sessions',
-  'requests',
-]);
-/** A missing actor fails a test. A missing write is a compile error only in the tables above. */
-const WRITES: Readonly<Record<string, Readonly<Record<string, Evidence>>>> = {
-  devices: DEVICES,
-  directory: DIRECTORY,
-  sessions: SESSIONS,
-  requests: REQUESTS,
-  'kill-list': KILL_LIST,
-  gateways: GATEWAYS,
-  'audit-chainer': AUDIT,
-  decisions: DECISIONS,
-  'audit-export': {},
-  leader: { stepDown: ['leader.step-down-asked'] },
-  budgets: BUDGETS,
-  agents: AGENTS,
-  releases: {
-    command: ['release.changed'],
-    configure: ['release.configured', 'release.changed'],
-    conclude: ['release.changed'],
-  },
-  calls: { add: 'Call records are a log of their own; decisions are audited separately.' },
-  reports: {
-    put: 'Outcomes are counted; what they lead to is recorded.',
-    observe: 'Failures are counted; the rollback that they lead to is recorded.',
-  },
-  fleet: {
-    putReport: 'Reports are status, not actions; a decision records the posture that it used.',
-    recordPointer: ['release-pointer.accepted', 'release-pointer.rejected'],
-    discardPointerKeys: ['release-pointer.discarded'],
-  },
-  catalog: { publish: 'It describes a gateway’s files, and allows nothing.' },
-  'api-keys': { create: ['api-key.created'], revoke: ['api-key.revoked'] },
-  limiter: { count: 'Failed attempts are counted in the metrics, not audited.' },
-};
+/** `ACT_CASES` covers these actors. The others' own tests cover their kinds of event. */
+const TESTED_HERE = ['devices', 'directory', 'kill-list', 'gateways'];
+const WRITES: Readonly<Record<string, Readonly<Record<string, WriteAudit>>>> = Object.fromEntries(
+  MODULES.map(({ contract, writes }) => [contract.name, writes]),
+);
 /** Kinds that the chainer records itself, not as part of a write. */
 const REPLICA_KINDS: readonly AuditEventKindName[] = [
   'server.started',
@@ -205,7 +61,7 @@ t.test('every audited write records exactly the kinds in the table', async (t) =
     }
   }
   for (const [actor, writes] of Object.entries(WRITES)) {
-    if (TESTED_ELSEWHERE.has(actor)) continue;
+    if (!TESTED_HERE.includes(actor)) continue;
     for (const [kind, evidence] of Object.entries(writes)) {
       const write = `${actor}.${kind}`;
       const kinds = found.get(write) ?? new Set();

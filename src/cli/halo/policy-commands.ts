@@ -5,6 +5,7 @@
 
 import { join } from 'node:path';
 import { policyFiles } from '../../actors/control/decisions/schemas.js';
+import type { CommandGroup } from '../../command-line/command.js';
 import { type CommandOutput, type CommandSpec, Offline } from '../../command-line/command.js';
 import { printable } from '../../command-line/console.js';
 import { parsePath } from '../../command-line/option-values.js';
@@ -49,7 +50,11 @@ const SHOW: CommandSpec = {
 };
 
 /** In help order. */
-export const POLICY_COMMANDS: readonly CommandSpec[] = [CHECK, TEST, SHOW];
+export const POLICY_COMMANDS: CommandGroup = {
+  name: 'policy',
+  description: 'Validate policies before deployment, and show accepted policies',
+  commands: [CHECK, TEST, SHOW],
+};
 
 function fileText({ name, text }: { readonly name: string; readonly text: string }): string {
   const lines = text.trimEnd().split(/\r?\n/);
@@ -61,7 +66,7 @@ async function checkPolicy(
   directory: string,
 ): Promise<{ policy: Policy | undefined; output: CommandOutput }> {
   const { readPolicyDirectory } = await import('../../server/policy/policy-directory.js');
-  const { SETTINGS_FILES, SETTINGS_NAMES } = await import('../../server/policy/settings-files.js');
+  const { SETTINGS_FILES, SETTINGS_NAMES } = await import('../../server/modules.js');
   const { acceptPolicy } = await import('../../policy/policy.js');
   const files = await readPolicyDirectory(directory).catch((error: Error) => {
     throw new CodedError('policy_unreadable', error.message);

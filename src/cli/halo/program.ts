@@ -1,23 +1,4 @@
 import { Command, CommanderError } from 'commander';
-import { auditCommands, type WithChain } from '../../actors/audit/chain/commands.js';
-import { decisionCommands, type WithDecisions } from '../../actors/control/decisions/commands.js';
-import { mandateCommands } from '../../actors/control/decisions/mandates/commands.js';
-import { GATEWAY_COMMANDS } from '../../actors/control/gateways/commands.js';
-import { waitForGateways } from '../../actors/control/gateways/kill-wait.js';
-import { killListCommands } from '../../actors/control/kill-list/commands.js';
-import { EXP_COMMANDS } from '../../actors/control/releases/commands.js';
-import { TOKEN_COMMANDS } from '../../actors/identity/agents/commands.js';
-import { TEAMS_COMMAND } from '../../actors/identity/agents/teams-command.js';
-import { KEY_COMMANDS } from '../../actors/identity/api-keys/commands.js';
-import { DEVICE_COMMANDS, ENROLL_TOKEN_COMMAND } from '../../actors/identity/devices/commands.js';
-import { USER_COMMANDS } from '../../actors/identity/directory/commands.js';
-import { FLEET_COMMANDS } from '../../actors/identity/fleet/commands.js';
-import { REQUEST_COMMANDS } from '../../actors/identity/requests/commands.js';
-import { SESSION_COMMANDS } from '../../actors/identity/sessions/commands.js';
-import { LOGIN_LINK_COMMAND } from '../../actors/identity/sessions/sign-in/commands.js';
-import { LEADER_COMMANDS } from '../../actors/replicas/leader/commands.js';
-import { BUDGET_COMMANDS } from '../../actors/spending/budgets/admin/commands.js';
-import { CALL_COMMANDS } from '../../actors/spending/calls/commands.js';
 import { Api, ApiError, type ApiOptions } from '../../command-line/api.js';
 import {
   type CommandOutput,
@@ -51,6 +32,7 @@ import { declareVerify } from '../halo-verify/program.js';
 import { declareInit } from '../init/command.js';
 import { declareUp } from '../up/command.js';
 import { CHAOS_COMMAND } from './chaos-command.js';
+import { MODULE_COMMANDS } from './module-commands.js';
 import { POLICY_COMMANDS } from './policy-commands.js';
 import { showStatus } from './status.js';
 
@@ -104,16 +86,6 @@ function errorDetails({ problem }: ApiError): string {
   return known.length === 0 ? '' : ` (${printable(known.join(', '))})${hint}`;
 }
 
-/** Direct storage access is loaded only by the commands that use it. */
-const withDecisions: WithDecisions = async (place, output, work) => {
-  const oneShot = await import('./one-shot.js');
-  return oneShot.withDecisions(place, output, work);
-};
-const withChain: WithChain = async (where, key, output, work) => {
-  const oneShot = await import('./one-shot-audit.js');
-  return oneShot.withChain(where, key, output, work);
-};
-
 const STATUS: CommandSpec = {
   usage: 'status',
   description: 'Show the server’s status',
@@ -133,52 +105,28 @@ function buildProgram(console: Console, end: ExitStatus): Command {
   const setExitCode = (exitCode: number): void => {
     end.exitCode = exitCode;
   };
-  const add = (...specs: CommandSpec[]): void => {
-    for (const spec of specs) addCommand(program, spec, console, end);
-  };
-  const group = (name: string, description: string, specs: readonly CommandSpec[]): Command => {
-    const command = program.command(name).description(description).copyInheritedSettings(program);
-    for (const spec of specs) addCommand(command, spec, console, end);
-    return command;
-  };
   declareInit(program, console);
   declareUp(program, console, setExitCode);
-  add(STATUS);
-  group('devices', 'List, show, revoke and rotate devices', DEVICE_COMMANDS);
-  add(ENROLL_TOKEN_COMMAND);
-  group('key', 'List, create and revoke API keys for gateway calls', KEY_COMMANDS);
-  group('fleet', 'Show device posture and versions, and sign release pointers', FLEET_COMMANDS);
-  group('user', 'Show, deprovision, reinstate and relink users', USER_COMMANDS);
-  add(LOGIN_LINK_COMMAND);
-  group('session', 'List and end sign-in sessions', SESSION_COMMANDS);
-  add(TEAMS_COMMAND);
-  group('token', 'Exchange, issue, explain and revoke agent tokens', TOKEN_COMMANDS);
-  group('request', 'Request and approve just-in-time access', REQUEST_COMMANDS);
-  add(...killListCommands(waitForGateways));
-  group('gateway', 'List, create, rotate, remove and watch gateways', GATEWAY_COMMANDS);
-  add(...decisionCommands(withDecisions));
-  group(
-    'mandate',
-    'Sign, list and revoke mandates: approvals given in advance',
-    mandateCommands(withDecisions),
-  );
-  add(...CALL_COMMANDS);
-  group('budget', 'Show budget usage, override limits and adjust usage', BUDGET_COMMANDS);
-  group(
-    'policy',
-    'Validate policies before deployment, and show accepted policies',
+  const commands = [
+    STATUS,
+    ...Object.values(MODULE_COMMANDS).flat(),
     POLICY_COMMANDS,
-  );
-  group('leader', 'List leases, show leader history, or request a step-down', LEADER_COMMANDS);
-  group('exp', 'Watch and steer experiments and rollouts', EXP_COMMANDS);
-  const audit = group(
-    'audit',
-    'Read, export and verify the audit log; manage its checkpoints and keys',
-    auditCommands(withChain),
-  );
-  const verify = audit.command('verify').copyInheritedSettings(audit);
-  declareVerify(verify, console, { isTerminal: console.isTerminal === true }, setExitCode);
-  add(CHAOS_COMMAND);
+    CHAOS_COMMAND,
+  ];
+  for (const one of commands) {
+    if (!('commands' in one)) {
+      addCommand(program, one, console, end);
+      continue;
+    }
+    const group = program
+      .command(one.name)
+      .description(one.description)
+      .copyInheritedSettings(program);
+    for (const spec of one.commands) addCommand(group, spec, console, end);
+    if (one.name !== 'audit') continue;
+    const verify = group.command('verify').copyInheritedSettings(group);
+    declareVerify(verify, console, { isTerminal: console.isTerminal === true }, setExitCode);
+  }
   return program;
 }
 

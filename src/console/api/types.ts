@@ -106,7 +106,7 @@ export interface UserStatus {
   readonly created?: {
     readonly total: number;
     readonly items: readonly {
-      kind: 'device' | 'gateway' | 'api-key';
+      kind: string;
       user?: string;
       id: string;
       name: string;

@@ -54,8 +54,8 @@ export type Calls = Readonly<Record<string, ActorCall<'read' | 'write', never, u
 
 export interface ActorFacts {
   /**
-   * The actor runs on thread `place % threadCount`. Actors that are busy at the same time have
-   * consecutive values, so that they run on different threads.
+   * The actor runs on thread `threadIndex % threadCount`. Actors that are busy at the same time
+   * have consecutive values, so that they run on different threads.
    */
   readonly threadIndex: number;
   /** A stream whose commits notify other replicas immediately. Only for rare changes. */

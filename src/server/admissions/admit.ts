@@ -3,12 +3,14 @@
  * that a denial reserves no budget. If the call would consume an approval or a mandate, the hold
  * comes before the decision, so that an exhausted budget wastes neither.
  */
+
 import { hash } from 'node:crypto';
 import type { Infer } from 'superstruct';
 import type { Decide } from '../../actors/control/decisions/contract.js';
 import { resourceIdOf } from '../../actors/control/decisions/credential.js';
 import { decide, listDenied } from '../../actors/control/decisions/decision-flow.js';
 import { killTargetsOf } from '../../actors/control/decisions/kill-history.js';
+import type { CredentialKind } from '../../actors/identity/agents/credential-kind.js';
 import { fleet } from '../../actors/identity/fleet/contract.js';
 import { budgets } from '../../actors/spending/budgets/contract.js';
 import { release } from '../../actors/spending/budgets/release.js';
@@ -63,6 +65,7 @@ export async function admit(
   sent: Infer<typeof admissionRequest>,
   gateway: string,
   context: RouteContext,
+  kinds: readonly CredentialKind[],
 ): Promise<Admission> {
   const request = sent as AdmissionRequest;
   let found: Found | undefined;
@@ -75,7 +78,7 @@ export async function admit(
       // Before the decision, which can use up an approval.
       context.agentTokens.keys.requireEnabled();
     }
-    found = await identify(request, context);
+    found = await identify(request, context, kinds);
     return await new Steps(sent.id, request, found, gateway, context).run();
   } catch (error) {
     const report =

@@ -1,10 +1,13 @@
 /** Determines an admission's caller from its credential, which is checked only here. */
+
 import type { AgentCredential } from '../../actors/control/decisions/credential.js';
 import { agentContextOf, callerOf, holderOf, isFor } from '../../actors/identity/agents/claims.js';
 import { agents } from '../../actors/identity/agents/contract.js';
+import type {
+  CredentialKind,
+  Identification,
+} from '../../actors/identity/agents/credential-kind.js';
 import { agentProblems } from '../../actors/identity/agents/problems.js';
-import { apiKeys } from '../../actors/identity/api-keys/contract.js';
-import { apiKeyProblems } from '../../actors/identity/api-keys/problems.js';
 import { allowedId, allowedUser, devices } from '../../actors/identity/devices/contract.js';
 import { deviceProblems } from '../../actors/identity/devices/problems.js';
 import { budgetsFile } from '../../actors/spending/budgets/settings.js';
@@ -29,20 +32,19 @@ export interface Found {
 }
 
 /** Rejects with the credential's problem, or with that of a kill. */
-export async function identify(request: AdmissionRequest, context: RouteContext): Promise<Found> {
+export async function identify(
+  request: AdmissionRequest,
+  context: RouteContext,
+  kinds: readonly CredentialKind[],
+): Promise<Found> {
   if (context.settings.isAwaited) throw problemError(httpProblems.stale);
+  const kind = kinds.find(({ prefix }) => request.credential.startsWith(prefix));
   const isToken = request.credential.startsWith('eyJ');
-  const identifyCaller = isToken
-    ? identifyAgent
-    : request.credential.startsWith('halo_key_')
-      ? identifyKey
-      : identifyDevice;
+  const identifyCaller = kind?.identify ?? (isToken ? identifyAgent : identifyDevice);
   const { credential, isPostureExempt = false, ...found } = await identifyCaller(request, context);
   const budgets = budgetsOf(found.caller, request.budgets ?? [], context.settings);
   return { identified: { ...found, budgets }, credential, isPostureExempt };
 }
-
-type Identification = Omit<Identified, 'budgets'> & Omit<Found, 'identified'>;
 
 async function identifyDevice(
   { credential }: AdmissionRequest,
@@ -62,32 +64,6 @@ async function identifyDevice(
       : await ask(agents).identify({ caller, targets });
   const identity = JSON.stringify(targets);
   return { caller: { ...caller, teams }, identity, watch, credential: { caller } };
-}
-
-async function identifyKey(
-  request: AdmissionRequest,
-  { ask }: RouteContext,
-): Promise<Identification> {
-  const { credential, audience, recheck: allowsExpired = false } = request;
-  if (!isWellFormedSecret(credential, 'key')) throw problemError(apiKeyProblems.api_key_unknown);
-  const key = await ask(apiKeys).authenticate({ digest: digestOf(credential), allowsExpired });
-  const caller = { user: key.user, key: key.id };
-  const targets = [{ kind: 'user', id: key.user }];
-  const { teams, watch } = await ask(agents).identify({ caller, key, targets });
-  if (!key.audiences.includes(audience)) {
-    throw problemError(
-      agentProblems.audience_mismatch,
-      `The API key needs the audience ${audience}.`,
-    );
-  }
-  return {
-    caller: { ...caller, teams },
-    identity: key.id,
-    watch,
-    credential: { caller },
-    expiresAt: new Date(key.expiresAtMs).toISOString(),
-    isPostureExempt: key.postureExempt,
-  };
 }
 
 async function identifyAgent(

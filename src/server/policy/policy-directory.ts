@@ -9,7 +9,7 @@ import { intendedFileName, isPolicyFile } from '../../policy/files/file-names.js
 import { HALOS_FILE } from '../../policy/files/halos-file.js';
 import type { PolicyFile } from '../../policy/validation/issue.js';
 import { decodeText, TextError } from '../../runtime/text/decode-text.js';
-import { SETTINGS_NAMES } from './settings-files.js';
+import { SETTINGS_NAMES } from '../modules.js';
 
 /** A policy beyond these limits is too large to review, so it is probably a mistake. */
 const FILES_MAX = 1_000;

@@ -4,8 +4,8 @@ import {
   checkPolicy,
   uncheckedPolicy,
 } from '../../policy/validation/check-policy.js';
+import { SETTINGS_FILES } from '../modules.js';
 import { fingerprintPolicyDirectory, readPolicyDirectory } from './policy-directory.js';
-import { SETTINGS_FILES } from './settings-files.js';
 
 /** A directory whose files have stopped changing. */
 export interface CheckDirectory {

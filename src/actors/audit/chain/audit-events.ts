@@ -1,4 +1,5 @@
 import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
+import { CHANGES_NOTHING } from '../../../writes/redo.js';
 
 export const replicaAuditEvents = {
   'admin-tokens.changed': {
@@ -10,16 +11,22 @@ export const replicaAuditEvents = {
       replaced: 'names of changed tokens',
       removed: 'names of removed tokens',
     },
+    sentence: 'Replica {replica} loaded changed admin tokens',
+    restore: CHANGES_NOTHING,
   },
   'server.started': {
     when: 'A replica started serving.',
     by: ['replica'],
     data: { replica: 'replica ID', version: 'Halos version', backend: '`file` or `postgres`' },
+    sentence: 'Replica {replica} started with version {version}',
+    restore: CHANGES_NOTHING,
   },
   'server.stopped': {
     when: 'A replica shut down gracefully. A killed replica records nothing.',
     by: ['replica'],
     data: { replica: 'replica ID', version: 'Halos version', backend: '`file` or `postgres`' },
+    sentence: 'Replica {replica} stopped',
+    restore: CHANGES_NOTHING,
   },
   'store.restored': {
     when: 'A running replica detected that storage was restored to an earlier state.',
@@ -29,6 +36,8 @@ export const replicaAuditEvents = {
       before: 'previous epoch',
       epoch: 'new epoch',
     },
+    sentence: 'Replica {replica} detected restored storage',
+    restore: CHANGES_NOTHING,
   },
 } as const satisfies AuditEventTable;
 

@@ -1,5 +1,6 @@
 import type { EvidenceFilter } from '../../../audit-format/lookup.js';
 import { type Api, ApiError, textOf } from '../../../command-line/api.js';
+import type { CommandGroup } from '../../../command-line/command.js';
 import {
   type CommandOutput,
   type CommandSpec,
@@ -31,7 +32,7 @@ import { isRecord } from '../../../runtime/json.js';
 import { systemClock } from '../../../runtime/time/clock.js';
 import { SINKS_COMMAND } from '../export/commands.js';
 import { exportAudit, fileSink } from './export-command.js';
-import { REDO } from './redo-command.js';
+import { type LoadEventKinds, redoCommand } from './redo-command.js';
 import { statementRecord } from './schemas.js';
 import { type AuditSource, serverSource } from './source.js';
 import { type TailRequest, tailAudit } from './tail-command.js';
@@ -207,17 +208,21 @@ const ROTATE: CommandSpec = {
   },
 };
 
-export function auditCommands(withChain: WithChain): readonly CommandSpec[] {
-  return [
-    tailCommand(withChain),
-    exportCommand(withChain),
-    SINKS_COMMAND,
-    CHECKPOINT,
-    ROTATE_KEY,
-    ACCEPT_RESTORE,
-    REDO,
-    ROTATE,
-  ];
+export function auditCommands(withChain: WithChain, loadKinds: LoadEventKinds): CommandGroup {
+  return {
+    name: 'audit',
+    description: 'Read, export and verify the audit log; manage its checkpoints and keys',
+    commands: [
+      tailCommand(withChain),
+      exportCommand(withChain),
+      SINKS_COMMAND,
+      CHECKPOINT,
+      ROTATE_KEY,
+      ACCEPT_RESTORE,
+      redoCommand(loadKinds),
+      ROTATE,
+    ],
+  };
 }
 
 async function requestStatement(

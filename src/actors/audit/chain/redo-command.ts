@@ -6,58 +6,72 @@ import { printable } from '../../../command-line/console.js';
 import { parsePath } from '../../../command-line/option-values.js';
 import { textLines } from '../../../command-line/text-lines.js';
 import { systemClock } from '../../../runtime/time/clock.js';
-import { isRedoable, type Redo, type RedoCall, redosOf } from './redo.js';
-import { type Fields, parseFields } from './source.js';
+import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
+import type { Redo, RedoCall } from '../../../writes/redo.js';
+import { latestRedos, redoOf } from './redo.js';
+import { parseFields } from './source.js';
 
-export const REDO: CommandSpec = {
-  usage: 'redo <FILE>',
-  description:
-    'After a restore, reapply the changes that an earlier export has and the audit log lacks',
-  options: [{ name: 'dry-run', help: 'Show what would be done without doing it' }],
-  prepare: ({ words: [path = ''], given }) => {
-    const checked = parsePath('FILE', path);
-    const isDry = given.on('dry-run');
-    return async (api, output) => {
-      const events = await readEvents(checked);
-      const lost = events.slice(await firstLost(api, events));
-      return redoAll(api, redosOf(lost, systemClock.wallMs()), isDry, output);
-    };
-  },
-};
+/** Loads the kinds of event of all modules, which only this command needs. */
+export type LoadEventKinds = () => Promise<AuditEventTable>;
 
-async function readEvents(path: string): Promise<readonly Fields[]> {
-  const events: Fields[] = [];
+interface RedoableEvent {
+  readonly ref: string;
+  readonly redo: Redo;
+}
+
+export function redoCommand(loadKinds: LoadEventKinds): CommandSpec {
+  return {
+    usage: 'redo <FILE>',
+    description:
+      'After a restore, reapply the changes that an earlier export has and the audit log lacks',
+    options: [{ name: 'dry-run', help: 'Show what would be done without doing it' }],
+    prepare: ({ words: [path = ''], given }) => {
+      const checked = parsePath('FILE', path);
+      const isDry = given.on('dry-run');
+      return async (api, output) => {
+        const events = await readEvents(checked, await loadKinds());
+        const lost = events.slice(await firstLost(api, events));
+        return redoAll(api, latestRedos(lost.map(({ redo }) => redo)), isDry, output);
+      };
+    },
+  };
+}
+
+async function readEvents(path: string, kinds: AuditEventTable): Promise<readonly RedoableEvent[]> {
+  const events: RedoableEvent[] = [];
+  const nowMs = systemClock.wallMs();
   let number = 0;
   for await (const line of textLines(path)) {
     number += 1;
     if (line.trim() === '') continue;
     const record = parseFields(line);
-    if (textOf(record['ref']) === undefined) {
+    const ref = textOf(record['ref']);
+    if (ref === undefined) {
       throw new ApiError(
         `line ${number} of ${path} is not an audit record: is the file an audit log export?`,
       );
     }
-    if (isRedoable(record)) events.push(record);
+    const redo = redoOf(record, kinds, nowMs);
+    if (redo !== undefined) events.push({ ref, redo });
   }
   return events;
 }
 
 /** Binary search: the log has every event up to the restore point and none after it. */
-async function firstLost(api: Api, events: readonly Fields[]): Promise<number> {
+async function firstLost(api: Api, events: readonly RedoableEvent[]): Promise<number> {
   let known = 0;
   let lost = events.length;
   while (known < lost) {
     const middle = Math.floor((known + lost) / 2);
-    if (await isKnown(api, events[middle])) known = middle + 1;
+    if (await isKnown(api, events[middle]?.ref ?? '')) known = middle + 1;
     else lost = middle;
   }
   return known;
 }
 
-async function isKnown(api: Api, record: Fields | undefined): Promise<boolean> {
-  const ref = encodeURIComponent(textOf(record?.['ref']) ?? '');
+async function isKnown(api: Api, ref: string): Promise<boolean> {
   try {
-    await api.get(`/api/v1/evidence/by-ref/${ref}`);
+    await api.get(`/api/v1/evidence/by-ref/${encodeURIComponent(ref)}`);
     return true;
   } catch (error) {
     if (error instanceof ApiError && error.problem.status === 404) return false;

@@ -1,4 +1,5 @@
 import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
+import { CHANGES_NOTHING, ONLY_GRANTS, postWithReason } from '../../../writes/redo.js';
 
 export const decisionAuditEvents = {
   'decision.made': {
@@ -26,6 +27,8 @@ export const decisionAuditEvents = {
         'for a hook call: its `session` and `tool`, whether the user must `confirm` it, and the ' +
         'result that observe mode `observed`; otherwise null',
     },
+    sentence: '{principal.id} asked to {action} on {resource.id}',
+    restore: 'The call has already run, or has been denied.',
   },
   'hook.missing': {
     when: 'A coding agent ran tools without its hook. Not repeated while the device is flagged.',
@@ -36,26 +39,36 @@ export const decisionAuditEvents = {
       agent: '`claude-code` or `codex`',
       session: 'the client’s session ID',
     },
+    sentence: '{agent} ran tools without its hook on a device of {user}',
+    restore: 'The next check flags the device again.',
   },
   'decision.approved': {
     when: 'A decision that required approval was approved.',
     by: ['admin', 'user'],
     data: { decision: 'decision ref', reason: 'stated reason' },
+    sentence: '{by} approved an agent’s action',
+    restore: ONLY_GRANTS,
   },
   'decision.denied': {
     when: 'A decision that required approval was denied.',
     by: ['admin', 'user'],
     data: { decision: 'decision ref', reason: 'stated reason' },
+    sentence: '{by} denied an agent’s action',
+    restore: 'The approval is pending again, which allows nothing.',
   },
   'decision.withdrawn': {
     when: 'An unredeemed approval or a pending approval request was withdrawn.',
     by: ['admin', 'user'],
     data: { decision: 'decision ref', reason: 'stated reason' },
+    sentence: '{by} withdrew an approval',
+    restore: postWithReason('decisions', 'decision', 'withdraw'),
   },
   'decision.revealed': {
     when: 'An approver read the unmasked request of an approval.',
     by: ['admin', 'user'],
     data: { decision: 'decision ref' },
+    sentence: '{by} revealed the masked values of an approval request',
+    restore: CHANGES_NOTHING,
   },
   'policy.accepted': {
     when: 'A replica accepted a policy, at startup or after a change.',
@@ -65,6 +78,8 @@ export const decisionAuditEvents = {
       replica: 'replica ID',
       policies: 'number of policies',
     },
+    sentence: 'Replica {replica} accepted a policy',
+    restore: 'Replicas read the policy directory again.',
   },
   'policy.refused': {
     when: 'A replica rejected a policy. The last valid one stays active.',
@@ -75,6 +90,8 @@ export const decisionAuditEvents = {
       inForce: 'digest of the active policy, or null',
       issues: 'up to 20 issues: `severity`, `code`, `file`, `line`, `column`, `message`',
     },
+    sentence: 'Replica {replica} rejected a policy',
+    restore: CHANGES_NOTHING,
   },
 } as const satisfies AuditEventTable;
 

@@ -1,4 +1,4 @@
-import type { CommandSpec } from '../../../command-line/command.js';
+import type { CommandGroup, CommandSpec } from '../../../command-line/command.js';
 import { parseDurationMs } from '../../../command-line/option-values.js';
 import { OVERLAP, overlapSeconds } from '../../../command-line/overlap-option.js';
 import { createGateway, listGateways, removeGateway, rotateGateway } from './cli-output.js';
@@ -60,4 +60,8 @@ const WATCH: CommandSpec = {
   },
 };
 
-export const GATEWAY_COMMANDS: readonly CommandSpec[] = [LIST, CREATE, ROTATE, REMOVE, WATCH];
+export const GATEWAY_COMMANDS: CommandGroup = {
+  name: 'gateway',
+  description: 'List, create, rotate, remove and watch gateways',
+  commands: [LIST, CREATE, ROTATE, REMOVE, WATCH],
+};

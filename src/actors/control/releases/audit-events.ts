@@ -5,6 +5,8 @@ export const releaseAuditEvents = {
     when: 'The controller applied a new, changed or removed entry of `releases.yaml`.',
     by: ['server'],
     data: { release: 'release ID', current: 'its `current`; null if it was removed' },
+    sentence: 'Halos applied the configuration of release {release}',
+    restore: 'The controller applies `releases.yaml` again.',
   },
   'release.changed': {
     when: 'An experiment or rollout changed state, automatically or on command.',
@@ -23,6 +25,8 @@ export const releaseAuditEvents = {
       candidate: 'value being tried',
       reason: 'stated reason, or the controller’s',
     },
+    sentence: '{by} changed {kind} {name}: {event}',
+    restore: 'The controller resumes the run from its restored state.',
   },
 } as const satisfies AuditEventTable;
 

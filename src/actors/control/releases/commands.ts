@@ -1,6 +1,6 @@
 import { array } from 'superstruct';
 import { type Api, ApiError } from '../../../command-line/api.js';
-import type { CommandSpec } from '../../../command-line/command.js';
+import type { CommandGroup, CommandSpec } from '../../../command-line/command.js';
 import type { OptionSpec } from '../../../command-line/option-table.js';
 import { replacePrivateFile } from '../../../command-line/private-file.js';
 import { readAs } from '../../../command-line/read-response.js';
@@ -112,21 +112,25 @@ const ACTIONS = {
   rollback: 'Kill the candidate immediately and return to the stable value',
 } as const;
 
-export const EXP_COMMANDS: readonly CommandSpec[] = [
-  LIST,
-  SHOW,
-  ANALYZE,
-  APPROVE,
-  ...Object.entries(ACTIONS).map(
-    ([action, description]): CommandSpec => ({
-      usage: `${action} <name>`,
-      description,
-      options: [REASON],
-      prepare: ({ words: [name = ''], given }) => {
-        const reason = reasonOf(given);
-        return async (api) =>
-          output(await api.post(`${pathOf(await find(api, name))}/${action}`, { reason }));
-      },
-    }),
-  ),
-];
+export const EXP_COMMANDS: CommandGroup = {
+  name: 'exp',
+  description: 'Watch and steer experiments and rollouts',
+  commands: [
+    LIST,
+    SHOW,
+    ANALYZE,
+    APPROVE,
+    ...Object.entries(ACTIONS).map(
+      ([action, description]): CommandSpec => ({
+        usage: `${action} <name>`,
+        description,
+        options: [REASON],
+        prepare: ({ words: [name = ''], given }) => {
+          const reason = reasonOf(given);
+          return async (api) =>
+            output(await api.post(`${pathOf(await find(api, name))}/${action}`, { reason }));
+        },
+      }),
+    ),
+  ],
+};

@@ -1,4 +1,4 @@
-import type { CommandSpec } from '../../../command-line/command.js';
+import type { CommandGroup, CommandSpec } from '../../../command-line/command.js';
 import { type Column, printable, tableText, timeColumn } from '../../../command-line/console.js';
 import { UsageError } from '../../../command-line/exit-codes.js';
 import { parseDurationMs } from '../../../command-line/option-values.js';
@@ -81,4 +81,8 @@ const REVOKE: CommandSpec = {
   },
 };
 
-export const KEY_COMMANDS: readonly CommandSpec[] = [LIST, CREATE, REVOKE];
+export const KEY_COMMANDS: CommandGroup = {
+  name: 'key',
+  description: 'List, create and revoke API keys for gateway calls',
+  commands: [LIST, CREATE, REVOKE],
+};

@@ -1,15 +1,24 @@
 import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
+import { apiPath, ONLY_GRANTS, postWithReason, type RedoEvent } from '../../../writes/redo.js';
 
 const DEVICE = 'device ID';
 const USER = 'device owner';
 const MINTED_IN = 'ref of the `enrollment-token.minted` event that identifies the token';
 const OLD_UNTIL = 'end of the overlap; null if there was none';
 
+const enrollAgain: RedoEvent = ({ text }) => ({
+  target: text('device'),
+  what: `${text('device')} of ${text('user')}`,
+  advice: 'must enroll again',
+});
+
 export const deviceAuditEvents = {
   'enrollment-token.minted': {
     when: 'An enrollment token was issued. The ref of this event identifies the token.',
     by: ['admin', 'user'],
     data: { user: 'user who can enroll a device with it', expiresAt: 'expiration time' },
+    sentence: '{by} created an enrollment token for {user}',
+    restore: ONLY_GRANTS,
   },
   'enrollment-token.reissued': {
     when: 'A retried request replaced the token from the first response.',
@@ -19,11 +28,23 @@ export const deviceAuditEvents = {
       expiresAt: 'expiration time',
       mintedIn: MINTED_IN,
     },
+    sentence: '{by} replaced an enrollment token for {user}',
+    restore: ONLY_GRANTS,
   },
   'enrollment-tokens.voided': {
     when: 'All of a user’s enrollment tokens were voided.',
     by: ['admin', 'user'],
     data: { user: 'user name', voidedUpTo: 'tokens issued up to this time are void' },
+    sentence: '{by} voided the enrollment tokens of {user}',
+    restore: ({ text }) => ({
+      target: `tokens of ${text('user')}`,
+      what: `void the enrollment tokens of ${text('user')}`,
+      call: {
+        method: 'post',
+        path: apiPath('enrollment-tokens', 'void'),
+        body: { user: text('user') },
+      },
+    }),
   },
   'device.enrolled': {
     when: 'A device enrolled with an enrollment token.',
@@ -35,26 +56,36 @@ export const deviceAuditEvents = {
       platform: 'such as `linux`',
       deviceKey: 'public key in base64url, if provided',
     },
+    sentence: '{user} enrolled device {name}',
+    restore: enrollAgain,
   },
   'device.enrolled-again': {
     when: 'A retried enrollment replaced the credential from the first response.',
     by: ['enrollment-token'],
     data: { device: DEVICE, user: USER },
+    sentence: 'A retried enrollment replaced the credential of a device of {user}',
+    restore: 'The enrollment that it repeats is reported.',
   },
   'device.revoked': {
     when: 'A device was permanently revoked, directly or by deprovisioning its user.',
     by: ['admin', 'user', 'server'],
     data: { device: DEVICE, user: USER, reason: 'stated reason' },
+    sentence: '{by} revoked a device of {user}',
+    restore: postWithReason('devices', 'device', 'revoke'),
   },
   'device.rotated': {
     when: 'A device’s credential was rotated.',
     by: ['admin', 'user', 'device'],
     data: { device: DEVICE, user: USER, oldWorksUntil: OLD_UNTIL },
+    sentence: '{by} rotated the credential of a device of {user}',
+    restore: enrollAgain,
   },
   'device.reissued': {
     when: 'A retried rotation replaced the credential from the first response.',
     by: ['admin', 'user', 'device'],
     data: { device: DEVICE, user: USER },
+    sentence: '{by} retried a credential rotation for a device of {user}',
+    restore: enrollAgain,
   },
 } as const satisfies AuditEventTable;
 

@@ -1,4 +1,4 @@
-import type { CommandSpec } from '../../../command-line/command.js';
+import type { CommandGroup, CommandSpec } from '../../../command-line/command.js';
 import { parseDurationMs } from '../../../command-line/option-values.js';
 import { OVERLAP, overlapSeconds } from '../../../command-line/overlap-option.js';
 import { LIMIT, limitOf } from '../../../command-line/pages.js';
@@ -28,44 +28,50 @@ export const ENROLL_TOKEN_COMMAND: CommandSpec = {
   },
 };
 
-export const DEVICE_COMMANDS: readonly CommandSpec[] = [
-  {
-    usage: 'list',
-    description: 'List devices in enrollment order (default)',
-    isDefault: true,
-    options: [{ name: 'user', value: 'USER', help: 'Only this user’s devices' }, LIMIT],
-    prepare: ({ given }) => {
-      const user = given.text('user');
-      const limit = limitOf(given);
-      return forKnownUser(user, (api) =>
-        listDevices(api, { limit, ...(user === undefined ? {} : { user }) }),
-      );
+export const DEVICE_COMMANDS: CommandGroup = {
+  name: 'devices',
+  description: 'List, show, revoke and rotate devices',
+  commands: [
+    {
+      usage: 'list',
+      description: 'List devices in enrollment order (default)',
+      isDefault: true,
+      options: [{ name: 'user', value: 'USER', help: 'Only this user’s devices' }, LIMIT],
+      prepare: ({ given }) => {
+        const user = given.text('user');
+        const limit = limitOf(given);
+        return forKnownUser(user, (api) =>
+          listDevices(api, { limit, ...(user === undefined ? {} : { user }) }),
+        );
+      },
     },
-  },
-  {
-    usage: 'show <id>',
-    description: 'Show a device',
-    prepare:
-      ({ words: [id = ''] }) =>
-      (api) =>
-        showDevice(api, id),
-  },
-  {
-    usage: 'revoke <id>',
-    description: 'Permanently revoke a device on every replica',
-    options: [{ name: 'reason', value: 'TEXT', help: 'Reason, stored with the device (required)' }],
-    prepare: ({ words: [id = ''], given }) => {
-      const reason = reasonOf(given);
-      return (api) => revokeDevice(api, id, reason);
+    {
+      usage: 'show <id>',
+      description: 'Show a device',
+      prepare:
+        ({ words: [id = ''] }) =>
+        (api) =>
+          showDevice(api, id),
     },
-  },
-  {
-    usage: 'rotate <id>',
-    description: 'Rotate a device’s credential and print the new one',
-    options: [OVERLAP],
-    prepare: ({ words: [id = ''], given }) => {
-      const overlap = overlapSeconds(given);
-      return (api) => rotateDevice(api, id, overlap);
+    {
+      usage: 'revoke <id>',
+      description: 'Permanently revoke a device on every replica',
+      options: [
+        { name: 'reason', value: 'TEXT', help: 'Reason, stored with the device (required)' },
+      ],
+      prepare: ({ words: [id = ''], given }) => {
+        const reason = reasonOf(given);
+        return (api) => revokeDevice(api, id, reason);
+      },
     },
-  },
-];
+    {
+      usage: 'rotate <id>',
+      description: 'Rotate a device’s credential and print the new one',
+      options: [OVERLAP],
+      prepare: ({ words: [id = ''], given }) => {
+        const overlap = overlapSeconds(given);
+        return (api) => rotateDevice(api, id, overlap);
+      },
+    },
+  ],
+};

@@ -1,5 +1,10 @@
 import type { Api } from '../../../command-line/api.js';
-import type { CommandOutput, CommandSpec, Output } from '../../../command-line/command.js';
+import type {
+  CommandGroup,
+  CommandOutput,
+  CommandSpec,
+  Output,
+} from '../../../command-line/command.js';
 import { factsText } from '../../../command-line/console.js';
 import { UsageError } from '../../../command-line/exit-codes.js';
 import { type Received, readAs } from '../../../command-line/read-response.js';
@@ -40,19 +45,24 @@ const RELINK: CommandSpec = {
   },
 };
 
-export const USER_COMMANDS: readonly CommandSpec[] = [
-  {
-    usage: 'show <user>',
-    description: 'Show a user’s status, identity, groups, and what their last deprovisioning ended',
-    prepare:
-      ({ words: [user = ''] }) =>
-      async (api, output) =>
-        userOutput(await api.get(pathOf(user)), output),
-  },
-  statusCommand('deprovision', 'Revoke a user and everything issued to them, on every replica'),
-  statusCommand('reinstate', 'Reinstate a user; their old devices stay revoked'),
-  RELINK,
-];
+export const USER_COMMANDS: CommandGroup = {
+  name: 'user',
+  description: 'Show, deprovision, reinstate and relink users',
+  commands: [
+    {
+      usage: 'show <user>',
+      description:
+        'Show a user’s status, identity, groups, and what their last deprovisioning ended',
+      prepare:
+        ({ words: [user = ''] }) =>
+        async (api, output) =>
+          userOutput(await api.get(pathOf(user)), output),
+    },
+    statusCommand('deprovision', 'Revoke a user and everything issued to them, on every replica'),
+    statusCommand('reinstate', 'Reinstate a user; their old devices stay revoked'),
+    RELINK,
+  ],
+};
 
 function statusCommand(verb: 'deprovision' | 'reinstate', description: string): CommandSpec {
   return {

@@ -17,7 +17,8 @@ export type KnowsUser = (ask: Ask, user: string) => Promise<boolean>;
  * an enrollment token.
  */
 export interface CreatedCredential {
-  readonly kind: 'device' | 'gateway' | 'api-key';
+  /** Such as `device`, `gateway` or `api-key`. */
+  readonly kind: string;
   readonly id: string;
   readonly name: string;
   /** The owner, for a device or an API key. */

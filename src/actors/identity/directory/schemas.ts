@@ -1,4 +1,4 @@
-import { array, boolean, enums, optional } from 'superstruct';
+import { array, boolean, optional } from 'superstruct';
 import { count, fields, name, time, userName } from '../../../http/schema/schema.js';
 
 export const oidcIdentity = fields({
@@ -25,8 +25,8 @@ export const receipt = fields({
       total: count('Working credentials that came from tokens the user created.'),
       items: array(
         fields({
-          kind: enums(['device', 'gateway', 'api-key']),
-          id: name('The ID of the device, gateway or API key.'),
+          kind: name('The kind of credential, such as `device`, `gateway` or `api-key`.'),
+          id: name('Its ID.'),
           name: name('Its name.'),
           user: optional(userName()),
         }),

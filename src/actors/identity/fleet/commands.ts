@@ -1,5 +1,5 @@
 import type { Api } from '../../../command-line/api.js';
-import type { CommandOutput, CommandSpec } from '../../../command-line/command.js';
+import type { CommandGroup, CommandOutput, CommandSpec } from '../../../command-line/command.js';
 import { UsageError } from '../../../command-line/exit-codes.js';
 import { parseChoice } from '../../../command-line/option-values.js';
 import { fetchItems, LIMIT, limitOf, moreText } from '../../../command-line/pages.js';
@@ -66,4 +66,8 @@ async function showDevice(api: Api, id: string): Promise<CommandOutput> {
   return { value: { id, ...posture, facts }, text: deviceText(id, posture, facts) };
 }
 
-export const FLEET_COMMANDS: readonly CommandSpec[] = [LIST, SHOW, ...POINTER_COMMANDS];
+export const FLEET_COMMANDS: CommandGroup = {
+  name: 'fleet',
+  description: 'Show device posture and versions, and sign release pointers',
+  commands: [LIST, SHOW, ...POINTER_COMMANDS],
+};

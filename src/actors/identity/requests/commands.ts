@@ -1,5 +1,5 @@
 import type { Api } from '../../../command-line/api.js';
-import type { CommandSpec } from '../../../command-line/command.js';
+import type { CommandGroup, CommandSpec } from '../../../command-line/command.js';
 import { UsageError } from '../../../command-line/exit-codes.js';
 import type { GivenOptions, OptionSpec } from '../../../command-line/option-table.js';
 import { parseDurationMs } from '../../../command-line/option-values.js';
@@ -99,14 +99,18 @@ function actionCommand(word: keyof typeof ACTIONS): CommandSpec {
   };
 }
 
-export const REQUEST_COMMANDS: readonly CommandSpec[] = [
-  LIST,
-  CREATE,
-  SHOW,
-  actionCommand('approve'),
-  actionCommand('deny'),
-  actionCommand('end'),
-];
+export const REQUEST_COMMANDS: CommandGroup = {
+  name: 'request',
+  description: 'Request and approve just-in-time access',
+  commands: [
+    LIST,
+    CREATE,
+    SHOW,
+    actionCommand('approve'),
+    actionCommand('deny'),
+    actionCommand('end'),
+  ],
+};
 
 function timeIn(given: GivenOptions<string>): { readonly seconds?: number } {
   const text = given.text('for');

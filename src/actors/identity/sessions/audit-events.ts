@@ -1,6 +1,18 @@
 import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
+import { apiPath, ONLY_GRANTS, type RedoEvent } from '../../../writes/redo.js';
 
 const SESSION = 'session ID';
+
+const endAgain: RedoEvent = ({ text, isByServer }) => {
+  // The server applies the same limits again.
+  if (isByServer) return undefined;
+  const sessionId = text('session');
+  return {
+    target: sessionId,
+    what: `end ${sessionId} of ${text('user')}`,
+    call: { method: 'post', path: apiPath('sessions', 'revoke'), body: { sessionId } },
+  };
+};
 
 export const sessionAuditEvents = {
   'session.started': {
@@ -11,6 +23,8 @@ export const sessionAuditEvents = {
       user: 'user name',
       provider: 'issuer of the identity provider, or null',
     },
+    sentence: '{user} signed in',
+    restore: ONLY_GRANTS,
   },
   'session.ended': {
     when: 'A session was ended before it expired.',
@@ -20,6 +34,8 @@ export const sessionAuditEvents = {
       user: 'user name',
       how: '`signed-out`, `revoked`, `at-the-provider`, or `too-many` (oldest session evicted)',
     },
+    sentence: '{by} ended a session of {user}',
+    restore: endAgain,
   },
 } as const satisfies AuditEventTable;
 

@@ -1,5 +1,5 @@
 import type { Api } from '../../../command-line/api.js';
-import type { CommandOutput, CommandSpec } from '../../../command-line/command.js';
+import type { CommandGroup, CommandOutput } from '../../../command-line/command.js';
 import { type Column, tableText, timeColumn } from '../../../command-line/console.js';
 import { UsageError } from '../../../command-line/exit-codes.js';
 import {
@@ -27,32 +27,36 @@ const COLUMNS: ReadonlyArray<Column<Session>> = [
   timeColumn('ENDS', ({ expiresAt }) => expiresAt),
 ];
 
-export const SESSION_COMMANDS: readonly CommandSpec[] = [
-  {
-    usage: 'list',
-    description: 'List active sessions (default)',
-    isDefault: true,
-    options: [{ name: 'user', value: 'USER', help: 'Only this user’s sessions' }, LIMIT],
-    prepare: ({ given }) => {
-      const query = { limit: limitOf(given), user: given.text('user') };
-      return forKnownUser(query.user, (api) => listSessions(api, query));
+export const SESSION_COMMANDS: CommandGroup = {
+  name: 'session',
+  description: 'List and end sign-in sessions',
+  commands: [
+    {
+      usage: 'list',
+      description: 'List active sessions (default)',
+      isDefault: true,
+      options: [{ name: 'user', value: 'USER', help: 'Only this user’s sessions' }, LIMIT],
+      prepare: ({ given }) => {
+        const query = { limit: limitOf(given), user: given.text('user') };
+        return forKnownUser(query.user, (api) => listSessions(api, query));
+      },
     },
-  },
-  {
-    usage: 'revoke [id]',
-    description: 'End one session, or all of a user’s with --user; the user can sign in again',
-    options: [{ name: 'user', value: 'USER', help: 'End all sessions of this user' }],
-    prepare: ({ words: [sessionId], given }) => {
-      const user = given.text('user');
-      if ((user === undefined) === (sessionId === undefined)) {
-        throw new UsageError('specify a session ID or --user');
-      }
-      return forKnownUser(user, async (api) =>
-        revoked(await api.post('/api/v1/sessions/revoke', { user, sessionId })),
-      );
+    {
+      usage: 'revoke [id]',
+      description: 'End one session, or all of a user’s with --user; the user can sign in again',
+      options: [{ name: 'user', value: 'USER', help: 'End all sessions of this user' }],
+      prepare: ({ words: [sessionId], given }) => {
+        const user = given.text('user');
+        if ((user === undefined) === (sessionId === undefined)) {
+          throw new UsageError('specify a session ID or --user');
+        }
+        return forKnownUser(user, async (api) =>
+          revoked(await api.post('/api/v1/sessions/revoke', { user, sessionId })),
+        );
+      },
     },
-  },
-];
+  ],
+};
 
 async function listSessions(api: Api, query: ListQuery): Promise<CommandOutput> {
   const found = await fetchItems(api, '/api/v1/sessions', session, query, PAGE_LIMIT_MAX);

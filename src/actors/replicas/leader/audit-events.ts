@@ -5,6 +5,8 @@ export const leaderAuditEvents = {
     when: 'A lease holder was asked to step down.',
     by: ['admin', 'user'],
     data: { lease: 'lease name', holder: 'lease holder', term: 'fencing token of the term to end' },
+    sentence: '{by} asked the holder of lease {lease} to step down',
+    restore: 'It applied to one term, which has ended.',
   },
 } as const satisfies AuditEventTable;
 

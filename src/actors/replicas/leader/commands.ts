@@ -1,5 +1,5 @@
 import type { Api } from '../../../command-line/api.js';
-import type { CommandOutput, CommandSpec } from '../../../command-line/command.js';
+import type { CommandGroup, CommandOutput } from '../../../command-line/command.js';
 import { type Column, tableText } from '../../../command-line/console.js';
 import { type Received, readAs } from '../../../command-line/read-response.js';
 import {
@@ -26,31 +26,39 @@ const TERMS: readonly Column<Received<typeof begunTerm>>[] = [
   { heading: 'BEGAN', value: ({ beganAt }) => beganAt },
 ];
 
-export const LEADER_COMMANDS: readonly CommandSpec[] = [
-  {
-    usage: 'list',
-    description: 'List leases and their holders (default)',
-    isDefault: true,
-    prepare: () => async (api) =>
-      listed(readAs(leaseList, await api.get('/api/v1/leases')), LEASES, 'No leases yet.\n'),
-  },
-  {
-    usage: 'history <lease>',
-    description: 'Show a lease’s past holders, newest term first',
-    prepare:
-      ({ words: [lease = ''] }) =>
-      async (api) =>
-        listed(readAs(termList, await api.get(`${pathOf(lease)}/terms`)), TERMS, 'No terms yet.\n'),
-  },
-  {
-    usage: 'step-down <lease>',
-    description: 'Ask a lease holder to step down so that another replica takes over',
-    prepare:
-      ({ words: [lease = ''] }) =>
-      (api) =>
-        askToStepDown(api, lease),
-  },
-];
+export const LEADER_COMMANDS: CommandGroup = {
+  name: 'leader',
+  description: 'List leases, show leader history, or request a step-down',
+  commands: [
+    {
+      usage: 'list',
+      description: 'List leases and their holders (default)',
+      isDefault: true,
+      prepare: () => async (api) =>
+        listed(readAs(leaseList, await api.get('/api/v1/leases')), LEASES, 'No leases yet.\n'),
+    },
+    {
+      usage: 'history <lease>',
+      description: 'Show a lease’s past holders, newest term first',
+      prepare:
+        ({ words: [lease = ''] }) =>
+        async (api) =>
+          listed(
+            readAs(termList, await api.get(`${pathOf(lease)}/terms`)),
+            TERMS,
+            'No terms yet.\n',
+          ),
+    },
+    {
+      usage: 'step-down <lease>',
+      description: 'Ask a lease holder to step down so that another replica takes over',
+      prepare:
+        ({ words: [lease = ''] }) =>
+        (api) =>
+          askToStepDown(api, lease),
+    },
+  ],
+};
 
 function pathOf(lease: string): string {
   return `/api/v1/leases/${encodeURIComponent(lease)}`;

@@ -1,4 +1,5 @@
 import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
+import { CHANGES_NOTHING } from '../../../writes/redo.js';
 
 const BUDGET = 'budget name';
 const SUBJECT = 'budget subject';
@@ -12,6 +13,9 @@ const BUDGET_STANDING = {
   resetAt: 'when the oldest usage expires; null if it never does',
 };
 
+const OVERRIDE = 'It is a setting, which an administrator sets again.';
+const COUNTERS = 'The usage that it changed is lost too.';
+
 export const budgetAuditEvents = {
   'budget.nearly-used': {
     when:
@@ -19,6 +23,8 @@ export const budgetAuditEvents = {
       'more for settled usage if holds caused the first.',
     by: ['server'],
     data: BUDGET_STANDING,
+    sentence: '{subject} has nearly used up {budget}',
+    restore: CHANGES_NOTHING,
   },
   'budget.refused': {
     when:
@@ -27,6 +33,8 @@ export const budgetAuditEvents = {
       'settled usage alone denies them.',
     by: ['server'],
     data: BUDGET_STANDING,
+    sentence: '{subject} was rejected because {budget} is exhausted',
+    restore: CHANGES_NOTHING,
   },
   'budget.limit-set': {
     when: 'A subject’s limit override was set or changed.',
@@ -39,6 +47,8 @@ export const budgetAuditEvents = {
       reason: 'stated reason',
       replaced: 'the previous override (`limit`, `until`), or null',
     },
+    sentence: '{by} overrode the limit of {subject} in {budget}',
+    restore: OVERRIDE,
   },
   'budget.limit-removed': {
     when: 'A subject’s limit override was removed.',
@@ -49,6 +59,8 @@ export const budgetAuditEvents = {
       limit: 'the budget’s default limit',
       removed: 'the removed override: `limit`, `until`',
     },
+    sentence: '{by} removed the limit override of {subject} in {budget}',
+    restore: OVERRIDE,
   },
   'budget.hold-released': {
     when: 'An administrator released a hold. Recorded for each of its unsettled items.',
@@ -62,6 +74,8 @@ export const budgetAuditEvents = {
       unit: BUDGET_STANDING.unit,
       reason: 'stated reason',
     },
+    sentence: '{by} released a hold of {subject} in {budget}',
+    restore: 'The hold expires automatically.',
   },
   'budget.purged': {
     when: 'Counters of a `total` budget were deleted. Recorded for up to 1,000 subjects at a time.',
@@ -74,6 +88,8 @@ export const budgetAuditEvents = {
       last: 'the last of them',
       reason: 'stated reason',
     },
+    sentence: '{by} purged idle counters of {budget}',
+    restore: COUNTERS,
   },
   'budget.adjusted': {
     when: 'A subject’s usage was adjusted.',
@@ -86,6 +102,8 @@ export const budgetAuditEvents = {
       used: 'resulting usage',
       reason: 'stated reason',
     },
+    sentence: '{by} adjusted the usage of {subject} in {budget}',
+    restore: COUNTERS,
   },
 } as const satisfies AuditEventTable;
 

@@ -7,6 +7,11 @@ import { Facts, Notice } from '../../components/layout.js';
 import { Time } from '../../components/time.js';
 import { counted } from '../../text/format.js';
 
+/** These have a screen of their own. Other credentials are listed with their user. */
+const ROTATED = ['device', 'gateway'];
+
+const kindText = (kind: string): string => kind.replace(/^api-/, 'API-').replaceAll('-', ' ');
+
 /** Counts what a deprovisioning revoked, and lists the credentials that still need rotation. */
 export function Receipt({ of }: { readonly of: UserStatus }): VNode {
   const { user, ended, created, by, at, reason } = of;
@@ -34,12 +39,12 @@ export function Receipt({ of }: { readonly of: UserStatus }): VNode {
           <ul>
             {created.items.map(({ kind, id, name, user: owner = '' }) => (
               <li key={id}>
-                {kind === 'api-key' ? 'Replace API key' : `Rotate ${kind}`}{' '}
+                {ROTATED.includes(kind) ? `Rotate ${kind}` : `Replace ${kindText(kind)}`}{' '}
                 <a
                   href={
-                    kind === 'api-key'
-                      ? path`/console/people/${owner}`
-                      : path`/console/${kind}s/${id}`
+                    ROTATED.includes(kind)
+                      ? path`/console/${kind}s/${id}`
+                      : path`/console/people/${owner}`
                   }
                 >
                   {name}

@@ -1,5 +1,7 @@
 /** Audit events for mandates. Redemptions are `decision.made` events. */
+
 import type { AuditEventTable } from '../../../../writes/audit-event-kinds.js';
+import { ONLY_GRANTS, postWithReason } from '../../../../writes/redo.js';
 
 export const mandateAuditEvents = {
   'mandate.registered': {
@@ -18,11 +20,15 @@ export const mandateAuditEvents = {
       budget: '`field` and `limit`, or null',
       expiresAt: 'when it expires',
     },
+    sentence: '{signer} signed a mandate for {principal.id}',
+    restore: ONLY_GRANTS,
   },
   'mandate.revoked': {
     when: 'A mandate was revoked.',
     by: ['admin', 'user', 'device'],
     data: { mandate: 'mandate ID', signer: 'the user who signed it', reason: 'stated reason' },
+    sentence: '{by} revoked a mandate signed by {signer}',
+    restore: postWithReason('mandates', 'mandate', 'revoke'),
   },
 } as const satisfies AuditEventTable;
 

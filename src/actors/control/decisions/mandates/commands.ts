@@ -1,4 +1,5 @@
 import type { Party } from '../../../../audit-format/event.js';
+import type { CommandGroup } from '../../../../command-line/command.js';
 import { type CommandOutput, type CommandSpec, Offline } from '../../../../command-line/command.js';
 import { type Column, factsText, tableText } from '../../../../command-line/console.js';
 import { ONE_SHOT_OPTIONS, oneShotLocation } from '../../../../command-line/data-location.js';
@@ -126,8 +127,15 @@ const revokeCommand = (withDecisions: WithDecisions): CommandSpec => ({
   },
 });
 
-export function mandateCommands(withDecisions: WithDecisions): readonly CommandSpec[] {
-  return [KEYGEN, ...[signCommand, listCommand, revokeCommand].map((one) => one(withDecisions))];
+export function mandateCommands(withDecisions: WithDecisions): CommandGroup {
+  return {
+    name: 'mandate',
+    description: 'Sign, list and revoke mandates: approvals given in advance',
+    commands: [
+      KEYGEN,
+      ...[signCommand, listCommand, revokeCommand].map((one) => one(withDecisions)),
+    ],
+  };
 }
 
 /** Without the policy no signer key is known, so every mandate would show as `key_removed`. */

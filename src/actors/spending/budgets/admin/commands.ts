@@ -1,5 +1,10 @@
 import type { Api } from '../../../../command-line/api.js';
-import type { CommandSpec, Output, ServerCommand } from '../../../../command-line/command.js';
+import type {
+  CommandGroup,
+  CommandSpec,
+  Output,
+  ServerCommand,
+} from '../../../../command-line/command.js';
 import { UsageError } from '../../../../command-line/exit-codes.js';
 import type { GivenOptions } from '../../../../command-line/option-table.js';
 import { parseDurationMs } from '../../../../command-line/option-values.js';
@@ -94,13 +99,11 @@ const ADJUST: CommandSpec = {
   },
 };
 
-export const BUDGET_COMMANDS: readonly CommandSpec[] = [
-  LIST,
-  EXPLAIN,
-  LIMIT,
-  ADJUST,
-  ...CLEANUP_COMMANDS,
-];
+export const BUDGET_COMMANDS: CommandGroup = {
+  name: 'budget',
+  description: 'Show budget usage, override limits and adjust usage',
+  commands: [LIST, EXPLAIN, LIMIT, ADJUST, ...CLEANUP_COMMANDS],
+};
 
 /** Runs the command, then warns if the budget's subjects are users and this one is unknown. */
 function forSubject(budget: string, subject: string, work: ServerCommand): ServerCommand {

@@ -1,0 +1,39 @@
+import { defineModule } from '../../../writes/module.js';
+import { decisionAuditEvents } from './audit-events.js';
+import { decisions } from './contract.js';
+import { mandateAuditEvents } from './mandates/audit-events.js';
+import { mandatesFile } from './mandates/settings.js';
+
+export const decisionsModule = defineModule({
+  contract: decisions,
+  settings: [mandatesFile],
+  stored: {
+    documents: [
+      'approval',
+      'call-approval',
+      'call-index',
+      'call-round',
+      'exact-request',
+      'hook-session',
+      'mandate',
+      'missing-hook',
+      'policy',
+      'policy-index',
+    ],
+  },
+  auditEvents: { ...decisionAuditEvents, ...mandateAuditEvents },
+  writes: {
+    decide: ['decision.made'],
+    approve: ['decision.approved'],
+    deny: ['decision.denied'],
+    withdraw: ['decision.withdrawn'],
+    listDenied: 'It only evaluates; the call itself is recorded.',
+    reveal: ['decision.revealed'],
+    noteHook: 'The gateway records the decision of such a call.',
+    checkHook: ['hook.missing'],
+    continueCall: 'It allows nothing; the decision of the follow-up is recorded.',
+    registerMandate: ['mandate.registered'],
+    revokeMandate: ['mandate.revoked'],
+    notePolicy: ['policy.accepted', 'policy.refused'],
+  },
+});
