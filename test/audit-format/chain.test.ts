@@ -26,7 +26,7 @@ import {
 } from '../../src/audit-format/statements.js';
 import { ChainBuilder, refOf, TEST_KEYS, TEST_MASKING, timeOf } from '../fixtures/audit/chains.js';
 import { signRecord } from '../fixtures/audit/sign-record.js';
-import { matches, throwsWith } from '../fixtures/match.js';
+import { containing, matches, throwsWith } from '../fixtures/match.js';
 
 const seed = Number(process.env['SEED'] ?? Date.now() % 2 ** 31);
 t.comment(`seed ${seed}`);
@@ -171,6 +171,6 @@ t.test('an accepted restore names the range that may have been lost', async (t) 
 t.test('statements are not masked, but their authors are', async (t) => {
   const by = { type: 'user', id: `halo_admin_${'a'.repeat(49)}` };
   const text = genesisEvent({ ...STATEMENT, by }, key);
-  matches(t, text, Buffer.from(key.publicKey).toString('hex'));
+  matches(t, text, containing(Buffer.from(key.publicKey).toString('hex')));
   t.notMatch(text, by.id);
 });

@@ -5,7 +5,7 @@ import { DEFAULT_MASKING } from '../../src/audit-format/default-masking.js';
 import { encodeEvent } from '../../src/audit-format/event.js';
 import { type MaskingProfile, prepareMasking } from '../../src/audit-format/masking.js';
 import { refOf, TEST_MASKING, timeOf } from '../fixtures/audit/chains.js';
-import { matches, throwsWith } from '../fixtures/match.js';
+import { containing, matches, throwsWith } from '../fixtures/match.js';
 
 const seed = Number(process.env['SEED'] ?? Date.now() % 2 ** 31);
 t.comment(`seed ${seed}`);
@@ -367,7 +367,7 @@ t.test('lone surrogates and __proto__ keys do not prevent recording an event', a
   t.same(data, { note: 'a\ufffdb', '\ufffd': 1 });
   t.same(masked, ['/data/note', '/data/\ufffd']);
   const proto = JSON.parse('{"__proto__":{"x":1},"constructor":{"y":2}}');
-  matches(t, eventOf(proto), '"__proto__":{"x":1}');
+  matches(t, eventOf(proto), containing('"__proto__":{"x":1}'));
   t.equal(({} as any).x, undefined);
 });
 

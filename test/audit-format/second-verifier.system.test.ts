@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { allCases } from '../fixtures/audit/vectors.js';
 import { requirePrograms } from '../fixtures/installed.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 
 const folder = join(process.cwd(), 'test/vectors');
 
@@ -17,6 +17,6 @@ t.test('a verifier in another language agrees on every test vector', async (t) =
   if (!requirePrograms(t, 'python3')) return;
   const run = verify('--cases', join(folder, 'cases.jsonl'));
   t.equal(run.status, 0, run.stdout + run.stderr);
-  matches(t, run.stdout, `${allCases().length} cases, 0 wrong`);
+  matches(t, run.stdout, containing(`${allCases().length} cases, 0 wrong`));
   t.equal(verify(join(folder, 'dropped.jsonl')).status, 10);
 });

@@ -5,7 +5,7 @@ import t from 'tap';
 import { runHaloVerify } from '../../src/cli/halo-verify/program.js';
 import { publicHexOf, TEST_KEYS } from '../fixtures/audit/chains.js';
 import { allCases, caseLine } from '../fixtures/audit/vectors.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 
 const folder = join(process.cwd(), 'test/vectors');
 const cases = allCases();
@@ -75,6 +75,6 @@ t.test('halo-verify returns the expected result for every vector', async (t) => 
 t.test('the format page lists every check that the vectors use', async (t) => {
   const page = readFileSync(join(process.cwd(), 'docs/reference/audit-format.md'), 'utf8');
   const checks = new Set(cases.flatMap(({ check }) => check ?? []));
-  for (const check of checks) matches(t, page, `\`${check}\``, check);
+  for (const check of checks) matches(t, page, containing(`\`${check}\``), check);
   t.ok(existsSync(join(folder, 'verify.py')));
 });

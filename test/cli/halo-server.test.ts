@@ -4,7 +4,7 @@ import t from 'tap';
 import { runHaloServer } from '../../src/cli/halo-server/program.js';
 import { environmentName } from '../../src/command-line/option-table.js';
 import { SERVE_OPTIONS } from '../../src/server/options.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 
 async function run(
   args: readonly string[],
@@ -118,6 +118,10 @@ t.test('a header size limit that the HTTP library would misread is rejected', as
   for (const UWS_HTTP_MAX_HEADERS_SIZE of ['', '16k', '-1', '0', '99999999']) {
     const { exitCode, err } = await run(['serve', '--dev'], { UWS_HTTP_MAX_HEADERS_SIZE });
     t.equal(exitCode, 2);
-    matches(t, err, 'UWS_HTTP_MAX_HEADERS_SIZE must be an integer from 1024 to 1048576');
+    matches(
+      t,
+      err,
+      containing('UWS_HTTP_MAX_HEADERS_SIZE must be an integer from 1024 to 1048576'),
+    );
   }
 });

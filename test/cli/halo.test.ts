@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { runHalo } from '../../src/cli/halo/program.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 
 interface Call {
   readonly method: string;
@@ -126,7 +126,7 @@ t.test('an unknown command is reported with the available ones', async (t) => {
     t.equal(exitCode, 2);
     t.match(err, new RegExp(`^halo: .halo ${group}. has no command nosuch; use one of list, `));
   }
-  matches(t, (await halo('devices', 'list', 'x')).err, 'unexpected argument x');
+  matches(t, (await halo('devices', 'list', 'x')).err, containing('unexpected argument x'));
   matches(t, await halo('request', 'show', ' '), { exitCode: 2, err: 'halo: <id> is empty\n' });
   t.same(calls, []);
 });
@@ -347,17 +347,17 @@ t.test('an actionable error suggests the fix', async (t) => {
   matches(
     t,
     (await halo('devices', 'show', 'x')).err,
-    'Device not found: `halo devices` lists them (',
+    containing('Device not found: `halo devices` lists them ('),
   );
   matches(
     t,
     (await halo('gateway', 'remove', 'x')).err,
-    'Gateway not found: `halo gateway list` lists',
+    containing('Gateway not found: `halo gateway list` lists'),
   );
   matches(
     t,
     (await halo('devices', 'rotate', 'x')).err,
-    'revoked: revocation is permanent; the user can',
+    containing('revoked: revocation is permanent; the user can'),
   );
 });
 

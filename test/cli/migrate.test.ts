@@ -120,7 +120,9 @@ t.test('with --json, both a result and an error are one JSON object', async (t) 
   t.equal(refused.exitCode, 3);
   matches(t, JSON.parse(refused.out), { ok: false, code: 'schema_behind', message: /migrate/ });
   const done = await run('--database-url-file', file, '--json');
-  matches(t, JSON.parse(done.out), { ok: true, from: 0, applied: [{ version: 1, name: 'init' }] });
+  const result = JSON.parse(done.out);
+  matches(t, result, { ok: true, from: 0 });
+  t.same(result.applied[0], { version: 1, name: 'init' });
 });
 
 t.test('no part of a database URL is printed', async (t) => {

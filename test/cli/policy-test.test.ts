@@ -51,7 +51,7 @@ t.test('a failure names the action and policy that decided, and exits with code 
   ]);
   matches(t, JSON.parse((await run(tests, '--json')).out), {
     passed: 0,
-    failures: [{}, { test: 2 }],
+    failures: [{ test: 1 }, { test: 2 }],
   });
 });
 

@@ -10,7 +10,7 @@ import { WITHIN_MS } from '../fixtures/gateway/site.js';
 import { hasChromium, startChromium } from '../fixtures/http/chromium.js';
 import { ConsoleTab } from '../fixtures/http/console-tab.js';
 import { requireInstalled, requirePrograms } from '../fixtures/installed.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 import { NewSetup, programPath } from '../fixtures/programs/new-setup.js';
@@ -83,7 +83,7 @@ t.test('the console connects a laptop, creates a key, and flags the fallback', a
     code: 0,
     out: /claude-code of bob/,
   });
-  matches(t, setup.read('laptop/.claude/settings.json'), setup.ready.gatewayUrl);
+  matches(t, setup.read('laptop/.claude/settings.json'), containing(setup.ready.gatewayUrl));
 
   await tab.load('/me');
   const [own = ''] =

@@ -15,7 +15,7 @@ import { WITHIN_MS } from '../fixtures/gateway/site.js';
 import type { ProviderCall } from '../fixtures/gateway/stand-in.js';
 import { respondWithTool, type ToolCall, toolResults } from '../fixtures/gateway/tool-loop.js';
 import { requireInstalled, requirePrograms } from '../fixtures/installed.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import { eventually, pause } from '../fixtures/programs/halo-server.js';
 import { NewSetup } from '../fixtures/programs/new-setup.js';
 
@@ -78,8 +78,8 @@ async function testAgent(t: Test, name: string, agent: Agent): Promise<void> {
     );
     return { code, output: out + err };
   };
-  matches(t, await run(agent.shell), { code: 0, output: TEXT });
-  matches(t, toolResults(provider.last), '42-from-the-shell');
+  matches(t, await run(agent.shell), { code: 0, output: containing(TEXT) });
+  matches(t, toolResults(provider.last), /42-from-the-shell/);
   t.ok((await setup.spent('ann')) > 0, `${provider.last.json.model} is charged to the user`);
 
   const tools = await new TestMcpServer().listen();
@@ -100,7 +100,7 @@ async function testAgent(t: Test, name: string, agent: Agent): Promise<void> {
   const outlastTokens = async (call: ProviderCall): Promise<void> => {
     if (toolResults(call) === '') await pause(11_000);
   };
-  matches(t, await run(agent.echo, outlastTokens), { code: 0, output: TEXT });
+  matches(t, await run(agent.echo, outlastTokens), { code: 0, output: containing(TEXT) });
   t.same(tools.called, ['echo'], toolResults(provider.last).slice(-400));
 
   const arriving = provider.next();

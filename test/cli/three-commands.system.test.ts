@@ -9,7 +9,7 @@ import { call, open, streamOf } from '../fixtures/gateway/client.js';
 import { TestMcpServer } from '../fixtures/gateway/mcp-server.js';
 import { TEXT } from '../fixtures/gateway/replies.js';
 import { PROVIDER_KEY, WITHIN_MS } from '../fixtures/gateway/site.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import { freePort } from '../fixtures/postgres/server.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 import { NewSetup, programPath } from '../fixtures/programs/new-setup.js';
@@ -118,7 +118,10 @@ t.test('each configuration directory is set up and undone on its own', async (t)
     setup.spawn(process.execPath, [programPath('halod'), 'setup', 'claude-code', ...more], {
       CLAUDE_CONFIG_DIR: 'work',
     });
-  matches(t, await inWork(), { code: 0, out: `Updated ${join(setup.home, 'work/settings.json')}` });
+  matches(t, await inWork(), {
+    code: 0,
+    out: containing(`Updated ${join(setup.home, 'work/settings.json')}`),
+  });
   t.strictSame([claudeSettings(), JSON.parse(setup.read('work/settings.json'))], [before, before]);
   await inWork('--undo');
   t.strictSame([claudeSettings(), JSON.parse(setup.read('work/settings.json'))], [before, {}]);

@@ -15,7 +15,7 @@ import { unusedProxy } from '../../src/runtime/proxy-environment.js';
 import { seededRandom } from '../../src/runtime/random.js';
 import { systemClock } from '../../src/runtime/time/clock.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import {
   delta,
   EPOCH,
@@ -330,7 +330,7 @@ t.test('an ignored proxy environment variable is reported', async (t) => {
   t.equal(unusedProxy({ HTTP_PROXY: '' }), '');
   t.equal(unusedProxy({ HTTP_PROXY: 'http://p:1', NODE_USE_ENV_PROXY: '1' }), '');
   for (const name of ['http_proxy', 'HTTPS_PROXY', 'ALL_PROXY']) {
-    matches(t, unusedProxy({ [name]: 'http://p:1' }), `${name} is set but ignored`);
+    matches(t, unusedProxy({ [name]: 'http://p:1' }), containing(`${name} is set but ignored`));
   }
 });
 

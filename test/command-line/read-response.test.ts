@@ -3,7 +3,7 @@ import { array, boolean, enums, nullable, optional } from 'superstruct';
 import t from 'tap';
 import { readAs } from '../../src/command-line/read-response.js';
 import { count, fields, name, time } from '../../src/http/schema/schema.js';
-import { throwsWith } from '../fixtures/match.js';
+import { containing, throwsWith } from '../fixtures/match.js';
 
 const item = fields({
   id: name('The ID.'),
@@ -43,6 +43,11 @@ t.test('a response with another structure is rejected, naming the field', async 
     [{ items: [{ ...ITEM, pinned: 'yes' }] }, 'at /items/0/pinned: '],
   ];
   for (const [response, message] of rejected) {
-    throwsWith(t, () => readAs(page, response), { name: 'ApiError', message }, message);
+    throwsWith(
+      t,
+      () => readAs(page, response),
+      { name: 'ApiError', message: containing(message) },
+      message,
+    );
   }
 });

@@ -87,7 +87,7 @@ if (requireInstalled(t, 'chromium', hasChromium()) && requireInstalled(t, 'nginx
         throw new TypeError('the connection broke');
       };
     } true`);
-    matches(t, await tab.act('Create gateway', { Name: 'edge' }), 'Audit reference: ev_');
+    matches(t, await tab.act('Create gateway', { Name: 'edge' }), /Audit reference: ev_/);
     t.equal((await halo.servers[0]!.admin('GET', '/api/v1/gateways')).json.items.length, 1);
   });
 

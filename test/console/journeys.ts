@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import type { Test } from 'tap';
 import { followKillList } from '../../src/client/gateway.js';
 import type { ConsoleTab } from '../fixtures/http/console-tab.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import { type HaloServer, newInstallation } from '../fixtures/programs/halo-server.js';
 
 /** One server, with an administrator (olga) and an employee without roles (emma) signed in. */
@@ -87,7 +87,7 @@ async function explainDenial(t: Test, { server, admin }: Scene): Promise<void> {
   t.equal(await admin.page.getByLabel('Target').inputValue(), 'intruder', 'filters are in the URL');
   await admin.press('Export');
   await admin.sees('halo-verify --key chain-key halos-audit.jsonl');
-  matches(t, await admin.download('Download'), ref);
+  matches(t, await admin.download('Download'), containing(ref));
   await admin.press('Close');
 }
 
@@ -192,9 +192,9 @@ async function manageBudgets(t: Test, { server, admin }: Scene): Promise<void> {
   matches(
     t,
     await admin.download('Export CSV', card('Current period')),
-    `"'=cmd()",100,12.5,0,87.5\r\n`,
+    containing(`"'=cmd()",100,12.5,0,87.5\r\n`),
   );
-  matches(t, await admin.download('Export CSV', card('Daily usage')), ',12.5,0\r\n');
+  matches(t, await admin.download('Export CSV', card('Daily usage')), containing(',12.5,0\r\n'));
   await admin.page.getByRole('link', { name: '=cmd()' }).click();
   await admin.page.getByRole('heading', { name: '=cmd()' }).waitFor();
   await admin.act('Set limit', { 'New limit': '20.07', ...REASON });
@@ -223,7 +223,7 @@ async function manageGateways(t: Test, { server, admin }: Scene): Promise<void> 
 
 async function endSessions(t: Test, { server, admin, employee }: Scene): Promise<void> {
   await admin.load('/people/emma');
-  matches(t, await admin.act('Sign out everywhere'), 'Ended 1 session');
+  matches(t, await admin.act('Sign out everywhere'), containing('Ended 1 session'));
   await employee.sees('Your session has ended');
   await admin.navigate('My access');
   await admin.press('End session');

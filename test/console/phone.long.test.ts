@@ -26,6 +26,6 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     t.equal(await tab.page.evaluate(lines), 1);
     const label = `getComputedStyle(
       document.querySelector('[aria-label=Sessions] td'), '::before').content`;
-    matches(t, await tab.page.evaluate(label), 'Signed in');
+    matches(t, await tab.page.evaluate(label), /^"Signed in/);
   });
 }

@@ -18,7 +18,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { call } from '../fixtures/http/http-client.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import { freePort } from '../fixtures/postgres/server.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 import {
@@ -161,7 +161,7 @@ t.test('the commands run by name, even after the folder is moved', (t) => {
     const PATH = `${moved}/bin:${process.env.PATH}`;
     for (const name of Object.keys(bin)) {
       const { stdout } = spawnSync(name, ['--version'], { cwd: '/', env: { PATH } });
-      matches(t, String(stdout), version, name);
+      matches(t, String(stdout), containing(version), name);
     }
   } finally {
     renameSync(moved, installed);
@@ -235,7 +235,7 @@ t.test('without the native HTTP library, a server logs that and still serves', a
   matches(t, status, { json: { front: 'portable' } });
   const metricsUrl = /"metricsUrl":"([^"]+)"/.exec(said())?.[1] ?? '';
   const metrics = await call(metricsUrl, 'GET', '/metrics');
-  matches(t, metrics.text, 'halo_http_threads{front="portable"} 1');
+  matches(t, metrics.text, containing('halo_http_threads{front="portable"} 1'));
   const enrolled = await enrollWithProof(url, admin);
   const bearer: string = enrolled.json.credential;
   t.equal((await call(url, 'GET', '/api/v1/auth/device', { bearer })).status, 200);

@@ -14,7 +14,7 @@ import {
 import { readServeOptions, SERVE_OPTIONS } from '../../src/server/options.js';
 import { readShadowOptions, SHADOW_OPTIONS } from '../../src/shadow/options.js';
 import { requirePrograms } from '../fixtures/installed.js';
-import { matches, throwsWith } from '../fixtures/match.js';
+import { containing, matches, throwsWith } from '../fixtures/match.js';
 import {
   CHART,
   type ChartRenderer,
@@ -106,7 +106,7 @@ function testManifests(charts: ChartRenderer): void {
     const { spec } = only(manifests, 'ServiceMonitor');
     const job = spec.endpoints[0].relabelings.find((each: any) => each.targetLabel === 'job');
     const alerts = readFileSync(join(ROOT, 'deploy/prometheus/halos-alerts.yaml'), 'utf8');
-    matches(t, alerts, `up{job="${job.replacement}"}`);
+    matches(t, alerts, containing(`up{job="${job.replacement}"}`));
     const ports = manifests
       .filter(({ kind }) => kind === 'Service')
       .flatMap((service) => service.spec.ports)
@@ -135,7 +135,7 @@ function testInvalidValues(charts: ChartRenderer): void {
       matches(
         t,
         helm('lint', '--strict', CHART, '--values', join(CHART, 'ci', name)),
-        '0 chart(s) failed',
+        containing('0 chart(s) failed'),
       );
     }
     const asPart = { global: { region: 'eu' }, enabled: true };
@@ -169,7 +169,12 @@ function testInvalidValues(charts: ChartRenderer): void {
     for (const name of REFUSED) {
       const [place, reason] = REASONS[name]!;
       const file = join(CHART, 'ci/refused', name);
-      throwsWith(t, () => charts.render(IMAGE, file), { message: `at '${place}'` }, name);
+      throwsWith(
+        t,
+        () => charts.render(IMAGE, file),
+        { message: containing(`at '${place}'`) },
+        name,
+      );
       throwsWith(t, () => charts.renderWithoutSchema(IMAGE, file), { message: reason }, name);
     }
     throwsWith(t, () => charts.renderWithoutSchema({}), {

@@ -10,7 +10,7 @@ import { IMPORT_OPTIONS } from '../../src/cli/import/options.js';
 import { MIGRATE_OPTIONS } from '../../src/cli/migrate-options.js';
 import { SERVE_OPTIONS } from '../../src/server/options.js';
 import { allProblems } from '../../src/server/routes.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
 import { eventually, type HaloServer } from '../fixtures/programs/halo-server.js';
 import { ReleaseRegistry } from '../fixtures/release-registry.js';
@@ -95,7 +95,7 @@ t.test('every metric is documented, and every documented metric exists', async (
     [...text.matchAll(/(\w+)="/g)].map(([, label]) => label),
   );
   for (const label of new Set(labels)) {
-    if (label !== 'le') matches(t, METRICS, `\`${label}\``, `the label ${label}`);
+    if (label !== 'le') matches(t, METRICS, containing(`\`${label}\``), `the label ${label}`);
   }
 });
 

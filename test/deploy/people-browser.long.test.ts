@@ -9,7 +9,7 @@ import { IdentityProvider } from '../fixtures/http/identity-provider.js';
 import { HALOS_HOST, HOST, hasNginx, startNginx } from '../fixtures/http/nginx.js';
 import { MockUpstream } from '../fixtures/http/proxy-upstreams.js';
 import { reportMissing } from '../fixtures/installed.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import { type HaloCluster, startHaloCluster } from '../fixtures/programs/halo-cluster.js';
 import type { HaloServer } from '../fixtures/programs/halo-server.js';
 
@@ -88,7 +88,7 @@ if (!hasChromium() || !hasNginx()) {
     const callCount = application.requests.length;
     for (const _ of halo.servers) {
       await page.goto(`${APPLICATION}/next`);
-      matches(t, page.url(), `${HOME}/auth/callback`, 'the provider session remains');
+      matches(t, page.url(), containing(`${HOME}/auth/callback`), 'the provider session remains');
       t.match(await page.textContent('body'), /user_inactive/);
     }
     t.equal(application.requests.length, callCount, 'the application is not called');
@@ -110,7 +110,7 @@ if (!hasChromium() || !hasNginx()) {
     const held = await sessionsOf(halo.servers[0]);
     const other = await context.newPage();
     await other.goto(`${HOME}/`);
-    matches(t, await other.textContent('body'), `Signed in as ${USER}`);
+    matches(t, await other.textContent('body'), containing(`Signed in as ${USER}`));
     const posted = other.waitForRequest(`${HOME}/auth/logout`);
     await other.click('button');
     const { origin } = await (await posted).allHeaders();
@@ -155,7 +155,7 @@ if (!hasChromium() || !hasNginx()) {
     }
     t.equal(await sessionsOf(halo.servers[1]), held, 'no session ended');
     await page.goto(`${HOME}/`);
-    matches(t, await page.textContent('body'), `Signed in as ${USER}`);
+    matches(t, await page.textContent('body'), containing(`Signed in as ${USER}`));
     await context.close();
   });
 

@@ -38,7 +38,10 @@ if (!hasNginx()) {
       body: Buffer.from('{"reason":"lost"}'),
     });
     t.equal(revoked.status, 200);
-    matches(t, front.actor.last('revoke')?.payload, { reason: 'lost', idempotency: {} });
+    matches(t, front.actor.last('revoke')?.payload, {
+      reason: 'lost',
+      idempotency: { principal: 'admin:root' },
+    });
 
     const scim = (path: string, body: object): ReturnType<typeof visit> =>
       visit(nginx, `/scim/v2/${path}`, {

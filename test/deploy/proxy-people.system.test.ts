@@ -8,7 +8,7 @@ import { HOST, hasNginx, startNginx, visit } from '../fixtures/http/nginx.js';
 import { MockUpstream } from '../fixtures/http/proxy-upstreams.js';
 import { startSignIn } from '../fixtures/http/sign-in-fronts.js';
 import { reportMissing } from '../fixtures/installed.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import { ScriptedSessions } from '../fixtures/mocks/sessions.js';
 import { freePort } from '../fixtures/postgres/server.js';
 import { hasCaddy, startCaddy } from './fixtures/caddy.js';
@@ -93,7 +93,7 @@ async function checkSite(
     t.equal((await get('/a', { cookie: held, ...NAVIGATING }, 'POST')).status, 401);
   }
   const posted = await get('/a', BROWSER, 'POST');
-  matches(t, posted, { status: 401, text: PAGE_STYLE }, 'a browser gets an error page');
+  matches(t, posted, { status: 401, text: containing(PAGE_STYLE) }, 'a browser gets an error page');
   const signIn = await get('/auth/nothing-here', { cookie, ...NAVIGATING });
   matches(t, signIn, { status: 404, json: { code: 'route_unknown' } }, 'Halos serves /auth/');
   t.equal(application.requests.length, seen, 'no other request was forwarded');
@@ -190,7 +190,12 @@ for (const [name, isInstalled, start] of PLAIN_PROXIES) {
     const alone = await start(await freePort(), site.application.port, undefined);
     t.teardown(() => alone.stop());
     const page = await call(alone.url, 'GET', '/', { headers: BROWSER });
-    matches(t, page, { status: 503, text: PAGE_STYLE }, 'an error page when no replica responds');
+    matches(
+      t,
+      page,
+      { status: 503, text: containing(PAGE_STYLE) },
+      'an error page when no replica responds',
+    );
   });
 
   t.test(`a visitor behind ${name} signs in to reach a page, and signs out`, async (t) => {

@@ -9,7 +9,7 @@ import { runHaloServer } from '../../src/cli/halo-server/program.js';
 import { runHaloShadow } from '../../src/cli/halo-shadow/program.js';
 import { runHalod } from '../../src/cli/halod/program.js';
 import type { Console } from '../../src/command-line/console.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 const PAGES = ['README.md', 'CONTRIBUTING.md']
@@ -71,7 +71,7 @@ t.test('every documented command exists, with options that its help lists', asyn
         path.filter((word) => word !== ''),
       );
       const shown = `${page}: ${program} ${rest.trim()}`;
-      if (command !== '') matches(t, known, `Usage: ${program} ${command}`, shown);
+      if (command !== '') matches(t, known, containing(`Usage: ${program} ${command}`), shown);
       for (const option of rest.match(/(?<=\s|^)--[a-z-]+/g) ?? []) {
         t.match(known, new RegExp(` ${option}\\b`), shown);
       }

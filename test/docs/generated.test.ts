@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import t from 'tap';
 import { SERVE_OPTIONS } from '../../src/server/options.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 
 const ROOT = new URL('../../../', import.meta.url);
 const { commandPages } = await import(new URL('scripts/command-pages.mjs', ROOT).href);
@@ -17,12 +17,16 @@ t.test('the pages are current; `npm run docs:generate` updates them', async (t) 
 t.test('the CLI reference includes nested commands of every program', async (t) => {
   const commands = ['halo audit tail', 'halo-server migrate', 'halo-shadow compare', 'halo-verify'];
   for (const command of commands) {
-    matches(t, pages['docs/reference/cli.md'], `# ${command}\n\n\`\`\`text\nUsage: ${command} `);
+    matches(
+      t,
+      pages['docs/reference/cli.md'],
+      containing(`# ${command}\n\n\`\`\`text\nUsage: ${command} `),
+    );
   }
 });
 
 t.test('the configuration reference has a row for every server option', async (t) => {
   const page = pages['docs/reference/configuration.md'];
   for (const { name } of SERVE_OPTIONS) t.match(page, new RegExp(`^\\| \`--${name}[ \`]`, 'm'));
-  matches(t, page, '| `--metrics-listen <HOST:PORT>` | `HALO_METRICS_LISTEN` | ');
+  matches(t, page, containing('| `--metrics-listen <HOST:PORT>` | `HALO_METRICS_LISTEN` | '));
 });

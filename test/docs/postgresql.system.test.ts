@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import pg from 'pg';
 import t, { type Test } from 'tap';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import { type PostgresServer, startPostgres } from '../fixtures/postgres/server.js';
 import { until } from '../fixtures/replicas/toy-actor.js';
 
@@ -124,7 +124,7 @@ t.test('two replicas start as documented and share their state', skip, async (t)
       );
   const [making = '', first = '', second = '', , checking = ''] = blocks('sh').map(ours);
   const made = await run('sh', ['-ec', making], { env });
-  matches(t, made.stdout, 'Migrated from schema version 0');
+  matches(t, made.stdout, containing('Migrated from schema version 0'));
   t.same(readdirSync(secrets).sort(), [
     'admin-tokens',
     'database-url',
@@ -135,7 +135,7 @@ t.test('two replicas start as documented and share their state', skip, async (t)
     t.equal(statSync(join(secrets, name)).mode & 0o077, 0, `${name} is private`);
   }
   await checkRights(t, server);
-  matches(t, second, '--listen 127.0.0.1:8081 --metrics-listen 127.0.0.1:9474');
+  matches(t, second, containing('--listen 127.0.0.1:8081 --metrics-listen 127.0.0.1:9474'));
   const one = await startReplica(t, first, env);
   const other = await startReplica(t, second, env);
   const check = checking

@@ -15,7 +15,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import { until } from '../fixtures/replicas/toy-actor.js';
 import { runAcrossReload } from './token-reload.js';
 
@@ -202,7 +202,7 @@ t.test('a kill on one replica of dev:cluster reaches the other, as documented', 
   const places = /^ *ONE=.*$/m.exec(cluster.said)?.[0] ?? '';
   const [, watching = '', killing = ''] = commands.map((command) => `${places}\n${command}`);
   const [announced = '', killed = '', watchOutput = ''] = printed;
-  matches(t, normalized(cluster.said), normalized(announced));
+  matches(t, normalized(cluster.said), containing(normalized(announced)));
   const exec = watching.replace(/^npx/m, 'exec npx');
   const watch = await start(t, ['sh', '-ec', exec], t.testdir({}), 'current as of');
   const { stdout, stderr } = await run('sh', ['-ec', killing], { env: withNpx() });

@@ -19,7 +19,7 @@ import { PROVIDER_KEY, WITHIN_MS } from '../fixtures/gateway/site.js';
 import { StandIn } from '../fixtures/gateway/stand-in.js';
 import { Browser } from '../fixtures/http/browser.js';
 import { CLIENT_SECRET, IdentityProvider } from '../fixtures/http/identity-provider.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import { startPostgres } from '../fixtures/postgres/server.js';
 import { eventually, LATE_WASM_OPTIMIZATION } from '../fixtures/programs/halo-server.js';
 import { programPath } from '../fixtures/programs/new-setup.js';
@@ -205,7 +205,7 @@ t.test('the page is short', async (t) => {
 
 t.test('each step works, and its check prints what the page shows', async (t) => {
   for (const step of PAGE.split('\n## ').filter((section) => /^\d/.test(section))) {
-    matches(t, step, '```text', `${step.split('\n')[0]} has a check`);
+    matches(t, step, containing('```text'), `${step.split('\n')[0]} has a check`);
     let script = '';
     let output = '';
     for (const [, language, text = ''] of step.matchAll(/^```(\w+)\n(.*?)^```/gms)) {

@@ -87,7 +87,7 @@ if (requirePrograms(t, 'gitea', 'git')) {
       await reaches(id, 'open');
       const pulls = await pullsWith(id);
       t.equal(pulls.length, 1, 'concurrent approvals open one pull request');
-      matches(t, pulls[0], { html_url: (await shown(id)).url, body: '`Ask @ops.`' });
+      matches(t, pulls[0], { html_url: (await shown(id)).url, body: /`Ask @ops\.`/ });
     }
     t.equal(await proposed(ann, 'roles.yaml'), `${ROLES}    - ann\n`);
     t.match(await proposed(bob, 'halos.yaml'), /id: bob[\s\S]*kind: repository, item: payments/);

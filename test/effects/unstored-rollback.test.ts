@@ -18,7 +18,7 @@ import { systemRandom } from '../../src/runtime/random.js';
 import { systemClock } from '../../src/runtime/time/clock.js';
 import { StoreError } from '../../src/storage/store-error.js';
 import { WebhookReceiver } from '../actors/audit/fixtures/webhook-receiver.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import { settingsOf } from '../fixtures/policy-settings.js';
 import { codeOf } from '../fixtures/postgres/stores.js';
 import { newInstallation } from '../fixtures/programs/halo-server.js';
@@ -96,7 +96,7 @@ onEachBackend(
     matches(
       t,
       github.branches.get(`halos-${run}.pull-request`)?.get('releases.yaml'),
-      'current: a',
+      containing('current: a'),
     );
     matches(t, await one.ask(releases).get(ROLLOUT), { state: 'running' });
 

@@ -21,7 +21,7 @@ import {
   WITHIN_MS,
 } from '../fixtures/gateway/site.js';
 import { openTunnel } from '../fixtures/gateway/tunnel.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import { ADMIN_TOKEN, eventually, HaloServer } from '../fixtures/programs/halo-server.js';
 import { runInProcess } from '../fixtures/programs/run-in-process.js';
 import { patientUrl } from './fixtures/patient-url.js';
@@ -103,7 +103,7 @@ t.test('an error’s request ID leads to the policy, budget or kill that caused 
   const free = await gateway.call(credential, { body: requestFor('chat', { model: 'free' }) });
   const denied = await explained(t, free);
   matches(t, denied, { user, model: 'free', outcome: 'policy_denied', reason: /not-free/ });
-  matches(t, free.text, denied.decision);
+  matches(t, free.text, containing(denied.decision));
   t.match((await halo('calls', denied.requestId)).out, /^reason +Halos denied .*not-free/m);
   matches(t, (await get(`/search?q=${denied.requestId}`)).items, [{ kind: 'call' }]);
 
@@ -147,8 +147,8 @@ t.test('tool calls and tunnels are recorded, and their names are escaped in outp
     host,
     outcome: 'policy_denied',
   });
-  matches(t, (await halo('calls', '--user', user)).out, 'eve\ufffd ');
-  matches(t, (await halo('calls', '--user', user, '--csv')).out, `"'=cmd|""x"""`);
+  matches(t, (await halo('calls', '--user', user)).out, containing('eve\ufffd '));
+  matches(t, (await halo('calls', '--user', user, '--csv')).out, containing(`"'=cmd|""x"""`));
 });
 
 t.test('halo reports spend, follows calls and explains invalid input', async (t) => {
@@ -185,7 +185,7 @@ t.test('halo reports spend, follows calls and explains invalid input', async (t)
   matches(
     t,
     (await halo('spend', '--user', user, '--csv')).out,
-    `\r\n"${user}",3,300,0,60,1200,0,0`,
+    containing(`\r\n"${user}",3,300,0,60,1200,0,0`),
   );
   matches(t, await halo('spend', '--by', 'color'), { exitCode: 2, err: /list of day, user/ });
   matches(t, await halo('spend', '--since', '2026-02-30'), { exitCode: 2, err: /--since must be/ });

@@ -6,7 +6,7 @@ import { claimsOf, delegationForm, TOOLS } from '../fixtures/agents/issuer.js';
 import { exchanged } from '../fixtures/agents/site.js';
 import { APIS, open, PATHS, requestFor, streamOf } from '../fixtures/gateway/client.js';
 import { GatewaySite, WITHIN_MS } from '../fixtures/gateway/site.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import { eventually, pause } from '../fixtures/programs/halo-server.js';
 
 const SCHEMA = `entity User; entity Agent in [User]; entity Model;
@@ -59,11 +59,11 @@ t.test('bad credentials get 401 with their cause, even when rate-limited', async
   const replies = [];
   for (let index = 0; index < 40; index += 1) replies.push(await guess('192.0.2.1', index));
   t.same(new Set(replies.map(({ status }) => status)), new Set([401]));
-  matches(t, replies.at(-1)!.text, 'too_many_failures');
+  matches(t, replies.at(-1)!.text, containing('too_many_failures'));
   matches(
     t,
     (await guess('192.0.2.2', 0)).text,
-    'device_unknown',
+    containing('device_unknown'),
     'each client has its own allowance',
   );
   t.equal(provider.calls.length, calls);
@@ -124,7 +124,7 @@ t.test('a kill of any party in a token’s chain ends its response and spares ot
       await site.kill(t, kind, id);
       t.equal(gateway.inner.admission.running, 1);
       await upstream.closed;
-      matches(t, (await reply.ended).text, `The ${kind} ${id} is killed: a test`);
+      matches(t, (await reply.ended).text, containing(`The ${kind} ${id} is killed: a test`));
     });
   }
   other.finish(1);
@@ -186,8 +186,8 @@ t.test('revocation ends a running call at its next recheck, and expiry does not'
   const [ofAgent] = await checking.begin(token, streamOf('messages'));
   await server.admin('POST', `/api/v1/devices/${device.id}/revoke`, { reason: 'lost' });
   await server.admin('PUT', `/api/v1/revocations/${claimsOf(token).jti}`, { reason: 'leaked' });
-  matches(t, (await ofDevice.ended).text, 'device_revoked');
-  matches(t, (await ofAgent.ended).text, 'agent_token_revoked');
+  matches(t, (await ofDevice.ended).text, containing('device_revoked'));
+  matches(t, (await ofAgent.ended).text, containing('agent_token_revoked'));
 
   const [expiring, upstream] = await checking.begin(
     await site.agentToken('brief'),
@@ -199,7 +199,7 @@ t.test('revocation ends a running call at its next recheck, and expiry does not'
   const isExpired = async () => (await checking.call(leaked)).text.includes('agent_token_expired');
   await eventually(isExpired, WITHIN_MS, 'the expiry');
   await server.admin('PUT', `/api/v1/revocations/${claimsOf(leaked).jti}`, { reason: 'leaked' });
-  matches(t, (await revoked.ended).text, 'agent_token_revoked');
+  matches(t, (await revoked.ended).text, containing('agent_token_revoked'));
   upstream.finish(1);
   t.equal((await expiring.ended).outcome, '200');
 });
@@ -258,12 +258,12 @@ t.test('with decide, the agent or else the user needs model:call', async (t) => 
     await server.admin('POST', `/api/v1/decisions/${next.headers['x-halo-approval']}/deny`, {
       reason: 'no',
     });
-    matches(t, (await attempt()).text, 'approval_denied');
+    matches(t, (await attempt()).text, containing('approval_denied'));
     const headers = { 'x-halo-approval': String(ref) };
     matches(
       t,
       (await deciding.call(ann.credential, { ...streamOf('messages'), headers })).text,
-      'approval_redeemed',
+      containing('approval_redeemed'),
     );
   });
 });

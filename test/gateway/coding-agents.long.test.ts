@@ -13,7 +13,7 @@ import t, { type Test } from 'tap';
 import { TEXT } from '../fixtures/gateway/replies.js';
 import { GatewaySite } from '../fixtures/gateway/site.js';
 import { reportMissing } from '../fixtures/installed.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 
 const GUIDE = readFileSync('docs/guides/model-gateway.md', 'utf8');
 const CODEX_CONFIG = /```toml\n([^`]*)```/.exec(GUIDE)?.[1] ?? '';
@@ -81,7 +81,7 @@ async function testAgent(t: Test, { program = '', prepare }: Agent): Promise<voi
     const [code] = await ended;
     return { code, output, outcomes: gateway.logs.slice(logged).map(({ outcome }) => outcome) };
   };
-  matches(t, await run(), { code: 0, output: TEXT });
+  matches(t, await run(), { code: 0, output: containing(TEXT) });
 
   await t.test('a stream that is cut', async (t) => {
     const arriving = site.provider.next();

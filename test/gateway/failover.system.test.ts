@@ -5,7 +5,7 @@ import { APIS, type Api, open, PATHS, requestFor, streamOf } from '../fixtures/g
 import { COST, event, eventsFor } from '../fixtures/gateway/replies.js';
 import { GatewaySite, WITHIN_MS } from '../fixtures/gateway/site.js';
 import { type ProviderCall, StandIn } from '../fixtures/gateway/stand-in.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import { freePort } from '../fixtures/postgres/server.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 
@@ -149,7 +149,7 @@ t.test('a request error, or a failure after output, causes no failover', async (
   t.equal((await gateway.call(credential, streamOf('responses'))).outcome, `200 ${error.code}`);
   const bad = event({ error: { type: 'BadRequestError', code: 400, message: 'Long.' } });
   void first.next().then((call) => begun(call, () => call.response.end(bad)));
-  matches(t, (await gateway.call(credential, streamOf('chat'))).text, bad);
+  matches(t, (await gateway.call(credential, streamOf('chat'))).text, containing(bad));
   const [reply, upstream] = await gateway.begin(credential, streamOf('messages'), 4);
   upstream.response.destroy();
   t.equal((await reply.ended).outcome, '200 provider_disconnected');
@@ -267,7 +267,7 @@ t.test('a call is held at the highest price, and a failure is published', async 
   const published = async () => (await site.server.admin('GET', '/api/v1/catalog')).text;
   const failing = JSON.stringify({ provider: 'openai', model: 'mini', cause: '529' });
   await eventually(async () => (await published()).includes(failing), WITHIN_MS);
-  matches(t, await published(), '"failover":["second-openai"]');
+  matches(t, await published(), containing('"failover":["second-openai"]'));
 });
 
 t.test('compaction is charged, and counting input tokens is free', async (t) => {

@@ -6,7 +6,7 @@ import { fastClock } from '../fixtures/fast-clock.js';
 import { APIS, open, PATHS, requestFor, streamOf } from '../fixtures/gateway/client.js';
 import { bodyFor, COST, chatChunk, event, eventsFor } from '../fixtures/gateway/replies.js';
 import { GatewaySite, MODELS, PROVIDER_KEY, WITHIN_MS } from '../fixtures/gateway/site.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import { eventually, pause } from '../fixtures/programs/halo-server.js';
 
 const site = await GatewaySite.start(t);
@@ -169,7 +169,7 @@ t.test('a key that the provider echoes reaches no response and no log', async (t
     await new Promise(setImmediate);
   }
   upstream.response.end();
-  matches(t, (await reply.ended).text, '"message":"****');
+  matches(t, (await reply.ended).text, containing('"message":"****'));
   void provider.next().then(({ response }) => {
     response.writeHead(400, { 'content-encoding': 'gzip' }).end(gzipSync(message));
   });
@@ -253,7 +253,7 @@ t.test('a call ends after 15 minutes of silence, and after an hour in any case',
     clock.advance(5 * 60_000);
     minutes += 5;
   }
-  matches(t, busy.text, 'maximum duration');
+  matches(t, busy.text, containing('maximum duration'));
   t.ok(minutes >= 60);
   await eventually(() => timed.inner.admission.running === 0, WITHIN_MS);
 });
@@ -323,5 +323,9 @@ t.test('an empty bearer token falls back to x-api-key, and a BOM is reported', a
   const headers = { authorization: 'Bearer ', 'x-api-key': credential };
   t.equal((await gateway.call('', { headers })).outcome, '200');
   const body = `\ufeff${JSON.stringify(requestFor('chat'))}`;
-  matches(t, (await gateway.call(credential, { body })).json.error.message, 'byte order mark');
+  matches(
+    t,
+    (await gateway.call(credential, { body })).json.error.message,
+    containing('byte order mark'),
+  );
 });

@@ -14,7 +14,7 @@ import { open } from '../fixtures/gateway/client.js';
 import { GATEWAY_URL, GatewaySite, WITHIN_MS } from '../fixtures/gateway/site.js';
 import { openTunnel } from '../fixtures/gateway/tunnel.js';
 import { KEYS, MANDATE_POLICY, claimsOf as mandateClaims, signed } from '../fixtures/mandates.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 import { runInProcess } from '../fixtures/programs/run-in-process.js';
 
@@ -96,11 +96,11 @@ for (const asks of ['json', 'events']) {
     const { credential } = await site.device();
     const first = { name: 'deploy', arguments: { asks } };
     const reply = { ...first, requestState: 'stäte', inputResponses: {} };
-    matches(t, (await callTool(credential, first)).text, 'needs approval');
+    matches(t, (await callTool(credential, first)).text, containing('needs approval'));
     await approveNewest();
-    matches(t, (await callTool(credential, first)).text, 'input_required');
-    matches(t, (await callTool(credential, reply, 1)).text, '"done"');
-    matches(t, (await callTool(credential, reply)).text, 'needs approval');
+    matches(t, (await callTool(credential, first)).text, containing('input_required'));
+    matches(t, (await callTool(credential, reply, 1)).text, containing('"done"'));
+    matches(t, (await callTool(credential, reply)).text, containing('needs approval'));
   });
 }
 
@@ -117,8 +117,8 @@ t.test('an approver sees hidden characters and can reveal masked ones', async (t
   );
   const { out } = await halo('approvals');
   t.notMatch(out, 'drop-database');
-  matches(t, out, 'ls\\u202e\\u200b\\udb40\\udc41');
-  matches(t, out, `halo approvals --reveal ${ref}`);
+  matches(t, out, containing('ls\\u202e\\u200b\\udb40\\udc41'));
+  matches(t, out, containing(`halo approvals --reveal ${ref}`));
   t.equal(JSON.parse((await halo('approvals', '--reveal', ref)).out).arguments.command, command);
   const { headers } = await server.admin('POST', `/api/v1/decisions/${ref}/reveal`);
   t.equal(headers.get('cache-control'), 'no-store');
@@ -131,7 +131,7 @@ t.test('a tool call can carry a file of 1 MiB', async (t) => {
   const { credential } = await site.device();
   const write = (size: number) =>
     callTool(credential, { name: 'write', arguments: { text: 'x'.repeat(size) } });
-  matches(t, (await write(1024 * 1024 - 11)).text, '"done"');
+  matches(t, (await write(1024 * 1024 - 11)).text, containing('"done"'));
   t.equal((await write(1024 * 1024)).status, 413);
 });
 
@@ -157,12 +157,12 @@ for (const [kind, id] of [
       message('tools/call', { name: 'wait' }),
     );
     await site.kill(t, kind, id);
-    matches(t, (await running.ended).text, 'is killed');
+    matches(t, (await running.ended).text, containing('is killed'));
     t.equal((await callTool(credential, { name: 'wait' })).status, 403);
     matches(
       t,
       (await halo('check', `User::${user}`, 'tool:call', 'Tool::ops/wait')).out,
-      `killed:${kind}`,
+      containing(`killed:${kind}`),
     );
   });
 }
@@ -176,7 +176,7 @@ t.test('a kill of a domain in any spelling ends its tunnels', async (t) => {
   matches(
     t,
     (await halo('check', `User::${user}`, 'egress', 'Host::a.example.net')).out,
-    'killed:host',
+    containing('killed:host'),
   );
 });
 
@@ -231,7 +231,7 @@ t.test('a listen request may be silent, and ends without an error at shutdown', 
   const { credential } = await site.device();
   const listening = await open(url, credential, message('subscriptions/listen', {}));
   const silent = await open(url, credential, message('tools/call', { name: 'wait' }));
-  matches(t, (await silent.ended).text, 'call_timeout');
+  matches(t, (await silent.ended).text, containing('call_timeout'));
   t.equal(inner.admission.running, 1);
   await inner.stop(3_600_000);
   t.equal((await listening.ended).text, ': open\n\n');

@@ -11,7 +11,7 @@ import {
   WITHIN_MS,
   writeGatewayFiles,
 } from '../fixtures/gateway/site.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 import { patientUrl } from './fixtures/patient-url.js';
 
@@ -34,7 +34,11 @@ t.test('a new provider key is sent and masked, and is kept if its file is remove
   writeFileSync(join(directory, 'draft'), `${NEW_KEY}\r\n`, { mode: 0o600 });
   renameSync(join(directory, 'draft'), join(directory, 'key'));
   await eventually(sendsNewKey, WITHIN_MS, 'the new key');
-  matches(t, (await call(gateway.url, credential)).text, `Bearer ${'*'.repeat(NEW_KEY.length)}`);
+  matches(
+    t,
+    (await call(gateway.url, credential)).text,
+    containing(`Bearer ${'*'.repeat(NEW_KEY.length)}`),
+  );
 
   rmSync(join(directory, 'key'));
   await eventually(() => gateway.output.includes('Cannot reload a key'), WITHIN_MS, 'the warning');

@@ -7,7 +7,7 @@ import { open } from '../fixtures/gateway/client.js';
 import { TestMcpServer } from '../fixtures/gateway/mcp-server.js';
 import { GATEWAY_URL, GatewaySite, PROVIDER_KEY, WITHIN_MS } from '../fixtures/gateway/site.js';
 import { claimsOf, KEYS, MANDATE_POLICY, signed } from '../fixtures/mandates.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 
 const SCHEMA = `entity User; entity Agent; entity Tool; entity Mcp_Server;
@@ -84,7 +84,7 @@ t.test('progress arrives while a tool runs, and cancellation reaches it', async 
   const controller = new AbortController();
   const { ended } = await begin(controller.signal);
   controller.abort('enough');
-  matches(t, await ended, 'enough');
+  matches(t, await ended, containing('enough'));
   await eventually(() => upstream.canceled === 1, WITHIN_MS);
 });
 
@@ -107,14 +107,18 @@ t.test('an approval allows the identical call once, through any gateway', async 
   const given = { service: 'web', options: { replicas: 3 } };
   const ref = refOf(await here.call('deploy', given));
   t.equal(refOf(await there.call('deploy', given)), ref);
-  matches(t, (await site.server.admin('GET', '/api/v1/approvals')).text, '"replicas":3');
+  matches(
+    t,
+    (await site.server.admin('GET', '/api/v1/approvals')).text,
+    containing('"replicas":3'),
+  );
   await site.server.admin('POST', `/api/v1/decisions/${ref}/approve`, { reason: 'fine' });
   t.ok(refOf(await there.call('deploy', { ...given, options: { replicas: 4 } })));
   t.equal(await there.call('deploy', given), JSON.stringify(given));
   t.ok(refOf(await here.call('deploy', given)));
   t.equal(upstream.called.filter((name) => name === 'deploy').length, 1);
   const named = await connect(t, credential, gateway, { 'x-halo-mandate': 'mdt_none' });
-  matches(t, await named.call('deploy'), 'mandate_unknown');
+  matches(t, await named.call('deploy'), containing('mandate_unknown'));
 });
 
 t.test('a mandate allows calls until it is used up, and metrics count them', async (t) => {
@@ -183,7 +187,7 @@ t.test('shutdown closes listening streams first, and lets a tool call finish', a
   const stopping = through.inner.stop(WITHIN_MS);
   await listening.ended;
   tool.response.end('data: finished\n\n');
-  matches(t, (await calling.ended).text, 'finished');
+  matches(t, (await calling.ended).text, containing('finished'));
   await stopping;
 });
 
@@ -272,7 +276,7 @@ t.test('a kill ends a running tool call, and no further one passes', async (t) =
   const { ended } = await begin();
   await site.kill(t, 'user', user);
   const before = upstream.called.length;
-  matches(t, await ended, 'is killed');
+  matches(t, await ended, containing('is killed'));
   await t.rejects(call('echo'), /killed/);
   t.equal(upstream.called.length, before);
 });
@@ -281,5 +285,5 @@ t.test('a revocation ends a running tool call at the next recheck', async (t) =>
   const { id, credential } = await site.device();
   const { ended } = await (await connect(t, credential, second)).begin();
   await site.server.admin('POST', `/api/v1/devices/${id}/revoke`, { reason: 'lost' });
-  matches(t, await ended, 'rejected the credential');
+  matches(t, await ended, containing('rejected the credential'));
 });

@@ -49,7 +49,10 @@ t.test('a price comes from the file, then the catalog, then the fallback', async
 t.test('without a fallback, an unknown model has no price', async (t) => {
   const { models, warnings } = await open(t, PATTERNS, 'prices: {}');
   matches(t, models.get('claude-next-9'), { name: 'claude-next-9', price: undefined });
-  matches(t, warnings, [/no fallback, so new models of claude-\* are rejected/]);
+  matches(t, warnings, [
+    /no fallback, so new models of claude-\* are rejected/,
+    /new models of gpt-\* are rejected/,
+  ]);
 });
 
 t.test('an entry with its own limits and no pattern uses only the price file', async (t) => {

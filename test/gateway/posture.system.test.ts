@@ -6,7 +6,7 @@ import { streamOf } from '../fixtures/gateway/client.js';
 import { TestMcpServer } from '../fixtures/gateway/mcp-server.js';
 import { GATEWAY_URL, GatewaySite, WITHIN_MS } from '../fixtures/gateway/site.js';
 import { openTunnel } from '../fixtures/gateway/tunnel.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 
 const site = await GatewaySite.start(t, {
@@ -69,7 +69,7 @@ t.test('a device is blocked with its hints until it reports the fix', async (t) 
   const start = `Device ${id} is not compliant. encrypted is false but must be true. Activez le`;
   for (const sent of [undefined, INITIALIZE]) {
     const { json, headers } = await gateway.call(credential, sent);
-    matches(t, json.error.message, `${start} chiffrement 🔒.`);
+    matches(t, json.error.message, containing(`${start} chiffrement 🔒.`));
     t.equal(headers['x-halo-posture'], `${start} chiffrement ?.`);
   }
   await report(credential, true);

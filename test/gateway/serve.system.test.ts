@@ -16,7 +16,7 @@ import { GatewaySite, spawnGateway, WITHIN_MS } from '../fixtures/gateway/site.j
 import type { ProviderCall } from '../fixtures/gateway/stand-in.js';
 import { HOST, hasNginx, startNginx } from '../fixtures/http/nginx.js';
 import { requireInstalled } from '../fixtures/installed.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import { runCommand } from '../fixtures/programs/halo-program.js';
 import { eventually, type HaloServer } from '../fixtures/programs/halo-server.js';
 import { installShadow, JOB_TOKEN } from '../fixtures/programs/shadow-workers.js';
@@ -119,7 +119,7 @@ t.test('the reference lists the gateway’s metrics, errors and log fields', asy
   const { level, time, thread, msg, ...fields } = JSON.parse(
     /.*"outcome":"ok".*/.exec(shared.output)![0],
   );
-  for (const field of Object.keys(fields)) matches(t, REFERENCE, `\`${field}\``);
+  for (const field of Object.keys(fields)) matches(t, REFERENCE, containing(`\`${field}\``));
 });
 
 t.test('SIGTERM lets calls finish within --shutdown-grace, and cuts the rest', async (t) => {

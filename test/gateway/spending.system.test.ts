@@ -6,7 +6,7 @@ import { APIS, open, PATHS, requestFor, streamOf } from '../fixtures/gateway/cli
 import { COST, eventsFor } from '../fixtures/gateway/replies.js';
 import { GatewaySite, MODELS, type TestGateway, WITHIN_MS } from '../fixtures/gateway/site.js';
 import type { ProviderCall } from '../fixtures/gateway/stand-in.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import { freePort } from '../fixtures/postgres/server.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 
@@ -75,7 +75,11 @@ t.test('holds of finished calls never cause a false rejection', async (t) => {
   }
   const full = await gateway.call(credential, sent);
   t.same([full.outcome, full.headers['x-should-retry']], ['429 insufficient_quota', 'false']);
-  matches(t, full.json.error.message, `spend of ${user} is full: $${(5 * COST) / 1e6} of $0.`);
+  matches(
+    t,
+    full.json.error.message,
+    containing(`spend of ${user} is full: $${(5 * COST) / 1e6} of $0.`),
+  );
 });
 
 t.test('a disconnect at any event is never free and strands no hold', async (t) => {

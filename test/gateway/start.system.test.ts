@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { GatewaySite, spawnGateway } from '../fixtures/gateway/site.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import { runCommand } from '../fixtures/programs/halo-program.js';
 
 t.test('a gateway that cannot start exits with the cause', async (t) => {
@@ -12,16 +12,16 @@ t.test('a gateway that cannot start exits with the cause', async (t) => {
   const failure = async (...more: string[]): Promise<string> => {
     const gateway = spawnGateway(directory, site.server.url, ...more);
     t.equal(await gateway.ended(), 1);
-    matches(t, gateway.output, 'cannot start');
+    matches(t, gateway.output, containing('cannot start'));
     return gateway.output;
   };
   matches(
     t,
     await failure('--metrics-listen', new URL(site.provider.url).host),
-    'Cannot serve metrics',
+    containing('Cannot serve metrics'),
   );
   writeFileSync(join(directory, 'token'), '');
-  matches(t, await failure(), 'halo gateway create');
+  matches(t, await failure(), containing('halo gateway create'));
 });
 
 t.test('halo-gateway demo shows a call, a full budget, a kill and an approval', async (t) => {

@@ -14,7 +14,7 @@ import { call, requestFor, streamOf } from '../fixtures/gateway/client.js';
 import { COST } from '../fixtures/gateway/replies.js';
 import { GATEWAY_URL, GatewaySite, spawnProgram, WITHIN_MS } from '../fixtures/gateway/site.js';
 import { claimsOf, KEYS, MANDATE_POLICY, signed } from '../fixtures/mandates.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import { eventually, pause } from '../fixtures/programs/halo-server.js';
 import { runInProcess } from '../fixtures/programs/run-in-process.js';
 import { LAST_RELEASE, testWithRelease } from '../server/fixtures/released-build.js';
@@ -131,7 +131,7 @@ t.test('a group change alters the next call’s policy and paying team everywher
   }
   t.equal(await used('ann', 'spend'), 24 * COST);
   t.equal(await used('all', 'large'), 8, 'only the matching model counts');
-  matches(t, (await halo('teams', '--user', 'Ann')).out, 'payments');
+  matches(t, (await halo('teams', '--user', 'Ann')).out, containing('payments'));
 });
 
 t.test('two gateways and two replicas grant a team budget exactly', async (t) => {
@@ -219,8 +219,8 @@ t.test('a mandate with a user covers only the agent that acts for that user', as
   const { id } = (await server.admin('POST', '/api/v1/mandates', { jws })).json;
   const body = { jsonrpc: '2.0', id: 'json', method: 'tools/call', params: { name: 'read' } };
   const sent = { path: '/mcp/ops', body, headers: { 'x-halo-mandate': id } };
-  matches(t, (await first.call(gus.token, sent)).text, 'The mandate does not apply');
-  matches(t, (await first.call(fay.token, sent)).text, 'nextCursor');
+  matches(t, (await first.call(gus.token, sent)).text, containing('The mandate does not apply'));
+  matches(t, (await first.call(fay.token, sent)).text, containing('nextCursor'));
 });
 
 t.test('lists omit what the policy always denies, and audit nothing', async (t) => {
@@ -275,7 +275,7 @@ t.test('a team’s kill ends its members’ calls, also one that is being admitt
   await site.kill(t, 'team', 'doomed');
   deliver();
   t.equal((await admitting).outcome, '403 killed');
-  matches(t, (await running.ended).text, 'The team doomed is killed');
+  matches(t, (await running.ended).text, containing('The team doomed is killed'));
   t.equal((await first.call(hal.credential)).outcome, '403 killed');
   t.equal(site.provider.calls.length, calls);
   await slow.settled();
@@ -292,9 +292,9 @@ t.test(
     const wait = ['--reason', 'a test', '--wait', '--connected-only'];
     const { exitCode, err } = await halo('kill', 'team', 'quarantine', ...wait);
     t.same([exitCode, first.inner.admission.running], [0, 0]);
-    matches(t, (await running.ended).text, 'quarantine');
-    matches(t, err, 'SCIM has no group missing');
-    matches(t, (await halo('teams')).out, 'suspects, missing (not in SCIM)');
+    matches(t, (await running.ended).text, containing('quarantine'));
+    matches(t, err, containing('SCIM has no group missing'));
+    matches(t, (await halo('teams')).out, containing('suspects, missing (not in SCIM)'));
   },
 );
 

@@ -8,7 +8,7 @@ import { localCall } from '../../src/hooks/tool-calls.js';
 import { acceptPolicy } from '../../src/policy/policy.js';
 import { COMMANDS } from '../cli/fixtures/shell-commands.js';
 import { STARTER } from '../fixtures/hooks/starter.js';
-import { matches, throwsWith } from '../fixtures/match.js';
+import { matches } from '../fixtures/match.js';
 
 const directory = '/Users/ann/project';
 const workspace = {
@@ -143,7 +143,8 @@ t.test('a command beyond a limit is rejected with advice', async (t) => {
     [`cat /${'a/'.repeat(3_000)}`, /a path is longer/],
   ];
   for (const [command, message] of cases) {
-    const error = throwsWith(t, () => shellCall(command, workspace), message);
+    const error = t.throws(() => shellCall(command, workspace));
+    matches(t, error, message);
     t.type(error, UnusableCall);
   }
   t.equal(decide(`cat > a <<EOF\n${'line\n'.repeat(100_000)}EOF`), 'allow', 'a large file is fine');

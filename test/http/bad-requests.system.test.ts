@@ -16,7 +16,7 @@ import {
   secretsIn,
   startFront,
 } from '../fixtures/http/http-front.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import { credentialFor, goodBody, pathOf } from './fixtures/http-bodies.js';
 
 const needsToken = (route: Route): boolean => needsCredential(route.callers);
@@ -144,7 +144,7 @@ t.test('a duplicate of a single-valued header is rejected', async (t) => {
           `Content-Length: ${text.length}\r\n\r\n${text}`,
       );
       t.match(response.text, /^HTTP\/1\.1 400 /, `${route.operationId}: ${twice.slice(0, 20)}`);
-      matches(t, response.text, '"headers_invalid"');
+      matches(t, response.text, containing('"headers_invalid"'));
     }
   }
   t.equal(front.actor.calls.length, 0);
@@ -241,7 +241,9 @@ t.test('JSON of the wrong shape gets 422, naming the field but not the value', a
         if (value === true && route.operationId === 'requireDirectory') continue;
         const response = await send(front, route, { body: { ...good, [key]: value } });
         assertDocumented(t, route, response, 'validation_failed');
-        matches(t, response.json.errors, [{ in: 'body', pointer: `/${key}` }], key);
+        // An object is reported at its first wrong field.
+        const pointer = new RegExp(`^/${key}(/|$)`);
+        matches(t, response.json.errors[0], { in: 'body', pointer }, key);
       }
       const { [key]: _, ...rest } = good;
       if (isOptional(shape[key] as Struct<unknown, unknown>)) continue;
@@ -308,7 +310,7 @@ t.test('a body over the limit gets 413, however its length is declared', async (
     ]) {
       const response = await rawRequest(front.port, head + rest);
       t.match(response.text, /^HTTP\/1\.1 413 /, `${route.operationId} ${rest.slice(0, 40)}`);
-      matches(t, response.text, '"body_too_large"');
+      matches(t, response.text, containing('"body_too_large"'));
     }
     const fits = await send(front, route, { body: padded(limit), ...JSON_TYPE });
     t.not(fits.status, 413, 'exactly the limit is read');
@@ -335,7 +337,7 @@ t.test('badly encoded paths and queries get 400', async (t) => {
       const [, parameter = 'id'] =
         /\{(jti|key|ref|lease|digest|name|user|run)\}/.exec(route.path) ?? [];
       const pointer = `/${parameter}`;
-      matches(t, response.json.errors, [{ in: 'path', pointer }]);
+      matches(t, response.json.errors[0], { in: 'path', pointer });
     }
   }
   const list = ROUTES.find(({ operationId }) => operationId === 'listDevices') as Route;

@@ -9,7 +9,7 @@ import { defineRoute } from '../../src/http/routes/route.js';
 import { fields, name } from '../../src/http/schema/schema.js';
 import { call } from '../fixtures/http/http-client.js';
 import { startFront } from '../fixtures/http/http-front.js';
-import { matches, throwsWith } from '../fixtures/match.js';
+import { containing, matches, throwsWith } from '../fixtures/match.js';
 
 t.test('cookies are read as browsers and proxies send them', (t) => {
   const cookies = cookiesIn([
@@ -36,9 +36,9 @@ t.test('HTML is served only if Accept prefers it to JSON', (t) => {
   }
   const odd = { type: '', title: '<b>', status: 400, code: 'c', requestId: '"&', retryable: false };
   const { text, headers } = problemPage(odd, { href: '/a?b="&c', text: "it's" });
-  matches(t, text, '<h1>&lt;b&gt;</h1>');
-  matches(t, text, '<a href="/a?b=&quot;&amp;c">it&#39;s</a>');
-  matches(t, headers['content-security-policy'], "default-src 'none'");
+  matches(t, text, containing('<h1>&lt;b&gt;</h1>'));
+  matches(t, text, containing('<a href="/a?b=&quot;&amp;c">it&#39;s</a>'));
+  matches(t, headers['content-security-policy'], containing("default-src 'none'"));
   t.end();
 });
 

@@ -89,7 +89,7 @@ t.test('at the limit it stops accepting until there is capacity, and logs once',
   matches(t, logged(), [{ level: 'warn', message: /Open-file limit reached/ }]);
   pass(11_000);
   await until(() => logged().length === 2);
-  matches(t, logged(), [{}, { level: 'info', failures: 2 }]);
+  matches(t, logged(), [{ level: 'warn' }, { level: 'info', failures: 2 }]);
 });
 
 t.test('a server that stops during a pause does not listen again', async (t) => {

@@ -7,7 +7,7 @@ import { ActorMetrics, type ActorSnapshot } from '../../src/runtime/actors/actor
 import { type Log, silentLog } from '../../src/runtime/log/log.js';
 import { call, rawRequest } from '../fixtures/http/http-client.js';
 import { ADMIN_TOKEN, CREDENTIAL, startFront } from '../fixtures/http/http-front.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 
 interface Metric {
   readonly type: string;
@@ -53,7 +53,7 @@ async function scrape(snapshot: () => MetricsSnapshot): Promise<Map<string, Metr
   try {
     const response = await call(listener.url, 'GET', '/metrics');
     t.equal(response.status, 200);
-    matches(t, response.headers['content-type'], 'text/plain');
+    matches(t, response.headers['content-type'], containing('text/plain'));
     return parsed(response.text);
   } finally {
     await listener.close();

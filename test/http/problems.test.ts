@@ -12,7 +12,7 @@ import { RUNTIME_CODES } from '../../src/runtime/failure.js';
 import { type Problem, problemError, problemFailure, problems } from '../../src/runtime/problem.js';
 import { AUTHENTICATIONS, allProblems, ROUTES } from '../../src/server/routes.js';
 import { STORE_CODES } from '../../src/storage/store-error.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 
 const catalog = allProblems();
 const all = [...catalog.values()];
@@ -24,7 +24,7 @@ t.test('docs/reference/errors.md has every problem; `npm run errors-page` writes
   );
   const page = readFileSync('docs/reference/errors.md', 'utf8');
   t.equal(page, errorsPage(page));
-  for (const { code } of all) matches(t, page, `\n### ${code}\n`);
+  for (const { code } of all) matches(t, page, containing(`\n### ${code}\n`));
 });
 
 t.test('every problem that a module declares is listed by a route', async (t) => {

@@ -11,7 +11,7 @@ import {
   startFront,
   until,
 } from '../fixtures/http/http-front.js';
-import { matches, rejectsWith } from '../fixtures/match.js';
+import { containing, matches, rejectsWith } from '../fixtures/match.js';
 
 const get = (path: string, bearer: string): string =>
   `GET ${path} HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer ${bearer}\r\n\r\n`;
@@ -113,7 +113,7 @@ t.test('requests in flight complete before their connections close', async (t) =
   await until(() => waiting.every(({ text }) => text().includes('\r\n\r\n')));
   for (const connection of waiting) {
     t.match(connection.text(), /^HTTP\/1\.1 200 OK/);
-    matches(t, connection.text().toLowerCase(), 'connection: close');
+    matches(t, connection.text().toLowerCase(), containing('connection: close'));
   }
   await until(() => waiting.slice(0, 2).every((connection) => connection.isClosed()));
   front.server.close();
@@ -148,7 +148,7 @@ t.test('a request that races the start of a drain is served before closing', asy
   await until(() => kept.every((connection) => connection.isClosed()));
   for (const { text } of kept.slice(0, 2)) {
     t.match(text(), /HTTP\/1\.1 200 OK.*HTTP\/1\.1 200 OK/s);
-    matches(t, text().toLowerCase(), 'connection: close');
+    matches(t, text().toLowerCase(), containing('connection: close'));
   }
   t.notMatch(
     kept[2]?.text().toLowerCase(),

@@ -1,7 +1,7 @@
 import t from 'tap';
 import { parseLoadOptions } from '../../load/harness/options.js';
 import { PROFILES } from '../../load/harness/profile-list.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 
 function silently<Result>(act: () => Result): { result: Result; output: string } {
   const { write: out } = process.stdout;
@@ -110,7 +110,7 @@ t.test('load help lists every option and is not an error', async (t) => {
   const { result, output } = silently(() => parseLoadOptions(['--help']));
   t.same(result, { kind: 'help' });
   for (const option of ['--backend', '--replicas', '--rate', '--duration', '--devices', '--json']) {
-    matches(t, output, option);
+    matches(t, output, containing(option));
   }
 });
 
@@ -121,10 +121,10 @@ t.test('help, --list and the unknown-profile error name every profile', async (t
   const help = silently(() => parseLoadOptions(['--help'])).output;
   const wrong = silently(() => parseLoadOptions(['device-typo'])).output;
   for (const { name, summary } of PROFILES) {
-    matches(t, list.output, `${name} `);
-    matches(t, list.output, summary);
-    matches(t, help, summary);
-    matches(t, wrong, name);
+    matches(t, list.output, containing(`${name} `));
+    matches(t, list.output, containing(summary));
+    matches(t, help, containing(summary));
+    matches(t, wrong, containing(name));
   }
 });
 

@@ -4,7 +4,7 @@ import { parseLoadOptions } from '../../load/harness/options.js';
 import { PROFILES } from '../../load/harness/profile-list.js';
 import { commandOf, RECORD_FILE, withRun } from '../../load/report/record.js';
 import { type LoadReport, verdict } from '../../load/report/report.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 
 const BEFORE = [
   '# Performance',
@@ -68,7 +68,11 @@ t.test('a recorded run replaces the row with the same command', async (t) => {
       ['| `idle-streams --streams 7`', '7'],
     ],
   );
-  matches(t, rows[1], '| 0.013 | – | 2 × Some CPU, Node 20.1.0, PostgreSQL 18.4, fsync 3');
+  matches(
+    t,
+    rows[1],
+    containing('| 0.013 | – | 2 × Some CPU, Node 20.1.0, PostgreSQL 18.4, fsync 3'),
+  );
   t.notMatch(again, /missed|\*\*|\(</, 'targets stay out of the manual');
   const headings = again.split('\n').filter((line) => line.startsWith('#'));
   t.same(

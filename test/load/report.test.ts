@@ -11,7 +11,7 @@ import {
   reportText,
   verdict,
 } from '../../load/report/report.js';
-import { matches, throwsWith } from '../fixtures/match.js';
+import { containing, matches, throwsWith } from '../fixtures/match.js';
 
 const options: LoadOptions = {
   profile: 'device-auth',
@@ -168,10 +168,10 @@ t.test('the report fits the line width and does not identify the machine', async
     'enroll',
     'FAILED',
   ]) {
-    matches(t, text, wanted);
+    matches(t, text, containing(wanted));
   }
-  matches(t, text, 'first incorrect response from halos: status 500');
-  matches(t, text, 'somethingPerSecond: 123456');
+  matches(t, text, containing('first incorrect response from halos: status 500'));
+  matches(t, text, containing('somethingPerSecond: 123456'));
   t.same(Object.keys(report.machine).sort(), [
     'architecture',
     'cores',

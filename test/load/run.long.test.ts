@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import { checkedReport, folder, run } from './fixtures/load-run.js';
 
 t.test('a load usage error exits with code 2 and starts nothing', async (t) => {
@@ -38,7 +38,7 @@ t.test('a short file backend run measures all four servers and cleans up', async
   );
   for (const { name, answered, serverCpuUs, p95Ms, rssBytes } of report.measured) {
     t.ok(answered > 0 && serverCpuUs > 1 && p95Ms > 0 && rssBytes > 1e6, `${name} was measured`);
-    matches(t, ended.stdout, name);
+    matches(t, ended.stdout, containing(name));
   }
   t.ok(report.facts['requestsPerCatchUp']! >= 1, 'the server reports requests per catch-up');
   t.ok(report.machine.fsync.p99Ms > 0 && report.machine.postgresFsync!.p99Ms > 0);

@@ -4,7 +4,7 @@ import type { JsonObject } from '../../src/audit-format/canonical-json.js';
 import { acceptPolicy } from '../../src/policy/policy.js';
 import { canonicalHost } from '../../src/policy/request/egress.js';
 import { canonicalRequest } from '../../src/policy/request/request.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 
 const SCHEMA = `entity Agent; entity Zone; entity Host in [Zone];
 entity Mcp_Server; entity Tool in [Mcp_Server];
@@ -121,20 +121,24 @@ t.test('a spelling that no request has is a warning', async (t) => {
   t.equal(warning('resource == Host::"example.com:443")'), '');
   t.equal(warning('resource is Tool in Mcp_Server::"ops")'), '');
   t.equal(warning('resource is Host) when { resource in [Host::"a.test", Host::"*.a.test"] }'), '');
-  matches(t, warning('resource == Host::"Example.com.:443")'), 'write "example.com:443"');
-  matches(t, warning('resource in Host::"bücher.test")'), 'write "xn--bcher-kva.test"');
-  matches(t, warning('resource == Host::"example.com")'), 'write `resource in');
-  matches(t, warning('resource in Host::"*example.com")'), 'write HOST');
-  matches(t, warning('resource in Host::"https://example.com")'), 'write HOST');
-  matches(t, warning('resource == Tool::"ops/*")'), '* is not a wildcard');
+  matches(
+    t,
+    warning('resource == Host::"Example.com.:443")'),
+    containing('write "example.com:443"'),
+  );
+  matches(t, warning('resource in Host::"bücher.test")'), containing('write "xn--bcher-kva.test"'));
+  matches(t, warning('resource == Host::"example.com")'), containing('write `resource in'));
+  matches(t, warning('resource in Host::"*example.com")'), containing('write HOST'));
+  matches(t, warning('resource in Host::"https://example.com")'), containing('write HOST'));
+  matches(t, warning('resource == Tool::"ops/*")'), containing('* is not a wildcard'));
   matches(
     t,
     warning('resource) when { context has agent.user && context.agent.user == "Ann" }'),
-    'lowercase',
+    containing('lowercase'),
   );
   const partial = SCHEMA.replace('depth: Long, ', '');
   t.match(warning('resource is Host)', partial), /^agent_shape/);
   const flat = `${SCHEMA.replace('Tool in [Mcp_Server]', 'Tool')}
     action use appliesTo { principal: [Agent], resource: [Mcp_Server] };`;
-  matches(t, warning('resource in Mcp_Server::"ops")', flat), 'Tool in [Mcp_Server]');
+  matches(t, warning('resource in Mcp_Server::"ops")', flat), containing('Tool in [Mcp_Server]'));
 });

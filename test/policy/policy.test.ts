@@ -3,7 +3,7 @@ import t from 'tap';
 import { acceptPolicy, type Policy } from '../../src/policy/policy.js';
 import type { PolicyRequest } from '../../src/policy/request/request.js';
 import { policyDigest } from '../../src/policy/validation/check-policy.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import { HALOS, POLICIES, policyFiles, SCHEMA } from '../fixtures/policy-files.js';
 
 const gateway = { type: 'gateway', id: 'gw_1' };
@@ -243,7 +243,11 @@ t.test('annotations are ignored, except for near misses of @approval', async (t)
   ]) {
     const { policy, issues } = outcomeWith(`@${name}("required")`);
     t.notOk(policy, name);
-    matches(t, issues[0]?.message, `@${name} does not request approval: use @approval("required")`);
+    matches(
+      t,
+      issues[0]?.message,
+      containing(`@${name} does not request approval: use @approval("required")`),
+    );
   }
 });
 

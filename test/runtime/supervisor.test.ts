@@ -143,7 +143,10 @@ t.test('stop is idempotent, also when it is called concurrently', async (t) => {
   const { supervisor } = await start(t);
   await Promise.all([supervisor.stop(), supervisor.stop()]);
   await supervisor.stop();
-  matches(t, (await supervisor.inspect()).problems, ['thread front-0 is stopped']);
+  matches(t, (await supervisor.inspect()).problems, [
+    'thread front-0 is stopped',
+    'thread actors-0 is not responding',
+  ]);
 });
 
 const HUNG_FOR_MS = 5_000;

@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
 import { bannerText } from '../../src/server/banner.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 
 const run = promisify(execFile);
 const PROGRAM = fileURLToPath(new URL('../../src/cli/halo-server.js', import.meta.url));
@@ -91,7 +91,7 @@ t.test('after npm start the banner shows the commands of the README', async (t) 
   const readme = readFileSync(new URL('../../../README.md', import.meta.url), 'utf8');
   const commands = pastedBlocks(bannerText(facts, { npm_command: 'start' })).split('\n');
   t.equal(commands.length, 4);
-  for (const command of commands) matches(t, readme, command.trim());
+  for (const command of commands) matches(t, readme, containing(command.trim()));
   t.notMatch(bannerText(facts, {}), 'npx', 'without npm, npx could download another package');
 });
 

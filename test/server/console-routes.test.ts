@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { PAGE_HEADERS, PAGE_STYLE } from '../../src/http/response/html-page.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import { HaloServer, newInstallation } from '../fixtures/programs/halo-server.js';
 
 const BUILT = new URL('../../src/console/', import.meta.url);
@@ -44,7 +44,7 @@ t.test('assets are immutable and use the best encoding that the client accepts',
       headers: { 'accept-encoding': accepted! },
     });
     t.equal(headers.get('content-encoding'), used);
-    matches(t, headers.get('cache-control'), 'immutable');
+    matches(t, headers.get('cache-control'), containing('immutable'));
     t.ok(text === source);
   }
 });
@@ -69,16 +69,20 @@ t.test('browsers get an error page, and API clients get problem details', async 
     const html = await server.call('GET', path, BROWSER);
     const json = await server.call('GET', path, JAVA);
     t.equal(html.status, json.status, path);
-    matches(t, html.text, `${json.json.code}, request ${html.headers.get('x-request-id')}`);
-    matches(t, html.headers.get('content-security-policy'), "style-src 'sha256-");
+    matches(
+      t,
+      html.text,
+      containing(`${json.json.code}, request ${html.headers.get('x-request-id')}`),
+    );
+    matches(t, html.headers.get('content-security-policy'), containing("style-src 'sha256-"));
   }
-  matches(t, (await server.call('GET', '/', BROWSER)).text, '<a href="/console">');
+  matches(t, (await server.call('GET', '/', BROWSER)).text, containing('<a href="/console">'));
 });
 
 t.test('the error pages of the shipped proxies have the same style and its hash', async (t) => {
   for (const name of ['nginx/halos-http.conf', 'caddy/people.Caddyfile']) {
     const text = readFileSync(new URL(`../../../deploy/proxy/${name}`, import.meta.url), 'utf8');
-    matches(t, text, `<style>${PAGE_STYLE}</style>`, name);
-    matches(t, text, PAGE_HEADERS['content-security-policy'], name);
+    matches(t, text, containing(`<style>${PAGE_STYLE}</style>`), name);
+    matches(t, text, containing(PAGE_HEADERS['content-security-policy']), name);
   }
 });

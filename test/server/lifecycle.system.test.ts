@@ -16,7 +16,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
 import {
   ADMIN_TOKEN,
@@ -105,7 +105,7 @@ t.test('an unreadable file is reported with the reason, without a stack trace', 
   const key = join(t.testdir({ file: '' }), 'file', 'key.pem');
   const server = HaloServer.spawn(newInstallation(), fileBackend(), ['--signing-key-file', key]);
   t.equal(await server.ended(), 1);
-  matches(t, server.output, `The server cannot start: ${key}: ENOTDIR.\n`);
+  matches(t, server.output, containing(`The server cannot start: ${key}: ENOTDIR.\n`));
   t.notMatch(server.output, /\\n +at /);
 });
 
@@ -123,7 +123,7 @@ t.test('a port that is in use is reported, with exit code 1', async (t) => {
       new RegExp(` on ${address}\\. Is another .*${option}`),
       'suggests a fix',
     );
-    matches(t, server.output, '"code":"port_taken"');
+    matches(t, server.output, containing('"code":"port_taken"'));
   }
   const other = createServer().listen(0, '127.0.0.1');
   await new Promise((resolve) => other.once('listening', resolve));
@@ -133,7 +133,11 @@ t.test('a port that is in use is reported, with exit code 1', async (t) => {
   const options = ['--listen', listen, '--metrics-listen', metrics];
   const server = HaloServer.spawn(newInstallation(), fileBackend(), options);
   await server.ended();
-  matches(t, server.output, `Cannot listen on ${listen}. Cannot serve metrics on ${metrics}. Is`);
+  matches(
+    t,
+    server.output,
+    containing(`Cannot listen on ${listen}. Cannot serve metrics on ${metrics}. Is`),
+  );
 });
 
 t.test('an outdated schema is rejected with instructions, or migrated on request', async (t) => {

@@ -177,7 +177,7 @@ t.test('conflicting serve options are usage errors', async (t) => {
     ['--database-url-file u --signing-key-file k', /requires --admin-token-file/],
   ];
   for (const [line, message] of invalid) {
-    throwsWith(t, () => read(line), new UsageError(''), line);
+    throwsWith(t, () => read(line), UsageError, line);
     throwsWith(t, () => read(line), message, line);
   }
   t.throws(

@@ -9,7 +9,7 @@ import { runHalo } from '../../src/cli/halo/program.js';
 import { runHaloServer } from '../../src/cli/halo-server/program.js';
 import { followKillList, type KillList } from '../../src/client/gateway.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import { PostgresArchive } from '../fixtures/postgres/archive.js';
 import {
   allChained,
@@ -112,7 +112,7 @@ t.test('a database is restored to a point in time for all-new replicas', async (
   await eventually(reportsRewind, SOON_MS, 'the replica’s report of lost records');
   await run(withCheckpoints, 'audit', 'accept-restore');
   const redone = await run(withoutCheckpoints, 'audit', 'redo', evidence);
-  matches(t, redone, `${late.id} of dora: must enroll again\n`);
+  matches(t, redone, containing(`${late.id} of dora: must enroll again\n`));
   await eventually(() => killed(gateway).length === 3, SOON_MS, 'three kills');
   for (const each of [withCheckpoints, withoutCheckpoints]) {
     t.equal(await each.authenticate(kept.credential), 'in');

@@ -23,5 +23,5 @@ t.test('a clock that differs from the database’s is in the log and in the metr
   matches(t, logged(), [{ level: 'warn', aheadSeconds: 3_600 }]);
   nowMs -= 3_600_000;
   t.equal(compare(nowMs), 0);
-  matches(t, logged(), [{}, { level: 'info', failures: 3 }]);
+  matches(t, logged(), [{ level: 'warn' }, { level: 'info', failures: 3 }]);
 });

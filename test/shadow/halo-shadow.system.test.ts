@@ -3,7 +3,7 @@ import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { runHaloShadow } from '../../src/cli/halo-shadow/program.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import { completing, openProvider, silent } from '../fixtures/mocks/provider.js';
 import { type Ran, runOn } from '../fixtures/programs/halo-program.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
@@ -56,8 +56,12 @@ t.test('spending survives a worker’s crash, and a new scope starts at zero', a
   const [used] = await shadowBudgetOf(worker);
   t.ok(used > held && used <= LIMIT, `${used} of ${LIMIT}, ${held} held`);
   const metrics = await (await fetch(`${worker.metricsUrl}/metrics`)).text();
-  matches(t, metrics, 'halo_shadow_calls_total{candidate="quick",outcome="answered"}');
-  matches(t, metrics, 'halo_shadow_budget_microusd{scope="halo-shadow",part="limit"} 1000');
+  matches(t, metrics, containing('halo_shadow_calls_total{candidate="quick",outcome="answered"}'));
+  matches(
+    t,
+    metrics,
+    containing('halo_shadow_budget_microusd{scope="halo-shadow",part="limit"} 1000'),
+  );
   await worker.stop('SIGKILL');
   const next = await shadow.start(data);
   t.same(await shadowBudgetOf(next), [used, held], 'interrupted calls stay charged in full');

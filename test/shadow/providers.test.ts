@@ -7,7 +7,7 @@ import { candidateRequest } from '../../src/shadow/candidate-request.js';
 import { Comparison, comparisonText } from '../../src/shadow/comparison.js';
 import { retryAfterMs } from '../../src/shadow/provider-error.js';
 import { StreamedResponse } from '../../src/shadow/response.js';
-import { matches, throwsWith } from '../fixtures/match.js';
+import { containing, matches, throwsWith } from '../fixtures/match.js';
 import { completing, openProvider, sending, silent } from '../fixtures/mocks/provider.js';
 import { candidateOf, jobOf, KEY, openWorker, pairIn } from '../fixtures/mocks/shadow-worker.js';
 
@@ -132,7 +132,7 @@ t.test('failures and other models stay out of a row’s figures', async (t) => {
   matches(
     t,
     comparisonText(comparison.result()),
-    'one failed: empty 1, refused 1; cost $0.000500; last cause: 400 unsupported_value',
+    containing('one failed: empty 1, refused 1; cost $0.000500; last cause: 400 unsupported_value'),
   );
 });
 

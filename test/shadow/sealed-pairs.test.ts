@@ -9,7 +9,7 @@ import {
   unseal,
 } from '../../src/shadow/pair-keys.js';
 import { decryptLine, lineOf } from '../../src/shadow/stored-pairs.js';
-import { matches, throwsWith } from '../fixtures/match.js';
+import { containing, matches, throwsWith } from '../fixtures/match.js';
 
 const newKey = (): string => Buffer.from(systemRandom.bytes(32)).toString('base64');
 const keyOf = (text: string): PairKey => parsePairKeys(text)[0]!;
@@ -82,7 +82,7 @@ t.test('a key is read however its file was saved, and mistakes are reported', as
   }
   for (const name of ['short', 'quoted', 'empty', 'missing']) {
     const error = await readPairKeys(`${folder}/${name}`).catch((one: Error) => one);
-    matches(t, error, { code: 'pair_key_invalid', message: name });
+    matches(t, error, { code: 'pair_key_invalid', message: containing(`${folder}/${name}`) });
     t.notMatch(String(error), base64, 'the error does not echo the input');
   }
 });

@@ -91,8 +91,8 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: 'catch-up: it also serves reads that arrive while it runs',
     file: ACTOR_CELL,
-    find: /answerReads\(batch, startedMs\) \{/,
-    put: `answerReads(early, startedMs) {
+    find: /respondToReads\(batch, startedMs\) \{/,
+    put: `respondToReads(early, startedMs) {
       const batch = [...early, ...this.readLane.take(this.bounds.readBatchMax)];`,
   },
   {
@@ -206,7 +206,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: 'idempotency: the stored response is ignored',
     file: BATCH_VALUES,
-    find: /return storedAnswer\(idempotency, .*\);/,
+    find: /return storedResponse\(idempotency, .*\);/,
     put: 'return undefined;',
   },
   {

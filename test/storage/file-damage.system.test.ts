@@ -13,7 +13,7 @@ import {
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { encodeLine } from '../../src/storage/file/log/line-format.js';
-import { matches, rejectsWith } from '../fixtures/match.js';
+import { containing, matches, rejectsWith } from '../fixtures/match.js';
 import type { InProcess } from '../fixtures/replicas/file-store-in-process.js';
 import { keyed, View } from './contract/view.js';
 import { findFault, runWorkload, STREAMS } from './fixtures/file-crash-workload.js';
@@ -242,7 +242,7 @@ t.test('a missing log is reported by name', async (t) => {
   renameSync(log, `${log}.away`);
   const failure = failureOf(dataDir);
   t.equal(failure?.code, 'damaged');
-  matches(t, failure?.message, log);
+  matches(t, failure?.message, containing(log));
   renameSync(`${log}.away`, log.replace(/\d{10}/, '0000000099'));
   t.equal(failureOf(dataDir)?.code, 'damaged', 'a later log does not replace it');
 });

@@ -9,7 +9,7 @@ import type { FileSystem } from '../../src/storage/file/directory/file-system.js
 import { finishUpgrade } from '../../src/storage/file/directory/finish-upgrade.js';
 import { encodeLine } from '../../src/storage/file/log/line-format.js';
 import { storeTime } from '../../src/storage/file/writer/store-clock.js';
-import { matches, rejectsWith } from '../fixtures/match.js';
+import { containing, matches, rejectsWith } from '../fixtures/match.js';
 import { type InProcess, openInProcess } from '../fixtures/replicas/file-store-in-process.js';
 import { putValue } from '../fixtures/stored-values.js';
 import { body, keyed, unkeyed, View } from './contract/view.js';
@@ -166,7 +166,7 @@ t.test('expired rows are left out of a snapshot, and IDs continue after it', asy
   await opened.close();
   const text = readFileSync(join(dataDir, names(dataDir, 'snapshot')[0] ?? ''), 'utf8');
   t.notMatch(text, 'brief secret');
-  matches(t, text, 'lasting');
+  matches(t, text, containing('lasting'));
   const again = openInProcess(dataDir);
   t.teardown(() => again.close());
   const reopened = await View.replay(again.connect(), ['a', 'b']);

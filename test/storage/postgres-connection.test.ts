@@ -7,7 +7,7 @@ import { clientConfig } from '../../src/storage/postgres/connection/client-confi
 import { GuardedClient } from '../../src/storage/postgres/connection/guarded-client.js';
 import { toStoreError } from '../../src/storage/postgres/database-error.js';
 import { selfSigned } from '../fixtures/http/certificate.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import { makeDataFolder, postgresIdentity } from '../fixtures/postgres/binaries.js';
 import { type PostgresServer, startPostgres } from '../fixtures/postgres/server.js';
 
@@ -132,7 +132,7 @@ t.test('verify-full checks the certificate and the name in it', async (t) => {
   );
   const code = await connects(right.server, 'sslmode=verify-full');
   t.equal(code, 'DEPTH_ZERO_SELF_SIGNED_CERT');
-  matches(t, toStoreError({ code }).message, 'add sslrootcert=FILE');
+  matches(t, toStoreError({ code }).message, containing('add sslrootcert=FILE'));
   t.equal(
     await connects(wrong.server, `sslmode=verify-full&sslrootcert=${wrong.root}`),
     'ERR_TLS_CERT_ALTNAME_INVALID',

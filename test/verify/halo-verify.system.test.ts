@@ -18,7 +18,7 @@ import {
   TEST_KEYS,
 } from '../fixtures/audit/chains.js';
 import { rawVerifyCpuUs, runProgram, TEST_PUBLIC_PEM } from '../fixtures/audit/verify-program.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 
 async function run(
   args: readonly string[],
@@ -47,7 +47,7 @@ t.test('a chain without a pin is verified and called self-asserted', async (t) =
   const { exitCode, out, err } = await run([join(dir, 'chain.jsonl')]);
   t.equal(exitCode, 0);
   t.match(out, /^verified\nrecords {3}9\nchain {5}[0-9a-f]{64}\nhead {6}8 [0-9a-f]{64}\n/);
-  matches(t, out, 'self-asserted');
+  matches(t, out, containing('self-asserted'));
   t.equal(err, '');
 });
 
@@ -55,7 +55,7 @@ t.test('a pinned chain is verified against the key, as PEM too', async (t) => {
   const dir = t.testdir({ 'chain.jsonl': good, 'key.pem': TEST_PUBLIC_PEM });
   const { exitCode, out } = await run([join(dir, 'chain.jsonl'), '--key', join(dir, 'key.pem')]);
   t.equal(exitCode, 0);
-  matches(t, out, 'pinned    yes');
+  matches(t, out, containing('pinned    yes'));
 });
 
 t.test('a successful result explains what it does not prove', async (t) => {
@@ -69,14 +69,14 @@ t.test('a successful result explains what it does not prove', async (t) => {
   const { out } = await run([join(dir, 'archived')]);
   t.match(out, /^NOT VERIFIED: incomplete\n/);
   t.match(out, /record {4}0\ncheck {5}beginning\n(.+\n){2}record {4}8\ncheck {5}end\n/);
-  matches(t, out, 'unchecked 2 to 6: ');
+  matches(t, out, containing('unchecked 2 to 6: '));
   t.notMatch(out, 'pinned');
   const pinned = await run([join(dir, 'archived'), '--key', join(dir, 'key')]);
-  matches(t, pinned.out, 'pinned    yes');
+  matches(t, pinned.out, containing('pinned    yes'));
   t.notMatch(pinned.out, 'unchecked');
   const restored = await run([join(dir, 'restored')]);
   t.match(restored.out, /^verified\n/);
-  matches(t, restored.out, 'restores  1: published records were lost');
+  matches(t, restored.out, containing('restores  1: published records were lost'));
 });
 
 t.test('a failure reports its location and the expected and actual values', async (t) => {
@@ -85,7 +85,7 @@ t.test('a failure reports its location and the expected and actual values', asyn
   const { exitCode, out } = await run([path]);
   t.equal(exitCode, 10);
   t.match(out, /^NOT VERIFIED: tampered with\n/);
-  matches(t, out, 'record    5\ncheck     seq\nexpected  5\nfound     50\n');
+  matches(t, out, containing('record    5\ncheck     seq\nexpected  5\nfound     50\n'));
   const json = JSON.parse((await run([path, '--json'])).out);
   t.same(json.firstBad, { seq: 5, check: 'seq', expected: '5', found: '50' });
   matches(t, json, { ok: false, pinned: false, records: 5, status: 'tampered' });
@@ -105,7 +105,9 @@ t.test('the note on an unknown pinned key lists harmless causes', async (t) => {
   matches(
     t,
     note,
-    'mistyped --key gives the same result, as does a key that is newer than the last record here',
+    containing(
+      'mistyped --key gives the same result, as does a key that is newer than the last record here',
+    ),
   );
   t.equal(await noteOn(lines, '--key', publicHexOf(TEST_KEYS[0])), '');
 });
@@ -119,23 +121,27 @@ t.test('a mismatched pinned checkpoint is reported with its origin', async (t) =
   const rewritten = forgeFrom(lines, 3, keyOne, (fields) => {
     fields['data'] = {};
   });
-  matches(t, await noteOn(rewritten, '--checkpoint', pin), 'A key of this audit log signed');
-  matches(t, await noteOn(rewritten, '--checkpoint', pin), 'a different history');
+  matches(
+    t,
+    await noteOn(rewritten, '--checkpoint', pin),
+    containing('A key of this audit log signed'),
+  );
+  matches(t, await noteOn(rewritten, '--checkpoint', pin), containing('a different history'));
   matches(
     t,
     await noteOn(lines.slice(0, 4), '--checkpoint', pin),
-    'attests to more records than are present',
+    containing('attests to more records than are present'),
   );
   for (const other of [foreign, unsigned]) {
     matches(
       t,
       await noteOn(rewritten, '--checkpoint', other),
-      'The pinned checkpoint was not signed by any key',
+      containing('The pinned checkpoint was not signed by any key'),
     );
     matches(
       t,
       await noteOn(lines.slice(0, 4), '--checkpoint', other),
-      'The pinned checkpoint was not signed by any key',
+      containing('The pinned checkpoint was not signed by any key'),
     );
   }
   t.equal(await noteOn(rewritten.slice(2), '--checkpoint', pin), '', 'its keys are unknown');
@@ -143,7 +149,7 @@ t.test('a mismatched pinned checkpoint is reported with its origin', async (t) =
   matches(
     t,
     await noteOn(rotated, '--checkpoint', pin),
-    'A key of this audit log signed',
+    containing('A key of this audit log signed'),
     'a retired key',
   );
   const back = new ChainBuilder().checkpoint().rotate(keyTwo).rotate(keyOne).checkpoint().lines;
@@ -160,8 +166,8 @@ t.test('the accepted restore that lost a pinned checkpoint is named', async (t) 
   };
   const good = restored(JSON.parse(last).hash);
   const note = 'Record 4 accepts the loss of the pinned checkpoint';
-  matches(t, await noteOn(good, '--checkpoint', last), note);
-  matches(t, await noteOn(good, '--checkpoint', first), note);
+  matches(t, await noteOn(good, '--checkpoint', last), containing(note));
+  matches(t, await noteOn(good, '--checkpoint', first), containing(note));
   t.notMatch(
     await noteOn(restored('0'.repeat(64)), '--checkpoint', last),
     note,
@@ -192,7 +198,7 @@ t.test('damage from opening a file as text is explained', async (t) => {
     }
   }
   const dir = t.testdir({ more: `${good}\n` });
-  matches(t, (await run([join(dir, 'more')])).out, 'found     an empty line');
+  matches(t, (await run([join(dir, 'more')])).out, containing('found     an empty line'));
 });
 
 t.test('a modified record is reported as such, whatever else its line contains', async (t) => {
@@ -218,7 +224,11 @@ t.test('a file that is not an audit log is reported by name', async (t) => {
 t.test('an uppercase key is accepted', async (t) => {
   const key = publicHexOf(TEST_KEYS[0]).toUpperCase();
   const dir = t.testdir({ chain: good, key });
-  matches(t, (await run([join(dir, 'chain'), '--key', join(dir, 'key')])).out, 'pinned    yes');
+  matches(
+    t,
+    (await run([join(dir, 'chain'), '--key', join(dir, 'key')])).out,
+    containing('pinned    yes'),
+  );
 });
 
 t.test('audit log contents cannot control the terminal', async (t) => {

@@ -7,7 +7,7 @@ import { StoreError } from '../../src/storage/store-error.js';
 import { adminParty } from '../../src/writes/audit-event-kinds.js';
 import type { EvidenceRecorder } from '../../src/writes/audit-recorder.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
 import { codeOf } from '../fixtures/replicas/device-replica.js';
 import {
@@ -200,7 +200,7 @@ async function checkSecrets(t: Test, replica: RecordingReplica): Promise<void> {
   await gateways.remove({ id: gateway.id, by: adminParty('root') });
   const everything = await replica.everything();
   t.notMatch(everything, secret, 'no secret is stored');
-  matches(t, everything, 'it had [hmac-sha256:', 'an HMAC replaces it');
+  matches(t, everything, containing('it had [hmac-sha256:'), 'an HMAC replaces it');
   t.notMatch(everything, token, 'no issued token is stored');
   const masked = (await replica.recorded()).flatMap((event) => event.masked);
   for (const place of ['/data/name', '/data/platform', '/data/reason']) {

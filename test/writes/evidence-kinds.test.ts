@@ -16,7 +16,7 @@ import type { WriteAudit } from '../../src/writes/module.js';
 import { TEST_MASKING } from '../fixtures/audit/chains.js';
 import { AUDIT_EVENT_KINDS } from '../fixtures/audit/event-kinds.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
-import { matches } from '../fixtures/match.js';
+import { containing, matches } from '../fixtures/match.js';
 import { evidenceParts, newSigningKeyPem } from '../fixtures/replicas/chaining-replica.js';
 import { manualClock } from '../fixtures/replicas/device-replica.js';
 import { openOnModel, type RecordedEvent } from '../fixtures/replicas/recording-replica.js';
@@ -133,7 +133,8 @@ t.test('the docs page lists the audit kinds with the descriptions from the code'
   });
   t.strictSame(rows.sort(), expected.sort());
   for (const { by } of Object.values(AUDIT_EVENT_KINDS)) {
-    for (const type of by) matches(t, page, `\n| \`${type}\` | `, `the page documents ${type}`);
+    for (const type of by)
+      matches(t, page, containing(`\n| \`${type}\` | `), `the page documents ${type}`);
   }
   t.end();
 });

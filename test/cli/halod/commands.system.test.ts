@@ -6,7 +6,7 @@ import { runHalod } from '../../../src/cli/halod/program.js';
 import { GATEWAY_AUDIENCE } from '../../../src/gateway/models/model-routes.js';
 import { PATHS, requestFor } from '../../fixtures/gateway/client.js';
 import { GatewaySite, WITHIN_MS } from '../../fixtures/gateway/site.js';
-import { matches } from '../../fixtures/match.js';
+import { containing, matches } from '../../fixtures/match.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { runInProcess } from '../../fixtures/programs/run-in-process.js';
 import { enrollmentToken, Machine, Network, POSTURE_YAML, WEEK_MS } from './fixtures/machine.js';
@@ -123,7 +123,10 @@ t.test('an outage or a proxy’s 403 keeps the credential and the last posture',
   machine.aheadMs = WEEK_MS + 60_000;
   for (const status of [302, 401, 403, 503]) {
     network.canned = () => ({ status, body: '<html>' });
-    matches(t, await machine.halod('run', '--once'), { exitCode: 1, err: `returned ${status}` });
+    matches(t, await machine.halod('run', '--once'), {
+      exitCode: 1,
+      err: containing(`returned ${status}`),
+    });
   }
   t.same(machine.identity, before);
   t.equal(await machine.token(), before.credential);
@@ -179,7 +182,7 @@ t.test('a forced enrollment names the device that it leaves behind', async (t) =
   const machine = await enrolled();
   const { id } = machine.identity;
   const { err } = await machine.enroll(await enrollmentToken(server, 'ann'), '--force');
-  matches(t, err, `revoke the previous device, ${id}`);
+  matches(t, err, containing(`revoke the previous device, ${id}`));
   const again = await machine.enroll(machine.identity.credential, '--force');
   t.notMatch(again.err, 'previous device');
 });
@@ -194,7 +197,7 @@ t.test('halod token prints the credential despite an unsupported proxy', async (
       (words, console) => runHalod(words, { ...console, environment }),
       [command, '--state-dir', machine.path],
     );
-  matches(t, await halod('token'), { exitCode: 0, out: identity.credential });
+  matches(t, await halod('token'), { exitCode: 0, out: containing(identity.credential) });
   t.match((await halod('status')).out, /error +ALL_PROXY must be an http/);
 });
 

@@ -98,7 +98,7 @@ async function prepare(t: Test, name: string, client: Client) {
   await setup.up();
   copyFileSync(programPath('halod'), join(home, 'halod.js'));
   const { out, err } = await setup.spawn(process.execPath, ['halod.js', 'setup', name]);
-  matches(t, out, 'checked in enforce mode');
+  matches(t, out, /checked in enforce mode/);
   t.notMatch(err, 'warning');
   const proxy = await TcpProxy.start({
     host: '127.0.0.1',
@@ -148,7 +148,7 @@ async function testDecisions(t: Test, { shell, write }: Client, machine: Machine
   const [blocked] = await run([{ ...shell('touch offline'), before: () => proxy.refuse() }]);
   proxy.heal();
   t.notOk(has('offline'));
-  matches(t, blocked, 'Halos blocked this call');
+  matches(t, blocked, /Halos blocked this call/);
 
   const program = join(setup.home, 'halod.js');
   await run([{ ...shell('touch crashed'), before: () => rmSync(program) }]);

@@ -82,7 +82,13 @@ t.test('a user’s later hooks stay trusted when setup is repeated or undone', a
     }
     const { PreToolUse, state } = (await readTable(file))['hooks'] as any;
     const { [key(2)]: ours, ...others } = state;
-    matches(t, PreToolUse, [{ matcher: 'own-1' }, { matcher: 'own-2' }], steps.join());
+    const installed = steps.at(-1) === 'undo' ? [] : [{ hooks: Array }];
+    matches(
+      t,
+      PreToolUse,
+      [{ matcher: 'own-1' }, { matcher: 'own-2' }, ...installed],
+      steps.join(),
+    );
     t.same(others, {
       [key(0)]: { trusted_hash: 'hash-1' },
       [key(1)]: { trusted_hash: 'hash-2' },

@@ -11,7 +11,7 @@ import { GatewaySite, WITHIN_MS } from '../../fixtures/gateway/site.js';
 import { STARTER } from '../../fixtures/hooks/starter.js';
 import { keepAlive } from '../../fixtures/keep-alive.js';
 import { claimsOf, MANDATE_POLICY, signed } from '../../fixtures/mandates.js';
-import { matches } from '../../fixtures/match.js';
+import { containing, matches } from '../../fixtures/match.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { programPath } from '../../fixtures/programs/new-setup.js';
 import { enrollmentToken, Machine, Network } from './fixtures/machine.js';
@@ -129,7 +129,11 @@ t.test('the strictest action decides, and the call has one audit record', async 
   await eventually(async () => (await timeline()).length === 4, WITHIN_MS, 'the call records');
   matches(t, (await timeline()).reverse(), [
     { kind: 'hook', tool: 'Bash: git, head', outcome: 'ok', user, team: 'staff', device: id },
-    { outcome: 'policy_denied', reason: 'file:read: protect-credentials.', decision: /^ev_/ },
+    {
+      outcome: 'policy_denied',
+      reason: containing('file:read: protect-credentials.'),
+      decision: /^ev_/,
+    },
     { outcome: 'confirmation_required' },
     { outcome: 'policy_denied', agent: 'codex' },
   ]);

@@ -6,7 +6,7 @@ import { CLIENTS, type ClientName } from '../../../src/cli/halod/setup/clients.j
 import { replaceSettings } from '../../../src/cli/halod/setup/settings.js';
 import { parseToml } from '../../../src/cli/halod/setup/toml-patch.js';
 import { systemRandom } from '../../../src/runtime/random.js';
-import { matches, rejectsWith } from '../../fixtures/match.js';
+import { containing, matches, rejectsWith } from '../../fixtures/match.js';
 
 const URL = 'https://models.example';
 const DOCS = [{ name: 'docs.v2', url: `${URL}/mcp/docs.v2` }];
@@ -52,7 +52,7 @@ t.test('other JSON settings survive, and undo restores the replaced ones', async
   await setUp();
   const { env, model, apiKeyHelper } = JSON.parse(read('dotfile'));
   t.strictSame([model, env], ['opus', { A: '1', ANTHROPIC_BASE_URL: URL }]);
-  matches(t, apiKeyHelper, `'/it'\\''s here/halod' token --agent claude-code`);
+  matches(t, apiKeyHelper, containing(`'/it'\\''s here/halod' token --agent claude-code`));
   t.match(read('dotfile'), /^\{\r\n\t"model"/);
   t.ok(lstatSync(join(home, '.claude/settings.json')).isSymbolicLink());
   t.equal(statSync(join(home, 'dotfile')).mode & 0o777, 0o640);

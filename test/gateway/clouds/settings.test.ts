@@ -7,7 +7,7 @@ import { runHaloGateway } from '../../../src/cli/halo-gateway/program.js';
 import { adapted } from '../../../src/gateway/clouds/adapt.js';
 import { readGatewayConfig } from '../../../src/gateway/config/config.js';
 import { writeGatewayFiles } from '../../fixtures/gateway/site.js';
-import { matches, rejectsWith } from '../../fixtures/match.js';
+import { containing, matches, rejectsWith } from '../../fixtures/match.js';
 import { runInProcess } from '../../fixtures/programs/run-in-process.js';
 
 const directory = t.testdir();
@@ -131,7 +131,7 @@ t.test('both init commands write a valid setup for each cloud, without a key', a
     const whole = join(directory, type);
     const file = join(directory, `only-${type}`, 'gateway.yaml');
     const missing = await runInProcess(runHalo, ['init', whole, '--provider', type]);
-    matches(t, missing, { exitCode: 2, err: `needs ${options[0]}` });
+    matches(t, missing, { exitCode: 2, err: containing(`needs ${options[0]}`) });
     const { out } = await runInProcess(runHalo, ['init', whole, '--provider', type, ...options]);
     t.match(out, /^(?!.*API key).*check --connect/s);
     const more = ['--model', 'claude-sonnet-4-6', '--config-file', file];

@@ -17,7 +17,7 @@ import type { Store } from '../../../../src/storage/store.js';
 import { ChainVerifier } from '../../../../src/verify/chain-verifier.js';
 import { firstBadSignature } from '../../../../src/verify/signatures.js';
 import { recordIn } from '../../../fixtures/audit/database.js';
-import { matches } from '../../../fixtures/match.js';
+import { containing, matches } from '../../../fixtures/match.js';
 import { copyTables } from '../../../fixtures/postgres/backup.js';
 import { openDatabases } from '../../../fixtures/postgres/database.js';
 import { holdDrains } from '../../../fixtures/postgres/drain-lock.js';
@@ -313,7 +313,7 @@ t.test('databases that share a key and a checkpoint file track separate chains',
   const again = await replica(t, database.url, pem, shared);
   const stopped = () => String(again.facts()['stopped']);
   await until('a lost one is noticed', () => stopped().startsWith('chain_rewound'));
-  matches(t, stopped(), `published checkpoint ${own.seq} `);
+  matches(t, stopped(), containing(`published checkpoint ${own.seq} `));
   await again.audit.acceptRestore({ by });
   await again.audit.checkpoint({ by });
   await one.audit.checkpoint({ by });

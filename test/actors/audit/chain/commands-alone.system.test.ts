@@ -3,7 +3,7 @@ import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from '
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { verdictOf } from '../../../fixtures/audit/verify-verdict.js';
-import { matches } from '../../../fixtures/match.js';
+import { containing, matches } from '../../../fixtures/match.js';
 import { holdDrains } from '../../../fixtures/postgres/drain-lock.js';
 import { allChained, startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
 import { type Ran, runCommand, spawnCommand } from '../../../fixtures/programs/halo-program.js';
@@ -30,7 +30,7 @@ function follow(t: Test, place: readonly string[]) {
   const printed = async (text: string, what: string): Promise<void> => {
     const isSettled = (): boolean => output.includes(text) || child.exitCode !== null;
     await eventually(isSettled, READY_WITHIN_MS, what);
-    matches(t, output, text, what);
+    matches(t, output, containing(text), what);
   };
   return { printed, stop };
 }

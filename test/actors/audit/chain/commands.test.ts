@@ -15,7 +15,7 @@ import {
   until,
 } from '../../../fixtures/http/http-front.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
-import { matches } from '../../../fixtures/match.js';
+import { containing, matches } from '../../../fixtures/match.js';
 
 keepAlive(t);
 
@@ -161,7 +161,7 @@ t.test('the command verifies an export, also against an earlier checkpoint', asy
   const { halo, dir } = await open(t, { audit: auditOf(chain) });
   const kept = await halo(['audit', 'checkpoint', join(dir, 'kept')]);
   t.equal(kept.exitCode, 0);
-  matches(t, kept.out, 'chain.checkpoint');
+  matches(t, kept.out, containing('chain.checkpoint'));
   t.equal(await readFile(join(dir, 'kept'), 'utf8'), `${chain.lines.at(-1)}\n`);
   const path = join(dir, 'export.jsonl');
   await writeFile(path, 'what was there before');
@@ -176,7 +176,7 @@ t.test('the command verifies an export, also against an earlier checkpoint', asy
   const pins = ['--key', join(dir, 'key'), '--checkpoint', join(dir, 'kept')];
   const verified = await halo(['audit', 'verify', path, ...pins]);
   t.equal(verified.exitCode, 0);
-  matches(t, verified.out, 'pinned    yes');
+  matches(t, verified.out, containing('pinned    yes'));
   await writeFile(path, exportOf(chain.lines.slice(0, -2)));
   t.equal((await halo(['audit', 'verify', path, '--json'])).exitCode, 11);
   const standard = await halo(['audit', 'export', '-']);
@@ -214,14 +214,22 @@ t.test('audit commands print the record they wrote, or the reason for an error',
   const { halo, front } = await open(t, { audit: auditOf(chain) });
   const rotated = await halo(['audit', 'rotate-key', '--to', TEST_KEYS[1].id]);
   t.equal(rotated.exitCode, 0, rotated.err);
-  matches(t, rotated.out, `from key  ${TEST_KEYS[0].id}\nto key    ${TEST_KEYS[1].id}\n`);
+  matches(
+    t,
+    rotated.out,
+    containing(`from key  ${TEST_KEYS[0].id}\nto key    ${TEST_KEYS[1].id}\n`),
+  );
   matches(t, front.audit.last('rotateKey')?.payload, { nextKeyId: TEST_KEYS[1].id });
   const accepted = await halo(['audit', 'accept-restore']);
   t.equal(accepted.exitCode, 1);
-  matches(t, accepted.err, 'are missing: there is no loss to accept (chain_not_rewound');
+  matches(
+    t,
+    accepted.err,
+    containing('are missing: there is no loss to accept (chain_not_rewound'),
+  );
   const rotate = await halo(['audit', 'rotate']);
   t.equal(rotate.exitCode, 1);
-  matches(t, rotate.err, 'rotate automatically');
+  matches(t, rotate.err, containing('rotate automatically'));
 });
 
 t.test('on PostgreSQL, segment rotation is rejected with the reason', async (t) => {
@@ -229,5 +237,5 @@ t.test('on PostgreSQL, segment rotation is rejected with the reason', async (t) 
   const { halo } = await open(t, { status: async () => status });
   const { exitCode, err } = await halo(['audit', 'rotate']);
   t.equal(exitCode, 1);
-  matches(t, err, 'the audit log is one table');
+  matches(t, err, containing('the audit log is one table'));
 });

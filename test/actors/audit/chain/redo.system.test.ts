@@ -3,7 +3,7 @@ import { appendFileSync, cpSync, mkdirSync, readFileSync, rmSync, writeFileSync 
 import { join } from 'node:path';
 import t from 'tap';
 import { runHalo } from '../../../../src/cli/halo/program.js';
-import { matches } from '../../../fixtures/match.js';
+import { containing, matches } from '../../../fixtures/match.js';
 import { HaloServer, newInstallation, pause } from '../../../fixtures/programs/halo-server.js';
 import { runInProcess } from '../../../fixtures/programs/run-in-process.js';
 
@@ -68,7 +68,7 @@ t.test('redo reapplies from an export the changes that a restore undid', async (
   writeFileSync(file, `\ufeff${readFileSync(file, 'utf8').replaceAll('\n', '\r\n')}`);
   await expired;
   const dry = await halo('audit', 'redo', '--dry-run', file);
-  matches(t, dry.out, `revoke ${lost.id}: would be done\n`);
+  matches(t, dry.out, containing(`revoke ${lost.id}: would be done\n`));
   t.equal(await server.authenticate(lost.credential), 'in', 'nothing changed');
   writeFileSync(file, Buffer.from(readFileSync(file, 'utf8'), 'utf16le'));
   const { code, out } = await halo('audit', 'redo', file);
@@ -81,7 +81,7 @@ t.test('redo reapplies from an export the changes that a restore undid', async (
     'revoke role viewer from ann: done',
     `${late.id} of dora: must enroll again`,
   ]) {
-    matches(t, out, `${line}\n`);
+    matches(t, out, containing(`${line}\n`));
   }
   t.notMatch(out, 'kill agent/over', 'expired kills are skipped');
   t.equal(await server.authenticate(lost.credential), 'device_revoked');
@@ -120,7 +120,8 @@ t.test('redo also repeats other revocations, and lists what it cannot repeat', a
   );
   writeFileSync(file, lines.join('\n'));
   const outcomes = (await runInProcess(runHalo, ['audit', 'redo', file, ...to])).out.split('\n');
-  for (const [at, [kind, , outcome]] of others.entries()) matches(t, outcomes[at], outcome, kind);
+  for (const [at, [kind, , outcome]] of others.entries())
+    matches(t, outcomes[at], containing(outcome), kind);
   const revocations = (await server.admin('GET', '/api/v1/revocations')).json.items;
   matches(t, revocations, [{ jti: `agt_${uuid}` }]);
 });

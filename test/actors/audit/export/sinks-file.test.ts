@@ -93,8 +93,8 @@ const manySinks = (count: number): string => {
 const FILE = ['name: a', 'type: file', 'path: /a'];
 const HOOK = ['name: a', 'type: webhook', 'url: https://a.example', 'secretFile: secrets/new'];
 const WRONG: Readonly<Record<string, readonly [text: string, message: RegExp]>> = {
-  'is not YAML': ['sinks:\n  - {', /line \d: .*not valid YAML|line \d is not valid YAML/],
-  'has a duplicate key': ['sinks: []\nsinks: []\n', /line 2 is not valid YAML/],
+  'is not YAML': ['sinks:\n  - {', /line \d: it is not valid YAML/],
+  'has a duplicate key': ['sinks: []\nsinks: []\n', /line 2: it is not valid YAML/],
   'is empty': ['', /line 1: it must be a map with a list of sinks/],
   'is a list': ['- a\n', /line 1: it must be a map with a list of sinks/],
   'has no list': ['sinks: 7\n', /line 1: sinks must be a list/],

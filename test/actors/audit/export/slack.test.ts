@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { slackMessage } from '../../../../src/actors/audit/export/slack.js';
 import { STARTER, writeFiles } from '../../../fixtures/hooks/starter.js';
-import { matches } from '../../../fixtures/match.js';
+import { containing, matches } from '../../../fixtures/match.js';
 import { eventually, HaloServer, newInstallation } from '../../../fixtures/programs/halo-server.js';
 import { WebhookReceiver } from '../fixtures/webhook-receiver.js';
 
@@ -93,7 +93,7 @@ t.test('a burst stays within the limits of one Slack message', async (t) => {
   const { blocks } = message(Array(200).fill(['decision.made', long]));
   t.equal(blocks.length, 41);
   t.ok(blocks.every(({ text }: any) => text.text.length <= 3_000));
-  matches(t, blocks.at(-1).text.text, '180 more');
+  matches(t, blocks.at(-1).text.text, containing('180 more'));
 });
 
 t.test('a server posts a pending approval, and retries until Slack accepts it', async (t) => {
@@ -126,6 +126,6 @@ t.test('a server posts a pending approval, and retries until Slack accepts it', 
   matches(t, receiver.accepted, [{ headers: { 'content-type': 'application/json' } }]);
   matches(t, JSON.parse(receiver.accepted[0]!.body), {
     text: `<${URL}/console/approvals|An agent is waiting for approval>`,
-    blocks: [{}, { text: { text: 'bot: shell:run on kubectl' } }],
+    blocks: [{ type: 'section' }, { text: { text: 'bot: shell:run on kubectl' } }],
   });
 });

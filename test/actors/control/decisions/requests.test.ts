@@ -90,7 +90,11 @@ when { principal has of.boss && principal.of.boss == User::"ann" &&
       { resource: { ...tool, attrs: { name, owner: name } } },
       { resource: { ...tool, attrs: { name, owner: canonical } } },
     ],
-    ['declared', { principal: { type: 'Agent', id: 'declared' } }, {}],
+    [
+      'declared',
+      { principal: { type: 'Agent', id: 'declared' } },
+      { principal: { id: 'declared' } },
+    ],
   ];
   for (const [reason, changes, recorded] of cases) {
     const call = decisionCall({ action: 'send', resource: tool, ...changes });

@@ -222,7 +222,9 @@ t.test('the list is bounded, and a lift makes room for another kill', async (t) 
   await a.lift({ kind: 'agent', id: 'agent-7', by: adminParty('root') });
   await a.kill({ ...KILL, kind: 'agent', id: 'one more' });
   const fresh = await openReplica(new ModelStore(database), clock, seededRandom(3));
-  matches(t, fresh.host.snapshots()[0]?.facts, { cursors: {} });
+  matches(t, fresh.host.snapshots()[0]?.facts, {
+    cursors: { 'kill-list': KILL_LIST_ENTRIES_MAX + 2 },
+  });
   await fresh.host.close();
   t.equal((await a.list()).version, KILL_LIST_ENTRIES_MAX + 2);
 });

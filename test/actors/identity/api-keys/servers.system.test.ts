@@ -5,7 +5,7 @@ import t from 'tap';
 import { agentSite } from '../../../fixtures/agents/site.js';
 import { streamOf } from '../../../fixtures/gateway/client.js';
 import { GATEWAY_URL, GatewaySite, WITHIN_MS } from '../../../fixtures/gateway/site.js';
-import { matches } from '../../../fixtures/match.js';
+import { containing, matches } from '../../../fixtures/match.js';
 import { startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
 import {
   ADMIN_TOKEN,
@@ -84,7 +84,7 @@ t.test('a revocation ends a running call on another replica, and is audited', as
   t.same([await outcome(key), await outcome(next.key)], ['401 credential_invalid', '200']);
   const audited = async () => (await server.admin('GET', '/api/v1/audit?target=bob')).text;
   await eventually(async () => /api-key.revoked/.test(await audited()), WITHIN_MS, 'the record');
-  matches(t, await audited(), 'api-key.created');
+  matches(t, await audited(), containing('api-key.created'));
   t.notMatch(await audited(), key);
 });
 

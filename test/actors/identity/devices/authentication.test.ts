@@ -16,7 +16,7 @@ import {
   startFront,
   until,
 } from '../../../fixtures/http/http-front.js';
-import { matches } from '../../../fixtures/match.js';
+import { containing, matches } from '../../../fixtures/match.js';
 
 const PATH = '/api/v1/auth/device';
 const METHODS = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS', 'TRACE', 'PROPFIND'];
@@ -144,8 +144,8 @@ t.test('a second Authorization header is rejected, whichever one is valid', asyn
     );
     // Not 400: nginx turns any auth_request status except 2xx, 401 and 403 into a 500.
     t.match(response.text, /^HTTP\/1\.1 401 /);
-    matches(t, response.text, '"credential_missing"');
-    matches(t, response.text, 'must appear exactly once');
+    matches(t, response.text, containing('"credential_missing"'));
+    matches(t, response.text, containing('must appear exactly once'));
   }
   t.equal(front.actor.calls.length, 0);
   t.equal(front.limiter.calls.length, 0, 'not a failed attempt');
@@ -287,7 +287,7 @@ t.test('bodies are ignored, of any size, chunked or announced with Expect', asyn
   for (const request of requests) {
     const response = await rawRequest(front.port, request);
     t.match(response.text, /^HTTP\/1\.1 200 OK/m);
-    matches(t, response.text, DEVICE_ID);
+    matches(t, response.text, containing(DEVICE_ID));
   }
 });
 

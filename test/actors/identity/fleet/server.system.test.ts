@@ -15,7 +15,7 @@ import {
   sendReport,
 } from '../../../fixtures/fleet.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
-import { matches } from '../../../fixtures/match.js';
+import { containing, matches } from '../../../fixtures/match.js';
 import {
   ADMIN_TOKEN,
   type CallOptions,
@@ -245,5 +245,5 @@ t.test('halo check evaluates posture without a server', async (t) => {
     ...offline,
     '--json',
   ]);
-  matches(t, ran.out, '"decision":"allow"', ran.err);
+  matches(t, ran.out, containing('"decision":"allow"'), ran.err);
 });

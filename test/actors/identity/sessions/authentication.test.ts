@@ -12,7 +12,7 @@ import {
   startFront,
   until,
 } from '../../../fixtures/http/http-front.js';
-import { matches } from '../../../fixtures/match.js';
+import { containing, matches } from '../../../fixtures/match.js';
 import { ScriptedSessions } from '../../../fixtures/mocks/sessions.js';
 
 const PATH = '/api/v1/auth/session';
@@ -83,7 +83,7 @@ t.test('a user in very many groups is authenticated with all of them', async (t)
     const request = `${method} ${PATH} HTTP/1.1\r\nHost: a\r\nCookie: ${headers.cookie}\r\n\r\n`;
     const { text } = await rawRequest(front.port, request, (all) => all.includes('\r\n\r\n'));
     t.match(text, /^HTTP\/1\.1 200 OK\r\n/, method);
-    matches(t, text, `x-halo-groups: ${groups.join(',')}\r\n`);
+    matches(t, text, containing(`x-halo-groups: ${groups.join(',')}\r\n`));
   }
 });
 

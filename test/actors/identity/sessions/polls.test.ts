@@ -4,7 +4,7 @@ import { sessions } from '../../../../src/actors/identity/sessions/contract.js';
 import { digestOf } from '../../../../src/credentials/secrets.js';
 import { call } from '../../../fixtures/http/http-client.js';
 import { startFront } from '../../../fixtures/http/http-front.js';
-import { matches, rejectsWith } from '../../../fixtures/match.js';
+import { containing, matches, rejectsWith } from '../../../fixtures/match.js';
 import { ScriptedSessions } from '../../../fixtures/mocks/sessions.js';
 import { onEachBackend } from '../../../fixtures/replicas/each-backend.js';
 
@@ -27,7 +27,7 @@ onEachBackend(
     await client.authenticate(working);
     await one.pass(0.6 * IDLE_MS);
     await rejectsWith(t, client.authenticatePoll(polling), { code: 'session_over' });
-    matches(t, await client.authenticatePoll(working), 'bob');
+    matches(t, await client.authenticatePoll(working), containing('"user":"bob"'));
   },
 );
 

@@ -226,7 +226,11 @@ t.test('a client that disconnects while its failure is counted affects no other'
     await until(() => front.server.snapshot().inFlight === 0);
     front.limiter.calls[index]!.sink.answered(failure('too_many_failures', 'x', 60), 0);
   }
-  matches(t, front.server.snapshot(), { aborted: 2, inFlight: 0, failures: [] });
+  matches(t, front.server.snapshot(), {
+    aborted: 2,
+    inFlight: 0,
+    failures: [{ code: 'internal_error', count: 0 }],
+  });
   t.notOk(front.log.lines.some(({ level }) => level === 'error'));
   front.limiter.respond = () => ({ answer: 'within_budget' });
   t.same(await fail(front, 'device', 1), [401]);

@@ -1,7 +1,7 @@
 /** Who may read which calls, and that records and totals survive an import. */
 import { join } from 'node:path';
 import t from 'tap';
-import { matches } from '../../../fixtures/match.js';
+import { containing, matches } from '../../../fixtures/match.js';
 import { openDatabases } from '../../../fixtures/postgres/database.js';
 import { HaloServer, newInstallation } from '../../../fixtures/programs/halo-server.js';
 import { importAndRetire } from '../../../fixtures/programs/import.js';
@@ -46,7 +46,7 @@ t.test('without a role, a user sees only their own calls', async (t) => {
     t.equal((await eve('GET', path)).status, 403);
     t.equal((await eve('GET', `/me${path}?user=bob`)).status, 422);
     const { text } = await eve('GET', `/me${path}${path === '/spend' ? '?by=user' : ''}`);
-    matches(t, text, '"eve"');
+    matches(t, text, containing('"eve"'));
     t.notMatch(text, '"bob"');
   }
   t.same((await eve('GET', '/me/calls?requestId=req_70')).json.items, []);

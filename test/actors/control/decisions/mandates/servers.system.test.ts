@@ -17,7 +17,7 @@ import {
   signed,
   writeMandatePolicy,
 } from '../../../../fixtures/mandates.js';
-import { matches } from '../../../../fixtures/match.js';
+import { containing, matches } from '../../../../fixtures/match.js';
 import { openDatabases } from '../../../../fixtures/postgres/database.js';
 import { HaloServer, newInstallation } from '../../../../fixtures/programs/halo-server.js';
 import { importAndRetire } from '../../../../fixtures/programs/import.js';
@@ -224,9 +224,9 @@ t.test('arguments are limited, listed for approval, and redeemed by repeating th
   const { approval } = (await decide(one, call)).json;
   const repeated = (await decide(two, call)).json;
   const listed = await halo('approvals', '--limit', '1000', ...at(two));
-  matches(t, listed.out + listed.err, '{"apiKey":"[masked]","replicas":2}');
+  matches(t, listed.out + listed.err, containing('{"apiKey":"[masked]","replicas":2}'));
   const mistaken = await two.admin('POST', `/api/v1/decisions/${repeated.ref}/approve`, WHY);
-  matches(t, mistaken.json.detail, approval, 'the error names the ref to approve');
+  matches(t, mistaken.json.detail, containing(approval), 'the error names the ref to approve');
   t.equal((await halo('approve', approval, '--reason', 'fine', ...at(two))).exitCode, 0);
   matches(t, (await decide(two, call)).json, { decision: 'allow', approval });
   matches(t, (await one.admin('GET', `/api/v1/decisions/${approval}`)).json.approval, {

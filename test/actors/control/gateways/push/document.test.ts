@@ -30,7 +30,10 @@ t.test('ETag, version and entries stay consistent when the list changes later', 
   matches(t, JSON.parse(answer.body().toString()), { version: 1, entries: [{ id: 'one' }] });
   t.equal(JSON.parse(answer.body().toString()).entries.length, 1);
   const next = await document.current();
-  matches(t, JSON.parse(next.body().toString()), { version: 2, entries: [{}, { id: 'two' }] });
+  matches(t, JSON.parse(next.body().toString()), {
+    version: 2,
+    entries: [{ id: 'one' }, { id: 'two' }],
+  });
 });
 
 t.test('each version is serialized once, with a current asOf', async (t) => {

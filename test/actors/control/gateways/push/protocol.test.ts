@@ -11,7 +11,7 @@ import { call, rawRequest } from '../../../../fixtures/http/http-client.js';
 import { freshSecret, IS_PORTABLE, SESSIONS, until } from '../../../../fixtures/http/http-front.js';
 import { GATEWAY_TOKEN, PushFront } from '../../../../fixtures/http/push-front.js';
 import { GatewayList, NotUpgraded, StreamClient } from '../../../../fixtures/http/stream-client.js';
-import { matches } from '../../../../fixtures/match.js';
+import { containing, matches } from '../../../../fixtures/match.js';
 
 async function start(t: { teardown(close: () => void): void }): Promise<PushFront> {
   const push = await PushFront.start();
@@ -342,7 +342,7 @@ t.test('push activity is exported as metrics', async (t) => {
     'halo_push_streams_opened_total{resumed="false"} 1',
     'halo_push_closed_total{code="1008"} 1',
   ]) {
-    matches(t, text, line);
+    matches(t, text, containing(line));
   }
 });
 

@@ -2,7 +2,7 @@
 import t from 'tap';
 import { personIn } from '../../../../../src/actors/identity/sessions/sign-in/claims.js';
 import { HOME, startSignIn } from '../../../../fixtures/http/sign-in-fronts.js';
-import { matches } from '../../../../fixtures/match.js';
+import { containing, matches } from '../../../../fixtures/match.js';
 
 const LOGIN = `${HOME}/auth/login`;
 const ANN = { email: 'ann@example.com', email_verified: true };
@@ -56,7 +56,7 @@ t.test('userinfo completes the ID token and never weakens it', async (t) => {
     t.equal(await found.userOf(browser), user, label);
     t.equal(page.status, user === undefined ? 403 : 200, label);
   }
-  matches(t, found.fronts[0]?.log.text(), 'The userinfo request failed');
+  matches(t, found.fronts[0]?.log.text(), containing('The userinfo request failed'));
   found.provider.responses.set('/me', [503, {}]);
   t.equal((await found.browser().open(LOGIN)).status, 502, 'an outage when userinfo is needed');
 });

@@ -10,7 +10,7 @@ import {
   IdentityProvider,
 } from '../../../../fixtures/http/identity-provider.js';
 import { HOME, type SignInFronts, startSignIn } from '../../../../fixtures/http/sign-in-fronts.js';
-import { matches } from '../../../../fixtures/match.js';
+import { containing, matches } from '../../../../fixtures/match.js';
 import { eventually } from '../../../../fixtures/programs/halo-server.js';
 import { RealActors } from '../../../../fixtures/replicas/real-actors.js';
 
@@ -118,7 +118,7 @@ t.test('the client secret is sent as the provider expects, and can be rotated', 
   writeFileSync(file, 'another-secret\n');
   matches(t, await browser().open(LOGIN), { status: 403, text: /identity_provider_rejected/ });
   const log = fronts[0]?.log.text() ?? '';
-  matches(t, log, 'The identity provider rejected a request.');
+  matches(t, log, containing('The identity provider rejected a request.'));
   t.notMatch(log, 'another-secret');
   writeFileSync(file, CLIENT_SECRET);
   t.equal((await browser().open(LOGIN)).url, `${HOME}/`);
@@ -255,7 +255,7 @@ t.test('an unverified email is rejected unless it is trusted', async (t) => {
   const { browser } = await startSignIn(t, { provider: { claims } });
   const page = await browser().open(LOGIN);
   t.equal(page.status, 403);
-  matches(t, page.text, 'identity_incomplete');
+  matches(t, page.text, containing('identity_incomplete'));
   const options = { trustsEmail: true };
   const trusting = await startSignIn(t, { provider: { claims }, options });
   t.equal((await trusting.browser().open(LOGIN)).url, `${HOME}/`);

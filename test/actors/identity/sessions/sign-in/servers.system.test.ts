@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { Browser } from '../../../../fixtures/http/browser.js';
 import { CLIENT_SECRET, IdentityProvider } from '../../../../fixtures/http/identity-provider.js';
-import { matches } from '../../../../fixtures/match.js';
+import { containing, matches } from '../../../../fixtures/match.js';
 import { startHaloCluster } from '../../../../fixtures/programs/halo-cluster.js';
 import { runCommand } from '../../../../fixtures/programs/halo-program.js';
 import {
@@ -58,7 +58,11 @@ t.test('a sign-in can span replicas, and a sign-out applies on all of them', asy
   matches(t, result.headers, { 'x-halo-user': 'ann@example.com', 'x-halo-groups': 'ops,dev' });
   t.match(await responseToHalves(Number(new URL(one?.url ?? '').port)), /^HTTP\/1.1 200 /);
   const out = { method: 'POST', headers: { origin: HOME }, until: provider.issuer };
-  matches(t, new URL((await ann.open(`${HOME}/auth/logout`, out)).url).search, 'id_token_hint=ey');
+  matches(
+    t,
+    new URL((await ann.open(`${HOME}/auth/logout`, out)).url).search,
+    containing('id_token_hint=ey'),
+  );
   t.same(await signedIn(two), []);
   const proxied = { 'x-forwarded-uri': '/healthz?a=b&c' };
   const forwardAuthUrl = `${HOME}/api/v1/auth/session?login=redirect`;
@@ -138,7 +142,7 @@ t.test('in dev mode, a printed URL signs a user in once', async (t) => {
   const browser = new Browser({});
   const login = await browser.open(`${server.url}/auth/login`);
   t.equal(login.status, 404);
-  matches(t, login.text, 'halo login-link');
+  matches(t, login.text, containing('halo login-link'));
   const args = ['login-link', 'Ann', '--group', 'ops', '--group', 'dev <team>'];
   const to = ['--url', server.url, '--token-file', installation.tokenFile];
   const { code, out } = await runCommand('halo', ...args, ...to);

@@ -5,7 +5,7 @@ import { systemClock } from '../../../../../src/runtime/time/clock.js';
 import { call } from '../../../../fixtures/http/http-client.js';
 import { ADMIN_TOKEN, FakeActor } from '../../../../fixtures/http/http-front.js';
 import { HOME, SESSION_COOKIE, startSignIn } from '../../../../fixtures/http/sign-in-fronts.js';
-import { matches } from '../../../../fixtures/match.js';
+import { containing, matches } from '../../../../fixtures/match.js';
 
 const LOGIN = `${HOME}/auth/login`;
 const CALLBACK = `${HOME}/auth/callback`;
@@ -73,7 +73,7 @@ t.test('a repeated OIDC callback redirects without creating a second session', a
   await ann.open(`${HOME}/auth/logout`, { ...SAME_ORIGIN, until: HOME });
   const late = await ann.open(url);
   t.equal(late.status, 400, 'the session has ended');
-  matches(t, late.text, 'login_state_invalid');
+  matches(t, late.text, containing('login_state_invalid'));
 });
 
 t.test('a stale tab’s callback redirects once another tab has signed in', async (t) => {
@@ -99,8 +99,8 @@ t.test('a state from another browser, or an invalid one, is rejected', async (t)
   for (const address of [url, cut.href, `${CALLBACK}?code=a`, CALLBACK]) {
     const page = await eve.open(address);
     t.equal(page.status, 400, address.slice(0, 60));
-    matches(t, page.headers['content-type'], 'text/html');
-    matches(t, page.text, 'href="/auth/login"');
+    matches(t, page.headers['content-type'], containing('text/html'));
+    matches(t, page.text, containing('href="/auth/login"'));
     t.notMatch(page.text, '<script');
     t.equal(eve.cookie(SESSION_COOKIE), undefined);
   }
@@ -143,7 +143,7 @@ t.test('a deprovisioned user cannot sign in through the provider', async (t) => 
   t.equal((await call(fronts[0]?.url ?? '', 'POST', path, sent)).status, 200);
   const page = await browser().open(LOGIN);
   t.equal(page.status, 403);
-  matches(t, page.text, 'user_inactive');
+  matches(t, page.text, containing('user_inactive'));
 });
 
 t.test('canceling at the provider shows an error page', async (t) => {
@@ -151,9 +151,9 @@ t.test('canceling at the provider shows an error page', async (t) => {
   provider.account = undefined;
   const page = await browser().open(`${LOGIN}?return=/a?b=%26&c`);
   t.equal(page.status, 403);
-  matches(t, page.text, 'sign_in_refused');
+  matches(t, page.text, containing('sign_in_refused'));
   const again = '/auth/login?account=other&amp;return=%2Fa%3Fb%3D%2526%26c';
-  matches(t, page.text, `href="${again}"`, 'it links to a new sign-in');
+  matches(t, page.text, containing(`href="${again}"`), 'it links to a new sign-in');
 });
 
 t.test('a rejected user can sign in with another account', async (t) => {
@@ -165,7 +165,7 @@ t.test('a rejected user can sign in with another account', async (t) => {
   t.equal((await call(fronts[0]?.url ?? '', 'POST', path, sent)).status, 200);
   const person = browser();
   const rejected = await person.open(`${LOGIN}?return=/healthz`);
-  matches(t, rejected, { status: 403, text: 'Sign in with another account' });
+  matches(t, rejected, { status: 403, text: containing('Sign in with another account') });
   const [, link = ''] = /href="([^"]+)"/.exec(rejected.text) ?? [];
   const address = new URL(link.replaceAll('&amp;', '&'), HOME).href;
   const result = await person.open(address, { until: `${provider.issuer}/auth?` });
@@ -253,7 +253,7 @@ t.test('a sign-out at a sibling host also ends the session', async (t) => {
   const wiki = 'https://wiki.example.com';
   const cookie = ann.cookiesFor(wiki);
   const link = await call(fronts[0]?.url ?? '', 'GET', '/auth/logout', { headers: { cookie } });
-  matches(t, link, { status: 200, text: 'action="/auth/logout"' });
+  matches(t, link, { status: 200, text: containing('action="/auth/logout"') });
   t.equal(await userOf(ann), 'ann@example.com', 'a GET does not sign out');
   const headers = { cookie, origin: wiki, 'sec-fetch-site': 'same-origin' };
   const out = await call(fronts[0]?.url ?? '', 'POST', '/auth/logout', { headers });
