@@ -1,9 +1,11 @@
 /** Tracks who is killed or deprovisioned and when they last were, even if they no longer are. */
+
 import type { Party } from '../../../audit-format/event.js';
 import { resourceGroups } from '../../../policy/request/resource-groups.js';
-import { type DirectoryState, userIn } from '../../identity/directory/state.js';
+import type { DirectoryState } from '../../identity/directory/state.js';
+import { isDeprovisioned } from '../../identity/directory/user-block.js';
 import type { KillTarget } from '../kill-list/contract.js';
-import { isKillActive, type KillListState, targetKey } from '../kill-list/state.js';
+import { type KillListState, targetKey } from '../kill-list/state.js';
 
 function targetsOf({ type, id }: Party): readonly KillTarget[] {
   // Kill kinds contain no underscores.
@@ -31,10 +33,9 @@ export function killedParty(
   parties: readonly Party[],
   storeTimeMs: number,
 ): string | undefined {
-  const killed = parties.flatMap(targetsOf).find(({ kind, id }) => {
-    const entry = kills.find(kind, id);
-    return entry !== undefined && isKillActive(entry, storeTimeMs);
-  });
+  const killed = parties
+    .flatMap(targetsOf)
+    .find(({ kind, id }) => kills.isKilled(kind, id, storeTimeMs));
   return killed === undefined ? undefined : targetKey(killed);
 }
 
@@ -45,7 +46,9 @@ export function deprovisionedParty(
 ): string | undefined {
   if (directory.isOpen) return undefined;
   const targets = parties.flatMap(targetsOf);
-  const found = targets.find(({ kind, id }) => kind === 'user' && !userIn(directory, id).active);
+  const found = targets.find(
+    ({ kind, id }) => kind === 'user' && isDeprovisioned(directory.get(id)),
+  );
   return found === undefined ? undefined : targetKey(found);
 }
 

@@ -8,6 +8,7 @@ import type { Views } from '../../../writes/storage-types.js';
 import type { CreatedCredential } from '../../identity/directory/receipt.js';
 import { directoryView } from '../../identity/directory/shared-view.js';
 import { type DirectoryState, userIn } from '../../identity/directory/state.js';
+import { wasDeprovisionedSince } from '../../identity/directory/user-block.js';
 import type { CreateGateway } from './contract.js';
 import { type Gateway, GatewaysState, type TokenCreator } from './state.js';
 
@@ -36,9 +37,9 @@ export class GatewaysWithCreators extends GatewaysState {
   hasLapsed(gateway: Gateway, nowMs: number): boolean {
     const { creator } = gateway;
     if (creator === undefined || !this.isUnused(gateway)) return false;
-    const { generation } = userIn(this.directory, creator.user);
     return (
-      creator.generation < generation || nowMs >= (creator.useByMs ?? Number.POSITIVE_INFINITY)
+      wasDeprovisionedSince(this.directory.get(creator.user), creator.generation) ||
+      nowMs >= (creator.useByMs ?? Number.POSITIVE_INFINITY)
     );
   }
 

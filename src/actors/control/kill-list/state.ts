@@ -53,6 +53,13 @@ export class KillListState {
   find(kind: string, id: string): KillEntry | undefined {
     return this.entries.get(targetKey({ kind, id }));
   }
+
+  /** Whether the target has a kill that has not expired. */
+  isKilled(kind: string, id: string, storeTimeMs: number): boolean {
+    if (this.entries.size === 0) return false;
+    const entry = this.find(kind, id);
+    return entry !== undefined && isKillActive(entry, storeTimeMs);
+  }
 }
 
 /** The kill-list actor's view: a kill of a user applies to every name of the identity. */

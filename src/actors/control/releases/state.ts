@@ -9,12 +9,7 @@ import {
 import type { Append, StoredRecord } from '../../../storage/store.js';
 import { StoreError } from '../../../storage/store-error.js';
 import { followGateways, GATEWAYS_STREAM, GatewaysState } from '../gateways/state.js';
-import {
-  applyKillRecord,
-  isKillActive,
-  KILL_LIST_STREAM,
-  KillListState,
-} from '../kill-list/state.js';
+import { applyKillRecord, KILL_LIST_STREAM, KillListState } from '../kill-list/state.js';
 import type { Release, Trial } from './contract.js';
 
 export const RELEASES_STREAM = 'releases';
@@ -28,8 +23,7 @@ export class ReleasesState {
   readonly kills = new KillListState();
 
   isKilled({ kind, run }: Trial, nowMs: number): boolean {
-    const entry = this.kills.find(kind, run);
-    return entry !== undefined && isKillActive(entry, nowMs);
+    return this.kills.isKilled(kind, run, nowMs);
   }
 
   configOf(release: Release, nowMs: number): ReleaseConfig {

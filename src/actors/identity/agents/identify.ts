@@ -1,4 +1,5 @@
 /** Returns the caller's teams, and every target whose kill would block the caller. */
+
 import type { Caller } from '../../../client/admissions/admission-types.js';
 import { httpProblems } from '../../../http/problems/problems.js';
 import { agentOwnersFile } from '../../../policy/files/agent-owners.js';
@@ -7,8 +8,8 @@ import type { Failure } from '../../../runtime/failure.js';
 import { problemFailure } from '../../../runtime/problem.js';
 import type { AcceptedSettings } from '../../../writes/accepted-settings.js';
 import type { KillTarget } from '../../control/kill-list/contract.js';
-import { userIn } from '../directory/state.js';
 import { teamsOf } from '../directory/teams.js';
+import { isDeprovisioned } from '../directory/user-block.js';
 import type { CallerStanding, Identify } from './contract.js';
 import { agentProblems } from './problems.js';
 import { killOf, rejectionOf, type Snapshot, userRejection } from './standing.js';
@@ -24,7 +25,7 @@ export function identify(
   const { groups, bindings: links, directory } = at.state;
   const teams = teamsOf(settings.of(teamsFile), { groups, links }, caller.user, caller.chain);
   const owners = ownersOf(at, settings, caller);
-  const gone = owners.find(({ kind, id }) => kind === 'user' && !userIn(directory, id).active);
+  const gone = owners.find(({ kind, id }) => kind === 'user' && isDeprovisioned(directory.get(id)));
   if (gone !== undefined) {
     return problemFailure(
       agentProblems.agent_token_revoked,

@@ -1,8 +1,9 @@
 /** Checks a token's whole chain against revocations, devices, sessions, users and the kill list. */
+
 import type { Failure } from '../../../runtime/failure.js';
 import { problemFailure } from '../../../runtime/problem.js';
-import { isKillActive } from '../../control/kill-list/state.js';
 import { isEnded } from '../devices/generations.js';
+import { userBlockOf } from '../directory/user-block.js';
 import { hasEnded } from '../sessions/state.js';
 import type { Root } from './claims.js';
 import type { Revocation, Standing } from './contract.js';
@@ -33,8 +34,7 @@ export function rejectionOf(at: Snapshot, { exp, halo }: Standing): Failure | un
 }
 
 export function killOf(at: Snapshot, kind: string, id: string): Failure | undefined {
-  const entry = at.state.kills.find(kind, id);
-  if (entry === undefined || !isKillActive(entry, at.nowMs)) return undefined;
+  if (!at.state.kills.isKilled(kind, id, at.nowMs)) return undefined;
   return problemFailure(agentProblems.agent_killed, `${kind}/${id} is on the kill list.`);
 }
 
@@ -70,13 +70,9 @@ export function userRejection(
   user: string,
   { generation }: Pick<Root, 'generation'>,
 ): Failure | undefined {
-  const known = at.state.directory.get(user);
-  if (known !== undefined && (!known.active || generation < known.generation)) {
-    return revoked(`User ${user} was deprovisioned.`);
-  }
-  if (at.state.kills.entries.size === 0) return undefined;
-  const names = at.state.bindings.namesOf(user);
-  return names.map((name) => killOf(at, 'user', name)).find((found) => found !== undefined);
+  const block = userBlockOf(at.state, user, at.nowMs, generation);
+  if (block?.cause === 'deprovisioned') return revoked(`User ${user} was deprovisioned.`);
+  return block && killOf(at, 'user', block.name);
 }
 
 function revoked(detail: string): Failure {

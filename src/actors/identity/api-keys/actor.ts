@@ -4,6 +4,7 @@
  * Owns the `api-keys` stream, which has only digests, and replays it after a crash. Admissions are
  * the only place that accepts a key. Bounds: `KEYS_MAX` keys, and `USER_KEYS_MAX` for each user.
  */
+
 import { digestOf, mintSecret } from '../../../credentials/secrets.js';
 import type { ActorDefinition } from '../../../runtime/actors/actor.js';
 import { problemError, problemFailure } from '../../../runtime/problem.js';
@@ -15,6 +16,7 @@ import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { directoryProblems } from '../directory/problems.js';
 import { directoryView } from '../directory/shared-view.js';
 import { userIn } from '../directory/state.js';
+import { isDeprovisioned, wasDeprovisionedSince } from '../directory/user-block.js';
 import { type ApiKey, apiKeys, type CreateKey, type RevokeKey } from './contract.js';
 import { apiKeyProblems } from './problems.js';
 import {
@@ -82,14 +84,14 @@ const READS: Reads<typeof apiKeys, ApiKeysState> = {
 
 /** A key that is not listed can never work again, and its slot may be reused. */
 function isListed({ directory }: ApiKeysState, key: StoredKey, nowMs: number): boolean {
-  const isEnded = key.isRevoked || key.generation < userIn(directory, key.user).generation;
+  const isEnded = key.isRevoked || wasDeprovisionedSince(directory.get(key.user), key.generation);
   return !isEnded && nowMs < key.expiresAtMs + EXPIRED_KEPT_MS;
 }
 
 function create(draft: Draft, input: CreateKey) {
   const { state, unit, random } = draft;
   const before = unit.values.answered<Pick<StoredKey, 'id'>>(input.idempotency);
-  if (!userIn(state.directory, input.user).active)
+  if (isDeprovisioned(state.directory.get(input.user)))
     throw problemError(directoryProblems.user_inactive);
   // The first response was lost, and only a digest is stored, so the key gets a new secret.
   const created = before === undefined ? newKey(draft, input) : find(draft, before.id);

@@ -4,6 +4,7 @@ import type { BatchEvidence } from '../../../writes/batch-audit.js';
 import type { BatchValues } from '../../../writes/batch-values.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { userIn } from '../directory/state.js';
+import { isDeprovisioned } from '../directory/user-block.js';
 import {
   type Generations,
   type IssuedToken,
@@ -102,7 +103,7 @@ export class DevicesDraft {
   }
 
   isActive(user: string): boolean {
-    return userIn(this.state.directory, user).active;
+    return !isDeprovisioned(this.state.directory.get(user));
   }
 
   /** The generation for newly issued credentials. */

@@ -2,8 +2,8 @@
 
 import { countWhile, KeyIndex, type PrefixPage } from '../../../runtime/collections/key-index.js';
 import type { Clock } from '../../../runtime/time/clock.js';
-import { isKillActive } from '../../control/kill-list/state.js';
 import { userIn } from '../directory/state.js';
+import { userBlockOf } from '../directory/user-block.js';
 import type { DeviceStatus, FoundDevice, ListDevices, UserDeviceStatus } from './contract.js';
 import { countUnrevoked, revocationOf } from './generations.js';
 import { type DevicesState, isKilled, type KnownDevice } from './state.js';
@@ -154,11 +154,9 @@ function statusOf(state: DevicesState, device: KnownDevice, nowMs: number): Devi
 
 /** `nowMs` is the storage clock. */
 export function standingOf(state: DevicesState, user: string, nowMs: number): UserDeviceStatus {
-  const { active, isProvisioned } = userIn(state.directory, user);
-  const kill = state.kills.find('user', user);
-  const isUserKilled = kill !== undefined && isKillActive(kill, nowMs);
+  const { isProvisioned } = userIn(state.directory, user);
   return {
-    state: active ? (isUserKilled ? 'killed' : 'active') : 'deprovisioned',
+    state: userBlockOf(state, user, nowMs)?.cause ?? 'active',
     provisioned: isProvisioned,
     devices: countUnrevoked(state, user),
   };

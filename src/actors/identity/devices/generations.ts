@@ -12,7 +12,8 @@
 
 import { SERVER } from '../../../writes/audit-event-kinds.js';
 import type { CreatedCredential } from '../directory/receipt.js';
-import { type DirectoryState, isBlocked } from '../directory/state.js';
+import type { DirectoryState } from '../directory/state.js';
+import { isDeprovisioned } from '../directory/user-block.js';
 import type { Device, DevicesState, EndedTokens, Revocation } from './state.js';
 
 /** The state that determines generations: the view, or a write batch's overlay of it. */
@@ -39,7 +40,7 @@ export interface IssuedToken {
 export function isEnded(known: Generations, device: Device): boolean {
   if (known.directory.isOpen) return false;
   const user = known.directory.get(device.user);
-  return user !== undefined && isBlocked(user, generationOf(known, device));
+  return user !== undefined && isDeprovisioned(user, generationOf(known, device));
 }
 
 function generationOf(known: Generations, { user, ordinal, generation }: Device): number {
@@ -57,8 +58,9 @@ export function tokenGeneration(known: Generations, token: IssuedToken): number 
 
 export function isTokenEnded(known: Generations, token: IssuedToken): boolean {
   const { creator } = token;
-  if (creator && isBlocked(known.directory.get(creator.user), creator.generation)) return true;
-  return isBlocked(known.directory.get(token.user), tokenGeneration(known, token));
+  if (creator && isDeprovisioned(known.directory.get(creator.user), creator.generation))
+    return true;
+  return isDeprovisioned(known.directory.get(token.user), tokenGeneration(known, token));
 }
 
 const REASON = 'The user was deprovisioned.';
@@ -112,7 +114,8 @@ export function hasUnsettled(state: DevicesState): boolean {
 export function unrevoked(state: DevicesState, user: string): readonly Device[] {
   const named = state.directory.named.get(user);
   return devicesOf(state, user).filter(
-    (device) => !state.revocations.has(device.id) && isBlocked(named, generationOf(state, device)),
+    (device) =>
+      !state.revocations.has(device.id) && isDeprovisioned(named, generationOf(state, device)),
   );
 }
 
@@ -122,7 +125,7 @@ export function unprovisionedUsers(state: DevicesState): readonly string[] {
   for (const device of state.byId.values()) {
     const user = state.directory.named.get(device.user);
     if (user?.isProvisioned === true || state.revocations.has(device.id)) continue;
-    if (!isBlocked(user, generationOf(state, device))) found.add(device.user);
+    if (!isDeprovisioned(user, generationOf(state, device))) found.add(device.user);
   }
   return [...found];
 }

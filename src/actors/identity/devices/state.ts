@@ -13,14 +13,10 @@ import type { Append, StoredRecord } from '../../../storage/store.js';
 import { StoreError } from '../../../storage/store-error.js';
 import type { Views } from '../../../writes/storage-types.js';
 import type { KillTarget } from '../../control/kill-list/contract.js';
-import {
-  applyKillRecord,
-  isKillActive,
-  KILL_LIST_STREAM,
-  KillListState,
-} from '../../control/kill-list/state.js';
+import { applyKillRecord, KILL_LIST_STREAM, KillListState } from '../../control/kill-list/state.js';
 import { directoryView } from '../directory/shared-view.js';
 import type { DirectoryState } from '../directory/state.js';
+import { isUserKilled } from '../directory/user-block.js';
 
 export const DEVICES_STREAM = 'devices';
 
@@ -228,9 +224,10 @@ function outdateAllOf(state: DevicesState, user: string): void {
 
 export function isKilled(state: DevicesState, device: Device, storeTimeMs: number): boolean {
   const { kills } = state;
-  if (kills.entries.size === 0) return false;
-  const entries = [kills.find('device', device.id), kills.find('user', device.user)];
-  return entries.some((entry) => entry !== undefined && isKillActive(entry, storeTimeMs));
+  return (
+    kills.isKilled('device', device.id, storeTimeMs) ||
+    isUserKilled(kills, device.user, storeTimeMs)
+  );
 }
 
 /** Encodes a record under the key by which a newer record replaces it. */

@@ -58,11 +58,6 @@ export function userIn(state: Pick<DirectoryState, 'get'>, user: string): Direct
   return state.get(user) ?? defaultUser(user);
 }
 
-/** Whether a credential issued to the user under `generation` is blocked. On the hot path. */
-export function isBlocked(user: DirectoryUser | undefined, generation: number): boolean {
-  return user !== undefined && (!user.active || generation < user.generation);
-}
-
 /** One shared array for users without stored groups, which is nearly all of them. */
 const NO_GROUPS: readonly string[] = [];
 

@@ -6,6 +6,7 @@ import { uuidV7 } from '../../../runtime/random.js';
 import { eventTime, isAdministrator, SERVER } from '../../../writes/audit-event-kinds.js';
 import type { Writes } from '../../../writes/stream.js';
 import { directoryProblems } from '../directory/problems.js';
+import { wasDeprovisionedSince } from '../directory/user-block.js';
 import type {
   CreatedRequest,
   CreateRequest,
@@ -266,7 +267,10 @@ function endOver(draft: RequestsDraft): number {
   for (const request of ended) {
     const { finalAtMs: endedAtMs = draft.nowMs } = draft.stateOf(request);
     const endedEarly = endedAtMs < (request.endsAtMs ?? 0);
-    const isDeprovisioned = request.generation < draft.directoryUser(request.user).generation;
+    const isDeprovisioned = wasDeprovisionedSince(
+      draft.directoryUser(request.user),
+      request.generation,
+    );
     const early = isDeprovisioned ? 'The user was deprovisioned.' : BACKING_ENDED;
     endByServer(draft, request, endedEarly ? early : 'The grant expired.', endedAtMs);
   }

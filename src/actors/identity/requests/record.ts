@@ -2,6 +2,7 @@
  * The stored form of an access request, and its status at a given time. Pure: every follower of the
  * `requests` stream decodes its records with this.
  */
+
 import {
   decodedFields,
   decodeEnvelope,
@@ -10,7 +11,8 @@ import {
 } from '../../../storage/envelope.js';
 import type { Append } from '../../../storage/store.js';
 import { StoreError } from '../../../storage/store-error.js';
-import { type DirectoryState, isBlocked } from '../directory/state.js';
+import type { DirectoryState } from '../directory/state.js';
+import { isDeprovisioned, wasDeprovisionedSince } from '../directory/user-block.js';
 import type { RequestStatus } from './contract.js';
 
 /** One record per slot; see `RequestsDraft.takeSlot`. */
@@ -85,9 +87,9 @@ export function requestStateOf(
   let isAnyBlocked = false;
   for (const [name, generation] of holdersOf(request)) {
     const user = directory.get(name);
-    if (user && generation < user.generation)
+    if (user && wasDeprovisionedSince(user, generation))
       deprovisionedAtMs = Math.min(deprovisionedAtMs, user.endedAtMs);
-    isAnyBlocked ||= isBlocked(user, generation);
+    isAnyBlocked ||= isDeprovisioned(user, generation);
   }
   if (deprovisionedAtMs < lastsUntilMs) return { status: 'ended', finalAtMs: deprovisionedAtMs };
   if (nowMs >= lastsUntilMs) {

@@ -32,6 +32,7 @@ import { BINDINGS_STREAM } from '../bindings/record.js';
 import { bindingsView } from '../bindings/shared-views.js';
 import { groupsView } from '../directory/scim/user-groups.js';
 import { directoryView } from '../directory/shared-view.js';
+import { isUserKilled } from '../directory/user-block.js';
 import type { TimedRoles } from '../requests/grants.js';
 import { REQUESTS_STREAM } from '../requests/record.js';
 import {
@@ -53,7 +54,6 @@ import {
   applyRecord,
   groupsOf,
   hasEnded,
-  isUserKilled,
   type KnownSession,
   SESSIONS_STREAM,
   SessionsState,
@@ -173,7 +173,7 @@ class SessionsParts implements StreamParts<typeof sessions, SessionsState, Sessi
   ): string | Failure | Promise<string | Failure> {
     const session = state.byDigest.get(digest);
     if (session === undefined || hasEnded(state, session, nowMs)) return SESSION_ENDED;
-    if (isUserKilled(state, session.user, nowMs)) return KILLED;
+    if (isUserKilled(state.kills, session.user, nowMs)) return KILLED;
     if (isIdle(session, session.usedAtMs, nowMs))
       return this.allowUnlessIdle(state, session, digest, nowMs, isUse);
     return this.allow(state, session, digest, nowMs, isUse);

@@ -14,9 +14,10 @@ import {
 import { bindingProblems } from '../directory/binding-problems.js';
 import { blockingNames } from '../directory/linked-users.js';
 import { directoryProblems } from '../directory/problems.js';
+import { isUserKilled } from '../directory/user-block.js';
 import type { SessionsDraft } from './draft.js';
 import { sessionProblems } from './problems.js';
-import { isUserKilled, providerUserKey, type SessionsState } from './state.js';
+import { providerUserKey, type SessionsState } from './state.js';
 
 /** Names per commit; the rest follow in the next background round. */
 const SEED_BATCH_MAX = 1_000;
@@ -44,7 +45,7 @@ export function bindIdentity(draft: SessionsDraft, user: string, identity: OidcI
   if (blockingNames(state.directory.named, names).length > 0) {
     throw problemError(directoryProblems.user_inactive);
   }
-  if (isRename && names.some((name) => isUserKilled(state, name, nowMs))) {
+  if (isRename && names.some((name) => isUserKilled(state.kills, name, nowMs))) {
     throw problemError(sessionProblems.user_killed);
   }
   if (isReleased) bindings.put({ ...own, issuer: '', subject: '' });

@@ -19,17 +19,13 @@ import {
 import type { Append, StoredRecord } from '../../../storage/store.js';
 import { StoreError } from '../../../storage/store-error.js';
 import type { Views } from '../../../writes/storage-types.js';
-import {
-  applyKillRecord,
-  isKillActive,
-  KILL_LIST_STREAM,
-  KillListState,
-} from '../../control/kill-list/state.js';
+import { applyKillRecord, KILL_LIST_STREAM, KillListState } from '../../control/kill-list/state.js';
 import { bindingsView } from '../bindings/shared-views.js';
 import type { Bindings } from '../bindings/state.js';
 import { groupsView, type UserGroups } from '../directory/scim/user-groups.js';
 import { directoryView } from '../directory/shared-view.js';
-import { type DirectoryState, isBlocked } from '../directory/state.js';
+import type { DirectoryState } from '../directory/state.js';
+import { isDeprovisioned } from '../directory/user-block.js';
 import { Grants } from '../requests/grants.js';
 import { REQUESTS_STREAM } from '../requests/record.js';
 import { SharedNames } from './shared-names.js';
@@ -231,7 +227,7 @@ export function hasEnded(
   const { endedAtMs, expiresAtMs, generation, signedOut } = session;
   if (endedAtMs !== undefined || atMs >= expiresAtMs) return true;
   const user = directory.get(session.user);
-  return user !== undefined && (isBlocked(user, generation) || signedOut < user.signedOut);
+  return user !== undefined && (isDeprovisioned(user, generation) || signedOut < user.signedOut);
 }
 
 /** Users who have active sessions but are not provisioned through SCIM. */
@@ -243,12 +239,6 @@ export function unprovisionedUsers(state: SessionsState, atMs: number): readonly
     if (!hasEnded({ directory: named }, session, atMs)) found.add(session.user);
   }
   return [...found];
-}
-
-export function isUserKilled({ kills }: SessionsState, user: string, storeTimeMs: number): boolean {
-  if (kills.entries.size === 0) return false;
-  const entry = kills.find('user', user);
-  return entry !== undefined && isKillActive(entry, storeTimeMs);
 }
 
 /** In record order. */

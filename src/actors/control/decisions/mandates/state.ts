@@ -3,7 +3,7 @@
 import { mayActAs } from '../../../../credentials/roles.js';
 import type { Policy } from '../../../../policy/policy.js';
 import type { DocumentKey } from '../../../../storage/store.js';
-import { isBlocked } from '../../../identity/directory/state.js';
+import { isDeprovisioned } from '../../../identity/directory/user-block.js';
 import { rolesFile, rolesOf } from '../../../identity/sessions/settings.js';
 import { killedParty } from '../kill-history.js';
 import type { DecisionsState } from '../state.js';
@@ -71,7 +71,7 @@ export function blockOf(
   { state, nowMs }: Standing,
 ): 'signer_deprovisioned' | 'killed' | undefined {
   const { id, signer, agent, generation, issuedAtMs, registeredAtMs } = mandate;
-  if (isBlocked(state.directory.get(signer), generation)) return 'signer_deprovisioned';
+  if (isDeprovisioned(state.directory.get(signer), generation)) return 'signer_deprovisioned';
   if (state.pastKills.isEmpty) return undefined;
   const names = state.links.namesOf(signer).map((name) => ({ type: 'user', id: name }));
   const parties = [...names, agent, { type: 'mandate', id }];

@@ -1,12 +1,13 @@
 /** Binds user names to SCIM identities (`id` and `externalId`). */
+
 import type { Party } from '../../../../audit-format/event.js';
 import { problemError } from '../../../../runtime/problem.js';
-import { isKillActive } from '../../../control/kill-list/state.js';
 import { distinct, mergedNames } from '../../bindings/draft.js';
 import { type Binding, isClosed, NAMES_MAX, oidcKey } from '../../bindings/record.js';
 import type { CombinedDraft, DirectoryView } from '../combined-draft.js';
 import { isByAdministrator } from '../draft.js';
 import { blockingNames } from '../linked-users.js';
+import { isDeprovisioned, isUserKilled } from '../user-block.js';
 import { scimProblems } from './problems.js';
 import type { KnownPerson } from './records.js';
 
@@ -104,11 +105,10 @@ function previousBinding(draft: CombinedDraft, externalId: string | null): Bindi
   const binding = externalId === null ? undefined : bindings.ofExternalId(externalId);
   const holder = binding && scim.people.get(binding.scimId);
   if (holder === undefined) return binding;
-  const isKilled = bindings.namesOf(holder.name).some((name) => {
-    const kill = view.kills.find('user', name);
-    return kill !== undefined && isKillActive(kill, unit.nowMs);
-  });
-  return isKilled || !users.get(holder.name).active ? binding : undefined;
+  const isKilled = bindings
+    .namesOf(holder.name)
+    .some((name) => isUserKilled(view.kills, name, unit.nowMs));
+  return isKilled || isDeprovisioned(users.get(holder.name)) ? binding : undefined;
 }
 
 /**
