@@ -62,6 +62,25 @@ export interface Masked {
   readonly pointers: readonly string[];
 }
 
+/** The start of a part of a string, and the index after its end. */
+export type Range = readonly [start: number, end: number];
+
+class Premasked {
+  constructor(
+    readonly text: string,
+    readonly isChanged: boolean,
+  ) {}
+}
+
+/**
+ * Marks a string in an event's data as already masked, so that no pattern is applied to it again.
+ * Only `Masking.mask` can read the result.
+ */
+export function premasked(original: string, masked: string): string {
+  const text = masked.toWellFormed();
+  return new Premasked(text, text !== original) as unknown as string;
+}
+
 /** A compiled profile. */
 export interface Masking {
   readonly profile: string;
@@ -71,6 +90,10 @@ export interface Masking {
    * nests too deeply.
    */
   mask(value: unknown, name: string): Masked;
+  /** Where the patterns match. Matches of different patterns can overlap. */
+  readonly matchesIn: (text: string) => readonly Range[];
+  /** The replacement by which a secret can be recognized. */
+  readonly maskOf: (secret: string) => string;
 }
 
 /** The `Keyring.derive` label of the HMAC key. */
@@ -85,7 +108,7 @@ const MAC_DIGITS = 32;
 const KNOWN_TEXTS_MAX = 1024;
 /** Longer strings rarely repeat and are not cached. */
 const KNOWN_CHARACTERS_MAX = 64;
-const REMOVED = '[masked]';
+export const REMOVED = '[masked]';
 
 /**
  * Throws `masking_profile_invalid`, naming the rule. `key` is `Keyring.derive(MASKING_LABEL)` or
@@ -117,6 +140,12 @@ export function prepareMasking(profile: MaskingProfile, key: MaskingKey): Maskin
   };
   return {
     profile: profile.name,
+    matchesIn: (text) => {
+      if (!prefilters.some((sign) => sign.test(text))) return [];
+      const matches = patterns.flatMap(({ expression }) => [...text.matchAll(expression)]);
+      return matches.map(({ 0: match, index }) => [index, index + match.length]);
+    },
+    maskOf: (secret) => replacement('recognise', secret),
     mask: (value, name) => {
       const walk = new Walk(fields, maskText, replacement);
       const masked = walk.maskValue(value, new ValuePath(undefined, name));
@@ -260,6 +289,8 @@ class ValuePath {
   }
 }
 
+const COMMAND_ARGUMENT = ['context', 'args', '*'];
+
 class Walk {
   readonly pointers = new Set<string>();
 
@@ -271,10 +302,16 @@ class Walk {
 
   maskValue(value: unknown, place: ValuePath, depth = 0): Json {
     if (depth > DEPTH_MAX) throw tooDeep();
-    const treatment = this.treatmentOf(place, value);
+    // In a command's set of arguments, the item before a value need not be its option.
+    const isListed = value instanceof Premasked && place.fits(COMMAND_ARGUMENT);
+    const treatment = isListed ? undefined : this.treatmentOf(place, value);
     if (treatment !== undefined) {
       this.pointers.add(place.pointer());
-      return this.replacement(treatment, textOf(value));
+      return treatment === 'remove' ? REMOVED : this.replacement(treatment, textOf(value));
+    }
+    if (value instanceof Premasked) {
+      if (value.isChanged) this.pointers.add(place.pointer());
+      return value.text;
     }
     if (typeof value === 'string') return this.maskString(value, place);
     if (typeof value !== 'object' || value === null) return value as Json;

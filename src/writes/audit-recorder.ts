@@ -25,7 +25,7 @@ export interface Attribution {
 }
 
 /** One per thread. */
-export interface EvidenceRecorder {
+export interface EvidenceRecorder extends Pick<Masking, 'matchesIn' | 'maskOf'> {
   /**
    * Masks and encodes an event under a new ref. Throws `evidence_too_large` or `evidence_invalid`.
    */
@@ -85,6 +85,8 @@ export function evidenceRecorder(options: {
       return (value as Readonly<Record<string, string>>)[field] ?? '';
     },
     maskData: (data) => masking.mask(data, 'data').value as JsonObject,
+    matchesIn: masking.matchesIn,
+    maskOf: masking.maskOf,
     hmac: (label, text) => hmacBy(keyring.current, label, text),
     isHmac: (label, text, hmac) => {
       const key = keyring.find(hmac.split('.')[0] ?? '');

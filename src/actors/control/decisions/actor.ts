@@ -45,6 +45,7 @@ import { type DecidingProcess, DecisionsDraft, decideRequests } from './decide.j
 import { exactKey } from './exact-request.js';
 import { hookSettingsOf } from './hooks/evaluation.js';
 import { missingHooks, presenceKeys } from './hooks/presence.js';
+import { verifyCommand } from './hooks/record.js';
 import { verifyMandate } from './mandates/jws.js';
 import { mandateProblems } from './mandates/problems.js';
 import { chainIdOf, findMandates, listMandates, readMandate } from './mandates/reads.js';
@@ -118,6 +119,8 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
     findMandates: (state, input, { storeTimeMs }) =>
       findMandates(this.environment.store, input, this.standing(state, storeTimeMs)),
     hookSettings: () => hookSettingsOf(this.holder.active),
+    verifyCommand: (_, input) =>
+      verifyCommand(this.environment.store, this.process.recorder, input),
     missingHooks: () => missingHooks(this.environment.store),
     mandateSigner: async (_, key) => {
       const user = this.signers.get(key);

@@ -20,7 +20,8 @@ export const decisionAuditEvents = {
       expiresAt: 'deadline to approve and redeem it; null if it opens no approval',
       arguments:
         'all arguments of a tool call that opens an approval or redeems a mandate, a hook’s ' +
-        'command, path or URL, or null; above 128 KiB, only `omitted`, `bytes` and `hmac`',
+        'command, path or URL, or null; above 128 KiB, only `omitted`, `bytes` and `hmac`; ' +
+        'for an allowed command with `allowedCommands: programs`, only `programs` and `hmac`',
       mandate: '`id` and `signer` of the mandate that allowed it, or null',
       posture: 'the value of `principal.posture` that the server supplied, or null',
       hook:
@@ -41,6 +42,18 @@ export const decisionAuditEvents = {
     },
     sentence: '{agent} ran tools without its hook on a device of {user}',
     restore: 'The next check flags the device again.',
+  },
+  'commands.erased': {
+    when: 'The text of commands is about to be erased from the activity log.',
+    by: ['admin', 'user'],
+    data: {
+      decision: 'decision ref of the one call, or null',
+      user: 'the user whose calls are selected, or null',
+      session: 'the session whose calls are selected, or null',
+      reason: 'stated reason',
+    },
+    sentence: '{by} erased commands from the activity log',
+    restore: 'The backup can contain the text. Run `halo command erase` again.',
   },
   'decision.approved': {
     when: 'A decision that required approval was approved.',

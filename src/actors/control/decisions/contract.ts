@@ -10,7 +10,7 @@ import type { ByAdmin, Idempotency } from '../../../writes/idempotency.js';
 import type { Requester } from '../../identity/devices/requester.js';
 import type { Posture } from '../../identity/fleet/contract.js';
 import type { AgentCredential } from './credential.js';
-import { type HookCall, type HookOutcome, hookCalls } from './hooks/contract.js';
+import { type HookActivity, type HookCall, type HookOutcome, hookCalls } from './hooks/contract.js';
 import { mandateCalls } from './mandates/contract.js';
 
 export type DecisionCaller = Requester;
@@ -100,6 +100,7 @@ export interface Decided {
   /** The `@message` of a policy that denied the request, or requires approval or confirmation. */
   readonly message?: string;
   readonly hook?: HookOutcome;
+  readonly activity?: HookActivity;
   /** Set for a later round of a tool call that was already allowed. */
   readonly isFollowUp?: true;
 }

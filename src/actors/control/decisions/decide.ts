@@ -24,6 +24,8 @@ import { denied, Evaluation, type Held } from './evaluation.js';
 import { isMasked, type RecordedData, recordedData } from './exact-request.js';
 import { type Evaluated, evaluateHook, hookSettingsOf, recordedHook } from './hooks/evaluation.js';
 import { checkHook, noteHook, presenceKeys } from './hooks/presence.js';
+import { type HookRecord, hidesPart, hookRecord } from './hooks/record.js';
+import { auditLogFile } from './hooks/settings.js';
 import { MandatesDraft, type MandateUse } from './mandates/draft.js';
 import { mandateKey } from './mandates/state.js';
 import { agentOf, ownersOfChain, usersOfAgent, usersOfDevices } from './owners.js';
@@ -173,6 +175,7 @@ export class DecisionsDraft {
         'Too many large requests are waiting for approval.',
       );
     }
+    const hook = this.hookRecord(input, outcome, data);
     const ref = this.unit.evidence.record({
       kind: 'decision.made',
       by: { type: caller.type, id: caller.id },
@@ -180,20 +183,28 @@ export class DecisionsDraft {
         principal: uidOf(request.principal),
         caller: this.evaluation?.callerOf(input) ?? null,
         action: request.action,
-        resource: { ...uidOf(request.resource), attrs: request.resource.attrs ?? {} },
-        context: data.context,
+        resource: {
+          type: request.resource.type,
+          id: hook?.resourceId ?? request.resource.id,
+          attrs: request.resource.attrs ?? {},
+        },
+        context: (hook ?? data).context,
         decision,
         reasons: [...reasons],
         policy: policy?.digest ?? null,
         approval: outcome.approval ?? (decision === 'deny' ? input.approval : undefined) ?? null,
         expiresAt: eventTime(expiresAtMs),
-        arguments: data.arguments,
+        arguments: (hook ?? data).arguments,
         mandate: use ? { id: use.mandate.id, signer: use.mandate.signer } : null,
         posture: (policy && principalPosture(policy, input)) ?? null,
         hook: recordedHook(input),
       },
     });
-    if (opens && policy) this.openApproval(ref, input, policy, data);
+    if (opens && policy) {
+      const { recorder } = this.process;
+      const isHidden = hook ? hidesPart(input, hook, recorder) : isMasked(input, data, recorder);
+      this.openApproval(ref, input, policy, isHidden);
+    }
     if (redeems !== undefined) this.approvals.redeem(input, redeems, ref);
     if (use !== undefined && follows === undefined) this.mandates.consume(use);
     if (policy && input.round !== undefined && (redeems || use || follows)) {
@@ -211,8 +222,22 @@ export class DecisionsDraft {
       ...(use && { mandate: use.mandate.id }),
       ...(message && { message }),
       ...(input.hookOutcome && { hook: input.hookOutcome }),
+      ...(hook && { activity: hook.activity }),
       ...(follows && { isFollowUp: true }),
     };
+  }
+
+  private hookRecord(
+    input: NormalizedDecide,
+    { decision, approval, use }: Outcome,
+    data: RecordedData,
+  ): HookRecord | undefined {
+    if (input.hook === undefined) return undefined;
+    const { holder, recorder } = this.process;
+    const isAllowed = decision === 'allow' && approval === undefined && use === undefined;
+    const omitsText =
+      isAllowed && holder.active?.settings(auditLogFile).allowedCommands === 'programs';
+    return hookRecord(input, data, { recorder, atMs: this.unit.nowMs, omitsText });
   }
 
   private allowRound(ref: string, input: NormalizedDecide, outcome: Outcome, policy: Policy): void {
@@ -312,11 +337,11 @@ export class DecisionsDraft {
     ref: string,
     input: NormalizedDecide,
     policy: Policy,
-    data: RecordedData,
+    isHidden: boolean,
   ): void {
     const { users, devices } = ownersOfChain(policy, input);
     const askers = requestersOf(input.caller, [...users, ...usersOfAgent(agentOf(input))]);
-    const facts = { askers, devices, isMasked: isMasked(input, data, this.process.recorder) };
+    const facts = { askers, devices, isMasked: isHidden };
     this.approvals.open(ref, input, facts, policy.approvalTtlMs);
   }
 
@@ -347,6 +372,8 @@ export const decideRequests: Writes<typeof decisions, DecisionsDraft> = {
     rows: presenceKeys,
     decide: (draft, input) => draft.hookSettings !== null && checkHook(draft.unit, input),
   },
+  noteErasure: (draft, { by, ...data }) =>
+    draft.unit.evidence.record({ kind: 'commands.erased', by, data }),
   registerMandate: {
     rows: ({ terms }) => [mandateKey(terms.id)],
     decide: (draft, input) => draft.mandates.register(input),

@@ -17,6 +17,9 @@ const RECORDED_BYTES_MAX = EVENT_BYTES_MAX / 2;
 /** Above this, the arguments are not recorded a second time in the context. */
 const REPEATED_BYTES_MAX = 16 * 1024;
 
+/** For the caller, the reasons and the locations of the masks. */
+const OTHER_BYTES_MAX = 32 * 1024;
+
 export interface RecordedData {
   readonly context: JsonObject;
   readonly arguments: JsonObject | null;
@@ -52,10 +55,23 @@ export function recordedData(
     return Buffer.byteLength(masked) > RECORDED_BYTES_MAX * 1.5;
   };
   if (bytes > RECORDED_BYTES_MAX || isTooLarge()) {
-    const hmac = recorder.hmac('call-arguments', text);
-    return { context: others, arguments: { omitted: true, bytes, hmac } };
+    return { context: others, arguments: omittedArguments(input, recorder) };
   }
   return recordsArguments && bytes > REPEATED_BYTES_MAX ? { ...whole, context: others } : whole;
+}
+
+export function omittedArguments(
+  { argumentsText: text = '' }: NormalizedDecide,
+  recorder: EvidenceRecorder,
+): JsonObject {
+  const hmac = recorder.hmac('call-arguments', text);
+  return { omitted: true, bytes: Buffer.byteLength(text), hmac };
+}
+
+/** Whether the masked data leaves capacity for the rest of an audit event. */
+export function fitsRecord(data: RecordedData, recorder: EvidenceRecorder): boolean {
+  const masked = canonicalJson(recorder.maskData({ ...data }));
+  return Buffer.byteLength(masked) <= EVENT_BYTES_MAX - OTHER_BYTES_MAX;
 }
 
 /** Whether the audit record masks or omits part of the request. */

@@ -1,12 +1,13 @@
 import { defineModule } from '../../../writes/module.js';
 import { decisionAuditEvents } from './audit-events.js';
 import { decisions } from './contract.js';
+import { auditLogFile } from './hooks/settings.js';
 import { mandateAuditEvents } from './mandates/audit-events.js';
 import { mandatesFile } from './mandates/settings.js';
 
 export const decisionsModule = defineModule({
   contract: decisions,
-  settings: [mandatesFile],
+  settings: [mandatesFile, auditLogFile],
   stored: {
     documents: [
       'approval',
@@ -30,6 +31,7 @@ export const decisionsModule = defineModule({
     listDenied: 'It only evaluates; the call itself is recorded.',
     reveal: ['decision.revealed'],
     noteHook: 'The gateway records the decision of such a call.',
+    noteErasure: ['commands.erased'],
     checkHook: ['hook.missing'],
     continueCall: 'It allows nothing; the decision of the follow-up is recorded.',
     registerMandate: ['mandate.registered'],

@@ -74,22 +74,19 @@ export async function decideHookCall(
     observed: hook?.observed ?? undefined,
     onOutage: hook?.onOutage,
   };
+  const { names = [], command } = decided.activity ?? {};
   const facts = { ...shown, requestId: ref, decision: ref, ...(hook?.team && { team: hook.team }) };
-  recordCall(context, { ...facts, ...activityOf(call, result) });
+  recordCall(context, { ...facts, ...activityOf(tool, names, result), ...(command && { command }) });
   return result;
 }
 
-/**
- * The call record's tool and outcome. It names programs and hosts; full commands and paths are only
- * in the audit record.
- */
+/** The call record's tool and outcome. `names` are the call's programs and hosts, masked. */
 function activityOf(
-  { tool, actions }: Infer<typeof hookCall>,
+  tool: string,
+  names: readonly string[],
   { decision, observed, reasons, message, action }: Result,
 ): Pick<RecordedCall, 'tool' | 'outcome' | 'reason' | 'kill'> {
-  const named = actions.filter((one) => one.action === 'shell:run' || one.action === 'egress');
-  const names = [...new Set(named.map(({ resource }) => resource))].join(', ');
-  const label = names === '' ? tool : `${tool}: ${names}`;
+  const label = names.length === 0 ? tool : `${tool}: ${names.join(', ')}`;
   const outcome = observed === undefined ? OUTCOMES[decision] : OBSERVED_OUTCOMES[observed];
   if (outcome === 'ok') return { tool: label, outcome };
   const [, kind, id] = /^killed:([^/]+)\/(.+)$/s.exec(reasons[0] ?? '') ?? [];

@@ -20,7 +20,7 @@ import type { Clock } from '../../../runtime/time/clock.js';
 import type { Store } from '../../../storage/store.js';
 import type { AcceptedSettings } from '../../../writes/accepted-settings.js';
 import { CallDocuments } from './call-documents.js';
-import { type CallStore, DAY_MS } from './call-store.js';
+import { type CallFilter, type CallStore, DAY_MS } from './call-store.js';
 import { CallTables } from './call-tables.js';
 import { type AddCalls, calls, type ListCalls, type ReportRequest } from './contract.js';
 import { Days } from './days.js';
@@ -35,6 +35,8 @@ const WAITING_MAX = 256;
 const PRUNE_PERIOD_MS = 600_000;
 /** Pruning is also due when this share of the allowed records has been added. */
 const PRUNE_SHARE = 0.02;
+/** A typical record's size. A long command counts as several records, so that pruning keeps up. */
+const RECORD_BYTES = 1_000;
 /** Each batch has up to 500 records. */
 const BOUNDS = { writeBatchMax: 64, writeLane: { depthMax: 1_024, operatorReserve: 0 } };
 
@@ -104,10 +106,14 @@ class CallsActor implements ActorHandlers {
   async write(asks: readonly WriteAsk[]): Promise<readonly unknown[]> {
     // Until the policy is loaded, the time zone of the days is unknown.
     this.refresh();
-    const batches = asks.map(({ payload }) => payload as AddCalls);
+    const batches = asks.flatMap(({ kind, payload }) => (kind === 'add' ? (payload as AddCalls) : []));
     const records = batches.flatMap((one) => (one.batchId === undefined ? one.records : []));
     const together = records.length === 0 ? true : this.add({ records });
-    const results = batches.map((one) => (one.batchId === undefined ? together : this.add(one)));
+    const results = asks.map(({ kind, payload }) => {
+      if (kind !== 'add') return this.enqueue(() => this.store.eraseCommands(payload as CallFilter));
+      const batch = payload as AddCalls;
+      return batch.batchId === undefined ? together : this.add(batch);
+    });
     await Promise.allSettled(results);
     return results;
   }
@@ -138,7 +144,9 @@ class CallsActor implements ActorHandlers {
       const sinceMs = this.keptSinceMs;
       const all = given.map((call) => (call.atMs > nowMs ? { ...call, atMs: nowMs } : call));
       const records = all.filter(({ kind, atMs }) => kind !== 'total' && atMs >= sinceMs);
-      this.addedSincePrune += records.length;
+      for (const { command = '' } of records) {
+        this.addedSincePrune += 1 + Math.floor(command.length / RECORD_BYTES);
+      }
       return this.store.add({ batchId, records, totals: dailyTotals(all, this.days) });
     });
   }

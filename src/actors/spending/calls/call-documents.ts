@@ -12,12 +12,13 @@ import {
   type StoredDocument,
 } from '../../../storage/store.js';
 import { budgetProblems } from '../budgets/problems.js';
-import { CallIndex } from './call-index.js';
+import { CallIndex, withoutCommand } from './call-index.js';
 import {
   addMeasures,
   BATCH_KEPT_MS,
   batchBit,
   bitsText,
+  type CallFilter,
   type CallQuery,
   type CallStore,
   DAY_MS,
@@ -34,6 +35,8 @@ import {
 const KINDS = { batches: 'call-batches', records: 'call-records', total: 'call-total' };
 /** Documents per read or deletion: a few milliseconds of work. */
 const PAGE_MAX = 500;
+/** Documents that one commit rewrites. They can hold long commands. */
+const ERASED_MAX = 100;
 /** The most daily totals: about 120 MB in the index, and as much again in the storage thread. */
 const TOTALS_MAX = 300_000;
 /**
@@ -85,6 +88,24 @@ export class CallDocuments implements CallStore {
     for (const sum of sums) index.setTotal(sum);
     index.addRecords(chunk, records);
     return true;
+  }
+
+  async eraseCommands(filter: CallFilter): Promise<number> {
+    const index = await this.loaded();
+    const ids = index.chunksWithCommands(filter, ERASED_MAX);
+    if (ids.length === 0) return 0;
+    const stored = await this.store.documents(ids.map((id) => ({ kind: KINDS.records, id })));
+    let count = 0;
+    const documents = stored.map(({ id, body }) => {
+      const before = JSON.parse(body) as StoredCall[];
+      const after = before.map((call) => withoutCommand(call, filter));
+      count += after.filter((call, at) => call !== before[at]).length;
+      return put(KINDS.records, id, after, null);
+    });
+    const position = await this.store.position();
+    await this.reloadingIfUnknown(this.store.commit({ streams: [], position }, () => ({ documents })));
+    index.eraseCommands(filter, new Set(ids));
+    return count;
   }
 
   async spend(query: SpendQuery): Promise<SpendRow[]> {

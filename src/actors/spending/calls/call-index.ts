@@ -29,7 +29,7 @@ interface Chunk {
 export class CallIndex {
   readonly emptyChunks: string[] = [];
   private readonly days = new Map<string, Map<string, DailyTotal>>();
-  private readonly entries: { readonly call: StoredCall; readonly chunk: Chunk }[] = [];
+  private readonly entries: { call: StoredCall; readonly chunk: Chunk }[] = [];
   private isSorted = true;
 
   get recordCount(): number {
@@ -57,6 +57,19 @@ export class CallIndex {
       const last = this.entries.at(-1);
       if (last !== undefined && compare(last.call, call) > 0) this.isSorted = false;
       this.entries.push({ call, chunk });
+    }
+  }
+
+  /** The IDs of up to `limit` documents that have a matching record with a command. */
+  chunksWithCommands(filter: CallFilter, limit: number): string[] {
+    const matches = matcherOf(filter);
+    const found = this.entries.filter(({ call }) => call.command !== undefined && matches(call));
+    return [...new Set(found.map(({ chunk }) => chunk.id))].slice(0, limit);
+  }
+
+  eraseCommands(filter: CallFilter, chunkIds: ReadonlySet<string>): void {
+    for (const entry of this.entries) {
+      if (chunkIds.has(entry.chunk.id)) entry.call = withoutCommand(entry.call, filter);
     }
   }
 
@@ -137,6 +150,12 @@ export class CallIndex {
     this.isSorted = true;
     return this.entries;
   }
+}
+
+/** The same object if it has no command or does not match. */
+export function withoutCommand(call: StoredCall, filter: CallFilter): StoredCall {
+  const { command, ...others } = call;
+  return command !== undefined && matcherOf(filter)(call) ? others : call;
 }
 
 function compare(one: CallPosition, other: CallPosition): number {

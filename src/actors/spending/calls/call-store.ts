@@ -38,6 +38,7 @@ export interface StoredCall extends CallFilter {
   readonly requestId: string;
   readonly outcome: string;
   readonly microusd?: number | undefined;
+  readonly command?: string | undefined;
 }
 
 /** `day` is `YYYY-MM-DD`, and an absent dimension is ''. `key` is a digest of the dimensions. */
@@ -97,6 +98,8 @@ export interface Retention {
 export interface CallStore {
   /** Atomic. Returns false if the batch was added before. */
   add(batch: NewCalls): Promise<boolean>;
+  /** Removes `command` from a bounded batch of the matching records. Returns how many. */
+  eraseCommands(filter: CallFilter): Promise<number>;
   /** In any order. */
   spend(query: SpendQuery): Promise<SpendRow[]>;
   /** Newest first. */

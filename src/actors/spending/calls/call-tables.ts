@@ -9,6 +9,7 @@ import {
   batchBit,
   bitsText,
   CALL_FILTERS,
+  type CallFilter,
   type CallQuery,
   type CallStore,
   DIMENSIONS,
@@ -140,6 +141,21 @@ export class CallTables implements CallStore {
     return integer(row, 0) > 0;
   }
 
+  async eraseCommands(filter: CallFilter): Promise<number> {
+    const values = new Values();
+    // Inside a JSON string the quotes are escaped, so only the field itself matches.
+    const conditions = [...conditionsOf(filter, values), `strpos(record, '"command":') > 0`];
+    const query = `
+      WITH erased AS (
+        UPDATE halo_calls SET record = (record::jsonb - 'command')::text WHERE ctid = ANY(ARRAY(
+          SELECT ctid FROM halo_calls WHERE ${conditions.join(' AND ')}
+          LIMIT ${PRUNE_MAX} FOR UPDATE))
+        RETURNING 1
+      ) SELECT count(*) FROM erased`;
+    const [row = []] = await this.sql.write({ name: '', text: query }, values.all);
+    return integer(row, 0);
+  }
+
   async spend({ from, to, by, filter, only, limit }: SpendQuery): Promise<SpendRow[]> {
     const values = new Values();
     const groups = by.map((name) =>
@@ -219,6 +235,14 @@ function newest(columns: string, query: CallQuery, values: Values): string {
     conditions.push(`at_ms <= ${atMs}`);
     conditions.push(`(at_ms < ${atMs} OR request_id < ${values.of(before.requestId)})`);
   }
+  conditions.push(...conditionsOf(filter, values));
+  return `
+    SELECT ${columns} FROM halo_calls WHERE ${conditions.join(' AND ')}
+    ORDER BY at_ms DESC, request_id DESC LIMIT ${limit}`;
+}
+
+function conditionsOf(filter: CallFilter, values: Values): string[] {
+  const conditions: string[] = [];
   for (const name of CALL_FILTERS) {
     const value = filter[name];
     if (value === undefined) continue;
@@ -227,7 +251,5 @@ function newest(columns: string, query: CallQuery, values: Values): string {
     if (name !== 'outcome' || value !== FAILED)
       conditions.push(`${columnOf(name)} = ${values.of(value)}`);
   }
-  return `
-    SELECT ${columns} FROM halo_calls WHERE ${conditions.join(' AND ')}
-    ORDER BY at_ms DESC, request_id DESC LIMIT ${limit}`;
+  return conditions;
 }

@@ -38,6 +38,8 @@ export const calls = actor(
   {
     /** False if the batch was added before. Code: `store_full`. */
     add: write<AddCalls, boolean>(),
+    /** Removes `command` from some matching records. Returns how many; 0 when none is left. */
+    eraseCommands: write<CallFilter, number>(),
     spend: read<ReportRequest, SpendReport>(),
     /** Newest first. */
     list: read<ListCalls, readonly RecordedCall[]>(),

@@ -9,5 +9,8 @@ export const callsModule = defineModule({
     documents: ['call-batches', 'call-records', 'call-total'],
   },
   auditEvents: {},
-  writes: { add: 'Call records are a log of their own; decisions are audited separately.' },
+  writes: {
+    add: 'Call records are a log of their own; decisions are audited separately.',
+    eraseCommands: 'The decisions actor records `commands.erased` first.',
+  },
 });

@@ -21,7 +21,7 @@ import { budgetProblems } from '../budgets/problems.js';
 import { type CallPosition, DIMENSIONS, type Grouping, TOTALS_DAYS } from './call-store.js';
 import { calls, type RecordedCall } from './contract.js';
 import { callProblems } from './problems.js';
-import { call, callSession, date, dimensions, sentCall, spendReport } from './schemas.js';
+import { call, callSession, date, dimensions, LISTED_COMMAND_MAX, sentCall, spendReport } from './schemas.js';
 
 /** Holds a full batch whose records have a long reason. Typical records are a tenth of that. */
 const BATCH_BYTES_MAX = 2 * 1024 * 1024;
@@ -106,6 +106,12 @@ function scopeOf(isOwn: boolean) {
     path: isOwn ? '/api/v1/me' : '/api/v1',
     filters: { ...(isOwn ? ({} as typeof user) : user), ...shared },
     callers: <Role extends string>(role: Role) => [isOwn ? 'session' : role] as const,
+    shown: ({ command, ...call }: RecordedCall, isWhole: boolean): RecordedCall => {
+      if (isOwn || command === undefined) return call;
+      const fits = isWhole || command.length <= LISTED_COMMAND_MAX;
+      const start = command.slice(0, LISTED_COMMAND_MAX - 1).toWellFormed();
+      return { ...call, command: fits ? command : `${start}…` };
+    },
     limited: <Filter extends object>(filter: Filter, caller: RouteCaller): Filter =>
       isOwn ? { ...filter, user: caller.kind === 'person' ? caller.user : '' } : filter,
   };
@@ -175,7 +181,8 @@ const listCalls = (scope: Scope): Route =>
       const sinceMs = since === undefined ? undefined : Math.ceil(instantMs(since) ?? 0);
       const filter = scope.limited(given, caller);
       const found = await ask(calls).list({ filter, sinceMs, before, limit: limit + 1 });
-      return { status: 200, view: pages.pageOf(found, limit, (one) => one) };
+      const shown = (one: RecordedCall) => scope.shown(one, filter.requestId !== undefined);
+      return { status: 200, view: pages.pageOf(found, limit, shown) };
     },
   });
 

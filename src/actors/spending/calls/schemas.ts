@@ -1,5 +1,6 @@
 /** Schemas of call records and spend reports, for HTTP and for messages between threads. */
 import { array, optional, type Struct } from 'superstruct';
+import { EVENT_BYTES_MAX } from '../../../audit-format/format.js';
 import { CALL_KINDS, REASON_LENGTH_MAX } from '../../../client/calls/call-record.js';
 import {
   count,
@@ -13,6 +14,9 @@ import {
   word,
   yesOrNo,
 } from '../../../http/schema/schema.js';
+
+/** Keeps a page of calls below a few megabytes. */
+export const LISTED_COMMAND_MAX = 2_000;
 
 /** $100,000, or far more tokens than a call has. A day's sums then stay exact. */
 const AMOUNT_MAX = 1e11;
@@ -56,7 +60,17 @@ export const sentCall = fields({
   calls: amount('For the kind `total`: how many calls it stands for.'),
 });
 
-export const call = fields({ ...sentCall.schema, gateway: optional(name('The gateway ID.')) });
+export const call = fields({
+  ...sentCall.schema,
+  gateway: optional(name('The gateway ID.')),
+  command: optional(
+    opaque(
+      EVENT_BYTES_MAX,
+      'The masked text of an allowed command whose audit record has only its hash. Never below ' +
+        `\`/me\`, and cut to ${LISTED_COMMAND_MAX} characters unless \`requestId\` is specified.`,
+    ),
+  ),
+});
 
 export const callSession = fields({
   session: name('The session ID that the client sent.'),

@@ -38,6 +38,28 @@ export interface HookOutcome {
   readonly onOutage: HookSettings['onOutage'];
 }
 
+/** What the activity log keeps of a hook call, already masked. */
+export interface HookActivity {
+  /** Its programs and hosts. */
+  readonly names: readonly string[];
+  /** Only if the audit record has its hash instead. */
+  readonly command?: string;
+}
+
+export interface VerifyCommand {
+  readonly ref: string;
+  readonly command: string;
+}
+
+/** The calls whose commands are erased from the activity log. Null matches every call. */
+export interface Erasure {
+  readonly by: Party;
+  readonly decision: string | null;
+  readonly user: string | null;
+  readonly session: string | null;
+  readonly reason: string;
+}
+
 /** The session has had several successful tool calls within the last `withinMs`. */
 export interface ToolResults extends HookSession {
   readonly withinMs: number;
@@ -59,6 +81,10 @@ export const hookCalls = {
   missingHooks: read<void, readonly MissingHook[]>(),
   /** IDs of the active mandates for that agent, user and resource. */
   findMandates: read<FindMandates, readonly string[]>(),
+  /** Whether the record's hash is that of the text. Null if it has no such hash. */
+  verifyCommand: read<VerifyCommand, boolean | null>(),
+  /** Audits an erasure before it is carried out. Returns the record's ref. */
+  noteErasure: write<Erasure, string>(),
   /** Notes a hook call that needs no decision. */
   noteHook: write<HookSession, true>(),
   /** Flags the device and returns true if the session had no hook call within `withinMs`. */

@@ -1,0 +1,84 @@
+/** Chooses between the two forms of a hook call's audit record, and verifies a command's hash. */
+import { canonicalJson, type JsonObject } from '../../../../audit-format/canonical-json.js';
+import type { Store } from '../../../../storage/store.js';
+import type { EvidenceRecorder } from '../../../../writes/audit-recorder.js';
+import type { NormalizedDecide } from '../contract.js';
+import { fitsRecord, omittedArguments, type RecordedData } from '../exact-request.js';
+import { decisionOf } from '../pending-approvals.js';
+import type { HookActivity, VerifyCommand } from './contract.js';
+import { RecordedHookCall } from './recorded-call.js';
+
+const COMMAND_LABEL = 'hook-command';
+const OMITTED = '[omitted]';
+
+export interface HookRecord extends RecordedData {
+  readonly resourceId: string;
+  readonly activity: HookActivity;
+}
+
+export interface Recording {
+  readonly recorder: EvidenceRecorder;
+  /** The time of the audit record. */
+  readonly atMs: number;
+  /** Whether a command that was allowed without any condition is recorded by its programs. */
+  readonly omitsText: boolean;
+}
+
+/** `data` is what `recordedData` selected. */
+export function hookRecord(
+  input: NormalizedDecide,
+  data: RecordedData,
+  { recorder, atMs, omitsText }: Recording,
+): HookRecord {
+  const call = new RecordedHookCall(input, recorder);
+  const names = call.names('Program', 'Host');
+  const { confirm = false, observed = null } = input.hookOutcome ?? {};
+  const isPlain = !confirm && (observed === null || observed === 'allow');
+  if (omitsText && isPlain && call.command !== undefined && 'command' in (data.arguments ?? {})) {
+    // PostgreSQL can store neither of these.
+    const command = call.command.toWellFormed().replaceAll('\0', '\ufffd');
+    const hmac = recorder.hmac(COMMAND_LABEL, hashedText(atMs, command));
+    const { command: _command, args: _args, path, ...context } = data.context;
+    return {
+      context,
+      arguments: { programs: call.names('Program'), hmac },
+      resourceId: path === undefined ? call.resourceId : OMITTED,
+      activity: { names, command },
+    };
+  }
+  const { context, arguments: all } = call.masked(data);
+  const shown = { resourceId: call.resourceId, activity: { names } };
+  if (fitsRecord({ context, arguments: all }, recorder)) return { context, arguments: all, ...shown };
+  const { arguments: _declared, args: _args, ...others } = context;
+  return { context: others, arguments: omittedArguments(input, recorder), ...shown };
+}
+
+/** Whether the record differs from what the device sent. */
+export function hidesPart(
+  input: NormalizedDecide,
+  { context, arguments: all, resourceId }: HookRecord,
+  recorder: EvidenceRecorder,
+): boolean {
+  const { arguments: _declared, ...sent } = input.request.context ?? {};
+  const { arguments: _recorded, ...shown } = context;
+  const exact = { context: sent, all: input.arguments ?? null, id: input.request.resource.id };
+  const masked = recorder.maskData({ context: shown, all, id: resourceId });
+  return canonicalJson(masked) !== canonicalJson(exact);
+}
+
+/** Null if the ref is not that of a decision with a command's hash. */
+export async function verifyCommand(
+  store: Store,
+  recorder: EvidenceRecorder,
+  { ref, command }: VerifyCommand,
+): Promise<boolean | null> {
+  const decision = await decisionOf(store, ref);
+  const { programs, hmac } = decision?.arguments ?? {};
+  if (decision === undefined || programs === undefined || typeof hmac !== 'string') return null;
+  return recorder.isHmac(COMMAND_LABEL, hashedText(Date.parse(decision.at), command), hmac);
+}
+
+/** Includes the time, so that running a guessed command does not reproduce a record's hash. */
+function hashedText(atMs: number, command: string): string {
+  return `${new Date(atMs).toISOString()}\n${command}`;
+}
