@@ -4,6 +4,7 @@ import { decisionCommands, type WithDecisions } from '../../actors/control/decis
 import { mandateCommands } from '../../actors/control/decisions/mandates/commands.js';
 import { GATEWAY_COMMANDS } from '../../actors/control/gateways/commands.js';
 import { waitForGateways } from '../../actors/control/gateways/kill-wait.js';
+import { COMMAND_TEXT_COMMANDS } from '../../actors/control/hooks/commands.js';
 import { killListCommands } from '../../actors/control/kill-list/commands.js';
 import { EXP_COMMANDS } from '../../actors/control/releases/commands.js';
 import { TOKEN_COMMANDS } from '../../actors/identity/agents/commands.js';
@@ -47,7 +48,7 @@ export const MODULE_COMMANDS: Readonly<
   'kill-list': killListCommands(waitForGateways),
   gateways: [GATEWAY_COMMANDS],
   decisions: [...decisionCommands(withDecisions), mandateCommands(withDecisions)],
-  calls: CALL_COMMANDS,
+  calls: [...CALL_COMMANDS, COMMAND_TEXT_COMMANDS],
   budgets: [BUDGET_COMMANDS],
   leader: [LEADER_COMMANDS],
   releases: [EXP_COMMANDS],

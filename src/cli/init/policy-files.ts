@@ -82,6 +82,13 @@ personal:
 ${entry('claude-code')}${entry('codex')}`;
 }
 
+const AUDIT_LOG = `# The audit log is permanent, and masking can miss a password.
+# programs: of an allowed command, it keeps only the programs and a hash. The masked text goes
+#           into the activity log, which expires and can be erased.
+# text:     it keeps the masked text of every command.
+allowedCommands: programs
+`;
+
 export function policyFiles(user: string, gatewayUrl: string): [path: string, text: string][] {
   return [
     ['policy/schema.cedarschema', SCHEMA + HOOK_SCHEMA],
@@ -89,6 +96,7 @@ export function policyFiles(user: string, gatewayUrl: string): [path: string, te
     ['policy/hooks.cedar', HOOK_POLICY],
     ['policy/tests.yaml', POLICY_TESTS],
     ['policy/halos.yaml', HALOS + HOOK_SETTINGS],
+    ['policy/audit-log.yaml', AUDIT_LOG],
     ['policy/budgets.yaml', BUDGETS],
     ['policy/teams.yaml', teams(user)],
     ['policy/roles.yaml', roles(user)],

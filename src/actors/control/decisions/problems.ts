@@ -45,6 +45,15 @@ export const decisionProblems = problems({
     usualCause:
       'The ref was truncated when it was copied, or the credential differs from the requester’s.',
   },
+  command_unknown: {
+    status: 404,
+    title: 'No command to verify',
+    detail: 'This ref has no audit record with the hash of a command.',
+    meaning:
+      'The audit record has no hash of a command, or the activity log no longer has the text. ' +
+      '`detail` specifies which.',
+    usualCause: 'The call was not simply allowed, so its audit record has the text itself.',
+  },
   policy_unknown: {
     status: 404,
     title: 'Policy not found',

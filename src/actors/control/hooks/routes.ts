@@ -17,6 +17,7 @@ import { deviceProblems } from '../../identity/devices/problems.js';
 import { requesterOf } from '../../identity/devices/requester.js';
 import { decisions } from '../decisions/contract.js';
 import { WITHIN_MS_MAX } from '../decisions/hooks/presence.js';
+import { commandRoutes } from './command-routes.js';
 import { decideHookCall } from './decide-call.js';
 import { client, hookCall, hookResult, onOutage, session } from './schemas.js';
 
@@ -114,4 +115,9 @@ const checkSession = defineRoute({
   }),
 });
 
-export const hookRoutes: readonly Route[] = [decideCall, getSettings, checkSession];
+export const hookRoutes: readonly Route[] = [
+  decideCall,
+  getSettings,
+  checkSession,
+  ...commandRoutes,
+];

@@ -1,4 +1,5 @@
 import { array, optional, string } from 'superstruct';
+import { EVENT_BYTES_MAX } from '../../../audit-format/format.js';
 import {
   ACTIONS_MAX,
   ARGS_MAX,
@@ -10,6 +11,7 @@ import {
 } from '../../../hooks/actions.js';
 import { RESULTS } from '../../../hooks/requests.js';
 import {
+  count,
   fields,
   jsonObject,
   listOf,
@@ -62,4 +64,14 @@ export const hookResult = fields({
   resource: optional(fields({ type: name('The entity type.'), id: name('The entity ID.') })),
   observed: optional(word(RESULTS, 'In observe mode: the result that would have applied.')),
   onOutage: optional(onOutage),
+});
+
+export const verifiedCommand = fields({
+  command: opaque(EVENT_BYTES_MAX, 'The text that was checked.'),
+  verified: yesOrNo('Whether the hash in the audit record is that of this text.'),
+});
+
+export const erasedCommands = fields({
+  erased: count('The number of calls whose text was erased.'),
+  ref: name('The ref of the erasure’s audit record.'),
 });

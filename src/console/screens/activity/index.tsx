@@ -6,7 +6,7 @@ import { mapped, useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
 import type { ActivityCall, CallSession } from '../../api/types.js';
 import { type Choices, SelectFilter, TextFilter } from '../../components/filters.js';
-import { Card, Empty, Facts, Named, Notice, Page } from '../../components/layout.js';
+import { Card, Code, Empty, Facts, Named, Notice, Page } from '../../components/layout.js';
 import { type Column, type Listed, Table, usePage } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import type { Feature } from '../../feature.js';
@@ -56,7 +56,15 @@ function columnsOf(isOwn: boolean, isTimeline: boolean): Column<ActivityCall>[] 
     </Named>
   );
   const called = (call: ActivityCall): VNode => (
-    <Named sub={call.provider ?? KINDS[call.kind] ?? sentenceCase(call.kind)}>
+    <Named
+      sub={
+        call.command === undefined ? (
+          (call.provider ?? KINDS[call.kind] ?? sentenceCase(call.kind))
+        ) : (
+          <span class="clamped">{visible(call.command)}</span>
+        )
+      }
+    >
       {calledBy(call)}
     </Named>
   );
@@ -98,6 +106,7 @@ function OneCall({ call, isOwn }: { readonly call: ActivityCall; readonly isOwn:
             <CauseLinks call={call} />
           </Notice>
         )}
+        {call.command !== undefined && <Code label="Command" text={call.command} />}
         <Facts
           of={{
             Ended: <Time at={call.at} />,
@@ -171,7 +180,7 @@ export function Calls({ isOwn }: { readonly isOwn: boolean }): VNode {
   return (
     <Page
       title={isOwn ? 'My activity' : 'Activity'}
-      lead="Model calls, tool calls and tunnels. Prompts, responses and arguments are not kept."
+      lead="Model calls, tool calls and tunnels. Prompts, responses and file contents are not kept."
       back={isOwn ? ['My access', '/console/me'] : undefined}
     >
       {isTimeline && <SessionSummary url={`${url}/sessions`} filter={filter} />}

@@ -8,6 +8,7 @@ import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
 import type { Params } from '../../feature.js';
 import { sentenceCase } from '../../text/format.js';
+import { activityHref } from '../activity/calls.js';
 import { callerFacts } from '../approvals/caller.js';
 import { ApprovalStatus } from '../approvals/decisions.js';
 import { DecisionBadge, recordHref } from './activity.js';
@@ -66,6 +67,9 @@ function Explanation({ record }: { readonly record: AuditRecord }): VNode {
             Principal: `${field('principal.type')} ${field('principal.id')}`,
             Action: field('action'),
             Resource: `${field('resource.type')} ${field('resource.id')}`,
+            Command: field('arguments.programs') !== '' && (
+              <a href={activityHref({ requestId: record.ref })}>Show in Activity</a>
+            ),
             Reasons: <Tags names={reasons} />,
             ...callerFacts(record.data?.caller as Caller | null | undefined),
           }}

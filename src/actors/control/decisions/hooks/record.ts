@@ -1,5 +1,6 @@
 /** Chooses between the two forms of a hook call's audit record, and verifies a command's hash. */
-import { canonicalJson, type JsonObject } from '../../../../audit-format/canonical-json.js';
+import { canonicalJson } from '../../../../audit-format/canonical-json.js';
+import { COMMAND_BYTES_MAX } from '../../../../hooks/actions.js';
 import type { Store } from '../../../../storage/store.js';
 import type { EvidenceRecorder } from '../../../../writes/audit-recorder.js';
 import type { NormalizedDecide } from '../contract.js';
@@ -9,6 +10,8 @@ import type { HookActivity, VerifyCommand } from './contract.js';
 import { RecordedHookCall } from './recorded-call.js';
 
 const COMMAND_LABEL = 'hook-command';
+/** Twice the longest command that `halod` sends, which leaves capacity for masks. */
+const TEXT_LENGTH_MAX = 2 * COMMAND_BYTES_MAX;
 const OMITTED = '[omitted]';
 
 export interface HookRecord extends RecordedData {
@@ -34,9 +37,12 @@ export function hookRecord(
   const names = call.names('Program', 'Host');
   const { confirm = false, observed = null } = input.hookOutcome ?? {};
   const isPlain = !confirm && (observed === null || observed === 'allow');
-  if (omitsText && isPlain && call.command !== undefined && 'command' in (data.arguments ?? {})) {
+  if (omitsText && isPlain && call.command !== undefined) {
     // PostgreSQL can store neither of these.
-    const command = call.command.toWellFormed().replaceAll('\0', '\ufffd');
+    const command = call.command
+      .slice(0, TEXT_LENGTH_MAX)
+      .toWellFormed()
+      .replaceAll('\0', '\ufffd');
     const hmac = recorder.hmac(COMMAND_LABEL, hashedText(atMs, command));
     const { command: _command, args: _args, path, ...context } = data.context;
     return {
@@ -48,7 +54,8 @@ export function hookRecord(
   }
   const { context, arguments: all } = call.masked(data);
   const shown = { resourceId: call.resourceId, activity: { names } };
-  if (fitsRecord({ context, arguments: all }, recorder)) return { context, arguments: all, ...shown };
+  if (fitsRecord({ context, arguments: all }, recorder))
+    return { context, arguments: all, ...shown };
   const { arguments: _declared, args: _args, ...others } = context;
   return { context: others, arguments: omittedArguments(input, recorder), ...shown };
 }

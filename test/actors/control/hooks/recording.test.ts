@@ -1,0 +1,187 @@
+/** What the audit log and the activity log keep of a hook call. No command is ever run. */
+import root from 'tap';
+import { decisions } from '../../../../src/actors/control/decisions/contract.js';
+import { decide } from '../../../../src/actors/control/decisions/decision-flow.js';
+import { calls } from '../../../../src/actors/spending/calls/contract.js';
+import type { JsonObject } from '../../../../src/audit-format/canonical-json.js';
+import { localRequest } from '../../../../src/hooks/requests.js';
+import { localCall } from '../../../../src/hooks/tool-calls.js';
+import { systemClock } from '../../../../src/runtime/time/clock.js';
+import { WITH_SECRET } from '../../../fixtures/hooks/secret-commands.js';
+import { STARTER } from '../../../fixtures/hooks/starter.js';
+import { keepAlive } from '../../../fixtures/keep-alive.js';
+import { matches } from '../../../fixtures/match.js';
+import { type BackendReplica, onEachBackend } from '../../../fixtures/replicas/each-backend.js';
+import {
+  BY_ROOT,
+  policyWith,
+  replicaWith,
+  WANTED,
+} from '../decisions/mandates/fixtures/replicas.js';
+
+keepAlive(root);
+
+const RULES = `
+permit (principal, action, resource);
+@id("no-drop") forbid (principal, action == Action::"shell:run", resource)
+when { context.command like "*-pthe-real-one*" };
+@id("no-slash") forbid (principal, action == Action::"file:read", resource)
+when { context.path like "*/slash*" };
+@id("ask") @confirm permit (principal, action, resource == Program::"helm");
+@id("approve") @approval("required") permit (principal, action, resource == Program::"tofu");
+@id("approve-tool") @approval("required") permit (principal, action, resource == Tool::"db/run");`;
+const PROGRAMS = { 'audit-log.yaml': 'allowedCommands: programs' };
+const OBSERVE = { 'halos.yaml': 'hooks: {mode: observe}' };
+const MASK = /\[hmac-sha256:\w+:\w+\]/g;
+const directory = '/home/ann/shop';
+const workspace = { home: '/home/ann', directory, realPath: String, exists: () => false };
+
+async function hookOn(replica: BackendReplica, files: Record<string, string> = {}) {
+  const schema = { 'schema.cedarschema': STARTER['schema.cedarschema']! };
+  const { ask } = await replicaWith(
+    replica,
+    policyWith({ ...schema, 'halos.yaml': 'version: 1', 'hooks.cedar': RULES, ...files }, {}),
+  );
+  const use = (tool: string, input: JsonObject) => {
+    const call = localCall('codex', tool, input, workspace);
+    const principal = { type: 'Agent', id: 'codex' };
+    const requests = call.actions.map((action) => localRequest(principal, action, directory));
+    const session = { device: 'dev_1', user: 'ann', agent: 'codex', session: 's' };
+    return decide(ask, {
+      request: requests[0]!,
+      caller: { type: 'device', id: 'dev_1', user: 'ann' },
+      credential: {
+        caller: { user: 'ann', device: 'dev_1', agent: 'codex', chain: ['codex'] },
+        agent: { user: 'ann', actor: 'codex', actors: ['codex'], depth: 0, scope: [] },
+      },
+      arguments: call.arguments,
+      hook: { ...session, tool, canConfirm: true, isPersonal: true, requests },
+    });
+  };
+  return { use, bash: (command: string) => use('Bash', { command }) };
+}
+
+/** The decisions' events, with `█` for each mask. */
+async function eventsOf(replica: BackendReplica): Promise<any[]> {
+  const events = (await replica.recorded()).filter(({ kind }) => kind === 'decision.made');
+  return JSON.parse(JSON.stringify(events).replace(MASK, '█'));
+}
+
+onEachBackend('no field of a record has a secret', WANTED, async (one, _, t) => {
+  const { bash, use } = await hookOn(one, OBSERVE);
+  const results = [];
+  for (const secret of ['Zebra', 'Zebra=Zebra', 'slash//Zebra.1']) {
+    const commands = WITH_SECRET.map((command) => command.replace('█', secret));
+    results.push(...(await Promise.all(commands.map(bash))));
+  }
+  results.push(await bash('npx --token Zebra deploy'));
+  results.push(await bash(`./ghp_${'Zebra'.repeat(8)}`));
+  results.push(await use('Read', { file_path: `/${'a'.repeat(180)}/ghp_${'Zebra'.repeat(30)}` }));
+  results.push(await use('WebFetch', { url: 'https://a1Zebra2b3c4d5@example.com/' }));
+  const all = [...(await eventsOf(one)), ...results.map(({ activity }) => activity)];
+  t.equal(all.length, 2 * results.length);
+  t.same(
+    all.filter((each) => /Zebra|"-Z"/.test(JSON.stringify(each))),
+    [],
+  );
+});
+
+onEachBackend('fields are masked alike, and the policy is not', WANTED, async (one, _, t) => {
+  const { bash } = await hookOn(one);
+  await bash(`mysql -u root -p'a b' -Ne "drop $(date)"`);
+  await bash('mysql -u root -proot');
+  await bash('TOKEN=prod kubectl delete namespace prod');
+  await bash('redis-cli -a slash/abc ping');
+  t.same((await bash('mysql -pthe-real-one')).reasons, ['no-drop']);
+  const [first, repeated, target, path] = await eventsOf(one);
+  t.same(first.data.arguments, { command: `mysql -u root -p'█' -Ne "drop $(date)"` });
+  matches(t, first.data.context, {
+    command: 'mysql -u root -p█ -Ne drop $(…)',
+    args: ['-u', 'root', '-p█', '-Ne', '-N', '-e', 'drop $(…)'],
+  });
+  t.same(first.masked.toSorted(), [
+    '/data/arguments/command',
+    '/data/context/args/2',
+    '/data/context/command',
+  ]);
+  t.equal(new Set(JSON.stringify((await one.recorded())[0]).match(MASK)).size, 1, 'one mask');
+  t.same(repeated.data.context.args, ['-u', 'root', '-p█', '-p']);
+  t.same(target.data.context.args, ['delete', 'namespace', 'prod']);
+  matches(t, path.data, {
+    resource: { id: `${directory}/█` },
+    context: { path: `${directory}/█` },
+  });
+});
+
+onEachBackend('an approval is masked, and bound to the secret', WANTED, async (one, two, t) => {
+  const { bash, use } = await hookOn(one, PROGRAMS);
+  const command = 'A_KEY=Zebra B_KEY="$(rm -rf ~)" tofu apply';
+  const { ref } = await bash(command);
+  await bash('tofu apply --token "$(cat a)"');
+  await use('mcp__db__run', { command: 'mysql -pZebra', sql: "ALTER USER a PASSWORD 'Zebra'" });
+  const { items } = await two.ask(decisions).waiting({ after: '', limit: 10 });
+  t.notMatch(JSON.stringify(items), /Zebra/);
+  t.same(items.map(({ masked }) => masked).sort(), [false, true, true]);
+  matches(t, items.find((item) => item.ref === ref)?.asked.arguments, { command: /rm -rf ~/ });
+  t.same((await two.ask(decisions).reveal({ ref, by: BY_ROOT.by })).arguments, { command });
+  await two.ask(decisions).approve({ ref, ...BY_ROOT, users: [] });
+  t.equal((await bash(command.replace('Zebra', 'other'))).decision, 'needs_approval');
+  t.equal((await bash(command)).decision, 'allow');
+  t.same((await eventsOf(one)).at(-1).data.arguments, { command: command.replace('Zebra', '█') });
+});
+
+onEachBackend('a command that is full of secrets is still decided', WANTED, async (one, _, t) => {
+  const { bash } = await hookOn(one);
+  const options = Array.from({ length: 400 }, (_, at) => `-pZebra${at}${'x'.repeat(140)}`);
+  t.equal((await bash(`mysql ${options.join(' ')}`)).decision, 'allow');
+  t.equal((await bash(`${'A_KEY=Zebra '.repeat(5_000)}make`)).decision, 'allow');
+  t.notMatch(JSON.stringify(await eventsOf(one)), /Zebra/);
+});
+
+onEachBackend(
+  'a simply allowed command leaves programs and a hash',
+  WANTED,
+  async (one, two, t) => {
+    const { bash } = await hookOn(one, PROGRAMS);
+    const { ref, activity } = await bash('./own-tool Zebra | mysql -pabc');
+    await bash('> Zebra.txt');
+    const [event, redirection] = await eventsOf(one);
+    t.notMatch(JSON.stringify([event, redirection]), /Zebra/);
+    matches(t, event.data.arguments, { programs: ['own-tool', 'mysql'], hmac: /^\w+\.\w{64}$/ });
+    const command = activity?.command ?? '';
+    t.equal(command.replace(MASK, '█'), './own-tool Zebra | mysql -p█');
+    const { verifyCommand } = two.ask(decisions);
+    t.equal(await verifyCommand({ ref, command }), true);
+    t.equal(await verifyCommand({ ref, command: `${command} ` }), false);
+    t.equal(await verifyCommand({ ref: (await bash('helm list')).ref, command }), null);
+  },
+);
+
+onEachBackend('other calls keep their text in either mode', WANTED, async (one, _, t) => {
+  const commands = ['helm list', 'tofu apply', 'cat slash'];
+  for (const mode of [{}, OBSERVE]) {
+    const { bash } = await hookOn(one, { ...PROGRAMS, ...mode });
+    for (const command of commands) t.equal((await bash(command)).activity?.command, undefined);
+  }
+  const texts = (await eventsOf(one)).map(({ data }) => data.arguments.command);
+  t.same(texts, [...commands, ...commands]);
+});
+
+onEachBackend('erasing removes only the text', { actors: ['calls'] }, async (one, _, t) => {
+  const atMs = systemClock.wallMs();
+  const records = ['ann', 'ann', 'bob'].map((user, at) => {
+    const facts = { requestId: `ev_${at}`, atMs, user, tool: '"command":' };
+    return { ...facts, kind: 'hook', outcome: 'ok', command: `echo "${user}"` } as const;
+  });
+  await one.ask(calls).add({ records });
+  const { eraseCommands } = one.ask(calls);
+  t.equal(await eraseCommands({ requestId: 'ev_0' }), 1);
+  t.equal(await eraseCommands({ user: 'ann' }), 1);
+  t.equal(await eraseCommands({ user: 'ann' }), 0);
+  const expected = records.map(({ command, ...call }) =>
+    call.user === 'bob' ? { ...call, command } : call,
+  );
+  for (const { ask } of [one, await one.another()]) {
+    t.same(await ask(calls).list({ filter: {}, limit: 10 }), expected.toReversed());
+  }
+});
