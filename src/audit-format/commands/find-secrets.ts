@@ -4,7 +4,7 @@
  */
 import type { Range } from '../masking.js';
 import { programOf, secretArguments } from './program-arguments.js';
-import { assignmentsIn, isPath, statementsIn, withoutCode } from './secret-values.js';
+import { assignmentsIn, isPath, isRandom, statementsIn, withoutCode } from './secret-values.js';
 import { commandsOf, type SimpleCommand, type Text, textOf } from './shell-lexer.js';
 
 export interface Secret {
@@ -22,10 +22,12 @@ const NESTING_MAX = 6;
 const SHELL = /^(?:(?:ba|da|k|z|a|fi)?sh|su)$/;
 /** These join their arguments and have a shell parse them again. */
 const REPARSES = new Set(['eval', 'ssh', 'watch']);
-const SHELL_SYNTAX = /[\s;|&`<>]|\$\(/;
+const SHELL_SYNTAX = /[\s;|&`<>]|\$\(|\\n/;
 /** A variable in the position of a program or script. */
 const RUN_VARIABLE =
-  /(?:^|[;&|\n(`]|\b(?:eval|exec|sudo|then|do)|sh -[a-z]{0,4}c)[ \t]{0,8}["']?\$\{?(\w+)/g;
+  /(?:^|[;&|(`]|(?<!\\)\n|\b(?:eval|exec|sudo|then|do)|sh -[a-z]{0,4}c)[ \t]{0,8}["']?\$\{?(\w+)/g;
+/** The start of a text that holds a command, as in `--rsh='sshpass …'`. */
+const NAME = /^[\w-]+=/;
 /** After these, a whole quoted `NAME=VALUE` is one assignment and not a script. */
 const BEFORE_ASSIGNMENT = /^(?:export|env|-e|--env|--build-arg|--set|-var|-F|--data-urlencode)$/;
 
@@ -54,9 +56,13 @@ class Finder {
     this.runVariables = new Set([...source.matchAll(RUN_VARIABLE)].map(([, name]) => name));
   }
 
-  /** `isCertain` is false inside a text that only might be a script. */
-  script(source: Text, depth: number, isCertain: boolean): void {
-    for (const command of commandsOf(source)) this.command(command, depth, isCertain);
+  /**
+   * Returns whether it reads a secret from standard input. `isCertain` is false inside a text that
+   * only might be a script.
+   */
+  script(source: Text, depth: number, isCertain: boolean): boolean {
+    const results = commandsOf(source).map((command) => this.command(command, depth, isCertain));
+    return results.includes(true);
   }
 
   /** Without `usesPatterns`, they were already applied to the text around it. */
@@ -69,27 +75,29 @@ class Finder {
     if (depth < NESTING_MAX && /\s/.test(value)) this.script(text, depth + 1, false);
   }
 
-  private command(command: SimpleCommand, depth: number, isCertain: boolean): void {
+  private command(command: SimpleCommand, depth: number, isCertain: boolean): boolean {
     const { words, inputs, others, piped } = command;
     const values = words.map(({ value }) => value);
-    const programs = values.map(programOf);
+    const programs = values.map((value) => programOf(isCertain ? value : value.replace(NAME, '')));
     const shellAt = indexOrInfinity(programs, (program) => SHELL.test(program));
     const reparsedAt = indexOrInfinity(programs, (program) => REPARSES.has(program));
     const scriptAt = values.findIndex((one, at) => at > shellAt && /^-[a-z]*c$/.test(one)) + 1;
-    const { found, readsSecret } = secretArguments(values);
+    const { found, ...usage } = secretArguments(values, programs);
+    let { readsSecret } = usage;
     const offsets = new Map(found.map(({ index, offset }) => [index, offset]));
     for (const [index, word] of words.entries()) {
       const isScript = (index === scriptAt && index > 0) || index > reparsedAt;
       const offset = index === scriptAt ? undefined : offsets.get(index);
       if (offset !== undefined) this.addValue(word, [offset, word.value.length], isScript);
       if (isScript && SHELL_SYNTAX.test(word.value) && depth < NESTING_MAX) {
-        this.script(word, depth + 1, isCertain);
+        readsSecret = this.script(word, depth + 1, isCertain) || readsSecret;
       } else if (offset === undefined) this.word(word, values[index - 1], depth, isCertain);
     }
     if (isCertain) this.acrossWords(words);
     const runsInput = Math.min(shellAt, reparsedAt) < Infinity && scriptAt === 0;
-    const printed = readsSecret ? printedBy(piped) : [];
-    for (const input of readsSecret ? [...inputs, ...printed] : []) {
+    const isScriptInput = runsInput && shellAt < Infinity && !programs.includes('sudo');
+    const secretInputs = readsSecret && !isScriptInput ? [...inputs, ...printedBy(piped)] : [];
+    for (const input of secretInputs) {
       this.addValue(input, withoutCode(input.value, [0, input.value.trimEnd().length]), runsInput);
     }
     for (const input of inputs) {
@@ -97,6 +105,7 @@ class Finder {
       else this.text(input, depth, isCertain);
     }
     for (const other of others) this.text(other, depth, isCertain);
+    return readsSecret && piped === undefined && inputs.length === 0;
   }
 
   private word(word: Text, previous: string | undefined, depth: number, isCertain: boolean): void {
@@ -104,7 +113,7 @@ class Finder {
     const blankAt = value.search(/\s/);
     for (const { name, range } of assignmentsIn(value)) {
       const [start, end] = range;
-      if (this.runVariables.has(name)) {
+      if (this.runVariables.has(name) && !isRandom(value.slice(start, end))) {
         if (depth < NESTING_MAX) this.script(word, depth + 1, false);
         return;
       }
@@ -113,7 +122,8 @@ class Finder {
       const isQuotedValue = start <= blankAt && starts[start] !== ends[start - 1];
       const isEscaped = (ends[blankAt] ?? 0) - (starts[blankAt] ?? 0) > 1;
       const isWhole = isQuotedValue || isEscaped || BEFORE_ASSIGNMENT.test(previous ?? '');
-      const isCode = /^-[ce]$/.test(previous ?? '') && /\(.*\)/.test(value.slice(start, start + 256));
+      const isCode =
+        /^-[ce]$/.test(previous ?? '') && /\(.*\)/.test(value.slice(start, start + 256));
       if ((blankAt < 0 || isWhole) && (!isCode || /^[A-Z\d_]+$/.test(name))) {
         this.add(word, [start, end]);
       }
@@ -156,7 +166,9 @@ class Finder {
       const start = at < to ? (starts[at] ?? -1) : -1;
       const last = ranges.at(-1);
       if (start < 0) {
-        if (last !== undefined) this.secrets.push({ value: value.slice(runStart, at), ranges });
+        const run = value.slice(runStart, at);
+        const isSeparator = run.length < to - from && /^[:/@ ]$/.test(run);
+        if (last !== undefined && !isSeparator) this.secrets.push({ value: run, ranges });
         ranges = [];
         runStart = at + 1;
       } else if (last?.[1] === start) last[1] = ends[at] ?? start;

@@ -40,9 +40,17 @@ export class MaskedText {
 
   /** A part of the text, masked as it is there. Undefined if the text has no such part. */
   part(text: string): string | undefined {
-    if (this.masked.includes(text)) return text;
-    const start = this.original.indexOf(text);
+    if (this.shows(text)) return text;
+    const [start = this.original.indexOf(text)] = wordIndexes(this.original, text);
     return start < 0 ? undefined : this.slice([start, start + text.length]);
+  }
+
+  /** Whether the text has this word somewhere outside its secrets. */
+  shows(word: string): boolean {
+    for (const at of wordIndexes(this.original, word)) {
+      if (!this.owners.slice(at, at + word.length).some(Boolean)) return true;
+    }
+    return false;
   }
 
   private slice([start, end]: Range): string {
@@ -79,8 +87,7 @@ export class MaskedCommand {
     const starts = new Set(found.map(({ value, ranges }) => `${ranges[0]?.[0]} ${value}`));
     const others = repeats.filter(({ value, ranges }) => !starts.has(`${ranges[0]?.[0]} ${value}`));
     this.source = new MaskedText(source, [...found, ...others], masking);
-    const visible = this.source.masked.replaceAll(/\[hmac-sha256:\w+:\w+\]/g, ' ');
-    this.hidden = values.filter((value) => !visible.includes(value));
+    this.hidden = values.filter((value) => !this.source.shows(value));
   }
 
   /** One of its simple commands, with the words unquoted and joined by spaces. */
@@ -112,9 +119,22 @@ export class MaskedCommand {
 function occurrences(text: string, values: readonly string[], from = 0): Secret[] {
   const found: Secret[] = [];
   for (const value of values) {
-    for (let at = text.indexOf(value, from); at >= 0; at = text.indexOf(value, at + value.length)) {
-      found.push({ value, ranges: [[at, at + value.length]] });
+    // A plain word such as `pass` is also a part of others.
+    const isPlain = /^\w+$/.test(value) && !isRandom(value);
+    for (const at of isPlain ? wordIndexes(text, value) : indexes(text, value)) {
+      if (at >= from) found.push({ value, ranges: [[at, at + value.length]] });
     }
   }
   return found;
+}
+
+function* indexes(text: string, part: string): Generator<number> {
+  if (part === '') return;
+  for (let at = text.indexOf(part); at >= 0; at = text.indexOf(part, at + part.length)) yield at;
+}
+
+function* wordIndexes(text: string, word: string): Generator<number> {
+  for (const at of indexes(text, word)) {
+    if (!/[\w-]/.test(text.charAt(at - 1) + text.charAt(at + word.length))) yield at;
+  }
 }

@@ -1,6 +1,6 @@
 /** Finds the arguments of one simple command that are secrets because of their position. */
 import { type Usage, usagesOf } from './secret-programs.js';
-import { isPath, isSecret } from './secret-values.js';
+import { isPath, isRandom, isSecret } from './secret-values.js';
 
 /** The word at `index` is a secret from `offset` to its end. */
 export interface SecretArgument {
@@ -21,10 +21,13 @@ const PLAIN_PROGRAMS = new Set(
 /** In `docker exec mongo mkdir -p …`, `mongo` is a container, and its options end here. */
 const OTHER_PROGRAMS = new Set([...PLAIN_PROGRAMS, 'bash', 'find', 'sh', 'ssh']);
 const PORT = /^(?:\d{1,5}|(?:[\d.]{1,15}:){1,2}\d{1,5}(?:\/\w{3})?)$/;
-const INPUT_OPTION = /^--(?:(?:password|token|secret|key)-stdin|with-(?:token|api-key)|passphrase-fd)/;
+const INPUT_OPTION =
+  /^--(?:(?:password|token|secret|key)-stdin|with-(?:token|api-key)|passphrase-fd)/;
 const SETS = /^(?:set|config|setenv|setx|env:set)$/i;
 /** As a word of its own, these name a kind of object: `kubectl set … secret NAME`. */
 const NOUN = /^(?:secret|credentials?)$/;
+/** With these, `--secret` is followed by a name. */
+const NAMES_SECRETS = /^(?:pulumi|gcloud|build|buildx)$/;
 
 export function programOf(word: string): string {
   return word.slice(word.lastIndexOf('/') + 1).replace(/\.exe$/, '');
@@ -32,14 +35,16 @@ export function programOf(word: string): string {
 
 /**
  * A program counts anywhere in the command, so that no list of wrappers is needed. Each is looked
- * at once, which keeps the time linear.
+ * at twice at most, which keeps the time linear. `programs` has each word as a program's name.
  */
-export function secretArguments(words: readonly string[]): SecretArguments {
+export function secretArguments(
+  words: readonly string[],
+  programs: readonly string[],
+): SecretArguments {
   const found = namedArguments(words);
   let readsSecret = words.some((word) => INPUT_OPTION.test(word));
   const first = words.findIndex((word) => !/^\w+=|^sudo$/.test(word));
   const isPlain = PLAIN_PROGRAMS.has(programOf(words[first] ?? ''));
-  const programs = words.map(programOf);
   const lastIndexes = new Map(programs.map((program, index) => [program, index]));
   const seen = new Set<string>();
   for (const [index, program] of programs.entries()) {
@@ -60,18 +65,24 @@ export function secretArguments(words: readonly string[]): SecretArguments {
 /** Values that follow a secret's name: `--api-key …`, or `config set auth.token …`. */
 function namedArguments(words: readonly string[]): SecretArgument[] {
   const setsAt = words.findIndex((word) => SETS.test(word));
+  const namesSecrets = words.some((word) => NAMES_SECRETS.test(word));
   return words.flatMap((value, index) => {
     const name = words[index - 1] ?? '';
     const isOption = /^--?[A-Za-z][\w.-]+$/.test(name) && !/^(?:env|file|fd):|^stdin$/.test(value);
     const isSetting = setsAt >= 0 && index > setsAt + 1 && !/[\s=]/.test(name) && !NOUN.test(name);
-    const isValue = (isOption || isSetting) && !value.startsWith('-');
+    const isValue = (isOption || isSetting) && (!value.startsWith('-') || isRandom(value));
+    if (name === '--secret' && namesSecrets) return [];
     if (!isValue || !isSecret(name, value)) return [];
     return { index, offset: value.startsWith('pass:') ? 'pass:'.length : 0 };
   });
 }
 
 /** The index of the first word that the usage applies to, if it applies. */
-function startOf({ after, needs }: Usage, words: readonly string[], at: number): number | undefined {
+function startOf(
+  { after, needs }: Usage,
+  words: readonly string[],
+  at: number,
+): number | undefined {
   if (needs !== undefined && !words.some((word) => needs.test(word))) return undefined;
   if (after === undefined) return at + 1;
   const index = words.findIndex((word, each) => each > at && after.test(word));

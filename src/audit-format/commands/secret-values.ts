@@ -15,6 +15,8 @@ const SECRET_NAME = new RegExp(
 const SWITCH = /^_+(?:no|ask|with|show|use|skip|prompt|reset|generate|print|allow|set)_/;
 const KEY_NAME = /[a-z\d]_key\d{0,3}$/;
 const PLAIN_KEY = /(?:cache|foreign|idempotency|object|partition|primary|public|s3|sort)_key$/;
+/** These count only if the value looks generated. */
+const DOUBTFUL_NAME = /(?:^|_)(?:auth|keys?|pin)$|(?:^|_)(?:api_key|pass|password|secret|token)_/;
 const NAME_LENGTH_MAX = 128;
 const SETTING = /^(?:true|false|yes|no|on|off|none|null|[01-]|)$/i;
 const PATH = new RegExp(`^(?:[~${COMPUTED}]|\\.{0,2})/[\\w./*${COMPUTED}-]*$|^~$`);
@@ -44,12 +46,12 @@ export function isSecret(name: string, value: string): boolean {
     .toLowerCase();
   if (SWITCH.test(plain) || SETTING.test(value) || isPath(value)) return false;
   const isOption = name.startsWith('--');
-  // `--auth` and `--sort-key` mostly select something, and `--pin` a version.
+  // `--auth` mostly selects a method, and `--pin` a version.
   const isDoubtful = isOption && /_(?:auth|pin)$/.test(plain);
   if (SECRET_NAME.test(plain) && !isDoubtful) return true;
   if (PLAIN_KEY.test(plain)) return false;
   if (KEY_NAME.test(plain) && !isOption) return true;
-  return (isDoubtful || /(?:^|_)keys?$/.test(plain)) && isRandom(value);
+  return DOUBTFUL_NAME.test(plain) && isRandom(value);
 }
 
 const ASSIGNED_NAME = /(?<=^|[=,&;?{])[\w.:/@[\]-]{1,128}\+?=/g;
@@ -83,7 +85,10 @@ export function assignmentsIn(word: string): Assignment[] {
 const QUOTED = `\\\\?(?:'(?<single>(?:[^'\\n]|''){1,256})'|"(?<double>[^"\\n]{1,256}?)\\\\?")`;
 /** The last group that matched is the secret. */
 const STATEMENTS = [
-  `(?:password|identified (?:with \\w{1,64} )?by|\\bpwd["']?:)[ (=]{0,4}[EN]?${QUOTED}`,
+  `(?:password|identified (?:with \\w{1,64} )?by)[ (=]{1,4}[EN]?${QUOTED}`,
+  `\\bpwd["']?: ?${QUOTED}`,
+  'authorization: ?(?:basic|bearer|token) ([\\w.~+/=-]{1,256})',
+  `://[^\\s/?#@:]{0,128}:(?![\\d${COMPUTED}]{1,5}[/?#])([^\\s@]{1,128})@`,
   `(?:\\.auth|changeUserPassword)\\([^,()]{1,128}, ?${QUOTED}`,
   'identified by (?!password|random)([\\w#$]{1,128})',
   'jdbc:oracle:\\w{1,8}:\\w{1,128}/([^\\s@]{1,128})@',
@@ -114,6 +119,7 @@ export function withoutCode(text: string, [from, to]: Range): Range {
   const value = text.slice(start, to);
   const isQuoted = /["']/.test(text.charAt(start - 1));
   const isCall = !isQuoted && CALL.test(value) && /[)"']/.test(text.slice(start, to + 1));
-  if (isPath(value) || isCall || /^\$\{?[A-Z_]+\}?$/.test(value)) return [start, start];
+  const isVariable = /^\$\{?[A-Z_]+\}?$/.test(value);
+  if (isPath(value) || SETTING.test(value) || isCall || isVariable) return [start, start];
   return [start, start + (CODE.exec(value)?.index ?? value.length)];
 }

@@ -106,7 +106,7 @@ function OneCall({ call, isOwn }: { readonly call: ActivityCall; readonly isOwn:
             <CauseLinks call={call} />
           </Notice>
         )}
-        {call.command !== undefined && <Code label="Command" text={call.command} />}
+        {call.command !== undefined && <Code label="Command" text={visible(call.command)} />}
         <Facts
           of={{
             Ended: <Time at={call.at} />,

@@ -22,14 +22,14 @@ import {
 keepAlive(root);
 
 const RULES = `
-permit (principal, action, resource);
+permit (principal is Agent, action, resource);
 @id("no-drop") forbid (principal, action == Action::"shell:run", resource)
 when { context.command like "*-pthe-real-one*" };
 @id("no-slash") forbid (principal, action == Action::"file:read", resource)
 when { context.path like "*/slash*" };
-@id("ask") @confirm permit (principal, action, resource == Program::"helm");
-@id("approve") @approval("required") permit (principal, action, resource == Program::"tofu");
-@id("approve-tool") @approval("required") permit (principal, action, resource == Tool::"db/run");`;
+@id("ask") @confirm permit (principal is Agent, action, resource == Program::"helm");
+@id("approve") @approval("required") permit (principal is Agent, action, resource == Program::"tofu");
+@id("approve-tool") @approval("required") permit (principal is Agent, action, resource == Tool::"db/run");`;
 const PROGRAMS = { 'audit-log.yaml': 'allowedCommands: programs' };
 const OBSERVE = { 'halos.yaml': 'hooks: {mode: observe}' };
 const MASK = /\[hmac-sha256:\w+:\w+\]/g;
@@ -92,8 +92,10 @@ onEachBackend('fields are masked alike, and the policy is not', WANTED, async (o
   await bash('mysql -u root -proot');
   await bash('TOKEN=prod kubectl delete namespace prod');
   await bash('redis-cli -a slash/abc ping');
+  await bash('echo pass | docker login --password-stdin');
+  await bash('redis-cli -a cli ping');
   t.same((await bash('mysql -pthe-real-one')).reasons, ['no-drop']);
-  const [first, repeated, target, path] = await eventsOf(one);
+  const [first, repeated, target, path, piped, short] = await eventsOf(one);
   t.same(first.data.arguments, { command: `mysql -u root -p'█' -Ne "drop $(date)"` });
   matches(t, first.data.context, {
     command: 'mysql -u root -p█ -Ne drop $(…)',
@@ -106,6 +108,8 @@ onEachBackend('fields are masked alike, and the policy is not', WANTED, async (o
   ]);
   t.equal(new Set(JSON.stringify((await one.recorded())[0]).match(MASK)).size, 1, 'one mask');
   t.same(repeated.data.context.args, ['-u', 'root', '-p█', '-p']);
+  matches(t, piped.data.context, { command: 'echo █', args: ['█'] });
+  matches(t, short.data.context, { command: 'redis-cli -a █ ping', args: ['-a', '█', 'ping'] });
   t.same(target.data.context.args, ['delete', 'namespace', 'prod']);
   matches(t, path.data, {
     resource: { id: `${directory}/█` },
