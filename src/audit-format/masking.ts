@@ -142,7 +142,7 @@ export function prepareMasking(profile: MaskingProfile, key: MaskingKey): Maskin
     profile: profile.name,
     matchesIn: (text) => {
       if (!prefilters.some((sign) => sign.test(text))) return [];
-      const matches = patterns.flatMap(({ expression }) => [...text.matchAll(expression)]);
+      const matches = patterns.flatMap(({ expression }) => allMatches(text, expression));
       return matches.map(({ 0: match, index }) => [index, index + match.length]);
     },
     maskOf: (secret) => replacement('recognise', secret),
@@ -152,6 +152,19 @@ export function prepareMasking(profile: MaskingProfile, key: MaskingKey): Maskin
       return { value: masked, pointers: [...walk.pointers] };
     },
   };
+}
+
+/**
+ * Several times faster than `matchAll`, which copies the expression. It must be global, and must
+ * not match the empty string.
+ */
+export function allMatches(text: string, expression: RegExp): RegExpExecArray[] {
+  const matches: RegExpExecArray[] = [];
+  expression.lastIndex = 0;
+  for (let match = expression.exec(text); match !== null; match = expression.exec(text)) {
+    matches.push(match);
+  }
+  return matches;
 }
 
 function macOf(secret: Uint8Array, text: string): string {

@@ -2,7 +2,7 @@
  * Recognizes secrets inside one word or text of a command. Every repetition that can be retried is
  * bounded, so matching takes linear time.
  */
-import type { Range } from '../masking.js';
+import { allMatches, type Range } from '../masking.js';
 import { COMPUTED } from './shell-lexer.js';
 
 const SECRET_NAME = new RegExp(
@@ -67,7 +67,7 @@ export function assignmentsIn(word: string): Assignment[] {
   const found: Assignment[] = [];
   let end = -1;
   let coveredUntil = 0;
-  for (const { 0: assigned, index } of word.matchAll(ASSIGNED_NAME)) {
+  for (const { 0: assigned, index } of allMatches(word, ASSIGNED_NAME)) {
     const start = index + assigned.length;
     if (start <= coveredUntil) continue;
     if (end < start) {
@@ -102,8 +102,9 @@ const HINTS = [
 
 /** Passwords in SQL and similar statements, in headers and in URLs. */
 export function statementsIn(text: string): Range[] {
+  if (!/[\s:=(]/.test(text)) return [];
   const rangesOf = (pattern: RegExp): Range[] =>
-    [...text.matchAll(pattern)].map(({ indices }) => indices?.findLast(Boolean) ?? [0, 0]);
+    allMatches(text, pattern).map(({ indices }) => indices?.findLast(Boolean) ?? [0, 0]);
   const hinted = HINTS.flatMap(rangesOf).filter((range) => isRandom(text.slice(...range)));
   return [...STATEMENTS.flatMap(rangesOf), ...hinted];
 }

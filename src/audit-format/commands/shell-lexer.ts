@@ -36,6 +36,10 @@ export function textOf(value: string): Text {
   return { value, starts, ends: starts.map((at) => at + 1) };
 }
 
+function emptyText(): Text {
+  return { value: '', starts: [], ends: [] };
+}
+
 /** Includes the commands in substitutions. */
 export function commandsOf(source: Text): SimpleCommand[] {
   const lexer = new Lexer(source);
@@ -116,7 +120,7 @@ class Lexer {
   }
 
   private readComment(closer: string): Text {
-    const comment = textOf('');
+    const comment = emptyText();
     this.at += 1;
     this.copyUntil(comment, closer === '`' ? '\n`' : '\n');
     return comment;
@@ -124,7 +128,7 @@ class Lexer {
 
   private readDocuments(): void {
     for (const { delimiter, command } of this.documents) {
-      const body = textOf('');
+      const body = emptyText();
       while (this.at < this.text.length) {
         const start = this.at;
         const line = this.take(/[^\n]*\n?/y) ?? '';
@@ -137,7 +141,7 @@ class Lexer {
   }
 
   private readWord(closer: string, depth: number): Text {
-    const word = textOf('');
+    const word = emptyText();
     let isQuoted = false;
     while (this.at < this.text.length) {
       const character = this.text.charAt(this.at);
