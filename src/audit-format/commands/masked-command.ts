@@ -2,7 +2,6 @@
  * Masks a command, and the fields that are derived from it, alike. A derived field has lost the
  * quotes and neighbors that identify a secret, so it is masked by the values found in the command.
  */
-import { posix } from 'node:path';
 import { type Masking, type Range, REMOVED } from '../masking.js';
 import { type Secret, secretsInScript, secretsInText } from './find-secrets.js';
 import { isRandom } from './secret-values.js';
@@ -104,7 +103,7 @@ export class MaskedCommand {
   path(text: string, directory: string): MaskedText {
     const start = text.startsWith(`${directory}/`) ? directory.length + 1 : 0;
     if (this.source.hasTooMany) return this.whole(text, start);
-    const normalized = this.hidden.map((value) => posix.join('/', value, '.').slice(1));
+    const normalized = this.hidden.map(asResolved);
     const values = [...new Set([...this.hidden, ...normalized])].filter(Boolean);
     const own = secretsInText(text, this.masking.matchesIn);
     return new MaskedText(text, [...own, ...occurrences(text, values, start)], this.masking);
@@ -114,6 +113,16 @@ export class MaskedCommand {
     const secret = { value: text.slice(start), ranges: [[start, text.length] as const] };
     return new MaskedText(text, [secret], this.masking);
   }
+}
+
+/** What is left of a value when the hook resolves it as a path. */
+function asResolved(value: string): string {
+  const names: string[] = [];
+  for (const name of value.split('/')) {
+    if (name === '..') names.pop();
+    else if (name !== '' && name !== '.') names.push(name);
+  }
+  return names.join('/');
 }
 
 function occurrences(text: string, values: readonly string[], from = 0): Secret[] {

@@ -76,7 +76,11 @@ export async function decideHookCall(
   };
   const { names = [], command } = decided.activity ?? {};
   const facts = { ...shown, requestId: ref, decision: ref, ...(hook?.team && { team: hook.team }) };
-  recordCall(context, { ...facts, ...activityOf(tool, names, result), ...(command && { command }) });
+  recordCall(context, {
+    ...facts,
+    ...activityOf(tool, names, result),
+    ...(command && { command }),
+  });
   return result;
 }
 

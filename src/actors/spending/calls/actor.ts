@@ -106,11 +106,14 @@ class CallsActor implements ActorHandlers {
   async write(asks: readonly WriteAsk[]): Promise<readonly unknown[]> {
     // Until the policy is loaded, the time zone of the days is unknown.
     this.refresh();
-    const batches = asks.flatMap(({ kind, payload }) => (kind === 'add' ? (payload as AddCalls) : []));
+    const batches = asks.flatMap(({ kind, payload }) =>
+      kind === 'add' ? (payload as AddCalls) : [],
+    );
     const records = batches.flatMap((one) => (one.batchId === undefined ? one.records : []));
     const together = records.length === 0 ? true : this.add({ records });
     const results = asks.map(({ kind, payload }) => {
-      if (kind !== 'add') return this.enqueue(() => this.store.eraseCommands(payload as CallFilter));
+      if (kind !== 'add')
+        return this.enqueue(() => this.store.eraseCommands(payload as CallFilter));
       const batch = payload as AddCalls;
       return batch.batchId === undefined ? together : this.add(batch);
     });

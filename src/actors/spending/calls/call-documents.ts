@@ -103,7 +103,9 @@ export class CallDocuments implements CallStore {
       return put(KINDS.records, id, after, null);
     });
     const position = await this.store.position();
-    await this.reloadingIfUnknown(this.store.commit({ streams: [], position }, () => ({ documents })));
+    await this.reloadingIfUnknown(
+      this.store.commit({ streams: [], position }, () => ({ documents })),
+    );
     index.eraseCommands(filter, new Set(ids));
     return count;
   }

@@ -21,7 +21,15 @@ import { budgetProblems } from '../budgets/problems.js';
 import { type CallPosition, DIMENSIONS, type Grouping, TOTALS_DAYS } from './call-store.js';
 import { calls, type RecordedCall } from './contract.js';
 import { callProblems } from './problems.js';
-import { call, callSession, date, dimensions, LISTED_COMMAND_MAX, sentCall, spendReport } from './schemas.js';
+import {
+  call,
+  callSession,
+  date,
+  dimensions,
+  LISTED_COMMAND_MAX,
+  sentCall,
+  spendReport,
+} from './schemas.js';
 
 /** Holds a full batch whose records have a long reason. Typical records are a tenth of that. */
 const BATCH_BYTES_MAX = 2 * 1024 * 1024;

@@ -28,13 +28,15 @@ when { context.command like "*-pthe-real-one*" };
 @id("no-slash") forbid (principal, action == Action::"file:read", resource)
 when { context.path like "*/slash*" };
 @id("ask") @confirm permit (principal is Agent, action, resource == Program::"helm");
-@id("approve") @approval("required") permit (principal is Agent, action, resource == Program::"tofu");
-@id("approve-tool") @approval("required") permit (principal is Agent, action, resource == Tool::"db/run");`;
+@id("approve") @approval("required")
+permit (principal is Agent, action, resource == Program::"tofu");
+@id("approve-tool") @approval("required")
+permit (principal is Agent, action, resource == Tool::"db/run");`;
 const PROGRAMS = { 'audit-log.yaml': 'allowedCommands: programs' };
 const OBSERVE = { 'halos.yaml': 'hooks: {mode: observe}' };
 const MASK = /\[hmac-sha256:\w+:\w+\]/g;
-const directory = '/home/ann/shop';
-const workspace = { home: '/home/ann', directory, realPath: String, exists: () => false };
+const directory = '/Users/ann/shop';
+const workspace = { home: '/Users/ann', directory, realPath: String, exists: () => false };
 
 async function hookOn(replica: BackendReplica, files: Record<string, string> = {}) {
   const schema = { 'schema.cedarschema': STARTER['schema.cedarschema']! };
