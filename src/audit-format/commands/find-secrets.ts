@@ -2,9 +2,9 @@
  * Locates the secrets in a shell command. Only literal text inside one word can be a secret, so
  * operators, variables and substitutions always stay visible.
  */
-import type { Range } from '../masking.js';
+import { allMatches, type Range } from '../masking.js';
 import { programOf, secretArguments } from './program-arguments.js';
-import { assignmentsIn, isPath, isRandom, statementsIn, withoutCode } from './secret-values.js';
+import { assignmentsIn, isOpaque, isPath, statementsIn, withoutCode } from './secret-values.js';
 import { commandsOf, type SimpleCommand, type Text, textOf } from './shell-lexer.js';
 
 export interface Secret {
@@ -25,7 +25,8 @@ const REPARSES = new Set(['eval', 'ssh', 'watch']);
 const SHELL_SYNTAX = /[\s;|&`<>]|\$\(|\\n/;
 /** A variable in the position of a program or script. */
 const RUN_VARIABLE =
-  /(?:^|[;&|(`]|(?<!\\)\n|\b(?:eval|exec|sudo|then|do)|sh -[a-z]{0,4}c)[ \t]{0,8}["']?\$\{?(\w+)/g;
+  /(?:^|[;&|(`]|(?<!\\)\n|\b(?:eval|exec|sudo|then|do)|sh -[a-z]{0,4}c|sh <<<|ssh [\w@.]{1,64})[ \t]{0,8}["']?\$\{?(\w+)/g;
+const PIPED_VARIABLE = /\$\{?(\w{1,128})[}"']{0,2} ?\| ?(?:sudo )?(?:ba|z)?sh\b/g;
 /** The start of a text that holds a command, as in `--rsh='sshpass …'`. */
 const NAME = /^[\w-]+=/;
 /** After these, a whole quoted `NAME=VALUE` is one assignment and not a script. */
@@ -53,7 +54,8 @@ class Finder {
     source: string,
     private readonly matcher: Matcher,
   ) {
-    this.runVariables = new Set([...source.matchAll(RUN_VARIABLE)].map(([, name]) => name));
+    const uses = [RUN_VARIABLE, PIPED_VARIABLE].flatMap((pattern) => allMatches(source, pattern));
+    this.runVariables = new Set(uses.map(([, name]) => name));
   }
 
   /**
@@ -113,7 +115,7 @@ class Finder {
     const blankAt = value.search(/\s/);
     for (const { name, range } of assignmentsIn(value)) {
       const [start, end] = range;
-      if (this.runVariables.has(name) && !isRandom(value.slice(start, end))) {
+      if (this.runVariables.has(name) && !isOpaque(value.slice(start, end))) {
         if (depth < NESTING_MAX) this.script(word, depth + 1, false);
         return;
       }

@@ -4,7 +4,7 @@
  */
 import { type Masking, type Range, REMOVED } from '../masking.js';
 import { type Secret, secretsInScript, secretsInText } from './find-secrets.js';
-import { isRandom } from './secret-values.js';
+import { isOpaque, isRandom } from './secret-values.js';
 
 export type TextMasking = Pick<Masking, 'matchesIn' | 'maskOf'>;
 
@@ -82,7 +82,7 @@ export class MaskedCommand {
     const found = secretsInScript(source, masking.matchesIn);
     const values = [...new Set(found.map(({ value }) => value))].slice(0, SECRETS_MAX);
     // Other repeats stay, or `TOKEN=prod kubectl delete namespace prod` would hide its target.
-    const repeats = occurrences(source, values.filter(isRandom));
+    const repeats = occurrences(source, values.filter(isOpaque));
     const starts = new Set(found.map(({ value, ranges }) => `${ranges[0]?.[0]} ${value}`));
     const others = repeats.filter(({ value, ranges }) => !starts.has(`${ranges[0]?.[0]} ${value}`));
     this.source = new MaskedText(source, [...found, ...others], masking);

@@ -33,6 +33,15 @@ export function isRandom(value: string): boolean {
   return changes >= Math.max(RANDOM_CHANGES_MIN, value.length / 6);
 }
 
+/**
+ * Whether a value is safe to mask wherever it occurs: it has no shell syntax, and does not look
+ * like the ID of a resource, which is lowercase.
+ */
+export function isOpaque(value: string): boolean {
+  if (!isRandom(value) || !/^[\w+/=.@!%^-]+$/.test(value) || value.includes('..')) return false;
+  return /[A-Z]/.test(value) || /^[a-z\d]{32,}$/.test(value);
+}
+
 export function isPath(value: string): boolean {
   return PATH.test(value) && !isRandom(value);
 }
