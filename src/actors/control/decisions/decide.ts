@@ -372,8 +372,12 @@ export const decideRequests: Writes<typeof decisions, DecisionsDraft> = {
     rows: presenceKeys,
     decide: (draft, input) => draft.hookSettings !== null && checkHook(draft.unit, input),
   },
-  noteErasure: (draft, { by, ...data }) =>
-    draft.unit.evidence.record({ kind: 'commands.erased', by, data }),
+  noteErasure: (draft, { by, decision, user, session, reason }) =>
+    draft.unit.evidence.record({
+      kind: 'commands.erased',
+      by,
+      data: { decision, user, session, reason },
+    }),
   registerMandate: {
     rows: ({ terms }) => [mandateKey(terms.id)],
     decide: (draft, input) => draft.mandates.register(input),

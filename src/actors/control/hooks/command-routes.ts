@@ -1,11 +1,11 @@
 /** Routes for commands whose text is in the activity log, and whose hash is in the audit log. */
 import { optional } from 'superstruct';
 import { EVENT_BYTES_MAX } from '../../../audit-format/format.js';
-import { HttpProblem } from '../../../http/problems/problem-details.js';
 import { httpProblems } from '../../../http/problems/problems.js';
 import { asAdmin, defineRoute, type Route } from '../../../http/routes/route.js';
 import { fields, name, opaque, userName } from '../../../http/schema/schema.js';
 import { fieldProblem } from '../../../http/schema/validation.js';
+import { problemError } from '../../../runtime/problem.js';
 import { calls } from '../../spending/calls/contract.js';
 import { decisions } from '../decisions/contract.js';
 import { decisionProblems } from '../decisions/problems.js';
@@ -32,10 +32,10 @@ const verifyCommand = defineRoute({
     const stored = async () => (await ask(calls).list({ filter: { requestId: ref }, limit: 1 }))[0];
     const command = body.command ?? (await stored())?.command;
     const verified = await ask(decisions).verifyCommand({ ref, command: command ?? '' });
-    if (verified === null) throw new HttpProblem(decisionProblems.command_unknown);
+    if (verified === null) throw problemError(decisionProblems.command_unknown);
     if (command === undefined) {
       const detail = 'The text has expired, was erased, or has not reached the activity log yet.';
-      throw new HttpProblem(decisionProblems.command_unknown, { detail });
+      throw problemError(decisionProblems.command_unknown, detail);
     }
     return { status: 200, body: { command, verified } };
   },

@@ -17,6 +17,7 @@ const { directory } = newInstallation();
 const policy = writeFiles(join(directory, 'policy'), {
   ...STARTER,
   'audit-log.yaml': '\uFEFFallowedCommands: programs\r\n',
+  'halos.yaml': 'principals: [{type: Agent, id: codex, owner: {user: ann}}]',
   'roles.yaml': 'auditor: {users: [aud]}\napprover: {users: [boss]}',
   'workloads.yaml': 'personal: [{agent: codex, scope: [], audiences: [tools]}]',
 });
@@ -72,7 +73,7 @@ t.test('an erased text is gone, and a copy of it can still be verified', async (
   matches(t, await halo('verify', ref, '--text', 'deploy Zebra'), { exitCode: 0 });
   matches(t, await halo('verify', kept, '--text', 'deploy Zebra'), { exitCode: 1, out: /NOT/ });
   matches(t, await halo('verify', 'ev_none'), { exitCode: 1, err: /no audit record/ });
-  matches(t, (await server.admin('GET', '/api/v1/audit?kind=commands.erased')).json.items, [
-    { by: { id: 'root' }, data: { decision: ref, reason: 'a leak' } },
-  ]);
+  const { items } = (await server.admin('GET', '/api/v1/audit?kind=commands.erased')).json;
+  matches(t, items, [{ by: { id: 'root' } }]);
+  t.same(items[0].data, { decision: ref, user: null, session: null, reason: 'a leak' });
 });
