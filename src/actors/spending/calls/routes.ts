@@ -189,8 +189,8 @@ const listCalls = (scope: Scope): Route =>
       const sinceMs = since === undefined ? undefined : Math.ceil(instantMs(since) ?? 0);
       const filter = scope.limited(given, caller);
       const found = await ask(calls).list({ filter, sinceMs, before, limit: limit + 1 });
-      const shown = (one: RecordedCall) => scope.shown(one, filter.requestId !== undefined);
-      return { status: 200, view: pages.pageOf(found, limit, shown) };
+      const shown = found.map((one) => scope.shown(one, filter.requestId !== undefined));
+      return { status: 200, view: pages.pageOf(shown, limit, (one) => one) };
     },
   });
 
