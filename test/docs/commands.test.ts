@@ -58,6 +58,7 @@ t.test('every documented command exists, with options that its help lists', asyn
         'user',
         'audit',
         'budget',
+        'command',
         'fleet',
         'key',
         'mandate',

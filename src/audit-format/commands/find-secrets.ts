@@ -24,8 +24,11 @@ const SHELL = /^(?:(?:ba|da|k|z|a|fi)?sh|su)$/;
 const REPARSES = new Set(['eval', 'ssh', 'watch']);
 const SHELL_SYNTAX = /[\s;|&`<>]|\$\(|\\n/;
 /** A variable in the position of a program or script. */
-const RUN_VARIABLE =
-  /(?:^|[;&|(`]|(?<!\\)\n|\b(?:eval|exec|sudo|then|do)|sh -[a-z]{0,4}c|sh <<<|ssh [\w@.]{1,64})[ \t]{0,8}["']?\$\{?(\w+)/g;
+const RUN_VARIABLE = new RegExp(
+  '(?:^|[;&|(`]|(?<!\\\\)\\n|\\b(?:eval|exec|sudo|then|do)|' +
+    'sh -[a-z]{0,4}c|sh <<<|ssh [\\w@.]{1,64})[ \\t]{0,8}["\']?\\$\\{?(\\w+)',
+  'g',
+);
 const PIPED_VARIABLE = /\$\{?(\w{1,128})[}"']{0,2} ?\| ?(?:sudo )?(?:ba|z)?sh\b/g;
 /** The start of a text that holds a command, as in `--rsh='sshpass …'`. */
 const NAME = /^[\w-]+=/;
