@@ -50,9 +50,16 @@ export interface CommandGroup {
 
 export type ServerCommand = (api: Api, output: Output) => Promise<CommandOutput | undefined>;
 
-/** A command that needs no token file. It may call public routes at `serverUrl()`. */
+/**
+ * A command that needs no token file. It may call public routes at `serverUrl()`.
+ * `openApi` resolves with undefined unless the user named a server or `halo up` is running.
+ */
 export class Offline {
   constructor(
-    readonly run: (output: Output, serverUrl: () => string) => Promise<CommandOutput | undefined>,
+    readonly run: (
+      output: Output,
+      serverUrl: () => string,
+      openApi: () => Promise<Api | undefined>,
+    ) => Promise<CommandOutput | undefined>,
   ) {}
 }

@@ -226,6 +226,11 @@ export class YamlReader {
     return this.locationAt((node as Node | null)?.range?.[0] ?? 0);
   }
 
+  /** The start of the file if the path is absent. */
+  locationOfPath(path: readonly (string | number)[]): YamlLocation {
+    return this.locationOf(this.document?.getIn(path, true));
+  }
+
   private issue(offset: number, message: string): void {
     const location = this.locationAt(offset);
     const from = offset - location.column + 1;

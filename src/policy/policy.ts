@@ -23,6 +23,7 @@ import { type EntityUid, entityKey } from './entity-uid.js';
 import { DeclaredTexts } from './files/declared-entities.js';
 import type { HookSettings } from './files/halos-file.js';
 import type { SettingsFile } from './files/settings-file.js';
+import type { PolicyNames } from './names/references.js';
 import { actionKeyOf } from './request/action-name.js';
 import type { AgentContext } from './request/agent-context.js';
 import type { Granted } from './request/grants.js';
@@ -62,6 +63,7 @@ export interface Policy {
   readonly hooks: HookSettings;
   /** The models that policies or `halos.yaml` name. */
   readonly models: readonly string[];
+  readonly names: PolicyNames;
   /** The `@message` of the first of these policies that has one. */
   messageOf(reasons: readonly string[]): string | undefined;
   /**
@@ -173,6 +175,7 @@ class CedarPolicy implements Policy {
   readonly approvalTtlMs: number;
   readonly hooks: HookSettings;
   readonly models: readonly string[];
+  readonly names: PolicyNames;
   private readonly declared: DeclaredTexts;
   private readonly entities: RequestEntities;
   private readonly known = new ResultCache<PolicyVerdict>();
@@ -192,6 +195,7 @@ class CedarPolicy implements Policy {
     this.policies = ready.policies.length;
     this.approvalTtlMs = ready.approvalTtlMs;
     this.hooks = ready.hooks;
+    this.names = ready.names;
     this.models = ready.models;
     this.declared = new DeclaredTexts(ready.declared);
     this.entities = new RequestEntities(ready, this.declared);

@@ -58,6 +58,7 @@ import { type Catalog, catalogOf } from '../http/problems/catalog.js';
 import type { AuthenticationRoute, Route } from '../http/routes/route.js';
 import { admissionRoute } from './admissions/routes.js';
 import type { ModuleName } from './modules.js';
+import { nameRoutes } from './names/routes.js';
 import { operationRoutes } from './operation-routes.js';
 import { meRoutes } from './portal/me-routes.js';
 import { overviewRoutes } from './portal/overview-routes.js';
@@ -132,6 +133,7 @@ export const ROUTES: readonly Route[] = [
   ...hookRoutes,
   ...loginLinkRoutes,
   ...meRoutes,
+  ...nameRoutes,
   ...overviewRoutes,
   ...searchRoutes,
   ...userListRoutes,

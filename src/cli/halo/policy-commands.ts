@@ -10,16 +10,20 @@ import { type CommandOutput, type CommandSpec, Offline } from '../../command-lin
 import { printable } from '../../command-line/console.js';
 import { parsePath } from '../../command-line/option-values.js';
 import { readAs } from '../../command-line/read-response.js';
+import type { ObservedNames } from '../../policy/names/name-check.js';
 import type { Policy } from '../../policy/policy.js';
 import type { PolicyIssue } from '../../policy/validation/issue.js';
 import { CodedError } from '../../runtime/failure.js';
 
 const CHECK: CommandSpec = {
   usage: 'check <DIR>',
-  description: 'Validate a policy directory as a server would, without a server',
+  description: 'Validate a policy directory; with a server, also find names that match nothing',
   prepare: ({ words: [path = ''] }) => {
     const directory = parsePath('DIR', path);
-    return new Offline(async () => (await checkPolicy(directory)).output);
+    return new Offline(async (output, _, openApi) => {
+      const { fetchObservedNames } = await import('./policy-names.js');
+      return (await checkPolicy(directory, () => fetchObservedNames(openApi, output))).output;
+    });
   },
 };
 
@@ -64,6 +68,7 @@ function fileText({ name, text }: { readonly name: string; readonly text: string
 
 async function checkPolicy(
   directory: string,
+  observe: () => Promise<ObservedNames | undefined> = async () => undefined,
 ): Promise<{ policy: Policy | undefined; output: CommandOutput }> {
   const { readPolicyDirectory } = await import('../../server/policy/policy-directory.js');
   const { SETTINGS_FILES, SETTINGS_NAMES } = await import('../../server/modules.js');
@@ -71,7 +76,9 @@ async function checkPolicy(
   const files = await readPolicyDirectory(directory).catch((error: Error) => {
     throw new CodedError('policy_unreadable', error.message);
   });
-  const { policy, digest, issues } = acceptPolicy(files, SETTINGS_FILES);
+  const { withNameIssues } = await import('./policy-names.js');
+  const { policy, digest, issues: found } = acceptPolicy(files, SETTINGS_FILES);
+  const issues = policy ? withNameIssues(found, policy.names, await observe()) : found;
   const accepted = policy !== undefined;
   const lines = issues.map(
     ({ severity, code, file, line, column, message }: PolicyIssue) =>

@@ -25,6 +25,7 @@ import {
 } from '../../command-line/option-table.js';
 import { parsePath } from '../../command-line/option-values.js';
 import { othersCanRead } from '../../command-line/private-file.js';
+import { unmatchedNamesText } from '../../command-line/unknown-name.js';
 import { packageVersion } from '../../command-line/version.js';
 import { unusedProxy } from '../../runtime/proxy-environment.js';
 import { keepProcessAlive } from '../../runtime/time/keep-alive.js';
@@ -89,7 +90,12 @@ function errorDetails({ problem }: ApiError): string {
 const STATUS: CommandSpec = {
   usage: 'status',
   description: 'Show the server’s status',
-  prepare: () => showStatus,
+  prepare: () => async (api, output) => {
+    const status = await showStatus(api);
+    const warnings = status.hasFailed ? '' : await unmatchedNamesText(api);
+    if (output.isJson) output.err(warnings);
+    return { ...status, text: status.text + warnings };
+  },
 };
 
 /** The exit code of a command that did not throw. */
@@ -149,7 +155,13 @@ function addCommand(parent: Command, spec: CommandSpec, console: Console, end: E
     const work = spec.prepare({ words: command.args, given });
     const shown =
       work instanceof Offline
-        ? await withKeepAlive(() => work.run(output, () => readApiOptions(common).url))
+        ? await withKeepAlive(() =>
+            work.run(
+              output,
+              () => readApiOptions(common).url,
+              () => openNamedServer(common),
+            ),
+          )
         : await callServer(
             work,
             { ...readApiOptions(common), unusedProxy: unusedProxy(console.environment) },
@@ -218,6 +230,14 @@ function globalOptionsFor({ tokenHelp }: CommandSpec): ReadonlyArray<OptionSpec<
   return COMMON_OPTIONS.map((option) =>
     option.name === 'token-file' ? { ...option, help: tokenHelp } : option,
   );
+}
+
+async function openNamedServer(
+  given: GivenOptions<'url' | 'token-file' | 'json'>,
+): Promise<Api | undefined> {
+  const isNamed =
+    (given.text('url') ?? given.text('token-file') ?? findLocalServer()) !== undefined;
+  return isNamed ? Api.open(readApiOptions(given)) : undefined;
 }
 
 function readApiOptions(given: GivenOptions<'url' | 'token-file' | 'json'>): ApiOptions {

@@ -1,4 +1,5 @@
 /** `halo up`: a server that registers a gateway and runs it on another thread. */
+
 import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
@@ -12,6 +13,7 @@ import type { Console } from '../../command-line/console.js';
 import { type LocalServer, RUNNING_FILE, reachableUrl } from '../../command-line/local-server.js';
 import type { GivenOptions } from '../../command-line/option-table.js';
 import { readText, replacePrivateFile } from '../../command-line/private-file.js';
+import { unmatchedNamesText } from '../../command-line/unknown-name.js';
 import { YamlReader } from '../../config/yaml-reader.js';
 import { type GatewayConfig, readGatewayConfig } from '../../gateway/config/config.js';
 import { STOP_EXTRA_MS } from '../../gateway/gateway.js';
@@ -115,10 +117,12 @@ class UpServer extends Server {
     // A link is a secret, so it must not end up in a log.
     const wantsLink = isatty(1) && options.signIn.allowsLinks && user !== undefined;
     const link = wantsLink ? await signInLink(api, user) : undefined;
+    const warnings = await unmatchedNamesText(api);
     if (this.isStopping) return;
     await this.writeReadyFiles(ready);
     const { config, console } = this;
     console.out(bannerText({ up, config, ready, link }, console.environment));
+    if (warnings !== '') console.err(warnings);
   }
 
   private async writeReadyFiles(ready: ReadyFacts): Promise<void> {

@@ -4,6 +4,12 @@
  */
 
 import { YamlReader } from '../../config/yaml-reader.js';
+import type {
+  LocatedReference,
+  Named,
+  NameReference,
+  SettingsReference,
+} from '../names/references.js';
 import type { PolicyFile, PolicyIssue } from '../validation/issue.js';
 
 export interface SettingsFile<Settings> {
@@ -18,22 +24,48 @@ export interface SettingsFile<Settings> {
   readonly onlyGrants?: boolean;
   /** Returns plain data, which crosses threads, or undefined after reporting errors to `yaml`. */
   readonly read: (yaml: YamlReader, earlier: SettingsByFile) => Settings | undefined;
+  /** The names that the file introduces, such as those of teams. */
+  defines?(settings: Settings): readonly Named[];
+  /** The names that the file uses. Halos reports those that match nothing. */
+  references?(settings: Settings): readonly SettingsReference[];
+}
+
+export interface CollectedNames {
+  readonly defined: Named[];
+  readonly references: LocatedReference[];
 }
 
 export type SettingsByFile = Readonly<Record<string, unknown>>;
 
-/** Adds errors to `issues`. The result is invalid if there are any. */
+/** The references in the YAML list at `path`. */
+export function referencesIn(
+  path: SettingsReference['path'],
+  names: readonly string[] | undefined,
+  shared: Omit<NameReference, 'name'>,
+): SettingsReference[] {
+  return (names ?? []).map((name, at) => ({ ...shared, name, path: [...path, at] }));
+}
+
+/** Adds errors to `issues`, and the files' names to `names`. Any error invalidates the result. */
 export function readSettings(
   files: readonly PolicyFile[],
   known: readonly SettingsFile<unknown>[],
   issues: PolicyIssue[],
+  names: CollectedNames = { defined: [], references: [] },
 ): SettingsByFile {
   const found: Record<string, unknown> = {};
-  for (const { name, read, absent, onlyGrants } of known) {
+  for (const { name, read, absent, onlyGrants, defines, references } of known) {
     const file = files.find((one) => one.name === name);
     if (file === undefined) continue;
     const isAbsent = onlyGrants && new YamlReader(file, []).isBlank();
-    found[name] = isAbsent ? absent : read(new YamlReader(file, issues), found);
+    const yaml = new YamlReader(file, issues);
+    const settings = isAbsent ? absent : read(yaml, found);
+    found[name] = settings;
+    if (settings === undefined) continue;
+    for (const named of defines?.(settings) ?? []) names.defined.push(named);
+    for (const { path, ...reference } of references?.(settings) ?? []) {
+      names.references.push({ ...reference, file: name, ...yaml.locationOfPath(path) });
+    }
   }
   return found;
 }

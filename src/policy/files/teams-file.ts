@@ -1,7 +1,7 @@
 import { array, defaulted, define, object } from 'superstruct';
 import { name } from '../../config/yaml-values.js';
 import { canonicalUser } from '../request/user-name.js';
-import type { SettingsFile } from './settings-file.js';
+import { referencesIn, type SettingsFile } from './settings-file.js';
 
 const TEAMS_MAX = 1_000;
 const MEMBER_KINDS = ['groups', 'users', 'agents'] as const;
@@ -49,7 +49,6 @@ export const teamsFile: SettingsFile<Teams> = {
     if (written.length > TEAMS_MAX) yaml.atPath(['teams'], `teams: list at most ${TEAMS_MAX}`);
     const all = written.map((team) => ({ ...team, users: team.users.map(canonicalUser) }));
     const seen = new Set<string>();
-    const byMember = new Map<string, number[]>();
     for (const [index, team] of all.entries()) {
       const folded = team.name.normalize().toLowerCase();
       if (seen.has(folded)) yaml.atPath(['teams', index, 'name'], 'duplicate team name');
@@ -61,13 +60,25 @@ export const teamsFile: SettingsFile<Teams> = {
           yaml.warnAt(['teams', index, kind, at], message);
         }
       }
-      const keys = keysOf(team);
-      if (keys.length === 0) yaml.warnAt(['teams', index], `${team.name} has no members`);
-      for (const key of keys) byMember.set(key, [...(byMember.get(key) ?? []), index]);
+      if (keysOf(team).length === 0) yaml.warnAt(['teams', index], `${team.name} has no members`);
     }
-    return { all, byMember };
+    return indexTeams(all);
   },
+  defines: ({ all }) => all.map(({ name }) => ({ kind: 'team', name })),
+  references: ({ all }) =>
+    all.flatMap(({ groups, agents }, at) => [
+      ...referencesIn(['teams', at, 'groups'], groups, { kind: 'group' }),
+      ...referencesIn(['teams', at, 'agents'], agents, { kind: 'agent' }),
+    ]),
 };
+
+export function indexTeams(all: readonly Team[]): Teams {
+  const byMember = new Map<string, number[]>();
+  for (const [index, team] of all.entries()) {
+    for (const key of keysOf(team)) byMember.set(key, [...(byMember.get(key) ?? []), index]);
+  }
+  return { all, byMember };
+}
 
 /** The names of the teams that list any of these, in file order. */
 export function teamsWith({ all, byMember }: Teams, members: Members): string[] {

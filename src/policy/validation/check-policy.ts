@@ -29,8 +29,15 @@ import {
   readHalosFile,
 } from '../files/halos-file.js';
 import { packPolicy } from '../files/policy-archive.js';
-import { readSettings, type SettingsByFile, type SettingsFile } from '../files/settings-file.js';
+import {
+  type CollectedNames,
+  readSettings,
+  type SettingsByFile,
+  type SettingsFile,
+} from '../files/settings-file.js';
 import { type Teams, teamsFile } from '../files/teams-file.js';
+import { policyNames } from '../names/policy-names.js';
+import type { PolicyNames } from '../names/references.js';
 import { isHostType } from '../request/egress.js';
 import {
   checkAgainstSchema,
@@ -74,6 +81,7 @@ export interface ReadyPolicy {
   readonly timeZone: string;
   readonly actAsUser: boolean;
   readonly settings: SettingsByFile;
+  readonly names: PolicyNames;
   /** From `declaredTexts`. */
   readonly declared: ReadonlyMap<string, string>;
   /** `entityKey` of each entity that policies, `halos.yaml` or `teams.yaml` name. */
@@ -142,7 +150,8 @@ function readyPolicy(
     issues.push(fileIssue('*.cedar', 'no policy files found'));
   issues.push(...emptyFiles(files));
   const halos = halosFile === undefined ? NO_HALOS_FILE : readHalosFile(halosFile, issues);
-  const settings = readSettings(files, settingsFiles, issues);
+  const inSettings: CollectedNames = { defined: [], references: [] };
+  const settings = readSettings(files, settingsFiles, issues, inSettings);
   const policies = readPolicies(cedar, cedarFiles, issues);
   issues.push(...securityIssues(policies));
   if (schema !== undefined) checkAgainstSchema(cedar, schema, policies, issues);
@@ -183,6 +192,7 @@ function readyPolicy(
     timeZone: halos.timeZone,
     actAsUser: halos.actAsUser,
     settings: halosFile ? { ...settings, [HALOS_FILE]: agentOwnersOf(entities) } : settings,
+    names: policyNames(policies, entities, inSettings),
     declared: declaredTexts(entities),
     mentioned: new Set([...named, ...mentioned.map(entityKey)]),
     models: modelIds([...mentioned, ...entitiesIn(entities)]),

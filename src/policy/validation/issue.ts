@@ -42,6 +42,8 @@ export const POLICY_ISSUE_CODES = [
   'entity_unnamed',
   /** A name or value is spelled in a way that can match no request. */
   'never_matches',
+  /** A name matches nothing that Halos knows. Only `halo policy check` reports it. */
+  'name_unmatched',
   /** `context.agent` resembles its built-in type, but differs from it. */
   'agent_shape',
   /** The schema cannot express teams, or an agent that is in its user. */

@@ -21,7 +21,6 @@ import type {
 import { digestOf, isWellFormedSecret } from '../../credentials/secrets.js';
 import { httpProblems } from '../../http/problems/problems.js';
 import type { RouteContext } from '../../http/routes/route.js';
-import { teamsFile } from '../../policy/files/teams-file.js';
 import { problemError } from '../../runtime/problem.js';
 import type { AcceptedSettings } from '../../writes/accepted-settings.js';
 
@@ -50,7 +49,7 @@ async function identifyDevice(
   { credential }: AdmissionRequest,
   context: RouteContext,
 ): Promise<Identification> {
-  const { ask, settings } = context;
+  const { ask } = context;
   if (!isWellFormedSecret(credential, 'device')) throw problemError(deviceProblems.device_unknown);
   const packed = await ask(devices).authenticate(digestOf(credential));
   const caller = { user: allowedUser(packed), device: allowedId(packed) };
@@ -58,10 +57,7 @@ async function identifyDevice(
     { kind: 'device', id: caller.device },
     { kind: 'user', id: caller.user },
   ];
-  const { teams, watch } =
-    settings.of(teamsFile).all.length === 0
-      ? { teams: [], watch: targets }
-      : await ask(agents).identify({ caller, targets });
+  const { teams, watch } = await ask(agents).identify({ caller, targets });
   const identity = JSON.stringify(targets);
   return { caller: { ...caller, teams }, identity, watch, credential: { caller } };
 }

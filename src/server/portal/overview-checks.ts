@@ -1,4 +1,5 @@
 /** The checks behind `GET /overview`. A feature reports its problems with one entry here. */
+
 import { auditExport } from '../../actors/audit/export/contract.js';
 import { decisions } from '../../actors/control/decisions/contract.js';
 import { killList } from '../../actors/control/kill-list/contract.js';
@@ -16,6 +17,7 @@ import { checkCatalogs } from './catalog-check.js';
 import { checkFleet } from './fleet-check.js';
 import { type GatewayState, gatewayStates } from './gateway-states.js';
 import { checkHooks } from './hooks-check.js';
+import { checkNames } from './names-check.js';
 import type { overview, overviewProblem } from './schemas.js';
 
 type Problem = View<typeof overviewProblem>;
@@ -229,6 +231,7 @@ async function countApprovals({ ask }: RouteContext): Promise<Findings> {
 export const OVERVIEW_CHECKS: readonly OverviewCheck[] = [
   { name: 'replicas', role: 'viewer', run: checkReplicas },
   { name: 'gateways', role: 'viewer', run: checkGateways },
+  { name: 'names', role: 'viewer', run: checkNames },
   { name: 'models', role: 'viewer', run: checkCatalogs },
   { name: 'budgets', role: 'viewer', run: checkBudgets },
   { name: 'releases', role: 'viewer', run: checkReleases },

@@ -16,6 +16,7 @@
  * queues, and `DECISIONS_BATCH_MAX` decisions per commit.
  */
 
+import { NO_POLICY_NAMES } from '../../../policy/names/references.js';
 import type { ActorDefinition, WriteAsk } from '../../../runtime/actors/actor.js';
 import { problemError } from '../../../runtime/problem.js';
 import type { DocumentKey, StoredRecord } from '../../../storage/store.js';
@@ -25,6 +26,7 @@ import {
   type StreamEnvironment,
   type StreamParts,
   streamActor,
+  type Writes,
 } from '../../../writes/stream.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { linksView } from '../../identity/bindings/shared-views.js';
@@ -54,6 +56,7 @@ import { mandateKey, type Standing } from './mandates/state.js';
 import { decisionOf, devicesOfApproval, waitingApprovals } from './pending-approvals.js';
 import { archivedPolicy, POLICY_INDEX } from './policy-history.js';
 import type { PolicySource } from './policy-source.js';
+import { SeenNames } from './seen-names.js';
 import {
   approvalKeys,
   approvalOf,
@@ -93,8 +96,22 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
   readonly follows = [KILL_LIST_STREAM, GATEWAYS_STREAM, REQUESTS_STREAM];
   readonly shares = [directoryView, linksView, groupsView];
   readonly appendsTo = [];
-  readonly writes = decideRequests;
+  /** Names are noted last, so that a rejected caller adds none. */
+  readonly writes: Writes<typeof decisions, DecisionsDraft> = {
+    ...decideRequests,
+    decide: (draft, input) => {
+      const decided = draft.decide(input);
+      this.seen.noteDecision(input);
+      return decided;
+    },
+    listDenied: (draft, input) => {
+      const denied = draft.listDenied(input);
+      this.seen.noteList(input);
+      return denied;
+    },
+  };
 
+  private readonly seen = new SeenNames();
   private readonly process: DecidingProcess;
 
   constructor(
@@ -112,6 +129,10 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
     waiting: (_, input) => waitingApprovals(this.environment.store, input),
     policy: (_, digest) => archivedPolicy(this.environment.store, digest),
     namedModels: () => this.holder.active?.models ?? [],
+    names: async () => ({
+      policy: this.holder.active?.names ?? NO_POLICY_NAMES,
+      seen: await this.seen.all(this.environment.store),
+    }),
     mandate: (state, id, { storeTimeMs }) =>
       readMandate(this.environment.store, id, this.standing(state, storeTimeMs)),
     mandates: (state, input, { storeTimeMs }) =>
@@ -197,8 +218,10 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
     }
   }
 
-  due(): readonly WriteAsk[] {
-    return this.holder.unaudited === undefined ? [] : [NOTE_POLICY];
+  due(_: DecisionsState, storeTimeMs: number): readonly WriteAsk[] {
+    if (this.holder.unaudited !== undefined) return [NOTE_POLICY];
+    const names = this.seen.take(storeTimeMs);
+    return names.length === 0 ? [] : [{ kind: 'noteNames', payload: names }];
   }
 
   inspect(): Readonly<Record<string, unknown>> {

@@ -2,6 +2,7 @@ import type { JsonObject } from '../../../audit-format/canonical-json.js';
 import type { Party } from '../../../audit-format/event.js';
 import type { Caller } from '../../../client/admissions/admission-types.js';
 import type { TemporaryRoles } from '../../../credentials/roles.js';
+import type { Named, PolicyNames } from '../../../policy/names/references.js';
 import type { CanonicalRequest, PolicyRequest } from '../../../policy/request/request.js';
 import type { PolicyFile, PolicyIssue } from '../../../policy/validation/issue.js';
 import { actor, read, write } from '../../../runtime/actors/contract.js';
@@ -66,6 +67,14 @@ export interface MissingInputs {
 }
 
 /** Evaluates the request once for each of `resources`. */
+/** A name from a past decision. */
+export interface SeenName extends Named {
+  /** The ID of the gateway that sent it, or ''. */
+  readonly gateway: string;
+  /** Whether it came from a list of everything that a server offers. */
+  readonly isListed: boolean;
+}
+
 export interface ListDenied extends Decide {
   readonly resources: readonly Party[];
 }
@@ -205,6 +214,10 @@ export const decisions = actor(
     policy: read<string, readonly PolicyFile[] | null>(),
     /** The models that the active policy names. */
     namedModels: read<void, readonly string[]>(),
+    /** The names in the active policy, and those of recent decisions. */
+    names: read<void, { readonly policy: PolicyNames; readonly seen: readonly SeenName[] }>(),
+    /** Internal: stores the names of this replica's latest decisions. */
+    noteNames: write<readonly SeenName[], true>(),
     decide: write<Decide, Decided | { readonly missing: MissingInputs }>({ replaysItself: true }),
     /** Returns the indexes of the resources that are always denied. Records nothing. */
     listDenied: write<ListDenied, readonly number[] | { readonly missing: MissingInputs }>(),

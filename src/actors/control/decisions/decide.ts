@@ -32,6 +32,7 @@ import { agentOf, ownersOfChain, usersOfAgent, usersOfDevices } from './owners.j
 import { recordPolicy } from './policy-history.js';
 import { principalPosture } from './posture.js';
 import { decisionProblems } from './problems.js';
+import { SEEN_NAMES, storeSeenNames } from './seen-names.js';
 import { type DecisionsState, type PolicyHolder, requestersOf } from './state.js';
 
 /**
@@ -365,6 +366,10 @@ export const decideRequests: Writes<typeof decisions, DecisionsDraft> = {
   continueCall: {
     rows: ({ ref }) => [allowedRoundKey(ref)],
     decide: (draft, input) => draft.rounds.awaitFollowUp(input),
+  },
+  noteNames: {
+    rows: () => [SEEN_NAMES],
+    decide: (draft, names) => storeSeenNames(draft.unit, names),
   },
   notePolicy: (draft) => draft.notePolicy(),
   noteHook: { rows: presenceKeys, decide: (draft, input) => noteHook(draft.unit, input) },

@@ -5,7 +5,7 @@ import { teamsFile } from '../../../policy/files/teams-file.js';
 import type { Owners, Policy } from '../../../policy/policy.js';
 import { isAgentType } from '../../../policy/request/agent-context.js';
 import { isUserType } from '../../../policy/request/user-name.js';
-import { teamsOf } from '../../identity/directory/teams.js';
+import { removedTeamsOf, teamsOf } from '../../identity/directory/teams.js';
 import type { MissingInputs, NormalizedDecide } from './contract.js';
 import { deprovisionedParty, killedParty, withGroups } from './kill-history.js';
 import { agentOf, knownUserOf, ownersOfChain, usersOfAgent, usersOfDevices } from './owners.js';
@@ -98,11 +98,14 @@ export class Evaluation {
   }
 
   private teams(input: NormalizedDecide): readonly string[] {
-    const { type, id } = input.request.principal;
-    const agent = agentOf(input);
-    const user = isUserType(type) ? id : agent?.user;
-    const agents = agent?.actors ?? (isAgentType(type) ? [id] : []);
+    const { user, agents } = memberOf(input);
     return teamsOf(this.policy.settings(teamsFile), this.state, user, agents);
+  }
+
+  private removedTeams(input: NormalizedDecide): readonly string[] {
+    const { state, policy } = this;
+    const { user, agents } = memberOf(input);
+    return removedTeamsOf(policy.settings(teamsFile), state.kills, state, user, agents);
   }
 
   /** Whether anyone is or was killed or deprovisioned. */
@@ -130,12 +133,20 @@ export class Evaluation {
       device: [...devices, device],
       agent: chain,
       workload: [workload],
-      team: teams,
+      team: [...teams, ...this.removedTeams(input)],
     };
     return Object.entries(byType).flatMap(([type, ids]) =>
       ids.flatMap((id) => (id ? { type, id } : [])),
     );
   }
+}
+
+/** The user or the agents whose teams apply to a request. */
+function memberOf(input: NormalizedDecide) {
+  const { type, id } = input.request.principal;
+  const agent = agentOf(input);
+  const user = isUserType(type) ? id : agent?.user;
+  return { user, agents: agent?.actors ?? (isAgentType(type) ? [id] : []) };
 }
 
 export function denied(reason: string): Final {

@@ -11,11 +11,13 @@
 
 import type { ActorDefinition, WriteAsk } from '../../../runtime/actors/actor.js';
 import type { ReadView } from '../../../runtime/streams/stream-behavior.js';
+import { AcceptedSettings } from '../../../writes/accepted-settings.js';
 import type { StorageTypes, Views } from '../../../writes/storage-types.js';
 import { type StreamEnvironment, streamActor } from '../../../writes/stream.js';
 import { bindingsView } from '../../identity/bindings/shared-views.js';
 import { type KillListBroadcast, type KillListVersion, killList } from './contract.js';
 import { decideKills, KillListDraft, missingKills } from './decide.js';
+import { KilledMembers } from './killed-members.js';
 import {
   applyKillRecord,
   isKillActive,
@@ -27,9 +29,13 @@ import {
 /** Bounds how late another replica's change is seen if no NOTIFY arrives. */
 const POLL_MS = 200;
 const FOLLOW_RENAMES: WriteAsk = { kind: 'followRenames', payload: undefined };
+const FOLLOW_TEAMS: WriteAsk = { kind: 'followTeams', payload: undefined };
 const LIFT_EXPIRED: WriteAsk = { kind: 'liftExpired', payload: undefined };
 
-export function killListActor(environment: StreamEnvironment): ActorDefinition {
+export function killListActor(
+  environment: StreamEnvironment & { readonly settings?: AcceptedSettings },
+): ActorDefinition {
+  const members = new KilledMembers(environment.settings ?? new AcceptedSettings());
   return streamActor(
     killList,
     environment,
@@ -48,13 +54,14 @@ export function killListActor(environment: StreamEnvironment): ActorDefinition {
           entries: [...state.entries.values()],
         }),
       },
-      draft: (state, unit) => new KillListDraft(state, unit),
+      draft: (state, unit) => new KillListDraft(state, unit, members),
       writes: decideKills,
       broadcast: broadcastOf,
       due: (state, storeTimeMs) => {
         for (const entry of state.entries.values()) {
           if (!isKillActive(entry, storeTimeMs)) return [LIFT_EXPIRED];
         }
+        if (members.outdatedKills(state).length > 0) return [FOLLOW_TEAMS];
         return missingKills(state, state.entries, storeTimeMs).length > 0 ? [FOLLOW_RENAMES] : [];
       },
       inspect: (state) => ({ version: state.version, entries: state.entries.size }),

@@ -28,7 +28,9 @@ const liftAgain: RedoEvent = (event) => {
 
 export const killListAuditEvents = {
   'kill-list.killed': {
-    when: 'A kill was created, copied to a user’s new name, or given another expiration.',
+    when:
+      'A kill was created, copied to a user’s new name, given another expiration, or updated ' +
+      'to its team’s new members.',
     by: ['admin', 'user', 'server'],
     data: {
       target: TARGET,

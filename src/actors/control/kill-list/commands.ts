@@ -55,7 +55,7 @@ const killCommand = (waitForGateways: WaitForGateways): CommandSpec => ({
       help: 'Wait until every gateway has acknowledged, and list those that have not',
     },
     { name: 'connected-only', help: 'With --wait, wait only for connected gateways' },
-    { name: 'yes', help: 'Do not ask for confirmation, even for an unknown kind or device' },
+    { name: 'yes', help: 'Do not ask for confirmation, even for an unknown kind or name' },
     { name: 'timeout', value: 'DURATION', help: `Timeout for --wait (default ${WAIT_DEFAULT})` },
   ],
   prepare: ({ words, given }) => {

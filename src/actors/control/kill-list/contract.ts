@@ -83,6 +83,8 @@ export const killList = actor(
     lift: write<Lift, Lifted>({ operator: true }),
     /** Internal: copies each kill of a user to names that the identity has gained since. */
     followRenames: write<void, Lifted>({ operator: true, revokes: true }),
+    /** Internal: updates the members that are stored with the kills of teams. */
+    followTeams: write<void, Lifted>({ operator: true }),
     /** Internal: lifts the kills that have expired by the storage clock. */
     liftExpired: write<void, Lifted>(),
   },

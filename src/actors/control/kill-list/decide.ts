@@ -7,6 +7,7 @@ import { Slots } from '../../../writes/slots.js';
 import type { Writes } from '../../../writes/stream.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import type { Kill, KillEntry, Killed, KillTarget, killList, Lift, Lifted } from './contract.js';
+import type { KilledMembers } from './killed-members.js';
 import { killListProblems } from './problems.js';
 import { LIFTED_KEPT_MS } from './slots.js';
 import {
@@ -33,6 +34,7 @@ export class KillListDraft {
   constructor(
     readonly state: LinkedKillList,
     readonly unit: OpenUnitOfWork,
+    readonly members: KilledMembers,
   ) {
     this.entries = unit.over(state.entries);
     this.version = state.version;
@@ -48,7 +50,9 @@ export class KillListDraft {
     const slot = this.entries.get(name) === undefined ? this.free.take() : this.slots.get(name);
     this.entries.set(name, entry);
     if (slot !== undefined) this.slots.set(name, slot);
-    this.append({ type: 'kill', version: this.version + 1, entry, slot });
+    const members = this.members.toStore(this.state, entry);
+    const version = this.version + 1;
+    this.append({ type: 'kill', version, entry, slot, ...(members && { members }) });
   }
 
   /** `by` is '' for an expiry. */
@@ -79,6 +83,7 @@ export const decideKills: Writes<typeof killList, KillListDraft> = {
   lift,
   liftExpired,
   followRenames,
+  followTeams,
 };
 
 /** The kills to add so that every name of a killed user is covered, up to the list's capacity. */
@@ -112,6 +117,18 @@ function followRenames(draft: KillListDraft): Lifted {
       killedEvent(draft, { ...entry, by: SERVER }, entries.get(targetKey(entry))),
     );
     draft.kill({ ...entry, atMs: unit.nowMs });
+  }
+  return draft.at();
+}
+
+/** Stores each kill again whose team has other members now. Gateways then recheck their calls. */
+function followTeams(draft: KillListDraft): Lifted {
+  const { state, entries, members, unit } = draft;
+  for (const stored of members.outdatedKills(state)) {
+    const entry = entries.get(targetKey(stored));
+    if (entry === undefined || !isKillActive(entry, unit.nowMs)) continue;
+    unit.evidence.record(killedEvent(draft, { ...entry, by: SERVER }, entry));
+    draft.kill(entry);
   }
   return draft.at();
 }

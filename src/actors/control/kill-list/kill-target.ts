@@ -5,6 +5,7 @@
 import { type Api, ApiError } from '../../../command-line/api.js';
 import type { Output } from '../../../command-line/command.js';
 import { printable } from '../../../command-line/console.js';
+import { nameWarnings } from '../../../command-line/unknown-name.js';
 import { isUnknownUser, unknownUserText } from '../../../command-line/unknown-user.js';
 import { canonicalHostPattern } from '../../../policy/request/resource-groups.js';
 
@@ -62,7 +63,6 @@ async function targetWarning(api: Api, { kind, id }: Target): Promise<string | u
   if (kind === 'device' && (await isMissing(api, `/api/v1/devices/${encodeURIComponent(id)}`))) {
     return `no device has the ID ${id}; \`halo devices\` lists them`;
   }
-  if (kind === 'team') return teamWarning(api, id);
   if (['tool', 'mcp-server', 'model'].includes(kind) && id.includes('*')) {
     return `* is not a wildcard in a kill of kind ${kind}`;
   }
@@ -71,7 +71,8 @@ async function targetWarning(api: Api, { kind, id }: Target): Promise<string | u
     return `${id} matches no host; write HOST, HOST:PORT or *.DOMAIN`;
   }
   if (kind === 'user' && (await isUnknownUser(api, id))) return unknownUserText(id);
-  return undefined;
+  const warnings = await nameWarnings(api, kind, id);
+  return warnings === undefined && kind === 'team' ? teamWarning(api, id) : warnings?.[0];
 }
 
 /** True only for a 404. Other errors must not prevent a kill. */
@@ -84,7 +85,7 @@ async function isMissing(api: Api, path: string): Promise<boolean> {
   }
 }
 
-/** Gives no warning if the request fails, so that an error does not prevent the kill. */
+/** For a server without the name check. An error must not prevent the kill. */
 async function teamWarning(api: Api, id: string): Promise<string | undefined> {
   const listed = await api.get('/api/v1/teams').catch(() => undefined);
   const { items } = (listed ?? {}) as { items?: { name: string; unknownGroups: string[] }[] };

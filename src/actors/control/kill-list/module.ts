@@ -11,6 +11,7 @@ export const killListModule = defineModule({
     kill: ['kill-list.killed'],
     lift: ['kill-list.lifted'],
     followRenames: ['kill-list.killed'],
+    followTeams: ['kill-list.killed'],
     liftExpired: ['kill-list.expired'],
   },
 });

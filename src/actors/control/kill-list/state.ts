@@ -8,6 +8,7 @@
  * removed before its kill.
  */
 
+import { indexTeams, type Members, type Teams } from '../../../policy/files/teams-file.js';
 import {
   decodedFields,
   decodeEnvelope,
@@ -29,6 +30,8 @@ export type KillListRecord =
       readonly version: number;
       readonly entry: KillEntry;
       readonly slot: number | undefined;
+      /** For a team: its members in `teams.yaml`. Older releases ignore this field. */
+      readonly members?: Members;
     }
   | {
       readonly type: 'lift';
@@ -49,6 +52,8 @@ export class KillListState {
   readonly pendingBroadcast: KillListRecord[] = [];
   readonly entries = new Map<string, KillEntry>();
   readonly slots = new KillSlots();
+  /** By name: each killed team as `teams.yaml` last defined it, as the only one of its `Teams`. */
+  readonly killedTeams = new Map<string, Teams>();
 
   find(kind: string, id: string): KillEntry | undefined {
     return this.entries.get(targetKey({ kind, id }));
@@ -91,10 +96,22 @@ export function applyKillRecord(state: KillListState, stored: StoredRecord): Kil
   const { atMs } = isKilled ? record.entry : record;
   const gone = state.slots.note(name, { slot: record.slot, isKilled, atMs });
   // The slot was reused before this replica read the previous target's lift.
-  if (gone !== undefined) state.entries.delete(gone);
-  if (isKilled) state.entries.set(name, record.entry);
-  else state.entries.delete(name);
+  if (gone !== undefined) removeKill(state, gone);
+  if (!isKilled) {
+    removeKill(state, name);
+    return record;
+  }
+  const { entry, members } = record;
+  state.entries.set(name, entry);
+  if (members) state.killedTeams.set(entry.id, indexTeams([{ ...members, name: entry.id }]));
+  else if (entry.kind === 'team') state.killedTeams.delete(entry.id);
   return record;
+}
+
+function removeKill({ entries, killedTeams }: KillListState, key: string): void {
+  const entry = entries.get(key);
+  if (entry?.kind === 'team') killedTeams.delete(entry.id);
+  entries.delete(key);
 }
 
 export function toKillAppend(record: KillListRecord, format: Format): Append {
@@ -105,14 +122,25 @@ export function toKillAppend(record: KillListRecord, format: Format): Append {
   };
 }
 
-const KILL_FIELDS = ['version', 'kind', 'id', 'reason', 'by', 'atMs', 'expiresAtMs', 'slot'];
+const KILL_FIELDS = [
+  'version',
+  'kind',
+  'id',
+  'reason',
+  'by',
+  'atMs',
+  'expiresAtMs',
+  'slot',
+  'members',
+];
 const LIFT_FIELDS = ['version', 'kind', 'id', 'by', 'atMs', 'slot', 'killedAtMs'];
 
 function fieldsOf(record: KillListRecord): Readonly<Record<string, unknown>> {
   const { version, slot = null } = record;
   if (record.type === 'kill') {
     const { kind, id, reason, by, atMs, expiresAtMs = null } = record.entry;
-    return { version, kind, id, reason, by, atMs, expiresAtMs, slot };
+    const { members } = record;
+    return { version, kind, id, reason, by, atMs, expiresAtMs, slot, ...(members && { members }) };
   }
   const { kind, id } = record.target;
   const { by, atMs, killedAtMs = null } = record;
@@ -145,5 +173,7 @@ export function decodeKillRecord(body: string): KillListRecord {
   ];
   const expiry = expiresAtMs === null ? {} : { expiresAtMs };
   const slot = (fields[7] as number | null | undefined) ?? undefined;
-  return { type: 'kill', version, entry: { kind, id, reason, by, atMs, ...expiry }, slot };
+  const members = fields[8] as Members | undefined;
+  const entry = { kind, id, reason, by, atMs, ...expiry };
+  return { type: 'kill', version, entry, slot, ...(members && { members }) };
 }

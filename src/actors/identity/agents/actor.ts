@@ -102,6 +102,10 @@ function readsOf(environment: AgentsEnvironment): Reads<typeof agents, AgentsSta
           killed: isKilled(team.name),
         }));
     },
+    memberNames: ({ groups, kills }) => ({
+      ...groups.names(),
+      retainedTeams: [...kills.killedTeams.keys()],
+    }),
     stillAllowed: (_state, _none, { position }) => stillAllowed(store, incarnation, position),
     revocations: (state, { after, limit }, { storeTimeMs }) =>
       [...state.revocations.values()]

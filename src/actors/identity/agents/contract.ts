@@ -99,6 +99,11 @@ export const agents = actor(
     personalScope: read<Record<'agent' | 'user' | 'device', string>, readonly string[] | null>(),
     /** With a user: only that user's teams. In file order. */
     teams: read<{ readonly user?: string | undefined }, readonly TeamSummary[]>(),
+    /** The names of SCIM groups, and the killed teams whose members are stored with the kill. */
+    memberNames: read<
+      void,
+      Record<'groups' | 'formerGroups' | 'retainedTeams', readonly string[]>
+    >(),
     /** Whether cached results are still valid: see `http/forward-auth/`. */
     stillAllowed: read<void, StillAllowed>({ shared: true }),
     /** Sorted by token ID. */

@@ -2,7 +2,7 @@
 
 import { array, defaulted, define, type Infer, object, optional, record } from 'superstruct';
 import { flag, name, text } from '../../../config/yaml-values.js';
-import type { SettingsFile } from '../../../policy/files/settings-file.js';
+import { referencesIn, type SettingsFile } from '../../../policy/files/settings-file.js';
 import { durationMs } from '../../../runtime/time/duration.js';
 import { ACTOR_AUDIENCE, TTL_DEFAULT_MS, TTL_MAX_MS, words } from './claims.js';
 import type { Grant } from './contract.js';
@@ -152,4 +152,15 @@ export const workloadsFile: SettingsFile<Workloads> = {
     }
     return { workloads, personal: byAgent };
   },
+  defines: ({ workloads, personal }) => [
+    ...workloads.map(({ name }) => ({ kind: 'workload', name }) as const),
+    ...[...workloads, ...personal.values()].map(
+      ({ agent }) => ({ kind: 'agent', name: agent }) as const,
+    ),
+  ],
+  references: ({ personal }) =>
+    [...personal.values()].flatMap(({ teams, groups }, at) => [
+      ...referencesIn(['personal', at, 'teams'], teams, { kind: 'team' }),
+      ...referencesIn(['personal', at, 'groups'], groups, { kind: 'group', usage: 'open' }),
+    ]),
 };

@@ -1,7 +1,7 @@
 /** `portal.yaml`: who may enroll their own devices, and how many. */
 import { array, defaulted, type Infer, object, optional } from 'superstruct';
 import { name, wholeNumber } from '../../../config/yaml-values.js';
-import type { SettingsFile } from '../../../policy/files/settings-file.js';
+import { referencesIn, type SettingsFile } from '../../../policy/files/settings-file.js';
 
 const MAX_DEVICES_DEFAULT = 5;
 const MAX_DEVICES_MAX = 1_000;
@@ -23,4 +23,6 @@ export const portalFile: SettingsFile<PortalSettings> = {
   onlyGrants: true,
   absent: {},
   read: (yaml) => yaml.read(file),
+  references: ({ enrollment }) =>
+    referencesIn(['enrollment', 'groups'], enrollment?.groups, { kind: 'group', usage: 'open' }),
 };

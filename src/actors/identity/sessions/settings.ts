@@ -38,6 +38,13 @@ export const rolesFile: SettingsFile<RoleSettings> = {
       ofUsers: held(({ users }) => users?.map(canonicalUser)),
     };
   },
+  references: ({ ofGroups }) =>
+    [...ofGroups].map(([name, [role = '']]) => ({
+      kind: 'group',
+      name,
+      usage: 'open',
+      path: [role, 'groups'],
+    })),
 };
 
 /** All roles of a user, in the order of `ROLES`. */

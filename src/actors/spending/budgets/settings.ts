@@ -3,7 +3,7 @@ import { array, defaulted, define, type Infer, object, optional, record } from '
 import { SUBJECT_KINDS } from '../../../client/admissions/admission-types.js';
 import type { YamlReader } from '../../../config/yaml-reader.js';
 import { fraction, name, timeZone, word } from '../../../config/yaml-values.js';
-import type { SettingsFile } from '../../../policy/files/settings-file.js';
+import { referencesIn, type SettingsFile } from '../../../policy/files/settings-file.js';
 import { type Teams, teamsFile } from '../../../policy/files/teams-file.js';
 import { parseDollars, unitWarning } from './dollars.js';
 import { CALENDAR_PERIODS, isCalendarZone, ROLLING_PERIODS, WEEKDAYS } from './periods.js';
@@ -85,6 +85,10 @@ export const budgetsFile: SettingsFile<ReadonlyMap<string, Budget>> = {
     }
     return byName;
   },
+  references: (budgets) =>
+    [...budgets.values()].flatMap(({ models }, at) =>
+      referencesIn(['budgets', at, 'models'], models, { kind: 'model', usage: 'pattern' }),
+    ),
 };
 
 /** Validates cross-field constraints, and converts dollars and days. */

@@ -6,7 +6,7 @@ import { type Action, type Field, REASON } from '../../components/action.js';
 import { useDebounced } from '../../components/filters.js';
 import { Notice } from '../../components/layout.js';
 import { amount, inputAmount, storedAmount } from '../../text/format.js';
-import { useFindings } from '../kill-list/preview.js';
+import { isUnknown, useCheckedName, useFindings } from '../kill-list/preview.js';
 import { subjectKind, subjectNoun } from './subject-kind.js';
 
 const SUBJECT_HINTS = {
@@ -49,11 +49,15 @@ function UnknownSubjectWarning(props: { readonly budget: Budget; readonly typed:
   const usage = useResource<Subject>(url, 0).data;
   const canLookUp = kind !== undefined && kind !== 'root' && kind !== 'all';
   const { isKnown } = useFindings({ kind: kind ?? '', id: canLookUp ? subject : '' });
-  const isUnlisted = canLookUp ? isKnown === false : !(kind === 'all' && subject === 'all');
+  const checked = useCheckedName({ kind: kind ?? '', id: subject });
+  const isUnlisted = canLookUp
+    ? isUnknown(checked, isKnown)
+    : !(kind === 'all' && subject === 'all');
   return (
     <div aria-live="polite">
       {usage?.used === 0 && isUnlisted && (
         <Notice tone="warning" title={`Halos has not seen this ${subjectNoun(budget)}`}>
+          {checked?.suggestion && <strong>Did you mean {checked.suggestion}? </strong>}
           It has no usage in this period. Check the spelling: a limit for a misspelled name has no
           effect. You can still set it.
         </Notice>

@@ -127,6 +127,26 @@ export function useFindings({ kind, id }: Target, suggestion?: string): Findings
   return { isKnown: fact !== undefined, fact };
 }
 
+/** The kinds that the server's name check covers. */
+const CHECKED_KINDS = ['agent', 'workload', 'model', 'provider', 'mcp-server', 'tool', 'team'];
+
+/** `GET /names/{kind}/{name}`. */
+interface CheckedName {
+  readonly status: 'known' | 'unknown' | 'unverified';
+  readonly suggestion?: string;
+  readonly warnings: readonly string[];
+}
+
+export function useCheckedName({ kind, id }: Target): CheckedName | undefined {
+  const isChecked = id !== '' && CHECKED_KINDS.includes(kind);
+  return useResource<CheckedName>(isChecked ? path`/names/${kind}/${id}` : undefined, 0).data;
+}
+
+/** The server's result; where it cannot tell, that of the console's own lookup. */
+export function isUnknown(checked: CheckedName | undefined, isKnown: boolean | undefined): boolean {
+  return checked?.status === 'unknown' || (checked?.status !== 'known' && isKnown === false);
+}
+
 /** Describes the target, warns if Halos has never seen it, and suggests names. */
 export function KillPreview({ kind, id: typed }: Target): VNode {
   const id = useDebounced(typed);
@@ -137,6 +157,7 @@ export function KillPreview({ kind, id: typed }: Target): VNode {
   const overview = useResource<Overview>('/overview').data;
   const suggestions = suggestionsOf(kind, found.data?.items ?? [], overview?.spend ?? []);
   const { isKnown, fact } = useFindings({ kind, id: kind && id }, suggestions.get(id));
+  const checked = useCheckedName({ kind, id });
   const mayBeMistaken = kind === '' || kind === 'agent';
   const isUser = useFindings({ kind: 'user', id: mayBeMistaken ? id : '' }).isKnown;
   const entry = useKillEntry({ kind, id });
@@ -172,8 +193,15 @@ export function KillPreview({ kind, id: typed }: Target): VNode {
           {entry.reason}
         </Notice>
       )}
-      {!entry && isKnown === false && found.data && (
+      {checked?.status === 'known' &&
+        checked.warnings.map((warning) => (
+          <Notice key={warning} tone="warning" title="Check this team’s groups">
+            {warning}
+          </Notice>
+        ))}
+      {!entry && isUnknown(checked, isKnown) && found.data && (
         <Notice tone="warning" title={`Halos has not seen this ${kind}`}>
+          {checked?.suggestion && <strong>Did you mean {checked.suggestion}? </strong>}
           Check the spelling: a misspelled name blocks nothing. You can still kill it.
         </Notice>
       )}

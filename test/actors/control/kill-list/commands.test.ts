@@ -72,6 +72,8 @@ async function mockServer(t: Test, responses: readonly object[]) {
       body += chunk.toString();
     });
     request.on('end', () => {
+      // The name check runs concurrently with the kill, so it must not take a scripted response.
+      if (request.url?.startsWith('/api/v1/names/')) return void response.end('{}');
       asked.push(`${request.method} ${request.url}`);
       bodies.push(body);
       const value = rest.length > 1 ? rest.shift() : rest[0];

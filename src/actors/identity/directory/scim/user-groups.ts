@@ -6,6 +6,7 @@
  * apply, unless SCIM managed the group after that sign-in: removed members must not regain it.
  */
 
+import { canonicalUser } from '../../../../policy/request/user-name.js';
 import { MultiMap } from '../../../../runtime/collections/multi-map.js';
 import type { SharedStreams } from '../../../../runtime/streams/shared-view.js';
 import type { StoredRecord } from '../../../../storage/store.js';
@@ -41,6 +42,8 @@ export class UserGroups {
   private readonly known = new Map<string, number>();
   /** When each former group name went out of use. */
   private readonly former = new Map<string, number>();
+  /** Former display names, by their canonical form. */
+  private readonly spellings = new Map<string, ReadonlySet<string>>();
 
   apply(stored: StoredRecord): GroupsChanged {
     return this.applied(readScimRecord(stored));
@@ -66,6 +69,30 @@ export class UserGroups {
     return [...this.memberships.groupsOf(ordinal)].flatMap((group) =>
       this.matchedBy(this.groups.get(group)),
     );
+  }
+
+  /**
+   * `inDirectory`, plus earlier names of those groups that differ only in letter case. SCIM treats
+   * them as one name, so such a change must not free a team's members from its rules.
+   */
+  withEarlierSpellings(user: string): readonly string[] {
+    const names = this.inDirectory(user);
+    const ordinal = this.ordinals.get(user);
+    if (this.former.size === 0 || ordinal === undefined) return names;
+    const earlier = [...this.memberships.groupsOf(ordinal)].flatMap((at) => {
+      const group = this.groups.get(at);
+      return group && names.includes(group.writtenName) ? [...(this.spellings.get(group.name) ?? [])] : [];
+    });
+    return [
+      ...names,
+      ...earlier.filter((name) => !this.known.has(name) && !this.formerIds.has(name)),
+    ];
+  }
+
+  /** The current names of all groups, and those that no group has any longer. */
+  names(): { readonly groups: string[]; readonly formerGroups: string[] } {
+    const formerGroups = [...this.former.keys()].filter((name) => !this.known.has(name));
+    return { groups: [...this.known.keys()], formerGroups };
   }
 
   /**
@@ -97,12 +124,18 @@ export class UserGroups {
         return user === undefined ? 'nobody' : { user };
       }
       case 'former-name':
+        this.noteSpelling(data.name);
         this.former.set(data.name, Math.max(data.atMs, this.former.get(data.name) ?? 0));
         if (data.isId === true) this.formerIds.add(data.name);
         return 'everybody';
       case 'mass-removal':
         return 'nobody';
     }
+  }
+
+  private noteSpelling(name: string): void {
+    const key = canonicalUser(name);
+    this.spellings.set(key, new Set(this.spellings.get(key)).add(name));
   }
 
   private rename(ordinal: number, name: string | undefined): GroupsChanged {

@@ -5,11 +5,13 @@ import type {
   Output,
   ServerCommand,
 } from '../../../../command-line/command.js';
+import { printable } from '../../../../command-line/console.js';
 import { UsageError } from '../../../../command-line/exit-codes.js';
 import type { GivenOptions } from '../../../../command-line/option-table.js';
 import { parseDurationMs } from '../../../../command-line/option-values.js';
 import { readAs } from '../../../../command-line/read-response.js';
 import { reasonOf } from '../../../../command-line/reason-option.js';
+import { nameWarnings } from '../../../../command-line/unknown-name.js';
 import { isUnknownUser, warnOfUnknownUser } from '../../../../command-line/unknown-user.js';
 import { systemClock } from '../../../../runtime/time/clock.js';
 import { instantMs, isInstant } from '../../../../runtime/time/instant.js';
@@ -105,18 +107,22 @@ export const BUDGET_COMMANDS: CommandGroup = {
   commands: [LIST, EXPLAIN, LIMIT, ADJUST, ...CLEANUP_COMMANDS],
 };
 
-/** Runs the command, then warns if the budget's subjects are users and this one is unknown. */
+/** Runs the command, then warns if the subject is a user, team or agent that is unknown. */
 function forSubject(budget: string, subject: string, work: ServerCommand): ServerCommand {
   return async (api, output) => {
     const result = await work(api, output);
-    if (!(await isUnknownUser(api, subject))) return result;
     const path = `${budgetPath(budget)}?limit=1`;
     // The command has succeeded: a failed check must not report otherwise.
     const found = await api
       .get(path)
       .then((value) => readAs(withBudget, value))
       .catch(() => undefined);
-    if (found?.budget?.subjects === 'user') warnOfUnknownUser(output, subject);
+    const { subjects, per } = found?.budget ?? {};
+    if (subjects === 'user' && (await isUnknownUser(api, subject)))
+      warnOfUnknownUser(output, subject);
+    for (const warning of (await nameWarnings(api, per, subject)) ?? []) {
+      output.err(`halo: warning: ${printable(warning)}\n`);
+    }
     return result;
   };
 }
