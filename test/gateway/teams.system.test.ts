@@ -1,5 +1,6 @@
 /** Teams and admissions, with two replicas on PostgreSQL and a gateway in front of each. */
 import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { dirname, join } from 'node:path';
@@ -297,6 +298,55 @@ t.test(
     matches(t, (await halo('teams')).out, containing('suspects, missing (not in SCIM)'));
   },
 );
+
+const untilReported = (text: string) =>
+  eventually(async () => (await halo('status')).out.includes(text), WITHIN_MS, text);
+
+t.test('a kill or limit with an unknown name succeeds, warns and is reported', async (t) => {
+  const kill = (kind: string, id: string) => {
+    t.teardown(() => halo('lift', kind, id));
+    return halo('kill', kind, id, '--reason', 'a test');
+  };
+  matches(t, await kill('agent', 'Coder'), { exitCode: 0, err: /Coder; did you mean coder\?/ });
+  matches(t, await kill('model', 'cluade'), { exitCode: 0, err: /did you mean claude\?/ });
+  t.notMatch((await kill('mcp-server', 'ops')).err, /unknown/);
+  const limit = await halo('budget', 'limit', 'team', 'Payments', '$5', '--reason', 'a test');
+  matches(t, limit, { exitCode: 0, err: /unknown team Payments; did you mean payments\?/ });
+  await untilReported('A kill names the unknown agent Coder. Did you mean coder?');
+  await untilReported('A limit in the team budget names the unknown team Payments');
+  const check = await halo('policy', 'check', join(site.directory, 'agent-policy'));
+  matches(t, check, { exitCode: 0, out: /teams.yaml:7:\d+: warning: SCIM has no group missing/ });
+});
+
+t.test('a ban on a team outlasts a change in the letter case of its SCIM group', async (t) => {
+  const { token } = await member('ned', external);
+  const rename = (value: string) =>
+    scim('PATCH', `/Groups/${external}`, {
+      Operations: [{ op: 'replace', path: 'displayName', value }],
+    });
+  t.teardown(() => rename('external'));
+  await rename('External');
+  for (const gateway of gateways) {
+    t.equal((await gateway.call(token, CLAUDE)).outcome, '403 policy_denied');
+  }
+  await untilReported('teams.yaml names the unknown group external. Did you mean External?');
+});
+
+t.test('renaming a killed team frees its members at no gateway', async (t) => {
+  const { credential } = await site.device('hal');
+  await site.kill(t, 'team', 'doomed');
+  writeFileSync(join(site.directory, 'agent-policy/teams.yaml'), TEAMS.replace('doomed', 'reborn'));
+  for (const replica of site.servers) {
+    const isRenamed = async () =>
+      (await replica.admin('GET', '/api/v1/teams')).text.includes('reborn');
+    await eventually(isRenamed, WITHIN_MS, 'the new policy');
+  }
+  for (const gateway of gateways) t.equal((await gateway.call(credential)).outcome, '403 killed');
+  await untilReported('The killed team doomed is no longer in teams.yaml');
+  await halo('lift', 'team', 'doomed');
+  const isFree = async () => (await first.call(credential)).outcome === '200';
+  await eventually(isFree, WITHIN_MS, 'the lift');
+});
 
 t.test('requireAgent rejects a device credential', async (t) => {
   const gateway = await site.gateway(t, { config: { ...config, requireAgent: true } });
