@@ -43,7 +43,11 @@ function openStorage() {
     const store = new ModelStore(database, {});
     const shared = { store, clock, random, log: silentLog, evidence: testRecorder, settings };
     const policySource = { inherited: openPolicy(checked).policy, next: async () => undefined };
-    const deciding = decisionsActor({ ...shared, chaining: { replica: { id: 'r' } }, policySource });
+    const deciding = decisionsActor({
+      ...shared,
+      chaining: { replica: { id: 'r' } },
+      policySource,
+    });
     const host = new ActorHost([deciding, killListActor(shared)], {
       ...shared,
       onExhausted: () => undefined,

@@ -81,7 +81,9 @@ export class UserGroups {
     if (this.former.size === 0 || ordinal === undefined) return names;
     const earlier = [...this.memberships.groupsOf(ordinal)].flatMap((at) => {
       const group = this.groups.get(at);
-      return group && names.includes(group.writtenName) ? [...(this.spellings.get(group.name) ?? [])] : [];
+      return group && names.includes(group.writtenName)
+        ? [...(this.spellings.get(group.name) ?? [])]
+        : [];
     });
     return [
       ...names,
