@@ -39,6 +39,8 @@ async function mockServer(t: Test, responses: readonly Answer[]) {
     });
     request.on('end', () => {
       const { method = '', url = '', headers } = request;
+      // `halo status` also looks for unmatched names, which must not take a scripted response.
+      if (url === '/api/v1/overview') return void response.end('{"problems":[]}');
       calls.push({ method, path: url, headers, body });
       const [status, value] = rest.shift() ?? [500, {}];
       response.writeHead(status, { 'content-type': 'application/json' });

@@ -247,7 +247,13 @@ async function overview(
   await eventually(isSettled, WITHIN_MS, 'a rejection by every replica');
   t.same(
     [...new Set(seen.problems.map(({ code }: any) => code))],
-    ['policy_rejected', 'gateway_disconnected', 'budget_nearly_exhausted'],
+    ['policy_rejected', 'gateway_disconnected', 'name_unmatched', 'budget_nearly_exhausted'],
+  );
+  t.same(
+    seen.problems
+      .filter(({ code }: any) => code === 'name_unmatched')
+      .map(({ title }: any) => title),
+    ['A kill names the unknown agent rogue'],
   );
   t.equal(seen.replicas.length, one === two ? 1 : 2);
   await eventually(
