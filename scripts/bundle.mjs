@@ -4,8 +4,10 @@
  * has already checked types and emitted the individual modules for the tests.
  */
 import { hash } from 'node:crypto';
-import { readFile, rm } from 'node:fs/promises';
+import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { basename, dirname, relative } from 'node:path';
 import { build } from 'esbuild';
+import { CHUNK_URL, chunkFunction, OPENING } from './chunk-function.mjs';
 
 /** Entry points: the modules that are started by file name. They import everything else. */
 const ENTRIES = [
@@ -29,30 +31,62 @@ const ENTRIES = [
 /**
  * Not bundled: these packages load their own files or each other, and `pg-native` is not installed.
  */
-const EXTERNAL_PACKAGES = ['@cedar-policy/cedar-wasm', 'pg-native', 'pino', 'piscina', 'undici'];
+const EXTERNAL_PACKAGES = ['@cedar-policy/cedar-wasm', 'pg-native', 'piscina', 'undici'];
 /** Large, and loaded only by a gateway that uses their cloud. */
 const CLOUD_LIBRARIES = ['@aws-sdk/*', '@azure/*', '@smithy/*', 'google-auth-library'];
 
-await rm('dist/src/chunks', { recursive: true, force: true });
-await build({
-  entryPoints: ENTRIES.map((entry) => `src/${entry}.ts`),
-  outbase: 'src',
-  outdir: 'dist/src',
-  chunkNames: 'chunks/[name]-[hash]',
-  bundle: true,
+const CHUNKS = 'dist/src/chunks';
+const LOADER = `${CHUNKS}/load-bundle.js`;
+const chunkOf = (entry) => entry.replaceAll('/', '-');
+const forNode = { bundle: true, format: 'esm', platform: 'node', target: 'node20' };
+
+const bundles = await build({
+  ...forNode,
+  entryPoints: ENTRIES.map((entry) => ({ in: `src/${entry}.ts`, out: chunkOf(entry) })),
+  outdir: CHUNKS,
   splitting: true,
-  format: 'esm',
-  platform: 'node',
-  target: 'node20',
   sourcemap: true,
   sourcesContent: false,
   external: [...EXTERNAL_PACKAGES, ...CLOUD_LIBRARIES],
-  // Bundled CommonJS packages need `require` to load Node's built-in modules.
-  banner: {
-    js: "import * as nodeModule from 'node:module'; const require = nodeModule.createRequire(import.meta.url);",
-  },
+  banner: { js: OPENING },
+  define: { 'import.meta.url': CHUNK_URL },
+  write: false,
+  metafile: true,
   logLevel: 'warning',
 });
+const { inputs, outputs } = bundles.metafile;
+for (const path of Object.keys(inputs).filter((input) => input.startsWith('src/'))) {
+  if (/^export let /m.test(await readFile(path, 'utf8')))
+    throw new Error(`${path} exports a variable, whose changes other chunks would not see.`);
+}
+
+for (const folder of [CHUNKS, 'dist/code-cache']) await rm(folder, { recursive: true, force: true });
+await mkdir(CHUNKS, { recursive: true });
+for (const { path, text } of bundles.outputFiles) {
+  const name = `${CHUNKS}/${basename(path)}`;
+  const isMap = name.endsWith('.map');
+  await writeFile(name, isMap ? text : chunkFunction(name, text, outputs[name].imports));
+}
+await build({
+  ...forNode,
+  entryPoints: ['src/runtime/startup/load-bundle.ts'],
+  outfile: LOADER,
+  logLevel: 'warning',
+});
+
+// Each entry point's compiled module is replaced with a few lines that load its chunks.
+for (const entry of ENTRIES) {
+  const file = `dist/src/${entry}.js`;
+  const { exports } = outputs[`${CHUNKS}/${chunkOf(entry)}.js`];
+  const hashbang = /^#!.*\n/.exec(await readFile(`src/${entry}.ts`, 'utf8'))?.[0] ?? '';
+  const exported = exports.length === 0 ? '' : `export const { ${exports.join(', ')} } = `;
+  await rm(`${file}.map`, { force: true });
+  await writeFile(
+    file,
+    `${hashbang}import { loadBundle } from '${relative(dirname(file), LOADER)}';\n` +
+      `${exported}await loadBundle('${chunkOf(entry)}');\n`,
+  );
+}
 
 // `halod` is copied to devices as one file. It embeds its bundle as a string, so that it can cache
 // the compiled code.

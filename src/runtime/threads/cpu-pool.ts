@@ -1,5 +1,6 @@
 /** Stateless CPU work off the event loop: a piscina pool, owned by the thread that needs it. */
-import { Piscina } from 'piscina';
+import { createRequire } from 'node:module';
+import type * as PiscinaModule from 'piscina';
 import { CodedError } from '../failure.js';
 import { systemClock } from '../time/clock.js';
 
@@ -21,12 +22,12 @@ const IDLE_MS = 30_000;
 
 /** Workers start with the first task, at most `threadsMax` of them. */
 export function openCpuPool(module: URL, threadsMax: number): CpuPool {
-  let workers = new Workers(module, threadsMax);
+  let workers: Workers | undefined;
   let isClosed = false;
   const run: CpuPool['run'] = async (task, input, signal) => {
     // A closed pool would restart for this task, with a worker that is never stopped.
     if (isClosed) throw new CodedError('actor_restarted', 'The server is shutting down.');
-    if (workers.isAbandoned) workers = new Workers(module, threadsMax);
+    if (workers === undefined || workers.isAbandoned) workers = new Workers(module, threadsMax);
     const used = workers;
     // Piscina's own error has no code, and would be treated as a bug.
     if (used.pool.queueSize >= QUEUE_MAX) {
@@ -43,9 +44,9 @@ export function openCpuPool(module: URL, threadsMax: number): CpuPool {
   };
   return {
     run,
-    close: () => {
+    close: async () => {
       isClosed = true;
-      return workers.pool.destroy();
+      await workers?.pool.destroy();
     },
   };
 }
@@ -55,7 +56,7 @@ export function openCpuPool(module: URL, threadsMax: number): CpuPool {
  * the pool is then destroyed, which rejects them.
  */
 class Workers {
-  readonly pool: Piscina;
+  readonly pool: PiscinaModule.Piscina;
   isAbandoned = false;
   /** Set if the pool was abandoned before any of its workers had started. */
   startFailure: CodedError | undefined;
@@ -63,6 +64,8 @@ class Workers {
   private lastError: Error | undefined;
 
   constructor(module: URL, threadsMax: number) {
+    // Loaded here, because most threads never run a task.
+    const { Piscina }: typeof PiscinaModule = createRequire(import.meta.url)('piscina');
     this.pool = new Piscina({
       filename: module.href,
       minThreads: 0,
