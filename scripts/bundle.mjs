@@ -48,6 +48,9 @@ const bundles = await build({
   sourcemap: true,
   sourcesContent: false,
   external: [...EXTERNAL_PACKAGES, ...CLOUD_LIBRARIES],
+  // Resolves packages as Node does. The bundler's own `module` condition picks ES modules for
+  // `require`, which `chunkFunction` cannot convert.
+  conditions: [],
   banner: { js: OPENING },
   define: { 'import.meta.url': CHUNK_URL },
   write: false,
@@ -55,7 +58,7 @@ const bundles = await build({
   logLevel: 'warning',
 });
 const { inputs, outputs } = bundles.metafile;
-for (const path of Object.keys(inputs).filter((input) => input.startsWith('src/'))) {
+for (const path of Object.keys(inputs).filter((input) => inputs[input].format === 'esm')) {
   if (/^export let /m.test(await readFile(path, 'utf8')))
     throw new Error(`${path} exports a variable, whose changes other chunks would not see.`);
 }
