@@ -8,13 +8,12 @@ export type Cedar = typeof CedarModule;
 
 export type SourceLocation = Pick<PolicyIssue, 'file' | 'line' | 'column'>;
 
-inlineNoWasmCalls();
-
 /**
  * Creates a separate WebAssembly instance. A crashed instance fails permanently, so another
  * instance parses each text before one that serves decisions does.
  */
 export function newCedar(): Cedar {
+  inlineNoWasmCalls();
   return moduleCopy<Cedar>('@cedar-policy/cedar-wasm/nodejs', import.meta.url);
 }
 

@@ -15,14 +15,23 @@ const vm: typeof import('node:vm') = require('node:vm');
 
 const DIGEST_BYTES = 32;
 
+/**
+ * V8 compiles a function on its first call, so code that is saved after a whole start is worth more
+ * than code that is saved after loading. But by then the policy engine may have changed V8's flags,
+ * and V8 accepts code only under the flags that it was saved with.
+ */
+export type Stage = 'loaded' | 'started';
+
 interface Unsaved {
   readonly name: string;
   readonly source: Buffer;
   readonly script: Script;
+  /** Stands for V8's version and flags, and the processor's features. */
+  readonly tag: number;
 }
 
 export class CodeCache {
-  private readonly unsaved: Unsaved[] = [];
+  private readonly unsaved: Record<Stage, Unsaved[]> = { loaded: [], started: [] };
 
   private constructor(private readonly folder: string) {}
 
@@ -41,21 +50,27 @@ export class CodeCache {
    */
   compile(user: string, file: URL, start = 0): Script {
     const source = fs.readFileSync(file).subarray(start);
-    const name = `${user}.${path.basename(file.pathname)}`;
-    const cachedData = attempt(() => this.read(name, source));
+    const tag = v8.cachedDataVersionTag();
+    const name = `${user}.${path.basename(file.pathname)}.${tag}`;
+    const complete = this.read(name, 'started', source);
+    const cachedData = complete ?? this.read(name, 'loaded', source);
     const options = { filename: file.href, columnOffset: start, cachedData };
     const script = new vm.Script(source.toString(), options);
-    if (cachedData === undefined || script.cachedDataRejected)
-      this.unsaved.push({ name, source, script });
+    const isCached = cachedData !== undefined && !script.cachedDataRejected;
+    const entry = { name, source, script, tag };
+    if (!isCached) this.unsaved.loaded.push(entry);
+    if (!isCached || complete === undefined) this.unsaved.started.push(entry);
     return script;
   }
 
-  /** Saves the scripts that were not cached, with the functions that have run since. */
-  save(): void {
-    for (const { name, source, script } of this.unsaved.splice(0)) {
-      const file = this.fileOf(name);
+  /** Saves the scripts that lack code of this stage, with the functions that have run so far. */
+  save(stage: Stage): void {
+    for (const { name, source, script, tag } of this.unsaved[stage].splice(0)) {
+      if (tag !== v8.cachedDataVersionTag()) continue;
+      const file = this.fileOf(name, stage);
       // A concurrent or interrupted write leaves a wrong digest, and the next start repairs that.
       attempt(() => {
+        fs.accessSync(this.folder, fs.constants.W_OK);
         const code = script.createCachedData();
         fs.rmSync(file, { force: true });
         const bytes = Buffer.concat([this.digestOf(source, code), code]);
@@ -64,15 +79,15 @@ export class CodeCache {
     }
   }
 
-  private read(name: string, source: Buffer): Buffer | undefined {
-    const bytes = fs.readFileSync(this.fileOf(name));
+  private read(name: string, stage: Stage, source: Buffer): Buffer | undefined {
+    const bytes = attempt(() => fs.readFileSync(this.fileOf(name, stage)));
+    if (bytes === undefined) return undefined;
     const code = bytes.subarray(DIGEST_BYTES);
     return this.digestOf(source, code).equals(bytes.subarray(0, DIGEST_BYTES)) ? code : undefined;
   }
 
-  /** The tag stands for V8's version and flags, and the processor's features. */
-  private fileOf(name: string): string {
-    return path.join(this.folder, `${name}.${v8.cachedDataVersionTag()}`);
+  private fileOf(name: string, stage: Stage): string {
+    return `${this.folder}/${name}.${stage}`;
   }
 
   /** V8 checks only the source's length, and crashes on damaged code. The code holds its path. */

@@ -12,8 +12,8 @@ type Chunk = (require: NodeJS.Require, load: Import, url: string) => Promise<unk
 
 /** What precedes the function in a chunk's file. */
 const EXPORT = 'export default ';
-/** Functions are compiled on their first call, so code is saved once a start has called its own. */
-const SAVE_AFTER_MS = 3_000;
+/** Long enough for a server to start. */
+const STARTED_AFTER_MS = 3_000;
 
 const require = createRequire(import.meta.url);
 
@@ -30,6 +30,7 @@ export function loadBundle(entry: string): Promise<unknown> {
       cache === undefined
         ? (await import(url.href)).default
         : cache.compile(entry, url, EXPORT.length).runInThisContext();
+    if (cache !== undefined) systemClock.afterTurn(() => cache.save('loaded'));
     return chunk(require, load, url.href);
   };
   const load: Import = (name) => {
@@ -40,8 +41,8 @@ export function loadBundle(entry: string): Promise<unknown> {
   };
 
   if (cache !== undefined) {
-    systemClock.schedule(() => cache.save(), SAVE_AFTER_MS);
-    process.once('exit', () => cache.save());
+    systemClock.schedule(() => cache.save('started'), STARTED_AFTER_MS);
+    process.once('exit', () => cache.save('started'));
   }
   return load(`./${entry}.js`);
 }
