@@ -1,6 +1,6 @@
 /**
- * Bundles each program and each of its threads into a few files, which cuts a server's startup work
- * by a quarter and its memory by 12 MB. This is the second half of `npm run build`: the compiler
+ * Bundles each program and each of its threads into chunks whose compiled code can be cached, which
+ * cuts a server's startup work and its memory. This is the second half of `npm run build`: the compiler
  * has already checked types and emitted the individual modules for the tests.
  */
 import { hash } from 'node:crypto';
@@ -63,7 +63,8 @@ for (const path of Object.keys(inputs).filter((input) => inputs[input].format ==
     throw new Error(`${path} exports a variable, whose changes other chunks would not see.`);
 }
 
-for (const folder of [CHUNKS, 'dist/code-cache']) await rm(folder, { recursive: true, force: true });
+for (const folder of [CHUNKS, 'dist/code-cache'])
+  await rm(folder, { recursive: true, force: true });
 await mkdir(CHUNKS, { recursive: true });
 for (const { path, text } of bundles.outputFiles) {
   const name = `${CHUNKS}/${basename(path)}`;

@@ -13,7 +13,6 @@ import { fileURLToPath } from 'node:url';
 import { report } from '@tapjs/reporter';
 import t from 'tap';
 import { SHARED_PORT, startCluster } from './fixtures/postgres/database.js';
-import { LATE_WASM_OPTIMIZATION } from './fixtures/programs/halo-server.js';
 import { cpuSeconds } from './runner/cpu-time.js';
 import { MORE_ROUNDS } from './runner/more-rounds.js';
 import type { FileResult } from './runner/run-files.js';
@@ -129,8 +128,7 @@ const NODE_ARGUMENTS = [
   // Source maps cost a third of a second per process, so they are enabled only when files are
   // selected by name.
   ...(words.length > 0 ? ['--enable-source-maps'] : []),
-  LATE_WASM_OPTIMIZATION,
-  // Delays JavaScript optimization too: most test processes end before optimized code pays off.
+  // Delays JavaScript optimization: most test processes end before optimized code pays off.
   '--interrupt-budget=2000000',
   `--import=${new URL('./fixtures/without-async-hooks.js', import.meta.url).href}`,
 ];

@@ -21,7 +21,7 @@ import { Browser } from '../fixtures/http/browser.js';
 import { CLIENT_SECRET, IdentityProvider } from '../fixtures/http/identity-provider.js';
 import { containing, matches } from '../fixtures/match.js';
 import { startPostgres } from '../fixtures/postgres/server.js';
-import { eventually, LATE_WASM_OPTIMIZATION } from '../fixtures/programs/halo-server.js';
+import { eventually } from '../fixtures/programs/halo-server.js';
 import { programPath } from '../fixtures/programs/new-setup.js';
 
 const PAGE = readFileSync('docs/getting-started/tutorial.md', 'utf8');
@@ -37,7 +37,7 @@ const laptop = join(root, 'laptop');
 const setup = join(server, 'halos');
 for (const directory of [bin, server, laptop]) mkdirSync(directory);
 for (const name of ['halo', 'halod', 'halo-server', 'halo-verify']) {
-  const script = `#!/bin/sh\nexec node ${LATE_WASM_OPTIMIZATION} "${programPath(name)}" "$@"\n`;
+  const script = `#!/bin/sh\nexec node "${programPath(name)}" "$@"\n`;
   writeFileSync(join(bin, name), script, { mode: 0o755 });
 }
 writeFileSync(join(server, 'key'), PROVIDER_KEY);

@@ -5,10 +5,10 @@ import t from 'tap';
 /** Packages that take tens of milliseconds each, in every thread that loads them. */
 const HEAVY = ['@cedar-policy/cedar-wasm/nodejs', 'pg', 'prom-client', 'yaml'];
 
-const COMPILED = new URL('../../src/', import.meta.url);
+const COMPILED = new URL('../../src/chunks/', import.meta.url);
 
-/** `import … from '…'`, `export … from '…'` and `import '…'`, as the build leaves them. */
-const STATIC_IMPORT = /^(?:import|export)\b[^'"`;(]*?['"]([^'"]+)['"];$/gm;
+/** A static import, as `scripts/chunk-function.mjs` rewrites it. */
+const STATIC_IMPORT = /^(?:const [^'"`;(]*? = )?await \$chunk\("([^"]+)"\)[,;]/gm;
 
 /** The bundler's comment that names the origin of each inlined module. */
 const INLINED = /^\/\/ node_modules\/((?:@[^/\n]+\/)?[^/\n]+)/gm;
@@ -27,14 +27,12 @@ function packagesOf(entry: URL, seen = new Set<string>(), found = new Set<string
 }
 
 /** The chunk that `halo-server` imports for `serve`. */
-const serve = readdirSync(new URL('chunks/', COMPILED)).find((name) =>
-  /^serve-\w+\.js$/.test(name),
-);
+const serve = readdirSync(COMPILED).find((name) => /^serve-\w+\.js$/.test(name));
 
 for (const [thread, module, without] of [
-  ['the main thread', `chunks/${serve}`, HEAVY],
-  ['a front thread', 'server/front-thread.js', HEAVY],
-  ['a thread of actors', 'server/actor-thread.js', ['pg', 'prom-client']],
+  ['the main thread', `${serve}`, HEAVY],
+  ['a front thread', 'server-front-thread.js', HEAVY],
+  ['a thread of actors', 'server-actor-thread.js', ['pg', 'prom-client']],
 ] as const) {
   t.test(`${thread} starts without ${without.join(', ')}`, async (t) => {
     const found = packagesOf(new URL(module, COMPILED));
@@ -47,7 +45,7 @@ for (const [thread, module, without] of [
 }
 
 t.test('`halo` loads storage, policy and WebSocket code only when needed', async (t) => {
-  const found = packagesOf(new URL('cli/halo.js', COMPILED));
+  const found = packagesOf(new URL('cli-halo.js', COMPILED));
   t.ok(found.has('commander'), 'imports are detected');
   t.same(
     [...HEAVY, 'piscina', 'ws'].filter((name) => found.has(name)),

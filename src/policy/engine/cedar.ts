@@ -1,6 +1,6 @@
 import type * as CedarModule from '@cedar-policy/cedar-wasm/nodejs';
 import { moduleCopy } from '../../runtime/module-copy.js';
-import { inlineNoWasmCalls } from '../../runtime/wasm-calls.js';
+import { setWasmFlags } from '../../runtime/wasm-flags.js';
 import type { PolicyIssue } from '../validation/issue.js';
 
 /** One engine instance. It holds the slices of at most one policy version. */
@@ -13,7 +13,7 @@ export type SourceLocation = Pick<PolicyIssue, 'file' | 'line' | 'column'>;
  * instance parses each text before one that serves decisions does.
  */
 export function newCedar(): Cedar {
-  inlineNoWasmCalls();
+  setWasmFlags();
   return moduleCopy<Cedar>('@cedar-policy/cedar-wasm/nodejs', import.meta.url);
 }
 
