@@ -12,9 +12,10 @@ export const OPENING = `export default (async function (require, $chunk, ${CHUNK
 const STATIC_IMPORT = /^import (?:([\w$\s{},*]+) from )?"([^"\n]+)";$/gm;
 const DYNAMIC_IMPORT = /(?<![\w$.])import(?=\("[^"\n]+"\))/g;
 /** The optional export list, which only comments follow. */
-const ENDING = /(?:^export \{([\w$\s,]*)\};\n)?(?=(?:^\/\*! Bundled[^]*)?^\/\/# sourceMappingURL=)/m;
+const ENDING =
+  /(?:^export \{([\w$\s,]*)\};\n)?(?=(?:^\/\*! Bundled[\s\S]*)?^\/\/# sourceMappingURL=)/m;
 
-/** `imports` is the chunk's list from the bundler's metafile, against which the result is checked. */
+/** The result is checked against `imports`, the chunk's list in the bundler's metafile. */
 export function chunkFunction(name, text, imports) {
   const found = { 'import-statement': 0, 'dynamic-import': 0 };
   const rewritten = text
@@ -27,7 +28,10 @@ export function chunkFunction(name, text, imports) {
       found['dynamic-import'] += 1;
       return '$chunk';
     })
-    .replace(ENDING, (_, list = '') => `return {${list.replace(/(\S+) as ([\w$]+)/g, '$2: $1')}}; });\n`);
+    .replace(
+      ENDING,
+      (_, list = '') => `return {${list.replace(/(\S+) as ([\w$]+)/g, '$2: $1')}}; });\n`,
+    );
   for (const [kind, count] of Object.entries(found)) {
     const expected = imports.filter((one) => one.kind === kind).length;
     if (count !== expected) throw new Error(`${name} has ${expected} of ${kind}, not ${count}.`);
