@@ -3,6 +3,7 @@
 import type { JsonObject } from '../audit-format/canonical-json.js';
 import { BoundedCache } from '../runtime/collections/bounded-cache.js';
 import type { Clock } from '../runtime/time/clock.js';
+import { type PolicyVerdict, withAliasRules } from './alias-rules.js';
 import { isGuarded } from './analysis/guarded-arguments.js';
 import type { Reach } from './analysis/reachability.js';
 import { applicablePolicies } from './analysis/scopes.js';
@@ -34,6 +35,7 @@ import type { Misfit, PolicyRequest } from './request/request.js';
 import { CONFIRMATION_REQUIRED } from './request/request.js';
 import { type Membership, RequestEntities } from './request/request-entities.js';
 import { RequestFaults, withoutValues } from './request/request-errors.js';
+import { ResourceAliases, unnamedIds } from './request/resource-aliases.js';
 import { ServerContext } from './request/server-context.js';
 import { SCHEMA_FILE } from './validation/cedar-source.js';
 import { type CheckedPolicy, checkPolicy, type ReadyPolicy } from './validation/check-policy.js';
@@ -45,13 +47,7 @@ export interface PolicyCaller {
   readonly id: string;
 }
 
-export type { Owners };
-
-export interface PolicyVerdict {
-  readonly decision: 'allow' | 'deny' | 'needs_approval';
-  /** Ids of the policies that decided, or one of `no_policy_permits`, `request_invalid` … */
-  readonly reasons: readonly string[];
-}
+export type { Owners, PolicyVerdict };
 
 export interface Policy {
   /** SHA-256 over all its files, in hexadecimal. */
@@ -184,6 +180,7 @@ class CedarPolicy implements Policy {
   private readonly classes: RequestClasses;
   private readonly server: ServerContext;
   private readonly faults: RequestFaults;
+  private readonly aliases: ResourceAliases;
 
   constructor(
     readonly digest: string,
@@ -201,6 +198,7 @@ class CedarPolicy implements Policy {
     this.entities = new RequestEntities(ready, this.declared);
     this.classes = new RequestClasses(ready, (query) => this.entities.marksOf(query));
     this.server = new ServerContext(ready.timeZone);
+    this.aliases = new ResourceAliases(ready.mentioned);
     this.faults = new RequestFaults(ready.schema);
   }
 
@@ -216,7 +214,20 @@ class CedarPolicy implements Policy {
     return (this.ready.settings[name] as Settings | undefined) ?? absent;
   }
 
-  decide(
+  decide(...[request, ...inputs]: Parameters<Policy['decide']>): PolicyVerdict {
+    const own = this.decideName([], request, ...inputs);
+    const aliases = this.aliases.of(request);
+    if (aliases.length === 0) return own;
+    const { resource } = request;
+    const attrs = { ...resource.attrs, ...this.declared.get(entityKey(resource))?.attrs };
+    return withAliasRules(own, aliases, unnamedIds(resource), (id, ignored) =>
+      this.decideName(ignored, { ...request, resource: { ...resource, id, attrs } }, ...inputs),
+    );
+  }
+
+  /** Decides for the resource's exact name, without the `ignored` policies. */
+  private decideName(
+    ignored: readonly string[],
     request: PolicyRequest,
     caller: PolicyCaller,
     atMs = this.clock.wallMs(),
@@ -224,12 +235,13 @@ class CedarPolicy implements Policy {
     posture = 'unknown',
     membership?: Membership,
   ): PolicyVerdict {
-    const query = this.entities.withGroups(
+    const grouped = this.entities.withGroups(
       toQuery(this.ready.actions, request, (supplied, names) =>
         this.server.added(supplied, names, caller, atMs),
       ),
       membership,
     );
+    const query = ignored.length === 0 ? grouped : { ...grouped, ignored };
     const misfit = request.misfits && this.guardedMisfit(query, request.misfits);
     if (misfit !== undefined) {
       const name = ['context', 'arguments', ...misfit.path].join('.');
@@ -262,7 +274,13 @@ class CedarPolicy implements Policy {
     const inScope = this.inScope(this.entities.withGroups(query, membership));
     const permits = inScope.filter(({ isPermit }) => isPermit);
     if (reasons[0] === 'no_policy_permits') return !permits.some(({ isVariable }) => isVariable);
-    const isForbidden = inScope.some(({ id, isVariable }) => !isVariable && reasons.includes(id));
+    const ofAliases = this.aliases.of(request).flatMap((id) => {
+      const resource = { type: query.resource.type, id };
+      return this.inScope(this.entities.withGroups({ ...query, resource }, membership));
+    });
+    const isForbidden = [...inScope, ...ofAliases].some(
+      ({ id, isVariable }) => !isVariable && reasons.includes(id),
+    );
     return isForbidden || permits.length === 0;
   }
 
@@ -299,7 +317,7 @@ class CedarPolicy implements Policy {
     if (missing !== undefined) {
       return { decision: 'deny', reasons: [`request_invalid: there is no ${missing}`] };
     }
-    const slice = this.cedar.sliceOf(this.entities.marksOf(query));
+    const slice = this.cedar.sliceOf(this.entities.marksOf(query), query.ignored);
     const entities = this.entities.forEngine(query, slice.reach);
     const shape = entities.length === 0 ? this.shapeOf(query, slice.reach) : undefined;
     const isKnown = shape !== undefined && this.shapes.has(shape);

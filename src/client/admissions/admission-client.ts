@@ -16,6 +16,9 @@ const ATTEMPT_TIMEOUT_MS = 3_000;
  * restarted.
  */
 const EXTRA_ATTEMPTS = 2;
+/** After a server rejects `aliases`, requests omit them for this long. */
+const ALIASES_PAUSE_MS = 60_000;
+const UNKNOWN_ALIASES = /^\/admissions\/\S+\/aliases /;
 const BACKOFF = { backoffMinMs: 50, backoffMaxMs: 1_000 };
 
 export interface Admissions extends Budgets {
@@ -44,6 +47,8 @@ export function openAdmissions(options: BudgetsOptions): Admissions {
 
 export class AdmissionClient extends BudgetClient implements Admissions {
   private readonly requests = new AdmissionRequests(this.calls, this.clock);
+  /** Monotonic. */
+  private omitsAliasesUntilMs = -Infinity;
 
   admit(request: AdmissionRequest, last?: Pick<Identified, 'budgets'>): Promise<Admission> {
     return this.tracked(this.requestAdmission(request, last));
@@ -72,12 +77,12 @@ export class AdmissionClient extends BudgetClient implements Admissions {
   ): Promise<Admission> {
     if (this.isClosing) return notAdmitted('unavailable', 'The client is closed.', true);
     const id = this.ids.next(this.clock.wallMs());
-    const text = JSON.stringify({ ...request, id });
+    const sent = { ...request, id };
     const buffered = request.hold === undefined ? [] : this.queue.waiting;
-    let { result, isInDoubt } = await this.attempts(text);
+    let { result, isInDoubt } = await this.send(sent);
     const refusedBy = result.admitted ? undefined : result.refusedBy;
     if (refusedBy && (await this.deliverSettlements(buffered, refusedBy, ATTEMPT_TIMEOUT_MS / 2))) {
-      const second = await this.attempts(text);
+      const second = await this.send(sent);
       isInDoubt ||= second.isInDoubt;
       // Without a second response the denial stands, so that it is not taken for an outage.
       if (second.result.admitted || !second.result.retryable) result = second.result;
@@ -87,6 +92,23 @@ export class AdmissionClient extends BudgetClient implements Admissions {
       this.release({ id, items: planHold(budgets, request.hold).items });
     }
     return result;
+  }
+
+  /** A server of release 1.0 rejects `aliases`, so the request is repeated without them. */
+  private async send(request: AdmissionRequest): Promise<Attempt> {
+    if (this.clock.monotonicMs() < this.omitsAliasesUntilMs) {
+      return this.attempts(withoutAliases(request));
+    }
+    const first = await this.attempts(JSON.stringify(request));
+    const { result } = first;
+    const isUnknown =
+      !result.admitted &&
+      result.code === 'validation_failed' &&
+      UNKNOWN_ALIASES.test(result.detail);
+    if (!isUnknown) return first;
+    this.omitsAliasesUntilMs = this.clock.monotonicMs() + ALIASES_PAUSE_MS;
+    const second = await this.attempts(withoutAliases(request));
+    return { ...second, isInDoubt: first.isInDoubt || second.isInDoubt };
   }
 
   /** Retries are safe: a repeated ID creates no second hold and redeems nothing twice. */
@@ -107,4 +129,8 @@ export class AdmissionClient extends BudgetClient implements Admissions {
       allowExit();
     }
   }
+}
+
+function withoutAliases(request: AdmissionRequest): string {
+  return JSON.stringify(request, (key, value) => (key === 'aliases' ? undefined : value));
 }

@@ -46,12 +46,16 @@ export interface CallerBudget extends BudgetRule {
 /** The most that a model call can use. Omit `microusd` for a free model. */
 export interface CallCost {
   readonly model: string;
+  /** The model's other names, whose budgets apply too. */
+  readonly aliases?: readonly string[] | undefined;
   readonly amounts: { readonly [Unit in BudgetUnit]?: number };
 }
 
 export interface Resource {
   readonly type: string;
   readonly id: string;
+  /** A model's other names, whose kills and restricting policies apply too. */
+  readonly aliases?: readonly string[] | undefined;
 }
 
 /** A decision request. Its principal is the caller's agent, or else its user. */

@@ -1,5 +1,6 @@
 /** Which budgets a model call is charged to. The server and, in an outage, gateways apply this. */
 
+import { isSameModel, mostSpecific, parseModelName } from '../../runtime/text/aliases.js';
 import type { FullBudget, HoldItem } from '../budgets/hold-types.js';
 import type { BudgetRule, CallCost, CallerBudget } from './admission-types.js';
 
@@ -11,21 +12,45 @@ export interface HoldPlan {
   readonly lacking?: string;
 }
 
-export function planHold(budgets: readonly CallerBudget[], { model, amounts }: CallCost): HoldPlan {
-  const covering = budgets.filter(
-    ({ unit, models }) =>
-      amounts[unit] !== undefined && (models?.some((one) => matches(one, model)) ?? true),
+export function planHold(budgets: readonly CallerBudget[], cost: CallCost): HoldPlan {
+  const { model, aliases = [], amounts } = cost;
+  const charged = budgets.filter(({ unit }) => amounts[unit] !== undefined);
+  const names = charged.some(({ models }) => models) ? mostSpecific([model, ...aliases]) : [];
+  const exact = charged.filter(({ models }) => models?.some((one) => matches(one, model)) ?? true);
+  const covering = charged.filter(
+    (budget) =>
+      exact.includes(budget) ||
+      budget.models?.some((one) => names.some((name) => coversModel(one, name))),
   );
   const items = covering.flatMap(({ name: budget, subject, unit }) =>
     subject === undefined ? [] : { budget, subject, amount: amounts[unit] ?? 0, unit },
   );
-  const money = covering.filter(({ unit, per }) => unit === 'microusd' && PERSONAL.has(per));
-  const lacking =
-    covering.find(({ listed, subject }) => listed && subject === undefined) ??
-    (money.some(({ subject }) => subject !== undefined) ? undefined : money[0]);
+  // A budget on another name must not admit a caller that the model's own budgets reject.
+  const lacking = lackingSubject(exact) ?? lackingSubject(covering);
   if (lacking === undefined) return { items };
   const { name, per } = lacking;
   return { items, lacking: `The budget ${name} is charged per ${per}, and this caller has none.` };
+}
+
+function lackingSubject(budgets: readonly CallerBudget[]): CallerBudget | undefined {
+  const money = budgets.filter(({ unit, per }) => unit === 'microusd' && PERSONAL.has(per));
+  return (
+    budgets.find(({ listed, subject }) => listed && subject === undefined) ??
+    (money.some(({ subject }) => subject !== undefined) ? undefined : money[0])
+  );
+}
+
+/** Whether an entry of a budget's `models` matches any name of the model. */
+export function coversModel(pattern: string, name: string): boolean {
+  if (!pattern.includes('*')) return isSameModel(pattern, name);
+  // `claude-haiku-4-5-*` matches the dated names of `claude-haiku-4-5`.
+  const stem = /^(.+)[-@](?:20[\d-]*)?\*$/.exec(pattern)?.[1];
+  if (matches(pattern, name) || (stem !== undefined && isSameModel(stem, name))) return true;
+  const { key, snapshot } = parseModelName(name);
+  const plain = parseModelName(pattern).key;
+  // `anthropic.*` selects a cloud's IDs, not every model.
+  if (plain.startsWith('*') && !pattern.startsWith('*')) return false;
+  return matches(plain, key) || (snapshot !== undefined && matches(plain, `${key}-${snapshot}`));
 }
 
 /**

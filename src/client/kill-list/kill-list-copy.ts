@@ -2,6 +2,7 @@
  * A gateway's local copy of the kill list. It outlives connections: the last list stays active
  * during an outage, and its version never decreases within an epoch.
  */
+import { AliasIndex } from '../../runtime/text/aliases.js';
 import type { DeltaFrame, Frame, HeartbeatFrame, KillEntry, SnapshotFrame } from './frames.js';
 import { type Moment, msBetween } from './moment.js';
 
@@ -18,6 +19,8 @@ export type Outcome = 'changed' | 'current' | 'part' | 'known' | 'gap';
 /** Every `nowMs` parameter is on the monotonic clock. */
 export class KillListCopy {
   private held = new Map<string, KillEntry>();
+  /** Built on first use after each change. */
+  private aliases: AliasIndex<KillEntry> | undefined;
   private partial:
     | { readonly of: SnapshotFrame; readonly entries: Map<string, KillEntry> }
     | undefined;
@@ -60,12 +63,17 @@ export class KillListCopy {
     this.partial = undefined;
   }
 
-  /** Evaluates expiry locally, so a kill expires without a frame from the server. */
+  /**
+   * Also finds a kill of another name of a model, tool or MCP server. Evaluates expiry locally, so a
+   * kill expires without a frame from the server.
+   */
   find(kind: string, id: string, nowMs: number, wallMs: number): KillEntry | undefined {
     // The server trims killed IDs, so surrounding whitespace must not bypass a kill.
     const bare = { kind, id: String(id).trim() };
     const entry = this.held.get(targetKey({ kind, id })) ?? this.held.get(targetKey(bare));
-    return entry && this.isActive(entry, nowMs, wallMs) ? entry : undefined;
+    if (entry && this.isActive(entry, nowMs, wallMs)) return entry;
+    this.aliases ??= new AliasIndex(this.held.values());
+    return this.aliases.find(kind, bare.id).find((one) => this.isActive(one, nowMs, wallMs));
   }
 
   entries(nowMs: number, wallMs: number): KillEntry[] {
@@ -95,6 +103,7 @@ export class KillListCopy {
     if (frame.epoch === this.epoch && frame.version < this.version) return 'gap';
     const isNew = frame.epoch !== this.epoch || frame.version !== this.version;
     this.held = entries;
+    this.aliases = undefined;
     this.epoch = frame.epoch;
     this.version = frame.version;
     this.updatedAt = now;
@@ -107,6 +116,7 @@ export class KillListCopy {
     if (from !== this.version) return 'gap';
     for (const target of lift) this.held.delete(targetKey(target));
     for (const entry of set) this.held.set(targetKey(entry), entry);
+    this.aliases = undefined;
     this.version = version;
     this.updatedAt = now;
     return 'changed';

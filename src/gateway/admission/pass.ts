@@ -74,8 +74,8 @@ export class Pass {
       const kill = this.kills.find(kind, id);
       if (kill === undefined) continue;
       this.end(
-        new Rejection('killed', `The ${kind} ${id} is killed: ${kill.reason}`).because({
-          kill: { kind, id },
+        new Rejection('killed', `The ${kind} ${kill.id} is killed: ${kill.reason}`).because({
+          kill: { kind, id: kill.id },
         }),
       );
       return;

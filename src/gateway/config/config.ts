@@ -271,12 +271,6 @@ function advice(file: ConfigFile, table: ModelTable) {
         'agent or all.',
     );
   }
-  for (const { name, providerModel = name } of models) {
-    const other = providerModel === name ? table.aliasOf(name) : table.get(providerModel)?.name;
-    if (other !== undefined && other !== name) {
-      warnings.push(`Policies and budgets that name ${other} do not cover ${name}.`);
-    }
-  }
   return [...warnings, ...priceWarnings(models, file.pricesFile)];
 }
 

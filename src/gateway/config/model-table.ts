@@ -6,6 +6,7 @@ import type { Dialect } from '../../pricing/usage.js';
 import { catalogNames } from '../clouds/cloud.js';
 import type { ConfigFile } from './config-file.js';
 import type { Model, Provider } from './model.js';
+import { ModelAliases } from './model-aliases.js';
 
 type PriceCatalog = typeof import('../../pricing/published-prices.js');
 
@@ -53,6 +54,7 @@ function matches({ name: pattern }: Entry, name: string): boolean {
 export class ModelTable extends Map<string, Model> {
   /** One for each entry of the file, including patterns. */
   readonly declared: readonly Model[];
+  readonly aliases: ModelAliases;
   private readonly named: ReadonlyMap<string, Entry>;
   /** The longest first. */
   private readonly patterns: readonly Entry[];
@@ -76,6 +78,7 @@ export class ModelTable extends Map<string, Model> {
       .sort((one, other) => other.name.length - one.name.length);
     this.declared = entries.map((entry) => this.modelOf(entry));
     for (const model of this.declared) if (!isPattern(model.name)) this.set(model.name, model);
+    this.aliases = new ModelAliases([...this.values()]);
     for (const dialect of new Set(this.patterns.map(dialectOf))) {
       for (const id of catalog?.publishedModels(dialect) ?? []) {
         const model = this.get(id);
@@ -86,12 +89,6 @@ export class ModelTable extends Map<string, Model> {
 
   override get(name: string): Model | undefined {
     return super.get(name) ?? this.resolved.get(name) ?? this.resolve(name);
-  }
-
-  /** The name that a pattern would give this model if it had no entry of its own. */
-  aliasOf(name: string): string | undefined {
-    const pattern = this.patterns.find((one) => matches(one, name));
-    return pattern && this.undated(name, dialectOf(pattern));
   }
 
   private resolve(requested: string): Model | undefined {

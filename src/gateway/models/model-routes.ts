@@ -1,6 +1,7 @@
 /** The routes below `/v1`: each call is admitted, held, forwarded, settled and logged. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { unescape as percentDecode } from 'node:querystring';
+import type { Resource } from '../../client/admissions/admission-types.js';
 import type { Budgets, KillTarget, Releases } from '../../client/gateway.js';
 import type { Log } from '../../runtime/log/log.js';
 import type { Admission, Grant } from '../admission/admission.js';
@@ -128,7 +129,7 @@ export class ModelRoutes {
       model = call.release.choose(model.release, modelNamed) ?? model;
     }
     call.model = model;
-    pass.watch([{ kind: 'model', id: model.name }]);
+    pass.watch(config.models.aliases.killTargets(model));
     const session = clientSession(call.request);
     this.options.hooks.observe(pass.caller, session, parsed);
     call.session = `${pass.identified.identity}\n${model.name}\n${session ?? ''}`;
@@ -141,9 +142,11 @@ export class ModelRoutes {
       return prepareRequest(body, endpoint, candidate, { stored: state.stored, modelNamed });
     });
     for (const id of failover.request.otherModels) {
-      pass.watch(
-        [id, config.models.get(id)?.name ?? id].map((one) => ({ kind: 'model', id: one })),
-      );
+      const other = config.models.get(id);
+      pass.watch([
+        { kind: 'model', id },
+        ...(other ? config.models.aliases.killTargets(other) : []),
+      ]);
     }
     pass.watch(failover.blockingTargets);
     return failover;
@@ -153,18 +156,16 @@ export class ModelRoutes {
     const { admission, config } = this.options;
     const approval = (call.request.headers[APPROVAL_HEADER] as string | undefined) || undefined;
     for (const written of config.decide ? request.otherModels : []) {
-      const { name } = config.models.get(written) ?? { name: written };
-      await admission.admit(pass, {
-        decision: { action: MODEL_ACTION, resource: resourceOf({ name }) },
-      });
+      const other = config.models.get(written);
+      const resource = other ? this.resourceOf(other) : { type: 'Model', id: written };
+      await admission.admit(pass, { decision: { action: MODEL_ACTION, resource } });
     }
     const isMetered = config.holds === 'metered';
     const { held, hold } = firstHold(request, call.model?.candidates, isMetered);
+    const resource = this.resourceOf(call.model ?? request.model);
     const needs = {
-      decision: config.decide
-        ? { action: MODEL_ACTION, resource: resourceOf(request.model), approval }
-        : undefined,
-      hold,
+      decision: config.decide ? { action: MODEL_ACTION, resource, approval } : undefined,
+      hold: resource.aliases ? { ...hold, aliases: resource.aliases } : hold,
     };
     const grant = await admission.admitOrWait(pass, needs, () => !call.response.destroyed);
     call.grant = grant;
@@ -323,22 +324,25 @@ export class ModelRoutes {
     try {
       const models = known.filter(
         (model) =>
-          !isKilled({ kind: 'model', id: model.name }) &&
+          !config.models.aliases.killTargets(model).some(isKilled) &&
           (model.candidates ?? [model]).some((one) => !providerTargets(one).some(isKilled)),
       );
       // A call to a model with a release is decided for the variant that serves it.
       const decided = config.decide ? models.filter(({ release }) => release === undefined) : [];
       if (decided.length === 0) await admission.admit(pass, {});
-      const denied = await admission.alwaysDenied(pass, MODEL_ACTION, decided, resourceOf);
+      const denied = await admission.alwaysDenied(pass, MODEL_ACTION, decided, (model) =>
+        this.resourceOf(model),
+      );
       return models.filter((model) => !denied.has(model));
     } finally {
       admission.release(pass);
     }
   }
-}
 
-function resourceOf({ name }: Pick<Model, 'name'>): { type: string; id: string } {
-  return { type: 'Model', id: name };
+  private resourceOf(model: Model): Resource {
+    const aliases = this.options.config.models.aliases.of(model);
+    return { type: 'Model', id: model.name, ...(aliases.length > 0 && { aliases }) };
+  }
 }
 
 function outcomeOf(result: RelayResult | undefined): string {

@@ -54,8 +54,8 @@ export class RestartingEngine {
   }
 
   /** A slice is valid only until the engine crashes. */
-  sliceOf(marks: ReadonlySet<string>): Slice {
-    return this.run(({ slices }) => slices.of(marks));
+  sliceOf(marks: ReadonlySet<string>, ignored?: readonly string[]): Slice {
+    return this.run(({ slices }) => slices.of(marks, ignored));
   }
 
   statefulIsAuthorized(

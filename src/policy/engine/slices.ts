@@ -73,8 +73,10 @@ export class Slices {
    * A slice with every policy that can apply to a request with these marks. Falls back to all
    * policies if the cache is full and building a slice would cost more than it saves.
    */
-  of(marks: ReadonlySet<string>): Slice {
-    const numbers = applicablePolicies(this.policies, this.index, marks);
+  of(marks: ReadonlySet<string>, ignored: readonly string[] = []): Slice {
+    const numbers = applicablePolicies(this.policies, this.index, marks).filter(
+      (number) => !ignored.includes(this.policies[number]?.id ?? ''),
+    );
     const key = numbers.join();
     const known = this.held.get(key);
     if (known !== undefined) {
@@ -83,7 +85,11 @@ export class Slices {
       return known;
     }
     const isFull = this.size + numbers.length >= CACHED_POLICIES_MAX;
-    if (isFull && numbers.length * EVALUATIONS_PER_PARSE > this.policies.length) {
+    if (
+      isFull &&
+      ignored.length === 0 &&
+      numbers.length * EVALUATIONS_PER_PARSE > this.policies.length
+    ) {
       this.whole ??= this.build('whole', this.policies);
       return this.whole;
     }

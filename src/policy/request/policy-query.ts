@@ -24,6 +24,8 @@ export interface PolicyQuery {
   readonly posture?: string;
   /** Memberships in addition to those in `halos.yaml`, by the member's `entityKey`. */
   readonly groups?: Readonly<Record<string, readonly EntityUid[]>>;
+  /** The IDs of policies to leave out. */
+  readonly ignored?: readonly string[];
 }
 
 const NOTHING: JsonObject = {};

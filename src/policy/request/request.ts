@@ -13,6 +13,8 @@ export interface PolicyRequest {
   readonly action: string;
   readonly resource: EntityUid & { readonly attrs?: JsonObject };
   readonly context?: JsonObject;
+  /** A model's other names in a gateway's configuration. */
+  readonly aliases?: readonly string[] | undefined;
   /** Hides context fields that the schema does not declare, instead of rejecting the request. */
   readonly hidesUndeclared?: boolean;
   /** Set by `withArguments`. */

@@ -16,6 +16,10 @@ const BEDROCK_VERSION = /(?:-v1(?::\d+)?|-1:\d+|(?<=\d{8})-v\d+(?::\d+)?)(?::\d+
 /** `-20250929`, `-v2@20241022`, `-2024-08-06`, `-0613` or `-001`. */
 const SNAPSHOT =
   /(?:-|(?:-v\d)?@)(20\d{6}|20\d\d-\d\d-\d\d|(?:0[1-9]|1[0-2])[0-3]\d|00\d)$|[-@]latest$|@default$/;
+/** Codex appends this to the names of servers or tools whose spellings collide. */
+const COLLISION_SUFFIX = /_[0-9a-f]{12}(?=__|$)/g;
+/** Real names contain `__` once or twice. */
+const SPLITS_MAX = 8;
 /** No provider has longer names, and the limit bounds the cost of the patterns. */
 const NAME_LENGTH_MAX = 2_048;
 
@@ -51,9 +55,19 @@ export function isSameModel(one: string, other: string): boolean {
   return !first.snapshot || !second.snapshot || first.snapshot === second.snapshot;
 }
 
+/**
+ * The names of one call, without an undated name if another one specifies its snapshot. Rules on
+ * the undated name still match, but rules on other snapshots do not.
+ */
+export function mostSpecific(names: readonly string[]): string[] {
+  const parsed = [...new Set(names)].map((name) => ({ name, ...parseModelName(name) }));
+  const dated = new Set(parsed.filter(({ snapshot }) => snapshot).map(({ key }) => key));
+  return parsed.filter(({ key, snapshot }) => snapshot || !dated.has(key)).map(({ name }) => name);
+}
+
 /** The same for each client's spelling of an MCP server's name. */
 export function serverKey(name: string): string {
-  return name.replace(/\W/gu, '_');
+  return name.replace(/\W/gu, '_').replace(COLLISION_SUFFIX, '');
 }
 
 /**
@@ -66,4 +80,55 @@ export function toolKey(id: string): string {
 
 export function isSameTool(one: string, other: string): boolean {
   return toolKey(one) === toolKey(other);
+}
+
+/** Each way to read a tool's ID: a client reports `a__b/c` as `a/b__c`. Its own comes first. */
+export function toolSplits(id: string): { server: string; tool: string }[] {
+  const slash = id.indexOf('/');
+  const joined = id.replace('/', '__');
+  const splits = [];
+  for (let at = slash; at > 0 && splits.length < SPLITS_MAX; at = joined.indexOf('__', at + 1)) {
+    splits.push({ server: joined.slice(0, at), tool: joined.slice(at + 2) });
+  }
+  return splits;
+}
+
+/** `kind` is that of a kill, such as `model`. */
+interface Target {
+  readonly kind: string;
+  readonly id: string;
+}
+
+const KEYS = new Map<string, (id: string) => string>([
+  ['model', (id) => parseModelName(id).key],
+  ['tool', toolKey],
+  ['mcp-server', serverKey],
+]);
+
+/** The same for all names of a target, and for all snapshots of a model. */
+export function aliasKey({ kind, id }: Target): string {
+  return `${kind}/${KEYS.get(kind)?.(id) ?? id}`;
+}
+
+export function hasAliases(kind: string): boolean {
+  return KEYS.has(kind);
+}
+
+/** Finds models, tools and MCP servers by any of their names. It omits other kinds. */
+export class AliasIndex<Item extends Target> {
+  private readonly byKey = new Map<string, Item[]>();
+
+  constructor(items: Iterable<Item>) {
+    for (const item of items) {
+      if (!hasAliases(item.kind)) continue;
+      const key = aliasKey(item);
+      if (!this.byKey.get(key)?.push(item)) this.byKey.set(key, [item]);
+    }
+  }
+
+  find(kind: string, id: string): readonly Item[] {
+    if (this.byKey.size === 0) return [];
+    const found = this.byKey.get(aliasKey({ kind, id })) ?? [];
+    return kind === 'model' ? found.filter((item) => isSameModel(item.id, id)) : found;
+  }
 }

@@ -118,10 +118,11 @@ class Steps {
       throw retryable ? new Denial('budgets_unavailable', detail, { retryable }) : error;
     });
     const resource = intent && { type: intent.resource.type, id: this.resourceId(intent) };
+    const aliases = intent?.resource.aliases;
     return {
       admitted: true,
       ...identified,
-      ...(resource && { watch: [...identified.watch, ...killTargetsOf(resource)] }),
+      ...(resource && { watch: [...identified.watch, ...killTargetsOf({ resource, aliases })] }),
       ...(decision && { decision }),
       ...(this.isHeld && { hold: { id: this.id, items } }),
       ...(denied && { denied }),
@@ -199,8 +200,10 @@ class Steps {
     const resource = { type: intent.resource.type, id: this.resourceId(intent) };
     const all = intent.arguments === undefined ? {} : parseJsonBody(Buffer.from(intent.arguments));
     if (!isRecord(all)) throw new Denial('validation_failed', 'arguments must be a JSON object.');
+    const request = canonicalRequest({ principal, action: intent.action, resource });
+    const { aliases } = intent.resource;
     return {
-      request: canonicalRequest({ principal, action: intent.action, resource }),
+      request: aliases === undefined ? request : { ...request, aliases },
       caller: { type: 'gateway', id: this.gateway },
       credential,
       arguments: checkedArguments(all as JsonObject),

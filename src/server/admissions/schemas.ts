@@ -5,6 +5,7 @@ import { caller, madeDecision, round } from '../../actors/control/decisions/sche
 import { reason } from '../../actors/identity/fleet/schemas.js';
 import { AMOUNT_MAX, holdItem, madeHold, UNITS } from '../../actors/spending/budgets/schemas.js';
 import { SUBJECT_KINDS } from '../../client/admissions/admission-types.js';
+import { CATALOG_LIMITS } from '../../client/catalog.js';
 import {
   fields,
   integerBetween,
@@ -20,7 +21,10 @@ import { ARGUMENTS_BYTES_MAX } from '../../policy/request/arguments.js';
 const LISTED_BUDGETS_MAX = 32;
 const LISTED_RESOURCES_MAX = 1_000;
 
-const entity = fields({ type: name('The entity type.'), id: name('The entity ID.') });
+const aliases = optional(
+  listOf(opaque(2_048, 'Another name of the model. It only restricts.'), 0, CATALOG_LIMITS.models),
+);
+const entity = fields({ type: name('The entity type.'), id: name('The entity ID.'), aliases });
 const amount = optional(integerBetween(0, AMOUNT_MAX, 'The most that the call can use.'));
 const budgetRule = {
   name: name('The budget name.'),
@@ -49,6 +53,7 @@ export const admissionRequest = fields({
   hold: optional(
     fields({
       model: name('The model that is called.'),
+      aliases,
       amounts: fields({ microusd: amount, tokens: amount, requests: amount }),
       ttlSeconds: optional(integerBetween(1, 86_400, 'How long to wait for usage.', 900)),
       metered: optional(yesOrNo('Admit while usage is below each limit, even if the hold is not.')),

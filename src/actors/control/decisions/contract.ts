@@ -76,7 +76,7 @@ export interface SeenName extends Named {
 }
 
 export interface ListDenied extends Decide {
-  readonly resources: readonly Party[];
+  readonly resources: readonly (Party & { readonly aliases?: readonly string[] | undefined })[];
 }
 
 /** The tool asked for more input in the round that this decision allowed. */

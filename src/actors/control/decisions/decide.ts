@@ -1,5 +1,4 @@
 import { canonicalJson } from '../../../audit-format/canonical-json.js';
-import type { Party } from '../../../audit-format/event.js';
 import { httpProblems } from '../../../http/problems/problems.js';
 import type { Policy, PolicyOutcome, PolicyVerdict } from '../../../policy/policy.js';
 import { requireExactIntegers } from '../../../policy/request/request.js';
@@ -103,8 +102,10 @@ export class DecisionsDraft {
     const input = this.normalize(asked);
     const missing = this.evaluation?.missingFacts(input);
     if (missing !== undefined) return { missing };
-    const isDenied = (resource: Party): boolean =>
-      this.evaluation?.alwaysDenies({ ...input, request: { ...input.request, resource } }) ?? true;
+    const isDenied = ({ aliases, ...resource }: ListDenied['resources'][number]): boolean => {
+      const request = { ...input.request, resource, aliases };
+      return this.evaluation?.alwaysDenies({ ...input, request }) ?? true;
+    };
     return resources.flatMap((resource, index) => (isDenied(resource) ? index : []));
   }
 

@@ -7,7 +7,7 @@ import { isAgentType } from '../../../policy/request/agent-context.js';
 import { isUserType } from '../../../policy/request/user-name.js';
 import { removedTeamsOf, teamsOf } from '../../identity/directory/teams.js';
 import type { MissingInputs, NormalizedDecide } from './contract.js';
-import { deprovisionedParty, killedParty, withGroups } from './kill-history.js';
+import { deprovisionedParty, killedParty, resourceParties } from './kill-history.js';
 import { agentOf, knownUserOf, ownersOfChain, usersOfAgent, usersOfDevices } from './owners.js';
 import { missingPosture, principalPosture } from './posture.js';
 import { type DecisionsState, partiesOf } from './state.js';
@@ -48,7 +48,7 @@ export class Evaluation {
     const { request, caller, credential } = input;
     if (credential && 'rejected' in credential) return denied(`credential:${credential.rejected}`);
     const teams = this.teams(input);
-    const parties = [request.principal, ...withGroups(request.resource), ...partiesOf(caller)];
+    const parties = [request.principal, ...resourceParties(request), ...partiesOf(caller)];
     parties.push(...this.partiesBehind(input, teams));
     const killed = killedParty(state.kills, parties, this.nowMs);
     if (killed !== undefined) return denied(`killed:${killed}`);

@@ -1,10 +1,13 @@
 /** Tracks who is killed or deprovisioned and when they last were, even if they no longer are. */
 
 import type { Party } from '../../../audit-format/event.js';
-import { resourceGroups } from '../../../policy/request/resource-groups.js';
+import type { PolicyRequest } from '../../../policy/request/request.js';
+import { namesOf } from '../../../policy/request/resource-aliases.js';
+import { resourceGroups, serverTypeOf } from '../../../policy/request/resource-groups.js';
+import { AliasIndex, aliasKey, hasAliases, toolSplits } from '../../../runtime/text/aliases.js';
 import type { DirectoryState } from '../../identity/directory/state.js';
 import { isDeprovisioned } from '../../identity/directory/user-block.js';
-import type { KillTarget } from '../kill-list/contract.js';
+import type { KillEntry, KillTarget } from '../kill-list/contract.js';
 import { type KillListState, targetKey } from '../kill-list/state.js';
 
 function targetsOf({ type, id }: Party): readonly KillTarget[] {
@@ -17,14 +20,37 @@ function targetsOf({ type, id }: Party): readonly KillTarget[] {
   return [...new Set([id, id.trim()])].map((one) => ({ kind, id: one }));
 }
 
+type Requested = Pick<PolicyRequest, 'resource' | 'aliases'>;
+
 /** A kill of an MCP server stops its tools, and a kill of a domain its hosts. */
-export function withGroups(resource: Party): Party[] {
-  return [resource, ...resourceGroups(resource)];
+export function resourceParties(request: Requested): Party[] {
+  const { resource } = request;
+  const serverType = serverTypeOf(resource.type);
+  const groups =
+    serverType === undefined
+      ? resourceGroups(resource)
+      : toolSplits(resource.id).map(({ server }) => ({ type: serverType, id: server }));
+  return [...namesOf(request).map((id) => ({ type: resource.type, id })), ...groups];
 }
 
 /** The targets whose kill denies a request for that resource. */
-export function killTargetsOf(resource: Party): KillTarget[] {
-  return withGroups(resource).flatMap(targetsOf);
+export function killTargetsOf(request: Requested): KillTarget[] {
+  return resourceParties(request).flatMap(targetsOf);
+}
+
+const indexes = new WeakMap<KillListState, { version: number; index: AliasIndex<KillEntry> }>();
+
+/** The kills of the target under any of its names. */
+function killsOf(kills: KillListState, { kind, id }: KillTarget): readonly KillEntry[] {
+  const exact = kills.find(kind, id);
+  const found = exact === undefined ? [] : [exact];
+  if (!hasAliases(kind)) return found;
+  let cached = indexes.get(kills);
+  if (cached?.version !== kills.version) {
+    cached = { version: kills.version, index: new AliasIndex(kills.entries.values()) };
+    indexes.set(kills, cached);
+  }
+  return [...found, ...cached.index.find(kind, id)];
 }
 
 /** The first killed party, as `kind/id`. */
@@ -35,6 +61,7 @@ export function killedParty(
 ): string | undefined {
   const killed = parties
     .flatMap(targetsOf)
+    .flatMap((target) => killsOf(kills, target))
     .find(({ kind, id }) => kills.isKilled(kind, id, storeTimeMs));
   return killed === undefined ? undefined : targetKey(killed);
 }
@@ -65,7 +92,7 @@ export class KillHistory {
   }
 
   note(target: KillTarget, atMs: number): void {
-    const name = targetKey(target);
+    const name = aliasKey(target);
     // Kills and deprovisionings come from two streams, so they may arrive out of order.
     const newestMs = Math.max(atMs, this.atMs.get(name) ?? 0);
     this.atMs.delete(name);
@@ -80,6 +107,6 @@ export class KillHistory {
   hasAnySince(sinceMs: number, parties: readonly Party[]): boolean {
     return parties
       .flatMap(targetsOf)
-      .some((target) => (this.atMs.get(targetKey(target)) ?? this.evictedUpToMs) >= sinceMs);
+      .some((target) => (this.atMs.get(aliasKey(target)) ?? this.evictedUpToMs) >= sinceMs);
   }
 }

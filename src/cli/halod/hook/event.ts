@@ -4,9 +4,10 @@ import { existsSync, readlinkSync, realpathSync } from 'node:fs';
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
 import type { JsonObject } from '../../../audit-format/canonical-json.js';
 import { type HookClient, type LocalCall, UnusableCall } from '../../../hooks/actions.js';
-import { localCall, toolId } from '../../../hooks/tool-calls.js';
+import { localCall } from '../../../hooks/tool-calls.js';
 import { isRecord, parseObject } from '../../../runtime/json.js';
 import { readCapped } from '../../../runtime/read-capped.js';
+import { goesToGateway } from './gateway-route.js';
 
 /** Large, because the event for a file write includes the file's whole content. */
 const EVENT_BYTES_MAX = 16 * 1024 * 1024;
@@ -28,6 +29,7 @@ export interface HookBody extends LocalCall {
 export interface EventSource {
   readonly client: HookClient;
   readonly home: string;
+  readonly environment: NodeJS.ProcessEnv;
   /** The MCP servers that the client reaches through a gateway, which decides their calls. */
   readonly gatewayServers: readonly string[];
 }
@@ -37,8 +39,9 @@ export async function readEvent(input: NodeJS.ReadableStream): Promise<string> {
   return (await readCapped(input, EVENT_BYTES_MAX, tooLarge)).toString();
 }
 
-/** Throws `UnusableCall`. */
-export function bodyOf(text: string, { client, home, gatewayServers }: EventSource): HookBody {
+/** Rejects with `UnusableCall`. */
+export async function bodyOf(text: string, source: EventSource): Promise<HookBody> {
+  const { client, home } = source;
   const event = parseObject(text.trim());
   if (event === undefined) throw new UnusableCall('the event is not a JSON object');
   const field = (key: string): string => {
@@ -54,8 +57,7 @@ export function bodyOf(text: string, { client, home, gatewayServers }: EventSour
   if (sent === undefined) throw new UnusableCall('the event has no tool_input');
   // Codex's free-form tools have text as their input, instead of an object.
   const input = (isRecord(sent) ? sent : { input: sent }) as JsonObject;
-  const server = tool.startsWith('mcp__') ? toolId(client, tool).split('/')[0] : undefined;
-  const call = gatewayServers.some((name) => server && isSameName(name, server))
+  const call = (await goesToGateway({ tool, directory, server: event['mcp_server'] }, source))
     ? { actions: [], arguments: {} }
     : localCall(client, tool, input, { home, directory, realPath, exists: existsSync });
   if (Buffer.byteLength(JSON.stringify(call)) > CALL_BYTES_MAX) {
@@ -64,11 +66,6 @@ export function bodyOf(text: string, { client, home, gatewayServers }: EventSour
   // Codex ignores an `ask` decision and runs the tool.
   const canConfirm = client !== 'codex' && !UNATTENDED_MODES.includes(event['permission_mode']);
   return { ...call, agent: client, session, tool, directory, canConfirm };
-}
-
-/** Clients replace punctuation in a server's name with underscores. */
-function isSameName(one: string, other: string): boolean {
-  return one.replace(/\W/g, '_') === other.replace(/\W/g, '_');
 }
 
 /** Also follows a link to a file that does not exist yet, which a write would create. */

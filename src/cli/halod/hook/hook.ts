@@ -35,7 +35,8 @@ export interface HookOptions {
 export async function runHook(options: HookOptions, console: Console, host: Host): Promise<number> {
   try {
     const home = console.environment['HOME'] ?? homedir();
-    const body = bodyOf(await eventText(host), { ...options, home });
+    const { environment } = console;
+    const body = await bodyOf(await eventText(host), { ...options, home, environment });
     const hook = new Hook(body, await options.device(), options.state, host);
     const response = responseOf(await hook.decide(options.waitMs));
     if (response !== '') console.out(response);
