@@ -45,9 +45,10 @@ export const hookSample: Sample = {
     // Uses the employee's device, because the admin and the approver cannot approve their own
     // calls.
     const credential = demo.deviceCredentials[12];
-    const source = { client: 'claude-code', home: HOME, gatewayServers: [] } as const;
+    const source = { client: 'claude-code', home: HOME, environment: {}, gatewayServers: [] } as const;
     for (const command of COMMANDS) {
-      await demo.call('POST', '/api/v1/hooks/calls', bodyOf(eventOf(command), source), credential);
+      const body = await bodyOf(eventOf(command), source);
+      await demo.call('POST', '/api/v1/hooks/calls', body, credential);
     }
     type Known = { device: { id: string; user: string } };
     const { device } = await demo.call<Known>('GET', '/api/v1/auth/device', undefined, credential);

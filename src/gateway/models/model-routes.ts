@@ -165,7 +165,7 @@ export class ModelRoutes {
     const resource = this.resourceOf(call.model ?? request.model);
     const needs = {
       decision: config.decide ? { action: MODEL_ACTION, resource, approval } : undefined,
-      hold: resource.aliases ? { ...hold, aliases: resource.aliases } : hold,
+      hold: hold && { ...hold, aliases: resource.aliases },
     };
     const grant = await admission.admitOrWait(pass, needs, () => !call.response.destroyed);
     call.grant = grant;
