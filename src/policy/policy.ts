@@ -57,7 +57,7 @@ export interface Policy {
   readonly policies: number;
   readonly approvalTtlMs: number;
   readonly hooks: HookSettings;
-  /** The models that policies or `halos.yaml` name. */
+  /** The models that permits name. Unlike a restriction, a permit covers only that exact name. */
   readonly models: readonly string[];
   readonly names: PolicyNames;
   /** The `@message` of the first of these policies that has one. */

@@ -91,25 +91,21 @@ t.test('a kill, a policy and a budget on a model cover its dated aliases', async
   t.equal(await outcome('claude-A'), '404 model_not_found');
 });
 
-t.test('a policy or budget that names a dated alias is reported', async (t) => {
+t.test('a forbid on a dated name applies, and a permit on one is reported', async (t) => {
   const reported = async (): Promise<string[]> =>
     (await setup.admin('GET', '/overview')).problems
       .filter(({ code }: any) => code === 'model_alias_ignored')
       .map(({ title }: any) => title);
-  const forbid = 'forbid (principal, action, resource == Model::"claude-d-20300101")';
-  setup.edit('halos/policy/own.cedar', (text) => `${text}\n@id("dated") ${forbid};`);
-  const models = '[claude-c, claude-opus-*, gpt-4o-*, other-20300101, claude-haiku-4-5-*]';
-  setup.edit('halos/policy/budgets.yaml', (text) => text.replace('[claude-c]', models));
-  await until('the reports', async () => (await reported()).length > 1);
-  t.same(await reported(), [
-    'A policy names claude-d-20300101, which never matches',
-    'The budget c names claude-haiku-4-5-*, which never matches',
-  ]);
-  const entry = 'models:\n  - {name: claude-d-20300101, provider: anthropic}';
-  setup.edit('halos/gateway.yaml', (text) => text.replace(/^models:/m, entry));
-  await until('the entry', async () => (await reported()).length === 1);
+  const rules = `
+@id("dated") forbid (principal, action, resource == Model::"claude-d-20300101");
+@id("useless") permit (principal, action, resource == Model::"claude-e-20300101");`;
+  setup.edit('halos/policy/own.cedar', (text) => text + rules);
+  await until('the report', async () => (await reported()).length > 0);
+  t.same(await reported(), ['A permit names claude-e-20300101, which never matches']);
   t.equal(await outcome('claude-d-20300101'), '403 policy_denied');
-  setup.edit('halos/policy/budgets.yaml', (text) => text.replace(models, '[claude-c]'));
+  const entry = 'models:\n  - {name: claude-e-20300101, provider: anthropic}';
+  setup.edit('halos/gateway.yaml', (text) => text.replace(/^models:/m, entry));
+  await until('the entry', async () => (await reported()).length === 0);
 });
 
 t.test('each configuration directory is set up and undone on its own', async (t) => {

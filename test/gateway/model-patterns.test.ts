@@ -90,13 +90,30 @@ t.test('a named entry covers its aliases, and the longest pattern wins', async (
   t.equal(models.get('other')?.provider.name, 'o');
 });
 
-t.test('an entry that bypasses the rules for a pattern’s model causes a warning', async (t) => {
-  const own = `{name: claude-a-20300101, provider: a},
-    {name: b, provider: a, providerModel: claude-b}`;
-  t.same((await open(t, `[{name: claude-*, provider: a}, ${own}]`)).warnings, [
-    'Policies and budgets that name claude-a do not cover claude-a-20300101.',
-    'Policies and budgets that name claude-b do not cover b.',
-  ]);
+t.test('an entry’s output cap covers the other names that a pattern serves', async (t) => {
+  const { models } = await open(
+    t,
+    `[{name: claude-*, provider: a, outputCap: 50}, {name: claude-opus-4, provider: a, outputCap: 5},
+      {name: claude-b-20300101, provider: a, outputCap: 7}]`,
+  );
+  const names = ['opus-4-20250514', 'opus-4-0', 'opus-4-1', 'b', 'b-20310101'];
+  t.strictSame(
+    names.map((name) => models.get(`claude-${name}`)?.outputCap),
+    [5, 5, 50, 7, 50],
+  );
+});
+
+t.test('entries that send the same model to one provider are aliases', async (t) => {
+  const { models } = await open(
+    t,
+    `[{name: claude-*, provider: a}, {name: b, provider: a, providerModel: claude-b},
+      {name: elsewhere, provider: o, providerModel: claude-b}]`,
+  );
+  const aliasesOf = (name: string) => models.aliases.of(models.get(name)!);
+  t.strictSame(aliasesOf('b'), ['claude-b']);
+  t.strictSame(aliasesOf('claude-b-20300101'), ['claude-b-20300101', 'b']);
+  t.strictSame(aliasesOf('elsewhere'), ['claude-b']);
+  t.strictSame(aliasesOf('claude-b-1'), []);
 });
 
 t.test('a pattern matches no other spelling of a name', async (t) => {

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { isSameModel, isSameTool } from '../../src/runtime/text/aliases.js';
+import { AliasIndex, isSameModel, isSameTool } from '../../src/runtime/text/aliases.js';
 
 const OPUS = [
   'claude-opus-4',
@@ -55,4 +55,15 @@ t.test('each client’s spelling denotes the same tool', async (t) => {
   t.ok(isSameTool('prod--db/drop', 'prod/db__drop'));
   t.notOk(isSameTool('prod-db/drop', 'prod-db/drop-table'));
   t.notOk(isSameTool('prod/db-drop', 'prod-db/drop'));
+});
+
+t.test('a tool is found under the name that Codex truncates or disambiguates', async (t) => {
+  const long = `ops/${'delete-'.repeat(10)}all`;
+  const index = new AliasIndex([long, 'ops/drop-table'].map((id) => ({ kind: 'tool', id })));
+  const found = (id: string) => index.find('tool', id).map((one) => one.id);
+  const start = long.replaceAll('-', '_').slice(0, 45);
+  t.strictSame(found(`${start}_0123456789ab`), [long]);
+  t.strictSame(found(start), []);
+  t.strictSame(found('ops_0123456789ab/drop_table_ba9876543210'), ['ops/drop-table']);
+  t.strictSame(found('ops/delete_0123456789ab'), []);
 });

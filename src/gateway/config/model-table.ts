@@ -3,6 +3,7 @@ import { ALIAS_SUFFIX } from '../../client/catalog.js';
 import { Price } from '../../pricing/price.js';
 import type { PriceEntry, Prices } from '../../pricing/price-file.js';
 import type { Dialect } from '../../pricing/usage.js';
+import { isSameModel } from '../../runtime/text/aliases.js';
 import { catalogNames } from '../clouds/cloud.js';
 import type { ConfigFile } from './config-file.js';
 import type { Model, Provider } from './model.js';
@@ -48,8 +49,8 @@ function matches({ name: pattern }: Entry, name: string): boolean {
 
 /**
  * Iteration yields the named models and the catalog's matches. `get` also resolves any other name
- * that a pattern matches. A dated alias gets the `name` of its model, so that kills, policies and
- * budgets cover it, and keeps its own as `providerModel`.
+ * that a pattern matches. A dated alias gets the `name` of its model, so that permits, prices and
+ * reports cover it, and keeps its own as `providerModel`.
  */
 export class ModelTable extends Map<string, Model> {
   /** One for each entry of the file, including patterns. */
@@ -95,12 +96,25 @@ export class ModelTable extends Map<string, Model> {
     const pattern = this.patterns.find((one) => matches(one, requested));
     if (pattern === undefined) return undefined;
     const name = this.undated(requested, dialectOf(pattern));
-    const entry = this.named.get(name) ?? { ...pattern, name };
+    const entry = this.named.get(name) ?? {
+      ...pattern,
+      name,
+      outputCap: this.lowestCap(requested, pattern),
+    };
     const { providerModel = name === requested ? undefined : requested } = entry;
     const model = this.modelOf({ ...entry, providerModel }, pattern, providerModel === requested);
     if (this.resolved.size >= RESOLVED_MAX) this.resolved.clear();
     this.resolved.set(requested, model);
     return model;
+  }
+
+  /** A pattern must not offer a model without the cap that an entry sets on another of its names. */
+  private lowestCap(requested: string, pattern: Entry): number | undefined {
+    const caps = [...this.named.values()]
+      .filter((one) => one.outputCap !== undefined)
+      .filter((one) => one === pattern || isSameModel(one.name, requested))
+      .flatMap(({ outputCap }) => outputCap ?? []);
+    return caps.length === 0 ? undefined : Math.min(...caps);
   }
 
   /** Adds `-0` where the catalog does: `claude-sonnet-4-20250514` becomes `claude-sonnet-4-0`. */

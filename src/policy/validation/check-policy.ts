@@ -15,7 +15,7 @@ import { inNamespace } from '../analysis/schema-types.js';
 import { indexOf, scopeOf } from '../analysis/scopes.js';
 import { type Cedar, CedarCrash, callCedar, newCedar } from '../engine/cedar.js';
 import { loadPolicies, type ScopedPolicy, textOf } from '../engine/slices.js';
-import { type EntityUid, entitiesIn, entityKey } from '../entity-uid.js';
+import { entitiesIn, entityKey } from '../entity-uid.js';
 import { agentOwnersOf } from '../files/agent-owners.js';
 import {
   checkDeclared,
@@ -86,7 +86,7 @@ export interface ReadyPolicy {
   readonly declared: ReadonlyMap<string, string>;
   /** `entityKey` of each entity that policies, `halos.yaml` or `teams.yaml` name. */
   readonly mentioned: ReadonlySet<string>;
-  /** The IDs of the `Model` entities among them. */
+  /** The IDs of the models that permits name, except those for approval or confirmation. */
   readonly models: readonly string[];
 }
 
@@ -195,11 +195,15 @@ function readyPolicy(
     names: policyNames(policies, entities, inSettings),
     declared: declaredTexts(entities),
     mentioned: new Set([...named, ...mentioned.map(entityKey)]),
-    models: modelIds([...mentioned, ...entitiesIn(entities)]),
+    models: permittedModels(policies),
   };
 }
 
-function modelIds(entities: readonly EntityUid[]): string[] {
+function permittedModels(policies: readonly SourcePolicy[]): string[] {
+  const permits = policies
+    .map(({ json }) => json)
+    .filter((json) => json.effect === 'permit' && !needsApproval(json) && !needsConfirmation(json));
+  const entities = [...entitiesIn(permits)];
   return [...new Set(entities.filter(({ type }) => /(^|::)Model$/.test(type)).map(({ id }) => id))];
 }
 

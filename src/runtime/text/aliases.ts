@@ -18,6 +18,8 @@ const SNAPSHOT =
   /(?:-|(?:-v\d)?@)(20\d{6}|20\d\d-\d\d-\d\d|(?:0[1-9]|1[0-2])[0-3]\d|00\d)$|[-@]latest$|@default$/;
 /** Codex appends this to the names of servers or tools whose spellings collide. */
 const COLLISION_SUFFIX = /_[0-9a-f]{12}(?=__|$)/g;
+/** Codex cuts a name such as `mcp__ops__deploy` that exceeds this, and appends the same suffix. */
+const CODEX_LENGTH_MAX = 64 - 'mcp__'.length;
 /** Real names contain `__` once or twice. */
 const SPLITS_MAX = 8;
 /** No provider has longer names, and the limit bounds the cost of the patterns. */
@@ -82,6 +84,11 @@ export function isSameTool(one: string, other: string): boolean {
   return toolKey(one) === toolKey(other);
 }
 
+/** Whether Codex may have cut off the end of this tool's name. */
+function isTruncated(id: string): boolean {
+  return id.replace('/', '__').length >= CODEX_LENGTH_MAX && /_[0-9a-f]{12}$/.test(id);
+}
+
 /** Each way to read a tool's ID: a client reports `a__b/c` as `a/b__c`. Its own comes first. */
 export function toolSplits(id: string): { server: string; tool: string }[] {
   const slash = id.indexOf('/');
@@ -117,18 +124,27 @@ export function hasAliases(kind: string): boolean {
 /** Finds models, tools and MCP servers by any of their names. It omits other kinds. */
 export class AliasIndex<Item extends Target> {
   private readonly byKey = new Map<string, Item[]>();
+  /** The tools whose names Codex truncates. */
+  private readonly long: { readonly key: string; readonly item: Item }[] = [];
 
   constructor(items: Iterable<Item>) {
     for (const item of items) {
       if (!hasAliases(item.kind)) continue;
       const key = aliasKey(item);
       if (!this.byKey.get(key)?.push(item)) this.byKey.set(key, [item]);
+      if (item.kind === 'tool' && toolKey(item.id).length > CODEX_LENGTH_MAX) {
+        this.long.push({ key, item });
+      }
     }
   }
 
   find(kind: string, id: string): readonly Item[] {
     if (this.byKey.size === 0) return [];
-    const found = this.byKey.get(aliasKey({ kind, id })) ?? [];
-    return kind === 'model' ? found.filter((item) => isSameModel(item.id, id)) : found;
+    const key = aliasKey({ kind, id });
+    const found = this.byKey.get(key) ?? [];
+    if (kind === 'model') return found.filter((item) => isSameModel(item.id, id));
+    if (kind !== 'tool' || !isTruncated(id)) return found;
+    const longer = this.long.filter((one) => one.key !== key && one.key.startsWith(key));
+    return [...found, ...longer.map(({ item }) => item)];
   }
 }

@@ -1,7 +1,6 @@
 /** Overview problems derived from the model catalogs that gateways publish. */
 import { type Catalog, catalogs } from '../../actors/control/catalog/contract.js';
 import { decisions } from '../../actors/control/decisions/contract.js';
-import { budgets } from '../../actors/spending/budgets/contract.js';
 import { matches } from '../../client/admissions/hold-plan.js';
 import { ALIAS_SUFFIX } from '../../client/catalog.js';
 import type { RouteContext } from '../../http/routes/route.js';
@@ -23,20 +22,13 @@ export async function checkCatalogs({ ask }: RouteContext): Promise<{ problems: 
 async function unusedAliases(all: readonly Catalog[], ask: Ask): Promise<Problem[]> {
   const served = all.map(({ models }) => models.map(({ name }) => name));
   if (!served.flat().some((name) => name.endsWith('*'))) return [];
-  const [inPolicy, limits] = await Promise.all([ask(decisions).namedModels(), ask(budgets).list()]);
-  const uses = [
-    ...inPolicy.map((model) => ({ model, user: 'A policy' })),
-    ...limits.flatMap(({ name, models = [] }) =>
-      models.map((model) => ({ model, user: `The budget ${name}` })),
-    ),
-  ];
-  return uses
-    .filter(({ model }) => served.some((names) => isOnlyAlias(model, names)))
+  return (await ask(decisions).namedModels())
+    .filter((model) => served.some((names) => isOnlyAlias(model, names)))
     .slice(0, NAMED_MAX)
-    .map(({ model, user }) => ({
+    .map((model) => ({
       code: 'model_alias_ignored',
       severity: 'warning',
-      title: `${user} names ${model}, which never matches`,
+      title: `A permit names ${model}, which never matches`,
       detail: 'Under a model pattern, a dated name counts as the model without its date.',
       nextStep:
         'Use the name on the Models screen, or give the dated name an entry in gateway.yaml.',
@@ -44,15 +36,13 @@ async function unusedAliases(all: readonly Catalog[], ask: Ask): Promise<Problem
 }
 
 /**
- * Whether `wanted` matches only dated model names that a gateway with these models and patterns
- * maps to the undated name, so that it can never match a call.
+ * Whether `wanted` is a dated name that a gateway with these models and patterns maps to the
+ * undated name, so that a permit on it can never match a call.
  */
 function isOnlyAlias(wanted: string, names: readonly string[]): boolean {
-  // A budget's `claude-haiku-4-5-*` can only mean that model's dated names.
-  const stem = /^(.+)[-@](?:20[\d-]*)?\*$/.exec(wanted)?.[1];
-  if (!ALIAS_SUFFIX.test(wanted) && (stem === undefined || !names.includes(stem))) return false;
+  if (!ALIAS_SUFFIX.test(wanted)) return false;
   const isServed = names.some((name) => name.endsWith('*') && matches(name, wanted));
-  return isServed && !names.some((name) => !name.endsWith('*') && matches(wanted, name));
+  return isServed && !names.includes(wanted);
 }
 
 function ignoredConfig({ gateway, name, problem }: Catalog): Problem[] {

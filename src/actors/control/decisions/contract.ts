@@ -212,7 +212,7 @@ export const decisions = actor(
     waiting: read<ListWaiting, WaitingPage>(),
     /** A policy's files, by its digest; null if it was never accepted or has been evicted. */
     policy: read<string, readonly PolicyFile[] | null>(),
-    /** The models that the active policy names. */
+    /** The models that the active policy's permits name. */
     namedModels: read<void, readonly string[]>(),
     /** The names in the active policy, and those of recent decisions. */
     names: read<void, { readonly policy: PolicyNames; readonly seen: readonly SeenName[] }>(),
