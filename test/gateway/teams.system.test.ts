@@ -13,7 +13,13 @@ import { delegationForm } from '../fixtures/agents/issuer.js';
 import { exchanged } from '../fixtures/agents/site.js';
 import { call, requestFor, streamOf } from '../fixtures/gateway/client.js';
 import { COST } from '../fixtures/gateway/replies.js';
-import { GATEWAY_URL, GatewaySite, spawnProgram, WITHIN_MS } from '../fixtures/gateway/site.js';
+import {
+  GATEWAY_URL,
+  GatewaySite,
+  MODELS,
+  spawnProgram,
+  WITHIN_MS,
+} from '../fixtures/gateway/site.js';
 import { claimsOf, KEYS, MANDATE_POLICY, signed } from '../fixtures/mandates.js';
 import { containing, matches } from '../fixtures/match.js';
 import { eventually, pause } from '../fixtures/programs/halo-server.js';
@@ -31,6 +37,7 @@ const POLICIES = `permit (principal is User, action, resource);
 permit (principal is Agent, action, resource);
 forbid (principal in Team::"contractors", action, resource == Model::"claude");
 forbid (principal in Team::"contractors", action, resource == Tool::"ops/drop");
+forbid (principal in Team::"contractors", action, resource == Model::"gpt-9");
 forbid (principal, action == Action::"tool:call", resource == Tool::"ops/push")
   when { context has arguments && context.arguments has force && context.arguments.force };
 @approval("required") permit (principal in Team::"careful", action, resource is Model);
@@ -46,7 +53,8 @@ const BUDGETS = `budgets:
   - {name: spend, per: user, unit: microusd, period: total, limit: $10, teamLimits: {small: $3}}
   - {name: team, per: team, unit: microusd, period: total, limit: $100}
   - {name: calls, per: team, unit: requests, period: total, limit: 1000, teamLimits: {small: 25}}
-  - {name: large, per: all, models: ["cl*"], unit: requests, period: total, limit: 1000}`;
+  - {name: large, per: all, models: ["cl*"], unit: requests, period: total, limit: 1000}
+  - {name: nine, per: user, models: [gpt-9], unit: requests, period: total, limit: 2}`;
 const MCP = `${GATEWAY_URL}/mcp/ops`;
 
 const site = await GatewaySite.start(
@@ -298,6 +306,37 @@ t.test(
     matches(t, (await halo('teams')).out, containing('suspects, missing (not in SCIM)'));
   },
 );
+
+t.test('a policy, a budget and a kill on a model cover its gateway aliases', async (t) => {
+  const models = [
+    { ...MODELS[0], providerModel: 'gpt-9-2030-01-01' },
+    { ...MODELS[2], providerModel: 'azure/gpt-9' },
+    { ...MODELS[0], name: 'opus', providerModel: 'gpt-9.1' },
+  ];
+  const gateway = await site.gateway(t, { config: { ...config, models } });
+  const outcomes = async (token: string) => {
+    const bodies = models.map(({ name }) => requestFor('chat', { model: name }));
+    const replies = await Promise.all(bodies.map((body) => gateway.call(token, { body })));
+    await gateway.settled();
+    return replies.map(({ outcome }) => outcome);
+  };
+  const contractor = await member('max', external);
+  t.same(await outcomes(contractor.token), ['403 policy_denied', '403 policy_denied', '200']);
+  const list = await gateway.call(contractor.token, {
+    method: 'GET',
+    path: '/v1/models',
+    body: '',
+  });
+  matches(t, list.json.data, [{ id: 'opus' }]);
+  const { token } = await member('nia');
+  t.same(await outcomes(token), ['200', '200', '200']);
+  t.same(await outcomes(token), ['429 insufficient_quota', '429 insufficient_quota', '200']);
+  const other = await member('oz');
+  const [reply] = await gateway.begin(other.token, streamOf('chat'));
+  await site.kill(t, 'model', 'gpt-9');
+  t.equal((await reply.ended).outcome, '200 killed');
+  t.same(await outcomes(other.token), ['403 killed', '403 killed', '200']);
+});
 
 const untilReported = (text: string) =>
   eventually(async () => (await halo('status')).out.includes(text), WITHIN_MS, text);

@@ -65,7 +65,7 @@ t.test('a rule on one snapshot spares a call that specifies another', async (t) 
 
 t.test('groups and attributes from halos.yaml cover the other names', async (t) => {
   const halos = `version: 1
-entities:
+resources:
   - {type: Model, id: claude-opus-4, parents: [{type: Tier, id: large}]}
   - {type: Model, id: claude-2, attrs: {retired: true}}`;
   const retired = '@id("old") forbid (principal, action, resource is Model)';

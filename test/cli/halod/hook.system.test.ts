@@ -166,6 +166,16 @@ t.test('file tools, patches, fetches and other tools become actions', async (t) 
   t.notMatch(JSON.stringify(await recordsOf(id, cases.length - 1)), 'the-content');
 });
 
+t.test('a kill of an MCP tool or server covers each client’s spelling', async (t) => {
+  const { use } = await laptop(t);
+  await site.kill(t, 'tool', 'prod-db%2Frepo.delete');
+  await site.kill(t, 'mcp-server', 'old.crm');
+  t.match(await use('mcp__prod-db__repo_delete', {}), /^deny: .*prod-db\/repo.delete/);
+  t.match(await use('mcp__prod_db__repo_delete', {}, ['codex']), /^deny: .*killed/);
+  t.match(await use('mcp__old_crm__read', {}, ['codex']), /^deny: .*killed/);
+  t.equal(await use('mcp__prod_db__repo', {}, ['codex']), 'silent');
+});
+
 t.test('a hook waits for its approver, and the approval is used once', async (t) => {
   const { user, bash } = await laptop(t, undefined, 1);
   const command = 'terraform apply && kubectl delete pod web';
