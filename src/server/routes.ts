@@ -20,7 +20,12 @@ import { agentAuthentication } from '../actors/identity/agents/http/authenticati
 import { AGENT_CALLER_PROBLEMS } from '../actors/identity/agents/http/bearer.js';
 import { agentRoutes } from '../actors/identity/agents/http/routes.js';
 import { apiKeyCredential } from '../actors/identity/api-keys/admission.js';
-import { apiKeyRoutes, apiKeysCreatedBy } from '../actors/identity/api-keys/routes.js';
+import {
+  apiKeyRoutes,
+  apiKeysCreatedBy,
+  countEndedKeys,
+  unprovisionedWithKeys,
+} from '../actors/identity/api-keys/routes.js';
 import { deviceAuthentication } from '../actors/identity/devices/authentication-route.js';
 import { enrollmentRoutes } from '../actors/identity/devices/enrollment-routes.js';
 import {
@@ -105,7 +110,12 @@ const MODULE_APIS: Readonly<Record<Exclude<ModuleName, 'directory'>, ModuleApi>>
   fleet: { routes: fleetRoutes },
   calls: { routes: callRoutes },
   catalog: { routes: catalogRoutes },
-  'api-keys': { routes: apiKeyRoutes, credential: apiKeyCredential, created: apiKeysCreatedBy },
+  'api-keys': {
+    routes: apiKeyRoutes,
+    credential: apiKeyCredential,
+    created: apiKeysCreatedBy,
+    unprovisioned: unprovisionedWithKeys,
+  },
   limiter: { routes: [] },
 };
 const APIS = Object.values(MODULE_APIS);
@@ -117,6 +127,7 @@ const USER_ROUTES = [
       devices: countEndedDevices,
       sessions: countEndedSessions,
       requests: countEndedRequests,
+      keys: countEndedKeys,
     },
     knows: APIS.flatMap(({ knows }) => knows ?? []),
     created: APIS.flatMap(({ created }) => created ?? []),

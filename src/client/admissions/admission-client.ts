@@ -16,9 +16,10 @@ const ATTEMPT_TIMEOUT_MS = 3_000;
  * restarted.
  */
 const EXTRA_ATTEMPTS = 2;
-/** After a server rejects `aliases`, requests omit them for this long. */
-const ALIASES_PAUSE_MS = 60_000;
-const UNKNOWN_ALIASES = /^\/admissions\/\S+\/aliases /;
+/** The request fields that a server of version 1.0 rejects. */
+const NEWER_FIELDS = new Set(['aliases', 'requireAgent']);
+/** After a server rejects one of those fields, requests omit them for this long. */
+const NEWER_FIELDS_PAUSE_MS = 60_000;
 const BACKOFF = { backoffMinMs: 50, backoffMaxMs: 1_000 };
 
 export interface Admissions extends Budgets {
@@ -48,7 +49,7 @@ export function openAdmissions(options: BudgetsOptions): Admissions {
 export class AdmissionClient extends BudgetClient implements Admissions {
   private readonly requests = new AdmissionRequests(this.calls, this.clock);
   /** Monotonic. */
-  private omitsAliasesUntilMs = -Infinity;
+  private omitsNewerUntilMs = -Infinity;
 
   admit(request: AdmissionRequest, last?: Pick<Identified, 'budgets'>): Promise<Admission> {
     return this.tracked(this.requestAdmission(request, last));
@@ -94,20 +95,15 @@ export class AdmissionClient extends BudgetClient implements Admissions {
     return result;
   }
 
-  /** A server of release 1.0 rejects `aliases`, so the request is repeated without them. */
+  /** Repeats the request without `NEWER_FIELDS` if the server does not know them. */
   private async send(request: AdmissionRequest): Promise<Attempt> {
-    if (this.clock.monotonicMs() < this.omitsAliasesUntilMs) {
-      return this.attempts(withoutAliases(request));
+    if (this.clock.monotonicMs() < this.omitsNewerUntilMs) {
+      return this.attempts(withoutNewerFields(request));
     }
     const first = await this.attempts(JSON.stringify(request));
-    const { result } = first;
-    const isUnknown =
-      !result.admitted &&
-      result.code === 'validation_failed' &&
-      UNKNOWN_ALIASES.test(result.detail);
-    if (!isUnknown) return first;
-    this.omitsAliasesUntilMs = this.clock.monotonicMs() + ALIASES_PAUSE_MS;
-    const second = await this.attempts(withoutAliases(request));
+    if (!rejectsNewerField(first.result)) return first;
+    this.omitsNewerUntilMs = this.clock.monotonicMs() + NEWER_FIELDS_PAUSE_MS;
+    const second = await this.attempts(withoutNewerFields(request));
     return { ...second, isInDoubt: first.isInDoubt || second.isInDoubt };
   }
 
@@ -131,6 +127,11 @@ export class AdmissionClient extends BudgetClient implements Admissions {
   }
 }
 
-function withoutAliases(request: AdmissionRequest): string {
-  return JSON.stringify(request, (key, value) => (key === 'aliases' ? undefined : value));
+function rejectsNewerField(result: Admission): boolean {
+  if (result.admitted || result.code !== 'validation_failed') return false;
+  return NEWER_FIELDS.has(/^\/admissions\/\S+\/(\w+) /.exec(result.detail)?.[1] ?? '');
+}
+
+function withoutNewerFields(request: AdmissionRequest): string {
+  return JSON.stringify(request, (key, value) => (NEWER_FIELDS.has(key) ? undefined : value));
 }

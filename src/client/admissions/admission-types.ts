@@ -78,6 +78,8 @@ export interface AdmissionRequest {
   /** The client's address, after any `X-Forwarded-For` hops. Failed attempts count against it. */
   readonly clientAddress: string;
   readonly requirePosture?: boolean | undefined;
+  /** Admit a self-made API key for models only if its user may run an agent that calls them. */
+  readonly requireAgent?: boolean | undefined;
   /** Checks a running call, so an expired token is accepted. Not with `decision` or `hold`. */
   readonly recheck?: boolean | undefined;
   /** Budgets to charge in addition to those with `per` in `budgets.yaml`. */

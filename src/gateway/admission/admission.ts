@@ -210,8 +210,7 @@ export class Admission {
     last?: Identified,
   ): Promise<Grant> {
     const { client, config, clock } = this.options;
-    const { budgets, requirePosture } = config;
-    const request = { ...presented, requirePosture, budgets, ...needs };
+    const request = { ...this.credentialChecks(presented), budgets: config.budgets, ...needs };
     const result = this.outage.isUp ? await client.admit(request, last) : undefined;
     if (result?.admitted) {
       this.accepted.add(key, result);
@@ -225,6 +224,13 @@ export class Admission {
     // A denied caller may have new teams and budgets too.
     else if (result.caller !== undefined) this.accepted.add(key, result as Identified);
     throw rejectionOf(result, needs, clock.wallMs()).because(result);
+  }
+
+  /** The gateway itself applies `requireAgent` to every credential but an API key. */
+  private credentialChecks(presented: Presented): AdmissionRequest {
+    const { requireAgent, requirePosture } = this.options.config;
+    const isKey = presented.credential.startsWith('halo_key_');
+    return { ...presented, requirePosture, ...(requireAgent && isKey && { requireAgent }) };
   }
 
   /** Applies `onOutage`. A decision and a posture check always need a server. */
@@ -277,13 +283,9 @@ export class Admission {
 
   /** Returns false if no server responded. Neither an outage nor token expiry ends the passes. */
   private async recheck(passes: PassGroup): Promise<boolean> {
-    const { client, config, clock } = this.options;
+    const { client, clock } = this.options;
     const [{ presented, key }] = passes;
-    const result = await client.admit({
-      ...presented,
-      requirePosture: config.requirePosture,
-      recheck: true,
-    });
+    const result = await client.admit({ ...this.credentialChecks(presented), recheck: true });
     if (result.admitted) {
       for (const pass of passes) pass.identify(result);
     } else if (result.retryable) {

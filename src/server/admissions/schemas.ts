@@ -37,6 +37,7 @@ export const admissionRequest = fields({
   credential: opaque(16_384, 'A device credential, agent token or API key. It is never recorded.'),
   audience: name('The audience that an agent token must have.'),
   clientAddress: opaque(1_024, 'The client’s address, after any `X-Forwarded-For` hops.'),
+  requireAgent: optional(yesOrNo('A self-made API key needs a user whose agents may call models.')),
   requirePosture: optional(yesOrNo('Admit only a compliant device and its agents.')),
   recheck: optional(yesOrNo('For a running call: accept an expired token. Takes nothing else.')),
   budgets: optional(listOf(fields(budgetRule), 0, LISTED_BUDGETS_MAX)),

@@ -34,6 +34,7 @@ import {
   REVOCATIONS_STREAM,
   revocationRecord,
 } from './state.js';
+import { audiencesOf } from './user-audiences.js';
 
 export interface AgentsEnvironment extends SettingsEnvironment {
   readonly random: Random;
@@ -89,6 +90,7 @@ function readsOf(environment: AgentsEnvironment): Reads<typeof agents, AgentsSta
       const isOwner = owner?.user === user || owner?.device === device;
       return isOwner || isListed(entry, groups.inDirectory(user), teams) ? entry.scope : null;
     },
+    audiencesOf: (state, user) => audiencesOf(state, settings, user),
     teams: (state, { user }, view) => {
       const teams = settings.of(teamsFile);
       const own = new Set(teamsOf(teams, { groups: state.groups, links: state.bindings }, user));

@@ -97,6 +97,8 @@ export const agents = actor(
     identify: read<Identify, CallerStanding>(),
     /** The scope of the agent's `personal` entry; null unless it covers the device's user. */
     personalScope: read<Record<'agent' | 'user' | 'device', string>, readonly string[] | null>(),
+    /** The audiences of the agents that this user may run on a device. Ignores kills. */
+    audiencesOf: read<string, readonly string[]>(),
     /** With a user: only that user's teams. In file order. */
     teams: read<{ readonly user?: string | undefined }, readonly TeamSummary[]>(),
     /** The names of SCIM groups, and the killed teams whose members are stored with the kill. */

@@ -80,6 +80,19 @@ const READS: Reads<typeof apiKeys, ApiKeysState> = {
       .filter((key) => key.creatorType === 'user' && key.createdBy === creator)
       .filter((key) => storeTimeMs < key.expiresAtMs && isListed(state, key, storeTimeMs))
       .map(({ id, name, user }) => ({ kind: 'api-key', id, name, user })),
+  unprovisioned: (state, _none, { storeTimeMs }) => {
+    const users = [...state.byId.values()]
+      .filter((key) => storeTimeMs < key.expiresAtMs && isListed(state, key, storeTimeMs))
+      .map(({ user }) => user);
+    return [...new Set(users)].filter((user) => !state.directory.named.get(user)?.isProvisioned);
+  },
+  endedOf: (state, user) => {
+    const { generation, endedAtMs } = userIn(state.directory, user);
+    return [...state.byId.values()].filter(
+      (key) =>
+        key.user === user && key.generation === generation - 1 && endedAtMs < key.expiresAtMs,
+    ).length;
+  },
 };
 
 /** A key that is not listed can never work again, and its slot may be reused. */

@@ -7,6 +7,7 @@ import { agents } from '../agents/contract.js';
 import type { CredentialKind, Identification } from '../agents/credential-kind.js';
 import { agentProblems } from '../agents/problems.js';
 import { apiKeys } from './contract.js';
+import { requireOwnAudiences } from './own-audiences.js';
 import { apiKeyProblems } from './problems.js';
 
 async function identifyKey(
@@ -24,6 +25,10 @@ async function identifyKey(
       agentProblems.audience_mismatch,
       `The API key needs the audience ${audience}.`,
     );
+  }
+  // Checked on every call, because the user can lose access after creating the key.
+  if (key.creatorType === 'user' && key.createdBy === key.user) {
+    await requireOwnAudiences(ask, key.user, [audience], request.requireAgent);
   }
   return {
     caller: { ...caller, teams },

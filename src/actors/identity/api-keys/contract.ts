@@ -19,8 +19,12 @@ export interface RevokeKey extends ByAdmin {
   readonly ofUser?: string | undefined;
 }
 
-/** `generation` is the user's generation when the key was created. */
-export type KnownKey = ApiKey & { readonly generation: number };
+export interface KnownKey extends ApiKey {
+  /** The user's generation when the key was created. */
+  readonly generation: number;
+  /** Whether `createdBy` is a user or an admin token. */
+  readonly creatorType: string;
+}
 
 /** On the thread of the devices actor, whose view of the user directory it shares. */
 export const apiKeys = actor(
@@ -36,6 +40,10 @@ export const apiKeys = actor(
     list: read<KeyPage & { readonly user?: string | undefined }, readonly ApiKey[]>(),
     /** Working keys that this user created. */
     createdBy: read<string, readonly CreatedCredential[]>(),
+    /** Users who have working keys but are not provisioned through SCIM. */
+    unprovisioned: read<void, readonly string[]>(),
+    /** How many keys the user's last deprovisioning ended. New keys replace those over time. */
+    endedOf: read<string, number>(),
     create: write<CreateKey, View<typeof createdApiKey>>({ replaysItself: true }),
     revoke: write<RevokeKey, ApiKey>({ operator: true, revokes: true }),
   },

@@ -14,6 +14,14 @@ export const apiKeyProblems = problems({
     meaning: 'The key’s expiry has passed on the storage clock.',
     usualCause: 'Keys cannot renew themselves. Create another with `halo key create`.',
   },
+  api_key_audience_denied: {
+    status: 403,
+    title: 'API key would exceed its user’s access',
+    meaning: 'A key that users create for themselves opens only what their own agents can.',
+    usualCause:
+      'No `personal` entry in `workloads.yaml` has both that audience and the user, or one of ' +
+      'their teams or SCIM groups.',
+  },
   api_key_not_found: {
     status: 404,
     title: 'API key not found',

@@ -26,13 +26,14 @@ import { idempotencyProblems } from '../../../writes/idempotency-problems.js';
 import { devices } from '../devices/contract.js';
 import { deviceProblems } from '../devices/problems.js';
 import { directoryProblems } from '../directory/problems.js';
-import type { ListCreated } from '../directory/receipt.js';
+import type { CountEnded, ListCreated } from '../directory/receipt.js';
+import type { ListUsers } from '../directory/required-routes.js';
 import { sessions } from '../sessions/contract.js';
 import { apiKeys } from './contract.js';
+import { MODEL_AUDIENCE, requireOwnAudiences } from './own-audiences.js';
 import { apiKeyProblems } from './problems.js';
 import { apiKey, createdApiKey, TTL_SECONDS_DEFAULT, TTL_SECONDS_MAX } from './schemas.js';
 
-const MODEL_AUDIENCE = 'halo:gateway';
 const AUDIENCES_MAX = 32;
 
 const audience = textLike(
@@ -59,6 +60,7 @@ const createKey = defineRoute({
   },
   answers: [{ status: 201, description: 'The key, with its secret.', body: createdApiKey }],
   problems: [
+    apiKeyProblems.api_key_audience_denied,
     apiKeyProblems.api_key_limit_reached,
     deviceProblems.self_enrollment_denied,
     directoryProblems.user_inactive,
@@ -70,6 +72,9 @@ const createKey = defineRoute({
     const user = canonicalUser(call.body.user);
     const audiences = [...new Set(call.body.audiences ?? [MODEL_AUDIENCE])];
     await requireMayCreate(call.caller, user, postureExempt, ask);
+    if (call.caller.kind === 'person' && call.caller.user === user) {
+      await requireOwnAudiences(ask, user, audiences);
+    }
     const wanted = { user, name: call.body.name, ttlSeconds, audiences, postureExempt };
     return { status: 201, view: await ask(apiKeys).create({ ...wanted, ...asAdmin(call) }) };
   },
@@ -138,5 +143,9 @@ const revokeKey = defineRoute({
 
 /** For the receipt of a deprovisioning. */
 export const apiKeysCreatedBy: ListCreated = (ask, user) => ask(apiKeys).createdBy(user);
+
+export const countEndedKeys: CountEnded = (ask, user) => ask(apiKeys).endedOf(user);
+
+export const unprovisionedWithKeys: ListUsers = (ask) => ask(apiKeys).unprovisioned();
 
 export const apiKeyRoutes: readonly Route[] = [createKey, listKeys, revokeKey];

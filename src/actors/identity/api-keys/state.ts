@@ -21,8 +21,6 @@ export const API_KEYS_STREAM = 'api-keys';
 export interface StoredKey extends KnownKey {
   readonly slot: number;
   readonly digest: string;
-  /** Whether `createdBy` is a user or an admin token. */
-  readonly creatorType: string;
   readonly isRevoked: boolean;
 }
 

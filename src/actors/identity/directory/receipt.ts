@@ -6,7 +6,7 @@ import { timeText } from '../../../runtime/time/instant.js';
 import { isClosed } from '../bindings/record.js';
 import { type DirectoryUser, directory, type UserIdentity } from './contract.js';
 
-/** Counts the sessions, devices or access requests that the user's last deprovisioning ended. */
+/** Counts the sessions, devices, requests or keys that the user's last deprovisioning ended. */
 export type CountEnded = (ask: Ask, user: string) => Promise<number>;
 
 /** Whether an actor has ever stored something for the user. */
@@ -29,7 +29,7 @@ export type ListCreated = (ask: Ask, user: string) => Promise<readonly CreatedCr
 
 /** What the directory's routes need from actors that it cannot import. */
 export interface UserSources {
-  readonly ended: Readonly<Record<'sessions' | 'devices' | 'requests', CountEnded>>;
+  readonly ended: Readonly<Record<'sessions' | 'devices' | 'requests' | 'keys', CountEnded>>;
   readonly knows: readonly KnowsUser[];
   readonly created: readonly ListCreated[];
   readonly seedBindings: (ask: Ask) => Promise<void>;
@@ -65,11 +65,12 @@ export async function receiptOf(
     const counts = await Promise.all(endedNames.map((one) => countEnded(ask, one)));
     return counts.reduce((sum, one) => sum + one);
   };
-  const [known, sessions, devices, requests, lists] = await Promise.all([
+  const [known, sessions, devices, requests, keys, lists] = await Promise.all([
     isKnown(ask, user, identity, sources),
     total(sources.ended.sessions),
     total(sources.ended.devices),
     total(sources.ended.requests),
+    total(sources.ended.keys),
     Promise.all(sources.created.flatMap((list) => names.map((one) => list(ask, one)))),
   ]);
   const created = lists.flat();
@@ -85,7 +86,7 @@ export async function receiptOf(
         ? { issuer: binding.issuer, subject: binding.subject }
         : undefined,
     externalId: binding?.externalId || undefined,
-    ended: { sessions, devices, requests },
+    ended: { sessions, devices, requests, ...(keys > 0 && { keys }) },
     created:
       created.length > 0
         ? { total: created.length, items: created.slice(0, LISTED_MAX) }

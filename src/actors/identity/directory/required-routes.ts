@@ -16,7 +16,7 @@ const required = yesOrNo('Whether only users provisioned through SCIM are allowe
 const responseBody = fields({
   required,
   lacking: fields({
-    total: count('Users who have devices or sessions but are not provisioned through SCIM.'),
+    total: count('Users who have devices, sessions or API keys but are not provisioned.'),
     users: array(userName()),
   }),
 });

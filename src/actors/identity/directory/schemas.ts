@@ -19,6 +19,7 @@ export const receipt = fields({
     sessions: count('Sessions that the last deprovisioning or relink ended.'),
     devices: count('Devices that the last deprovisioning or relink revoked.'),
     requests: count('Access requests that the last deprovisioning or relink ended.'),
+    keys: optional(count('API keys that it ended, if any. New keys replace them over time.')),
   }),
   created: optional(
     fields({

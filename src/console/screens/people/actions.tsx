@@ -25,6 +25,7 @@ export function Receipt({ of }: { readonly of: UserStatus }): VNode {
             counted(ended.devices, 'device'),
             counted(ended.sessions, 'session'),
             counted(ended.requests, 'access request'),
+            ...(ended.keys ? [counted(ended.keys, 'API key')] : []),
           ].join(', '),
           By: by,
           Time: at && <Time at={at} />,

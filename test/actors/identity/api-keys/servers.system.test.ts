@@ -1,5 +1,6 @@
 /** API keys on two replicas and with the last release: what they can call, and what ends them. */
 import { randomUUID } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { agentSite } from '../../../fixtures/agents/site.js';
@@ -50,6 +51,19 @@ async function otherUses(on: HaloServer, token: string, id: string): Promise<num
     on.call(method, `/api/v1${path}`, { token, body }),
   );
   return [...new Set((await Promise.all(all)).map(({ status }) => status))];
+}
+
+/** Returns a client of the key routes, with a session of that user. */
+async function signInAt(on: HaloServer, user: string, group: string) {
+  const link = await on.admin('POST', '/api/v1/login-links', { user, groups: [group] });
+  const response = await fetch(link.json.url, { redirect: 'manual' });
+  const cookie = response.headers
+    .getSetCookie()
+    .map((one) => one.split(';')[0])
+    .join('; ');
+  const headers = { cookie, 'sec-fetch-site': 'same-origin' };
+  return async (method: string, path: string, body?: object) =>
+    (await on.call(method, PATH + path, { headers, body })).json;
 }
 
 t.test('a key calls models as its user, and nothing else', async (t) => {
@@ -111,6 +125,17 @@ t.test('kills apply, and a deprovisioning is permanent', async (t) => {
   t.equal(await outcome((await create('rita')).key), '200');
 });
 
+t.test('lists of who loses access include key holders', async (t) => {
+  const lacking = async () => (await server.admin('GET', '/api/v1/directory')).json.lacking.users;
+  await Promise.all([create('kai'), create('kai')]);
+  await server.admin('DELETE', `${PATH}/${(await create('lou')).id}`);
+  const users = await lacking();
+  t.same([users.includes('kai'), users.includes('lou')], [true, false]);
+  const receipt = await server.admin('POST', '/api/v1/users/kai/deprovision', WHY);
+  t.equal(receipt.json.ended.keys, 2);
+  t.notOk((await lacking()).includes('kai'));
+});
+
 t.test('a repeated request replaces the secret, and the limit holds under a race', async (t) => {
   const token = ADMIN_TOKEN;
   const sent = { token, body: { user: 'di', name: 'x' }, headers: { 'idempotency-key': 'once' } };
@@ -133,17 +158,7 @@ t.test('users manage only their own keys, and only an administrator exempts one'
   const storage = ['--dev', '--data-dir', join(installation.directory, 'data')];
   const own = await HaloServer.start(installation, storage, ['--policy-dir', policyDir]);
   t.teardown(() => own.stop('SIGKILL'));
-  const signIn = async (user: string, group: string) => {
-    const link = await own.admin('POST', '/api/v1/login-links', { user, groups: [group] });
-    const response = await fetch(link.json.url, { redirect: 'manual' });
-    const cookie = response.headers
-      .getSetCookie()
-      .map((one) => one.split(';')[0])
-      .join('; ');
-    const headers = { cookie, 'sec-fetch-site': 'same-origin' };
-    return async (method: string, path: string, body?: object) =>
-      (await own.call(method, PATH + path, { headers, body })).json;
-  };
+  const signIn = (user: string, group: string) => signInAt(own, user, group);
   const [ann, bob, olga] = await Promise.all([
     signIn('ann', 'dev'),
     signIn('bob', 'sales'),
@@ -161,6 +176,31 @@ t.test('users manage only their own keys, and only an administrator exempts one'
   t.equal(await admitted(own, plain.key, { requirePosture: true }), 'posture_unknown');
   t.equal(await admitted(own, exempt.key, { requirePosture: true }), 'in');
   matches(t, await ann('DELETE', `/${plain.id}`), { id: plain.id });
+  await t.test('a self-made key opens only what its user’s agents can', async (t) => {
+    const audiences = [`${GATEWAY_URL}/mcp/ops`, 'halo:egress', 'halo:gateway'];
+    const denied = 'api_key_audience_denied';
+    for (const audience of audiences.slice(0, 2)) {
+      matches(t, await ann('POST', '', { ...wanted, audiences: [audience] }), { code: denied });
+    }
+    const personal = [{ agent: 'ops-bot', scope: [], audiences, teams: ['sre'] }];
+    const setTeam = async (user: string) => {
+      writeFileSync(join(policyDir, 'teams.yaml'), `teams: [{name: sre, users: [${user}]}]`);
+      const applies = async () =>
+        (await own.admin('GET', '/api/v1/teams')).text.includes(`"${user}"`);
+      await eventually(applies, WITHIN_MS, 'the new policy');
+    };
+    const results = (key: string, more = {}) =>
+      Promise.all(audiences.map((audience) => admitted(own, key, { audience, ...more })));
+    writeFileSync(join(policyDir, 'workloads.yaml'), JSON.stringify({ personal }));
+    await setTeam('ann');
+    const { key } = await ann('POST', '', { ...wanted, audiences });
+    t.same(await results(key, { requireAgent: true }), ['in', 'in', 'in']);
+    await setTeam('sam');
+    t.same(await results(key), [denied, denied, 'in']);
+    t.same(await results(key, { requireAgent: true, recheck: true }), [denied, denied, denied]);
+    const given = await create('ann', { audiences }, own);
+    t.same(await results(given.key, { requireAgent: true }), ['in', 'in', 'in']);
+  });
   const receipt = await own.admin('POST', '/api/v1/users/olga/deprovision', WHY);
   matches(t, receipt.json.created.items, [{ kind: 'api-key', id: exempt.id, user: 'ann' }]);
 });

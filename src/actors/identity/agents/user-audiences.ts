@@ -1,0 +1,33 @@
+/** What a user can reach through the `personal` entries of `workloads.yaml`. */
+import { httpProblems } from '../../../http/problems/problems.js';
+import { agentOwnersFile } from '../../../policy/files/agent-owners.js';
+import { teamsFile } from '../../../policy/files/teams-file.js';
+import type { Failure } from '../../../runtime/failure.js';
+import { problemFailure } from '../../../runtime/problem.js';
+import type { AcceptedSettings } from '../../../writes/accepted-settings.js';
+import { isEnded } from '../devices/generations.js';
+import { teamsOf } from '../directory/teams.js';
+import { isListed } from './issue.js';
+import { workloadsFile } from './settings.js';
+import type { AgentsState } from './state.js';
+
+/** As for a device, the groups that only a sign-in claims do not count. */
+export function audiencesOf(
+  { groups, bindings: links, devices, directory }: AgentsState,
+  settings: AcceptedSettings,
+  user: string,
+): string[] | Failure {
+  if (settings.isAwaited) return problemFailure(httpProblems.stale);
+  const inGroups = groups.inDirectory(user);
+  const teams = teamsOf(settings.of(teamsFile), { groups, links }, user);
+  const owns = (agent: string): boolean => {
+    const owner = settings.of(agentOwnersFile).get(agent);
+    const device = devices.byId.get(owner?.device ?? '');
+    if (device?.user !== user) return owner?.user === user;
+    const { revocations, endedTokens } = devices;
+    return !revocations.has(device.id) && !isEnded({ directory, endedTokens }, device);
+  };
+  const entries = [...settings.of(workloadsFile).personal.values()];
+  const own = entries.filter((entry) => isListed(entry, inGroups, teams) || owns(entry.agent));
+  return [...new Set(own.flatMap(({ audiences }) => audiences))];
+}
