@@ -102,6 +102,7 @@ export interface UserStatus {
     readonly sessions: number;
     readonly devices: number;
     readonly requests: number;
+    readonly keys?: number;
   };
   readonly created?: {
     readonly total: number;
