@@ -320,7 +320,7 @@ t.test('a policy, a budget and a kill on a model cover its gateway aliases', asy
     await gateway.settled();
     return replies.map(({ outcome }) => outcome);
   };
-  const contractor = await member('max', external);
+  const contractor = await member('pia', external);
   t.same(await outcomes(contractor.token), ['403 policy_denied', '403 policy_denied', '200']);
   const list = await gateway.call(contractor.token, {
     method: 'GET',
