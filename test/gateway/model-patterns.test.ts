@@ -93,7 +93,8 @@ t.test('a named entry covers its aliases, and the longest pattern wins', async (
 t.test('an entry’s output cap covers the other names that a pattern serves', async (t) => {
   const { models } = await open(
     t,
-    `[{name: claude-*, provider: a, outputCap: 50}, {name: claude-opus-4, provider: a, outputCap: 5},
+    `[{name: claude-*, provider: a, outputCap: 50},
+      {name: claude-opus-4, provider: a, outputCap: 5},
       {name: claude-b-20300101, provider: a, outputCap: 7}]`,
   );
   const names = ['opus-4-20250514', 'opus-4-0', 'opus-4-1', 'b', 'b-20310101'];

@@ -45,7 +45,12 @@ export const hookSample: Sample = {
     // Uses the employee's device, because the admin and the approver cannot approve their own
     // calls.
     const credential = demo.deviceCredentials[12];
-    const source = { client: 'claude-code', home: HOME, environment: {}, gatewayServers: [] } as const;
+    const source = {
+      client: 'claude-code',
+      home: HOME,
+      environment: {},
+      gatewayServers: [],
+    } as const;
     for (const command of COMMANDS) {
       const body = await bodyOf(eventOf(command), source);
       await demo.call('POST', '/api/v1/hooks/calls', body, credential);

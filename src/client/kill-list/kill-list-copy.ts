@@ -64,8 +64,8 @@ export class KillListCopy {
   }
 
   /**
-   * Also finds a kill of another name of a model, tool or MCP server. Evaluates expiry locally, so a
-   * kill expires without a frame from the server.
+   * Also finds a kill of another name of a model, tool or MCP server. Evaluates expiry locally, so
+   * a kill expires without a frame from the server.
    */
   find(kind: string, id: string, nowMs: number, wallMs: number): KillEntry | undefined {
     // The server trims killed IDs, so surrounding whitespace must not bypass a kill.

@@ -108,7 +108,7 @@ export class ModelTable extends Map<string, Model> {
     return model;
   }
 
-  /** A pattern must not offer a model without the cap that an entry sets on another of its names. */
+  /** A pattern must not bypass the cap that an entry sets on another name of the model. */
   private lowestCap(requested: string, pattern: Entry): number | undefined {
     const caps = [...this.named.values()]
       .filter((one) => one.outputCap !== undefined)

@@ -7,7 +7,7 @@ import { type HookClient, type LocalCall, UnusableCall } from '../../../hooks/ac
 import { localCall } from '../../../hooks/tool-calls.js';
 import { isRecord, parseObject } from '../../../runtime/json.js';
 import { readCapped } from '../../../runtime/read-capped.js';
-import { goesToGateway } from './gateway-route.js';
+import { type EventSource, goesToGateway } from './gateway-route.js';
 
 /** Large, because the event for a file write includes the file's whole content. */
 const EVENT_BYTES_MAX = 16 * 1024 * 1024;
@@ -24,14 +24,6 @@ export interface HookBody extends LocalCall {
   readonly tool: string;
   readonly directory: string;
   readonly canConfirm: boolean;
-}
-
-export interface EventSource {
-  readonly client: HookClient;
-  readonly home: string;
-  readonly environment: NodeJS.ProcessEnv;
-  /** The MCP servers that the client reaches through a gateway, which decides their calls. */
-  readonly gatewayServers: readonly string[];
 }
 
 export async function readEvent(input: NodeJS.ReadableStream): Promise<string> {

@@ -4,13 +4,21 @@
  */
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import type { HookClient } from '../../../hooks/actions.js';
 import { toolId } from '../../../hooks/tool-calls.js';
 import { isRecord } from '../../../runtime/json.js';
 import { serverKey, toolSplits } from '../../../runtime/text/aliases.js';
-import type { EventSource } from './event.js';
 
 type Table = Readonly<Record<string, unknown>>;
 type Server = readonly [name: string, settings: unknown];
+
+export interface EventSource {
+  readonly client: HookClient;
+  readonly home: string;
+  readonly environment: NodeJS.ProcessEnv;
+  /** The MCP servers that the client reaches through a gateway, which decides their calls. */
+  readonly gatewayServers: readonly string[];
+}
 
 export interface McpCall {
   readonly tool: string;
