@@ -95,7 +95,7 @@ const HOOK = ['name: a', 'type: webhook', 'url: https://a.example', 'secretFile:
 const WRONG: Readonly<Record<string, readonly [text: string, message: RegExp]>> = {
   'is not YAML': ['sinks:\n  - {', /line \d: it is not valid YAML/],
   'has a duplicate key': ['sinks: []\nsinks: []\n', /line 2: it is not valid YAML/],
-  'is empty': ['', /line 1: it must be a map with a list of sinks/],
+  'is empty': ['', /line 1: the file has no content/],
   'is a list': ['- a\n', /line 1: it must be a map with a list of sinks/],
   'has no list': ['sinks: 7\n', /line 1: sinks must be a list/],
   'lacks the sinks': ['{}\n', /line 1: sinks is missing/],
