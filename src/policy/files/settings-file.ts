@@ -4,12 +4,7 @@
  */
 
 import { YamlReader } from '../../config/yaml-reader.js';
-import type {
-  LocatedReference,
-  Named,
-  NameReference,
-  SettingsReference,
-} from '../names/references.js';
+import type { LocatedReference, Named, SettingsReference } from '../names/references.js';
 import type { PolicyFile, PolicyIssue } from '../validation/issue.js';
 
 export interface SettingsFile<Settings> {
@@ -36,15 +31,6 @@ export interface CollectedNames {
 }
 
 export type SettingsByFile = Readonly<Record<string, unknown>>;
-
-/** The references in the YAML list at `path`. */
-export function referencesIn(
-  path: SettingsReference['path'],
-  names: readonly string[] | undefined,
-  shared: Omit<NameReference, 'name'>,
-): SettingsReference[] {
-  return (names ?? []).map((name, at) => ({ ...shared, name, path: [...path, at] }));
-}
 
 /** Adds errors to `issues`, and the files' names to `names`. Any error invalidates the result. */
 export function readSettings(

@@ -1,7 +1,8 @@
 import { array, defaulted, define, object } from 'superstruct';
 import { name } from '../../config/yaml-values.js';
+import { referencesIn } from '../names/references.js';
 import { canonicalUser } from '../request/user-name.js';
-import { referencesIn, type SettingsFile } from './settings-file.js';
+import type { SettingsFile } from './settings-file.js';
 
 const TEAMS_MAX = 1_000;
 const MEMBER_KINDS = ['groups', 'users', 'agents'] as const;

@@ -47,3 +47,12 @@ export interface PolicyNames {
 }
 
 export const NO_POLICY_NAMES: PolicyNames = { defined: [], references: [] };
+
+/** The references in the YAML list at `path`. */
+export function referencesIn(
+  path: SettingsReference['path'],
+  names: readonly string[] | undefined,
+  shared: Omit<NameReference, 'name'>,
+): SettingsReference[] {
+  return (names ?? []).map((name, at) => ({ ...shared, name, path: [...path, at] }));
+}

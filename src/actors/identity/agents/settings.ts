@@ -2,7 +2,8 @@
 
 import { array, defaulted, define, type Infer, object, optional, record } from 'superstruct';
 import { flag, name, text } from '../../../config/yaml-values.js';
-import { referencesIn, type SettingsFile } from '../../../policy/files/settings-file.js';
+import type { SettingsFile } from '../../../policy/files/settings-file.js';
+import { referencesIn } from '../../../policy/names/references.js';
 import { durationMs } from '../../../runtime/time/duration.js';
 import { ACTOR_AUDIENCE, TTL_DEFAULT_MS, TTL_MAX_MS, words } from './claims.js';
 import type { Grant } from './contract.js';

@@ -1,7 +1,8 @@
 /** `portal.yaml`: who may enroll their own devices, and how many. */
 import { array, defaulted, type Infer, object, optional } from 'superstruct';
 import { name, wholeNumber } from '../../../config/yaml-values.js';
-import { referencesIn, type SettingsFile } from '../../../policy/files/settings-file.js';
+import type { SettingsFile } from '../../../policy/files/settings-file.js';
+import { referencesIn } from '../../../policy/names/references.js';
 
 const MAX_DEVICES_DEFAULT = 5;
 const MAX_DEVICES_MAX = 1_000;

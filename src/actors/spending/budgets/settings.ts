@@ -3,8 +3,9 @@ import { array, defaulted, define, type Infer, object, optional, record } from '
 import { SUBJECT_KINDS } from '../../../client/admissions/admission-types.js';
 import type { YamlReader } from '../../../config/yaml-reader.js';
 import { fraction, name, timeZone, word } from '../../../config/yaml-values.js';
-import { referencesIn, type SettingsFile } from '../../../policy/files/settings-file.js';
+import type { SettingsFile } from '../../../policy/files/settings-file.js';
 import { type Teams, teamsFile } from '../../../policy/files/teams-file.js';
+import { referencesIn } from '../../../policy/names/references.js';
 import { parseDollars, unitWarning } from './dollars.js';
 import { CALENDAR_PERIODS, isCalendarZone, ROLLING_PERIODS, WEEKDAYS } from './periods.js';
 import { parseDays, RETAIN_DAYS_MAX } from './schemas.js';
