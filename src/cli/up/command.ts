@@ -25,6 +25,10 @@ const OPTIONS = [
     value: 'FILE',
     help: 'JSON file with url, gatewayUrl and adminTokenFile, written when ready',
   },
+  {
+    name: 'new-storage',
+    help: 'Start on an empty data directory although this setup has run before',
+  },
   { name: 'log-level', value: 'LEVEL', help: 'Log level (default warn on a terminal, else info)' },
 ] as const;
 

@@ -13,6 +13,7 @@ import {
 import { readText, whyUnreadable } from '../../command-line/private-file.js';
 import { type GatewayOptions, readGatewayOptions } from '../../gateway/options.js';
 import { readServeOptions, SERVE_OPTIONS, type ServeOptions } from '../../server/options.js';
+import { EnvironmentFileError, readAssignments } from './environment-file.js';
 
 export const ENVIRONMENT_FILE = 'server.env';
 const SPECS = [
@@ -42,7 +43,7 @@ export async function readUpOptions(
   declareOptions(command, SPECS);
   const others = gatherOptions(command, SPECS, {
     HALO_LOG_LEVEL: isatty(1) ? 'warn' : 'info',
-    ...(await readEnvironmentFile(path)),
+    ...(await readEnvironmentFile(path, environment)),
     ...Object.fromEntries(set),
   });
   const text = (name: string) => flags.text(name) ?? others.text(name);
@@ -70,22 +71,26 @@ export async function readUpOptions(
   return { directory, server: { ...server, dev: false, readyFile: null }, gateway, readyFile };
 }
 
-/** `NAME=value` lines, as both a shell and systemd read them. */
-async function readEnvironmentFile(directory: string): Promise<Record<string, string>> {
+async function readEnvironmentFile(
+  directory: string,
+  environment: Console['environment'],
+): Promise<Record<string, string>> {
   const path = join(directory, ENVIRONMENT_FILE);
   const text = await readText(path).catch((error: unknown) => {
     const advice = 'run `halo init`, or name the directory that it wrote';
     throw new UsageError(`cannot read ${path} (${whyUnreadable(error)}): ${advice}`);
   });
   const values: Record<string, string> = {};
-  for (const [index, line] of text.split('\n').entries()) {
-    if (/^\s*(#|$)/.test(line)) continue;
-    const [, name = '', , written = ''] = /^(\w+)=(["']?)(.*)\2$/.exec(line.trim()) ?? [];
-    if (!VARIABLES.has(name)) {
-      const what = name === '' ? 'expected NAME=value' : `${name} is not an option of the server`;
-      throw new UsageError(`${path}, line ${index + 1}: ${what}`);
+  try {
+    for (const { line, name, value } of readAssignments(text, environment)) {
+      if (!VARIABLES.has(name)) {
+        throw new EnvironmentFileError(line, `${name} is not an option of the server`);
+      }
+      values[name] = value && /_(FILE|DIR)$/.test(name) ? resolve(directory, value) : value;
     }
-    values[name] = written && /_(FILE|DIR)$/.test(name) ? resolve(directory, written) : written;
+  } catch (error) {
+    if (!(error instanceof EnvironmentFileError)) throw error;
+    throw new UsageError(`${path}, line ${error.line}: ${error.message}`);
   }
   return values;
 }

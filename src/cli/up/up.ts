@@ -26,6 +26,7 @@ import { proveFreePort } from '../../runtime/threads/exclusive-port.js';
 import { Server } from '../../server/server.js';
 import { type ReadyFacts, removeReadyFile, writeReadyFile } from '../../service/ready-file.js';
 import { runService } from '../../service/run-service.js';
+import { chainDirectory } from '../../storage/file/chain/chain-files.js';
 import { bannerText } from './banner.js';
 import type { GatewayControl } from './gateway-thread.js';
 import { ENVIRONMENT_FILE, readUpOptions, type UpOptions } from './options.js';
@@ -41,12 +42,29 @@ export async function runUp(
 ): Promise<number> {
   const isHere = isDefault && !existsSync(path) && existsSync(ENVIRONMENT_FILE);
   const up = await readUpOptions(isHere ? '.' : path, flags, console);
+  if (!flags.on('new-storage')) requireStorage(up);
   // Read here too, so that a mistake ends the command before anything starts.
   const config = await readGatewayConfig(up.gateway.configFile);
   const shutdownGraceMs = up.gateway.shutdownGraceMs + STOP_EXTRA_MS + up.server.shutdownGraceMs;
   return runService(
     { logLevel: up.server.logLevel, shutdownGraceMs },
     (log) => new UpServer(up, config, console, log),
+  );
+}
+
+/**
+ * Empty storage has no kills and no revocations. The gateway's token shows that a setup has run,
+ * because the first `halo up` writes it, outside the data directory.
+ */
+function requireStorage({ directory, server, gateway }: UpOptions): void {
+  const { backend } = server;
+  if (!('dataDir' in backend) || !existsSync(gateway.gatewayTokenFile)) return;
+  if (existsSync(chainDirectory(backend.dataDir))) return;
+  throw new CodedError(
+    'data_missing',
+    `this setup has run before, but ${backend.dataDir} has no data. Check HALO_DATA_DIR in ` +
+      `${join(directory, ENVIRONMENT_FILE)} and that its disk is mounted, or restore a backup. ` +
+      'To start without any earlier device, key or kill, add --new-storage.',
   );
 }
 
