@@ -1,11 +1,16 @@
 /** Finds the `halo up` that runs on this machine, so that commands need no URL or token file. */
-import { readFileSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync, statSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
 import { isLoopback } from './option-values.js';
 
 export const DEFAULT_SETUP_DIR = 'halos';
 /** Relative to the setup directory. It exists while `halo up` is ready. */
 export const RUNNING_FILE = 'data/up.json';
+
+/** Where `halo-server serve --dev` keeps its admin token, and where `halo` looks for one. */
+export const DEV_TOKEN_FILE = '.halos/admin-token';
+/** Beside that token, it names the server that the token belongs to. */
+const DEV_RUNNING_NAME = 'server.json';
 
 export interface LocalServer {
   readonly pid: number;
@@ -20,6 +25,22 @@ export interface LocalServer {
 export function findLocalServer(directory?: string): LocalServer | undefined {
   const directories = directory === undefined ? [DEFAULT_SETUP_DIR, '.'] : [directory];
   return directories.map((one) => running(join(one, RUNNING_FILE))).find(Boolean);
+}
+
+/** The URL of the running server that uses `DEV_TOKEN_FILE`. */
+export function findDevServerUrl(): string | undefined {
+  return running(join(dirname(DEV_TOKEN_FILE), DEV_RUNNING_NAME))?.url;
+}
+
+/** Does nothing unless the server's admin token is one that `halo` uses by default. */
+export function announceDevServer(adminTokenFile: string, url: string): void {
+  if (!resolve(adminTokenFile).endsWith(join('/', DEV_TOKEN_FILE))) return;
+  const facts = JSON.stringify({ pid: process.pid, url: reachableUrl(url) });
+  try {
+    writeFileSync(join(dirname(adminTokenFile), DEV_RUNNING_NAME), facts, { mode: 0o600 });
+  } catch {
+    // `halo` then asks for --token-file.
+  }
 }
 
 /**

@@ -1,5 +1,6 @@
 /** The banner that `halo-server serve --dev` prints once it is ready. */
 import { resolve } from 'node:path';
+import { DEV_TOKEN_FILE } from '../command-line/local-server.js';
 import { programName, shellWord } from '../command-line/shell-word.js';
 
 export interface BannerFacts {
@@ -12,7 +13,6 @@ export interface BannerFacts {
 }
 
 const CLI_DEFAULT_URL = 'http://127.0.0.1:8080';
-const CLI_DEFAULT_TOKEN_FILE = '.halos/admin-token';
 
 /**
  * The commands can be pasted as they are, so they contain no comments: not every shell accepts
@@ -21,8 +21,7 @@ const CLI_DEFAULT_TOKEN_FILE = '.halos/admin-token';
 export function bannerText(facts: BannerFacts, environment = process.env): string {
   const adminTokenFile = resolve(facts.adminTokenFile);
   const halo = programName('halo', environment);
-  const usesDefaults =
-    facts.url === CLI_DEFAULT_URL && adminTokenFile === resolve(CLI_DEFAULT_TOKEN_FILE);
+  const usesDefaults = facts.url === CLI_DEFAULT_URL && adminTokenFile === resolve(DEV_TOKEN_FILE);
   const [url, tokenFile] = [facts.url, adminTokenFile].map(shellWord);
   const settings = `export HALO_URL=${url} HALO_TOKEN_FILE=${tokenFile}`;
   const commands = [

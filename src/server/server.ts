@@ -18,6 +18,7 @@ import { fleetFamilies } from '../actors/identity/fleet/metrics.js';
 import { leader } from '../actors/replicas/leader/contract.js';
 import { leaderStatus, leaseFamilies } from '../actors/replicas/leader/metrics.js';
 import { limiterFamilies } from '../actors/replicas/limiter/metrics.js';
+import { announceDevServer } from '../command-line/local-server.js';
 import { packageVersion } from '../command-line/version.js';
 import type { ForgeSettings } from '../effects/forge/forge.js';
 import { type ChosenFront, chooseFront } from '../http/front/choose-front.js';
@@ -275,6 +276,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
 
   protected onReady(facts: ReadyFacts): void {
     const { options, version } = this;
+    announceDevServer(options.adminTokenFile, facts.url);
     if (options.dev && options.backend.kind === 'file') {
       const { dataDir } = options.backend;
       const { adminTokenFile } = options;

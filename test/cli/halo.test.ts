@@ -247,8 +247,10 @@ t.test('status shows unreadiness first, and marks unknown values', async (t) => 
     [200, status],
     [200, { ...status, readiness: { ready: true, reasons: [] } }],
   ]);
+  const unready = await halo('status');
+  t.equal(unready.exitCode, 1);
   t.equal(
-    (await halo('status')).out,
+    unready.out,
     [
       'ready              no: storage is not writable, no policy',
       'replica            r1',
@@ -258,7 +260,7 @@ t.test('status shows unreadiness first, and marks unknown values', async (t) => 
       '',
     ].join('\n'),
   );
-  t.match((await halo('status')).out, /^ready +yes\n/);
+  matches(t, await halo('status'), { exitCode: 0, out: /^ready +yes\n/ });
 });
 
 t.test('an error response prints its code and request ID, and exits with code 1', async (t) => {

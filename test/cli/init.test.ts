@@ -71,6 +71,27 @@ t.test('halo up names a missing setup, a missing key and a mistyped option', asy
   matches(t, await halo('up', directory), { exitCode: 2, err: /line 2: HALO_OIDC_ISUER is not/ });
 });
 
+t.test(
+  'halo up does not create empty storage for a setup that has run, unless asked',
+  async (t) => {
+    const directory = t.testdir();
+    await halo('init', directory, '--provider', 'openai');
+    writeFileSync(join(directory, 'secrets/gateway-token'), 'from an earlier run\n');
+    const refused = await halo('up', directory);
+    matches(t, refused, { exitCode: 1, err: /has run before, but .* has no data.*--new-storage/ });
+    t.notOk(readdirSync(directory).includes('data'));
+    // The missing key is the next check.
+    matches(t, await halo('up', directory, '--new-storage'), { err: /openai.key contains no key/ });
+  },
+);
+
+t.test('the default token is not sent to a server that --url names', async (t) => {
+  matches(t, await halo('status', '--url', 'http://127.0.0.1:1'), {
+    exitCode: 2,
+    err: /--url names another server: specify its token with --token-file/,
+  });
+});
+
 t.test('only a private file with a live process and a loopback URL names a server', async (t) => {
   const directory = t.testdir({ data: {} });
   const isFound = (mode: number, more: object): boolean => {

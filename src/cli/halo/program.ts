@@ -16,7 +16,11 @@ import {
   exitCodeOf,
   UsageError,
 } from '../../command-line/exit-codes.js';
-import { findLocalServer } from '../../command-line/local-server.js';
+import {
+  DEV_TOKEN_FILE,
+  findDevServerUrl,
+  findLocalServer,
+} from '../../command-line/local-server.js';
 import {
   declareOptions,
   type GivenOptions,
@@ -39,7 +43,7 @@ import { showStatus } from './status.js';
 
 /** Where `halo-server serve --dev` listens and keeps its token. */
 const DEFAULT_URL = 'http://127.0.0.1:8080';
-const DEFAULT_TOKEN_FILE = './.halos/admin-token';
+const DEFAULT_TOKEN_FILE = `./${DEV_TOKEN_FILE}`;
 
 const COMMON_OPTIONS = [
   { name: 'url', value: 'URL', help: `Server URL (default ${DEFAULT_URL})` },
@@ -89,7 +93,7 @@ function errorDetails({ problem }: ApiError): string {
 
 const STATUS: CommandSpec = {
   usage: 'status',
-  description: 'Show the server’s status',
+  description: 'Show the server’s status, and fail if it is not ready',
   prepare: () => async (api, output) => {
     const status = await showStatus(api);
     const warnings = status.hasFailed ? '' : await unmatchedNamesText(api);
@@ -158,7 +162,7 @@ function addCommand(parent: Command, spec: CommandSpec, console: Console, end: E
         ? await withKeepAlive(() =>
             work.run(
               output,
-              () => readApiOptions(common).url,
+              () => readUrl(common),
               () => openNamedServer(common),
             ),
           )
@@ -240,14 +244,30 @@ async function openNamedServer(
   return isNamed ? Api.open(readApiOptions(given)) : undefined;
 }
 
-function readApiOptions(given: GivenOptions<'url' | 'token-file' | 'json'>): ApiOptions {
-  // The admin token of a local `halo up` is not picked up for a URL that the user named.
-  const local = given.text('url') === undefined ? findLocalServer() : undefined;
-  const url = given.text('url') ?? local?.url ?? DEFAULT_URL;
+/** A token that the user did not name is sent only to the server that it belongs to. */
+function defaultTokenFile(url: string): string | undefined {
+  const local = findLocalServer();
+  const origin = url.replace(/\/$/, '').replace('//localhost:', '//127.0.0.1:');
+  if (url === local?.url || origin === local?.url) return local?.adminTokenFile;
+  return origin === DEFAULT_URL || origin === findDevServerUrl() ? DEFAULT_TOKEN_FILE : undefined;
+}
+
+function readUrl(given: GivenOptions<'url' | 'token-file' | 'json'>): string {
+  const url = given.text('url') ?? findLocalServer()?.url ?? DEFAULT_URL;
   if (!/^https?:\/\/[^\s/@?#]+\/?$/.test(url)) {
     throw new UsageError(`${given.origin('url')} must be a URL such as ${DEFAULT_URL}`);
   }
-  const tokenFile = given.text('token-file') ?? local?.adminTokenFile ?? DEFAULT_TOKEN_FILE;
+  return url;
+}
+
+function readApiOptions(given: GivenOptions<'url' | 'token-file' | 'json'>): ApiOptions {
+  const url = readUrl(given);
+  const tokenFile = given.text('token-file') ?? defaultTokenFile(url);
+  if (tokenFile === undefined) {
+    throw new UsageError(
+      `${given.origin('url')} names another server: specify its token with --token-file`,
+    );
+  }
   const origin = given.origin('token-file');
   return {
     url,

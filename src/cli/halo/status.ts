@@ -18,6 +18,7 @@ export async function showStatus(api: Api): Promise<CommandOutput> {
   const deliveries = deliveriesOf(rows).map(deliveryFact);
   return {
     value,
+    hasFailed: isRecord(readiness) && readiness['ready'] === false,
     text: factsText([...facts, ...deliveries, ...rows.flatMap(sinkFacts)]) + actorsText(rows),
   };
 }
