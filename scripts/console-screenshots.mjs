@@ -93,7 +93,11 @@ try {
     if (!reviewFolder && !docs) continue;
     if (!pages[as]) {
       pages[as] = await (await browser.fresh({ timezoneId: 'America/New_York' })).newPage();
-      if (links[as]) await pages[as].goto(links[as]);
+      if (links[as]) {
+        await pages[as].goto(links[as]);
+        await pages[as].getByRole('button', { name: 'Sign in' }).click();
+        await pages[as].waitForURL('**/console');
+      }
     }
     const page = pages[as];
     await page.goto(`${demo.url}/console${path}`);

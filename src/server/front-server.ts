@@ -278,6 +278,7 @@ export class FrontServer {
       context: {
         ask: services.ask,
         signIn: new SignIn(options.signIn, services),
+        isAdminToken: (digest) => this.adminTokens.isAdmin(digest),
         agentTokens: this.agentTokens,
         verifyAgent: (token, audience) => this.agentTokens.credential(token, audience),
         settings: services.settings,

@@ -58,7 +58,7 @@ t.test('on a terminal, the key is not shown, and a sign-in link is', async (t) =
   t.equal(setup.read('other/secrets/openai.key'), 'sk-typed-at-the-prompt\n');
   const up = onTerminal('up other --listen 127.0.0.1:0');
   const link = await up.prints(/(http:\S+auth\/link\S+)\s/);
-  t.equal((await fetch(link, { redirect: 'manual' })).status, 303);
+  t.equal((await fetch(link, { method: 'POST', redirect: 'manual' })).status, 303);
   up.child.stdin.write('\x03');
   t.same(await up.closed, [0, null]);
 });
@@ -68,7 +68,7 @@ t.test('the console connects a laptop, creates a key, and flags the fallback', a
   const chromium = await startChromium([], 0);
   t.teardown(() => chromium.stop());
   const tab = await ConsoleTab.open(chromium, setup.ready.url);
-  await tab.page.goto((await setup.must('halo', 'login-link', 'ann')).trim());
+  await tab.useLink((await setup.must('halo', 'login-link', 'ann')).trim());
   await tab.load('');
   await tab.sees('One command also connects Claude Code or Codex.');
 

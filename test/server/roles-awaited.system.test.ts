@@ -21,7 +21,7 @@ t.test('sessions get 503 until the first policy is loaded', async (t) => {
   const first = await HaloServer.start(installation, options, listen);
   t.teardown(() => first.stop());
   const link = await first.admin('POST', '/api/v1/login-links', { user: 'ann', groups: ['ops'] });
-  const signedIn = await fetch(link.json.url, { redirect: 'manual' });
+  const signedIn = await fetch(link.json.url, { method: 'POST', redirect: 'manual' });
   const cookies = signedIn.headers.getSetCookie().map((one) => one.split(';')[0]);
   const headers = { cookie: cookies.join('; ') };
   await first.stop();

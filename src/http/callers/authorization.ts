@@ -32,6 +32,12 @@ export class AdminTokens {
     }));
   }
 
+  isAdmin(digest: string): boolean {
+    return this.tokens.some(
+      ({ token }) => token.digest === digest && (token.role ?? 'admin') === 'admin',
+    );
+  }
+
   /** Compares with every token in constant time, so that timing reveals nothing. */
   of(credential: string): AdminToken | undefined {
     const digest = Buffer.from(digestOf(credential), 'base64url');

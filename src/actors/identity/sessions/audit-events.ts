@@ -15,6 +15,24 @@ const endAgain: RedoEvent = ({ text, isByServer }) => {
 };
 
 export const sessionAuditEvents = {
+  'login-link.created': {
+    when: 'A sign-in link was created.',
+    by: ['admin', 'user'],
+    data: {
+      user: 'user that it signs in',
+      groups: 'groups that it grants',
+      expiresAt: 'expiration time',
+    },
+    sentence: '{by} created a sign-in link for {user}',
+    restore: ONLY_GRANTS,
+  },
+  'login-link.used': {
+    when: 'A user signed in with a link.',
+    by: ['user'],
+    data: { link: 'ref of its `login-link.created` event', session: SESSION, user: 'user name' },
+    sentence: '{user} used a sign-in link',
+    restore: ONLY_GRANTS,
+  },
   'session.started': {
     when: 'A user signed in.',
     by: ['user'],

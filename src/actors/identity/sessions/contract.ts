@@ -41,6 +41,15 @@ export interface SignIn {
   readonly withNeighbors: boolean;
   /** Absent for a sign-in without a provider. */
   readonly provider?: ProviderSession;
+  /** For a sign-in with a link: the audit ref of the link's creation. */
+  readonly link?: string;
+}
+
+/** A sign-in link, which is stored nowhere but in its URL and the audit log. */
+export interface RecordLink extends Pick<ByAdmin, 'by'> {
+  readonly user: string;
+  readonly groups: readonly string[];
+  readonly expiresAtMs: number;
 }
 
 /** The only time that the plaintext secrets are returned. */
@@ -167,6 +176,8 @@ export const sessions = actor(
     /** How many of the user's sessions their last sign-out everywhere ended. */
     signedOutOf: read<string, number>(),
     signIn: write<SignIn, SignedIn>(),
+    /** Returns the audit ref. */
+    recordLink: write<RecordLink, string>(),
     signOut: write<SignOut, SignedOut>({ operator: true, revokes: true }),
     signOutByProvider: write<SignOutByProvider, Revoked>({ operator: true, revokes: true }),
     revoke: write<RevokeSession, Revoked>({ operator: true, revokes: true }),

@@ -3,12 +3,13 @@ import type { Party } from '../../../audit-format/event.js';
 import { digestOf, mintSecret } from '../../../credentials/secrets.js';
 import { problemError } from '../../../runtime/problem.js';
 import { uuidV7 } from '../../../runtime/random.js';
-import { SERVER, userParty } from '../../../writes/audit-event-kinds.js';
+import { eventTime, SERVER, userParty } from '../../../writes/audit-event-kinds.js';
 import type { Writes } from '../../../writes/stream.js';
 import { directoryProblems } from '../directory/problems.js';
 import type {
   NoteUse,
   ProviderSession,
+  RecordLink,
   Revoked,
   RevokeSession,
   SignedIn,
@@ -85,6 +86,10 @@ function signIn(draft: SessionsDraft, input: SignIn): SignedIn {
   endOldest(draft, user);
   const data = { session: session.id, user, provider: provider?.issuer ?? null };
   unit.evidence.record({ kind: 'session.started', by: userParty(user), data });
+  if (input.link !== undefined) {
+    const used = { link: input.link, session: session.id, user };
+    unit.evidence.record({ kind: 'login-link.used', by: userParty(user), data: used });
+  }
   const expiresAtMs = nowMs + ATTEMPT_KEPT_MS;
   unit.values.change({ op: 'add', key: attemptKey, value: session.id, expiresAtMs });
   if (provider !== undefined) {
@@ -98,6 +103,14 @@ function signIn(draft: SessionsDraft, input: SignIn): SignedIn {
     secret,
     ...(siblingSecret === undefined ? {} : { siblingSecret }),
   };
+}
+
+function recordLink(
+  { unit }: SessionsDraft,
+  { by, user, groups, expiresAtMs }: RecordLink,
+): string {
+  const data = { user, groups: [...groups], expiresAt: eventTime(expiresAtMs) };
+  return unit.evidence.record({ kind: 'login-link.created', by, data });
 }
 
 /** Whether the user signed out at the provider while this sign-in was in progress. */
@@ -193,6 +206,7 @@ function noteUse({ state, unit }: SessionsDraft, { usedAtMs }: NoteUse): void {
 
 export const decideSessions: Writes<typeof sessions, SessionsDraft> = {
   signIn,
+  recordLink,
   signOut: {
     rows: ({ digests }) => digests.map((digest) => idTokenKey({ digest })),
     decide: signOut,

@@ -13,7 +13,8 @@ export const sessionsModule = defineModule({
   },
   auditEvents: sessionAuditEvents,
   writes: {
-    signIn: ['session.started', 'session.ended', 'user.name-linked'],
+    signIn: ['session.started', 'session.ended', 'user.name-linked', 'login-link.used'],
+    recordLink: ['login-link.created'],
     seedBindings: ['user.name-linked'],
     signOut: ['session.ended'],
     signOutByProvider: ['session.ended'],

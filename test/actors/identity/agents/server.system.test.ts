@@ -77,7 +77,10 @@ const decide = async (agent: string, action: string, more: object = {}) => {
 
 async function approveAs(user: string, ref: string) {
   const link = await server.admin('POST', '/api/v1/login-links', { user });
-  const signIn = await fetch(link.json.url.replace(PUBLIC_URL, server.url), { redirect: 'manual' });
+  const signIn = await fetch(link.json.url.replace(PUBLIC_URL, server.url), {
+    method: 'POST',
+    redirect: 'manual',
+  });
   const cookies = signIn.headers.getSetCookie().map((one) => one.split(';')[0]);
   const headers = { cookie: cookies.join('; '), 'sec-fetch-site': 'same-origin' };
   const body = { reason: 'Reviewed.' };

@@ -56,7 +56,7 @@ async function otherUses(on: HaloServer, token: string, id: string): Promise<num
 /** Returns a client of the key routes, with a session of that user. */
 async function signInAt(on: HaloServer, user: string, group: string) {
   const link = await on.admin('POST', '/api/v1/login-links', { user, groups: [group] });
-  const response = await fetch(link.json.url, { redirect: 'manual' });
+  const response = await fetch(link.json.url, { method: 'POST', redirect: 'manual' });
   const cookie = response.headers
     .getSetCookie()
     .map((one) => one.split(';')[0])

@@ -62,6 +62,7 @@ const personalToken = async (credential: string, audience: string) =>
 async function signIn(user: string): Promise<CallOptions> {
   const link = await post('/login-links', { user });
   const response = await fetch(link.json.url.replace(PUBLIC_URL, server.url), {
+    method: 'POST',
     redirect: 'manual',
   });
   const cookies = response.headers.getSetCookie().map((one) => one.split(';')[0]);

@@ -5,7 +5,7 @@ import { defineRoute, type Route } from '../../../../http/routes/route.js';
 import type { SignedInPerson } from '../contract.js';
 
 /** With `no-referrer`, the browser would not send the form's `Origin`. */
-const FORM_PAGE_HEADERS = { ...PAGE_HEADERS, 'referrer-policy': 'same-origin' } as const;
+export const FORM_PAGE_HEADERS = { ...PAGE_HEADERS, 'referrer-policy': 'same-origin' } as const;
 const CONSOLE = '<a href="/console">Open the console</a>';
 const SIGN_OUT = '<form method="post" action="/auth/logout"><button>Sign out</button></form>';
 

@@ -135,8 +135,13 @@ export class SignIn {
   async currentUser(cookies: Cookies, ask: Ask): Promise<SignedInPerson | undefined> {
     const secret = cookies.get(sessionCookie(this.scope));
     if (secret === undefined || secret === '') return undefined;
+    return this.userOfSession(digestOf(secret), ask);
+  }
+
+  /** Undefined if the session has ended or its user is killed. */
+  async userOfSession(digest: string, ask: Ask): Promise<SignedInPerson | undefined> {
     try {
-      return unpackPerson(await ask(sessions).authenticate(digestOf(secret)));
+      return unpackPerson(await ask(sessions).authenticate(digest));
     } catch (error) {
       const { session_over, user_killed } = sessionProblems;
       const code = codeOf(error);
@@ -169,7 +174,7 @@ export class SignIn {
   /** Creates at most one session per `attempt`. */
   createSession(
     ask: Ask,
-    who: Pick<SessionSignIn, 'user' | 'groups' | 'attempt' | 'provider'>,
+    who: Pick<SessionSignIn, 'user' | 'groups' | 'attempt' | 'provider' | 'link'>,
   ): Promise<SignedIn> {
     const { idleMs, maxMs, cookieDomain } = this.settings;
     return ask(sessions).signIn({ ...who, idleMs, maxMs, withNeighbors: cookieDomain !== null });
