@@ -1,6 +1,7 @@
 import t from 'tap';
 import { EXIT_USAGE, exitCodeOf } from '../../src/command-line/exit-codes.js';
 import { ACTOR_THREADS_MAX, placeActors } from '../../src/server/contracts.js';
+import { MODULES } from '../../src/server/modules.js';
 import {
   actorThreadSpecs,
   frontThreadSpecs,
@@ -44,23 +45,19 @@ t.test('default thread counts respect a container’s CPU and memory limits', as
   t.equal(cores(100_000, { ...v1, '/cpu/cpu.cfs_quota_us': '-1\n' }), 64);
 });
 
-t.test('each actor has a fixed placement among the threads', async (t) => {
-  const placed = (threads: number) => placeActors(threads).map((actors) => actors.join(' '));
-  t.same(placed(1), [
-    'devices directory sessions requests decisions kill-list gateways audit-chainer limiter ' +
-      'leader audit-export budgets agents releases reports fleet calls catalog api-keys',
-  ]);
-  t.same(placed(2), [
-    'devices directory sessions requests kill-list audit-chainer leader agents fleet calls ' +
-      'api-keys',
-    'decisions gateways limiter audit-export budgets releases reports catalog',
-  ]);
-  t.same(placed(3), [
-    'devices sessions gateways leader budgets agents reports fleet catalog api-keys',
-    'decisions audit-chainer audit-export calls',
-    'directory requests kill-list limiter releases',
-  ]);
-  t.notOk(placed(64).includes(''), 'every thread has an actor');
+t.test('each actor runs on one thread, and decisions run apart from authentication', async (t) => {
+  const names = MODULES.map(({ contract }) => contract.name).sort();
+  for (const threads of [1, 2, 3, 64]) {
+    const placed = placeActors(threads);
+    const threadOf = (name: string) =>
+      placed.findIndex((one) => one.some((actor) => actor === name));
+    t.same(placed.flat().sort(), names, `${threads} threads`);
+    t.ok(
+      placed.every((actors) => actors.length > 0),
+      'every thread has an actor',
+    );
+    t.same(['devices', 'decisions', 'kill-list'].map(threadOf), [0, 1 % threads, 2 % threads]);
+  }
 });
 
 t.test('threads without an actor are not counted, even if requested', async (t) => {
