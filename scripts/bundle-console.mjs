@@ -28,6 +28,10 @@ const { outputFiles } = await build({
   outdir: TARGET,
   loader: { '.svg': 'copy' },
   define: { AUDIT_SENTENCES: JSON.stringify(Object.fromEntries(sentences.sort())) },
+  inject: [`${SOURCE}/jsx-factory.ts`],
+  tsconfigRaw: {
+    compilerOptions: { jsx: 'react', jsxFactory: 'jsxElement', jsxFragmentFactory: 'JsxFragment' },
+  },
   bundle: true,
   minify: true,
   format: 'esm',

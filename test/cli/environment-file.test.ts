@@ -4,7 +4,7 @@ import t from 'tap';
 import { readAssignments } from '../../src/cli/up/environment-file.js';
 import { throwsWith } from '../fixtures/match.js';
 
-const ENVIRONMENT = { HOME: '/home/ann lee', ROOT: '/srv' };
+const ENVIRONMENT = { HOME: '/srv/ann lee', ROOT: '/srv' };
 
 t.test('a value is the one that a shell assigns', async (t) => {
   for (const text of [
