@@ -16,29 +16,37 @@ const BOOT = 'boot.js';
 
 const sentences = Object.entries(AUDIT_EVENT_KINDS).map(([kind, { sentence }]) => [kind, sentence]);
 
-const { outputFiles } = await build({
-  entryPoints: {
-    app: `${SOURCE}/main.tsx`,
-    boot: `${SOURCE}/boot.ts`,
-    chart: `${SOURCE}/chart.ts`,
-    style: `${SOURCE}/styles/index.css`,
-    icon: `${SOURCE}/icon.svg`,
-  },
+const shared = {
   entryNames: '[name]-[hash]',
   outdir: TARGET,
   loader: { '.svg': 'copy' },
-  define: { AUDIT_SENTENCES: JSON.stringify(Object.fromEntries(sentences.sort())) },
-  inject: [`${SOURCE}/jsx-factory.ts`],
-  tsconfigRaw: {
-    compilerOptions: { jsx: 'react', jsxFactory: 'jsxElement', jsxFragmentFactory: 'JsxFragment' },
-  },
   bundle: true,
   minify: true,
   format: 'esm',
   target: ['chrome123', 'firefox120', 'safari17.5'],
   write: false,
   logLevel: 'warning',
+};
+// Built apart, because the injected JSX factory would add Preact to every other asset.
+const app = await build({
+  ...shared,
+  entryPoints: { app: `${SOURCE}/main.tsx` },
+  define: { AUDIT_SENTENCES: JSON.stringify(Object.fromEntries(sentences.sort())) },
+  inject: [`${SOURCE}/jsx-factory.ts`],
+  tsconfigRaw: {
+    compilerOptions: { jsx: 'react', jsxFactory: 'jsxElement', jsxFragmentFactory: 'JsxFragment' },
+  },
 });
+const others = await build({
+  ...shared,
+  entryPoints: {
+    boot: `${SOURCE}/boot.ts`,
+    chart: `${SOURCE}/chart.ts`,
+    style: `${SOURCE}/styles/index.css`,
+    icon: `${SOURCE}/icon.svg`,
+  },
+});
+const outputFiles = [...app.outputFiles, ...others.outputFiles];
 
 const files = new Map(
   outputFiles.map(({ path, contents }) => [basename(path).replace(/^boot-.*/, BOOT), contents]),
