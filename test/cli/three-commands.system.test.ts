@@ -210,7 +210,7 @@ t.test('a restart keeps the gateway and the spend', async (t) => {
 t.test('setup enrolls again after a fresh start, and never for another user', async (t) => {
   await setup.stop();
   rmSync(join(setup.home, 'halos/data'), { recursive: true });
-  await setup.up([...listen, '--gateway-listen', '127.0.0.1:0']);
+  await setup.up([...listen, '--gateway-listen', '127.0.0.1:0', '--new-storage']);
   setup.edit('halos/gateway.yaml', (text) => text.replace(/^(publicUrl|mcp):.*/gm, ''));
   await until('the URL', async () => (await catalog())?.url === setup.ready.gatewayUrl);
   matches(t, await setup.run('halod', 'setup', 'claude-code'), { code: 0, err: /^Enrolled as/ });
