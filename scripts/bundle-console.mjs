@@ -2,6 +2,7 @@
  * Builds the web console into `dist/src/console`: `index.html` and its assets, each with Brotli and
  * gzip copies, so that the server compresses nothing at run time.
  */
+import { existsSync, readdirSync } from 'node:fs';
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { promisify } from 'node:util';
@@ -25,12 +26,32 @@ const shared = {
   format: 'esm',
   target: ['chrome123', 'firefox120', 'safari17.5'],
   write: false,
+  metafile: true,
   logLevel: 'warning',
+};
+const features = readdirSync(`${SOURCE}/screens`).filter((folder) =>
+  existsSync(`${SOURCE}/screens/${folder}/feature.ts`),
+);
+/** Each feature's bundle imports the whole shell, which therefore stays one chunk. */
+const featureEntries = {
+  name: 'feature-entries',
+  setup(bundler) {
+    bundler.onResolve({ filter: /^feature:/ }, ({ path }) => ({ path, namespace: 'feature' }));
+    bundler.onLoad({ filter: /./, namespace: 'feature' }, ({ path }) => ({
+      contents: `import './root.js'; export * from './screens/${path.split(':')[1]}/index.js';`,
+      resolveDir: SOURCE,
+    }));
+  },
 };
 // Built apart, because the injected JSX factory would add Preact to every other asset.
 const app = await build({
   ...shared,
-  entryPoints: { app: `${SOURCE}/main.tsx` },
+  entryPoints: {
+    app: `${SOURCE}/main.ts`,
+    ...Object.fromEntries(features.map((folder) => [folder, `feature:${folder}`])),
+  },
+  splitting: true,
+  plugins: [featureEntries],
   define: { AUDIT_SENTENCES: JSON.stringify(Object.fromEntries(sentences.sort())) },
   inject: [`${SOURCE}/jsx-factory.ts`],
   tsconfigRaw: {
@@ -51,12 +72,28 @@ const outputFiles = [...app.outputFiles, ...others.outputFiles];
 const files = new Map(
   outputFiles.map(({ path, contents }) => [basename(path).replace(/^boot-.*/, BOOT), contents]),
 );
-const assetUrl = (entry) =>
-  `/console/assets/${[...files.keys()].find((name) => name.split(/[-.]/)[0] === entry)}`;
+const fileOf = (entry) =>
+  [...files.keys()].find((name) => name.replace(/(-[A-Z0-9]{8})?\.\w+$/, '') === entry);
+const outputs = { ...app.metafile.outputs, ...others.metafile.outputs };
+/** A file, followed by every chunk that it imports directly or indirectly. */
+const withChunks = (file) => [
+  file,
+  ...outputs[`${TARGET}/${file}`].imports.flatMap(({ path }) => withChunks(basename(path))),
+];
+const filesOf = (entry) => [...new Set(withChunks(fileOf(entry)))];
+const [, shell] = filesOf('app');
+const bundles = Object.fromEntries([
+  ['app', filesOf('app')],
+  // The shell has been loaded by the time that it imports a bundle.
+  ...['chart', ...features].map((entry) => [entry, filesOf(entry).filter((one) => one !== shell)]),
+]);
 const template = await readFile(`${SOURCE}/index.html`, 'utf8');
 files.set(
   'index.html',
-  template.replace(/asset:(\w+)/g, (_, entry) => assetUrl(entry)),
+  template
+    .replace('asset:bundles', JSON.stringify(bundles))
+    .replace('asset:shell', `/console/assets/${shell}`)
+    .replace(/asset:(\w+)/g, (_, entry) => `/console/assets/${fileOf(entry)}`),
 );
 
 await rm(TARGET, { recursive: true, force: true });

@@ -17,7 +17,28 @@ export async function withRetries<T>(url: string, load: (url: string) => Promise
   }
 }
 
-/** Imports a bundle by the hashed URL in the page's `data-` attributes. */
-export function importBundle<Module>(name: 'app' | 'chart'): Promise<Module> {
-  return withRetries(document.documentElement.dataset[name] ?? '', (url) => import(url));
+/** By name, each bundle's file and then the shared chunks that it imports. */
+type Bundles = Readonly<Record<string, readonly string[] | undefined>>;
+
+async function download(url: string): Promise<void> {
+  const response = await fetch(url);
+  await response.arrayBuffer();
+  if (!response.ok) throw new Error(`${url} returned ${response.status}`);
+}
+
+/**
+ * Imports a bundle that the page lists. A chunk is imported by one fixed URL, which cannot be
+ * retried, so it is first downloaded into the browser's cache.
+ */
+export async function importBundle<Module>(name: string): Promise<Module> {
+  const { dataset } = document.documentElement;
+  const bundles: Bundles = JSON.parse(dataset['bundles'] ?? '{}');
+  // The page of release 1.0 has no list.
+  const urls = bundles[name]?.map((file) => `/console/assets/${file}`) ?? [dataset[name] ?? ''];
+  const [entry = '', ...chunks] = urls;
+  await Promise.all([
+    download(entry).catch(() => undefined),
+    ...chunks.map((url) => withRetries(url, () => download(url))),
+  ]);
+  return withRetries(entry, (url) => import(url));
 }

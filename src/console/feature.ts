@@ -7,6 +7,8 @@ import type { IconName } from './components/icon.js';
 /** The decoded `:parameters` of a screen's path. */
 export type Params = Readonly<Record<string, string>>;
 
+export type Screen = FunctionComponent<{ readonly params: Params }>;
+
 /** One sidebar entry with its screens, search results and overview problems. */
 export interface Feature {
   readonly label: string;
@@ -15,7 +17,7 @@ export interface Feature {
   /** The required role. If absent, every signed-in user has access. */
   readonly needs?: Role;
   /** By path pattern. The sidebar links to the first. */
-  readonly screens: Readonly<Record<string, FunctionComponent<{ readonly params: Params }>>>;
+  readonly screens: Readonly<Record<string, Screen>>;
   /** Patterns of screens that need no role, because users may open their own records there. */
   readonly screensForAll?: readonly string[];
   /** Shown next to the label, such as the number of waiting items. */

@@ -1,24 +1,24 @@
 /** Every feature of the console, in the order of the sidebar. Register a new one here. */
 
 import type { Feature } from './feature.js';
-import { activity } from './screens/activity/index.js';
-import { agents } from './screens/agents/index.js';
-import { approvals } from './screens/approvals/index.js';
-import { audit } from './screens/audit/index.js';
-import { budgets } from './screens/budgets/index.js';
-import { devices } from './screens/devices/index.js';
-import { fleet } from './screens/fleet/index.js';
-import { gateways } from './screens/gateways/index.js';
-import { killList } from './screens/kill-list/index.js';
-import { mandates } from './screens/mandates/index.js';
-import { models } from './screens/models/index.js';
-import { myAccess } from './screens/my-access/index.js';
-import { overview } from './screens/overview/index.js';
-import { people } from './screens/people/index.js';
-import { releases } from './screens/releases/index.js';
-import { spend } from './screens/spend/index.js';
-import { system } from './screens/system/index.js';
-import { teams } from './screens/teams/index.js';
+import { activity } from './screens/activity/feature.js';
+import { agents } from './screens/agents/feature.js';
+import { approvals } from './screens/approvals/feature.js';
+import { audit } from './screens/audit/feature.js';
+import { budgets } from './screens/budgets/feature.js';
+import { devices } from './screens/devices/feature.js';
+import { fleet } from './screens/fleet/feature.js';
+import { gateways } from './screens/gateways/feature.js';
+import { killList } from './screens/kill-list/feature.js';
+import { mandates } from './screens/mandates/feature.js';
+import { models } from './screens/models/feature.js';
+import { myAccess } from './screens/my-access/feature.js';
+import { overview } from './screens/overview/feature.js';
+import { people } from './screens/people/feature.js';
+import { releases } from './screens/releases/feature.js';
+import { spend } from './screens/spend/feature.js';
+import { system } from './screens/system/feature.js';
+import { teams } from './screens/teams/feature.js';
 
 export const FEATURES: readonly Feature[] = [
   overview,

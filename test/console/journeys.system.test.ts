@@ -38,6 +38,28 @@ async function steadyRows(t: Test, chromium: Chromium, server: HaloServer): Prom
   await tab.sees('This needs the admin role.', tab.dialog);
 }
 
+async function lazyScreens(t: Test, chromium: Chromium, server: HaloServer): Promise<void> {
+  const tab = await ConsoleTab.signIn(chromium, server, 'newcomer', 'dev');
+  t.teardown(() => tab.close());
+  const { page } = tab;
+  t.equal(await page.locator('main button').first().textContent(), 'Enroll a device');
+  // As from a replica of another version: each script is missing on the first attempt.
+  const seen = new Set<string>();
+  await page.route(/assets\/(chunk|my-access)-/, (route) => {
+    const { pathname } = new URL(route.request().url());
+    if (seen.has(pathname)) return route.continue();
+    seen.add(pathname);
+    return route.fulfill({ status: 404 });
+  });
+  await tab.load('/me');
+  await tab.sees('No devices yet');
+  await page.route(/assets\/models-/, (route) => route.fulfill({ status: 404 }));
+  await page.goto(`${server.url}/console/models`);
+  await tab.sees('The screen could not be loaded');
+  await tab.navigate('My access');
+  await tab.sees('No devices yet');
+}
+
 if (requireInstalled(t, 'chromium', hasChromium())) {
   // The journeys use a weekly budget.
   await avoidMidnight();
@@ -48,6 +70,9 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     const server = await startConsoleServer(t);
     await runJourneys(t, server, (user, group) => ConsoleTab.signIn(chromium, server, user, group));
     await t.test('every screen shows markup as text', (t) => screens(t, chromium, server));
+    await t.test('a new user is offered enrollment first; missing scripts are retried', (t) =>
+      lazyScreens(t, chromium, server),
+    );
     await t.test('a poll keeps the focused row in place; a locked action shows why', (t) =>
       steadyRows(t, chromium, server),
     );

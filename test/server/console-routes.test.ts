@@ -56,13 +56,24 @@ t.test('an unknown asset is a 404 that nothing caches', async (t) => {
   }
 });
 
-t.test('the first download is under 60 KB and all assets are under 200 KB', async (t) => {
-  const names = readdirSync(BUILT).filter((name) => name.endsWith('.gz'));
-  const bytes = (some: string[]): number =>
-    some.reduce((sum, name) => sum + statSync(new URL(name, BUILT)).size, 0);
-  t.ok(names.length > 0 && bytes(names.filter((name) => !name.startsWith('chart'))) < 60_000);
-  t.ok(bytes(names) < 200_000);
-});
+t.test(
+  'the first download of any screen is under 60 KB, and all assets under 200 KB',
+  async (t) => {
+    const names = readdirSync(BUILT).filter((name) => !/\.(gz|br)$/.test(name));
+    const bytes = (some: string[]): number =>
+      some.reduce((sum, name) => sum + statSync(new URL(`${name}.gz`, BUILT)).size, 0);
+    const bundles: Record<string, string[]> = JSON.parse(/bundles='(.*)'/.exec(page.text)![1]!);
+    const { app: shell = [], chart = [], ...screens } = bundles;
+    const lazy = [...chart, ...Object.values(screens).flat()];
+    const always = names.filter((name) => !lazy.includes(name));
+    t.ok(shell.every((name) => always.includes(name)) && 'overview' in screens);
+    for (const [feature, own] of Object.entries(screens)) {
+      const total = bytes([...always, ...own]);
+      t.ok(total < 60_000, `${feature}: ${total} bytes`);
+    }
+    t.ok(bytes(names) < 200_000);
+  },
+);
 
 t.test('browsers get an error page, and API clients get problem details', async (t) => {
   for (const path of ['/missing', '/api/v1/devices', '/api/v1/auth/session']) {

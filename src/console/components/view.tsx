@@ -78,6 +78,10 @@ interface ViewProps<T> {
 export function View<T>({ of: { data, error, atMs }, isFixed, children }: ViewProps<T>): VNode {
   if (data !== undefined) return <Aged atMs={isFixed ? undefined : atMs}>{children(data)}</Aged>;
   if (error !== undefined) return <Failure error={error} />;
+  return <Loading />;
+}
+
+export function Loading(): VNode {
   return (
     <div class="loading" role="status" aria-label="Loading">
       <span />

@@ -1,4 +1,5 @@
 /** The application shell: routing, the sign-in and the layout around each screen. */
+
 import type { VNode } from 'preact';
 import { useEffect, useErrorBoundary, useLayoutEffect, useRef } from 'preact/hooks';
 import { exec, useLocation } from 'preact-iso/router';
@@ -11,6 +12,7 @@ import { Icon, Logo } from '../components/icon.js';
 import { Card, Empty, Page, type Parent } from '../components/layout.js';
 import { Forbidden, View } from '../components/view.js';
 import { useFeatures } from '../feature.js';
+import { usePreloadedScreens } from '../lazy-screens.js';
 import { kill } from '../screens/kill-list/actions.js';
 import { useStore } from '../store.js';
 import { Outage } from './outage.js';
@@ -75,6 +77,7 @@ function Frame(): VNode {
   const { me, may } = useSession();
   const main = useRef<HTMLElement>(null);
   const shownPath = useRef(path);
+  usePreloadedScreens();
   useLayoutEffect(() => {
     if (shownPath.current === path) return;
     shownPath.current = path;

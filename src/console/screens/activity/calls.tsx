@@ -1,4 +1,5 @@
 /** Shared components for calls and client sessions. */
+
 import type { VNode } from 'preact';
 import { path, type Query, splitId, withQuery } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
@@ -10,17 +11,12 @@ import { Time } from '../../components/time.js';
 import { counted, sentenceCase } from '../../text/format.js';
 import { UserLink } from '../links.js';
 import { dollars, type Scope } from '../spend/report.js';
+import { activityHref } from './feature.js';
 
 const RECENT_SESSIONS = 5;
 /** The number of leading characters shown, which is enough to recognize a UUID. */
 const SESSION_SHOWN = 8;
 const NEUTRAL = /^(?:client_closed|approval_pending|confirmation_required|would_\w+)$/;
-
-export function activityHref(filter: Query, isOwn = false): string {
-  return isOwn
-    ? withQuery('/console/me/activity', { ...filter, user: undefined })
-    : withQuery('/console/activity', filter);
-}
 
 /** Auditors only. */
 export function ActivityLink({ filter }: { readonly filter: Query }): VNode | null {

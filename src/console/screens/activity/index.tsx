@@ -1,4 +1,5 @@
 /** The activity log: every call with its outcome, one session's timeline, or one call in full. */
+
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
 import { path, type Query, withQuery } from '../../api/client.js';
@@ -9,10 +10,10 @@ import { type Choices, SelectFilter, TextFilter } from '../../components/filters
 import { Card, Code, Empty, Facts, Named, Notice, Page } from '../../components/layout.js';
 import { type Column, type Listed, Table, usePage } from '../../components/table.js';
 import { Time } from '../../components/time.js';
-import type { Feature } from '../../feature.js';
 import { counted, sentenceCase, visible } from '../../text/format.js';
 import { dollars, shortCount } from '../spend/report.js';
-import { activityHref, CallerName, CauseLinks, Outcome, SessionLink } from './calls.js';
+import { CallerName, CauseLinks, Outcome, SessionLink } from './calls.js';
+import { activityHref } from './feature.js';
 
 const TEXT_FILTERS = [
   ['requestId', 'Request ID'],
@@ -205,10 +206,6 @@ export function Calls({ isOwn }: { readonly isOwn: boolean }): VNode {
   );
 }
 
-export const activity: Feature = {
-  label: 'Activity',
-  icon: 'activity',
-  needs: 'auditor',
-  screens: { '/console/activity': () => <Calls isOwn={false} /> },
-  results: { call: (requestId) => activityHref({ requestId }) },
-};
+export function AllCalls(): VNode {
+  return <Calls isOwn={false} />;
+}

@@ -1,4 +1,5 @@
 /** Agents: owners, workloads, token revocations, and why a token is rejected. */
+
 import type { VNode } from 'preact';
 import { path, withQuery } from '../../api/client.js';
 import { mapped, useResource } from '../../api/resource.js';
@@ -9,15 +10,14 @@ import { Badge, Card, Empty, Facts, Named, Page, Tags } from '../../components/l
 import { type Column, type Listed, Table, usePage } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
-import type { Feature, Params } from '../../feature.js';
+import type { Params } from '../../feature.js';
 import { Activity } from '../audit/activity.js';
 import { SubjectSpend } from '../budgets/spend.js';
 import { KillToggle } from '../kill-list/toggle.js';
 import { UserLink } from '../links.js';
 import { Usage } from '../spend/usage.js';
 import { revokeToken } from './actions.js';
-
-const hrefOf = (name: string): string => path`/console/agents/${name}`;
+import { hrefOf } from './feature.js';
 
 function Explained({ active, detail, token }: TokenExplanation): VNode {
   const links = token?.chain.map(({ agent, jti }) => (
@@ -99,7 +99,7 @@ function Revocations(): VNode {
   );
 }
 
-function AgentList(): VNode {
+export function AgentList(): VNode {
   const page = usePage<Agent>('/agents');
   return (
     <Page
@@ -130,7 +130,7 @@ function AgentList(): VNode {
   );
 }
 
-function OneAgent({ params: { name = '' } }: { readonly params: Params }): VNode {
+export function OneAgent({ params: { name = '' } }: { readonly params: Params }): VNode {
   const page = useResource<Listed<Agent>>(withQuery('/agents', { prefix: name, limit: 500 }));
   const found = mapped(page, ({ items }) => items.filter((one) => one.name === name));
   const agent = found.data?.[0];
@@ -166,12 +166,3 @@ function OneAgent({ params: { name = '' } }: { readonly params: Params }): VNode
     </Page>
   );
 }
-
-export const agents: Feature = {
-  label: 'Agents',
-  icon: 'agent',
-  section: 'Identity',
-  needs: 'viewer',
-  screens: { '/console/agents': AgentList, '/console/agents/:name': OneAgent },
-  results: { agent: hrefOf },
-};

@@ -1,4 +1,5 @@
 /** Agent actions that a policy holds until a user approves them. */
+
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { visibleJson } from '../../../runtime/text/invisible.js';
@@ -12,7 +13,7 @@ import { Badge, Empty, Facts, Json, Named, Notice } from '../../components/layou
 import { type Column, Table, usePage } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { sentenceCase } from '../../text/format.js';
-import { recordHref } from '../audit/activity.js';
+import { recordHref } from '../audit/feature.js';
 import { callerFacts, callerSummary } from './caller.js';
 
 const CURSOR = 'decisions-cursor';

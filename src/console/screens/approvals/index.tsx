@@ -1,25 +1,21 @@
-/** One inbox for agent actions and access requests. */
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
-import { useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
-import type { AccessRequest, Overview } from '../../api/types.js';
+import type { AccessRequest } from '../../api/types.js';
 import { Tabs } from '../../components/filters.js';
 import { Card, Empty, Page } from '../../components/layout.js';
 import { usePage } from '../../components/table.js';
 import { Forbidden } from '../../components/view.js';
-import type { Feature } from '../../feature.js';
 import { DecisionTable } from './decisions.js';
-import { REQUESTS_CURSOR, RequestScreen, RequestTable, requestHref } from './requests.js';
+import { REQUESTS_CURSOR, RequestTable } from './requests.js';
 
 const VIEWS = [
   ['', 'Waiting'],
   ['approved', 'Active access'],
   ['all', 'All requests'],
 ] as const;
-const REQUEST_SCREEN = '/console/approvals/requests/:id';
 
-function Inbox(): VNode {
+export function Inbox(): VNode {
   const { status = 'pending' } = useLocation().query;
   const { may } = useSession();
   const page = usePage<AccessRequest>(
@@ -56,20 +52,4 @@ function Inbox(): VNode {
   );
 }
 
-function Waiting(): VNode | null {
-  const { pendingApprovals = 0, pendingRequests = 0 } =
-    useResource<Overview>('/overview').data?.counts ?? {};
-  const count = pendingApprovals + pendingRequests;
-  return count === 0 ? null : <span class="count">{count > 99 ? '99+' : count}</span>;
-}
-
-export const approvals: Feature = {
-  label: 'Approvals',
-  icon: 'inbox',
-  section: 'Control',
-  needs: 'viewer',
-  screens: { '/console/approvals': Inbox, [REQUEST_SCREEN]: RequestScreen },
-  screensForAll: [REQUEST_SCREEN],
-  count: Waiting,
-  results: { request: requestHref },
-};
+export { RequestScreen } from './requests.js';

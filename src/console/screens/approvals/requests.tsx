@@ -1,4 +1,5 @@
 /** Access requests, for approvers and requesters. */
+
 import type { ComponentChildren, VNode } from 'preact';
 import { path } from '../../api/client.js';
 import { type Resource, useResource } from '../../api/resource.js';
@@ -13,6 +14,7 @@ import type { Params } from '../../feature.js';
 import { duration, sentenceCase } from '../../text/format.js';
 import { UserLink } from '../links.js';
 import { PullRequest } from '../releases/pull-request.js';
+import { requestHref } from './feature.js';
 
 const STATUSES: Readonly<Record<AccessRequest['status'], readonly [Tone, string]>> = {
   pending: ['warning', 'Pending'],
@@ -23,8 +25,6 @@ const STATUSES: Readonly<Record<AccessRequest['status'], readonly [Tone, string]
 };
 
 const PERMANENT = 'This also proposes permanent access. Merged access does not expire.';
-
-export const requestHref = (id: string): string => path`/console/approvals/requests/${id}`;
 
 const titleOf = ({ kind, item }: AccessRequest): string => `${sentenceCase(kind)}: ${item}`;
 

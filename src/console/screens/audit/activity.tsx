@@ -1,12 +1,14 @@
 /** Audit records as table rows, for the audit log and for the screens of other records. */
+
 import type { VNode } from 'preact';
-import { path, type Query, withQuery } from '../../api/client.js';
+import { type Query, withQuery } from '../../api/client.js';
 import { mapped, useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
 import type { AuditRecord } from '../../api/types.js';
 import { Badge, Card, Empty, type Tone } from '../../components/layout.js';
 import { type Column, type Listed, Table } from '../../components/table.js';
 import { Time } from '../../components/time.js';
+import { recordHref } from './feature.js';
 import { fieldOf, sentenceOf } from './sentences.js';
 
 const RECENT_RECORDS = 8;
@@ -16,8 +18,6 @@ const DECISIONS: Readonly<Record<string, readonly [Tone, string]>> = {
   deny: ['danger', 'Denied'],
   needs_approval: ['warning', 'Needs approval'],
 };
-
-export const recordHref = (ref: string): string => path`/console/audit/${ref}`;
 
 /** The outcome of an authorization decision; nothing for other records. */
 export function DecisionBadge({ record }: { readonly record: AuditRecord }): VNode | null {

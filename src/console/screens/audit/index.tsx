@@ -9,10 +9,8 @@ import { DownloadButton } from '../../components/download-button.js';
 import { SelectFilter, TextFilter } from '../../components/filters.js';
 import { Badge, Card, Code, Empty, Page } from '../../components/layout.js';
 import { type Listed, PAGE_ROWS, Table } from '../../components/table.js';
-import type { Feature } from '../../feature.js';
 import { counted } from '../../text/format.js';
-import { RECORD_COLUMNS, recordHref } from './activity.js';
-import { RecordScreen } from './record.js';
+import { RECORD_COLUMNS } from './activity.js';
 import { SENTENCES } from './sentences.js';
 
 const FILE_NAME = 'halos-audit.jsonl';
@@ -73,7 +71,7 @@ function Filters(): VNode {
   );
 }
 
-function AuditLog(): VNode {
+export function AuditLog(): VNode {
   const { actor, target, kind, decision, principal, from, to, cursor } = useLocation().query;
   const [isPaused, setPaused] = useState(false);
   const isLive = !isPaused && cursor === undefined;
@@ -135,11 +133,4 @@ function AuditLog(): VNode {
   );
 }
 
-export const audit: Feature = {
-  label: 'Audit log',
-  icon: 'log',
-  section: 'Operations',
-  needs: 'auditor',
-  screens: { '/console/audit': AuditLog, '/console/audit/:ref': RecordScreen },
-  results: { audit: recordHref, approval: recordHref },
-};
+export { RecordScreen } from './record.js';

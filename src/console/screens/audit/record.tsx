@@ -1,4 +1,5 @@
 /** One audit record. For a decision, it explains the outcome with the policy that was active. */
+
 import type { VNode } from 'preact';
 import { path } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
@@ -8,10 +9,11 @@ import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
 import type { Params } from '../../feature.js';
 import { sentenceCase } from '../../text/format.js';
-import { activityHref } from '../activity/calls.js';
+import { activityHref } from '../activity/feature.js';
 import { callerFacts } from '../approvals/caller.js';
 import { ApprovalStatus } from '../approvals/decisions.js';
-import { DecisionBadge, recordHref } from './activity.js';
+import { DecisionBadge } from './activity.js';
+import { recordHref } from './feature.js';
 import { excerptsOf, type PolicyFile } from './policy-excerpts.js';
 import { fieldOf, initiator, sentenceOf } from './sentences.js';
 

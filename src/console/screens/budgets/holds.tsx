@@ -1,4 +1,5 @@
 /** The unsettled holds of a budget or of one subject. */
+
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
 import { path, withQuery } from '../../api/client.js';
@@ -10,7 +11,7 @@ import { Badge, Card, Empty, Named, Page } from '../../components/layout.js';
 import { type Column, type Listed, Table } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { amount, type Unit } from '../../text/format.js';
-import { budgetHref } from './spend.js';
+import { budgetHref } from './feature.js';
 
 /** Listing scans the stored holds, so it is polled less often than other lists. */
 const POLL_MS = 30_000;

@@ -1,7 +1,8 @@
 /** The screens for the budget list, one budget and one subject. */
+
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
-import { get, path, splitId, withQuery } from '../../api/client.js';
+import { get, path, withQuery } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import type { Budget, Overview, Subject } from '../../api/types.js';
 import { ActionButton } from '../../components/action.js';
@@ -11,17 +12,17 @@ import { Badge, Card, Code, Empty, Facts, Named, Notice, Page } from '../../comp
 import { type Column, type Listed, Table, usePage } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
-import type { Feature, Params } from '../../feature.js';
+import type { Params } from '../../feature.js';
 import { csv } from '../../text/download.js';
 import { amount, inputAmount } from '../../text/format.js';
 import { Activity } from '../audit/activity.js';
 import { useKillEntry } from '../kill-list/preview.js';
 import { TeamLink } from '../links.js';
 import { adjust, override, removeOverride } from './actions.js';
+import { budgetHref } from './feature.js';
 import { csvUnit, DailyUsage } from './history.js';
 import { Holds, holdsHref } from './holds.js';
 import { Meter } from './meter.js';
-import { budgetHref } from './spend.js';
 import { StopSubject } from './stop-subject.js';
 import { subjectKind } from './subject-kind.js';
 import { BudgetSummaries, termsOf } from './summary.js';
@@ -38,7 +39,7 @@ const SORTS = [
 ] as const;
 const ROWS_PER_READ = 500;
 
-function BudgetList(): VNode {
+export function BudgetList(): VNode {
   return (
     <Page
       title="Budgets"
@@ -139,7 +140,7 @@ function TeamLimits({ budget }: { readonly budget: Budget }): VNode | null {
   );
 }
 
-function BudgetOrHolds({ params: { name = '' } }: { readonly params: Params }): VNode {
+export function BudgetOrHolds({ params: { name = '' } }: { readonly params: Params }): VNode {
   return useLocation().query.view === 'holds' ? <Holds name={name} /> : <OneBudget name={name} />;
 }
 
@@ -225,7 +226,11 @@ function SubjectUsage({ budget, of }: { readonly budget: Budget; readonly of: Su
   );
 }
 
-function OneSubject({ params: { name = '', subject = '' } }: { readonly params: Params }): VNode {
+export function OneSubject({
+  params: { name = '', subject = '' },
+}: {
+  readonly params: Params;
+}): VNode {
   const resource = useResource<Subject & { budget: Budget }>(
     path`/budgets/${name}?explain=${subject}`,
   );
@@ -249,19 +254,3 @@ function OneSubject({ params: { name = '', subject = '' } }: { readonly params: 
     </Page>
   );
 }
-
-const open = (name: string): [string, string] => ['Open budget', budgetHref(name)];
-
-export const budgets: Feature = {
-  label: 'Budgets',
-  icon: 'chart',
-  section: 'Control',
-  needs: 'viewer',
-  screens: {
-    '/console/budgets': BudgetList,
-    '/console/budgets/:name': BudgetOrHolds,
-    '/console/budgets/:name/:subject': OneSubject,
-  },
-  results: { budget: (name) => budgetHref(name), subject: (id) => budgetHref(...splitId(id)) },
-  problems: { budget_nearly_exhausted: open, budget_exhausted: open },
-};

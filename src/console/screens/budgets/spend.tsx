@@ -1,4 +1,5 @@
 /** One subject's usage across budgets, such as on a user's or team's screen. */
+
 import type { VNode } from 'preact';
 import { path } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
@@ -7,12 +8,9 @@ import { Card, Named } from '../../components/layout.js';
 import { View } from '../../components/view.js';
 import { period } from '../../text/format.js';
 import { Difference } from '../spend/difference.js';
+import { budgetHref } from './feature.js';
 import { Meter } from './meter.js';
 import { subjectKind } from './subject-kind.js';
-
-export function budgetHref(name: string, subject?: string): string {
-  return path`/console/budgets/${name}` + (subject === undefined ? '' : path`/${subject}`);
-}
 
 function Line(props: { budget: Budget; subject: string; kind: string }): VNode {
   const { budget, subject, kind } = props;

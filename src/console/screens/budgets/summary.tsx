@@ -1,10 +1,11 @@
 /** A budget's total and its top subjects, for the overview and the list of budgets. */
+
 import type { VNode } from 'preact';
 import type { Budget, Overview } from '../../api/types.js';
 import { Card, Empty, Named } from '../../components/layout.js';
 import { amount, counted, period } from '../../text/format.js';
+import { budgetHref } from './feature.js';
 import { Meter } from './meter.js';
-import { budgetHref } from './spend.js';
 import { subjectNoun } from './subject-kind.js';
 
 /** Such as `$50.00 per month for each user, on claude-*`. */

@@ -9,13 +9,13 @@ import { Card, Empty, Facts, Page } from '../../components/layout.js';
 import { usePage } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
-import type { Feature, Params } from '../../feature.js';
+import type { Params } from '../../feature.js';
 import { Activity } from '../audit/activity.js';
 import { DevicePostureCard } from '../fleet/posture.js';
 import { KillToggle } from '../kill-list/toggle.js';
 import { UserLink } from '../links.js';
 import { enroll, revoke, rotate } from './actions.js';
-import { DeviceStatus, DeviceTable, deviceHref } from './table.js';
+import { DeviceStatus, DeviceTable } from './table.js';
 
 const STATUSES = [
   ['', 'Any'],
@@ -24,7 +24,7 @@ const STATUSES = [
   ['revoked', 'Revoked'],
 ] as const;
 
-function DeviceList(): VNode {
+export function DeviceList(): VNode {
   const { q, user, platform, status } = useLocation().query;
   const page = usePage<Device>('/devices?stale=allow', { q, user, platform, status });
   const empty =
@@ -60,7 +60,7 @@ function DeviceList(): VNode {
   );
 }
 
-function OneDevice({ params: { id = '' } }: { readonly params: Params }): VNode {
+export function OneDevice({ params: { id = '' } }: { readonly params: Params }): VNode {
   const resource = useResource<Device>(path`/devices/${id}`);
   const { data } = resource;
   const blocked = data?.revokedAt !== undefined && 'This device is already revoked.';
@@ -103,13 +103,3 @@ function OneDevice({ params: { id = '' } }: { readonly params: Params }): VNode 
     </Page>
   );
 }
-
-export const devices: Feature = {
-  label: 'Devices',
-  icon: 'device',
-  section: 'Identity',
-  needs: 'viewer',
-  screens: { '/console/devices': DeviceList, '/console/devices/:id': OneDevice },
-  results: { device: deviceHref },
-  problems: { hook_missing: (id) => ['Open device', id ? deviceHref(id) : '/console/devices'] },
-};

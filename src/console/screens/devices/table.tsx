@@ -1,6 +1,6 @@
 /** The device table of the Devices, People and My access screens. */
+
 import type { ComponentChildren, VNode } from 'preact';
-import { path } from '../../api/client.js';
 import type { Resource } from '../../api/resource.js';
 import type { Device } from '../../api/types.js';
 import { ActionButton } from '../../components/action.js';
@@ -9,8 +9,7 @@ import { type Column, type Listed, Table } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { UserLink } from '../links.js';
 import { revoke } from './actions.js';
-
-export const deviceHref = (id: string): string => path`/console/devices/${id}`;
+import { deviceHref } from './feature.js';
 
 /** Revocation is permanent, so it takes precedence over a kill. */
 export function DeviceStatus({ device }: { readonly device: Device }): VNode {

@@ -1,4 +1,5 @@
 /** The fleet: posture and versions, the required release, and the devices that need attention. */
+
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
 import type { Query } from '../../api/client.js';
@@ -9,14 +10,13 @@ import { Card, Empty, Named, Notice, Page } from '../../components/layout.js';
 import { type Column, Table, usePage } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
-import type { Feature } from '../../feature.js';
 import { counted } from '../../text/format.js';
-import { deviceHref } from '../devices/table.js';
+import { deviceHref } from '../devices/feature.js';
 import { UserLink } from '../links.js';
 import { Charts } from './charts.js';
+import { HOME } from './feature.js';
 import { PostureBadge } from './posture.js';
 
-const HOME = '/console/fleet';
 /** Long, because a poll scans the fleet and devices report only every few minutes. */
 const POLL_MS = 8_000;
 
@@ -95,7 +95,7 @@ function Devices({ of }: { readonly of: Fleet }): VNode {
   );
 }
 
-function FleetScreen(): VNode {
+export function FleetScreen(): VNode {
   return (
     <Page
       title="Fleet"
@@ -126,19 +126,3 @@ function FleetScreen(): VNode {
     </Page>
   );
 }
-
-const openFleet = () => ['Open fleet', HOME] as const;
-
-export const fleet: Feature = {
-  label: 'Fleet',
-  icon: 'fleet',
-  section: 'Identity',
-  needs: 'viewer',
-  screens: { [HOME]: FleetScreen },
-  problems: {
-    devices_noncompliant: () => ['Open fleet', `${HOME}?show=noncompliant`],
-    release_pointer_invalid: openFleet,
-    release_pointer_expiring: openFleet,
-    release_pointer_failing: openFleet,
-  },
-};

@@ -1,4 +1,5 @@
 /** Gateways: connections, lag and tokens. */
+
 import type { VNode } from 'preact';
 import { path } from '../../api/client.js';
 import { mapped, useResource } from '../../api/resource.js';
@@ -8,10 +9,11 @@ import { Badge, Card, Code, Empty, Named, Page } from '../../components/layout.j
 import { OVERLAP, Secret } from '../../components/secret.js';
 import { type Column, type Listed, Table, usePage } from '../../components/table.js';
 import { Time } from '../../components/time.js';
-import type { Feature, Params } from '../../feature.js';
+import type { Params } from '../../feature.js';
 import { counted } from '../../text/format.js';
 import { isBehind } from '../kill-list/acknowledgments.js';
 import { AuditLink } from '../links.js';
+import { hrefOf } from './feature.js';
 
 const snippet = (): string => `import { followKillList } from 'halos/gateway';
 
@@ -71,8 +73,6 @@ function status(gateway: Gateway, version: number): VNode {
   return <Badge tone="warning">{lag} behind</Badge>;
 }
 
-const hrefOf = (id: string): string => path`/console/gateways/${id}`;
-
 const columns = (version: number): Column<Gateway>[] => [
   [
     'Gateway',
@@ -98,7 +98,7 @@ const columns = (version: number): Column<Gateway>[] => [
   ],
 ];
 
-function GatewayList(): VNode {
+export function GatewayList(): VNode {
   const page = usePage<Gateway, ListVersion>('/gateways?stale=allow');
   return (
     <Page
@@ -124,7 +124,7 @@ function GatewayList(): VNode {
 }
 
 /** No API route returns one gateway, so this reads the list until it finds it. */
-function OneGateway({
+export function OneGateway({
   params,
   cursor,
 }: {
@@ -165,16 +165,3 @@ function OneGateway({
     </Page>
   );
 }
-
-export const gateways: Feature = {
-  label: 'Gateways',
-  icon: 'gateway',
-  section: 'Operations',
-  needs: 'viewer',
-  screens: { '/console/gateways': GatewayList, '/console/gateways/:id': OneGateway },
-  results: { gateway: hrefOf },
-  problems: {
-    gateway_lagging: (id) => ['Open gateway', hrefOf(id)],
-    gateway_disconnected: (id) => ['Open gateway', hrefOf(id)],
-  },
-};

@@ -1,7 +1,8 @@
 /** The kill list, and the screen of one target, whether it is killed or not. */
+
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
-import { path, splitId } from '../../api/client.js';
+import { path } from '../../api/client.js';
 import { mapped, useResource } from '../../api/resource.js';
 import type { KillEntry } from '../../api/types.js';
 import { ActionButton } from '../../components/action.js';
@@ -10,15 +11,14 @@ import { Badge, Card, Empty, Facts, Named, Page } from '../../components/layout.
 import { type Column, type Listed, PAGE_ROWS, Table } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
-import type { Feature, Params } from '../../feature.js';
+import type { Params } from '../../feature.js';
 import { Activity } from '../audit/activity.js';
 import { SubjectSpend } from '../budgets/spend.js';
 import { Acknowledgments } from './acknowledgments.js';
 import { KIND_CHOICES, kill, kindLabel, lift } from './actions.js';
+import { hrefOf } from './feature.js';
 import { EFFECTS, type KillList, useKillEntry } from './preview.js';
 import { KillToggle } from './toggle.js';
-
-const hrefOf = (kind: string, id: string): string => path`/console/kill-list/${kind}/${id}`;
 
 function TargetName({ entry: { kind, id } }: { readonly entry: KillEntry }): VNode {
   const device = useResource<{ name: string }>(
@@ -59,7 +59,7 @@ function pageOf({ entries }: KillList, { q = '', kind, cursor }: Params): Listed
   return { items: matches.slice(from, to), next: to < matches.length ? to : undefined };
 }
 
-function KillListScreen(): VNode {
+export function KillListScreen(): VNode {
   const { query } = useLocation();
   const list = useResource<KillList>('/kill-list');
   const empty = list.data?.entries.length ? (
@@ -103,7 +103,11 @@ function KillListScreen(): VNode {
   );
 }
 
-function TargetScreen({ params: { kind = '', id = '' } }: { readonly params: Params }): VNode {
+export function TargetScreen({
+  params: { kind = '', id = '' },
+}: {
+  readonly params: Params;
+}): VNode {
   const list = useResource<KillList>('/kill-list');
   const entry = useKillEntry({ kind, id });
   const badge = entry ? (
@@ -149,12 +153,3 @@ function TargetScreen({ params: { kind = '', id = '' } }: { readonly params: Par
     </Page>
   );
 }
-
-export const killList: Feature = {
-  label: 'Kill list',
-  icon: 'stop',
-  section: 'Control',
-  needs: 'viewer',
-  screens: { '/console/kill-list': KillListScreen, '/console/kill-list/:kind/:id': TargetScreen },
-  results: { kill: (id) => hrefOf(...splitId(id)) },
-};

@@ -7,7 +7,6 @@ import { type Action, ActionButton, REASON } from '../../components/action.js';
 import { Badge, Card, Empty, Named, Page } from '../../components/layout.js';
 import { type Column, Table, usePage } from '../../components/table.js';
 import { Time } from '../../components/time.js';
-import type { Feature } from '../../feature.js';
 import { sentenceCase } from '../../text/format.js';
 import { UserLink } from '../links.js';
 
@@ -89,7 +88,7 @@ function MandateCard({ status }: { readonly status: 'active' | 'inactive' }): VN
   );
 }
 
-function Mandates(): VNode {
+export function Mandates(): VNode {
   return (
     <Page title="Mandates" lead="Approvals given in advance, so that agents can work unattended.">
       <MandateCard status="active" />
@@ -97,11 +96,3 @@ function Mandates(): VNode {
     </Page>
   );
 }
-
-export const mandates: Feature = {
-  label: 'Mandates',
-  icon: 'mandate',
-  section: 'Control',
-  needs: 'viewer',
-  screens: { '/console/mandates': Mandates },
-};

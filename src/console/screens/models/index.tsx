@@ -5,7 +5,6 @@ import type { Catalog } from '../../api/types.js';
 import { Badge, Card, Code, Empty, Named, Notice, Page } from '../../components/layout.js';
 import { type Column, type Listed, Rows } from '../../components/table.js';
 import { View } from '../../components/view.js';
-import type { Feature } from '../../feature.js';
 import { Snippets } from './snippets.js';
 
 type Model = Catalog['models'][number];
@@ -103,7 +102,7 @@ function NoGateway(): VNode {
   );
 }
 
-function Models(): VNode {
+export function Models(): VNode {
   return (
     <Page title="Models" lead="What the gateways serve, what it costs, and how to connect.">
       <View of={useResource<Listed<Catalog>>('/catalog', POLL_MS)}>
@@ -118,13 +117,3 @@ function Models(): VNode {
     </Page>
   );
 }
-
-const link = () => ['Open models', '/console/models'] as const;
-
-export const models: Feature = {
-  label: 'Models',
-  icon: 'model',
-  section: 'Operations',
-  screens: { '/console/models': Models },
-  problems: { fallback_price: link, gateway_config_ignored: link },
-};

@@ -1,5 +1,7 @@
 /** The self-service portal: a user's own access, devices, budgets and sessions. */
+
 import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
 import { useSession } from '../../api/session.js';
 import type { AccessRequest, Device, Me, Session } from '../../api/types.js';
 import { type Action, ActionButton } from '../../components/action.js';
@@ -7,7 +9,6 @@ import { Card, Empty, Facts, Named, Page, Tags } from '../../components/layout.j
 import { usePage } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
-import type { Feature } from '../../feature.js';
 import { amount, counted, duration, sentenceCase } from '../../text/format.js';
 import { Calls } from '../activity/index.js';
 import { REQUESTS_CURSOR, RequestTable } from '../approvals/requests.js';
@@ -124,8 +125,32 @@ function Portal({ me }: { readonly me: Me }): VNode {
   const sessions = usePage<Session>('/sessions', { user }, SESSIONS_CURSOR);
   const { maxDevices, devices: enrolled } = me.enrollment;
   const blocked = whyNotEnroll(me.enrollment);
+  // Decided once, so that the card does not move while its first device enrolls.
+  const [isNew] = useState(enrolled === 0);
+  const deviceCard = (
+    <Card
+      title="My devices"
+      note={blocked ?? `${enrolled} of ${maxDevices} enrolled`}
+      actions={
+        <ActionButton look="primary" blocked={blocked} action={enrollOwn}>
+          Enroll a device
+        </ActionButton>
+      }
+    >
+      <DeviceTable
+        of={devices}
+        whose="own"
+        empty={
+          <Empty icon="device" title="No devices yet">
+            Enroll the computer that runs your agents.
+          </Empty>
+        }
+      />
+    </Card>
+  );
   return (
     <>
+      {isNew && deviceCard}
       <OwnPosture />
       <div class="columns">
         <Catalog me={me} />
@@ -139,25 +164,7 @@ function Portal({ me }: { readonly me: Me }): VNode {
           empty={<Empty title="You have not requested anything" />}
         />
       </Card>
-      <Card
-        title="My devices"
-        note={blocked ?? `${enrolled} of ${maxDevices} enrolled`}
-        actions={
-          <ActionButton look="primary" blocked={blocked} action={enrollOwn}>
-            Enroll a device
-          </ActionButton>
-        }
-      >
-        <DeviceTable
-          of={devices}
-          whose="own"
-          empty={
-            <Empty icon="device" title="No devices yet">
-              Enroll the computer that runs your agents.
-            </Empty>
-          }
-        />
-      </Card>
+      {!isNew && deviceCard}
       <ApiKeys user={user} title="My API keys" />
       <Card title="My sessions">
         <SessionTable of={sessions} />
@@ -166,7 +173,7 @@ function Portal({ me }: { readonly me: Me }): VNode {
   );
 }
 
-function MyAccess(): VNode {
+export function MyAccess(): VNode {
   const { me } = useSession();
   return (
     <Page title="My access" lead="Your spend, remaining budget, devices and temporary access.">
@@ -204,9 +211,6 @@ function MyAccess(): VNode {
   );
 }
 
-export const myAccess: Feature = {
-  label: 'My access',
-  icon: 'key',
-  section: 'Personal',
-  screens: { '/console/me': MyAccess, '/console/me/activity': () => <Calls isOwn /> },
-};
+export function OwnCalls(): VNode {
+  return <Calls isOwn />;
+}

@@ -5,7 +5,7 @@ import type { Overview } from '../../api/types.js';
 import { Icon } from '../../components/icon.js';
 import { Card, Named, Notice, Page } from '../../components/layout.js';
 import { View } from '../../components/view.js';
-import { type Feature, useFeatures } from '../../feature.js';
+import { useFeatures } from '../../feature.js';
 
 import { Activity } from '../audit/activity.js';
 import { BudgetSummaries } from '../budgets/summary.js';
@@ -145,7 +145,7 @@ function Counts({ counts }: Pick<Overview, 'counts'>): VNode {
   );
 }
 
-function OverviewScreen(): VNode {
+export function OverviewScreen(): VNode {
   return (
     <Page title="Overview">
       <View of={useResource<Overview>('/overview')}>
@@ -162,10 +162,3 @@ function OverviewScreen(): VNode {
     </Page>
   );
 }
-
-export const overview: Feature = {
-  label: 'Overview',
-  icon: 'overview',
-  needs: 'viewer',
-  screens: { '/console': OverviewScreen },
-};

@@ -1,4 +1,5 @@
 /** Every user known from the SCIM directory, a device or a session. */
+
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
 import { path, withQuery } from '../../api/client.js';
@@ -17,7 +18,7 @@ import { TextFilter } from '../../components/filters.js';
 import { Badge, Card, Empty, Facts, Named, Notice, Page, Tags } from '../../components/layout.js';
 import { type Column, type Listed, Table, usePage } from '../../components/table.js';
 import { Forbidden, View } from '../../components/view.js';
-import type { Feature, Params } from '../../feature.js';
+import type { Params } from '../../feature.js';
 import { sentenceCase } from '../../text/format.js';
 import { REQUESTS_CURSOR, RequestTable } from '../approvals/requests.js';
 import { Activity } from '../audit/activity.js';
@@ -30,11 +31,11 @@ import { Usage } from '../spend/usage.js';
 import { deprovision, Receipt, reinstate, signOut } from './actions.js';
 import { Agents } from './agents.js';
 import { ApiKeys } from './api-keys.js';
+import { hrefOf } from './feature.js';
 import { SESSIONS_CURSOR, SessionTable } from './sessions.js';
 
 const TONES = { active: 'ok', deprovisioned: 'neutral', killed: 'danger' } as const;
 
-const hrefOf = (user: string): string => path`/console/people/${user}`;
 const badgeOf = (state: ListedUser['state']): VNode => (
   <Badge tone={TONES[state]}>{sentenceCase(state)}</Badge>
 );
@@ -54,7 +55,7 @@ const COLUMNS: readonly Column<ListedUser>[] = [
   ['Devices', ({ devices }) => devices, 'number'],
 ];
 
-function PeopleList(): VNode {
+export function PeopleList(): VNode {
   const { q } = useLocation().query;
   const page = usePage<ListedUser>('/users', { q });
   const empty = q ? (
@@ -122,7 +123,7 @@ function Holdings({ user }: { readonly user: string }): VNode {
   );
 }
 
-function Person({ params }: { readonly params: Params }): VNode {
+export function Person({ params }: { readonly params: Params }): VNode {
   const status = useResource<UserStatus>(path`/users/${params.user ?? ''}`);
   const { data } = status;
   const user = data?.user ?? params.user ?? '';
@@ -181,12 +182,3 @@ function Person({ params }: { readonly params: Params }): VNode {
     </Page>
   );
 }
-
-export const people: Feature = {
-  label: 'People',
-  icon: 'people',
-  section: 'Identity',
-  needs: 'viewer',
-  screens: { '/console/people': PeopleList, '/console/people/:user': Person },
-  results: { user: hrefOf, session: (_id, user) => hrefOf(user) },
-};

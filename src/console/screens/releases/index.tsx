@@ -1,4 +1,5 @@
 /** Releases: experiments and rollouts, with their intervals, history and commands. */
+
 import type { VNode } from 'preact';
 import { path } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
@@ -17,8 +18,9 @@ import {
 import { type Column, type Listed, Rows, Table } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
-import type { Feature, Params } from '../../feature.js';
+import type { Params } from '../../feature.js';
 import { sentenceCase } from '../../text/format.js';
+import { hrefOf } from './feature.js';
 import { PullRequest } from './pull-request.js';
 
 type Interval = TrialDetails['intervals'][number];
@@ -48,8 +50,6 @@ const AVAILABLE: Readonly<Record<string, readonly (keyof typeof COMMANDS)[]>> = 
   rolled_back: ['restart'],
 };
 
-const hrefOf = (kind: Trial['kind'], name: string): string =>
-  path`/console/releases/${kind}s/${name}`;
 const number = (value: number): string => String(Number(value.toPrecision(3)));
 const percent = (share: number): string => `${number(share * 100)}%`;
 const words = (code: string): string => sentenceCase(code.replace(/[_-]/g, ' '));
@@ -164,7 +164,7 @@ function TrialTable({ kind }: { readonly kind: Trial['kind'] }): VNode {
   );
 }
 
-function ReleaseList(): VNode {
+export function ReleaseList(): VNode {
   return (
     <Page
       title="Releases"
@@ -278,22 +278,5 @@ function trialScreen(kind: Trial['kind']): (props: { readonly params: Params }) 
   };
 }
 
-export const releases: Feature = {
-  label: 'Releases',
-  icon: 'chart',
-  section: 'Control',
-  needs: 'viewer',
-  screens: {
-    '/console/releases': ReleaseList,
-    '/console/releases/experiments/:name': trialScreen('experiment'),
-    '/console/releases/rollouts/:name': trialScreen('rollout'),
-  },
-  results: {
-    experiment: (name) => hrefOf('experiment', name),
-    rollout: (name) => hrefOf('rollout', name),
-  },
-  problems: {
-    experiment_waiting: (name) => ['Open experiment', hrefOf('experiment', name)],
-    rollout_waiting: (name) => ['Open rollout', hrefOf('rollout', name)],
-  },
-};
+export const OneExperiment = trialScreen('experiment');
+export const OneRollout = trialScreen('rollout');

@@ -8,7 +8,6 @@ import { type Choices, changedUrl, SelectFilter, TextFilter } from '../../compon
 import { Card, Named, Notice, Page } from '../../components/layout.js';
 import { type Column, PAGE_ROWS, Rows } from '../../components/table.js';
 import { View } from '../../components/view.js';
-import type { Feature } from '../../feature.js';
 import { csv } from '../../text/download.js';
 import { sentenceCase } from '../../text/format.js';
 import { ActivityLink } from '../activity/calls.js';
@@ -124,7 +123,7 @@ async function exported(filter: Query, by: Dimension): Promise<Blob> {
   return csv([['from', 'to', by, 'usd', 'estimated_usd', 'fallback_usd', ...counts], ...rows]);
 }
 
-function SpendScreen(): VNode {
+export function SpendScreen(): VNode {
   const { query } = useLocation();
   const { days, from, to } = query;
   const by = DIMENSIONS.find((name) => name === query.by) ?? 'user';
@@ -167,10 +166,3 @@ function SpendScreen(): VNode {
     </Page>
   );
 }
-
-export const spend: Feature = {
-  label: 'Spend',
-  icon: 'coin',
-  needs: 'viewer',
-  screens: { '/console/spend': SpendScreen },
-};

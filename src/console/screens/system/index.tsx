@@ -7,7 +7,6 @@ import { Badge, Card, Empty, Facts, Named, Notice, Page, Tags } from '../../comp
 import { type Column, type Listed, Table } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { Forbidden, View } from '../../components/view.js';
-import type { Feature } from '../../feature.js';
 import { counted } from '../../text/format.js';
 
 type Replica = Overview['replicas'][number];
@@ -148,7 +147,7 @@ function Directory(): VNode {
   );
 }
 
-function System(): VNode {
+export function System(): VNode {
   const isAuditor = useSession().may('auditor');
   const overview = useResource<Overview>('/overview');
   const leases = useResource<Listed<Lease>>('/leases');
@@ -201,21 +200,3 @@ function System(): VNode {
     </Page>
   );
 }
-
-const open = (): [string, string] => ['Open system', '/console/system'];
-
-export const system: Feature = {
-  label: 'System',
-  icon: 'system',
-  section: 'Operations',
-  needs: 'viewer',
-  screens: { '/console/system': System },
-  problems: {
-    replica_unready: open,
-    policy_rejected: open,
-    audit_stopped: open,
-    audit_backlog: open,
-    audit_sink_failing: open,
-    delivery_failing: open,
-  },
-};

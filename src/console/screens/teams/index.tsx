@@ -5,7 +5,7 @@ import type { Team } from '../../api/types.js';
 import { Badge, Card, Code, Empty, Named, Page, Tags } from '../../components/layout.js';
 import { type Column, type Listed, Table } from '../../components/table.js';
 import { View } from '../../components/view.js';
-import type { Feature, Params } from '../../feature.js';
+import type { Params } from '../../feature.js';
 import { Activity } from '../audit/activity.js';
 import { SubjectSpend } from '../budgets/spend.js';
 import { KillToggle } from '../kill-list/toggle.js';
@@ -38,7 +38,7 @@ const COLUMNS: readonly Column<Team>[] = [
   ['Actions', ({ name }) => <KillToggle kind="team" id={name} />, 'actions'],
 ];
 
-function TeamList(): VNode {
+export function TeamList(): VNode {
   const empty = (
     <>
       <Empty icon="team" title="No teams yet">
@@ -79,7 +79,7 @@ function Members({ team: { groups, users, agents } }: { readonly team: Team }): 
   );
 }
 
-function OneTeam({ params: { name = '' } }: { readonly params: Params }): VNode {
+export function OneTeam({ params: { name = '' } }: { readonly params: Params }): VNode {
   const all = useResource<Listed<Team>>('/teams');
   const found = mapped(all, ({ items }) => items.filter((one) => one.name === name));
   const team = found.data?.[0];
@@ -100,11 +100,3 @@ function OneTeam({ params: { name = '' } }: { readonly params: Params }): VNode 
     </Page>
   );
 }
-
-export const teams: Feature = {
-  label: 'Teams',
-  icon: 'team',
-  section: 'Identity',
-  needs: 'viewer',
-  screens: { '/console/teams': TeamList, '/console/teams/:name': OneTeam },
-};

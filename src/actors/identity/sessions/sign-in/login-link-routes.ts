@@ -149,7 +149,7 @@ const useLink = defineRoute({
     {
       status: 303,
       description: 'Signed in.',
-      headers: { location: 'The home page.', 'set-cookie': 'The session cookie.' },
+      headers: { location: 'The console.', 'set-cookie': 'The session cookie.' },
     },
   ],
   problems: [
@@ -159,7 +159,7 @@ const useLink = defineRoute({
     sessionProblems.roles_awaited,
   ],
   handle: async (call, context) => {
-    const { signIn, ask, status } = context;
+    const { signIn, ask } = context;
     const { user, groups, ref, creator } = readLink(call.query, context);
     // A program sends neither header. A browser must come from the link's own page.
     const sent = { secFetchSite: call.header('sec-fetch-site'), origin: call.header('origin') };
@@ -172,8 +172,7 @@ const useLink = defineRoute({
     }
     const attempt = digestOf(call.query.secret);
     const signedIn = await signIn.createSession(ask, { user, groups, attempt, link: ref });
-    const location = (await status()).demo === true ? '/console' : '/';
-    const headers = { location, 'set-cookie': signedInCookies(signedIn, signIn.scope) };
+    const headers = { location: '/console', 'set-cookie': signedInCookies(signedIn, signIn.scope) };
     return { status: 303, headers };
   },
 });

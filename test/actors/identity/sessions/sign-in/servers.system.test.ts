@@ -159,8 +159,8 @@ t.test('in dev mode, a printed URL signs a user in once', async (t) => {
     headers: { origin: 'https://x.example' },
   });
   t.equal(foreign.status, 403, 'another site cannot sign a browser in');
-  const home = await browser.open(address, { method: 'POST' });
-  t.equal(home.url, `${server.url}/`);
+  t.equal((await browser.open(address, { method: 'POST' })).url, `${server.url}/console`);
+  const home = await browser.open(`${server.url}/`);
   t.match(home.text, /Signed in as <b>ann<\/b>[\s\S]*Groups: ops, dev &lt;team&gt;/);
   t.match(browser.cookie('halo_session'), /^halo_session_/);
   const forwardAuth = await browser.open(`${server.url}/api/v1/auth/session`);

@@ -1,4 +1,5 @@
-import { options, render } from 'preact';
+/** The shell with its providers. Importing this file does not start it. */
+import { options, type VNode } from 'preact';
 import { LocationProvider } from 'preact-iso/router';
 import { FeaturesContext } from './feature.js';
 import { FEATURES } from './features.js';
@@ -11,11 +12,12 @@ options.vnode = (vnode) => {
   if (typeof node.props === 'string') node.props = visible(node.props);
 };
 
-render(
-  <LocationProvider scope={/^\/console([/?]|$)/}>
-    <FeaturesContext.Provider value={FEATURES}>
-      <App />
-    </FeaturesContext.Provider>
-  </LocationProvider>,
-  document.querySelector('#app') ?? document.body,
-);
+export function Root(): VNode {
+  return (
+    <LocationProvider scope={/^\/console([/?]|$)/}>
+      <FeaturesContext.Provider value={FEATURES}>
+        <App />
+      </FeaturesContext.Provider>
+    </LocationProvider>
+  );
+}

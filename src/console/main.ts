@@ -1,0 +1,4 @@
+import { h, render } from 'preact';
+import { Root } from './root.js';
+
+render(h(Root, null), document.querySelector('#app') ?? document.body);

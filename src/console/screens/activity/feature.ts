@@ -1,0 +1,19 @@
+import { type Query, withQuery } from '../../api/client.js';
+import type { Feature } from '../../feature.js';
+import { lazyScreens } from '../../lazy-screens.js';
+
+const screen = lazyScreens<typeof import('./index.js')>('activity');
+
+export function activityHref(filter: Query, isOwn = false): string {
+  return isOwn
+    ? withQuery('/console/me/activity', { ...filter, user: undefined })
+    : withQuery('/console/activity', filter);
+}
+
+export const activity: Feature = {
+  label: 'Activity',
+  icon: 'activity',
+  needs: 'auditor',
+  screens: { '/console/activity': screen('AllCalls') },
+  results: { call: (requestId) => activityHref({ requestId }) },
+};

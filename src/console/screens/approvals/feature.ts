@@ -1,0 +1,21 @@
+import { path } from '../../api/client.js';
+import type { Feature } from '../../feature.js';
+import { lazyScreens } from '../../lazy-screens.js';
+import { Waiting } from './waiting.js';
+
+const screen = lazyScreens<typeof import('./index.js')>('approvals');
+
+export const requestHref = (id: string): string => path`/console/approvals/requests/${id}`;
+
+const REQUEST_SCREEN = '/console/approvals/requests/:id';
+
+export const approvals: Feature = {
+  label: 'Approvals',
+  icon: 'inbox',
+  section: 'Control',
+  needs: 'viewer',
+  screens: { '/console/approvals': screen('Inbox'), [REQUEST_SCREEN]: screen('RequestScreen') },
+  screensForAll: [REQUEST_SCREEN],
+  count: Waiting,
+  results: { request: requestHref },
+};

@@ -1,0 +1,25 @@
+import { path, splitId } from '../../api/client.js';
+import type { Feature } from '../../feature.js';
+import { lazyScreens } from '../../lazy-screens.js';
+
+const screen = lazyScreens<typeof import('./index.js')>('budgets');
+
+export function budgetHref(name: string, subject?: string): string {
+  return path`/console/budgets/${name}` + (subject === undefined ? '' : path`/${subject}`);
+}
+
+const open = (name: string): [string, string] => ['Open budget', budgetHref(name)];
+
+export const budgets: Feature = {
+  label: 'Budgets',
+  icon: 'chart',
+  section: 'Control',
+  needs: 'viewer',
+  screens: {
+    '/console/budgets': screen('BudgetList'),
+    '/console/budgets/:name': screen('BudgetOrHolds'),
+    '/console/budgets/:name/:subject': screen('OneSubject'),
+  },
+  results: { budget: (name) => budgetHref(name), subject: (id) => budgetHref(...splitId(id)) },
+  problems: { budget_nearly_exhausted: open, budget_exhausted: open },
+};

@@ -1,0 +1,12 @@
+import type { Feature } from '../../feature.js';
+import { lazyScreens } from '../../lazy-screens.js';
+
+const screen = lazyScreens<typeof import('./index.js')>('mandates');
+
+export const mandates: Feature = {
+  label: 'Mandates',
+  icon: 'mandate',
+  section: 'Control',
+  needs: 'viewer',
+  screens: { '/console/mandates': screen('Mandates') },
+};

@@ -1,0 +1,14 @@
+import type { Feature } from '../../feature.js';
+import { lazyScreens } from '../../lazy-screens.js';
+
+const screen = lazyScreens<typeof import('./index.js')>('models');
+
+const link = () => ['Open models', '/console/models'] as const;
+
+export const models: Feature = {
+  label: 'Models',
+  icon: 'model',
+  section: 'Operations',
+  screens: { '/console/models': screen('Models') },
+  problems: { fallback_price: link, gateway_config_ignored: link },
+};

@@ -1,0 +1,11 @@
+import type { Feature } from '../../feature.js';
+import { lazyScreens } from '../../lazy-screens.js';
+
+const screen = lazyScreens<typeof import('./index.js')>('my-access');
+
+export const myAccess: Feature = {
+  label: 'My access',
+  icon: 'key',
+  section: 'Personal',
+  screens: { '/console/me': screen('MyAccess'), '/console/me/activity': screen('OwnCalls') },
+};

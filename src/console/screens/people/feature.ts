@@ -1,0 +1,16 @@
+import { path } from '../../api/client.js';
+import type { Feature } from '../../feature.js';
+import { lazyScreens } from '../../lazy-screens.js';
+
+const screen = lazyScreens<typeof import('./index.js')>('people');
+
+export const hrefOf = (user: string): string => path`/console/people/${user}`;
+
+export const people: Feature = {
+  label: 'People',
+  icon: 'people',
+  section: 'Identity',
+  needs: 'viewer',
+  screens: { '/console/people': screen('PeopleList'), '/console/people/:user': screen('Person') },
+  results: { user: hrefOf, session: (_id, user) => hrefOf(user) },
+};

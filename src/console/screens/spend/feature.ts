@@ -1,0 +1,11 @@
+import type { Feature } from '../../feature.js';
+import { lazyScreens } from '../../lazy-screens.js';
+
+const screen = lazyScreens<typeof import('./index.js')>('spend');
+
+export const spend: Feature = {
+  label: 'Spend',
+  icon: 'coin',
+  needs: 'viewer',
+  screens: { '/console/spend': screen('SpendScreen') },
+};

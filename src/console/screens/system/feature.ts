@@ -1,0 +1,22 @@
+import type { Feature } from '../../feature.js';
+import { lazyScreens } from '../../lazy-screens.js';
+
+const screen = lazyScreens<typeof import('./index.js')>('system');
+
+const open = (): [string, string] => ['Open system', '/console/system'];
+
+export const system: Feature = {
+  label: 'System',
+  icon: 'system',
+  section: 'Operations',
+  needs: 'viewer',
+  screens: { '/console/system': screen('System') },
+  problems: {
+    replica_unready: open,
+    policy_rejected: open,
+    audit_stopped: open,
+    audit_backlog: open,
+    audit_sink_failing: open,
+    delivery_failing: open,
+  },
+};

@@ -1,0 +1,12 @@
+import type { Feature } from '../../feature.js';
+import { lazyScreens } from '../../lazy-screens.js';
+
+const screen = lazyScreens<typeof import('./index.js')>('teams');
+
+export const teams: Feature = {
+  label: 'Teams',
+  icon: 'team',
+  section: 'Identity',
+  needs: 'viewer',
+  screens: { '/console/teams': screen('TeamList'), '/console/teams/:name': screen('OneTeam') },
+};
