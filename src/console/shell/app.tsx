@@ -22,7 +22,8 @@ import { SignIn } from './sign-in.js';
 
 /** An error boundary, so that the navigation and the kill button survive an error in one screen. */
 function Boundary({ children }: Parent): VNode {
-  const [error] = useErrorBoundary(reportError);
+  // Preact calls the callback as a method, which the browser's `reportError` rejects.
+  const [error] = useErrorBoundary((thrown) => reportError(thrown));
   if (!error) return <>{children}</>;
   return (
     <Page title="This screen failed">
