@@ -20,7 +20,8 @@ export const HOOK_SETTINGS = `
 hooks:
   # Activity shows what hooks.cedar would block. Change this to enforce when that looks right.
   mode: observe
-  onOutage: deny # or allow, to let coding agents run tools while Halos is unreachable
+  # While Halos is unreachable, tools run in observe mode and are blocked in enforce mode.
+  onOutage: auto # or always deny, or always allow
 `;
 
 export const HOOK_POLICY = `// What Claude Code and Codex may do on a device.

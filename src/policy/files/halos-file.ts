@@ -30,6 +30,11 @@ export interface HookSettings {
   readonly onOutage: 'deny' | 'allow';
 }
 
+/** With `auto`, an outage blocks calls only in enforce mode. */
+interface WrittenHookSettings extends Omit<HookSettings, 'onOutage'> {
+  readonly onOutage: HookSettings['onOutage'] | 'auto';
+}
+
 export interface HalosFile {
   readonly hooks: HookSettings;
   readonly approvalTtlMs: number;
@@ -67,7 +72,7 @@ class Reader {
   private readonly yaml: YamlReader;
   private approvalTtlMs = NO_HALOS_FILE.approvalTtlMs;
   private timeZone = NO_HALOS_FILE.timeZone;
-  private hooks = NO_HALOS_FILE.hooks;
+  private hooks: WrittenHookSettings = NO_HALOS_FILE.hooks;
   private actAsUser = NO_HALOS_FILE.actAsUser;
 
   constructor(file: PolicyFile, issues: PolicyIssue[]) {
@@ -78,7 +83,10 @@ class Reader {
     const root = this.yaml.root();
     if (root !== undefined && root !== null) this.root(root);
     for (const entity of this.entities.values()) this.ancestors(entity);
-    const { approvalTtlMs, timeZone, actAsUser, hooks } = this;
+    const { approvalTtlMs, timeZone, actAsUser } = this;
+    const { mode, onOutage } = this.hooks;
+    const byMode = mode === 'observe' ? 'allow' : 'deny';
+    const hooks: HookSettings = { mode, onOutage: onOutage === 'auto' ? byMode : onOutage };
     return { approvalTtlMs, timeZone, actAsUser, hooks, entities: [...this.entities.values()] };
   }
 
@@ -124,7 +132,7 @@ class Reader {
       hooks: (value) =>
         yaml.each(value, {
           mode: (word) => this.hookSetting(word, 'mode', ['enforce', 'observe']),
-          onOutage: (word) => this.hookSetting(word, 'onOutage', ['deny', 'allow']),
+          onOutage: (word) => this.hookSetting(word, 'onOutage', ['deny', 'allow', 'auto']),
         }),
       zone: (value) => {
         const zone = yaml.text(value);
@@ -136,10 +144,10 @@ class Reader {
     });
   }
 
-  private hookSetting<Key extends keyof HookSettings>(
+  private hookSetting<Key extends keyof WrittenHookSettings>(
     node: unknown,
     key: Key,
-    words: readonly HookSettings[Key][],
+    words: readonly WrittenHookSettings[Key][],
   ): void {
     const word = words.find((one) => isScalar(node) && node.value === one);
     if (word === undefined) this.yaml.at(node, `${key} must be ${words.join(' or ')}`);

@@ -24,7 +24,7 @@ const personal = ['claude-code', 'codex'].map((agent) => ({
   audiences: ['halo:gateway'],
   teams: ['staff'],
 }));
-const USERS = Array.from({ length: 20 }, (_, at) => `user-${at}`);
+const USERS = Array.from({ length: 24 }, (_, at) => `user-${at}`);
 const MORE = `
 @id("no-forced-tools") forbid (principal, action == Action::"tool:call", resource)
 when { context.arguments has force && context.arguments.force };
@@ -93,12 +93,16 @@ async function recordsOf(device: string, count: number, kind = 'decision.made'):
   return found.map(({ data }) => data);
 }
 
-async function setHooks(hooks: object, { machine }: { machine: Machine }): Promise<void> {
+async function setHooks(
+  hooks: object,
+  { machine }: { machine: Machine },
+  expected = hooks,
+): Promise<void> {
   writeFileSync(join(site.directory, 'agent-policy/halos.yaml'), JSON.stringify({ hooks }));
   const token = machine.identity.credential;
   const applies = async () => {
     const { json } = await server.call('GET', '/api/v1/hooks', { token });
-    return Object.entries(hooks).every(([key, value]) => json[key] === value);
+    return Object.entries(expected).every(([key, value]) => json[key] === value);
   };
   await eventually(applies, WITHIN_MS, 'the new policy');
 }
@@ -371,6 +375,20 @@ t.test('an outage blocks calls, unless the operator allows them', async (t) => {
   t.match(await bash('ls'), /^exit 2: .*device_killed/);
   setDown(true);
   t.match(await bash('ls'), /^exit 2/, 'nor a device that knows that it is killed');
+});
+
+t.test('with onOutage: auto, an outage blocks calls only in enforce mode', async (t) => {
+  const own = await laptop(t);
+  const duringOutage = async (mode: string): Promise<string> => {
+    await setHooks({ mode, onOutage: 'auto' }, own, { mode });
+    await own.bash('ls');
+    own.network.fails = () => true;
+    const result = await own.bash('ls');
+    own.network.fails = () => false;
+    return result;
+  };
+  t.equal(await duringOutage('observe'), 'silent');
+  t.match(await duringOutage('enforce'), /^exit 2: .*Halos is unavailable.*halod status/);
 });
 
 t.test('observe mode records results, and enforces only kills and revocations', async (t) => {

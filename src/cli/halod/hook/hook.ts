@@ -19,6 +19,8 @@ const EXIT_BLOCKED = 2;
 const INPUT_MS_MAX = 10_000;
 /** The timeout of one attempt; a call has up to four. */
 const CALL_MS_MAX = 5_000;
+/** If an outage allows the call anyway, each tool call waits for one quick retry at most. */
+const ALLOWED_OUTAGE_MS = 200;
 const POLL_MS = 1_000;
 const DECISIONS: readonly unknown[] = ['allow', 'confirm', 'needs_approval', 'deny'];
 
@@ -42,12 +44,24 @@ export async function runHook(options: HookOptions, console: Console, host: Host
     if (response !== '') console.out(response);
     return 0;
   } catch (error) {
-    const why = error instanceof UnusableCall ? 'cannot evaluate' : 'could not check';
-    const { message } = error as Error;
-    console.err(`Halos blocked this call, which it ${why}: ${printable(message)}\n`);
+    console.err(`${printable(explanationOf(error as Error))}\n`);
     return EXIT_BLOCKED;
   }
 }
+
+function explanationOf(error: Error): string {
+  if (isOutage(error)) {
+    return (
+      `Halos blocked this call, because Halos is unavailable: ${error.message}. ` +
+      'Tell the user to try again later, or to run `halod status`.'
+    );
+  }
+  const why = error instanceof UnusableCall ? 'cannot evaluate' : 'could not check';
+  return `Halos blocked this call, which it ${why}: ${error.message}`;
+}
+
+/** Ends the retries of a call that may run unchecked. */
+class AllowedOutage extends Error {}
 
 async function eventText(host: Host): Promise<string> {
   const input = host.input() as NodeJS.ReadableStream & { destroy(error: Error): void };
@@ -65,12 +79,15 @@ class Hook {
   ) {}
 
   async decide(waitMs: number): Promise<Partial<HookResult>> {
-    const deadlineMs = this.host.clock.monotonicMs() + waitMs;
+    const startMs = this.host.clock.monotonicMs();
+    const deadlineMs = startMs + waitMs;
+    const allowsOutage = this.state.allowsDuringOutage;
     let result: Partial<HookResult>;
     try {
-      result = await this.send();
+      result = await this.send(allowsOutage ? startMs + ALLOWED_OUTAGE_MS : Infinity);
     } catch (error) {
-      if (isOutage(error) && this.state.allowsDuringOutage) return { decision: 'allow' };
+      const isDown = error instanceof AllowedOutage || isOutage(error);
+      if (isDown && allowsOutage) return { decision: 'allow' };
       throw error;
     }
     // From here on an outage blocks the call, which is known to need approval.
@@ -80,11 +97,17 @@ class Hook {
     return result;
   }
 
-  private async send(): Promise<Partial<HookResult>> {
+  /** An outage is retried until `retryUntilMs`, on the monotonic clock. */
+  private async send(retryUntilMs = Infinity): Promise<Partial<HookResult>> {
     const { device, state } = this;
     const call = { path: '/hooks/calls', body: this.body };
+    const attempt = () =>
+      device.call<HookResult>(call, CALL_MS_MAX).catch((error: unknown) => {
+        const isLate = this.host.clock.monotonicMs() >= retryUntilMs;
+        throw isLate && isOutage(error) ? new AllowedOutage() : error;
+      });
     try {
-      const result = await device.client.retrying(() => device.call<HookResult>(call, CALL_MS_MAX));
+      const result = await device.client.retrying(attempt);
       if (!DECISIONS.includes(result.decision)) throw new Error('the server returned no decision');
       if (result.onOutage !== undefined) state.allowsDuringOutage = result.onOutage === 'allow';
       return result;

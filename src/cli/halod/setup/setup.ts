@@ -127,8 +127,10 @@ async function targetOf(setup: Setup, device: Device): Promise<Target> {
   }
   const mcp = all.flatMap((one) => one.mcp);
   const hooks = await device.client.retrying(() =>
-    device.call<{ mode: string }>({ path: '/hooks' }),
+    device.call<{ mode: string; onOutage: string }>({ path: '/hooks' }),
   );
+  // An outage can come before the hook's first call.
+  state.allowsDuringOutage = hooks.onOutage === 'allow';
   const { environment } = console;
   return {
     home: environment['HOME'] || homedir(),
