@@ -8,11 +8,14 @@ import { caOf, deviceOf, type Given, SHARED, stateOf } from './device-options.js
 import { enroll, readable, readToken } from './enroll.js';
 import { HOOK_OPTIONS, hookCommand } from './hook/command.js';
 import type { Host } from './host.js';
+import { refreshPosture } from './refresh-posture.js';
 import { CallError, ServerClient, serverUrl } from './server-client.js';
 import { CLIENTS, type ClientName } from './setup/clients.js';
 import { enrollIfLocal } from './setup/local-enrollment.js';
 import { printSettings, setUp, undo } from './setup/setup.js';
+import { LockedError } from './state.js';
 import { readStatus, statusText } from './status.js';
+import { isBackingOff, isUpkeepDue, startUpkeep } from './upkeep.js';
 
 /** The device was revoked, so restarting the daemon is pointless. */
 export const EXIT_REVOKED = 3;
@@ -60,6 +63,7 @@ export const COMMANDS: readonly DaemonCommand[] = [
     description: 'Report facts regularly, and rotate the credential weekly',
     options: [
       { name: 'once', help: 'Report once, rotate if due, and exit' },
+      { name: 'if-due', help: 'Like --once, but do nothing if neither is due or halod is running' },
       { name: 'interval', value: 'DURATION', help: 'Time between reports (default: 5m)' },
       ...SHARED,
     ],
@@ -118,7 +122,6 @@ async function enrollCommand(given: Given, console: Console, host: Host): Promis
     }
     // The device is enrolled even if its first report fails.
     await new Daemon(device, state, console, host).runOnce();
-    console.out('Keep `halod run` running to report and to rotate the credential.\n');
   });
   return EXIT_DONE;
 }
@@ -141,6 +144,7 @@ async function runCommand(given: Given, console: Console, host: Host): Promise<n
   const intervalMs = parseDurationMs(given.origin('interval'), interval, INTERVAL_BOUNDS);
   const state = stateOf(given, host);
   state.requireIdentity();
+  if (given.on('if-due')) return runIfDue(given, console, host);
   const stop = given.on('once') ? undefined : host.stopSignal();
   return state.locked(async () => {
     // Read under the lock: the previous holder may have just rotated.
@@ -149,6 +153,20 @@ async function runCommand(given: Given, console: Console, host: Host): Promise<n
     if (stop === undefined) return (await daemon.runOnce()).isFailed ? EXIT_FAILED : EXIT_DONE;
     await daemon.run(intervalMs, stop);
     return EXIT_DONE;
+  });
+}
+
+async function runIfDue(given: Given, console: Console, host: Host): Promise<number> {
+  const state = stateOf(given, host);
+  const run = async (): Promise<number> => {
+    const device = await deviceOf(given, console, host);
+    if (!isUpkeepDue(device, state, host)) return EXIT_DONE;
+    const { isFailed } = await new Daemon(device, state, console, host).runOnce();
+    return isFailed ? EXIT_FAILED : EXIT_DONE;
+  };
+  return state.locked(run, 0).catch((error: unknown) => {
+    if (error instanceof LockedError) return EXIT_DONE;
+    throw error;
   });
 }
 
@@ -166,12 +184,18 @@ async function tokenCommand(given: Given, console: Console, host: Host): Promise
     throw new UsageError('--audience and --scope require --agent');
   }
   const device = await deviceOf(given, console, host);
-  if (stateOf(given, host).contact(device.identity).isRevoked) {
+  const state = stateOf(given, host);
+  if (state.contact(device.identity).isRevoked) {
     throw new CallError('The device was revoked.', 403, 'device_revoked');
   }
   const token = await (agent === undefined
     ? device.usableCredential()
     : device.agentToken({ agent, audiences, scope }));
+  // An agent token proves that the server is reachable again.
+  const mayReport =
+    agent !== undefined || !isBackingOff(state.contact(device.identity), host.clock.wallMs());
+  if (mayReport) await refreshPosture(device, state, host);
+  startUpkeep(device, state, host);
   const header = JSON.stringify({ Authorization: `Bearer ${token}` });
   console.out(`${given.on('header') ? header : token}\n`);
   return EXIT_DONE;

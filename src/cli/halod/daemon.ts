@@ -3,10 +3,15 @@ import { type Console, printable } from '../../command-line/console.js';
 import type { Device } from './device.js';
 import { collectFacts, type Facts } from './facts.js';
 import type { Host } from './host.js';
-import { type Posture, postureIn, postureSummary } from './posture.js';
+import { postureSummary } from './posture.js';
+import { sendReport } from './report.js';
 import { type Attempt, Schedule } from './schedule.js';
 import { CallError, isRejected } from './server-client.js';
 import type { Contact, StateDirectory } from './state.js';
+import { RETRY_MS_MAX } from './upkeep.js';
+
+/** After a failure, the calls of clients start no background attempt for this long. */
+const RETRY_MS = 60_000;
 
 /** Needs the directory's lock. Its methods throw only if the device is revoked. */
 export class Daemon {
@@ -32,32 +37,44 @@ export class Daemon {
     while (!stop.aborted) await schedule.wait(await this.runOnce(), haveFactsChanged);
   }
 
+  /** Reports without rotating. */
+  async reportOnce(timeoutMs?: number): Promise<CallError | undefined> {
+    this.state.sweep();
+    const failure = await this.attempt('report', async () => {
+      const data = this.facts();
+      const contact = await sendReport(this.device, data, this.host, timeoutMs);
+      this.reported = JSON.stringify(data);
+      this.record(contact);
+      const hasRecovered = this.logged.get('report');
+      if (hasRecovered) this.logged.delete('posture');
+      this.log('posture', [`reported, ${postureSummary(contact.posture)}`]);
+    });
+    this.recordFailure(failure);
+    return failure;
+  }
+
   async runOnce(): Promise<Attempt> {
-    const failure = await this.attempt('report', () => this.report());
-    if (failure !== undefined && !this.stop?.aborted) this.record({ error: failure.message });
+    const failure = await this.reportOnce();
     // Rotation must continue even if the facts are rejected or the reports route is missing.
-    const isReachable = failure === undefined || [404, 413, 422].includes(failure.status);
+    const isReachable =
+      failure === undefined ||
+      [404, 413, 422].includes(failure.status) ||
+      failure.code === 'report_rate_exceeded';
     const rotation =
       isReachable && this.device.isRotationDue
         ? await this.attempt('rotate the credential', () => this.rotate())
         : undefined;
+    this.recordFailure(rotation);
     return {
       isFailed: failure !== undefined || rotation !== undefined,
       retryAfterMs: Math.max(failure?.retryAfterMs ?? 0, rotation?.retryAfterMs ?? 0),
     };
   }
 
-  private async report(): Promise<void> {
-    const data = this.facts();
-    const nowMs = this.host.clock.wallMs();
-    const body = { kind: 'device', at: new Date(nowMs).toISOString(), data };
-    const response = await this.device.call<Posture>({ path: '/fleet/reports', body });
-    const posture = postureIn(response);
-    this.reported = JSON.stringify(data);
-    this.record({ reportedAtMs: nowMs, posture, error: undefined, isRevoked: false });
-    const hasRecovered = this.logged.get('report');
-    if (hasRecovered) this.logged.delete('posture');
-    this.log('posture', [`reported, ${postureSummary(posture)}`]);
+  private recordFailure(failure: CallError | undefined): void {
+    if (failure === undefined || this.stop?.aborted) return;
+    const waitMs = Math.min(Math.max(RETRY_MS, failure.retryAfterMs), RETRY_MS_MAX);
+    this.record({ error: failure.message, retryAtMs: this.host.clock.wallMs() + waitMs });
   }
 
   private async rotate(): Promise<void> {

@@ -34,7 +34,7 @@ export async function deviceOf(
   const identity = state.requireIdentity();
   const ca = (await caOf(given)) ?? identity.ca;
   const client = new ServerClient({ url: identity.url, ca, environment, stop }, host);
-  return new Device(identity, client, state, host);
+  return new Device(identity, client, state, host, given.text('ca-file'));
 }
 
 /** Node silently ignores a `ca` that is not a certificate, so it is parsed here. */

@@ -30,6 +30,8 @@ export class Device {
     readonly client: ServerClient,
     private readonly state: StateDirectory,
     private readonly host: Host,
+    /** The path that `--ca-file` named, which a background process needs too. */
+    readonly caFile?: string,
   ) {}
 
   /** Falls back to the next credential if the current one has expired. */

@@ -8,6 +8,13 @@ export interface Host {
   readonly version: string;
   /** The command and arguments that run this program without relying on `PATH`. */
   readonly program: () => readonly string[];
+  /** The arguments of this process. */
+  readonly args: readonly string[];
+  /** Starts this program in the background. Only the bundle can, so it does nothing elsewhere. */
+  readonly startDetached: (args: readonly string[]) => void;
+  readonly platform: NodeJS.Platform;
+  /** Precedes the paths of machine-wide files, such as a client's managed settings. */
+  readonly systemRoot: string;
   readonly clock: Clock;
   readonly random: Random;
   readonly fileSystem: FileSystem;
@@ -19,6 +26,10 @@ export const systemHost: Host = {
   version: '0.0.0',
   // Resolves the link in a package's .bin folder, which can be temporary, as with npx.
   program: () => [process.execPath, realpathSync(process.argv[1] ?? '')],
+  args: process.argv.slice(1),
+  startDetached: () => undefined,
+  platform: process.platform,
+  systemRoot: '',
   clock: systemClock,
   random: systemRandom,
   fileSystem: systemFileSystem,

@@ -2,6 +2,7 @@
 import { type Console, printable, processConsole } from '../../command-line/console.js';
 import { EXIT_USAGE } from '../../command-line/exit-codes.js';
 import { keepProcessAlive } from '../../runtime/time/keep-alive.js';
+import { startDetached } from './detach.js';
 import { hookCommand, plainHookOptions } from './hook/command.js';
 import { systemHost } from './host.js';
 
@@ -16,7 +17,7 @@ export async function run(args: readonly string[]): Promise<number> {
   const given = plainHookOptions(args, process.env);
   if (given === undefined) {
     const { runHalod } = await import('./program.js');
-    return runHalod(args, processConsole(), { version });
+    return runHalod(args, processConsole(), { version, startDetached });
   }
   // Most hooks print nothing and never wait on a timer, so the output streams and the keep-alive
   // handle are created only when needed.
@@ -36,7 +37,8 @@ export async function run(args: readonly string[]): Promise<number> {
     process.exit(EXIT_USAGE);
   });
   try {
-    return await hookCommand(given, console, { ...systemHost, version }, args.slice(1));
+    const host = { ...systemHost, version, startDetached };
+    return await hookCommand(given, console, host, args.slice(1));
   } finally {
     process.off('beforeExit', keepAlive);
     release();

@@ -21,16 +21,22 @@ export function postureIn({ posture, release, reasons }: Partial<Posture>): Post
   return { posture, release: release ?? 'unknown', reasons };
 }
 
-export function postureSummary({ posture, reasons }: Posture): string {
+/** The server's verdict is then `unknown`, which is normal and needs no action. */
+function hasNoRules({ reasons }: Posture): boolean {
+  return reasons.length > 0 && reasons.every(({ code }) => code === 'no_policy');
+}
+
+export function postureSummary(verdict: Posture): string {
+  if (hasNoRules(verdict)) return 'posture not required.';
+  const { posture, reasons } = verdict;
   const texts = reasons.flatMap(({ detail, hint }) => (hint ? [detail, hint] : [detail]));
   return [`posture ${posture}.`, ...texts].join(' ');
 }
 
 /** Rows for `halod status`. `note` follows the verdict. */
-export function postureRows(
-  { posture, release, reasons }: Posture,
-  note: string,
-): Array<readonly [string, string]> {
+export function postureRows(verdict: Posture, note: string): Array<readonly [string, string]> {
+  if (hasNoRules(verdict)) return [['posture', 'not required']];
+  const { posture, release, reasons } = verdict;
   const rows: Array<readonly [string, string]> = [['posture', posture + note]];
   if (release !== 'unknown') rows.push(['release', release]);
   for (const { detail, hint } of reasons) {

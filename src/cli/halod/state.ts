@@ -8,6 +8,7 @@ import { once } from 'node:events';
 import {
   chmodSync,
   existsSync,
+  readdirSync,
   readFileSync,
   realpathSync,
   rmSync,
@@ -20,6 +21,7 @@ import { UsageError } from '../../command-line/exit-codes.js';
 import { hasCode, whyUnreadable } from '../../command-line/private-file.js';
 import { digestOf } from '../../credentials/secrets.js';
 import { parseJson } from '../../runtime/json.js';
+import { delay } from '../../runtime/time/clock.js';
 import { type DirectoryLock, lockDirectory } from '../../storage/file/directory/directory-lock.js';
 import { writeAll } from '../../storage/file/directory/file-system.js';
 import type { Host } from './host.js';
@@ -48,6 +50,12 @@ export interface Contact {
   readonly posture?: Posture | undefined;
   readonly error?: string | undefined;
   readonly isRevoked?: boolean;
+  /** The facts of the last report, as JSON. */
+  readonly reportedFacts?: string;
+  /** Set if the posture expires too soon for the usual interval. */
+  readonly reportEveryMs?: number | undefined;
+  /** After a failure, no background attempt starts before this time. */
+  readonly retryAtMs?: number | undefined;
 }
 
 const IDENTITY = 'device.json';
@@ -56,34 +64,60 @@ const KEY = 'device-key.pem';
 /** An empty file, which concurrent hooks can create and remove without the lock. */
 const ALLOWS_OUTAGE = 'hook-allows-outage';
 const FACTS = 'facts.d';
-const OWN_NAME = /^(device(\.json|-key\.pem)|status\.json|hook-|facts\.d$|setup-|lock-.*\.sock$)/;
+/** Short-lived files through which concurrent processes coordinate without the lock. */
+const SCRATCH = 'hook-scratch';
+/** Longer than any hook runs. */
+const SCRATCH_MS = 900_000;
+const LOCK_POLL_MS = 100;
+/** Long enough for a background report and rotation to finish. */
+const LOCK_WAIT_MS = 5_000;
+const OWN_NAME =
+  /^(device(\.json|-key\.pem)|status\.json|hook-|facts\.d$|bin$|setup-|workload-|lock-.*\.sock$)/;
 const IS_WINDOWS = process.platform === 'win32';
+
+/** Another process holds the directory's lock. */
+export class LockedError extends Error {}
 
 export class StateDirectory {
   readonly factsPath: string;
+  readonly scratchPath: string;
 
   constructor(
     readonly path: string,
     private readonly host: Host,
   ) {
     this.factsPath = join(path, FACTS);
+    this.scratchPath = join(path, SCRATCH);
   }
 
   /** Creates the directory if needed, and runs `work` as its only writer. */
-  async locked<T>(work: () => Promise<T>): Promise<T> {
+  async locked<T>(work: () => Promise<T>, waitMs = LOCK_WAIT_MS): Promise<T> {
     this.makePrivate();
-    const { fileSystem, random } = this.host;
-    const locking = IS_WINDOWS
-      ? lockPipe(this.path)
-      : lockDirectory({ dataDir: this.path, fileSystem, random });
-    const lock = await locking.catch((error: unknown) => {
-      if (!hasCode(error, 'directory_held') && !hasCode(error, 'EADDRINUSE')) throw error;
-      throw new Error(`another halod is already running in ${this.path}`);
-    });
+    let lock = await this.tryLock();
+    for (let waitedMs = 0; lock === undefined && waitedMs < waitMs; waitedMs += LOCK_POLL_MS) {
+      await delay(this.host.clock, LOCK_POLL_MS);
+      lock = await this.tryLock();
+    }
+    if (lock === undefined) {
+      throw new LockedError(`another halod is already running in ${this.path}`);
+    }
     try {
       return await work();
     } finally {
       lock.release();
+    }
+  }
+
+  /** Removes the scratch files that no process uses anymore. A failure is harmless. */
+  sweep(): void {
+    try {
+      for (const name of readdirSync(this.scratchPath)) {
+        const path = join(this.scratchPath, name);
+        const ageMs = this.host.clock.wallMs() - statSync(path).mtimeMs;
+        if (Math.abs(ageMs) > SCRATCH_MS) rmSync(path, { force: true });
+      }
+    } catch {
+      // Usually no hook has run yet.
     }
   }
 
@@ -145,6 +179,17 @@ export class StateDirectory {
     const pem = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
     this.write(KEY, pem);
     return pem;
+  }
+
+  private tryLock(): Promise<DirectoryLock | undefined> {
+    const { fileSystem, random } = this.host;
+    const locking = IS_WINDOWS
+      ? lockPipe(this.path)
+      : lockDirectory({ dataDir: this.path, fileSystem, random });
+    return locking.catch((error: unknown) => {
+      if (hasCode(error, 'directory_held') || hasCode(error, 'EADDRINUSE')) return undefined;
+      throw error;
+    });
   }
 
   private makePrivate(): void {

@@ -48,6 +48,7 @@ agents: {actAsUser: true}
 const BUDGETS = `# Every model call is charged to these. Without a zone, days are in UTC.
 budgets:
   - {name: spend, per: user, unit: microusd, period: day, limit: $100}
+  - {name: workloads, per: agent, callers: workloads, unit: microusd, period: day, limit: $100}
   # - {name: team, per: team, unit: microusd, period: month, limit: $5000}
 `;
 

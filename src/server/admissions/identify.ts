@@ -96,7 +96,8 @@ function budgetsOf(
     return subject === undefined ? rule : { ...rule, subject };
   };
   const all = new Map(listed.map((rule) => [rule.name, withSubject({ ...rule, listed: true })]));
-  for (const { name, unit, per, models } of settings.of(budgetsFile).values()) {
+  for (const { name, unit, per, models, callers } of settings.of(budgetsFile).values()) {
+    if (callers === 'workloads' && caller.user !== undefined) continue;
     const same = all.get(name) ?? { unit, per };
     if (per === undefined || same.per !== per || same.unit !== unit) continue;
     all.set(name, withSubject(models ? { name, unit, per, models } : { name, unit, per }));

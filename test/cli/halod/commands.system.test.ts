@@ -100,6 +100,39 @@ t.test('halod token works as the API key helper of an agent behind the gateway',
   t.equal(await call(rotated), '401 credential_invalid');
 });
 
+t.test(
+  'halod token reports a stale or changed posture first, and starts what is due',
+  async (t) => {
+    const machine = await enrolled();
+    const reports = countReports();
+    const started: string[] = [];
+    const token = () =>
+      machine.run(['token'], { startDetached: (args) => void started.push(args.join(' ')) });
+    await token();
+    t.equal(reports(), 0, 'a fresh report is not repeated');
+    machine.writeFacts('disk.json', '{"diskEncrypted": true}');
+    await token();
+    t.equal(reports(), 1, 'a changed fact');
+    machine.aheadMs = 301_000;
+    await token();
+    t.same([reports(), started], [2, []], 'a stale report');
+
+    machine.aheadMs = WEEK_MS + 60_000;
+    network.canned = () => ({ status: 503, body: '' });
+    matches(t, await token(), { exitCode: 0, err: '' });
+    network.canned = () => undefined;
+    await token();
+    t.same([reports(), started], [2, []], 'nothing is tried right after a failure');
+    machine.aheadMs += 61_000;
+    await Promise.all([token(), token()]);
+    t.same(started, [`run --if-due --state-dir ${machine.path}`]);
+    const { credential } = machine.identity;
+    matches(t, await machine.halod('run', '--if-due'), { exitCode: 0, err: /rotated/ });
+    t.not(machine.identity.credential, credential);
+    matches(t, await machine.halod('run', '--if-due'), { exitCode: 0, err: '' });
+  },
+);
+
 t.test('the daemon keeps retrying while killed, and exits with 3 when revoked', async (t) => {
   const machine = await enrolled();
   await site.kill(t, 'device', machine.identity.id);

@@ -1,7 +1,7 @@
 /** The downloaded `halod` file as a process of its own. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { request } from 'node:https';
 import { type AddressInfo, connect } from 'node:net';
@@ -81,6 +81,60 @@ t.test('kill -9 in enrollment or rotation leaves no lock and a working credentia
   daemon.kill('SIGTERM');
   matches(t, await ending, { code: 0 });
 });
+
+t.test('50 parallel hooks rotate once, without waiting, and despite kill -9', async (t) => {
+  const network = await Network.start(t, server.url);
+  const machine = new Machine(directory, network.url);
+  await machine.enroll(await enrollmentToken(server, 'ann'));
+  const before = { ...machine.identity, rotatedAtMs: 0 };
+  writeFileSync(join(machine.path, 'device.json'), JSON.stringify(before));
+  let rotations = 0;
+  let release = (_isDropped: boolean): void => undefined;
+  const held = new Promise<boolean>((resolve) => {
+    release = resolve;
+  });
+  t.teardown(() => release(true));
+  network.fails = (step) => {
+    if (step !== 'response /rotate') return false;
+    rotations += 1;
+    return rotations === 1 && held;
+  };
+  const event = { session_id: 's', cwd: '/', tool_name: 'Bash', tool_input: { command: 'ls' } };
+  const hook = () => start(machine, ['hook', 'claude-code'], JSON.stringify(event));
+  const hooks = Array.from({ length: 50 }, hook);
+  const endings = Promise.all(hooks.map(ended));
+  await eventually(() => rotations > 0, 60_000, 'the rotation');
+  const workers = backgroundProcesses(machine);
+  t.ok(workers.length > 0, 'the rotation runs in a process of its own');
+  for (const child of hooks.slice(0, 25)) child.kill('SIGKILL');
+  for (const pid of workers) process.kill(pid, 'SIGKILL');
+  const codes = (await endings).slice(25).map(({ code }) => code);
+  t.same([...new Set(codes)], [0], 'the others end while the rotation’s response is held back');
+  release(true);
+
+  const isRotated = async (): Promise<boolean> => {
+    await ended(hook());
+    return machine.identity.credential !== before.credential;
+  };
+  await eventually(isRotated, 60_000, 'the resumed rotation');
+  await eventually(() => backgroundProcesses(machine).length === 0, 60_000, 'the last process');
+  t.equal(await server.authenticate(await machine.token()), 'in');
+  t.equal(rotations, 2, 'one attempt was killed, and one finished it');
+});
+
+/** The detached processes that this machine's hooks started. */
+function backgroundProcesses({ path }: Machine): number[] {
+  const isOwn = (pid: string): boolean => {
+    try {
+      return readFileSync(`/proc/${pid}/cmdline`, 'utf8').endsWith(
+        `--if-due\0--state-dir\0${path}\0`,
+      );
+    } catch {
+      return false;
+    }
+  };
+  return readdirSync('/proc').filter(isOwn).map(Number);
+}
 
 async function listening(t: Test, listener: ReturnType<typeof createServer>): Promise<number> {
   await once(listener.listen(0, '127.0.0.1'), 'listening');

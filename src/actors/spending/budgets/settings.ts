@@ -40,6 +40,8 @@ const budget = object({
   retain: optional(days),
   /** Makes the budget apply to every admitted model call whose caller has this subject. */
   per: optional(word(...SUBJECT_KINDS)),
+  /** With `workloads`, callers that act for a user are not charged. */
+  callers: optional(word('workloads')),
   /** Patterns of model names. Default: all. */
   models: optional(array(name)),
   /** Limits by team name. They replace `limit` for that team, or for the users that it pays for. */
@@ -139,6 +141,9 @@ function checkScope(yaml: YamlReader, index: number, written: Infer<typeof budge
     yaml.atPath(['budgets', index, field], message);
   if (teamLimits && per !== 'user' && per !== 'team') {
     report('teamLimits', 'teamLimits needs per: user or per: team');
+  }
+  if (written.callers && (per === undefined || per === 'user' || per === 'device')) {
+    report('callers', 'callers: workloads needs per: agent, team, root or all');
   }
   if (models && per === undefined) report('models', 'models needs per');
   if (models?.length === 0) report('models', 'models: list at least one, or remove the key');

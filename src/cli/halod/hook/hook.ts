@@ -10,7 +10,9 @@ import { delay } from '../../../runtime/time/clock.js';
 import type { Device } from '../device.js';
 import type { Host } from '../host.js';
 import { CallError } from '../server-client.js';
+import { decideOnce } from '../shared-decision.js';
 import type { StateDirectory } from '../state.js';
+import { startUpkeep } from '../upkeep.js';
 import { bodyOf, type HookBody, readEvent } from './event.js';
 import { type HookResult, responseOf } from './responses.js';
 
@@ -38,9 +40,14 @@ export async function runHook(options: HookOptions, console: Console, host: Host
   try {
     const home = console.environment['HOME'] ?? homedir();
     const { environment } = console;
-    const body = await bodyOf(await eventText(host), { ...options, home, environment });
-    const hook = new Hook(body, await options.device(), options.state, host);
-    const response = responseOf(await hook.decide(options.waitMs));
+    const event = await eventText(host);
+    const body = await bodyOf(event, { ...options, home, environment });
+    const device = await options.device();
+    startUpkeep(device, options.state, host);
+    const hook = new Hook(body, device, options.state, host);
+    const call = { event, body, command: host.args };
+    const result = await decideOnce(call, options.state, host, () => hook.decide(options.waitMs));
+    const response = responseOf(result);
     if (response !== '') console.out(response);
     return 0;
   } catch (error) {

@@ -1,0 +1,35 @@
+/** Sends the device's facts to the server. */
+import type { Device } from './device.js';
+import type { Facts } from './facts.js';
+import type { Host } from './host.js';
+import { type Posture, postureIn } from './posture.js';
+import type { Contact } from './state.js';
+import { REPORT_MS } from './upkeep.js';
+
+interface Verdict extends Posture {
+  readonly asOf: string;
+  readonly validUntil: string;
+}
+
+/** Returns the changes to the saved contact. */
+export async function sendReport(
+  device: Device,
+  data: Facts,
+  { clock }: Host,
+  timeoutMs?: number,
+): Promise<Partial<Contact> & { readonly posture: Posture }> {
+  const nowMs = clock.wallMs();
+  const body = { kind: 'device', at: new Date(nowMs).toISOString(), data };
+  const verdict = await device.call<Verdict>({ path: '/fleet/reports', body }, timeoutMs);
+  // Both times are the server's, so this machine's clock does not matter.
+  const halfLifeMs = (Date.parse(verdict.validUntil ?? '') - Date.parse(verdict.asOf ?? '')) / 2;
+  return {
+    posture: postureIn(verdict),
+    reportedAtMs: nowMs,
+    reportedFacts: JSON.stringify(data),
+    reportEveryMs: halfLifeMs < REPORT_MS ? halfLifeMs : undefined,
+    retryAtMs: undefined,
+    error: undefined,
+    isRevoked: false,
+  };
+}

@@ -1,0 +1,51 @@
+/**
+ * Reports and rotates without a daemon, from the calls that clients make anyway. A caller starts a
+ * detached `halod run --if-due` and never waits for it.
+ */
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Device } from './device.js';
+import type { Host } from './host.js';
+import type { Contact, StateDirectory } from './state.js';
+
+/** The daemon's default interval. */
+export const REPORT_MS = 300_000;
+/**
+ * Parallel callers start one process per slot. Nothing has to release a slot, so a killed process
+ * delays the next attempt by at most this long.
+ */
+const SLOT_MS = 10_000;
+/** The longest that `retryAtMs` is honored, in case the clock was set back. */
+export const RETRY_MS_MAX = 3_600_000;
+
+/** Also true if the last report is dated far ahead, which means that the clock was wrong. */
+export function isReportDue({ reportedAtMs, reportEveryMs }: Contact, nowMs: number): boolean {
+  return (
+    reportedAtMs === undefined || Math.abs(nowMs - reportedAtMs) >= (reportEveryMs ?? REPORT_MS)
+  );
+}
+
+export function isBackingOff({ retryAtMs = 0 }: Contact, nowMs: number): boolean {
+  return nowMs < retryAtMs && retryAtMs - nowMs <= RETRY_MS_MAX;
+}
+
+export function isUpkeepDue(device: Device, state: StateDirectory, host: Host): boolean {
+  const contact = state.contact(device.identity);
+  const nowMs = host.clock.wallMs();
+  if (contact.isRevoked || isBackingOff(contact, nowMs)) return false;
+  return device.isRotationDue || isReportDue(contact, nowMs);
+}
+
+/** Never throws: a full disk or a process limit must not fail the client's call. */
+export function startUpkeep(device: Device, state: StateDirectory, host: Host): void {
+  try {
+    if (!isUpkeepDue(device, state, host)) return;
+    const slot = Math.floor(host.clock.wallMs() / SLOT_MS);
+    mkdirSync(state.scratchPath, { recursive: true, mode: 0o700 });
+    writeFileSync(join(state.scratchPath, `upkeep-${slot}`), '', { flag: 'wx', mode: 0o600 });
+    const ca = device.caFile === undefined ? [] : ['--ca-file', device.caFile];
+    host.startDetached(['run', '--if-due', '--state-dir', state.path, ...ca]);
+  } catch {
+    // Usually another caller has taken the slot.
+  }
+}
