@@ -304,6 +304,14 @@ t.test(
     matches(t, (await running.ended).text, containing('quarantine'));
     matches(t, err, containing('SCIM has no group missing'));
     matches(t, (await halo('teams')).out, containing('suspects, missing (not in SCIM)'));
+    await scim('PATCH', `/Groups/${suspects}`, {
+      Operations: [{ op: 'replace', path: 'displayName', value: 'under-review' }],
+    });
+    for (const gateway of gateways) {
+      t.equal((await gateway.call(token)).outcome, '403 killed', 'after its group is renamed');
+    }
+    await change('remove', suspects);
+    t.equal((await first.call(token)).outcome, '200', 'a user who leaves the group is free');
   },
 );
 
@@ -331,6 +339,9 @@ t.test('a policy, a budget and a kill on a model cover its gateway aliases', asy
   const { token } = await member('nia');
   t.same(await outcomes(token), ['200', '200', '200']);
   t.same(await outcomes(token), ['429 insufficient_quota', '429 insufficient_quota', '200']);
+  const statusOf = async (name: string) =>
+    (await server.admin('GET', `/api/v1/names/model/${name}`)).json.status;
+  t.same([await statusOf('gpt-9.1'), await statusOf('gpt-9.2')], ['known', 'unknown']);
   const other = await member('oz');
   const [reply] = await gateway.begin(other.token, streamOf('chat'));
   await site.kill(t, 'model', 'gpt-9');

@@ -30,6 +30,7 @@ export async function knownNames(ask: Ask): Promise<KnownNames> {
   const names = [
     ...published.flatMap(namesInCatalog),
     ...current.map(({ kind, name }) => ({ kind, name })),
+    ...named('model', servedAliases(seen, published)),
     ...named('mcp-server', current.flatMap(serversOf)),
     ...named('group', groups),
   ];
@@ -81,6 +82,16 @@ function namesInCatalog({ models, mcp }: Catalog): Named[] {
     return [{ kind: 'model', name }, ...named('provider', providers), ...named('tool', tools)];
   });
   return [...ofModels, ...mcp.map(({ name }): Named => ({ kind: 'mcp-server', name }))];
+}
+
+/** Catalogs lack a model's names at its provider, so they come from the decisions about it. */
+function servedAliases(seen: readonly SeenName[], published: readonly Catalog[]): string[] {
+  const models = new Map(
+    published.map(({ gateway, models }) => [gateway, new Set(models.map(({ name }) => name))]),
+  );
+  return seen.flatMap(({ kind, name, gateway, aliases = [] }) =>
+    kind === 'model' && models.get(gateway)?.has(name) !== false ? aliases : [],
+  );
 }
 
 /** A catalog overrides what its gateway served earlier, so that a removal is noticed. */

@@ -73,6 +73,8 @@ export interface SeenName extends Named {
   readonly gateway: string;
   /** Whether it came from a list of everything that a server offers. */
   readonly isListed: boolean;
+  /** A model's other names at that gateway, such as its deployment's. */
+  readonly aliases?: readonly string[];
 }
 
 export interface ListDenied extends Decide {

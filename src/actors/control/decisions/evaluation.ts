@@ -5,7 +5,7 @@ import { teamsFile } from '../../../policy/files/teams-file.js';
 import type { Owners, Policy } from '../../../policy/policy.js';
 import { isAgentType } from '../../../policy/request/agent-context.js';
 import { isUserType } from '../../../policy/request/user-name.js';
-import { removedTeamsOf, teamsOf } from '../../identity/directory/teams.js';
+import { formerTeamsOf, teamsOf } from '../../identity/directory/teams.js';
 import type { MissingInputs, NormalizedDecide } from './contract.js';
 import { deprovisionedParty, killedParty, resourceParties } from './kill-history.js';
 import { agentOf, knownUserOf, ownersOfChain, usersOfAgent, usersOfDevices } from './owners.js';
@@ -102,10 +102,10 @@ export class Evaluation {
     return teamsOf(this.policy.settings(teamsFile), this.state, user, agents);
   }
 
-  private removedTeams(input: NormalizedDecide): readonly string[] {
+  private formerTeams(input: NormalizedDecide): readonly string[] {
     const { state, policy } = this;
     const { user, agents } = memberOf(input);
-    return removedTeamsOf(policy.settings(teamsFile), state.kills, state, user, agents);
+    return formerTeamsOf(policy.settings(teamsFile), state.kills, state, user, agents);
   }
 
   /** Whether anyone is or was killed or deprovisioned. */
@@ -133,7 +133,7 @@ export class Evaluation {
       device: [...devices, device],
       agent: chain,
       workload: [workload],
-      team: [...teams, ...this.removedTeams(input)],
+      team: [...teams, ...this.formerTeams(input)],
     };
     return Object.entries(byType).flatMap(([type, ids]) =>
       ids.flatMap((id) => (id ? { type, id } : [])),

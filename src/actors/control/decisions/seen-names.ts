@@ -16,6 +16,7 @@ const KEPT_MS = 35 * 86_400_000;
 const NAMES_PER_KIND_MAX = 2_000;
 /** No kill or policy setting can have a longer name. */
 const NAME_LENGTH_MAX = 256;
+const ALIASES_MAX = 8;
 /** Callers choose the names, so these bound the writes and the memory that they cause. */
 const STORED_EVERY_MS = 5_000;
 const PENDING_MAX = 1_000;
@@ -42,11 +43,13 @@ export class SeenNames {
     const gateway = caller.type === 'gateway' ? caller.id : '';
     // An agent with a credential is in `workloads.yaml`, and is known only while it stays there.
     if (credential === undefined) this.note(request.principal, gateway, false);
-    for (const { resource } of hook?.requests ?? [request]) this.note(resource, gateway, false);
+    for (const { resource, aliases } of hook?.requests ?? [request]) {
+      this.note(resource, gateway, false, aliases);
+    }
   }
 
   noteList({ caller, resources }: ListDenied): void {
-    for (const resource of resources) this.note(resource, caller.id, true);
+    for (const resource of resources) this.note(resource, caller.id, true, resource.aliases);
   }
 
   /** The names to store now, if any. */
@@ -68,12 +71,19 @@ export class SeenNames {
     return [...pending, ...parse(document?.body)];
   }
 
-  private note(entity: EntityUid, gateway: string, isListed: boolean): void {
+  private note(
+    entity: EntityUid,
+    gateway: string,
+    isListed: boolean,
+    aliases: readonly string[] = [],
+  ): void {
     if (this.pending.length >= PENDING_MAX || entity.id.length > NAME_LENGTH_MAX) return;
     const named = namedBy(entity);
     if (named === undefined || named.kind === 'team') return;
-    const seen = { ...named, gateway, isListed };
-    const key = keyOf(seen);
+    const kept = aliases.filter(({ length }) => length <= NAME_LENGTH_MAX).slice(0, ALIASES_MAX);
+    const seen = { ...named, gateway, isListed, ...(kept.length > 0 && { aliases: kept }) };
+    // Changed aliases are stored again, and replace the earlier ones.
+    const key = `${keyOf(seen)} ${kept.join(' ')}`;
     if (this.noted.has(key)) return;
     this.noted.add(key);
     this.pending.push(seen);

@@ -8,7 +8,7 @@ import type { Failure } from '../../../runtime/failure.js';
 import { problemFailure } from '../../../runtime/problem.js';
 import type { AcceptedSettings } from '../../../writes/accepted-settings.js';
 import type { KillTarget } from '../../control/kill-list/contract.js';
-import { removedTeamsOf, teamsOf } from '../directory/teams.js';
+import { formerTeamsOf, teamsOf } from '../directory/teams.js';
 import { isDeprovisioned } from '../directory/user-block.js';
 import type { CallerStanding, Identify } from './contract.js';
 import { agentProblems } from './problems.js';
@@ -25,7 +25,7 @@ export function identify(
   const { groups, bindings: links, directory, kills } = at.state;
   const defined = settings.of(teamsFile);
   const teams = teamsOf(defined, { groups, links }, caller.user, caller.chain);
-  const removed = removedTeamsOf(defined, kills, { groups, links }, caller.user, caller.chain);
+  const former = formerTeamsOf(defined, kills, { groups, links }, caller.user, caller.chain);
   const owners = ownersOf(at, settings, caller);
   const gone = owners.find(({ kind, id }) => kind === 'user' && isDeprovisioned(directory.get(id)));
   if (gone !== undefined) {
@@ -34,7 +34,7 @@ export function identify(
       `Its owner ${gone.id} was deprovisioned.`,
     );
   }
-  const added = [...owners, ...[...teams, ...removed].map((id) => ({ kind: 'team', id }))];
+  const added = [...owners, ...[...teams, ...former].map((id) => ({ kind: 'team', id }))];
   const killed = added.map(({ kind, id }) => killOf(at, kind, id)).find(Boolean);
   return killed ?? { teams, watch: [...targets, ...added] };
 }

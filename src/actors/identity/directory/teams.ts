@@ -30,10 +30,10 @@ export function teamsOf(
 }
 
 /**
- * The caller's killed teams that `teams.yaml` no longer has. Their last members stay blocked until
- * the kill is lifted. Only kills may use these: a removed team grants nothing and pays for nothing.
+ * The killed teams that the caller would still be in if `teams.yaml` had not dropped the team, or
+ * SCIM had not renamed its group. Only kills may use these: they grant nothing and pay for nothing.
  */
-export function removedTeamsOf(
+export function formerTeamsOf(
   teams: Teams,
   { killedTeams }: KillListState,
   views: TeamViews,
@@ -41,7 +41,11 @@ export function removedTeamsOf(
   agents: readonly string[] = [],
 ): string[] {
   if (killedTeams.size === 0) return [];
-  return [...killedTeams.values()]
-    .flatMap((team) => teamsOf(team, views, user, agents))
-    .filter((name) => !teams.all.some((team) => team.name === name));
+  const users = user === undefined ? [] : views.links.namesOf(user);
+  const isInRenamed = (group: string) => users.some((one) => views.groups.isInRenamed(one, group));
+  return [...killedTeams].flatMap(([name, killed]) => {
+    const current = teams.all.find((team) => team.name === name);
+    if ((current ?? killed.all[0])?.groups.some(isInRenamed)) return name;
+    return current === undefined ? teamsOf(killed, views, user, agents) : [];
+  });
 }

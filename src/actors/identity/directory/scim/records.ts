@@ -63,6 +63,8 @@ export interface FormerName {
   readonly atMs: number;
   /** Whether the name was an `externalId`. If so, no display name may match it later. */
   readonly isId?: boolean;
+  /** The ordinal of the group that had it. Release 1.0.0 neither writes nor reads it. */
+  readonly group?: number | null;
 }
 
 /** A large share of the users was removed within a short time. */
@@ -104,7 +106,7 @@ const FIELDS: { readonly [Type in keyof ScimRecords]: readonly (keyof ScimRecord
   member: ['group', 'person', 'isIn'],
   'person-deleted': ['ordinal', 'atMs', 'wasActive'],
   'group-deleted': ['ordinal', 'atMs'],
-  'former-name': ['name', 'atMs', 'isId'],
+  'former-name': ['name', 'atMs', 'isId', 'group'],
   'mass-removal': ['atMs', 'removed', 'of'],
 };
 

@@ -44,6 +44,8 @@ export class UserGroups {
   private readonly former = new Map<string, number>();
   /** Former display names, by their canonical form. */
   private readonly spellings = new Map<string, ReadonlySet<string>>();
+  /** The ordinal of the last group that had each former display name. */
+  private readonly formerOwners = new Map<string, number>();
 
   apply(stored: StoredRecord): GroupsChanged {
     return this.applied(readScimRecord(stored));
@@ -91,6 +93,14 @@ export class UserGroups {
     ];
   }
 
+  /** Whether the user is in the group that last had this name, which no group has now. */
+  isInRenamed(user: string, name: string): boolean {
+    const group = this.formerOwners.get(name);
+    const ordinal = this.ordinals.get(user);
+    if (group === undefined || ordinal === undefined || this.known.has(name)) return false;
+    return [...this.memberships.groupsOf(ordinal)].includes(group);
+  }
+
   /** The current names of all groups, and those that no group has any longer. */
   names(): { readonly groups: string[]; readonly formerGroups: string[] } {
     const formerGroups = [...this.former.keys()].filter((name) => !this.known.has(name));
@@ -129,6 +139,8 @@ export class UserGroups {
         this.noteSpelling(data.name);
         this.former.set(data.name, Math.max(data.atMs, this.former.get(data.name) ?? 0));
         if (data.isId === true) this.formerIds.add(data.name);
+        else if (typeof data.group === 'number') this.formerOwners.set(data.name, data.group);
+        else this.formerOwners.delete(data.name);
         return 'everybody';
       case 'mass-removal':
         return 'nobody';
@@ -194,9 +206,9 @@ export function formerNames(
   atMs: number,
 ): readonly FormerName[] {
   const kept = after === undefined ? [] : namesOf(after);
-  const { externalId, writtenName } = before;
+  const { externalId, writtenName, ordinal: group } = before;
   return namesOf(before)
-    .map((name) => ({ name, atMs, isId: name === externalId && name !== writtenName }))
+    .map((name) => ({ name, atMs, isId: name === externalId && name !== writtenName, group }))
     .filter(({ name, isId }) => (isId ? name !== after?.externalId : !kept.includes(name)));
 }
 
