@@ -39,6 +39,7 @@ t.test('a line that is more than an assignment is rejected with its cause', asyn
     ['A=b\\', /must end on its line/],
     ['A="$(pwd)"', /is not supported/],
     ['A=`pwd`', /is not supported/],
+    ["A=$'data'", /is not supported/],
     ['A=~ann/data', /is not supported/],
     ['A=$MISSING/data', /MISSING is not set/],
   ] as const) {

@@ -7,7 +7,7 @@ import t from 'tap';
 import { runHalo } from '../../src/cli/halo/program.js';
 import { findLocalServer } from '../../src/command-line/local-server.js';
 import { readGatewayConfig } from '../../src/gateway/config/config.js';
-import { matches } from '../fixtures/match.js';
+import { matches, rejectsWith } from '../fixtures/match.js';
 import { programPath } from '../fixtures/programs/new-setup.js';
 import { runInProcess } from '../fixtures/programs/run-in-process.js';
 
@@ -89,6 +89,17 @@ t.test('the default token is not sent to a server that --url names', async (t) =
   matches(t, await halo('status', '--url', 'http://127.0.0.1:1'), {
     exitCode: 2,
     err: /--url names another server: specify its token with --token-file/,
+  });
+});
+
+t.test('a dev server’s token is not sent to the default port if it uses another', async (t) => {
+  const cwd = t.testdir({ '.halos': {} });
+  const running = JSON.stringify({ pid: process.pid, url: 'http://127.0.0.1:1' });
+  writeFileSync(join(cwd, '.halos/server.json'), running, { mode: 0o600 });
+  // There is no token file, so nothing is sent even if the check fails.
+  const args = [programPath('halo'), 'status', '--url', 'http://127.0.0.1:8080'];
+  await rejectsWith(t, promisify(execFile)(process.execPath, args, { cwd }), {
+    stderr: /--url names another server/,
   });
 });
 

@@ -128,6 +128,15 @@ t.test('the same files run as separate processes on PostgreSQL', async (t) => {
   await setup.stop();
   const databases = await openDatabases();
   t.teardown(() => databases.stop());
+  writeFileSync(join(setup.home, 'empty-url'), (await databases.database()).url, { mode: 0o600 });
+  const original = setup.read('halos/server.env');
+  setup.edit('halos/server.env', (text) =>
+    text
+      .replace(/HALO_DATA_DIR=.*/, 'HALO_DATABASE_URL_FILE=../empty-url')
+      .replace('# HALO_PUBLIC_URL', 'HALO_PUBLIC_URL'),
+  );
+  await t.rejects(setup.up(), /database has none of its data.*--new-storage/);
+  setup.edit('halos/server.env', () => original);
   const { url } = await databases.database();
   writeFileSync(join(setup.home, 'halos/secrets/database-url'), url, { mode: 0o600 });
   await setup.must(

@@ -249,11 +249,13 @@ function defaultTokenFile(url: string): string | undefined {
   const local = findLocalServer();
   const origin = url.replace(/\/$/, '').replace('//localhost:', '//127.0.0.1:');
   if (url === local?.url || origin === local?.url) return local?.adminTokenFile;
-  return origin === DEFAULT_URL || origin === findDevServerUrl() ? DEFAULT_TOKEN_FILE : undefined;
+  const own = findDevServerUrl() ?? DEFAULT_URL;
+  return url === own || origin === own ? DEFAULT_TOKEN_FILE : undefined;
 }
 
 function readUrl(given: GivenOptions<'url' | 'token-file' | 'json'>): string {
-  const url = given.text('url') ?? findLocalServer()?.url ?? DEFAULT_URL;
+  const ofDefaultToken = given.text('token-file') === undefined ? findDevServerUrl() : undefined;
+  const url = given.text('url') ?? findLocalServer()?.url ?? ofDefaultToken ?? DEFAULT_URL;
   if (!/^https?:\/\/[^\s/@?#]+\/?$/.test(url)) {
     throw new UsageError(`${given.origin('url')} must be a URL such as ${DEFAULT_URL}`);
   }

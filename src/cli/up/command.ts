@@ -27,7 +27,7 @@ const OPTIONS = [
   },
   {
     name: 'new-storage',
-    help: 'Start on an empty data directory although this setup has run before',
+    help: 'Start on empty storage although this setup has run before',
   },
   { name: 'log-level', value: 'LEVEL', help: 'Log level (default warn on a terminal, else info)' },
 ] as const;

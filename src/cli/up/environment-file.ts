@@ -72,6 +72,13 @@ function readValue(
   PART.lastIndex = 0;
   for (let part = PART.exec(text); part !== null; part = PART.exec(text)) {
     const [, single, double, plain = ''] = part;
+    // Shells disagree about `$'…'` and `$"…"`.
+    if (plain.replaceAll(/\\./gs, '_').endsWith('$') && /['"]/.test(text.charAt(PART.lastIndex))) {
+      throw new EnvironmentFileError(
+        line,
+        '$ before a quote is not supported: remove or escape it',
+      );
+    }
     value += single ?? expand(double ?? plain, double !== undefined);
     end = PART.lastIndex;
   }

@@ -1,4 +1,5 @@
 /** The options of `halo up`: its flags, then the environment, then the setup's `server.env`. */
+import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { isatty } from 'node:tty';
 import { Command } from 'commander';
@@ -30,6 +31,8 @@ export interface UpOptions {
   /** The server's URL is known only once it listens. */
   readonly gateway: Omit<GatewayOptions, 'serverUrls'>;
   readonly readyFile: string | null;
+  /** Whether the setup has run before, and `--new-storage` is not given. */
+  readonly needsData: boolean;
 }
 
 export async function readUpOptions(
@@ -68,7 +71,15 @@ export async function readUpOptions(
     on: () => false,
   });
   const { readyFile } = server;
-  return { directory, server: { ...server, dev: false, readyFile: null }, gateway, readyFile };
+  // The first `halo up` writes the gateway's token, outside the storage.
+  const needsData = !flags.on('new-storage') && existsSync(gateway.gatewayTokenFile);
+  return {
+    directory,
+    server: { ...server, dev: false, readyFile: null },
+    gateway,
+    readyFile,
+    needsData,
+  };
 }
 
 async function readEnvironmentFile(

@@ -42,7 +42,7 @@ export async function runUp(
 ): Promise<number> {
   const isHere = isDefault && !existsSync(path) && existsSync(ENVIRONMENT_FILE);
   const up = await readUpOptions(isHere ? '.' : path, flags, console);
-  if (!flags.on('new-storage')) requireStorage(up);
+  if (up.needsData) requireStorage(up);
   // Read here too, so that a mistake ends the command before anything starts.
   const config = await readGatewayConfig(up.gateway.configFile);
   const shutdownGraceMs = up.gateway.shutdownGraceMs + STOP_EXTRA_MS + up.server.shutdownGraceMs;
@@ -52,19 +52,29 @@ export async function runUp(
   );
 }
 
-/**
- * Empty storage has no kills and no revocations. The gateway's token shows that a setup has run,
- * because the first `halo up` writes it, outside the data directory.
- */
-function requireStorage({ directory, server, gateway }: UpOptions): void {
+const NEW_STORAGE_ADVICE = 'To start without any earlier device, key or kill, add --new-storage.';
+
+/** Empty storage has no kills and no revocations. */
+function requireStorage({ directory, server }: UpOptions): void {
   const { backend } = server;
-  if (!('dataDir' in backend) || !existsSync(gateway.gatewayTokenFile)) return;
-  if (existsSync(chainDirectory(backend.dataDir))) return;
+  if (!('dataDir' in backend) || existsSync(chainDirectory(backend.dataDir))) return;
   throw new CodedError(
     'data_missing',
     `this setup has run before, but ${backend.dataDir} has no data. Check HALO_DATA_DIR in ` +
       `${join(directory, ENVIRONMENT_FILE)} and that its disk is mounted, or restore a backup. ` +
-      'To start without any earlier device, key or kill, add --new-storage.',
+      NEW_STORAGE_ADVICE,
+  );
+}
+
+/** A database can be inspected only once the server runs. Every setup has created a gateway. */
+async function requireDatabase(admin: Api): Promise<void> {
+  for (const path of ['/api/v1/gateways', '/api/v1/audit?kind=gateway.created&limit=1']) {
+    if (((await admin.get(path)) as { items: unknown[] }).items.length > 0) return;
+  }
+  throw new CodedError(
+    'data_missing',
+    'this setup has run before, but its database has none of its data. Check ' +
+      `HALO_DATABASE_URL_FILE, or import the data into a new database. ${NEW_STORAGE_ADVICE}`,
   );
 }
 
@@ -116,6 +126,7 @@ class UpServer extends Server {
     const { up, options } = this;
     const adminTokenFile = resolve(options.adminTokenFile);
     const api = await Api.open({ url: facts.url, tokenFile: adminTokenFile });
+    if (up.needsData && !('dataDir' in options.backend)) await requireDatabase(api);
     await registerGateway(api, up.gateway.gatewayTokenFile);
     if (this.isStopping) return;
     const workerData = { ...up.gateway, serverUrls: [facts.url] };
