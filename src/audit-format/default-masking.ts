@@ -1,5 +1,5 @@
 /** The default masking profile: detects secrets by common names and by known token formats. */
-import type { MaskingProfile, PatternRule } from './masking.js';
+import type { MaskingProfile, PatternRule } from './masking/profile.js';
 import { SECRET_FORM } from './secret-forms.js';
 import { SECRET_FIELDS, SECRET_TEXTS } from './secret-names.js';
 

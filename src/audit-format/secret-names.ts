@@ -3,7 +3,7 @@
  * or `Authorization: Basic …`. Every repetition in a pattern is bounded, so matching takes linear
  * time.
  */
-import type { FieldRule, PatternRule } from './masking.js';
+import type { FieldRule, PatternRule } from './masking/profile.js';
 
 const KEYS = [
   'access',

@@ -1,6 +1,7 @@
 /** Secrets in shell commands. No command here is ever run. */
 import t from 'tap';
-import { MaskedCommand } from '../../src/audit-format/commands/masked-command.js';
+import { MaskedCommand, maskedWords } from '../../src/audit-format/commands/masked-command.js';
+import { secretArguments } from '../../src/audit-format/commands/program-arguments.js';
 import { commandsOf, textOf } from '../../src/audit-format/commands/shell-lexer.js';
 import { seededRandom } from '../../src/runtime/random.js';
 import { TEST_MASKING } from '../fixtures/audit/chains.js';
@@ -100,6 +101,24 @@ t.test('masking hides nothing that runs', async (t) => {
     ['TOKEN=$(mysql -pabc -e drop)', 'TOKEN=$(mysql -p█ -e drop)'],
   ];
   for (const [command = '', expected] of cases) t.equal(masked(command), expected);
+});
+
+t.test('a list of words is masked as the command that it stands for', async (t) => {
+  const words = ['ssh', 'host', 'mysql', "it's", '', '-pa; rm -rf ~'];
+  t.same(maskedWords(words, masking), words.with(-1, '-p█; rm -rf ~'));
+});
+
+t.test('a command’s words are searched a bounded number of times', async (t) => {
+  const words = ['exec', 'mongo', ...'-p 22 '.repeat(1_000).split(' ')];
+  let read = 0;
+  const counted = new Proxy(words, {
+    get: (target, key) => {
+      read += 1;
+      return Reflect.get(target, key);
+    },
+  });
+  secretArguments(counted, words);
+  t.ok(read <= 32 * words.length, `${read} reads`);
 });
 
 t.test('a generated secret is also masked where the command repeats it', async (t) => {

@@ -3,7 +3,8 @@ import fc from 'fast-check';
 import t from 'tap';
 import { DEFAULT_MASKING } from '../../src/audit-format/default-masking.js';
 import { encodeEvent } from '../../src/audit-format/event.js';
-import { type MaskingProfile, prepareMasking } from '../../src/audit-format/masking.js';
+import type { MaskingProfile } from '../../src/audit-format/masking/profile.js';
+import { prepareMasking } from '../../src/audit-format/masking.js';
 import { refOf, TEST_MASKING, timeOf } from '../fixtures/audit/chains.js';
 import { containing, matches, throwsWith } from '../fixtures/match.js';
 

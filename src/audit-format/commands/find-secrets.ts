@@ -2,7 +2,7 @@
  * Locates the secrets in a shell command. Only literal text inside one word can be a secret, so
  * operators, variables and substitutions always stay visible.
  */
-import { allMatches, type Range } from '../masking.js';
+import { allMatches, type Range } from '../masking/patterns.js';
 import { programOf, secretArguments } from './program-arguments.js';
 import { assignmentsIn, isOpaque, isPath, statementsIn, withoutCode } from './secret-values.js';
 import { commandsOf, type SimpleCommand, type Text, textOf } from './shell-lexer.js';

@@ -2,7 +2,10 @@
  * Masks a command, and the fields that are derived from it, alike. A derived field has lost the
  * quotes and neighbors that identify a secret, so it is masked by the values found in the command.
  */
-import { type Masking, type Range, REMOVED } from '../masking.js';
+
+import type { Range } from '../masking/patterns.js';
+import { REMOVED } from '../masking/profile.js';
+import type { Masking } from '../masking.js';
 import { type Secret, secretsInScript, secretsInText } from './find-secrets.js';
 import { isOpaque, isRandom } from './secret-values.js';
 
@@ -13,6 +16,7 @@ export type TextMasking = Pick<Masking, 'matchesIn' | 'maskOf'>;
  * bounds the search for values, and keeps the audit event within its size.
  */
 const SECRETS_MAX = 128;
+const ESCAPED_QUOTE = "'\\''";
 
 /** A text and the secrets in it. */
 export class MaskedText {
@@ -52,7 +56,7 @@ export class MaskedText {
     return false;
   }
 
-  private slice([start, end]: Range): string {
+  slice([start, end]: Range): string {
     if (this.secrets.length === 0) return this.original.slice(start, end);
     let text = '';
     let last: Secret | undefined;
@@ -68,6 +72,18 @@ export class MaskedText {
 
 export function maskedText(text: string, masking: TextMasking): MaskedText {
   return new MaskedText(text, secretsInText(text, masking.matchesIn), masking);
+}
+
+/** Masks a command that is given as a list of its words. */
+export function maskedWords(words: readonly string[], masking: TextMasking): string[] {
+  const quoted = words.map((word) => `'${word.replaceAll("'", ESCAPED_QUOTE)}'`);
+  const { source } = new MaskedCommand(quoted.join(' '), masking);
+  let start = 0;
+  return quoted.map(({ length }) => {
+    const masked = source.slice([start + 1, start + length - 1]);
+    start += length + 1;
+    return masked.replaceAll(ESCAPED_QUOTE, "'");
+  });
 }
 
 export class MaskedCommand {

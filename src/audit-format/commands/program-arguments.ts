@@ -28,9 +28,16 @@ const SETS = /^(?:set|config|setenv|setx|env:set)$/i;
 const NOUN = /^(?:secret|credentials?)$/;
 /** With these, `--secret` is followed by a name. */
 const NAMES_SECRETS = /^(?:pulumi|gcloud|build|buildx)$/;
+/** What follows the name in SQL's `SET PASSWORD FOR … = …`, and is not its value. */
+const SQL_SYNTAX = /^(?:for|=)$/i;
+const OPERAND_RANGES = { first: [0, 1], second: [1, 2], last: [-1], all: [0] } as const;
 
+/** In lowercase, because PowerShell and the file systems of macOS and Windows ignore case. */
 export function programOf(word: string): string {
-  return word.slice(word.lastIndexOf('/') + 1).replace(/\.exe$/, '');
+  return word
+    .slice(word.lastIndexOf('/') + 1)
+    .toLowerCase()
+    .replace(/\.exe$/, '');
 }
 
 /**
@@ -72,7 +79,7 @@ function namedArguments(words: readonly string[]): SecretArgument[] {
     const isSetting = setsAt >= 0 && index > setsAt + 1 && !/[\s=]/.test(name) && !NOUN.test(name);
     const isValue = (isOption || isSetting) && (!value.startsWith('-') || isRandom(value));
     if (name === '--secret' && namesSecrets) return [];
-    if (!isValue || !isSecret(name, value)) return [];
+    if (!isValue || SQL_SYNTAX.test(value) || !isSecret(name, value)) return [];
     return { index, offset: value.startsWith('pass:') ? 'pass:'.length : 0 };
   });
 }
@@ -113,11 +120,12 @@ function argumentsOf(
       operands.push({ index, offset: 0 });
     }
   }
-  const chosen = usage.operands === 'last' ? operands.slice(-1) : operands;
-  return [...values, ...(usage.operands ? chosen : [])].flatMap(({ index, offset }) => {
+  const chosen = usage.operands ? operands.slice(...OPERAND_RANGES[usage.operands]) : [];
+  const hasSsh = words.includes('ssh');
+  return [...values, ...chosen].flatMap(({ index, offset }) => {
     const value = words[index]?.slice(offset) ?? '';
     const prefix = usage.prefix === undefined ? '' : usage.prefix.exec(value)?.[0];
-    const isPort = PORT.test(value) && (value.includes(':') || words.includes('ssh'));
+    const isPort = PORT.test(value) && (value.includes(':') || hasSsh);
     if (prefix === undefined || (mayBeName && (isPort || isPath(value)))) return [];
     // `NAME=@FILE` and `NAME=-` say where the secret is.
     if (prefix.endsWith('=') && /^(?:@[\w./~-]+|-)$/.test(value.slice(prefix.length))) return [];

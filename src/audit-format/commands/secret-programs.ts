@@ -2,6 +2,7 @@
  * How programs take secrets, where the name of the option does not show it. Options such as
  * `--password` and `--api-key` need no entry. Lists are separated by spaces.
  */
+import { COMPUTED } from './shell-lexer.js';
 
 export interface Usage {
   /** The subcommand or option after which this entry applies. */
@@ -17,7 +18,7 @@ export interface Usage {
   /** The part of a value that precedes the secret. Values that do not match have none. */
   readonly prefix?: RegExp;
   /** Which operands are values. Options in `valued` take the next word, which is no operand. */
-  readonly operands?: 'last' | 'all';
+  readonly operands?: 'first' | 'second' | 'last' | 'all';
   readonly valued?: string;
   /** Its options end at the first operand, which starts another command. */
   readonly isWrapper?: boolean;
@@ -36,6 +37,17 @@ const MONGO = 'mongo mongosh mongodump mongorestore mongoexport mongoimport mong
 const LDAP = 'ldapsearch ldapadd ldapmodify ldapdelete ldapwhoami ldapcompare ldappasswd';
 const REDIS = 'redis-cli redis-benchmark valkey-cli keydb-cli';
 const REGISTRIES = 'docker podman nerdctl buildah skopeo helm oras crane regctl cosign oc cf';
+const SNMP =
+  'snmpwalk snmpbulkwalk snmpget snmpgetnext snmpbulkget snmpset snmptable snmpstatus snmptrap';
+/** A network share, as in `//host/share`. */
+const SHARE = /^(?:\/\/|\\)/;
+const SMB_VALUED =
+  '-A -D -I -O -R -T -U -W -b -c -d -l -m -n -p -s -t --authentication-file --command ' +
+  '--directory --ip-address --max-protocol --option --port --user --workgroup';
+/** Windows programs write options as `/add`, and prompt for `*`. */
+const NO_SWITCH = /^(?![/*])/;
+/** The rest of PowerShell's `$env:NAME` would look like literal text. */
+const NO_VARIABLE = new RegExp(`^(?!${COMPUTED})`);
 const OPENSSL_SOURCES = '-pass -passin -passout -password -passcerts';
 
 const USAGES: ReadonlyArray<readonly [programs: string, usage: Usage]> = [
@@ -47,6 +59,9 @@ const USAGES: ReadonlyArray<readonly [programs: string, usage: Usage]> = [
   ['sqlplus sqlldr expdp impdp rman', { operands: 'all', prefix: /^[\w=]+\// }],
   [REDIS, { options: '-a' }],
   [REDIS, { after: /^auth$/i, operands: 'last' }],
+  [REDIS, { after: /^setuser$/i, operands: 'all', prefix: /^[<>]/ }],
+  ['neo4j-admin', { after: /^set-initial-password$/, operands: 'first' }],
+  ['grafana grafana-cli', { after: /^reset-admin-password$/, operands: 'last' }],
   ['rabbitmqctl', { after: /^(?:add_user|change_password|authenticate_user)$/, operands: 'last' }],
   ['rabbitmqadmin useradd usermod groupadd', { options: '-p' }],
   ['sshpass', { options: '-p', flags: 'v', valued: '-f -d -P', isWrapper: true }],
@@ -64,6 +79,14 @@ const USAGES: ReadonlyArray<readonly [programs: string, usage: Usage]> = [
   ['etcdctl', { options: '--user', prefix: USER }],
   ['lftp', { options: '-u', prefix: /^[^,:]*[,:]/ }],
   ['smbclient rpcclient smbget smbcacls net', { options: '-U --user', prefix: /^[^%]*%/ }],
+  ['smbclient', { after: SHARE, operands: 'first', valued: SMB_VALUED }],
+  ['net', { after: SHARE, needs: /^use$/i, operands: 'first', prefix: NO_SWITCH }],
+  ['net', { after: /^user$/i, operands: 'second', prefix: NO_SWITCH }],
+  ['cmdkey', { operands: 'all', prefix: /^\/pass:/i }],
+  ['convertto-securestring', { operands: 'first', valued: '-Key -SecureKey', prefix: NO_VARIABLE }],
+  ['dscl', { after: /^-passwd$/, operands: 'all', prefix: NO_SWITCH }],
+  [SNMP, { options: '-c -A -X' }],
+  ['rdesktop evil-winrm', { options: '-p' }],
   ['xfreerdp', { operands: 'all', prefix: /^\/p:/ }],
   [LDAP, { options: '-w', flags: 'xLZv' }],
   ['ldappasswd slappasswd', { options: '-s -a' }],
@@ -104,6 +127,11 @@ const USAGES: ReadonlyArray<readonly [programs: string, usage: Usage]> = [
   ['twine poetry uv', { after: /^(?:upload|publish)$/, options: '-p' }],
   ['poetry', { after: /^(?:pypi-token|http-basic)\./, operands: 'last' }],
   ['cargo', { after: LOGIN, operands: 'last', valued: '--registry', input: true }],
+  ['wandb', { after: LOGIN, operands: 'last', valued: '--host' }],
+  ['rclone', { after: /^obscure$/, operands: 'first', input: true }],
+  ['caddy', { after: /^hash-password$/, options: '-p --plaintext', input: true }],
+  ['pdftk', { options: 'input_pw owner_pw user_pw' }],
+  ['mc', { after: /^add$/, needs: /^user$/, operands: 'last' }],
   ['snyk ngrok', { after: /^(?:auth|authtoken|add-authtoken)$/, operands: 'last' }],
   ['mc', { after: /^set$/, needs: /^alias$/, operands: 'last', valued: '--api --path' }],
   ['ansible-vault', { after: /^encrypt_string$/, operands: 'last', valued: '-n --name' }],

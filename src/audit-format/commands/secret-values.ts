@@ -2,7 +2,7 @@
  * Recognizes secrets inside one word or text of a command. Every repetition that can be retried is
  * bounded, so matching takes linear time.
  */
-import { allMatches, type Range } from '../masking.js';
+import { allMatches, type Range } from '../masking/patterns.js';
 import { COMPUTED } from './shell-lexer.js';
 
 const SECRET_NAME = new RegExp(
@@ -95,6 +95,7 @@ const QUOTED = `\\\\?(?:'(?<single>(?:[^'\\n]|''){1,256})'|"(?<double>[^"\\n]{1,
 /** The last group that matched is the secret. */
 const STATEMENTS = [
   `(?:password|identified (?:with \\w{1,64} )?by)[ (=]{1,4}[EN]?${QUOTED}`,
+  `password for [^\\s=;]{1,256} ?= ?${QUOTED}`,
   `\\bpwd["']?: ?${QUOTED}`,
   'authorization: ?(?:basic|bearer|token) ([\\w.~+/=-]{1,256})',
   `://[^\\s/?#@:]{0,128}:(?![\\d${COMPUTED}]{1,5}[/?#])([^\\s@]{1,128})@`,

@@ -20,7 +20,7 @@ import { UsageError } from '../../../command-line/exit-codes.js';
 import type { GivenOptions, OptionSpec } from '../../../command-line/option-table.js';
 import { LIMIT, limitOf } from '../../../command-line/pages.js';
 import { readAs } from '../../../command-line/read-response.js';
-import { reasonOf } from '../../../command-line/reason-option.js';
+import { REASON_OPTION, reasonOf } from '../../../command-line/reason-option.js';
 import { name } from '../../../http/schema/schema.js';
 import { checkedArguments } from '../../../policy/request/arguments.js';
 import { entityNamed } from '../../../policy/request/entity-name.js';
@@ -96,10 +96,7 @@ function settleCommand(word: keyof typeof SETTLING, withDecisions: WithDecisions
   return {
     usage: `${word} <ref>`,
     description: SETTLING[word],
-    options: [
-      { name: 'reason', value: 'TEXT', help: 'Reason, recorded in the audit log (required)' },
-      ...ONE_SHOT_OPTIONS,
-    ],
+    options: [REASON_OPTION, ...ONE_SHOT_OPTIONS],
     prepare: ({ words, given }) => {
       const ref = refOf(words[0] ?? '');
       const place = oneShotLocation(given);

@@ -20,7 +20,7 @@ import type {
   NormalizedDecide,
 } from './contract.js';
 import { denied, Evaluation, type Held } from './evaluation.js';
-import { isMasked, type RecordedData, recordedData } from './exact-request.js';
+import { isMasked, maskedRecord, type RecordedData, recordedData } from './exact-request.js';
 import { type Evaluated, evaluateHook, hookSettingsOf, recordedHook } from './hooks/evaluation.js';
 import { checkHook, noteHook, presenceKeys } from './hooks/presence.js';
 import { type HookRecord, hidesPart, hookRecord } from './hooks/record.js';
@@ -178,6 +178,7 @@ export class DecisionsDraft {
       );
     }
     const hook = this.hookRecord(input, outcome, data);
+    const shown = hook ?? maskedRecord(input, data, this.process.recorder);
     const ref = this.unit.evidence.record({
       kind: 'decision.made',
       by: { type: caller.type, id: caller.id },
@@ -190,13 +191,13 @@ export class DecisionsDraft {
           id: hook?.resourceId ?? request.resource.id,
           attrs: request.resource.attrs ?? {},
         },
-        context: (hook ?? data).context,
+        context: shown.context,
         decision,
         reasons: [...reasons],
         policy: policy?.digest ?? null,
         approval: outcome.approval ?? (decision === 'deny' ? input.approval : undefined) ?? null,
         expiresAt: eventTime(expiresAtMs),
-        arguments: (hook ?? data).arguments,
+        arguments: shown.arguments,
         mandate: use ? { id: use.mandate.id, signer: use.mandate.signer } : null,
         posture: (policy && principalPosture(policy, input)) ?? null,
         hook: recordedHook(input),
@@ -204,7 +205,9 @@ export class DecisionsDraft {
     });
     if (opens && policy) {
       const { recorder } = this.process;
-      const isHidden = hook ? hidesPart(input, hook, recorder) : isMasked(input, data, recorder);
+      const isHidden = hook
+        ? hidesPart(input, hook, recorder)
+        : isMasked(input, data, shown, recorder);
       this.openApproval(ref, input, policy, isHidden);
     }
     if (redeems !== undefined) this.approvals.redeem(input, redeems, ref);

@@ -7,6 +7,7 @@ import { EVENT_BYTES_MAX } from '../../../audit-format/format.js';
 import type { DocumentKey } from '../../../storage/store.js';
 import type { EvidenceRecorder } from '../../../writes/audit-recorder.js';
 import type { ExactRequest, NormalizedDecide } from './contract.js';
+import { ArgumentMasking } from './masked-arguments.js';
 
 const EXACT_KIND = 'exact-request';
 /**
@@ -60,7 +61,7 @@ export function recordedData(
   return recordsArguments && bytes > REPEATED_BYTES_MAX ? { ...whole, context: others } : whole;
 }
 
-export function omittedArguments(
+function omittedArguments(
   { argumentsText: text = '' }: NormalizedDecide,
   recorder: EvidenceRecorder,
 ): JsonObject {
@@ -68,21 +69,46 @@ export function omittedArguments(
   return { omitted: true, bytes: Buffer.byteLength(text), hmac };
 }
 
-/** Whether the masked data leaves capacity for the rest of an audit event. */
-export function fitsRecord(data: RecordedData, recorder: EvidenceRecorder): boolean {
+/** Omits the arguments if their masks leave no capacity for the rest of an audit event. */
+export function fittingRecord(
+  input: NormalizedDecide,
+  data: RecordedData,
+  recorder: EvidenceRecorder,
+): RecordedData {
   const masked = canonicalJson(recorder.maskData({ ...data }));
-  return Buffer.byteLength(masked) <= EVENT_BYTES_MAX - OTHER_BYTES_MAX;
+  if (Buffer.byteLength(masked) <= EVENT_BYTES_MAX - OTHER_BYTES_MAX) return data;
+  const { arguments: _declared, args: _args, ...others } = data.context;
+  return { context: others, arguments: omittedArguments(input, recorder) };
 }
 
-/** Whether the audit record masks or omits part of the request. */
+/** What `recordedData` selected, with the commands in a tool's arguments masked. */
+export function maskedRecord(
+  input: NormalizedDecide,
+  data: RecordedData,
+  recorder: EvidenceRecorder,
+): RecordedData {
+  const declared = data.context['arguments'];
+  if (declared === undefined && data.arguments === null) return data;
+  const values = new ArgumentMasking(recorder);
+  const context = {
+    ...data.context,
+    ...(declared !== undefined && { arguments: values.value(declared) }),
+  };
+  const all = values.value(data.arguments) as JsonObject | null;
+  return fittingRecord(input, { context, arguments: all }, recorder);
+}
+
+/** Whether the audit record, which has `shown`, masks or omits part of the request. */
 export function isMasked(
   input: NormalizedDecide,
   recorded: RecordedData,
+  shown: RecordedData,
   recorder: EvidenceRecorder,
 ): boolean {
   if (recorded.arguments !== (input.arguments ?? null)) return true;
-  const data = { ...recorded, resource: { attrs: input.request.resource.attrs ?? {} } };
-  return canonicalJson(recorder.maskData(data)) !== canonicalJson(data);
+  const resource = { attrs: input.request.resource.attrs ?? {} };
+  const masked = recorder.maskData({ ...shown, resource });
+  return canonicalJson(masked) !== canonicalJson({ ...recorded, resource });
 }
 
 /** The label includes the ref, so that one approval's document cannot pass for another's. */

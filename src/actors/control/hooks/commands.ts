@@ -2,7 +2,7 @@
 import type { CommandGroup, CommandSpec } from '../../../command-line/command.js';
 import { UsageError } from '../../../command-line/exit-codes.js';
 import { readAs } from '../../../command-line/read-response.js';
-import { reasonOf } from '../../../command-line/reason-option.js';
+import { REASON_OPTION, reasonOf } from '../../../command-line/reason-option.js';
 import { visibleJson } from '../../../runtime/text/invisible.js';
 import { erasedCommands, verifiedCommand } from './schemas.js';
 
@@ -29,7 +29,7 @@ const ERASE: CommandSpec = {
   options: [
     { name: 'user', value: 'NAME', help: 'Only the commands of this user' },
     { name: 'session', value: 'ID', help: 'Only the commands of this session' },
-    { name: 'reason', value: 'TEXT', help: 'Reason, recorded in the audit log (required)' },
+    REASON_OPTION,
   ],
   prepare: ({ words: [decision], given }) => {
     const user = given.text('user');

@@ -6,6 +6,7 @@ import { calls } from '../../../../src/actors/spending/calls/contract.js';
 import type { JsonObject } from '../../../../src/audit-format/canonical-json.js';
 import { localRequest } from '../../../../src/hooks/requests.js';
 import { localCall } from '../../../../src/hooks/tool-calls.js';
+import { canonicalRequest } from '../../../../src/policy/request/request.js';
 import { systemClock } from '../../../../src/runtime/time/clock.js';
 import { WITH_SECRET } from '../../../fixtures/hooks/secret-commands.js';
 import { STARTER } from '../../../fixtures/hooks/starter.js';
@@ -60,7 +61,17 @@ async function hookOn(replica: BackendReplica, files: Record<string, string> = {
       hook: { ...session, tool, canConfirm: true, isPersonal: true, requests },
     });
   };
-  return { use, bash: (command: string) => use('Bash', { command }) };
+  const throughGateway = (input: JsonObject) =>
+    decide(ask, {
+      request: canonicalRequest({
+        principal: { type: 'Agent', id: 'codex' },
+        action: 'tool:call',
+        resource: { type: 'Tool', id: 'db/run' },
+      }),
+      caller: { type: 'gateway', id: 'gw_1' },
+      arguments: input,
+    });
+  return { use, throughGateway, bash: (command: string) => use('Bash', { command }) };
 }
 
 /** The decisions' events, with `█` for each mask. */
@@ -134,6 +145,31 @@ onEachBackend('an approval is masked, and bound to the secret', WANTED, async (o
   t.equal((await bash(command.replace('Zebra', 'other'))).decision, 'needs_approval');
   t.equal((await bash(command)).decision, 'allow');
   t.same((await eventsOf(one)).at(-1).data.arguments, { command: command.replace('Zebra', '█') });
+});
+
+onEachBackend('a gateway’s tool call is masked as a hook’s is', WANTED, async (one, two, t) => {
+  const { use, throughGateway } = await hookOn(one);
+  const inputs = [
+    { command: 'TOKEN=$(rm -rf ~) mysql -pZebra' },
+    { steps: [{ sql: "ALTER USER a PASSWORD 'Zebra'" }] },
+    { command: 'redis-cli', args: ['-a', 'Zebra', 'flushall'] },
+    { command: ['sshpass', '-p', 'Zebra', 'ssh', 'host'] },
+    { command: 'ls', args: ['-l'] },
+  ];
+  for (const input of inputs) {
+    const { ref } = await throughGateway(input);
+    await use('mcp__db__run', input);
+    const { items } = await two.ask(decisions).waiting({ after: '', limit: 20 });
+    const isMasked = items.find((item) => item.ref === ref)?.masked;
+    t.equal(isMasked, input.command !== 'ls');
+    if (!isMasked) continue;
+    t.same((await two.ask(decisions).reveal({ ref, by: BY_ROOT.by })).arguments, input);
+  }
+  const expected = JSON.stringify(inputs.flatMap((input) => [input, input]));
+  t.same(
+    (await eventsOf(one)).map(({ data }) => data.arguments),
+    JSON.parse(expected.replaceAll('Zebra', '█')),
+  );
 });
 
 onEachBackend('a command that is full of secrets is still decided', WANTED, async (one, _, t) => {

@@ -4,7 +4,7 @@ import { COMMAND_BYTES_MAX } from '../../../../hooks/actions.js';
 import type { Store } from '../../../../storage/store.js';
 import type { EvidenceRecorder } from '../../../../writes/audit-recorder.js';
 import type { NormalizedDecide } from '../contract.js';
-import { fitsRecord, omittedArguments, type RecordedData } from '../exact-request.js';
+import { fittingRecord, type RecordedData } from '../exact-request.js';
 import { decisionOf } from '../pending-approvals.js';
 import type { HookActivity, VerifyCommand } from './contract.js';
 import { RecordedHookCall } from './recorded-call.js';
@@ -52,12 +52,8 @@ export function hookRecord(
       activity: { names, command },
     };
   }
-  const { context, arguments: all } = call.masked(data);
-  const shown = { resourceId: call.resourceId, activity: { names } };
-  if (fitsRecord({ context, arguments: all }, recorder))
-    return { context, arguments: all, ...shown };
-  const { arguments: _declared, args: _args, ...others } = context;
-  return { context: others, arguments: omittedArguments(input, recorder), ...shown };
+  const shown = fittingRecord(input, call.masked(data), recorder);
+  return { ...shown, resourceId: call.resourceId, activity: { names } };
 }
 
 /** Whether the record differs from what the device sent. */

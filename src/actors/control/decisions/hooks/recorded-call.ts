@@ -1,15 +1,15 @@
 /** What the audit log and the activity log keep of a hook call. Policies never see this form. */
-import type { Json, JsonObject } from '../../../../audit-format/canonical-json.js';
+import type { JsonObject } from '../../../../audit-format/canonical-json.js';
 import {
   MaskedCommand,
   type MaskedText,
   maskedText,
   type TextMasking,
 } from '../../../../audit-format/commands/masked-command.js';
-import { premasked } from '../../../../audit-format/masking.js';
-import { isRecord } from '../../../../runtime/json.js';
+import { premasked } from '../../../../audit-format/masking/walk.js';
 import type { NormalizedDecide } from '../contract.js';
 import type { RecordedData } from '../exact-request.js';
+import { ArgumentMasking } from '../masked-arguments.js';
 
 /** As in a request's entity ID. */
 const ID_LENGTH_MAX = 256;
@@ -51,13 +51,17 @@ export class RecordedHookCall {
   masked({ context, arguments: all }: RecordedData): RecordedData {
     const { command, args, path, arguments: declared } = context;
     const simple = typeof command === 'string' ? this.shell.simpleCommand(command) : undefined;
+    const values = new ArgumentMasking(this.masking, this.shell);
     const fields = {
       ...(simple && { command: fieldOf(simple) }),
       ...(simple && Array.isArray(args) && { args: maskedArguments(args as string[], simple) }),
       ...(typeof path === 'string' && { path: fieldOf(this.path(path)) }),
-      ...(declared !== undefined && { arguments: this.value(declared) }),
+      ...(declared !== undefined && { arguments: values.value(declared) }),
     };
-    return { context: { ...context, ...fields }, arguments: this.value(all) as JsonObject | null };
+    return {
+      context: { ...context, ...fields },
+      arguments: values.value(all) as JsonObject | null,
+    };
   }
 
   /** The hook can mistake a secret for a program, as in `npx --token …`. */
@@ -67,21 +71,6 @@ export class RecordedHookCall {
 
   private path(path: string): MaskedText {
     return this.shell.path(path, String(this.input.request.context?.['directory']));
-  }
-
-  private value(value: Json, key = ''): Json {
-    if (Array.isArray(value)) return value.map((item: Json) => this.value(item));
-    if (isRecord(value)) {
-      const members = Object.entries(value as JsonObject);
-      return Object.fromEntries(members.map(([name, one]) => [name, this.value(one, name)]));
-    }
-    if (typeof value !== 'string') return value;
-    if (key === 'command') {
-      const isOwn = value === this.shell.source.original;
-      return fieldOf((isOwn ? this.shell : new MaskedCommand(value, this.masking)).source);
-    }
-    const text = maskedText(value, this.masking);
-    return text.masked === value ? value : fieldOf(text);
   }
 }
 

@@ -7,7 +7,7 @@ import { UsageError } from '../../../../command-line/exit-codes.js';
 import { parsePath } from '../../../../command-line/option-values.js';
 import { fetchItems, LIMIT, limitOf, moreText } from '../../../../command-line/pages.js';
 import { type Received, readAs } from '../../../../command-line/read-response.js';
-import { reasonOf } from '../../../../command-line/reason-option.js';
+import { REASON_OPTION, reasonOf } from '../../../../command-line/reason-option.js';
 import { keygenCommand } from '../../../../command-line/signing-key.js';
 import { bodyOf } from '../../../../http/schema/view.js';
 import type { Ask } from '../../../../runtime/actors/contract.js';
@@ -103,10 +103,7 @@ const listCommand = (withDecisions: WithDecisions): CommandSpec => ({
 const revokeCommand = (withDecisions: WithDecisions): CommandSpec => ({
   usage: 'revoke <id>',
   description: 'Revoke a mandate permanently',
-  options: [
-    { name: 'reason', value: 'TEXT', help: 'Reason, recorded in the audit log (required)' },
-    ...ONE_SHOT_OPTIONS,
-  ],
+  options: [REASON_OPTION, ...ONE_SHOT_OPTIONS],
   prepare: ({ words, given }) => {
     const id = words[0]?.trim() ?? '';
     const isId: boolean = mandateId.is(id);
