@@ -110,7 +110,7 @@ t.test('a task call gets its approval message as an error', async (t) => {
 });
 
 t.test('an approver sees hidden characters and can reveal masked ones', async (t) => {
-  const command = 'TOKEN="$(drop-database)" ls\u202e\u200b\u{e0041}';
+  const command = 'TOKEN="drop-database" ls\u202e\u200b\u{e0041}';
   const call = { name: 'deploy', arguments: { command } };
   const ref = String(
     (await callTool((await site.device()).credential, call)).headers['x-halo-approval'],

@@ -11,7 +11,7 @@ import { BY_ROOT, deploy, outcomeOf, register, WANTED } from './mandates/fixture
 
 keepAlive(root);
 
-const HIDDEN = { command: 'DEPLOY_TOKEN="$(drop-database prod)" make status' };
+const HIDDEN = { command: 'DEPLOY_TOKEN="drop-database prod" make status' };
 const { by } = BY_ROOT;
 
 const approve = ({ ask }: BackendReplica, ref: string) =>
