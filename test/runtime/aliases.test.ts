@@ -8,6 +8,7 @@ const OPUS = [
   'claude-opus-4-latest',
   'claude-opus-4[1m]',
   'claude-opus-4-20250514',
+  'claude-4-opus-20250514',
   'claude-opus-4@20250514',
   'anthropic/claude-opus-4',
   'anthropic.claude-opus-4-20250514-v1:0',

@@ -16,6 +16,8 @@ const BEDROCK_VERSION = /(?:-v1(?::\d+)?|-1:\d+|(?<=\d{8})-v\d+(?::\d+)?)(?::\d+
 /** `-20250929`, `-v2@20241022`, `-2024-08-06`, `-0613` or `-001`. */
 const SNAPSHOT =
   /(?:-|(?:-v\d)?@)(20\d{6}|20\d\d-\d\d-\d\d|(?:0[1-9]|1[0-2])[0-3]\d|00\d)$|[-@]latest$|@default$/;
+/** Anthropic also serves `claude-opus-4` as `claude-4-opus`, in the word order of version 3. */
+const VERSION_FIRST = /^claude-([4-9](?:-\d)?)-(haiku|opus|sonnet)$/;
 /** Codex appends this to the names of servers or tools whose spellings collide. */
 const COLLISION_SUFFIX = /_[0-9a-f]{12}(?=__|$)/g;
 /** Codex cuts a name such as `mcp__ops__deploy` that exceeds this, and appends the same suffix. */
@@ -44,6 +46,7 @@ export function parseModelName(name: string): ModelName {
   const key = own
     .slice(0, dated?.index)
     .replace(/(?<=\d)\.(?=\d)/g, '-')
+    .replace(VERSION_FIRST, 'claude-$2-$1')
     .replace(/^gpt-35-/, 'gpt-3-5-')
     .replace(/(?<=\d)-0$/, '');
   return { key: key || name, snapshot: dated?.[1]?.replaceAll('-', '') };

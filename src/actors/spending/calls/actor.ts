@@ -7,6 +7,7 @@
  * Everything that it acknowledges is stored, so a crash loses nothing. Bounds: `WAITING_MAX`
  * operations, and the retention options.
  */
+import { REASON_LENGTH_MAX, recordText } from '../../../client/calls/call-record.js';
 import { httpProblems } from '../../../http/problems/problems.js';
 import {
   type ActorDefinition,
@@ -19,10 +20,17 @@ import { problemError } from '../../../runtime/problem.js';
 import type { Clock } from '../../../runtime/time/clock.js';
 import type { Store } from '../../../storage/store.js';
 import type { AcceptedSettings } from '../../../writes/accepted-settings.js';
+import type { EvidenceRecorder } from '../../../writes/audit-recorder.js';
 import { CallDocuments } from './call-documents.js';
 import { type CallFilter, type CallStore, DAY_MS } from './call-store.js';
 import { CallTables } from './call-tables.js';
-import { type AddCalls, calls, type ListCalls, type ReportRequest } from './contract.js';
+import {
+  type AddCalls,
+  calls,
+  type ListCalls,
+  type RecordedCall,
+  type ReportRequest,
+} from './contract.js';
 import { Days } from './days.js';
 import type { CallRetention } from './options.js';
 import { dailyTotals, firstKeptDay, spendReport } from './state.js';
@@ -43,6 +51,7 @@ const BOUNDS = { writeBatchMax: 64, writeLane: { depthMax: 1_024, operatorReserv
 export interface CallsEnvironment {
   readonly store: Store;
   readonly settings: AcceptedSettings;
+  readonly evidence: EvidenceRecorder;
   readonly callRetention?: CallRetention | undefined;
 }
 
@@ -146,12 +155,22 @@ class CallsActor implements ActorHandlers {
       const nowMs = this.clock.wallMs();
       const sinceMs = this.keptSinceMs;
       const all = given.map((call) => (call.atMs > nowMs ? { ...call, atMs: nowMs } : call));
-      const records = all.filter(({ kind, atMs }) => kind !== 'total' && atMs >= sinceMs);
+      const records = all
+        .filter(({ kind, atMs }) => kind !== 'total' && atMs >= sinceMs)
+        .map((call) => this.withMaskedReason(call));
       for (const { command = '' } of records) {
         this.addedSincePrune += 1 + Math.floor(command.length / RECORD_BYTES);
       }
       return this.store.add({ batchId, records, totals: dailyTotals(all, this.days) });
     });
+  }
+
+  /** The reason of a rejection can repeat the caller's input, such as a key in place of a model. */
+  private withMaskedReason(call: RecordedCall): RecordedCall {
+    if (call.reason === undefined) return call;
+    const masked = String(this.environment.evidence.maskData({ reason: call.reason })['reason']);
+    if (masked === call.reason) return call;
+    return { ...call, reason: recordText(masked, REASON_LENGTH_MAX) ?? '' };
   }
 
   private enqueue<Result>(work: () => Promise<Result>): Promise<Result> {

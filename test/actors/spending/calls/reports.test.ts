@@ -25,6 +25,14 @@ function call(more: object = {}): RecordedCall {
 }
 const FREE = { inputTokens: 0, cachedTokens: 0, outputTokens: 0, microusd: 0 };
 
+onEachBackend('a secret in a call’s reason is masked', WANTED, async ({ ask }, _, t) => {
+  const reason = `The model "halo_key_${'a1B'.repeat(16)}c" is not configured.`;
+  await ask(calls).add({ records: [call({ outcome: 'model_not_found', reason })] });
+  matches(t, await ask(calls).list({ filter: {}, limit: 1 }), [
+    { reason: /^The model "\[hmac-sha256:\w+:\w+\]" is not configured\.$/ },
+  ]);
+});
+
 onEachBackend('a report equals the sum of its calls', WANTED, async ({ ask }, _, t) => {
   const random = seededRandom(7);
   const pick = <T>(...all: T[]): T => all[Math.floor(random.fraction() * all.length)]!;
