@@ -3,7 +3,7 @@ import t from 'tap';
 import { hasChromium } from './fixtures/http/chromium.js';
 import { hasHeadersMore, hasNginx } from './fixtures/http/nginx.js';
 import { isOnPath, requireInstalled } from './fixtures/installed.js';
-import { hasPostgres } from './fixtures/postgres/binaries.js';
+import { hasPostgres } from './fixtures/postgres/installations.js';
 import { hasPgbouncer } from './fixtures/postgres/pgbouncer.js';
 
 const ON_PATH = [
@@ -28,7 +28,8 @@ t.test('every program that the system tests use is installed', async (t) => {
     nginx: hasNginx(),
     'the headers-more module of nginx': hasHeadersMore(),
     pgbouncer: hasPgbouncer(),
-    'PostgreSQL 15': hasPostgres('15'),
+    'PostgreSQL 15': hasPostgres(15),
+    'PostgreSQL 18': hasPostgres(18),
   };
   for (const [name, isInstalled] of Object.entries(programs)) {
     if (requireInstalled(t, name, isInstalled)) t.pass(name);

@@ -8,7 +8,7 @@ import { HALOS_HOST, HOST, hasNginx, startNginx } from '../fixtures/http/nginx.j
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import { requireInstalled } from '../fixtures/installed.js';
 import { matches } from '../fixtures/match.js';
-import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
+import { startReplicas } from '../fixtures/programs/halo-cluster.js';
 import {
   ADMIN_TOKEN,
   afterOutage,
@@ -30,7 +30,7 @@ if (requireInstalled(t, 'chromium', hasChromium()) && requireInstalled(t, 'nginx
   t.teardown(() => single.stop());
   const provider = await IdentityProvider.start({ origin: HOME });
   t.teardown(() => provider.stop());
-  const halo = await startHaloCluster(0, {}, [
+  const halo = await startReplicas(0, [
     ...provider.serverOptions(t.testdir()),
     ...policy,
     '--cookie-domain',

@@ -5,7 +5,7 @@ import { ConsoleTab, consolePolicy } from '../fixtures/http/console-tab.js';
 import { IdentityProvider } from '../fixtures/http/identity-provider.js';
 import { requireInstalled } from '../fixtures/installed.js';
 import { freePort } from '../fixtures/postgres/server.js';
-import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
+import { startReplicas } from '../fixtures/programs/halo-cluster.js';
 import { runJourneys } from './journeys.js';
 
 if (requireInstalled(t, 'chromium', hasChromium())) {
@@ -22,7 +22,7 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
       claims: (email) => ({ email, email_verified: true, groups: groups.get(email) }),
     });
     t.teardown(() => provider.stop());
-    const halo = await startHaloCluster(1, {}, [
+    const halo = await startReplicas(1, [
       ...provider.serverOptions(t.testdir()),
       ...consolePolicy(),
       '--listen',

@@ -11,7 +11,7 @@ import { MIGRATE_OPTIONS } from '../../src/cli/migrate-options.js';
 import { SERVE_OPTIONS } from '../../src/server/options.js';
 import { allProblems } from '../../src/server/routes.js';
 import { containing, matches } from '../fixtures/match.js';
-import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
+import { startReplicas } from '../fixtures/programs/halo-cluster.js';
 import { eventually, type HaloServer } from '../fixtures/programs/halo-server.js';
 import { ReleaseRegistry } from '../fixtures/release-registry.js';
 
@@ -66,7 +66,7 @@ async function haloOptions(words: readonly string[]): Promise<string[]> {
 t.test('every metric is documented, and every documented metric exists', async (t) => {
   // The pointer's metric exists only if a release is required.
   const policyDir = t.testdir((await ReleaseRegistry.start(t)).policy());
-  const halo = await startHaloCluster(1, {}, ['--policy-dir', policyDir]);
+  const halo = await startReplicas(1, ['--policy-dir', policyDir]);
   t.teardown(() => halo.stop());
   const [server] = halo.servers as [HaloServer];
   await server.authenticate((await server.enroll()).credential);
@@ -110,7 +110,7 @@ t.test('every alert links to its own runbook, and every runbook has an alert', a
 });
 
 t.test('every field of the status and of a log line is documented', async (t) => {
-  const halo = await startHaloCluster(1);
+  const halo = await startReplicas(1);
   t.teardown(() => halo.stop());
   const [server] = halo.servers as [HaloServer];
   const explained = new Set(firstCells(section('Status')));

@@ -10,7 +10,7 @@ import { HALOS_HOST, HOST, hasNginx, startNginx } from '../fixtures/http/nginx.j
 import { MockUpstream } from '../fixtures/http/proxy-upstreams.js';
 import { reportMissing } from '../fixtures/installed.js';
 import { containing, matches } from '../fixtures/match.js';
-import { type HaloCluster, startHaloCluster } from '../fixtures/programs/halo-cluster.js';
+import { type Replicas, startReplicas } from '../fixtures/programs/halo-cluster.js';
 import type { HaloServer } from '../fixtures/programs/halo-server.js';
 
 const HOME = `https://${HALOS_HOST}`;
@@ -19,7 +19,7 @@ const APPLICATION = `https://${HOST}`;
 const ELSEWHERE = 'https://other.test';
 const USER = 'ann@example.com';
 
-let halo: HaloCluster;
+let halo: Replicas;
 let provider: IdentityProvider;
 let application: MockUpstream;
 let chromium: Chromium;
@@ -35,7 +35,7 @@ async function startApplication(): Promise<MockUpstream> {
 async function start(): Promise<void> {
   provider = await IdentityProvider.start({ origin: HOME });
   t.teardown(() => provider.stop());
-  halo = await startHaloCluster(2, {}, [
+  halo = await startReplicas(2, [
     ...provider.serverOptions(t.testdir()),
     '--cookie-domain',
     'example.com',

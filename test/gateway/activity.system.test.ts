@@ -1,4 +1,5 @@
 /** A real gateway's calls in the activity log, the spend report, `halo` and OpenTelemetry. */
+
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -16,6 +17,7 @@ import { COST } from '../fixtures/gateway/replies.js';
 import {
   GATEWAY_URL,
   GatewaySite,
+  PATIENT_ADMISSIONS,
   PROGRAM,
   PROVIDER_KEY,
   WITHIN_MS,
@@ -24,7 +26,6 @@ import { openTunnel } from '../fixtures/gateway/tunnel.js';
 import { containing, matches } from '../fixtures/match.js';
 import { ADMIN_TOKEN, eventually, HaloServer } from '../fixtures/programs/halo-server.js';
 import { runInProcess } from '../fixtures/programs/run-in-process.js';
-import { patientUrl } from './fixtures/patient-url.js';
 
 const START_MS = Date.now();
 /** A time zone whose date differs from UTC's at that time. */
@@ -198,6 +199,7 @@ t.test('halo reports spend, follows calls and explains invalid input', async (t)
 async function tracedGateway(t: Test, endpoint: string): Promise<HaloServer> {
   const files = await site.gatewayFiles();
   const args = [
+    PATIENT_ADMISSIONS,
     PROGRAM,
     'serve',
     '--config-file',
@@ -205,7 +207,7 @@ async function tracedGateway(t: Test, endpoint: string): Promise<HaloServer> {
     '--listen',
     '127.0.0.1:0',
     '--server-url',
-    patientUrl(site.server.url),
+    site.server.url,
     '--gateway-token-file',
     join(files, 'token'),
     '--usage-dir',

@@ -7,11 +7,10 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import t from 'tap';
-import { GatewaySite, spawnGateway } from '../fixtures/gateway/site.js';
+import { GatewaySite, spawnPatientGateway } from '../fixtures/gateway/site.js';
 import { openTunnel } from '../fixtures/gateway/tunnel.js';
 import { requirePrograms } from '../fixtures/installed.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
-import { patientUrl } from './fixtures/patient-url.js';
 
 t.test('curl and git work with HTTPS_PROXY until their user is killed', async (t) => {
   if (!requirePrograms(t, 'curl', 'git', 'openssl')) return;
@@ -45,8 +44,8 @@ action egress appliesTo { principal: [User], resource: [Host] };`,
 permit (principal == User::"ann", action, resource == Host::"${host}");`,
   });
   const files = await site.gatewayFiles({ egress: { privateNetworks: ['127.0.0.1'] } });
-  const serverUrl = patientUrl(site.server.url);
-  const gateway = spawnGateway(files, serverUrl, '--egress-listen', '127.0.0.1:0');
+  const serverUrl = site.server.url;
+  const gateway = spawnPatientGateway(files, serverUrl, '--egress-listen', '127.0.0.1:0');
   t.teardown(() => gateway.stop('SIGKILL'));
   await eventually(() => readdirSync(files).includes('ready-1'), 60_000);
   const { egressUrl } = JSON.parse(readFileSync(join(files, 'ready-1'), 'utf8'));

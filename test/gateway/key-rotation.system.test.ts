@@ -7,13 +7,12 @@ import { call } from '../fixtures/gateway/client.js';
 import {
   GATEWAY_URL,
   GatewaySite,
-  spawnGateway,
+  spawnPatientGateway,
   WITHIN_MS,
   writeGatewayFiles,
 } from '../fixtures/gateway/site.js';
 import { containing, matches } from '../fixtures/match.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
-import { patientUrl } from './fixtures/patient-url.js';
 
 const NEW_KEY = 'sk-renewed-fedcba9876543210';
 
@@ -21,7 +20,7 @@ t.test('a new provider key is sent and masked, and is kept if its file is remove
   const site = await GatewaySite.start(t);
   const { provider } = site;
   const directory = await site.gatewayFiles();
-  const gateway = spawnGateway(directory, patientUrl(site.server.url));
+  const gateway = spawnPatientGateway(directory, site.server.url);
   t.teardown(() => gateway.stop('SIGKILL'));
   await gateway.ready();
   const { credential } = await site.device();

@@ -12,7 +12,7 @@ import { systemClock } from '../../src/runtime/time/clock.js';
 import { fastClock } from '../fixtures/fast-clock.js';
 import { APIS, call, open, Reply, streamOf } from '../fixtures/gateway/client.js';
 import { COST, eventsFor, TEXT } from '../fixtures/gateway/replies.js';
-import { GatewaySite, spawnGateway, WITHIN_MS } from '../fixtures/gateway/site.js';
+import { GatewaySite, spawnPatientGateway, WITHIN_MS } from '../fixtures/gateway/site.js';
 import type { ProviderCall } from '../fixtures/gateway/stand-in.js';
 import { HOST, hasNginx, startNginx } from '../fixtures/http/nginx.js';
 import { requireInstalled } from '../fixtures/installed.js';
@@ -20,7 +20,6 @@ import { containing, matches } from '../fixtures/match.js';
 import { runCommand } from '../fixtures/programs/halo-program.js';
 import { eventually, type HaloServer } from '../fixtures/programs/halo-server.js';
 import { installShadow, JOB_TOKEN } from '../fixtures/programs/shadow-workers.js';
-import { patientUrl } from './fixtures/patient-url.js';
 import { prepared } from './fixtures/prepared.js';
 
 const site = await GatewaySite.start(t);
@@ -28,7 +27,7 @@ const { provider, server } = site;
 const REFERENCE = readFileSync('docs/reference/model-gateway.md', 'utf8');
 
 async function serve(t: Test, directory: string, url = server.url, ...more: string[]) {
-  const gateway = spawnGateway(directory, patientUrl(url), ...more);
+  const gateway = spawnPatientGateway(directory, url, ...more);
   t.teardown(() => gateway.stop('SIGKILL'));
   await gateway.ready();
   return gateway;

@@ -1,4 +1,5 @@
 /** Teams and admissions, with two replicas on PostgreSQL and a gateway in front of each. */
+
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -17,6 +18,7 @@ import {
   GATEWAY_URL,
   GatewaySite,
   MODELS,
+  PATIENT_ADMISSIONS,
   spawnProgram,
   WITHIN_MS,
 } from '../fixtures/gateway/site.js';
@@ -25,7 +27,6 @@ import { containing, matches } from '../fixtures/match.js';
 import { eventually, pause } from '../fixtures/programs/halo-server.js';
 import { runInProcess } from '../fixtures/programs/run-in-process.js';
 import { LAST_RELEASE, testWithRelease } from '../server/fixtures/released-build.js';
-import { patientUrl } from './fixtures/patient-url.js';
 
 const SCHEMA = `entity Team; entity User in [Team]; entity Agent in [User, Team];
 entity Model; entity Mcp_Server; entity Tool;
@@ -452,7 +453,7 @@ testWithRelease(t, LAST_RELEASE, 'a released gateway shares the budgets', async 
   await pause(1);
   const files = await site.gatewayFiles({ decide: true });
   const gatewayProgram = join(dirname(program), 'halo-gateway.js');
-  const released = spawnProgram(gatewayProgram, files, patientUrl(server.url));
+  const released = spawnProgram([PATIENT_ADMISSIONS, gatewayProgram], files, server.url);
   t.teardown(() => released.stop('SIGKILL'));
   await released.ready();
   const { credential, token } = await member('lee', external);

@@ -5,7 +5,7 @@
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
+import { startReplicas } from '../fixtures/programs/halo-cluster.js';
 import { runCommand } from '../fixtures/programs/halo-program.js';
 import { ADMIN_TOKEN, eventually, type HaloServer } from '../fixtures/programs/halo-server.js';
 import { newSigningKeyPem } from '../fixtures/replicas/chaining-replica.js';
@@ -16,7 +16,7 @@ const CLIENTS = 8;
 const ANSWERS_BETWEEN = 200;
 
 t.test('the key is rotated under load, with a replica killed meanwhile', async (t) => {
-  const halo = await startHaloCluster(2);
+  const halo = await startReplicas(2);
   t.teardown(() => halo.stop());
   const { installation, database } = halo;
   const replicas = [...halo.servers] as [HaloServer, HaloServer];

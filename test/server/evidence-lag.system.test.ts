@@ -1,13 +1,13 @@
 /** The number of audit events waiting in the outbox is observable. */
 import t from 'tap';
 import { holdDrains } from '../fixtures/postgres/drain-lock.js';
-import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
+import { startReplicas } from '../fixtures/programs/halo-cluster.js';
 import { eventually, type HaloServer } from '../fixtures/programs/halo-server.js';
 
 const REPORTED_WITHIN_MS = 30_000;
 
 t.test('the outbox length is reported in the status and in the metrics', async (t) => {
-  const halo = await startHaloCluster(1);
+  const halo = await startReplicas(1);
   t.teardown(() => halo.stop());
   const [server] = halo.servers as [HaloServer];
   const reported = async (): Promise<[status: number, metric: number]> => {

@@ -11,7 +11,7 @@ import t from 'tap';
 import { type Random, seededRandom } from '../../src/runtime/random.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import { policyFiles } from '../fixtures/policy-files.js';
-import { type HaloCluster, startHaloCluster } from '../fixtures/programs/halo-cluster.js';
+import { type Replicas, startReplicas } from '../fixtures/programs/halo-cluster.js';
 import { type HaloServer, pause } from '../fixtures/programs/halo-server.js';
 import { AnsweredRefs } from './fixtures/answered-refs.js';
 
@@ -38,7 +38,7 @@ class Site {
   readonly answered: AnsweredRefs;
 
   constructor(
-    readonly halo: HaloCluster,
+    readonly halo: Replicas,
     readonly random: Random,
     readonly policy: string,
   ) {
@@ -112,7 +112,7 @@ t.test(
     t.comment(`SEED=${SEED}`);
     const policy = mkdtempSync(join(tmpdir(), 'halo-policy-'));
     for (const { name, text } of policyFiles()) writeFileSync(join(policy, name), text);
-    const halo = await startHaloCluster(0);
+    const halo = await startReplicas(0);
     t.teardown(() => halo.stop());
     const site = new Site(halo, seededRandom(SEED), policy);
     await site.open();

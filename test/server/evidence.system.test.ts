@@ -8,7 +8,7 @@ import t, { type Test } from 'tap';
 import { digestOf, mintSecret } from '../../src/credentials/secrets.js';
 import { systemRandom } from '../../src/runtime/random.js';
 import { verdictOf } from '../fixtures/audit/verify-verdict.js';
-import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
+import { startReplicas } from '../fixtures/programs/halo-cluster.js';
 import { ADMIN_TOKEN, HaloServer, newInstallation } from '../fixtures/programs/halo-server.js';
 import type { RecordedEvent } from '../fixtures/replicas/recording-replica.js';
 
@@ -44,7 +44,7 @@ async function withFileBackend(t: Test): Promise<Site> {
 }
 
 async function onPostgres(t: Test): Promise<Site> {
-  const { database, servers, installation, stop } = await startHaloCluster(2);
+  const { database, servers, installation, stop } = await startReplicas(2);
   t.teardown(stop);
   const urlFile = join(installation.directory, 'verify.url');
   writeFileSync(urlFile, database.url);

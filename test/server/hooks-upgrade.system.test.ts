@@ -4,7 +4,7 @@ import t from 'tap';
 import { STARTER, writeFiles } from '../fixtures/hooks/starter.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
 import { matches } from '../fixtures/match.js';
-import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
+import { startReplicas } from '../fixtures/programs/halo-cluster.js';
 import { eventually, HaloServer, newInstallation } from '../fixtures/programs/halo-server.js';
 import { LAST_RELEASE, testWithRelease } from './fixtures/released-build.js';
 
@@ -21,7 +21,7 @@ testWithRelease(
       'workloads.yaml': 'personal: [{agent: codex, scope: [], audiences: [tools]}]',
     });
     const options = ['--policy-dir', policy];
-    const cluster = await startHaloCluster(1, {}, options);
+    const cluster = await startReplicas(1, options);
     const current = cluster.servers[0]!;
     const old = await HaloServer.start(cluster.installation, cluster.storage(), options, program);
     t.teardown(() => old.stop('SIGKILL').then(() => cluster.stop()));

@@ -5,7 +5,7 @@ import t, { type Test } from 'tap';
 import { ROLES } from '../../src/credentials/roles.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import { matches } from '../fixtures/match.js';
-import type { HaloCluster } from '../fixtures/programs/halo-cluster.js';
+import type { Replicas } from '../fixtures/programs/halo-cluster.js';
 import {
   ADMIN_TOKEN,
   eventually,
@@ -271,7 +271,7 @@ async function overview(
   );
 }
 
-async function outage(t: Test, cluster: HaloCluster, options: readonly string[]): Promise<void> {
+async function outage(t: Test, cluster: Replicas, options: readonly string[]): Promise<void> {
   const { hostname: host, port } = new URL(cluster.database.url);
   const proxy = await TcpProxy.start({ host, port: Number(port) });
   t.teardown(() => proxy.stop());

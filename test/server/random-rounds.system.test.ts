@@ -2,7 +2,7 @@ import { generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
 import t, { type Test } from 'tap';
 import { type Random, seededRandom } from '../../src/runtime/random.js';
 import { fromAnotherAddress, TRUST_LOOPBACK } from '../fixtures/http/another-address.js';
-import { type HaloCluster, startHaloCluster } from '../fixtures/programs/halo-cluster.js';
+import { type Replicas, startReplicas } from '../fixtures/programs/halo-cluster.js';
 import {
   ADMIN_TOKEN,
   type HaloResponse,
@@ -34,7 +34,7 @@ class Round {
 
   constructor(
     readonly t: Test,
-    readonly halo: HaloCluster,
+    readonly halo: Replicas,
     readonly random: Random,
     readonly user: string,
   ) {}
@@ -159,7 +159,7 @@ async function check(round: Round): Promise<void> {
 
 t.test(`enrollment and revocation hold in ${ROUNDS} rounds with kills, seed ${SEED}`, async (t) => {
   t.comment(`SEED=${SEED}`);
-  const halo = await startHaloCluster(2, {}, TRUST_LOOPBACK);
+  const halo = await startReplicas(2, TRUST_LOOPBACK);
   t.teardown(() => halo.stop());
   const random = seededRandom(SEED);
   let kills = 0;

@@ -2,7 +2,7 @@
  * Two real replicas: a write acknowledged by one is enforced by the other despite its read lease.
  */
 import t from 'tap';
-import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
+import { startReplicas } from '../fixtures/programs/halo-cluster.js';
 import { eventually, type HaloServer } from '../fixtures/programs/halo-server.js';
 
 const ROUNDS_OF_EACH = 12;
@@ -35,7 +35,7 @@ const ENDS: readonly (readonly [name: string, end: End])[] = [
 ];
 
 t.test('no request that starts after a revocation is acknowledged is allowed', async (t) => {
-  const halo = await startHaloCluster(2);
+  const halo = await startReplicas(2);
   t.teardown(() => halo.stop());
   const [a, b] = halo.servers as [HaloServer, HaloServer];
   for (const [at, [name, end]] of ENDS.entries()) {

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { runHaloServer } from '../../src/cli/halo-server/program.js';
 import { COMMIT_WAIT_MS } from '../../src/runtime/streams/freshness.js';
-import { startHaloCluster } from '../fixtures/programs/halo-cluster.js';
+import { startReplicas } from '../fixtures/programs/halo-cluster.js';
 import {
   eventually,
   HaloServer,
@@ -14,7 +14,7 @@ import { runInProcess } from '../fixtures/programs/run-in-process.js';
 import { olderBuild } from './fixtures/older-build.js';
 
 t.test('an older and a newer binary run side by side until the upgrade is finished', async (t) => {
-  const halo = await startHaloCluster(0);
+  const halo = await startReplicas(0);
   t.teardown(() => halo.stop());
   const { database, installation } = halo;
   const ownerFile = join(installation.directory, 'owner.url');
@@ -65,7 +65,7 @@ t.test('an older and a newer binary run side by side until the upgrade is finish
 });
 
 t.test('a record in a newer format makes a running replica unready', async (t) => {
-  const halo = await startHaloCluster(1);
+  const halo = await startReplicas(1);
   t.teardown(() => halo.stop());
   const [server] = halo.servers as [HaloServer];
   const { credential } = await server.enroll();
@@ -83,7 +83,7 @@ t.test('a record in a newer format makes a running replica unready', async (t) =
 });
 
 t.test('a binary older than the schema starts only if newer migrations allow it', async (t) => {
-  const halo = await startHaloCluster(0);
+  const halo = await startReplicas(0);
   t.teardown(() => halo.stop());
   const { database, installation } = halo;
   await database.sql(`INSERT INTO halo_schema_migrations (version, min_binary, name)

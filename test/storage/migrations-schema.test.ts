@@ -8,16 +8,22 @@ import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { migrate } from '../../src/storage/postgres/migration/migrate.js';
 import { readMigrations } from '../../src/storage/postgres/migration/migrations.js';
-import { hasPostgres } from '../fixtures/postgres/binaries.js';
 import { startCluster } from '../fixtures/postgres/database.js';
+import {
+  findInstallation,
+  hasPostgres,
+  OLDEST_VERSION,
+} from '../fixtures/postgres/installations.js';
 import { dumpSchema } from './fixtures/schema-dump.js';
 
 const EXPECTED = fileURLToPath(new URL('../../../test/storage/schema.sql', import.meta.url));
 const HEAD =
   '-- The schema after all migrations, as test/storage/migrations-schema.test.ts reads it.\n\n';
 
-for (const version of ['18', '15'] as const) {
-  if (!hasPostgres(version)) continue;
+const newest = (await findInstallation()).version;
+const versions = new Set([newest, ...[OLDEST_VERSION].filter(hasPostgres)]);
+
+for (const version of versions) {
   t.test(`the schema after all migrations is test/storage/schema.sql on ${version}`, async (t) => {
     const cluster = await startCluster({ version });
     t.teardown(() => cluster.stop());

@@ -8,7 +8,8 @@ import { GuardedClient } from '../../src/storage/postgres/connection/guarded-cli
 import { toStoreError } from '../../src/storage/postgres/database-error.js';
 import { selfSigned } from '../fixtures/http/certificate.js';
 import { containing, matches } from '../fixtures/match.js';
-import { makeDataFolder, postgresIdentity } from '../fixtures/postgres/binaries.js';
+import { makeDataFolder } from '../fixtures/postgres/folders.js';
+import { postgresIdentity } from '../fixtures/postgres/programs.js';
 import { type PostgresServer, startPostgres } from '../fixtures/postgres/server.js';
 
 const SECRET = 'pass-w0rd';

@@ -6,19 +6,20 @@ import { check, migrate } from '../../src/storage/postgres/migration/migrate.js'
 import { readMigrations } from '../../src/storage/postgres/migration/migrations.js';
 import { requireInstalled } from '../fixtures/installed.js';
 import { matches, rejectsWith } from '../fixtures/match.js';
-import { findPostgres, hasPostgres, SUPERUSER } from '../fixtures/postgres/binaries.js';
+import { findPostgres, SUPERUSER } from '../fixtures/postgres/binaries.js';
 import { startCluster } from '../fixtures/postgres/database.js';
+import { hasPostgres } from '../fixtures/postgres/installations.js';
 
 const PAGE = readFileSync(new URL('../../../docs/operations/backup.md', import.meta.url), 'utf8');
 
 t.test('a dump from before an upgrade is restored, and can be upgraded again', async (t) => {
-  if (!requireInstalled(t, 'PostgreSQL 15', hasPostgres('15'))) return;
-  const cluster = await startCluster({ version: '15' });
+  if (!requireInstalled(t, 'PostgreSQL 15', hasPostgres(15))) return;
+  const cluster = await startCluster({ version: 15 });
   t.teardown(() => cluster.stop());
   const { name, url, ownerUrl } = await cluster.database();
   const { host: PGHOST, port } = cluster.server;
   const env = {
-    PATH: (await findPostgres('15')).bin,
+    PATH: (await findPostgres(15)).bin,
     PGHOST,
     PGPORT: String(port),
     PGUSER: SUPERUSER,

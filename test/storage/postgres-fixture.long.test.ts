@@ -5,7 +5,6 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import pg from 'pg';
 import t, { type Test } from 'tap';
-import { matches } from '../fixtures/match.js';
 import { openDatabases, SHARED_PORT, startCluster } from '../fixtures/postgres/database.js';
 import { until } from '../fixtures/postgres/stores.js';
 
@@ -58,7 +57,7 @@ t.test('processes that need the binaries concurrently on a new machine all get t
   for (const { url } of holders) {
     const client = new pg.Client({ connectionString: url });
     await client.connect();
-    matches(t, (await client.query('SHOW server_version')).rows, [{ server_version: /^18/ }]);
+    t.same((await client.query('SELECT 1 AS one')).rows, [{ one: 1 }]);
     await client.end();
   }
   for (const holder of holders) {
@@ -66,9 +65,12 @@ t.test('processes that need the binaries concurrently on a new machine all get t
     await until('its data are gone', () => !existsSync(holder.dataDir));
   }
   const [cache = ''] = readdirSync(TMPDIR);
-  // The binaries are copied only where PostgreSQL 18 is not installed.
-  const made = readdirSync(`${TMPDIR}/${cache}`).filter((name) => !name.startsWith('native-'));
-  t.match(made.join(), /^cluster-18[^,]*$/, 'no temporary copy is left over');
+  const made = readdirSync(`${TMPDIR}/${cache}`);
+  t.match(
+    made.join(),
+    /^cluster-[^,]*(,download-[^,]*,server)?$/,
+    'no temporary copy is left over',
+  );
 });
 
 t.test('the fixture works with a temporary folder that only this user may enter', async (t) => {

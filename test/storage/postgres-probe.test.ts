@@ -1,4 +1,5 @@
 /** The probe reports within two seconds that storage is not writable, whatever the cause. */
+
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import pg from 'pg';
@@ -8,6 +9,7 @@ import { FORMAT_NEWEST } from '../../src/storage/envelope.js';
 import { PING_MAX_MS, PostgresProbe } from '../../src/storage/postgres/connection/probe.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import { rejectsWith } from '../fixtures/match.js';
+import { EVERY_TIMER, patientClock } from '../fixtures/patience.js';
 import {
   startCluster,
   type TestCluster,
@@ -94,8 +96,7 @@ t.test('the probe reuses a connection for several pings, and leaks none', async 
   };
   let nowMs = 0;
   // Timeouts are stretched, because the probe replaces a connection that is slow to respond.
-  const schedule = (callback: () => void, ms: number) => systemClock.schedule(callback, 10 * ms);
-  const clock = { ...systemClock, monotonicMs: () => nowMs, schedule };
+  const clock = { ...patientClock(EVERY_TIMER), monotonicMs: () => nowMs };
   const probe = new PostgresProbe({ url: database.url, replica: 'two', clock, keptForMs: 1_000 });
   const seen = new Set<string>();
   for (; nowMs < 2_000; nowMs += 100) {

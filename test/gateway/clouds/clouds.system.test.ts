@@ -1,4 +1,5 @@
 /** The gateway and the vendors' SDKs call one mock cloud, with the real credential chains. */
+
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,6 +15,7 @@ import { COST, TEXT } from '../../fixtures/gateway/replies.js';
 import { GatewaySite, MODELS, PROGRAM, writeGatewayFiles } from '../../fixtures/gateway/site.js';
 import type { ProviderCall } from '../../fixtures/gateway/stand-in.js';
 import { matches } from '../../fixtures/match.js';
+import { patientProcess } from '../../fixtures/patience.js';
 
 const site = await GatewaySite.start(t);
 const cloud = await MockCloud.start();
@@ -190,12 +192,8 @@ t.test('a call that is killed while it waits for a token is never sent', async (
   t.equal(cloud.calls.length, before + 1);
 });
 
-/** Stretches a program's long timers, because loading a library counts against them. */
-const PATIENCE = `const schedule = setTimeout;
-  globalThis.setTimeout = Object.assign(
-    (callback, ms, ...more) => schedule(callback, ms >= 1e4 && ms < 6e4 ? 10 * ms : ms, ...more),
-    schedule,
-  );`;
+/** Loading a cloud's library counts against the program's long timeouts. */
+const PATIENT = patientProcess({ fromMs: 10_000, toMs: 59_999 });
 
 /** Runs the bundled `check --connect`, and reports which clouds' libraries it loaded. */
 async function check(providers: object[], more: object = {}) {
@@ -205,12 +203,20 @@ async function check(providers: object[], more: object = {}) {
   const list = join(directory, 'loaded');
   writeFileSync(
     recorder,
-    `${PATIENCE}
-    process.on('exit', () => require('node:fs').writeFileSync(${JSON.stringify(list)},
+    `process.on('exit', () => require('node:fs').writeFileSync(${JSON.stringify(list)},
       Object.keys(require.cache).join()));`,
   );
   const file = join(directory, 'gateway.yaml');
-  const args = ['--require', recorder, PROGRAM, 'check', '--connect', '--config-file', file];
+  const args = [
+    PATIENT,
+    '--require',
+    recorder,
+    PROGRAM,
+    'check',
+    '--connect',
+    '--config-file',
+    file,
+  ];
   const [code, out] = await new Promise<[unknown, string]>((resolve) => {
     execFile(process.execPath, args, { env: { ...environment, ...more } }, (error, stdout) =>
       resolve([error?.code ?? 0, stdout]),

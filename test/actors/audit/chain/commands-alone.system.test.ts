@@ -5,7 +5,7 @@ import t, { type Test } from 'tap';
 import { verdictOf } from '../../../fixtures/audit/verify-verdict.js';
 import { containing, matches } from '../../../fixtures/match.js';
 import { holdDrains } from '../../../fixtures/postgres/drain-lock.js';
-import { allChained, startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
+import { allChained, startReplicas } from '../../../fixtures/programs/halo-cluster.js';
 import { type Ran, runCommand, spawnCommand } from '../../../fixtures/programs/halo-program.js';
 import {
   eventually,
@@ -94,7 +94,7 @@ t.test('a directory without an audit log is left untouched', async (t) => {
 });
 
 t.test('a database can be read with or without running servers', async (t) => {
-  const { installation, database, servers, stop } = await startHaloCluster(1);
+  const { installation, database, servers, stop } = await startReplicas(1);
   t.teardown(stop);
   const path = (name: string): string => join(installation.directory, name);
   const urlFile = (name: string, url: string): string[] => {

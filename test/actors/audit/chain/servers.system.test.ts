@@ -8,7 +8,7 @@ import { runHaloVerify } from '../../../../src/cli/halo-verify/program.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
 import { matches } from '../../../fixtures/match.js';
 import { until } from '../../../fixtures/postgres/stores.js';
-import { startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
+import { startReplicas } from '../../../fixtures/programs/halo-cluster.js';
 import {
   HaloServer,
   type Installation,
@@ -34,7 +34,7 @@ async function onFiles(t: Test): Promise<Site> {
 }
 
 async function onPostgres(t: Test): Promise<Site> {
-  const { database, servers, installation, stop } = await startHaloCluster(2);
+  const { database, servers, installation, stop } = await startReplicas(2);
   t.teardown(stop);
   const urlFile = join(installation.directory, 'verify.url');
   writeFileSync(urlFile, database.url);

@@ -2,7 +2,7 @@
 import { createHmac } from 'node:crypto';
 import t from 'tap';
 import { matches } from '../../../fixtures/match.js';
-import type { HaloCluster } from '../../../fixtures/programs/halo-cluster.js';
+import type { Replicas } from '../../../fixtures/programs/halo-cluster.js';
 import { eventually, type HaloServer } from '../../../fixtures/programs/halo-server.js';
 import { epochOf } from '../../../fixtures/programs/server-status.js';
 import { act } from '../fixtures/chained-acts.js';
@@ -19,7 +19,7 @@ import { WebhookReceiver } from '../fixtures/webhook-receiver.js';
 const FAILOVER = { batchMax: 5, leaseTtl: '5s' };
 
 /** Waits until exactly one running replica reports the sink's lease in its cached status. */
-async function leaderOf(site: HaloCluster): Promise<HaloServer> {
+async function leaderOf(site: Replicas): Promise<HaloServer> {
   let leaders: HaloServer[] = [];
   const isKnown = async (): Promise<boolean> => {
     leaders = [];

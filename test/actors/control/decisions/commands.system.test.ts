@@ -10,7 +10,7 @@ import { keepAlive } from '../../../fixtures/keep-alive.js';
 import { matches } from '../../../fixtures/match.js';
 import { policyFiles } from '../../../fixtures/policy-files.js';
 import { openDatabases } from '../../../fixtures/postgres/database.js';
-import { startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
+import { startReplicas } from '../../../fixtures/programs/halo-cluster.js';
 import { eventually, HaloServer, newInstallation } from '../../../fixtures/programs/halo-server.js';
 
 keepAlive(t);
@@ -164,7 +164,7 @@ t.test('offline commands on the file backend are audited, and fail if a server r
 
 t.test('on PostgreSQL, a command chains its own records while a server runs', async (t) => {
   const policy = policyDir();
-  const { installation, database, servers, stop } = await startHaloCluster(1, {}, [
+  const { installation, database, servers, stop } = await startReplicas(1, [
     '--policy-dir',
     policy,
   ]);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { matches } from '../../../fixtures/match.js';
 import { until } from '../../../fixtures/postgres/stores.js';
-import { startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
+import { startReplicas } from '../../../fixtures/programs/halo-cluster.js';
 import {
   ADMIN_TOKEN,
   HaloServer,
@@ -13,7 +13,7 @@ import { decide, input, PolicyLink, testDecisions } from '../fixtures/decision-c
 
 t.test('decisions on PostgreSQL', async (t) => {
   const policy = new PolicyLink();
-  const { servers, stop } = await startHaloCluster(2, {}, ['--policy-dir', policy.path]);
+  const { servers, stop } = await startReplicas(2, ['--policy-dir', policy.path]);
   t.teardown(stop);
   await testDecisions(t, policy, servers[0]!, servers[1]!);
 });

@@ -5,7 +5,7 @@ import t from 'tap';
 import { followKillList, openReleases } from '../../../../src/client/gateway.js';
 import { requirePrograms } from '../../../fixtures/installed.js';
 import { matches } from '../../../fixtures/match.js';
-import { startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
+import { startReplicas } from '../../../fixtures/programs/halo-cluster.js';
 import { runCommand } from '../../../fixtures/programs/halo-program.js';
 import {
   eventually,
@@ -49,7 +49,7 @@ if (requirePrograms(t, 'gitea', 'git')) {
   mkdirSync(join(directory, 'policy'));
   write('policy/releases.yaml', RELEASES + webhook);
   const timing = ['--lease-ttl', '3s', '--release-tick', '200ms', '--release-delay', '0s'];
-  const halo = await startHaloCluster(2, {}, [
+  const halo = await startReplicas(2, [
     '--policy-dir',
     join(directory, 'policy'),
     '--forge-file',

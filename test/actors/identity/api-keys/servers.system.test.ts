@@ -7,7 +7,7 @@ import { agentSite } from '../../../fixtures/agents/site.js';
 import { streamOf } from '../../../fixtures/gateway/client.js';
 import { GATEWAY_URL, GatewaySite, WITHIN_MS } from '../../../fixtures/gateway/site.js';
 import { containing, matches } from '../../../fixtures/match.js';
-import { startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
+import { startReplicas } from '../../../fixtures/programs/halo-cluster.js';
 import {
   ADMIN_TOKEN,
   eventually,
@@ -206,7 +206,7 @@ t.test('users manage only their own keys, and only an administrator exempts one'
 });
 
 testWithRelease(t, LAST_RELEASE, 'an older replica grants a key nothing', async (t, released) => {
-  const { installation, servers, storage, stop } = await startHaloCluster(1);
+  const { installation, servers, storage, stop } = await startReplicas(1);
   t.teardown(stop);
   const next = servers[0]!;
   const { id, key } = await create('ann', {}, next);

@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
+import { startReplicas } from '../../../fixtures/programs/halo-cluster.js';
 import { eventually, HaloServer, newInstallation } from '../../../fixtures/programs/halo-server.js';
 import { buildBeforeDirectory } from '../../../server/fixtures/older-build.js';
 import { act, killBetweenCommits, SOON_MS } from '../fixtures/deprovisioning.js';
@@ -10,7 +10,7 @@ import { act, killBetweenCommits, SOON_MS } from '../fixtures/deprovisioning.js'
 t.test(
   'a release that predates the directory rejects a deprovisioned user’s devices',
   async (t) => {
-    const halo = await startHaloCluster(1);
+    const halo = await startReplicas(1);
     t.teardown(() => halo.stop());
     const [newer] = halo.servers as [HaloServer];
     const { installation } = halo;

@@ -5,7 +5,7 @@ import t from 'tap';
 import { Browser } from '../../../fixtures/http/browser.js';
 import { IdentityProvider } from '../../../fixtures/http/identity-provider.js';
 import { scimAt } from '../../../fixtures/http/scim-client.js';
-import { type HaloCluster, startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
+import { type Replicas, startReplicas } from '../../../fixtures/programs/halo-cluster.js';
 import { eventually, HaloServer } from '../../../fixtures/programs/halo-server.js';
 import { act, killBetweenCommits } from '../fixtures/deprovisioning.js';
 
@@ -18,7 +18,7 @@ const AHEAD_BY_A_MINUTE = { HALO_CLOCK_OFFSET_MS: '60000', HALO_TEST_CLOCK: 'tru
 const HOME = 'https://halo.example.com';
 const SCIM_TOKEN = 'halo_scim_of-a-test-with-40-characters-0000';
 
-let halo: HaloCluster;
+let halo: Replicas;
 let provider: IdentityProvider;
 t.before(async () => {
   const claims = (account: string) => ({ email: account, email_verified: true, groups: ['ops'] });
@@ -27,7 +27,7 @@ t.before(async () => {
   const tokenFile = join(folder, 'scim-tokens');
   writeFileSync(tokenFile, SCIM_TOKEN);
   const extra = [...provider.serverOptions(folder), '--scim-token-file', tokenFile];
-  halo = await startHaloCluster(1, {}, extra);
+  halo = await startReplicas(1, extra);
   const { installation } = halo;
   const ahead = HaloServer.spawn(installation, halo.storage(), extra, undefined, AHEAD_BY_A_MINUTE);
   halo.servers.push(ahead);

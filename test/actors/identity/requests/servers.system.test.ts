@@ -7,7 +7,7 @@ import { checkSession, seedSessions } from '../../../../load/data/sessions.js';
 import { showStatus } from '../../../../src/cli/halo/status.js';
 import type { Api } from '../../../../src/command-line/api.js';
 import { matches } from '../../../fixtures/match.js';
-import { type HaloCluster, startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
+import { type Replicas, startReplicas } from '../../../fixtures/programs/halo-cluster.js';
 import {
   eventually,
   type HaloResponse,
@@ -21,7 +21,7 @@ const APPROVER_TOKEN = 'another-token-for-tests-of-40-characters';
 const ITEMS = ['payments', 'ledger', 'website'];
 const SOON_MS = 30_000;
 
-let halo: HaloCluster;
+let halo: Replicas;
 let receiver: WebhookReceiver;
 t.before(async () => {
   receiver = await WebhookReceiver.start();
@@ -35,7 +35,7 @@ t.before(async () => {
   const text = `requests:\n  - {kind: role, item: viewer}\n${listed.join('')}webhook: ${webhook}\n`;
   writeFileSync(join(policies, 'requests.yaml'), text);
   // The default lease TTL: a stall would end a short term, and the next would repeat a delivery.
-  halo = await startHaloCluster(0, {}, ['--policy-dir', policies]);
+  halo = await startReplicas(0, ['--policy-dir', policies]);
   appendFileSync(halo.installation.tokenFile, `boss:approver:${APPROVER_TOKEN}\n`);
   await Promise.all([halo.add(), halo.add()]);
 });

@@ -3,7 +3,7 @@ import t from 'tap';
 import { seededRandom } from '../../../../src/runtime/random.js';
 import { Browser } from '../../../fixtures/http/browser.js';
 import { IdentityProvider } from '../../../fixtures/http/identity-provider.js';
-import { type HaloCluster, startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
+import { type Replicas, startReplicas } from '../../../fixtures/programs/halo-cluster.js';
 import {
   type HaloResponse,
   type HaloServer,
@@ -18,12 +18,12 @@ const KILL_EVERY = 4;
 const HOME = 'https://halo.example.com';
 const REASON = { reason: 'as a test wants it' };
 
-let halo: HaloCluster;
+let halo: Replicas;
 let provider: IdentityProvider;
 t.before(async () => {
   const claims = (account: string) => ({ email: account, email_verified: true, groups: ['ops'] });
   provider = await IdentityProvider.start({ origin: HOME, claims });
-  halo = await startHaloCluster(2, {}, provider.serverOptions(t.testdir()));
+  halo = await startReplicas(2, provider.serverOptions(t.testdir()));
 });
 t.teardown(() => Promise.all([halo.stop(), provider.stop()]));
 

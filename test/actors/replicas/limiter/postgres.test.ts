@@ -1,4 +1,5 @@
 /** The limiters of three replicas on a real PostgreSQL, in one thread. */
+
 import t, { type Test } from 'tap';
 import { limiterActor } from '../../../../src/actors/replicas/limiter/actor.js';
 import type { LimiterFacts } from '../../../../src/actors/replicas/limiter/contract.js';
@@ -12,6 +13,7 @@ import { silentLog } from '../../../../src/runtime/log/log.js';
 import { systemRandom } from '../../../../src/runtime/random.js';
 import { type Clock, systemClock } from '../../../../src/runtime/time/clock.js';
 import { matches } from '../../../fixtures/match.js';
+import { patientClock } from '../../../fixtures/patience.js';
 import { openDatabases } from '../../../fixtures/postgres/database.js';
 import { holdLocks } from '../../../fixtures/postgres/held-locks.js';
 import { openStore, until } from '../../../fixtures/postgres/stores.js';
@@ -20,13 +22,8 @@ const cluster = await openDatabases();
 t.teardown(() => cluster.stop());
 
 const ADDRESS = '2001:db8::/64';
-/** Stretches timeouts while `isPatient`, so that a busy machine is not mistaken for an outage. */
-const patientWhile = (isPatient: () => boolean): Clock => ({
-  ...systemClock,
-  schedule: (callback, delayMs) =>
-    systemClock.schedule(callback, isPatient() ? delayMs * 50 : delayMs),
-});
-const PATIENT = patientWhile(() => true);
+/** The limiter's timeouts are fractions of a second. */
+const PATIENT = patientClock({ fromMs: 0, times: 50 });
 /** How long a statement waits for a lock before it fails. */
 const LOCK_WAIT_MS = 3_000;
 
@@ -102,19 +99,13 @@ t.test('concurrent failures of many addresses neither deadlock nor mix counts', 
 
 t.test('a lock on the counters delays no response, and the late count applies', async (t) => {
   const { url } = await cluster.database();
-  let isPatient = true;
-  const [a, b] = await Promise.all([
-    openLimiter(t, url, PATIENT),
-    openLimiter(
-      t,
-      url,
-      patientWhile(() => isPatient),
-    ),
-  ]);
+  const clock = { ...PATIENT };
+  const [a, b] = await Promise.all([openLimiter(t, url, PATIENT), openLimiter(t, url, clock)]);
   t.equal(await b!.fail('192.0.2.9'), 'within_budget', 'the connection is open');
   for (let i = 0; i < 10; i += 1) t.equal(await a!.fail(), 'within_budget');
   const release = await holdLocks(t, url, 'SELECT 1 FROM halo_counters FOR UPDATE');
-  isPatient = false;
+  // From here on, the shipped timeouts apply.
+  clock.schedule = systemClock.schedule;
   const beganMs = systemClock.monotonicMs();
   t.equal(await b!.fail(), 'within_budget', 'by the local count');
   const tookMs = systemClock.monotonicMs() - beganMs;

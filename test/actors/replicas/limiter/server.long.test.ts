@@ -6,7 +6,7 @@ import { mintSecret } from '../../../../src/credentials/secrets.js';
 import { systemRandom } from '../../../../src/runtime/random.js';
 import { fromAnotherAddress, TRUST_LOOPBACK } from '../../../fixtures/http/another-address.js';
 import { matches } from '../../../fixtures/match.js';
-import { type HaloCluster, startHaloCluster } from '../../../fixtures/programs/halo-cluster.js';
+import { type Replicas, startReplicas } from '../../../fixtures/programs/halo-cluster.js';
 import type { HaloServer } from '../../../fixtures/programs/halo-server.js';
 
 const AUTH = '/api/v1/auth/device';
@@ -28,13 +28,13 @@ async function metric(server: HaloServer, sample: string): Promise<number> {
   return Number(line?.slice(sample.length));
 }
 
-async function storeErrors(halo: HaloCluster): Promise<number> {
+async function storeErrors(halo: Replicas): Promise<number> {
   const each = halo.servers.map((server) => metric(server, 'halo_limiter_store_errors_total'));
   return (await Promise.all(each)).reduce((sum, errors) => sum + errors, 0);
 }
 
 /** The statuses of concurrent failed attempts from one address on all replicas. */
-async function failOnAllReplicas(halo: HaloCluster, times: number): Promise<number[]> {
+async function failOnAllReplicas(halo: Replicas, times: number): Promise<number[]> {
   const headers = fromAnotherAddress();
   const each = async (server: HaloServer): Promise<number[]> => {
     const statuses: number[] = [];
@@ -45,7 +45,7 @@ async function failOnAllReplicas(halo: HaloCluster, times: number): Promise<numb
 }
 
 /** Repeats the run if storage timed out under load, because only local budgets apply then. */
-async function failWithHealthyStore(t: Test, halo: HaloCluster): Promise<number[]> {
+async function failWithHealthyStore(t: Test, halo: Replicas): Promise<number[]> {
   for (let attempt = 1; ; attempt += 1) {
     // The first failure opens a database connection, which may be slow.
     await Promise.all(halo.servers.map((server) => failedAttempt(server, fromAnotherAddress())));
@@ -57,7 +57,7 @@ async function failWithHealthyStore(t: Test, halo: HaloCluster): Promise<number[
   }
 }
 
-const halo = await startHaloCluster(3, {}, [...TRUST_LOOPBACK, '--front-threads', '1']);
+const halo = await startReplicas(3, [...TRUST_LOOPBACK, '--front-threads', '1']);
 t.teardown(() => halo.stop());
 
 t.test('one address that brute-forces three replicas gets one budget', async (t) => {

@@ -1,10 +1,10 @@
 /** A rolling restart of two real replicas with many gateway connections. */
 import t from 'tap';
-import { startHaloCluster } from '../../../../fixtures/programs/halo-cluster.js';
+import { startReplicas } from '../../../../fixtures/programs/halo-cluster.js';
 import { restartUnderConnections } from '../../fixtures/rolling-restart.js';
 
 t.test('a rolling restart under 1,000 connections loses no kill', async (t) => {
-  const cluster = await startHaloCluster(2);
+  const cluster = await startReplicas(2);
   t.teardown(() => cluster.stop());
   await restartUnderConnections(t, cluster, 1_000);
 });

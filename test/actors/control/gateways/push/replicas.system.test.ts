@@ -2,7 +2,7 @@
 import t from 'tap';
 import { seededRandom } from '../../../../../src/runtime/random.js';
 import { StreamClient } from '../../../../fixtures/http/stream-client.js';
-import { startHaloCluster } from '../../../../fixtures/programs/halo-cluster.js';
+import { startReplicas } from '../../../../fixtures/programs/halo-cluster.js';
 import { eventually, type HaloServer } from '../../../../fixtures/programs/halo-server.js';
 import {
   Follower,
@@ -17,7 +17,7 @@ import { restartUnderConnections } from '../../fixtures/rolling-restart.js';
 const SEED = Number(process.env['SEED'] ?? 11);
 
 t.test('two replicas send every gateway the same list', async (t) => {
-  const cluster = await startHaloCluster(2);
+  const cluster = await startReplicas(2);
   t.teardown(() => cluster.stop());
   const [a, b] = cluster.servers as [HaloServer, HaloServer];
   const gateway = await newGateway(a);

@@ -2,12 +2,12 @@
 import t from 'tap';
 import { SILENT_MAX_MS } from '../../../../../src/actors/control/gateways/push/push-server.js';
 import { StreamClient } from '../../../../fixtures/http/stream-client.js';
-import { startHaloCluster } from '../../../../fixtures/programs/halo-cluster.js';
+import { startReplicas } from '../../../../fixtures/programs/halo-cluster.js';
 import { eventually, type HaloServer } from '../../../../fixtures/programs/halo-server.js';
 import { Follower, kill, newGateway, proxyOf } from '../../../../fixtures/programs/push-cluster.js';
 
 t.test('one replica has high latency to the database', async (t) => {
-  const cluster = await startHaloCluster(1);
+  const cluster = await startReplicas(1);
   t.teardown(() => cluster.stop());
   const proxy = await proxyOf(cluster);
   t.teardown(() => proxy.stop());
