@@ -1,6 +1,7 @@
 /** The actions that describe a coding agent's tool call on its device, for policy evaluation. */
 import { hash } from 'node:crypto';
 import type { JsonObject } from '../audit-format/canonical-json.js';
+import type { Facts } from './facts.js';
 
 export const RESOURCE_TYPES = {
   'shell:run': 'Program',
@@ -24,13 +25,13 @@ export const COMMAND_BYTES_MAX = 64 * 1024;
 export const PATH_LENGTH_MAX = 4_096;
 
 /** The resource's type follows from the action. The other fields become its context. */
-export type LocalAction = {
+export type LocalAction = Facts & {
   readonly action: keyof typeof RESOURCE_TYPES;
   readonly resource: string;
   /** One simple command, without quotes. */
   readonly command?: string | undefined;
   readonly args?: readonly string[] | undefined;
-  /** Whether a file is in the working directory. */
+  /** Whether a file is in the project. */
   readonly inside?: boolean | undefined;
   /** Part of the command or path is known only at run time. */
   readonly computed?: boolean | undefined;

@@ -1,12 +1,21 @@
 /** Resolves the paths of one tool call into file actions. */
 import { dirname, join, resolve, sep } from 'node:path';
 import { type ActionList, PATH_LENGTH_MAX, UnusableCall } from './actions.js';
+import { type AccessFacts, type PathFacts, withoutDefaults } from './facts.js';
+import type { Repositories } from './git.js';
+import { isWithin, pathFacts, type Roots } from './places.js';
 
 /** The device that a call runs on. */
 export interface Workspace {
   readonly home: string;
   /** The working directory, as an absolute path. */
   readonly directory: string;
+  /** The project, and the worktree of it that is in use, if any. Default: the working directory. */
+  readonly projects?: readonly string[];
+  /** The value of `TMPDIR`. */
+  readonly temporary?: string | undefined;
+  /** Default: every repository has uncommitted work, and an unknown branch. */
+  readonly repositories?: Repositories;
   /** Follows the symbolic links in as much of an absolute path as exists. */
   realPath(path: string): string;
   exists(path: string): boolean;
@@ -19,87 +28,184 @@ export interface Workspace {
 export interface Text {
   readonly value: string;
   readonly computed: boolean;
+  /** The forms that a computed text can take, such as `/build` for `$DIR/build`. */
+  readonly guesses?: readonly string[] | undefined;
 }
 
 export type Access = 'file:read' | 'file:write';
 
+interface Path {
+  /** Absolute. */
+  readonly value: string;
+  readonly computed: boolean;
+  /** If the path starts with an unknown part, and so can be anywhere: the rest of it. */
+  readonly tail?: string | undefined;
+}
+
+/** By path. Never changed in place. */
+export type Directories = ReadonlyMap<string, Path>;
+
 /** A limit is needed because every relative `cd` can double the number of possible directories. */
 const DIRECTORIES_MAX = 128;
 const STREAM = /^\/dev\/(?:null|zero|u?random|tty|std(?:in|out|err)|fd\/\d+)$/;
-const PATCHED_FILE = /^[ \t]*\*\*\* (?:(?:Add|Update|Delete) File|Move to):(.*)$/gm;
+const PATCHED_FILE = /^[ \t]*\*\*\* ((?:Add|Update|Delete) File|Move to):(.*)$/gm;
 
 export class Files {
+  /** The directories that the control flow can lead to. Only deletes and Git rely on these. */
+  current: Directories;
   /**
-   * Every possible working directory, and whether its path is computed. A `cd` adds entries and
-   * removes none, because it can fail or be skipped.
+   * Every possible working directory. A `cd` adds entries and removes none, because it can fail or
+   * be skipped.
    */
-  private directories: Map<string, boolean>;
-  private readonly roots: readonly string[];
+  private directories: Directories;
+  private readonly roots: Roots;
   private readonly seen = new Set<string>();
 
   constructor(
     private readonly workspace: Workspace,
     private readonly actions: ActionList,
   ) {
-    const directory = resolve(workspace.directory);
-    this.directories = new Map([[directory, false]]);
-    this.roots = [directory, workspace.realPath(directory)].map((root) => join(root, sep));
+    const { home, directory, projects = [directory], temporary } = workspace;
+    this.directories = byPath([{ value: resolve(directory), computed: false }]);
+    this.current = this.directories;
+    const spellings = (paths: readonly string[]): string[] =>
+      paths.flatMap((path) => [resolve(path), workspace.realPath(resolve(path))]).map(withSlashes);
+    this.roots = {
+      projects: spellings(projects),
+      homes: spellings([home]),
+      temporary: spellings(temporary ? [temporary] : []),
+    };
   }
 
-  enter(directory: Text): void {
-    for (const { value, computed } of this.resolved(directory)) {
-      this.directories.set(value, computed || (this.directories.get(value) ?? false));
-    }
-    if (this.directories.size > DIRECTORIES_MAX) {
-      throw new UnusableCall('it changes directory too often: use absolute paths');
-    }
+  /** Returns the directories that are current if the change succeeds. */
+  enter(directory: Text): Directories {
+    const all = this.resolved(directory, this.directories);
+    this.directories = byPath([...this.directories.values(), ...all]);
+    const targets = this.guessed(directory, this.current);
+    this.current = byPath([...this.current.values(), ...targets]);
+    return byPath(targets);
+  }
+
+  /** For `cd -` and `popd`, which return to some earlier directory. */
+  goBack(): void {
+    this.current = this.directories;
+  }
+
+  allExist(directories: Directories): boolean {
+    return [...directories.values()].every((one) => !one.computed && this.workspace.exists(one.value));
+  }
+
+  /** The current directories after changing to each of `steps`. Undefined if one is unknown. */
+  after(steps: readonly Text[]): string[] | undefined {
+    const reached = steps.reduce((from, step) => byPath(this.guessed(step, from)), this.current);
+    const paths = [...reached.values()];
+    const isUnknown = paths.some(({ value, computed }) => computed && /[$`*{]/.test(value));
+    return isUnknown ? undefined : paths.map(({ value }) => value);
   }
 
   /** Restores the working directories afterward, because a `cd` does not outlast its subshell. */
   inSubshell(work: () => void): void {
-    const outer = new Map(this.directories);
+    const outer = this.directories;
     work();
     this.directories = outer;
   }
 
   exists(path: Text): boolean {
-    return this.resolved(path).some(({ value }) => this.workspace.exists(value));
+    return this.resolved(path, this.directories).some(({ value }) => this.workspace.exists(value));
   }
 
   /** Adds the path as written and its real path, since a policy may name either. */
-  add(action: Access, path: Text): void {
-    for (const { value, computed } of this.resolved(path)) {
-      const key = `${action} ${computed} ${value}`;
-      if (STREAM.test(value) || this.seen.has(key)) continue;
-      this.seen.add(key);
-      // The OS resolves a link before a following `..`, so such a path must not be normalized
-      // first.
-      const target = /^\/.*\/\.\.\//.test(path.value) ? path.value : value;
-      for (const one of [value, this.workspace.realPath(target)]) {
-        const inside = !computed && this.roots.some((root) => join(one, sep).startsWith(root));
-        this.actions.add({ action, resource: one.replaceAll(sep, '/'), inside, computed });
-      }
+  add(action: Access, text: Text, facts: Partial<AccessFacts> = {}): void {
+    for (const path of this.resolved(text, this.directories)) {
+      this.addPath(action, path, facts);
+      this.addPath(action, this.followed(text, path), facts);
     }
+  }
+
+  /** A delete is also a write. An empty path deletes nothing. */
+  addDelete(text: Text, recursive: boolean): void {
+    const facts = { deletes: true, recursive };
+    const guesses = text.guesses?.filter(Boolean);
+    const deleted = this.guessed({ ...text, guesses }, this.current);
+    for (const path of deleted) {
+      this.addPath('file:write', path, facts);
+      // Deleting a link leaves its target, unless a slash follows it.
+      const real = text.value.endsWith('/')
+        ? this.followed(text, path).value
+        : join(this.workspace.realPath(dirname(path.value)), path.value.slice(dirname(path.value).length));
+      this.addPath('file:write', { ...path, value: real }, facts);
+    }
+    this.add('file:write', text);
   }
 
   /** Adds every file of a patch in Codex's format, and returns their names. */
   addPatch(patch: string): string[] {
-    const names = [...patch.matchAll(PATCHED_FILE)].map(([, name = '']) => name.trim());
-    for (const value of names) this.add('file:write', { value, computed: false });
-    return names;
+    return [...patch.matchAll(PATCHED_FILE)].map(([, kind, name = '']) => {
+      const text = { value: name.trim(), computed: false };
+      if (kind === 'Delete File') this.addDelete(text, false);
+      else this.add('file:write', text);
+      return text.value;
+    });
   }
 
-  private resolved({ value, computed }: Text): Text[] {
+  private addPath(action: Access, path: Path, facts: Partial<AccessFacts>): void {
+    const { value, computed } = path;
+    const plainKey = `${action} ${computed} ${value}`;
+    const given = withoutDefaults(facts);
+    const key = plainKey + Object.keys(given).join();
+    if (STREAM.test(value) || this.seen.has(key)) return;
+    // A delete stands for the write of the same path.
+    this.seen.add(key).add(plainKey);
+    const resource = withSlashes(value);
+    const inside = !computed && this.roots.projects.some((root) => isWithin(resource, root));
+    const located = withoutDefaults(this.locate(resource, path));
+    this.actions.add({ action, resource, inside, computed, ...located, ...given });
+  }
+
+  private locate(resource: string, { tail }: Path): PathFacts {
+    if (tail === undefined) return pathFacts(resource, this.roots);
+    // The unknown start may be a home directory.
+    return { place: 'unknown', homePath: tail === '' ? '' : `~${tail}`, projectPath: '' };
+  }
+
+  private followed(text: Text, path: Path): Path {
+    if (STREAM.test(path.value)) return path;
+    // The OS resolves a link before a following `..`, so such a path must not be normalized first.
+    const target = /^\/.*\/\.\.\//.test(text.value) ? text.value : path.value;
+    return { ...path, value: this.workspace.realPath(target) };
+  }
+
+  private guessed({ value, computed, guesses = [value] }: Text, from: Directories): Path[] {
+    return guesses.flatMap((guess) => this.resolved({ value: guess, computed }, from));
+  }
+
+  private resolved({ value, computed }: Text, from: Directories): Path[] {
     const { home } = this.workspace;
     const path = value.replace(/^~([\w.-]*)(?=\/|$)/, (_, user: string) =>
       user === '' ? home : join(dirname(home), user),
     );
-    return [...this.directories].map(([directory, isComputed]) => {
-      const absolute = resolve(directory, path);
+    const ownTail = computed ? /^(?:[$`]|\{\})[^/]*(.*)$/s.exec(path)?.[1] : undefined;
+    return [...from.values()].map((directory) => {
+      const absolute = resolve(directory.value, path);
       if (absolute.length > PATH_LENGTH_MAX) {
         throw new UnusableCall(`a path is longer than ${PATH_LENGTH_MAX} characters`);
       }
-      return { value: absolute, computed: computed || (isComputed && !path.startsWith('/')) };
+      if (path.startsWith('/')) return { value: absolute, computed };
+      const tail = directory.tail === undefined ? undefined : join('/', directory.tail, path);
+      return { value: absolute, computed: computed || directory.computed, tail: ownTail ?? tail };
     });
   }
+}
+
+function byPath(paths: readonly Path[]): Directories {
+  const directories = new Map<string, Path>();
+  for (const path of paths) {
+    if (!directories.get(path.value)?.computed) directories.set(path.value, path);
+  }
+  if (directories.size <= DIRECTORIES_MAX) return directories;
+  throw new UnusableCall('it changes directory too often: use absolute paths');
+}
+
+function withSlashes(path: string): string {
+  return path.replaceAll(sep, '/');
 }

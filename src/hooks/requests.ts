@@ -9,6 +9,7 @@ import {
   canonicalRequest,
 } from '../policy/request/request.js';
 import { type LocalAction, RESOURCE_TYPES } from './actions.js';
+import { DEFAULT_FACTS } from './facts.js';
 
 /** From the weakest to the strictest. */
 export const RESULTS = ['allow', 'confirm', 'needs_approval', 'deny'] as const;
@@ -22,10 +23,18 @@ export function localRequest(
   principal: EntityUid,
   { action, resource, ...facts }: LocalAction,
   directory: string,
+  project = directory,
 ): CanonicalRequest {
   const type = RESOURCE_TYPES[action];
   const id = type === 'Host' ? (canonicalHost(resource, 443) ?? resource) : resource;
-  const context = { ...facts, ...(type === 'File' && { path: id }), directory, local: true };
+  const context = {
+    ...DEFAULT_FACTS[action],
+    ...facts,
+    ...(type === 'File' && { path: id }),
+    directory,
+    ...(action in DEFAULT_FACTS && { project }),
+    local: true,
+  };
   const request = canonicalRequest({
     principal,
     action,

@@ -2,14 +2,19 @@
 import { basename } from 'node:path';
 import { PATH_LENGTH_MAX } from './actions.js';
 import type { Files, Text } from './files.js';
+import { printsInput } from './shell-output.js';
+import { guessesOf } from './shell-variables.js';
 
 const names = (text: string): ReadonlySet<string> => new Set(text.split(' '));
 
 const NO_FILES = names('echo printf export declare local readonly unset alias cd pushd which type');
 const READERS = names('cat tac head tail less more nl od xxd strings base64 wc source .');
 const WRITERS = names(
-  'rm rmdir unlink shred trash touch mkdir tee sponge truncate chmod chown chgrp mv',
+  'rm rmdir unlink shred trash rimraf touch mkdir tee sponge truncate chmod chown chgrp mv',
 );
+const DELETERS = names('rm rmdir unlink shred trash rimraf');
+/** The tests with which `find` selects only some files. */
+const FIND_FILTER = /^-(?:i?(?:name|path|regex|wholename)|[acm](?:time|min)|newer|empty|size)$/;
 /** Programs that write to their last operand, which is a file or a directory. */
 const COPIERS = names('cp mv ln install rsync scp');
 /** Programs whose first operand is a pattern or a script, unless an option supplies it. */
@@ -31,6 +36,7 @@ const NOT_READ = new Map([
   ['gh', names('-t -b --title --body --notes')],
   ['find', names('-name -iname -path')],
 ]);
+const REMOTE = { computed: true, guesses: ['$(remote)'] };
 const ASSIGNED = /^(-{0,2}[\w.-]+)=(.*)$/s;
 /**
  * Longer arguments, such as base64, are treated as data. Otherwise one that exceeds
@@ -38,8 +44,42 @@ const ASSIGNED = /^(-{0,2}[\w.-]+)=(.*)$/s;
  */
 const GUESSED_LENGTH_MAX = PATH_LENGTH_MAX / 4;
 
-export function addFilesOf(program: string, args: readonly Text[], files: Files): void {
+/** Whether a command deletes single files, or whole directory trees. */
+export function deletionOf(program: string, args: readonly Text[]): 'file' | 'tree' | undefined {
+  const has = (option: RegExp): boolean => args.some(({ value }) => option.test(value));
+  if (program === 'find' && has(/^-delete$/)) return selectsAll(args) ? 'tree' : 'file';
+  if (program === 'rsync') {
+    return has(/^--del/) && !has(/^(?:-[a-zA-Z]*n|--dry-run)/) ? 'tree' : undefined;
+  }
+  if (!DELETERS.has(program)) return undefined;
+  const isRecursive = ['rimraf', 'trash'].includes(program) || has(/^(?:-[a-zA-Z]*[rR]|--recursive)/);
+  return isRecursive ? 'tree' : 'file';
+}
+
+/** What `{}` stands for in the commands of `find`. */
+export function foundPaths(args: readonly Text[]): string[] {
+  const start = args.findIndex(({ value }) => !/^-[HLPEdsx]$/.test(value));
+  const end = args.findIndex(({ value }, at) => at >= start && /^[-(!]/.test(value));
+  const roots = args.slice(start, end < 0 ? undefined : end).flatMap(guessesOf).filter(Boolean);
+  const name = selectsAll(args) ? '*' : '{}';
+  return (roots.length === 0 ? ['.'] : roots).map((root) => `${root}/${name}`);
+}
+
+function selectsAll(args: readonly Text[]): boolean {
+  const isNegated = (at: number): boolean => ['!', '-not'].includes(args[at - 1]?.value ?? '');
+  return !args.some(({ value }, at) => FIND_FILTER.test(value) && !isNegated(at));
+}
+
+/** `isPrinted`: whether the command's output reaches the model. */
+export function addFilesOf(
+  program: string,
+  args: readonly Text[],
+  files: Files,
+  isPrinted: boolean,
+): void {
   if (NO_FILES.has(program)) return;
+  const deletion = deletionOf(program, args);
+  const printed = isPrinted && printsInput(program, args);
   const has = (option: RegExp): boolean => args.some(({ value }) => option.test(value));
   const operands = operandsOf(program, args, files);
   if (FILTERS.has(program) && !has(/^-[ef]|^--(?:regexp|expression|files?)(?:=|$)/)) {
@@ -51,16 +91,24 @@ export function addFilesOf(program: string, args: readonly Text[], files: Files)
   const isCopy = COPIERS.has(program) && operands.length > 1 && !has(/^(?:-t$|--target-dir)/);
   const target = isCopy ? operands.pop() : undefined;
   const isFile = READERS.has(program) || WRITERS.has(program) || COPIERS.has(program);
+  if (deletes) {
+    const guesses = foundPaths(args);
+    files.addDelete({ value: guesses[0] ?? '', computed: false, guesses }, true);
+  }
   for (const operand of operands) {
     if (!isFile && !isPath(operand, files)) continue;
     const isWritten = WRITERS.has(program) || edits || deletes;
-    if (isWritten) files.add('file:write', operand);
-    if (!isWritten || program === 'mv' || edits) files.add('file:read', operand);
+    if (DELETERS.has(program)) files.addDelete(operand, deletion === 'tree');
+    else if (isWritten) files.add('file:write', operand);
+    if (!isWritten || program === 'mv' || edits) files.add('file:read', operand, { printed });
     if (target === undefined || /\.\w+$/.test(basename(target.value).slice(1))) continue;
     const value = `${target.value}/${basename(operand.value)}`;
     files.add('file:write', { value, computed: target.computed || operand.computed });
   }
-  if (target !== undefined) files.add('file:write', target);
+  if (target === undefined) return;
+  if (deletion === undefined) files.add('file:write', target);
+  // Of a remote target, nothing is known.
+  else files.addDelete({ ...target, ...(/^[^/]*:/.test(target.value) && REMOTE) }, true);
 }
 
 /** Adds the files that options name, and returns the other arguments that may be files. */
@@ -70,11 +118,12 @@ function operandsOf(program: string, args: readonly Text[], files: Files): Text[
   const skipped = NOT_READ.get(program);
   let previous = '';
   let hasOptions = true;
-  for (const { value: whole, computed } of args) {
+  for (const { value: whole, computed, guesses } of args) {
     const [, name, assigned] = (hasOptions && !WRITERS.has(program) && ASSIGNED.exec(whole)) || [];
     const option = name ?? previous.replace(/^-[A-Za-z]+([oO])$/, '-$1');
     // `curl` reads the file after an `@`.
-    const text = { value: (assigned ?? whole).replace(/^@(?=[~./])/, ''), computed };
+    const value = (assigned ?? whole).replace(/^@(?=[~./])/, '');
+    const text = { value, computed, guesses: value === whole ? guesses : undefined };
     const isSkipped = skipped?.has(option) || skipped?.has(previous);
     previous = whole.startsWith('-') && name === undefined ? whole : '';
     if (isSkipped || text.value === '' || text.value === '-' || /^[<>]\(/.test(whole)) continue;

@@ -1,4 +1,5 @@
 /** The programs that run another command, and where that command starts in their arguments. */
+import { foundPaths } from './shell-files.js';
 import type { Argument } from './shell-words.js';
 
 interface Wrapper {
@@ -50,6 +51,25 @@ const WRAPPERS = new Map<string, Wrapper>([
 const SHELLS = new Set(['sh', 'bash', 'zsh', 'dash', 'ksh', 'ash', 'fish']);
 const FIND_RUNS = /^-(?:exec|ok)(?:dir)?$/;
 
+/** Commands whose output only sets up the environment, for `eval` or `source`. */
+const ENVIRONMENT_SETUPS = [
+  '(?:py|rb|nod|go|j|pl)env (?:virtualenv-)?init',
+  '(?:mise|rtx) (?:activate|env|hook-env)',
+  '(?:direnv (?:export|hook)|(?:brew|devbox) shellenv|(?:fnm|opam|luarocks) (?:env|path))',
+  String.raw`(?:conda|mamba|micromamba|pixi) shell[. -](?:\w+ )?hook`,
+  '(?:ssh-agent|dircolors|keychain|path_helper|go env|poetry env activate)',
+  '(?:minikube (?:docker|podman)-env|docker-machine env|aws configure export-credentials)',
+  String.raw`(?:starship init|zoxide init|op signin|\w+ completion)`,
+].join('|');
+const ENVIRONMENT_SETUP = new RegExp(
+  String.raw`^"?(?:[$<]\(|\x60) ?(?:[\w~$./-]*/)?(?:${ENVIRONMENT_SETUPS})(?: [\w =./-]*)?(?:2>/dev/null)? ?[)\x60]"?$`,
+);
+
+/** `source` is the text of the only argument of `eval` or `source`. */
+export function isEnvironmentSetup(source: string): boolean {
+  return source.length <= 256 && ENVIRONMENT_SETUP.test(source);
+}
+
 function plain(name: string): [string, Wrapper] {
   return [name, {}];
 }
@@ -99,6 +119,7 @@ export function embeddedCommands(program: string, args: readonly Argument[]): Ar
   if (['pnpm', 'yarn'].includes(program) && /^halo/.test(args[0]?.value ?? '')) return [[...args]];
   if (program !== 'find') return [];
   const commands: Argument[][] = [];
+  const found = foundPaths(args);
   let open: Argument[] | undefined;
   for (const arg of args) {
     if (open === undefined) {
@@ -106,7 +127,11 @@ export function embeddedCommands(program: string, args: readonly Argument[]): Ar
       open = [];
       commands.push(open);
     } else if (arg.value === ';' || arg.value === '+') open = undefined;
-    else open.push({ ...arg, computed: arg.computed || arg.value.includes('{}') });
+    else if (!arg.value.includes('{}')) open.push(arg);
+    else {
+      const guesses = found.map((path) => arg.value.replace('{}', () => path));
+      open.push({ ...arg, computed: true, guesses });
+    }
   }
   return commands;
 }

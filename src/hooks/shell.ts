@@ -1,12 +1,12 @@
 /**
- * Finds the commands and files in shell source. It only ever adds actions, so another command can
- * never weaken a result. It guards against mistakes: script files and interpreters are not
- * inspected.
+ * Finds the commands and files in shell source. It guards against mistakes: script files and
+ * interpreters are not inspected.
  */
 import {
   type Command,
   forEachChild,
   type HereDoc,
+  type Pipeline,
   parse,
   type Redirect,
   type SyntaxNode,
@@ -19,8 +19,15 @@ import {
   summaryOf,
   UnusableCall,
 } from './actions.js';
+import { commandFacts } from './command-facts.js';
+import { type Facts, withoutDefaults } from './facts.js';
 import { Files, type Text, type Workspace } from './files.js';
-import { addFilesOf, addIfPath } from './shell-files.js';
+import { assumedRepositories, GitCommands } from './git.js';
+import { addFilesOf, addIfPath, deletionOf } from './shell-files.js';
+import { Flow } from './shell-flow.js';
+import { isRedirected, passesOn, showsArguments } from './shell-output.js';
+import { known } from './shell-variables.js';
+import { Pipe } from './shell-pipe.js';
 import {
   type Argument,
   argumentSet,
@@ -29,7 +36,7 @@ import {
   requireFewArguments,
   valuesOf,
 } from './shell-words.js';
-import { embeddedCommands, innerOf } from './shell-wrappers.js';
+import { embeddedCommands, innerOf, isEnvironmentSetup } from './shell-wrappers.js';
 
 /** The program of a command that is unparsable, or whose name is computed. */
 const UNKNOWN_PROGRAM = '?';
@@ -45,7 +52,9 @@ const DEPTH_MAX = 12;
 export function shellCall(source: string, workspace: Workspace): LocalCall {
   requireSize(source, SOURCE_BYTES_MAX);
   const actions = new ActionList();
-  const found = { actions, files: new Files(workspace, actions), home: workspace.home };
+  const files = new Files(workspace, actions);
+  const git = new GitCommands(files, workspace.repositories ?? assumedRepositories(true));
+  const found = { actions, files, git, flow: new Flow(files, workspace), pipe: new Pipe() };
   const command = new Script(source, found, 0, false).scan();
   requireSize(command, COMMAND_BYTES_MAX);
   // The source has no command, only comments or assignments. `:` is the shell's no-op.
@@ -62,7 +71,9 @@ export function unparsedCall(command: string): LocalCall {
 interface Found {
   readonly actions: ActionList;
   readonly files: Files;
-  readonly home: string;
+  readonly git: GitCommands;
+  readonly flow: Flow;
+  readonly pipe: Pipe;
 }
 
 interface Edit {
@@ -76,6 +87,8 @@ interface Outer {
   readonly node: Command;
   readonly depth: number;
   readonly computed: boolean;
+  /** More arguments are added at run time, as by `xargs`. */
+  readonly isOpen?: boolean;
 }
 
 class Script {
@@ -109,67 +122,93 @@ class Script {
       this.nested({ value: node.source, computed: false }, this.depth);
       return;
     }
+    const { flow, pipe } = this.found;
     if (node.type === 'Script' && 'errors' in node && node.errors?.length) this.unknown();
-    else if (node.type === 'Command') this.command(node);
     else if (node.type === 'Redirect') this.redirect(node);
     else if (node.type === 'HereDoc') this.hide(node);
     else if (node.type === 'For') for (const word of node.wordlist ?? []) this.mayBeRead(word);
-    const visitChildren = (): void => void forEachChild(node, (child) => this.visit(child));
-    if (node.type === 'Subshell') this.found.files.inSubshell(visitChildren);
-    else visitChildren();
+    const visit = (child: SyntaxNode): void => this.visit(child);
+    const visitAll = (): void => void forEachChild(node, visit);
+    if (node.type === 'Command') pipe.inCommand(node, () => this.command(node), visitAll);
+    else if (node.type === 'Redirected') pipe.inRedirected(node, visitAll);
+    else if (node.type === 'Pipeline' && node.commands.length > 1) {
+      pipe.inPipeline(node, this.source, (child) => flow.isolated(() => visit(child)));
+    } else flow.follow(node, this.source, visit, visitAll);
   }
 
   private command(node: Command): void {
-    if (node.name === undefined) {
-      for (const one of node.prefix) {
-        if (one.type === 'Assignment' && one.value.type === 'Word') this.mayBeRead(one.value);
-      }
-      return;
-    }
-    if (node.name.text === ELIDED) return;
+    const { flow } = this.found;
+    if (node.name?.text === ELIDED) return;
     const words: Argument[] = [];
-    for (const word of [node.name, ...node.args]) {
-      requireFewArguments(words.push(...valuesOf(word, this.found.home)));
+    for (const word of node.name ? [node.name, ...node.args] : []) {
+      requireFewArguments(words.push(...valuesOf(word, flow)));
+    }
+    for (const one of node.name ? [] : node.prefix) {
+      if (one.type === 'Assignment' && one.value.type === 'Word') this.mayBeRead(one.value);
     }
     this.run(words, { node, depth: this.depth, computed: this.isComputed });
+    flow.apply(node, words);
   }
 
   private run([name, ...args]: readonly Argument[], outer: Outer): void {
     if (name === undefined) return;
     requireDepth(outer.depth);
-    const { actions, files } = this.found;
+    const { actions, files, flow } = this.found;
     const program = programOf(name);
-    const inner = innerOf(program, args);
+    const inner = this.isSetup(program, args) ? undefined : innerOf(program, args);
     const computed = outer.computed || [name, ...args].some((word) => word.computed);
     const within = { ...outer, depth: outer.depth + 1 };
     // The inner command is added first, so that a call is reported under it when all actions have
     // the same result.
-    let shown = args;
-    if (inner === undefined) {
-      actions.add(runOf(program, args, computed));
-      this.addEffects(program, args, outer.node);
-    } else if ('command' in inner) {
-      const at = inner.options.findIndex(({ value }) => /^(?:-C|-D|--chdir)$/.test(value));
-      const directory = at < 0 ? undefined : inner.options[at + 1];
-      if (directory !== undefined) files.enter(directory);
-      this.run(inner.command, { ...within, computed: outer.computed || program === 'xargs' });
+    if (inner === undefined || ('command' in inner && inner.command.length === 0)) {
+      const run = runOf(program, args, computed);
+      for (const facts of this.factsOf(program, args, outer)) actions.add({ ...run, ...facts });
+      if (inner === undefined) this.addEffects(program, args, outer);
+    } else {
+      if ('command' in inner) {
+        const at = inner.options.findIndex(({ value }) => /^(?:-C|-D|--chdir)$/.test(value));
+        const directory = at < 0 ? undefined : inner.options[at + 1];
+        if (directory !== undefined) files.enter(directory);
+        const isOpen = outer.isOpen || program === 'xargs';
+        this.run(inner.command, { ...within, computed: outer.computed || isOpen, isOpen });
+      } else if (program === 'eval') this.runArguments(args, within);
+      else if ('script' in inner) flow.inOtherShell(() => this.runArguments(inner.script, within));
+      else flow.inOtherShell(() => this.runInput(within));
       // Here-documents inside it must not appear in the wrapper's text.
-      shown = args.map((arg) => this.edited(arg));
-    } else if ('script' in inner) {
-      this.runArguments(inner.script, within);
-      shown = args.map((arg) => this.edited(arg));
-    } else this.runInput(within);
-    if (inner !== undefined) actions.add(runOf(program, shown, computed));
+      const shown = args.map((arg) => this.edited(arg));
+      actions.add({ ...runOf(program, shown, computed), subcommands: [program] });
+    }
     for (const command of embeddedCommands(program, args)) this.run(command, within);
   }
 
-  private addEffects(program: string, args: readonly Argument[], node: Command): void {
-    const { files, home } = this.found;
-    addFilesOf(program, args, files);
+  private isSetup(program: string, [only, ...others]: readonly Argument[]): boolean {
+    if (!['eval', 'source', '.'].includes(program) || !only || others.length > 0) return false;
+    return isEnvironmentSetup(this.source.slice(only.pos, only.end));
+  }
+
+  /** Several only for a push of several branches. */
+  private factsOf(program: string, args: readonly Argument[], outer: Outer): Facts[] {
+    const { git, pipe } = this.found;
+    const input = (): string =>
+      [pipe.upstream, ...this.inputsOf(outer.node).map(({ value }) => value)].join(';');
+    const own = commandFacts(program, program === 'apply_patch' ? [] : args, input);
+    const all = program === 'git' && !own.dryRun ? git.factsOf(args, !!outer.isOpen) : [{}];
+    const environment = own.environment && (args.length > 0 || pipe.mayShowSecrets);
+    const printed = pipe.isPrinted;
+    return all.map((facts) => withoutDefaults({ ...own, environment, printed, ...facts }));
+  }
+
+  private addEffects(program: string, args: readonly Argument[], { node, isOpen }: Outer): void {
+    const { files, flow, pipe } = this.found;
+    addFilesOf(program, args, files, pipe.isPrinted);
+    const deletion = isOpen ? deletionOf(program, args) : undefined;
+    if (deletion !== undefined) files.addDelete(pipe.paths(flow), deletion === 'tree');
     if (program === 'cd' || program === 'pushd') {
-      const operand = args.find(({ value }) => !/^-./.test(value));
-      if (operand?.value !== '-') files.enter(operand ?? { value: home, computed: false });
-    } else if (program === 'apply_patch') {
+      const operand = args.find(({ value }) => !/^-./.test(value)) ?? known(flow.workspace.home);
+      if (operand.value === '-') files.goBack();
+      else flow.changeDirectory(node, operand);
+    } else if (program === 'popd') files.goBack();
+    else if (program === 'apply_patch') {
       for (const { value } of [...args, ...this.inputsOf(node)]) files.addPatch(value);
       for (const arg of args) this.edits.push({ ...arg, text: summaryOf(arg.value) });
     }
@@ -201,12 +240,12 @@ class Script {
   }
 
   private inputsOf({ redirects }: Command): Text[] {
-    const { home } = this.found;
+    const { flow } = this.found;
     return redirects.flatMap((one): Text[] => {
-      if (one.type === 'HereString') return one.target ? valuesOf(one.target, home) : [];
+      if (one.type === 'HereString') return one.target ? valuesOf(one.target, flow) : [];
       if (one.type !== 'HereDoc') return [];
       const { parts, text } = one.body;
-      return parts ? joined(parts, home) : [{ value: text, computed: false }];
+      return parts ? joined(parts, flow) : [{ value: text, computed: false }];
     });
   }
 
@@ -221,11 +260,12 @@ class Script {
   }
 
   private redirect({ operator, target }: Redirect): void {
-    for (const path of target ? valuesOf(target, this.found.home) : []) {
+    for (const path of target ? valuesOf(target, this.found.flow) : []) {
       const isDescriptor = operator.endsWith('&') && /^\d*-?$/.test(path.value);
       if (isDescriptor || /^[<>]\(/.test(path.value)) continue;
       if (operator.includes('>')) this.found.files.add('file:write', path);
-      if (operator.includes('<')) this.found.files.add('file:read', path);
+      const printed = this.found.pipe.isPrinted;
+      if (operator.includes('<')) this.found.files.add('file:read', path, { printed });
     }
   }
 
@@ -239,9 +279,9 @@ class Script {
     this.edits.push({ pos: body.pos, end: body.end, text });
   }
 
-  /** Variables are not tracked, so a path that is assigned to one counts as read. */
+  /** Not every use of a variable is resolved, so a path that is assigned to one counts as read. */
   private mayBeRead(word: Word): void {
-    for (const text of valuesOf(word, this.found.home)) addIfPath(text, this.found.files);
+    for (const text of valuesOf(word, this.found.flow)) addIfPath(text, this.found.files);
   }
 
   private unknown(): void {

@@ -15,8 +15,8 @@ const TOOLS = new Map<string, Mapping>([
   ['PowerShell', (input) => unparsedCall(textIn(input, 'command'))],
   ['Read', file('file:read', 'file_path')],
   ['view_image', file('file:read', 'path')],
-  ['Grep', search('glob')],
-  ['Glob', search('pattern')],
+  ['Grep', search('glob', true)],
+  ['Glob', search('pattern', false)],
   ['Write', file('file:write', 'file_path')],
   ['Edit', file('file:write', 'file_path')],
   ['MultiEdit', file('file:write', 'file_path')],
@@ -55,7 +55,7 @@ export function localCall(
 function file(action: Access, key: string): Mapping {
   return (input, workspace) => {
     const path = textIn(input, key);
-    const actions = accessOf(action, [path], workspace);
+    const actions = accessOf(action, [path], workspace, action === 'file:read');
     if (action === 'file:read') return { actions, arguments: { path } };
     const { content } = input;
     const change = typeof content === 'string' ? content : JSON.stringify(sorted(input));
@@ -64,13 +64,13 @@ function file(action: Access, key: string): Mapping {
 }
 
 /** The pattern under `key` selects files, and can lead into another directory. */
-function search(key: string): Mapping {
+function search(key: string, printed: boolean): Mapping {
   return (input, workspace) => {
     const path = input['path'] ? textIn(input, 'path') : '.';
     const pattern = input[key] ? textIn(input, key) : '';
     const isRooted = isAbsolute(pattern) || pattern.startsWith('~');
     const matches = isRooted ? pattern : join(path, pattern.startsWith('!') ? '' : pattern);
-    const actions = accessOf('file:read', [path, matches], workspace);
+    const actions = accessOf('file:read', [path, matches], workspace, printed);
     return { actions, arguments: { path, ...(pattern && { pattern }) } };
   };
 }
@@ -79,10 +79,11 @@ function accessOf(
   action: Access,
   paths: readonly string[],
   workspace: Workspace,
+  printed: boolean,
 ): LocalCall['actions'] {
   const actions = new ActionList();
   const files = new Files(workspace, actions);
-  for (const value of paths) files.add(action, { value, computed: false });
+  for (const value of paths) files.add(action, { value, computed: false }, { printed });
   const { all } = actions;
   // `Files` skips devices such as /dev/null, but every call needs at least one action.
   return all.length > 0 ? all : [{ action, resource: '/dev/null', inside: false, computed: false }];

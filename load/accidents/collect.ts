@@ -1,0 +1,89 @@
+/**
+ * Extracts the shell calls of Claude Code and Codex from the transcripts that Entire stores in Git.
+ * Sessions are split by a hash of their ID, so that a policy can be tuned on one half.
+ *
+ * Usage: node dist/load/accidents/collect.js OUTPUT_DIRECTORY GIT_DIRECTORY...
+ */
+import { execFileSync, spawn } from 'node:child_process';
+import { hash } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { parseObject } from '../../src/runtime/json.js';
+
+export interface Sample {
+  readonly command: string;
+  /** The working directory. */
+  readonly cwd?: string | undefined;
+  /** Where the session began. */
+  readonly start?: string | undefined;
+}
+
+interface ToolUse {
+  readonly name?: string;
+  readonly id?: string;
+  readonly input?: { readonly command?: string };
+}
+
+/** The fields of both clients' transcripts that matter here. */
+interface Line {
+  readonly type?: string;
+  readonly sessionId?: string;
+  readonly cwd?: string;
+  readonly message?: { readonly content?: readonly ToolUse[] };
+  readonly payload?: Readonly<Record<string, string | undefined>>;
+}
+
+const [output = '.', ...repositories] = process.argv.slice(2);
+const sets = { tuning: new Map<string, Sample>(), 'held-out': new Map<string, Sample>() };
+const starts = new Map<string, string | undefined>();
+
+function transcriptsIn(repository: string): string[] {
+  const git = (...args: string[]): string[] =>
+    execFileSync('git', ['-C', repository, ...args], { maxBuffer: 2 ** 28 })
+      .toString()
+      .split('\n');
+  const refs = git('for-each-ref', '--format=%(refname)').filter((ref) =>
+    ref.includes('entire/checkpoints'),
+  );
+  const files = refs.flatMap((ref) => git('ls-tree', '-r', ref));
+  return [...new Set(files.flatMap((line) => /(\w+)\t.*full\.jsonl$/.exec(line)?.[1] ?? []))];
+}
+
+/** A call repeats in every later checkpoint of its session, so its ID is the key. */
+function add(session: string, id: string | undefined, command: unknown, cwd?: string): void {
+  if (typeof command !== 'string' || id === undefined) return;
+  const isHeldOut = Number.parseInt(hash('sha256', session).slice(0, 2), 16) % 2 === 1;
+  if (sets.tuning.has(id) || sets['held-out'].has(id)) return;
+  sets[isHeldOut ? 'held-out' : 'tuning'].set(id, { command, cwd, start: starts.get(session) });
+}
+
+async function collect(repository: string): Promise<void> {
+  const git = spawn('git', ['-C', repository, 'cat-file', '--batch']);
+  git.stdin.end(transcriptsIn(repository).join('\n').concat('\n'));
+  let codexSession = '';
+  for await (const text of createInterface({ input: git.stdout })) {
+    if (!/"(?:Bash|exec_command|session_meta)"|"parentUuid": ?null/.test(text)) continue;
+    const { type, sessionId, cwd, message, payload = {} } = (parseObject(text) ?? {}) as Line;
+    if (type === 'session_meta') {
+      codexSession = payload['id'] ?? '';
+      starts.set(codexSession, payload['cwd']);
+    } else if (payload['name'] === 'exec_command') {
+      const { cmd, workdir } = parseObject(payload['arguments'] ?? '') ?? {};
+      const directory = typeof workdir === 'string' ? workdir : starts.get(codexSession);
+      add(codexSession, payload['call_id'], cmd, directory);
+    } else if (sessionId !== undefined) {
+      if (!starts.has(sessionId)) starts.set(sessionId, cwd);
+      for (const { name, id, input } of Array.isArray(message?.content) ? message.content : []) {
+        if (name === 'Bash') add(sessionId, id, input?.command, cwd);
+      }
+    }
+  }
+}
+
+for (const repository of repositories) await collect(repository);
+for (const [name, samples] of Object.entries(sets)) {
+  const lines = [...samples.values()].map((sample) => `${JSON.stringify(sample)}\n`);
+  writeFileSync(join(output, `${name}-calls.jsonl`), lines.join(''));
+  process.stdout.write(`${name}: ${samples.size} calls\n`);
+}

@@ -1,0 +1,50 @@
+/** Finds the project of a session: the repository, or else the directory, in which it began. */
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import { dirname, isAbsolute, join, resolve } from 'node:path';
+import { isWithin } from '../../../hooks/places.js';
+import type { EventSource } from './gateway-route.js';
+
+/** `HEAD`, `commondir` and a worktree's `.git` each hold one path. */
+const FILE_BYTES_MAX = 8 * 1024;
+
+/**
+ * The project, followed by the worktree of it that `cwd` is in, if that is another one. Claude
+ * Code's `cwd` follows `cd`, while Codex's is always that of the session.
+ */
+export function projectsOf(cwd: string, { client, home, environment }: EventSource): string[] {
+  const given = client === 'codex' ? undefined : environment['CLAUDE_PROJECT_DIR'];
+  const start = resolve(given && isAbsolute(given) ? given : cwd);
+  const repository = repositoryOf(start);
+  // A repository of dotfiles does not turn the home directory into the project.
+  if (repository === undefined || isWithin(home, repository)) return [start];
+  const other = start === cwd ? repository : (repositoryOf(cwd) ?? repository);
+  const isWorktree = other !== repository && commonDirectory(other) === commonDirectory(repository);
+  return isWorktree ? [repository, other] : [repository];
+}
+
+/** The top of the working tree that contains the directory. */
+export function repositoryOf(directory: string): string | undefined {
+  if (existsSync(join(directory, '.git'))) return directory;
+  return dirname(directory) === directory ? undefined : repositoryOf(dirname(directory));
+}
+
+/** In a linked worktree or a submodule, `.git` is a file that names the directory. */
+export function gitDirectoryOf(repository: string): string {
+  const link = /^gitdir: (.+)/.exec(textOf(join(repository, '.git')) ?? '')?.[1];
+  return resolve(repository, link ?? '.git');
+}
+
+/** Undefined unless it is a small regular file, since reading a pipe could block the hook. */
+export function textOf(path: string): string | undefined {
+  try {
+    const stats = statSync(path);
+    return stats.isFile() && stats.size <= FILE_BYTES_MAX ? readFileSync(path, 'utf8') : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function commonDirectory(repository: string): string {
+  const own = gitDirectoryOf(repository);
+  return resolve(own, textOf(join(own, 'commondir'))?.trim() ?? '.');
+}

@@ -1,0 +1,86 @@
+/**
+ * What a device knows about an action beyond its command or path. A device omits the facts that
+ * have their default value, and release 1.0 has none of them.
+ */
+
+export const PLACES = ['project', 'above', 'temporary', 'home', 'system', 'unknown'] as const;
+export type Place = (typeof PLACES)[number];
+
+export const STATEMENTS = ['drop', 'truncate', 'delete', 'update', 'update-all'] as const;
+export type Statement = (typeof STATEMENTS)[number];
+
+/** Together with `ARGS_MAX`, this stays within `VALUES_MAX`. */
+export const SUBCOMMANDS_MAX = 48;
+/** The branch of a push that changes all branches, or one that is unknown. */
+export const ANY_BRANCH = '*';
+
+export interface CommandFacts {
+  /** The program with each number of its leading operands: `git`, `git stash`, `git stash pop`. */
+  readonly subcommands: readonly string[];
+  /** It only prints help, or what it would do. */
+  readonly dryRun: boolean;
+  /** Its output reaches the model. */
+  readonly printed: boolean;
+  /** It outputs all environment variables, or one whose name suggests a secret. */
+  readonly environment: boolean;
+  /** The kinds of statements that a database client gets. */
+  readonly sql: readonly Statement[];
+  /** Git would discard uncommitted work, or the device could not rule that out. */
+  readonly discardsWork: boolean;
+  /** The remote branch that a push changes. */
+  readonly branch: string;
+  /** The push forces or deletes that branch. */
+  readonly rewrites: boolean;
+}
+
+export interface PathFacts {
+  readonly place: Place;
+  /** Such as `~/.ssh/config`. Empty outside a home directory. */
+  readonly homePath: string;
+  /** Such as `src/app.ts`, or `.` for the project itself. Empty outside the project. */
+  readonly projectPath: string;
+}
+
+export interface AccessFacts {
+  /** The content of a file that is read reaches the model. */
+  readonly printed: boolean;
+  readonly deletes: boolean;
+  /** The delete includes everything below the path. */
+  readonly recursive: boolean;
+}
+
+type AllFacts = CommandFacts & PathFacts & AccessFacts;
+export type Facts = { readonly [Name in keyof AllFacts]?: AllFacts[Name] | undefined };
+
+const COMMAND_DEFAULTS: CommandFacts = {
+  subcommands: [],
+  dryRun: false,
+  printed: false,
+  environment: false,
+  sql: [],
+  discardsWork: false,
+  branch: '',
+  rewrites: false,
+};
+const PATH_DEFAULTS: PathFacts = { place: 'unknown', homePath: '', projectPath: '' };
+
+/** By action. */
+export const DEFAULT_FACTS: Readonly<Record<string, Facts>> = {
+  'shell:run': COMMAND_DEFAULTS,
+  'file:read': { ...PATH_DEFAULTS, printed: false },
+  'file:write': { ...PATH_DEFAULTS, deletes: false, recursive: false },
+};
+
+const FACT_NAMES = new Set(['project', ...Object.values(DEFAULT_FACTS).flatMap(Object.keys)]);
+
+/** A call, action or context as release 1.0 knows it. */
+export function withoutFacts<Fields extends object>(fields: Fields): Fields {
+  const entries = Object.entries(fields).filter(([name]) => !FACT_NAMES.has(name));
+  return Object.fromEntries(entries) as Fields;
+}
+
+/** Leaves out what is false or empty. */
+export function withoutDefaults(facts: Facts): Facts {
+  const isSet = (value: unknown): boolean => (Array.isArray(value) ? value.length > 0 : !!value);
+  return Object.fromEntries(Object.entries(facts).filter(([, value]) => isSet(value)));
+}

@@ -1,0 +1,209 @@
+/** What a Git command would discard, and which branches it pushes. */
+import { ANY_BRANCH, type Facts } from './facts.js';
+import type { Text } from './files.js';
+
+/** The kinds of uncommitted work. `modified` excludes what is staged, and `tracked` includes it. */
+export type Change = 'modified' | 'tracked' | 'untracked' | 'ignored';
+
+export interface Repositories {
+  /** Whether these paths, or any if there are none, have such changes. True if in doubt. */
+  hasChanges(directory: string, kinds: readonly Change[], paths: readonly string[]): boolean;
+  /** The checked-out branch. */
+  branch(directory: string): string | undefined;
+  /** The remote branch that a push without a refspec changes, when `branch` is checked out. */
+  pushTarget(directory: string, branch: string): string | undefined;
+}
+
+/** Where a command runs. */
+export interface GitLocation {
+  /** The possible directories after changing to each of `steps`. Undefined if they are unknown. */
+  after(steps: readonly Text[]): readonly string[] | undefined;
+  exists(path: Text): boolean;
+}
+
+interface GitCommand {
+  readonly name: string;
+  /** The values of `-C`. Undefined if an option selects the repository in another way. */
+  readonly steps: readonly Text[] | undefined;
+  /** With each letter of `-fd` as an option of its own, and without values. */
+  readonly options: ReadonlySet<string>;
+  readonly operands: readonly Text[];
+  /** The operands after `--`. Undefined without that marker. */
+  readonly paths: readonly Text[] | undefined;
+}
+
+const GLOBAL_VALUED = ['-C', '-c', '--git-dir', '--work-tree', '--namespace', '--config-env'];
+const VALUED: Readonly<Record<string, readonly string[]>> = {
+  checkout: ['-b', '-B', '--orphan'],
+  switch: ['-c', '-C', '--create', '--force-create', '--orphan'],
+  restore: ['-s', '--source'],
+  clean: ['-e', '--exclude'],
+  push: ['-o', '--push-option', '--repo', '--receive-pack', '--exec'],
+};
+/** Unlike `v1.2` and `fix/login`. */
+const FILE_LIKE = /^\.{1,2}(?:\/|$)|^:\/|[*?]|\/$|\.[A-Za-z]\w*$/;
+
+/** The Git commands of one call, in order. Only those that need it look at a repository. */
+export class GitCommands {
+  /** The branch that an earlier command may have checked out. */
+  private switchedTo: string | undefined;
+  /** An earlier command brings back work that the repository does not show yet. */
+  private hasUnstashed = false;
+
+  constructor(
+    private readonly location: GitLocation,
+    private readonly repositories: Repositories,
+  ) {}
+
+  /** One entry for each branch of a push. `isOpen`: more arguments are added at run time. */
+  factsOf(args: readonly Text[], isOpen: boolean): Facts[] {
+    const command = parsed(args);
+    if (command.name === 'push') return this.pushes(command, isOpen);
+    const discardsWork = this.discards(command, isOpen);
+    const first = command.operands[0]?.value ?? '';
+    if (command.name === 'stash' && ['pop', 'apply'].includes(first)) this.hasUnstashed = true;
+    if (command.name === 'switch' || (command.name === 'checkout' && !command.paths)) {
+      const at = args.findIndex(({ value }) => VALUED[command.name]?.includes(value));
+      const isOwn = at > args.findIndex(({ value }) => value === command.name);
+      const branch = isOwn ? args[at + 1] : command.operands[0];
+      this.switchedTo = branch?.computed === false ? branch.value : ANY_BRANCH;
+    }
+    return [{ discardsWork }];
+  }
+
+  private discards(command: GitCommand, isOpen: boolean): boolean {
+    const { name, options, operands, paths } = command;
+    const has = (...names: string[]): boolean => names.some((one) => options.has(one));
+    const isForced = has('-f', '--force', '--discard-changes');
+    const all = isOpen ? [] : [...operands, ...(paths ?? [])];
+    const first = operands[0]?.value;
+    switch (name) {
+      case 'reset':
+        return has('--hard') && this.hasChanges(command, ['tracked'], []);
+      case 'switch':
+        return isForced && this.hasChanges(command, ['tracked'], []);
+      case 'checkout':
+        return this.checkoutDiscards(command, isOpen);
+      case 'restore': {
+        const isStaged = has('-S', '--staged');
+        if (isStaged && !has('-W', '--worktree')) return false;
+        const kind = isStaged || has('-s', '--source') ? 'tracked' : 'modified';
+        return this.hasChanges(command, [kind], all);
+      }
+      case 'rm':
+        return isForced && !has('--cached') && this.hasChanges(command, ['tracked'], all);
+      case 'clean': {
+        const kinds: Change[] = has('-x', '-X') ? ['ignored'] : [];
+        if (!has('-X')) kinds.push('untracked');
+        // With `-X`, Git can remove a whole ignored directory for a path inside it.
+        return this.hasChanges(command, kinds, has('-X') ? [] : all);
+      }
+      case 'stash':
+        return first === 'drop' || first === 'clear';
+      case 'worktree': {
+        if (first !== 'remove' || !isForced) return false;
+        const steps = command.steps && operands[1] && [...command.steps, operands[1]];
+        return this.hasChanges({ ...command, steps }, ['tracked', 'untracked'], []);
+      }
+      case 'submodule':
+        if (first === 'foreach') return has('--hard') || /reset --hard|clean -/.test(textOf(all));
+        return isForced && (first === 'deinit' || first === 'update');
+      default:
+        return false;
+    }
+  }
+
+  private checkoutDiscards(command: GitCommand, isOpen: boolean): boolean {
+    const { options, operands } = command;
+    // These resolve a conflict.
+    if (options.has('--ours') || options.has('--theirs')) return false;
+    const [first] = operands;
+    const isPath = first && (FILE_LIKE.test(first.value) || this.location.exists(first));
+    const paths = command.paths ?? operands.slice(isPath ? 0 : 1);
+    if (paths.length === 0 && !isOpen) {
+      const isForced = options.has('-f') || options.has('--force');
+      return isForced && this.hasChanges(command, ['tracked'], []);
+    }
+    const hasSource = command.paths ? first !== undefined : paths.length < operands.length;
+    return this.hasChanges(command, [hasSource ? 'tracked' : 'modified'], isOpen ? [] : paths);
+  }
+
+  private hasChanges(command: GitCommand, kinds: Change[], paths: readonly Text[]): boolean {
+    const directories = command.steps && this.location.after(command.steps);
+    if (!directories || this.hasUnstashed || command.options.has('--recurse-submodules')) {
+      return true;
+    }
+    const isKnown = paths.every(({ value, computed }) => !computed && !value.startsWith('~'));
+    const names = isKnown ? paths.map(({ value }) => value) : [];
+    return directories.some((one) => this.repositories.hasChanges(one, kinds, names));
+  }
+
+  private pushes(command: GitCommand, isOpen: boolean): Facts[] {
+    const has = (...names: string[]): boolean => names.some((one) => command.options.has(one));
+    const rewrites = has('-f', '--force', '--force-with-lease', '-d', '--delete', '--prune');
+    if (isOpen || has('--mirror', '--all', '--branches')) {
+      return [{ branch: ANY_BRANCH, rewrites: rewrites || has('--mirror') }];
+    }
+    const refspecs = [...command.operands, ...(command.paths ?? [])].slice(1);
+    if (refspecs.length === 0) {
+      if (has('--tags')) return [{ rewrites }];
+      return this.currentBranches(command, true).map((branch) => ({ branch, rewrites }));
+    }
+    return refspecs.flatMap(({ value, computed }) => {
+      const target = value.replace(/^\+|^.*:/s, '').replace(/^refs\/heads\//, '');
+      const isUnknown = target === '' || target.includes('*') || (computed && /^[$`{]/.test(target));
+      const named = isUnknown ? ANY_BRANCH : target;
+      const isCurrent = target === 'HEAD' || target === '@';
+      return (isCurrent ? this.currentBranches(command, false) : [named]).map((branch) => ({
+        branch: branch.startsWith('refs/tags/') ? '' : branch,
+        rewrites: rewrites || /^[+:]./.test(value),
+      }));
+    });
+  }
+
+  private currentBranches({ steps }: GitCommand, usesSettings: boolean): string[] {
+    const directories = (steps && this.location.after(steps)) || [];
+    const branches = directories.flatMap((directory) => {
+      const branch = this.switchedTo ?? this.repositories.branch(directory) ?? ANY_BRANCH;
+      if (!usesSettings || branch === ANY_BRANCH) return branch;
+      return this.repositories.pushTarget(directory, branch) ?? ANY_BRANCH;
+    });
+    return branches.length === 0 ? [ANY_BRANCH] : branches;
+  }
+}
+
+function parsed(args: readonly Text[]): GitCommand {
+  let steps: Text[] | undefined = [];
+  let at = 0;
+  for (; args[at]?.value.startsWith('-'); at += 1) {
+    const option = args[at]?.value ?? '';
+    if (/^--(?:git-dir|work-tree)/.test(option)) steps = undefined;
+    if (!GLOBAL_VALUED.includes(option)) continue;
+    at += 1;
+    if (option === '-C') steps?.push(...args.slice(at, at + 1));
+  }
+  const name = args[at]?.value ?? '';
+  const valued = Object.hasOwn(VALUED, name) ? VALUED[name] : [];
+  const options = new Set<string>();
+  const operands: Text[] = [];
+  let isValue = false;
+  const rest = args.slice(at + 1);
+  for (const [index, arg] of rest.entries()) {
+    const { value } = arg;
+    if (value === '--') return { name, steps, options, operands, paths: rest.slice(index + 1) };
+    if (value.startsWith('--')) options.add(value.replace(/=.*/s, ''));
+    else if (value.startsWith('-')) for (const letter of value.slice(1)) options.add(`-${letter}`);
+    else if (!isValue) operands.push(arg);
+    isValue = valued?.includes(value) ?? false;
+  }
+  return { name, steps, options, operands, paths: undefined };
+}
+
+function textOf(words: readonly Text[]): string {
+  return words.map(({ value }) => value).join(' ');
+}
+
+/** Stands in for repositories that cannot be inspected, as in a policy test. */
+export function assumedRepositories(hasChanges: boolean, branch?: string): Repositories {
+  return { hasChanges: () => hasChanges, branch: () => branch, pushTarget: (_, own) => own };
+}

@@ -1,0 +1,31 @@
+/** The kinds of statements that a command gives to a database client. Script files are not read. */
+import type { Statement } from './facts.js';
+
+const CLIENTS = new Set([
+  ...'psql pgcli mysql mariadb sqlite3 duckdb sqlcmd sqlplus snowsql cqlsh usql'.split(' '),
+  ...'mongo mongosh redis-cli valkey-cli clickhouse clickhouse-client cypher-shell'.split(' '),
+  ...['bq query', 'cockroach sql', 'turso db shell', 'wrangler d1 execute', 'prisma db execute'],
+  ...['supabase db query', 'heroku pg:psql', 'manage.py dbshell', 'wp db query'],
+]);
+/** MongoDB's and Redis's commands count as their equivalents in SQL. */
+const PATTERNS: readonly (readonly [Statement, RegExp])[] = [
+  [
+    'drop',
+    /\bdrop\s+(?:table|database|schema|column|keyspace|owned)\b|\.drop(?:Database)?\(|\bflush(?:all|db)\b/i,
+  ],
+  ['truncate', /\btruncate\s+["`\w]/i],
+  ['delete', /\bdelete\s+from\b|\bdetach\s+delete\b|\.(?:deleteMany|remove)\(/i],
+];
+const UPDATE = /\bupdate\s+\S{1,128}\s+set\b/i;
+
+export function isDatabaseClient(subcommands: readonly string[]): boolean {
+  return subcommands.some((one) => CLIENTS.has(one));
+}
+
+export function statementsIn(text: string): Statement[] {
+  const found = PATTERNS.flatMap(([kind, pattern]) => (pattern.test(text) ? kind : []));
+  const updates = text.split(';').filter((statement) => UPDATE.test(statement));
+  if (updates.length > 0) found.push('update');
+  if (updates.some((statement) => !/\bwhere\b/i.test(statement))) found.push('update-all');
+  return found;
+}

@@ -1,0 +1,160 @@
+/** The subcommands of a command, and whether it is only a dry run. */
+import { SUBCOMMANDS_MAX } from './facts.js';
+
+const names = (text: string): ReadonlySet<string> => new Set(text.split(' '));
+
+/** Enough for `gcloud compute instances delete` and `az keyvault secret show`. */
+const WORDS_MAX = 4;
+/** As in `ssh host docker exec web php artisan migrate`. */
+const CARRIERS_MAX = 6;
+const WORD = /^[A-Za-z][\w:.-]{0,63}$/;
+
+interface Options {
+  readonly valued: ReadonlySet<string>;
+  readonly flags: ReadonlySet<string>;
+}
+
+const options = (valued: string, flags: string): Options => ({
+  valued: names(valued),
+  flags: names(flags),
+});
+const KUBERNETES = options(
+  '-n --namespace --context --kube-context --kubeconfig --cluster --user -s --server --as -o -l -f -c',
+  '-A --all-namespaces -i -t -it --debug',
+);
+const DOCKER = options(
+  '-H --host -c --context --config -f --file -p --project-name --profile --env-file -e --env -u --user -w --workdir --name --network',
+  '-D --debug -i -t -it -ti -T -d --rm',
+);
+const PACKAGES = options('--prefix -C --dir --cwd -F --filter --workspace', '-s --silent -r -y');
+/** An option that is not listed is read both ways: with and without a value. */
+const OPTIONS = new Map<string, Options>([
+  [
+    'git',
+    options(
+      '-C -c --git-dir --work-tree --namespace --config-env -m',
+      '-p -P --paginate --no-pager --bare --no-optional-locks --literal-pathspecs',
+    ),
+  ],
+  ...['kubectl', 'oc', 'helm'].map((one) => [one, KUBERNETES] as const),
+  ...['docker', 'podman', 'docker-compose'].map((one) => [one, DOCKER] as const),
+  ...['npm', 'pnpm', 'yarn', 'bun', 'npx'].map((one) => [one, PACKAGES] as const),
+  ['aws', options('--profile --region --output --query --endpoint-url', '--no-cli-pager --debug')],
+  ['gcloud', options('--project --account --configuration --format', '-q --quiet')],
+  ['gh', options('-R --repo', '')],
+  ['ssh', options('-i -p -o -l -F -J -L -R', '-t -tt -T -A -n -q -v')],
+  ['sudo', options('-u -g', '-E -H -i -n')],
+  ['make', options('-C -f', '-s')],
+  ['python', options('-W -X', '-m -u')],
+]);
+
+/**
+ * Programs that run a script, a task or a remote command, and how many operands precede it. A name
+ * with spaces includes subcommands.
+ */
+const CARRIERS = new Map<string, number>([
+  ...[
+    ...names('python php ruby node tsx pnpm yarn bun npx bunx uvx make just task rake rails mix'),
+    ...names('artisan console sail symfony sudo env sh bash'),
+    ...['npm run', 'pnpm run', 'yarn run', 'bun run', 'bun x', 'mise run', 'bundle exec', 'uv run'],
+    ...['poetry run', 'heroku run', 'railway run', 'ddev exec'],
+  ].map((one) => [one, 0] as const),
+  ...[
+    ...['ssh', 'yarn workspace', 'kubectl exec', 'oc exec', 'docker-compose exec'],
+    ...['docker exec', 'docker run', 'docker compose exec', 'docker compose run', 'podman exec'],
+    'docker-compose run',
+  ].map((one) => [one, 1] as const),
+]);
+/** The operands of these are source code, which can hold several commands. */
+const TAKES_SOURCE = names('ssh sh bash');
+
+/** For these, `-h` is not a host name or a size format. */
+const SHORT_HELP = names('git gh kubectl helm terraform tofu terragrunt pulumi prisma gcloud az');
+/** These pass unknown options to a script that may ignore them, or take them for file names. */
+const NO_DRY_RUN = names('rm npm pnpm yarn bun ssh');
+const SHORT_DRY_RUN = ['git clean', 'git push', 'git rm', 'git prune', 'make', 'rsync'];
+
+/**
+ * The program alone and with each of its leading operands, without options. Includes the same for
+ * a command that it runs, such as `manage.py flush` for `python manage.py flush`.
+ */
+export function subcommandsOf(program: string, args: readonly string[]): string[] {
+  const found = new Set<string>();
+  addSubcommands(program, args, found, 0);
+  return [...found].slice(0, SUBCOMMANDS_MAX);
+}
+
+export function isDryRun(
+  program: string,
+  all: readonly string[],
+  subcommands: readonly string[],
+): boolean {
+  const end = all.indexOf('--');
+  const args = end < 0 ? all : all.slice(0, end);
+  const has = (option: RegExp): boolean => args.some((arg) => option.test(arg));
+  if (NO_DRY_RUN.has(program)) {
+    const isOwn = args.length === 1 || /^(?:un)?publish$/.test(args[0] ?? '');
+    if (!isOwn) return false;
+  }
+  if (has(/^--?help$|^--dry-?run(?:=(?:client|server|true))?$|^--(?:pretend|preview-only)$/)) {
+    return true;
+  }
+  if (SHORT_HELP.has(program) && (has(/^-h$/) || args[0] === 'help')) return true;
+  if (program === 'aws' && args.length <= 3 && args.at(-1) === 'help') return true;
+  return SHORT_DRY_RUN.some((one) => subcommands.includes(one)) && has(/^-[a-df-zX]*n[a-zX]*$/);
+}
+
+function addSubcommands(
+  name: string,
+  args: readonly string[],
+  found: Set<string>,
+  depth: number,
+): void {
+  if (found.size >= SUBCOMMANDS_MAX || (depth > 0 && !WORD.test(name))) return;
+  found.add(name);
+  const program = name.replace(/^python[\d.]+$/, 'python');
+  const starts = new Set<number>();
+  for (const takesValue of [false, true]) {
+    const operands = operandIndexes(args, OPTIONS.get(program), takesValue);
+    let prefix = program;
+    for (const [count, at] of operands.slice(0, WORDS_MAX).entries()) {
+      const start = operands[count + (CARRIERS.get(prefix) ?? Number.NaN)];
+      if (start !== undefined) starts.add(start);
+      if (!WORD.test(args[at] ?? '')) break;
+      prefix = `${prefix} ${args[at]}`;
+      found.add(prefix);
+    }
+  }
+  for (const start of depth < CARRIERS_MAX ? starts : []) {
+    const rest = args.slice(start);
+    for (const words of TAKES_SOURCE.has(program) ? commandsIn(rest.join(' ')) : [rest]) {
+      const at = words.findIndex((word) => !/^\w+=/.test(word));
+      const inner = words[at]?.replace(/^.*\/|@.*$/gs, '') ?? '';
+      addSubcommands(inner, words.slice(at + 1), found, depth + 1);
+    }
+  }
+}
+
+/** `takesValue`: how to read an unknown option. */
+function operandIndexes(
+  args: readonly string[],
+  known: Options | undefined,
+  takesValue: boolean,
+): number[] {
+  const indexes: number[] = [];
+  for (let at = 0; at < args.length && indexes.length <= WORDS_MAX; at += 1) {
+    const arg = args[at] ?? '';
+    if (!arg.startsWith('-')) indexes.push(at);
+    else if (known?.valued.has(arg)) at += 1;
+    else if (takesValue && arg !== '--' && !arg.includes('=') && !known?.flags.has(arg)) {
+      if (!args[at + 1]?.startsWith('-')) at += 1;
+    }
+  }
+  return indexes;
+}
+
+/** A rough split, because a remote command contributes only its subcommands. */
+function commandsIn(source: string): string[][] {
+  const commands = source.replace(/["']/g, '').split(/[;&|\n]+/, SUBCOMMANDS_MAX);
+  return commands.map((command) => command.trim().split(/\s+/));
+}
