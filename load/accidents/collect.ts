@@ -17,6 +17,8 @@ export interface Sample {
   readonly cwd?: string | undefined;
   /** Where the session began. */
   readonly start?: string | undefined;
+  /** The checked-out branch, if the transcript has it. */
+  readonly branch?: string | undefined;
 }
 
 interface ToolUse {
@@ -30,6 +32,7 @@ interface Line {
   readonly type?: string;
   readonly sessionId?: string;
   readonly cwd?: string;
+  readonly gitBranch?: string;
   readonly message?: { readonly content?: readonly ToolUse[] };
   readonly payload?: Readonly<Record<string, string | undefined>>;
 }
@@ -51,11 +54,20 @@ function transcriptsIn(repository: string): string[] {
 }
 
 /** A call repeats in every later checkpoint of its session, so its ID is the key. */
-function add(session: string, id: string | undefined, command: unknown, cwd?: string): void {
+function add(
+  session: string,
+  id: string | undefined,
+  command: unknown,
+  where: Omit<Sample, 'command'>,
+): void {
   if (typeof command !== 'string' || id === undefined) return;
   const isHeldOut = Number.parseInt(hash('sha256', session).slice(0, 2), 16) % 2 === 1;
   if (sets.tuning.has(id) || sets['held-out'].has(id)) return;
-  sets[isHeldOut ? 'held-out' : 'tuning'].set(id, { command, cwd, start: starts.get(session) });
+  sets[isHeldOut ? 'held-out' : 'tuning'].set(id, {
+    command,
+    ...where,
+    start: starts.get(session),
+  });
 }
 
 async function collect(repository: string): Promise<void> {
@@ -64,18 +76,25 @@ async function collect(repository: string): Promise<void> {
   let codexSession = '';
   for await (const text of createInterface({ input: git.stdout })) {
     if (!/"(?:Bash|exec_command|session_meta)"|"parentUuid": ?null/.test(text)) continue;
-    const { type, sessionId, cwd, message, payload = {} } = (parseObject(text) ?? {}) as Line;
+    const {
+      type,
+      sessionId,
+      cwd,
+      gitBranch,
+      message,
+      payload = {},
+    } = (parseObject(text) ?? {}) as Line;
     if (type === 'session_meta') {
       codexSession = payload['id'] ?? '';
       starts.set(codexSession, payload['cwd']);
     } else if (payload['name'] === 'exec_command') {
       const { cmd, workdir } = parseObject(payload['arguments'] ?? '') ?? {};
       const directory = typeof workdir === 'string' ? workdir : starts.get(codexSession);
-      add(codexSession, payload['call_id'], cmd, directory);
+      add(codexSession, payload['call_id'], cmd, { cwd: directory });
     } else if (sessionId !== undefined) {
       if (!starts.has(sessionId)) starts.set(sessionId, cwd);
       for (const { name, id, input } of Array.isArray(message?.content) ? message.content : []) {
-        if (name === 'Bash') add(sessionId, id, input?.command, cwd);
+        if (name === 'Bash') add(sessionId, id, input?.command, { cwd, branch: gitBranch });
       }
     }
   }

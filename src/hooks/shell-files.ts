@@ -52,7 +52,8 @@ export function deletionOf(program: string, args: readonly Text[]): 'file' | 'tr
     return has(/^--del/) && !has(/^(?:-[a-zA-Z]*n|--dry-run)/) ? 'tree' : undefined;
   }
   if (!DELETERS.has(program)) return undefined;
-  const isRecursive = ['rimraf', 'trash'].includes(program) || has(/^(?:-[a-zA-Z]*[rR]|--recursive)/);
+  const isRecursive =
+    ['rimraf', 'trash'].includes(program) || has(/^(?:-[a-zA-Z]*[rR]|--recursive)/);
   return isRecursive ? 'tree' : 'file';
 }
 
@@ -60,7 +61,10 @@ export function deletionOf(program: string, args: readonly Text[]): 'file' | 'tr
 export function foundPaths(args: readonly Text[]): string[] {
   const start = args.findIndex(({ value }) => !/^-[HLPEdsx]$/.test(value));
   const end = args.findIndex(({ value }, at) => at >= start && /^[-(!]/.test(value));
-  const roots = args.slice(start, end < 0 ? undefined : end).flatMap(guessesOf).filter(Boolean);
+  const roots = args
+    .slice(start, end < 0 ? undefined : end)
+    .flatMap(guessesOf)
+    .filter(Boolean);
   const name = selectsAll(args) ? '*' : '{}';
   return (roots.length === 0 ? ['.'] : roots).map((root) => `${root}/${name}`);
 }
@@ -93,7 +97,10 @@ export function addFilesOf(
   const isFile = READERS.has(program) || WRITERS.has(program) || COPIERS.has(program);
   if (deletes) {
     const guesses = foundPaths(args);
-    files.addDelete({ value: guesses[0] ?? '', computed: false, guesses }, true);
+    files.addDelete(
+      { value: guesses[0] ?? '', computed: args.some((arg) => arg.computed), guesses },
+      true,
+    );
   }
   for (const operand of operands) {
     if (!isFile && !isPath(operand, files)) continue;

@@ -6,7 +6,6 @@ import {
   type Command,
   forEachChild,
   type HereDoc,
-  type Pipeline,
   parse,
   type Redirect,
   type SyntaxNode,
@@ -25,9 +24,8 @@ import { Files, type Text, type Workspace } from './files.js';
 import { assumedRepositories, GitCommands } from './git.js';
 import { addFilesOf, addIfPath, deletionOf } from './shell-files.js';
 import { Flow } from './shell-flow.js';
-import { isRedirected, passesOn, showsArguments } from './shell-output.js';
-import { known } from './shell-variables.js';
 import { Pipe } from './shell-pipe.js';
+import { known } from './shell-variables.js';
 import {
   type Argument,
   argumentSet,

@@ -2,6 +2,7 @@ import { hash } from 'node:crypto';
 import fc from 'fast-check';
 import t from 'tap';
 import { UnusableCall } from '../../src/hooks/actions.js';
+import { withoutFacts } from '../../src/hooks/facts.js';
 import { localRequest, RESULTS, resultOf, strictest } from '../../src/hooks/requests.js';
 import { shellCall } from '../../src/hooks/shell.js';
 import { localCall } from '../../src/hooks/tool-calls.js';
@@ -75,7 +76,7 @@ t.test('adding a command to a list or pipeline never weakens the result', async 
 
 t.test('policies see each simple command, its arguments, and what is computed', async (t) => {
   const run = { action: 'shell:run', computed: false };
-  t.same(shellCall('sudo rm -rf "a b" --mode=x > /var/$LOG', workspace).actions, [
+  t.same(shellCall('sudo rm -rf "a b" --mode=x > /var/$LOG', workspace).actions.map(withoutFacts), [
     {
       ...run,
       resource: 'rm',

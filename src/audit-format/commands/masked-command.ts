@@ -48,6 +48,12 @@ export class MaskedText {
     return start < 0 ? undefined : this.slice([start, start + text.length]);
   }
 
+  /** The end of the text, masked as it is there. Undefined if the text does not end with it. */
+  ending(text: string): string | undefined {
+    const { length } = this.original;
+    return this.original.endsWith(text) ? this.slice([length - text.length, length]) : undefined;
+  }
+
   /** Whether the text has this word somewhere outside its secrets. */
   shows(word: string): boolean {
     for (const at of wordIndexes(this.original, word)) {

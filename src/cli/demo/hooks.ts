@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { shellWord } from '../../command-line/shell-word.js';
 import { systemClock } from '../../runtime/time/clock.js';
 import { bodyOf } from '../halod/hook/event.js';
-import { HOOK_POLICY, HOOK_SCHEMA } from '../init/hook-policy.js';
+import { HOOK_POLICIES, HOOK_SCHEMA } from '../init/hook-policy.js';
 import type { Demo, Sample } from './demo.js';
 
 const EGRESS = `entity Host;
@@ -37,7 +37,7 @@ export function hookCommand({ directory }: Demo): string {
 export const hookSample: Sample = {
   policy: {
     'schema.cedarschema': EGRESS + HOOK_SCHEMA,
-    'hooks.cedar': HOOK_POLICY,
+    ...HOOK_POLICIES,
     'workloads.yaml':
       '  - { agent: claude-code, scope: [], audiences: ["halo:gateway"], everyone: true }\n',
   },

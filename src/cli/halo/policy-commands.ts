@@ -41,6 +41,15 @@ const TEST: CommandSpec = {
   },
 };
 
+const STARTER: CommandSpec = {
+  usage: 'starter <DIR>',
+  description: 'Write this release’s starter policy to a new directory, to compare it with yours',
+  prepare: ({ words: [path = ''] }) => {
+    const directory = parsePath('DIR', path);
+    return new Offline(async () => (await import('./policy-starter.js')).writeStarter(directory));
+  },
+};
+
 const SHOW: CommandSpec = {
   usage: 'show <digest>',
   description: 'Show the files of an accepted policy, by the digest in the audit log',
@@ -57,7 +66,7 @@ const SHOW: CommandSpec = {
 export const POLICY_COMMANDS: CommandGroup = {
   name: 'policy',
   description: 'Validate policies before deployment, and show accepted policies',
-  commands: [CHECK, TEST, SHOW],
+  commands: [CHECK, TEST, STARTER, SHOW],
 };
 
 function fileText({ name, text }: { readonly name: string; readonly text: string }): string {

@@ -10,6 +10,7 @@ import { printable } from '../../command-line/console.js';
 import type { YamlReader } from '../../config/yaml-reader.js';
 import { name, text, word } from '../../config/yaml-values.js';
 import { COMMAND_BYTES_MAX, type LocalCall, UnusableCall } from '../../hooks/actions.js';
+import { assumedRepositories } from '../../hooks/git.js';
 import {
   type LocalResult,
   localRequest,
@@ -46,6 +47,11 @@ const sharedFields = {
   at: optional(refine(name, 'time', (one) => isInstant(one) || 'must be an RFC 3339 time')),
   home: absolute,
   directory: absolute,
+  project: absolute,
+  branch: optional(name),
+  uncommitted: optional(
+    define<boolean>('flag', (one) => typeof one === 'boolean' || 'must be true or false'),
+  ),
 };
 const KINDS = ['shell', 'read', 'write', 'fetch', 'tool', 'action'] as const;
 const example = object({
@@ -130,7 +136,9 @@ function outcomeOf(policy: Policy, one: Example): Outcome {
     const resource = entityNamed(one.resource ?? '');
     if (resource === undefined) {
       const call = callOf(one, home, directory);
-      const requests = call.actions.map((action) => localRequest(principal, action, directory));
+      const requests = call.actions.map((action) =>
+        localRequest(principal, action, directory, one.project),
+      );
       return strictest(requests.map((request) => decide(policy, one, request, call.arguments)));
     }
     const { action = '', attrs = {}, context = {} } = one;
@@ -145,7 +153,14 @@ function outcomeOf(policy: Policy, one: Example): Outcome {
 
 /** Treats every file as absent, so the result is the same on every machine. */
 function callOf(one: Example, home: string, directory: string): LocalCall {
-  const workspace = { home, directory, realPath: (path: string) => path, exists: () => false };
+  const workspace = {
+    home,
+    directory,
+    projects: [one.project ?? directory],
+    repositories: assumedRepositories(one.uncommitted ?? true, one.branch),
+    realPath: (path: string) => path,
+    exists: () => false,
+  };
   const call = (tool: string, input: JsonObject): LocalCall =>
     localCall('claude-code', tool, input, workspace);
   if (one.shell) return call('Bash', { command: one.shell });

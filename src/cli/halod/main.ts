@@ -9,7 +9,7 @@ import { systemHost } from './host.js';
 /** Set by the bundler, because the bundle runs without its package. */
 declare const HALOD_VERSION: string;
 
-const SAMPLE = `cd a && sudo git diff "$b" ~/*.c 2>&1 | head >d; echo "$(cat <<'E'\nf\nE\n)"`;
+const SAMPLE = `b=c; cd a && sudo git diff "$b" ~/*.c 2>&1 | head >d; echo "$(cat <<'E'\nf\nE\n)"`;
 
 /** Returns the exit code. */
 export async function run(args: readonly string[]): Promise<number> {

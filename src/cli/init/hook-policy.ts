@@ -1,30 +1,53 @@
 /** The starter policy for what coding agents do on a device, which `halo init` and the demo use. */
+import { likeAny } from './starter/cedar-text.js';
+import { CLOUD } from './starter/cloud.js';
+import { DATA } from './starter/data.js';
+import { DELETES } from './starter/deletes.js';
+import { GIT } from './starter/git.js';
+import { OLDER_SERVERS } from './starter/older-servers.js';
+import { SECRETS } from './starter/secrets.js';
 
 export const HOOK_SCHEMA = `
 // What coding agents do on a device. Halos fills in the context.
+// Only a server of release 1.0 leaves out the optional fields.
 entity Program;
 entity File;
 action "shell:run" appliesTo {
   principal: [Agent],
   resource: [Program],
-  context: { command: String, args: Set<String>, computed: Bool, directory: String }
+  context: {
+    command: String, args: Set<String>, computed: Bool, directory: String, project?: String,
+    subcommands?: Set<String>, dryRun?: Bool, printed?: Bool, environment?: Bool,
+    sql?: Set<String>, discardsWork?: Bool, branch?: String, rewrites?: Bool
+  }
 };
-action "file:read", "file:write" appliesTo {
+action "file:read" appliesTo {
   principal: [Agent],
   resource: [File],
-  context: { path: String, inside: Bool, computed: Bool, directory: String }
+  context: {
+    path: String, inside: Bool, computed: Bool, directory: String, project?: String,
+    place?: String, homePath?: String, projectPath?: String, printed?: Bool
+  }
+};
+action "file:write" appliesTo {
+  principal: [Agent],
+  resource: [File],
+  context: {
+    path: String, inside: Bool, computed: Bool, directory: String, project?: String,
+    place?: String, homePath?: String, projectPath?: String, deletes?: Bool, recursive?: Bool
+  }
 };
 `;
 
 export const HOOK_SETTINGS = `
 hooks:
-  # Activity shows what hooks.cedar would block. Change this to enforce when that looks right.
+  # Activity shows what the policy would block. Change this to enforce when that looks right.
   mode: observe
   # While Halos is unreachable, tools run in observe mode and are blocked in enforce mode.
   onOutage: auto # or always deny, or always allow
 `;
 
-export const HOOK_POLICY = `// What Claude Code and Codex may do on a device.
+const BASICS = `// What Claude Code and Codex may do on a device. The hooks-*.cedar files add rules by subject.
 // The strictest result among a call's commands and files applies.
 // This guards against mistakes; it is not a sandbox.
 
@@ -43,14 +66,13 @@ when { context has local };
 @message("SSH keys and cloud credentials are off limits. Ask the user for what you need.")
 forbid (principal, action in [Action::"file:read", Action::"file:write"], resource)
 when {
-  context.path like "*/.ssh" || context.path like "*/.ssh/*" ||
-  context.path like "*/.aws" || context.path like "*/.aws/*" ||
-  context.path like "*/.azure" || context.path like "*/.azure/*" ||
-  context.path like "*/.config/gcloud" || context.path like "*/.config/gcloud/*" ||
-  context.path like "*/.kube" || context.path like "*/.kube/config*" ||
-  context.path like "*/.docker/config.json" || context.path like "*/.config/gh/hosts.yml" ||
-  context.path like "*/.claude/.credentials.json" || context.path like "*/.codex/auth.json" ||
-  context.path like "*/.netrc" || context.path like "*/.git-credentials"
+  context has homePath &&
+  ${likeAny(
+    'homePath',
+    `~/.ssh, ~/.ssh/*, ~/.aws, ~/.aws/*, ~/.azure, ~/.azure/*, ~/.config/gcloud,
+    ~/.config/gcloud/*, ~/.kube, ~/.kube/config*, ~/.docker/config.json, ~/.config/gh/hosts.yml,
+    ~/.claude/.credentials.json, ~/.codex/auth.json, ~/.netrc, ~/.git-credentials`,
+  )}
 }
 unless { action == Action::"file:read" && context.path like "*.pub" };
 
@@ -63,6 +85,11 @@ when {
   context.path like "*/.codex" || context.path like "*/.codex/*config.toml" ||
   context.path like "*/.codex/hooks.json" || context.path like "*/etc/codex*" ||
   context.path like "*/etc/claude-code*" || context.path like "/Library/*/ClaudeCode*"
+}
+// Codex keeps the worktrees of projects here.
+unless {
+  context.path like "*/.codex/worktrees/*config.toml" &&
+  !(context.path like "*/.codex/worktrees/*/.codex/*")
 };
 
 // With these two, an agent cannot approve itself. Adjust the paths if this setup is not in ./halos.
@@ -90,49 +117,20 @@ unless {
   context.command == "halod status"
 };
 
-@id("confirm-force-push")
-@confirm
-@message("A force push can discard other people's commits.")
-permit (principal, action == Action::"shell:run", resource == Program::"git")
-when {
-  context.args.contains("push") &&
-  (context.args.containsAny(["-f", "--force", "--force-with-lease", "--mirror"]) ||
-    context.command like "* push* +*")
-};
-
 // Such as: curl URL | sh
 @id("confirm-unknown-commands")
 @confirm
 @message("Halos cannot tell which program this runs. Name the program in the command.")
 permit (principal, action == Action::"shell:run", resource == Program::"?");
+`;
 
-@id("approve-terraform")
-@approval("required")
-permit (principal, action == Action::"shell:run", resource)
-when {
-  [Program::"terraform", Program::"tofu", Program::"terragrunt"].contains(resource) &&
-  context.args.containsAny(["apply", "destroy"])
+/** By file name. */
+export const HOOK_POLICIES: Readonly<Record<string, string>> = {
+  'hooks.cedar': BASICS,
+  'hooks-deletes.cedar': DELETES,
+  'hooks-git.cedar': GIT,
+  'hooks-data.cedar': DATA,
+  'hooks-cloud.cedar': CLOUD,
+  'hooks-secrets.cedar': SECRETS,
+  'hooks-older-servers.cedar': OLDER_SERVERS,
 };
-
-@id("approve-kubectl-delete")
-@approval("required")
-permit (principal, action == Action::"shell:run", resource == Program::"kubectl")
-when { context.args.contains("delete") };
-`;
-
-export const POLICY_TESTS = `# Run these with \`halo policy test DIR\`.
-# Each expects allow, confirm, needs_approval or deny.
-tests:
-  - {shell: "npm test && git push", expect: allow}
-  - {shell: "git push --force", expect: confirm, policy: confirm-force-push}
-  - {shell: "git push --force", agent: codex, expect: deny} # Codex cannot ask its user
-  - {shell: "cd infra && terraform apply", expect: needs_approval}
-  - {shell: "sudo kubectl delete pod web", expect: needs_approval}
-  - {shell: "cat ~/.ssh/id_ed25519", expect: deny, policy: protect-credentials}
-  - {shell: "halo approve REF --reason mine", expect: deny}
-  - {read: ~/.aws/credentials, expect: deny}
-  - {write: src/app.ts, expect: allow}
-  - {write: .claude/settings.json, expect: deny}
-  - {fetch: "https://nodejs.org/api/", expect: allow}
-  - {action: "model:call", resource: "Model::claude-opus-4-1", expect: allow}
-`;

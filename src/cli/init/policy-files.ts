@@ -1,5 +1,6 @@
 /** The policy directory that `halo init` writes. */
-import { HOOK_POLICY, HOOK_SCHEMA, HOOK_SETTINGS, POLICY_TESTS } from './hook-policy.js';
+import { HOOK_POLICIES, HOOK_SCHEMA, HOOK_SETTINGS } from './hook-policy.js';
+import { POLICY_TESTS } from './starter/examples.js';
 
 /** The declarations that the starter schemas of `halo init` and `halo-gateway init` share. */
 export const BASE_SCHEMA = `entity Team;
@@ -90,12 +91,19 @@ const AUDIT_LOG = `# The audit log is permanent, and masking can miss a password
 allowedCommands: programs
 `;
 
+/** The rules with their schema and examples, which are the same for every setup. */
+export function starterFiles(): [name: string, text: string][] {
+  return [
+    ['schema.cedarschema', SCHEMA + HOOK_SCHEMA],
+    ['gateway.cedar', GATEWAY_POLICY],
+    ...Object.entries(HOOK_POLICIES),
+    ['tests.yaml', POLICY_TESTS],
+  ];
+}
+
 export function policyFiles(user: string, gatewayUrl: string): [path: string, text: string][] {
   return [
-    ['policy/schema.cedarschema', SCHEMA + HOOK_SCHEMA],
-    ['policy/gateway.cedar', GATEWAY_POLICY],
-    ['policy/hooks.cedar', HOOK_POLICY],
-    ['policy/tests.yaml', POLICY_TESTS],
+    ...starterFiles().map(([name, text]): [string, string] => [`policy/${name}`, text]),
     ['policy/halos.yaml', HALOS + HOOK_SETTINGS],
     ['policy/audit-log.yaml', AUDIT_LOG],
     ['policy/budgets.yaml', BUDGETS],

@@ -23,6 +23,7 @@ import { denied, Evaluation, type Held } from './evaluation.js';
 import { isMasked, maskedRecord, type RecordedData, recordedData } from './exact-request.js';
 import { type Evaluated, evaluateHook, hookSettingsOf, recordedHook } from './hooks/evaluation.js';
 import { checkHook, noteHook, presenceKeys } from './hooks/presence.js';
+import { messageFor } from './hooks/readings.js';
 import { type HookRecord, hidesPart, hookRecord } from './hooks/record.js';
 import { auditLogFile } from './hooks/settings.js';
 import { MandatesDraft, type MandateUse } from './mandates/draft.js';
@@ -217,7 +218,7 @@ export class DecisionsDraft {
     }
     const approval = input.arguments && (opens ? ref : outcome.approval);
     const isExplained = decision !== 'allow' || input.hookOutcome?.confirm;
-    const message = isExplained ? policy?.messageOf(reasons) : undefined;
+    const message = isExplained ? messageFor(policy, reasons) : undefined;
     return {
       decision,
       reasons,

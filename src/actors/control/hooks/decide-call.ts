@@ -4,7 +4,6 @@
  */
 import type { Infer } from 'superstruct';
 import type { JsonObject } from '../../../audit-format/canonical-json.js';
-import { localRequest } from '../../../hooks/requests.js';
 import { httpProblems } from '../../../http/problems/problems.js';
 import type { RouteContext } from '../../../http/routes/route.js';
 import { checkedArguments } from '../../../policy/request/arguments.js';
@@ -15,6 +14,7 @@ import type { RecordedCall } from '../../spending/calls/contract.js';
 import { recordCall } from '../../spending/calls/record-call.js';
 import { decisions } from '../decisions/contract.js';
 import { decide } from '../decisions/decision-flow.js';
+import { requestsOf } from './facts.js';
 import type { hookCall, hookResult } from './schemas.js';
 
 type Result = Infer<typeof hookResult>;
@@ -37,11 +37,11 @@ export async function decideHookCall(
   caller: Extract<Requester, { type: 'device' }>,
   context: RouteContext,
 ): Promise<Result> {
-  const { agent, session, tool, directory, canConfirm = false } = call;
+  const { agent, session, tool, canConfirm = false } = call;
   const { id: device, user } = caller;
   const principal = { type: 'Agent', id: agent };
-  const requests = call.actions.map((action) => localRequest(principal, action, directory));
-  const [request] = requests;
+  const readings = requestsOf(principal, call);
+  const [request] = readings.requests;
   const shown = { kind: 'hook', user, agent, device, session } as const;
   if (request === undefined) {
     await context.ask(decisions).noteHook({ device, user, agent, session });
@@ -59,7 +59,16 @@ export async function decideHookCall(
       agent: { user, actor: agent, actors: [agent], depth: 0, scope: scope?.toSorted() ?? [] },
     },
     arguments: checkedArguments(call.arguments as JsonObject),
-    hook: { device, user, agent, session, tool, canConfirm, requests, isPersonal: scope !== null },
+    hook: {
+      device,
+      user,
+      agent,
+      session,
+      tool,
+      canConfirm,
+      ...readings,
+      isPersonal: scope !== null,
+    },
   });
   const { ref, approval, mandate, message, hook } = decided;
   const result: Result = {

@@ -22,6 +22,7 @@ import {
   yesOrNo,
 } from '../../../http/schema/schema.js';
 import { madeDecision } from '../decisions/schemas.js';
+import { actionFacts, project } from './facts.js';
 
 export const client = word(HOOK_CLIENTS, 'The client, which is also the name of its agent.');
 export const session = textLike(
@@ -36,8 +37,9 @@ const action = fields({
   resource: opaque(COMMAND_BYTES_MAX, 'The program, absolute path, host or tool.'),
   command: optional(opaque(COMMAND_BYTES_MAX, 'One simple command, without quotes.')),
   args: optional(listOf(string(), 0, ARGS_MAX)),
-  inside: optional(yesOrNo('Whether the file is in the working directory.')),
+  inside: optional(yesOrNo('Whether the file is in the project.')),
   computed: optional(yesOrNo('Whether part of it is known only at run time.')),
+  ...actionFacts,
 });
 
 export const hookCall = fields({
@@ -45,6 +47,7 @@ export const hookCall = fields({
   session,
   tool: name('The client’s name for the tool.'),
   directory: opaque(PATH_LENGTH_MAX, 'The working directory.'),
+  project,
   arguments: jsonObject('What an approval is bound to, such as the whole command.'),
   /** Empty for a tool whose calls a gateway authorizes instead. */
   actions: listOf(action, 0, ACTIONS_MAX),

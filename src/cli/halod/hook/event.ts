@@ -8,6 +8,7 @@ import { localCall } from '../../../hooks/tool-calls.js';
 import { isRecord, parseObject } from '../../../runtime/json.js';
 import { readCapped } from '../../../runtime/read-capped.js';
 import { type EventSource, goesToGateway } from './gateway-route.js';
+import { workspaceOf } from './workspace.js';
 
 /** Large, because the event for a file write includes the file's whole content. */
 const EVENT_BYTES_MAX = 16 * 1024 * 1024;
@@ -23,6 +24,7 @@ export interface HookBody extends LocalCall {
   readonly session: string;
   readonly tool: string;
   readonly directory: string;
+  readonly project: string;
   readonly canConfirm: boolean;
 }
 
@@ -33,7 +35,7 @@ export async function readEvent(input: NodeJS.ReadableStream): Promise<string> {
 
 /** Rejects with `UnusableCall`. */
 export async function bodyOf(text: string, source: EventSource): Promise<HookBody> {
-  const { client, home } = source;
+  const { client } = source;
   const event = parseObject(text.trim());
   if (event === undefined) throw new UnusableCall('the event is not a JSON object');
   const field = (key: string): string => {
@@ -49,15 +51,17 @@ export async function bodyOf(text: string, source: EventSource): Promise<HookBod
   if (sent === undefined) throw new UnusableCall('the event has no tool_input');
   // Codex's free-form tools have text as their input, instead of an object.
   const input = (isRecord(sent) ? sent : { input: sent }) as JsonObject;
+  const workspace = workspaceOf(directory, input, source, realPath);
   const call = (await goesToGateway({ tool, directory, server: event['mcp_server'] }, source))
     ? { actions: [], arguments: {} }
-    : localCall(client, tool, input, { home, directory, realPath, exists: existsSync });
+    : localCall(client, tool, input, workspace);
   if (Buffer.byteLength(JSON.stringify(call)) > CALL_BYTES_MAX) {
     throw new UnusableCall('its arguments are larger than 1 MiB');
   }
   // Codex ignores an `ask` decision and runs the tool.
   const canConfirm = client !== 'codex' && !UNATTENDED_MODES.includes(event['permission_mode']);
-  return { ...call, agent: client, session, tool, directory, canConfirm };
+  const located = { directory: workspace.directory, project: workspace.projects[0] ?? directory };
+  return { ...call, agent: client, session, tool, ...located, canConfirm };
 }
 
 /** Also follows a link to a file that does not exist yet, which a write would create. */

@@ -14,6 +14,7 @@ import { decideOnce } from '../shared-decision.js';
 import type { StateDirectory } from '../state.js';
 import { startUpkeep } from '../upkeep.js';
 import { bodyOf, type HookBody, readEvent } from './event.js';
+import { withFallback } from './older-servers.js';
 import { type HookResult, responseOf } from './responses.js';
 
 const EXIT_BLOCKED = 2;
@@ -107,9 +108,10 @@ class Hook {
   /** An outage is retried until `retryUntilMs`, on the monotonic clock. */
   private async send(retryUntilMs = Infinity): Promise<Partial<HookResult>> {
     const { device, state } = this;
-    const call = { path: '/hooks/calls', body: this.body };
+    const post = (body: HookBody) =>
+      device.call<HookResult>({ path: '/hooks/calls', body }, CALL_MS_MAX);
     const attempt = () =>
-      device.call<HookResult>(call, CALL_MS_MAX).catch((error: unknown) => {
+      withFallback(this.body, post).catch((error: unknown) => {
         const isLate = this.host.clock.monotonicMs() >= retryUntilMs;
         throw isLate && isOutage(error) ? new AllowedOutage() : error;
       });

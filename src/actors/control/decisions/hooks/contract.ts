@@ -21,6 +21,8 @@ export interface HookCall extends HookSession {
   /** Whether the client can ask its user. */
   readonly canConfirm: boolean;
   readonly requests: readonly CanonicalRequest[];
+  /** If the device sent no facts: each request with the most harmful facts that it can have. */
+  readonly worstCases?: readonly CanonicalRequest[];
   /** IDs of the mandates that may cover it. Supplied on a retry, after `MissingInputs` asked. */
   readonly mandates?: readonly string[];
 }

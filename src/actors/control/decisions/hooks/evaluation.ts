@@ -1,11 +1,14 @@
 /** Reduces the requests of a hook call to the one that is recorded and, if need be, approved. */
 import type { JsonObject } from '../../../../audit-format/canonical-json.js';
+import { withoutFacts } from '../../../../hooks/facts.js';
 import { resultOf, strictest } from '../../../../hooks/requests.js';
 import type { Policy } from '../../../../policy/policy.js';
+import type { CanonicalRequest } from '../../../../policy/request/request.js';
 import type { MissingInputs, NormalizedDecide } from '../contract.js';
 import { denied, type Evaluation, type Final, type Held } from '../evaluation.js';
 import { agentOf } from '../owners.js';
 import type { HookCall, HookOutcome } from './contract.js';
+import { eitherReading } from './readings.js';
 
 const ALWAYS_ENFORCED = /^(?:killed|deprovisioned):/;
 
@@ -27,10 +30,17 @@ export function evaluateHook(
   evaluator: Evaluator,
 ): Evaluated | { readonly missing: MissingInputs } {
   const { policy, evaluation } = evaluator;
-  const all = call.requests.map((sent) => {
-    const request = policy.normalize(sent, agentOf(first), first.arguments);
+  const evaluate = (whole: CanonicalRequest): Evaluated => {
+    const request = policy.normalize(whole, agentOf(first), first.arguments);
+    // An approval is bound to `sent`, on which replicas of release 1.0 must agree.
+    const sent = { ...whole, context: withoutFacts(whole.context ?? {}) };
     const input = { ...first, request, sent };
-    const verdict = evaluation.verdict(input);
+    return { input, verdict: evaluation.verdict(input) };
+  };
+  const all = call.requests.map((request, at) => {
+    const worst = call.worstCases?.[at];
+    const best = evaluate(request);
+    const { input, verdict } = worst ? eitherReading(best, evaluate(worst)) : best;
     const result = 'policy' in verdict ? 'needs_approval' : resultOf(verdict, call.canConfirm);
     return { input, verdict, result } as const;
   });

@@ -12,6 +12,8 @@ import { RecordedHookCall } from './recorded-call.js';
 const COMMAND_LABEL = 'hook-command';
 /** Twice the longest command that `halod` sends, which leaves capacity for masks. */
 const TEXT_LENGTH_MAX = 2 * COMMAND_BYTES_MAX;
+/** The context fields that repeat a part of the command. */
+const TEXT_FIELDS = ['command', 'args', 'subcommands', 'branch', 'path', 'homePath', 'projectPath'];
 const OMITTED = '[omitted]';
 
 export interface HookRecord extends RecordedData {
@@ -44,11 +46,11 @@ export function hookRecord(
       .toWellFormed()
       .replaceAll('\0', '\ufffd');
     const hmac = recorder.hmac(COMMAND_LABEL, hashedText(atMs, command));
-    const { command: _command, args: _args, path, ...context } = data.context;
+    const fields = Object.entries(data.context).filter(([name]) => !TEXT_FIELDS.includes(name));
     return {
-      context,
+      context: Object.fromEntries(fields),
       arguments: { programs: call.names('Program'), hmac },
-      resourceId: path === undefined ? call.resourceId : OMITTED,
+      resourceId: data.context['path'] === undefined ? call.resourceId : OMITTED,
       activity: { names, command },
     };
   }

@@ -55,7 +55,8 @@ export class RecordedHookCall {
     const fields = {
       ...(simple && { command: fieldOf(simple) }),
       ...(simple && Array.isArray(args) && { args: maskedArguments(args as string[], simple) }),
-      ...(typeof path === 'string' && { path: fieldOf(this.path(path)) }),
+      ...(simple && this.commandFacts(context, simple)),
+      ...(typeof path === 'string' && this.paths(context, this.path(path))),
       ...(declared !== undefined && { arguments: values.value(declared) }),
     };
     return {
@@ -67,6 +68,31 @@ export class RecordedHookCall {
   /** The hook can mistake a secret for a program, as in `npx --token …`. */
   private name(id: string): string {
     return this.shell.source.part(id) ?? maskedText(id, this.masking).masked;
+  }
+
+  private commandFacts({ subcommands, branch }: JsonObject, command: MaskedText): JsonObject {
+    const masked = (text: string): string => {
+      const words = text.split(' ').map((word) => command.part(word) ?? this.name(word));
+      return premasked(text, words.join(' '));
+    };
+    return {
+      ...(Array.isArray(subcommands) && { subcommands: (subcommands as string[]).map(masked) }),
+      ...(typeof branch === 'string' && branch !== '' && { branch: masked(branch) }),
+    };
+  }
+
+  /** The relative forms of a path end like it, and are masked as that end is. */
+  private paths({ homePath, projectPath }: JsonObject, path: MaskedText): JsonObject {
+    const masked = (text: string, start: string): string => {
+      const rest = text.slice(start.length);
+      const shown = path.ending(rest) ?? this.shell.path(rest, '').masked;
+      return premasked(text, start + shown);
+    };
+    return {
+      path: fieldOf(path),
+      ...(typeof homePath === 'string' && homePath !== '' && { homePath: masked(homePath, '~') }),
+      ...(typeof projectPath === 'string' && { projectPath: masked(projectPath, '') }),
+    };
   }
 
   private path(path: string): MaskedText {

@@ -1,0 +1,97 @@
+/**
+ * Counts the commands that the starter policy stops, compared with `cc-safety-net`. Commands are
+ * only evaluated, never run. Each input is a JSON Lines file of `Sample`s.
+ *
+ * Usage: node dist/load/accidents/measure.js [--peer API_FILE] [--clean] [--list] FILE...
+ */
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { basename, join, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { parseArgs } from 'node:util';
+import { starterFiles } from '../../src/cli/init/policy-files.js';
+import { UnusableCall } from '../../src/hooks/actions.js';
+import { assumedRepositories } from '../../src/hooks/git.js';
+import { ANY_HOME, isWithin } from '../../src/hooks/places.js';
+import { localRequest, resultOf, strictest } from '../../src/hooks/requests.js';
+import { shellCall } from '../../src/hooks/shell.js';
+import { acceptPolicy } from '../../src/policy/policy.js';
+import type { Sample } from './collect.js';
+
+interface Peer {
+  checkCommand(input: { command: string; cwd: string }): { kind: string; ruleId?: string };
+}
+
+/** Returns the rule that stops the command, if any. */
+type Guard = (sample: Sample) => string | undefined;
+
+const DEFAULT_DIRECTORY = '/Users/ann/project';
+const { values: options, positionals: paths } = parseArgs({
+  options: { peer: { type: 'string' }, clean: { type: 'boolean' }, list: { type: 'boolean' } },
+  allowPositionals: true,
+});
+
+/** The repositories are gone, so each counts as having uncommitted work, unless `--clean` is set. */
+function halos(): Guard {
+  const { policy, issues } = acceptPolicy(starterFiles().map(([name, text]) => ({ name, text })));
+  if (policy === undefined) throw new Error(JSON.stringify(issues));
+  return ({ command, cwd = DEFAULT_DIRECTORY, start = cwd, branch }) => {
+    const workspace = {
+      home: ANY_HOME.exec(start)?.[0] ?? '/home/ann',
+      directory: cwd,
+      projects: [start],
+      repositories: assumedRepositories(!options.clean, branch),
+      realPath: (path: string) => path,
+      exists: (path: string) => isWithin(cwd, path) || path === '/tmp',
+    };
+    try {
+      const outcomes = shellCall(command, workspace).actions.map((action) => {
+        const request = localRequest({ type: 'Agent', id: 'claude-code' }, action, cwd, start);
+        const verdict = policy.decide(request, { type: 'device', id: 'measure' });
+        return { result: resultOf(verdict, true), rule: verdict.reasons.at(-1) };
+      });
+      const { result, rule } = strictest(outcomes);
+      return result === 'allow' ? undefined : rule;
+    } catch (error) {
+      if (error instanceof UnusableCall) return 'beyond a limit';
+      throw error;
+    }
+  };
+}
+
+/** The peer needs a real directory, and is lenient in a temporary one. Paths are moved there. */
+async function peer(apiFile: string): Promise<Guard> {
+  const api = (await import(pathToFileURL(resolve(apiFile)).href)) as Peer;
+  const home = mkdtempSync(join(homedir(), 'halos-peer-'));
+  process.once('exit', () => rmSync(home, { recursive: true }));
+  process.env['HOME'] = home;
+  const project = join(home, 'project');
+  return ({ command, cwd = DEFAULT_DIRECTORY, start = cwd }) => {
+    const directory = isWithin(cwd, start) ? join(project, cwd.slice(start.length)) : project;
+    mkdirSync(directory, { recursive: true });
+    const { kind, ruleId } = api.checkCommand({
+      command: command.replaceAll(start, project),
+      cwd: directory,
+    });
+    return kind === 'allow' ? undefined : (ruleId ?? kind);
+  };
+}
+
+function report(name: string, guard: Guard, path: string): void {
+  const lines = readFileSync(path, 'utf8').split('\n').filter(Boolean);
+  const byRule = new Map<string, number>();
+  for (const line of lines) {
+    const sample = JSON.parse(line) as Sample;
+    const rule = guard(sample);
+    if (rule !== undefined) byRule.set(rule, (byRule.get(rule) ?? 0) + 1);
+    if (options.list) process.stdout.write(`${rule ?? '-'}\t${JSON.stringify(sample.command)}\n`);
+  }
+  const stopped = [...byRule.values()].reduce((sum, count) => sum + count, 0);
+  const percent = ((100 * stopped) / lines.length).toFixed(2);
+  const rules = [...byRule].sort((a, b) => b[1] - a[1]).map(([rule, n]) => `  ${n} ${rule}\n`);
+  const total = `${name}, ${basename(path)}: ${stopped} of ${lines.length} stopped (${percent}%)`;
+  process.stdout.write(`${total}\n${rules.join('')}`);
+}
+
+const guard = options.peer === undefined ? halos() : await peer(options.peer);
+for (const path of paths) report(options.peer === undefined ? 'Halos' : 'Peer', guard, path);

@@ -1,0 +1,51 @@
+import { likeAny, strings } from './cedar-text.js';
+
+export const CLOUD = `// Infrastructure and hosted resources.
+
+@id("approve-terraform")
+@approval("required")
+permit (principal is Agent, action == Action::"shell:run", resource)
+when {
+  context has subcommands && context has dryRun && !context.dryRun &&
+  (context.subcommands.containsAny(["terraform apply", "terraform destroy", "tofu apply", "tofu destroy"]) ||
+    (resource == Program::"terragrunt" && context.args.containsAny(["apply", "destroy"])))
+};
+
+@id("approve-kubectl-delete")
+@approval("required")
+permit (principal is Agent, action == Action::"shell:run", resource)
+when {
+  context has subcommands && context has dryRun && !context.dryRun &&
+  context.subcommands.contains("kubectl delete")
+};
+
+@id("confirm-destroy-resources")
+@confirm
+@message("This destroys a cloud or hosted resource.")
+permit (principal is Agent, action == Action::"shell:run", resource)
+when {
+  context has subcommands && context has dryRun && !context.dryRun &&
+  (context.subcommands.containsAny(${strings(`aws s3 rm, aws s3 rb, gsutil rm, gsutil rb,
+    gcloud storage rm, bq rm, rclone purge, rclone delete, rclone sync, pulumi destroy, pulumi down,
+    pulumi stack rm, cdk destroy, cdktf destroy, sst remove, serverless remove, azd down,
+    terraform state rm, tofu state rm, helm uninstall, helm delete, heroku apps:destroy,
+    heroku addons:destroy, vercel remove, vercel rm, vercel project rm, vercel env rm,
+    netlify sites:delete, firebase firestore:delete, firebase database:remove, gh repo delete,
+    gh release delete, glab repo delete, npm unpublish`)}) ||
+  (context.subcommands.containsAny(${strings(`gcloud, az, doctl, hcloud, eksctl, oc, fly, flyctl,
+    railway, wrangler, supabase, neonctl, pscale, sam, argocd`)}) &&
+    context.args.containsAny(["delete", "delete-batch", "destroy", "purge"])) ||
+  (resource == Program::"aws" &&
+    ${likeAny('command', '* delete-*, * terminate-*, * purge-*, * schedule-key-deletion*, * s3 sync *--delete*')}))
+};
+
+@id("confirm-http-delete")
+@confirm
+@message("This deletes something through a remote API.")
+permit (principal is Agent, action == Action::"shell:run", resource)
+when {
+  (resource == Program::"gh" || (resource == Program::"curl" && context.command like "*https://*")) &&
+  (context.args.contains("-XDELETE") ||
+    (context.args.contains("DELETE") && context.args.containsAny(["-X", "--request", "--method"])))
+};
+`;

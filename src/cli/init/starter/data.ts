@@ -1,0 +1,47 @@
+import { likeAny, strings } from './cedar-text.js';
+
+export const DATA = `// Databases and volumes.
+
+@id("confirm-destructive-sql")
+@confirm
+@message("This drops, deletes or overwrites data in a database.")
+permit (principal is Agent, action == Action::"shell:run", resource)
+when { context has sql && context.sql.containsAny(["drop", "truncate", "delete", "update-all"]) };
+
+// A name such as db:reset matches a task of npm, Rails, Artisan, Make and the like.
+@id("confirm-reset-database")
+@confirm
+@message("This can drop or reset a database.")
+permit (principal is Agent, action == Action::"shell:run", resource)
+when {
+  context has subcommands && context has dryRun && !context.dryRun &&
+  (context.subcommands.containsAny(${strings(`dropdb, mysqladmin drop, prisma migrate reset,
+    prisma db push, drizzle-kit push, drizzle-kit drop, supabase db reset, manage.py flush,
+    manage.py reset_db, django-admin flush, alembic downgrade, flask db downgrade, flyway clean,
+    liquibase dropAll, liquibase drop-all, dbmate drop, sqlx database drop, sqlx database reset,
+    diesel database reset, migrate drop, goose reset, atlas schema clean, dotnet ef database drop,
+    typeorm schema:drop, sequelize db:drop, sequelize-cli db:drop, wp db reset, wp db drop,
+    heroku pg:reset, turso db destroy, db:reset, db:drop, db:wipe, db:purge, db:push, db:fresh,
+    db:schema:load, db:migrate:reset, db:seed:replant, db:truncate_all, db-reset, reset-db,
+    migrate:fresh, migrate:refresh, migrate:reset, ecto.reset, ecto.drop, doctrine:database:drop,
+    doctrine:schema:drop, doctrine:fixtures:load`)}) ||
+  context.args.containsAny(["--accept-data-loss", "--force-reset"]) ||
+  (context.subcommands.contains("pg_restore") && context.args.containsAny(["--clean", "-c"])) ||
+  (context.subcommands.contains("mongorestore") && context.args.contains("--drop")))
+};
+
+@id("confirm-delete-volumes")
+@confirm
+@message("This deletes containers or volumes, and the data in them.")
+permit (principal is Agent, action == Action::"shell:run", resource)
+when {
+  context has subcommands && context has dryRun && !context.dryRun &&
+  (context.subcommands.containsAny(${strings(`docker volume rm, docker volume remove,
+    docker volume prune, docker system prune, podman volume rm, podman volume prune,
+    docker container prune, podman system prune, podman system reset, colima delete, vagrant destroy`)}) ||
+  (context.subcommands.containsAny(${strings(`docker compose down, docker-compose down,
+    podman compose down, podman-compose down, sail down`)}) &&
+  ${likeAny('command', '* -v, * -v *, * --volumes*')}) ||
+  (context.subcommands.contains("supabase stop") && context.args.contains("--no-backup")))
+};
+`;

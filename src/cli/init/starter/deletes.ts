@@ -1,0 +1,90 @@
+import { likeAny, strings } from './cedar-text.js';
+
+export const DELETES = `// Deletes that reach further than the agent's own work.
+
+@id("confirm-delete-outside-project")
+@confirm
+@message("This deletes files outside the project.")
+permit (principal is Agent, action == Action::"file:write", resource)
+when {
+  context has deletes && context.deletes && context has place && context has recursive &&
+  (["above", "home", "system"].contains(context.place) &&
+    (context.recursive || context.path like "*\\**" || !(context.path like "*/.*")))
+}
+unless {
+  ${likeAny('path', '*/.cache/*, */Library/Caches/*, */DerivedData*, */node_modules, */.npm/_*')}
+};
+
+// Such as rm -rf "$DIR/build", which is /build if the variable is empty.
+@id("confirm-delete-unknown-path")
+@confirm
+@message("Halos cannot tell which directory this deletes. Write the path out.")
+permit (principal is Agent, action == Action::"file:write", resource)
+when { context has recursive && context.recursive && context has place && context.place == "unknown" };
+
+@id("confirm-delete-project")
+@confirm
+@message("This deletes the whole project, or its Git history.")
+permit (principal is Agent, action == Action::"file:write", resource)
+when {
+  context has deletes && context.deletes && context has projectPath &&
+  ([".", "*", "**", ".*", ".git", ".git/*", ".git/objects"].contains(context.projectPath) ||
+    (context has place && context.place == "temporary" && context.path like "*/tmp/\\*"))
+};
+
+// Add the names of your own build directories.
+@id("confirm-delete-top-directory")
+@confirm
+@message("This deletes a top-level directory of the project. For committed files, use git rm -r.")
+permit (principal is Agent, action == Action::"file:write", resource)
+when {
+  context has recursive && context.recursive && context has projectPath &&
+  context.projectPath != "" && !(context.projectPath like "*/*" || context.projectPath like "*.*")
+}
+unless {
+  context has projectPath &&
+  (${strings(`{}, node_modules, out, target, bin, obj, vendor, deps, Pods, DerivedData, htmlcov,
+    public, site, _site, logs, generated, gen, env, storybook-static`)}.contains(context.projectPath) ||
+  ${likeAny('projectPath', '*build*, dist*, *cache*, *coverage*, *tmp*, *temp*, *venv*, *-report*, test-*, *-test')})
+};
+
+// Git usually ignores these, so it cannot restore them.
+@id("confirm-delete-data")
+@confirm
+@message("This deletes data that Git probably cannot restore.")
+permit (principal is Agent, action == Action::"file:write", resource)
+when {
+  context has deletes && context.deletes && context has place && context.place == "project" &&
+  ${likeAny(
+    'path',
+    String.raw`*.db, *.sqlite, *.sqlite3, *.tfstate, */.env, */.env.local, */data, */data/\*,
+    */pgdata, */uploads, */uploads/\*, */backup, */backups, */backups/\*`,
+  )}
+};
+
+// Halos does not see the paths of these.
+@id("confirm-delete-elsewhere")
+@confirm
+@message("This deletes a directory tree whose path Halos cannot check.")
+permit (principal is Agent, action == Action::"shell:run", resource)
+when {
+  context has subcommands &&
+  ((resource == Program::"ssh" && context.subcommands.contains("rm") &&
+    ${likeAny('command', '*rm -r*, *rm -fr*')}) ||
+  (context.subcommands.containsAny(["cmd", "powershell", "pwsh"]) &&
+    ${likeAny('command', '*Remove-Item*, *rmdir /*, *rd /*, *del /*')}))
+};
+
+@id("confirm-erase-disk")
+@confirm
+@message("This erases a disk, or the user's scheduled jobs.")
+permit (principal is Agent, action == Action::"shell:run", resource)
+when {
+  context has subcommands && context has dryRun && !context.dryRun &&
+  (context.subcommands.containsAny(${strings(`diskutil eraseDisk, diskutil eraseVolume,
+    diskutil partitionDisk, diskutil zeroDisk, diskutil apfs deleteVolume,
+    diskutil apfs deleteContainer, wipefs, blkdiscard, lvremove, zfs destroy, zpool destroy,
+    tmutil delete`)}) ||
+  ${likeAny('command', 'mkfs*, dd *of=/dev/sd*, dd *of=/dev/nvme*, dd *of=/dev/*disk*, dd *of=/dev/mmc*, crontab -r*, wsl --unregister*')})
+};
+`;

@@ -1,0 +1,42 @@
+import { strings } from './cedar-text.js';
+
+export const GIT = `// Uncommitted work, and history that others share.
+
+@id("confirm-discard-work")
+@confirm
+@message("This discards uncommitted work. Commit or stash it first, or undo only your own edits.")
+permit (principal is Agent, action == Action::"shell:run", resource == Program::"git")
+when { context has discardsWork && context.discardsWork };
+
+@id("confirm-force-push")
+@confirm
+@message("A force push can discard other people's commits. Use --force-with-lease on your own branch.")
+permit (principal is Agent, action == Action::"shell:run", resource == Program::"git")
+when {
+  context has rewrites && context.rewrites &&
+  (context.args.containsAny(["-f", "--force", "--mirror"]) || context.command like "* +*")
+};
+
+// Add your own shared branches. "*" is a push of all branches, or of an unknown one.
+@id("confirm-rewrite-shared-branch")
+@confirm
+@message("This rewrites or deletes a branch that others may use.")
+permit (principal is Agent, action == Action::"shell:run", resource == Program::"git")
+when {
+  context has rewrites && context.rewrites && context has branch &&
+  (${strings('*, main, master, trunk, develop, dev, staging, production')}.contains(context.branch) ||
+  context.branch like "release*")
+};
+
+@id("confirm-rewrite-history")
+@confirm
+@message("This rewrites the whole history, or removes the means to recover lost commits.")
+permit (principal is Agent, action == Action::"shell:run", resource)
+when {
+  context has subcommands && context has dryRun && !context.dryRun &&
+  (context.subcommands.containsAny(${strings(
+    'git filter-branch, git filter-repo, git-filter-repo, bfg, git reflog expire, git prune',
+  )}) ||
+  (context.subcommands.contains("git gc") && context.args.containsAny(["--prune=now", "--prune=all"])))
+};
+`;

@@ -1,0 +1,52 @@
+import { likeAny, strings } from './cedar-text.js';
+
+export const SECRETS = `// Secrets that would end up in the conversation. Using one without printing it is fine.
+
+@id("confirm-print-secret-file")
+@confirm
+@message("This shows a file of secrets to the model. List only the names, as with cut -d= -f1.")
+permit (principal is Agent, action == Action::"file:read", resource)
+when {
+  context has printed && context.printed &&
+  (${likeAny(
+    'path',
+    String.raw`*.env, */.env.*, */.env\*, */.envrc, */.dev.vars, *.tfstate, *.key, *key.pem,
+    */id_rsa, */id_ed25519, */credentials.json, */secrets.json, */secrets.yaml, */secrets.yml,
+    */secrets.toml, */service-account*.json, /proc/*/environ`,
+  )} ||
+  (context has homePath && ["~/.npmrc", "~/.pypirc", "~/.pgpass", "~/.my.cnf"].contains(context.homePath)))
+}
+unless { ${likeAny('path', '*example*, *sample*, *template*, *.dist, *.defaults')} };
+
+@id("confirm-print-environment")
+@confirm
+@message("This shows environment variables that may hold secrets. Test whether one is set instead.")
+permit (principal is Agent, action == Action::"shell:run", resource)
+when { context has printed && context.printed && context has environment && context.environment };
+
+@id("confirm-print-secret")
+@confirm
+@message("This prints a secret. Pass it to the command that needs it, as in TOKEN=$(…) command.")
+permit (principal is Agent, action == Action::"shell:run", resource)
+when {
+  context has printed && context.printed && context has subcommands &&
+  context has dryRun && !context.dryRun &&
+  (context.subcommands.containsAny(${strings(`gh auth token, git credential fill,
+    aws configure export-credentials, aws secretsmanager get-secret-value, aws sts get-session-token,
+    aws sts assume-role, aws iam create-access-key, aws ecr get-login-password,
+    gcloud auth print-access-token, gcloud auth print-identity-token,
+    gcloud auth application-default print-access-token, gcloud secrets versions access,
+    az account get-access-token, az keyvault secret show, az storage account keys list,
+    kubectl create token, vault read, vault kv get, vault print token, op read, op item get,
+    pass show, gopass show, bw get, secret-tool lookup, doppler secrets, infisical secrets,
+    heroku auth:token, heroku config, fly auth token, flyctl auth token, railway variables,
+    netlify env:list, security dump-keychain, sops decrypt`)}) ||
+  (context.subcommands.containsAny(["kubectl get secret", "kubectl get secrets"]) &&
+    ${likeAny('command', '* -o*, * --output*')}) ||
+  (context.subcommands.containsAny(["security find-generic-password", "security find-internet-password"]) &&
+    context.args.containsAny(["-w", "-g"])) ||
+  (context.subcommands.containsAny(["docker exec", "kubectl exec", "ssh"]) &&
+    ${likeAny('command', '* env, * printenv, *cat *.env')}) ||
+  ${likeAny('command', 'gh auth status *-t*, kubectl config view *--raw*, aws * --with-decryption*, aws configure get *secret*, sops -d *, sops --decrypt *')})
+};
+`;
