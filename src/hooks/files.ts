@@ -92,7 +92,9 @@ export class Files {
   }
 
   allExist(directories: Directories): boolean {
-    return [...directories.values()].every((one) => !one.computed && this.workspace.exists(one.value));
+    return [...directories.values()].every(
+      (one) => !one.computed && this.workspace.exists(one.value),
+    );
   }
 
   /** The current directories after changing to each of `steps`. Undefined if one is unknown. */
@@ -132,7 +134,10 @@ export class Files {
       // Deleting a link leaves its target, unless a slash follows it.
       const real = text.value.endsWith('/')
         ? this.followed(text, path).value
-        : join(this.workspace.realPath(dirname(path.value)), path.value.slice(dirname(path.value).length));
+        : join(
+            this.workspace.realPath(dirname(path.value)),
+            path.value.slice(dirname(path.value).length),
+          );
       this.addPath('file:write', { ...path, value: real }, facts);
     }
     this.add('file:write', text);

@@ -151,7 +151,8 @@ export class GitCommands {
     }
     return refspecs.flatMap(({ value, computed }) => {
       const target = value.replace(/^\+|^.*:/s, '').replace(/^refs\/heads\//, '');
-      const isUnknown = target === '' || target.includes('*') || (computed && /^[$`{]/.test(target));
+      const isUnknown =
+        target === '' || target.includes('*') || (computed && /^[$`{]/.test(target));
       const named = isUnknown ? ANY_BRANCH : target;
       const isCurrent = target === 'HEAD' || target === '@';
       return (isCurrent ? this.currentBranches(command, false) : [named]).map((branch) => ({

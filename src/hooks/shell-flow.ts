@@ -45,21 +45,28 @@ export class Flow implements Scope {
   ): void {
     switch (node.type) {
       case 'AndOr':
-        return this.chain(node, visit);
+        this.chain(node, visit);
+        return;
       case 'Subshell':
-        return this.files.inSubshell(() => this.isolated(visitAll));
+        this.files.inSubshell(() => this.isolated(visitAll));
+        return;
       case 'CommandExpansion':
       case 'ProcessSubstitution':
-        return this.isolated(visitAll);
+        this.isolated(visitAll);
+        return;
       case 'Statement':
-        return node.background ? this.isolated(visitAll) : visitAll();
+        if (node.background) this.isolated(visitAll);
+        else visitAll();
+        return;
       case 'For':
       case 'Select':
       case 'While':
       case 'ArithmeticFor':
-        return this.loop(node, source.slice(node.pos, node.end), visitAll);
+        this.loop(node, source.slice(node.pos, node.end), visitAll);
+        return;
       case 'Function':
-        return this.definition(visitAll);
+        this.definition(visitAll);
+        return;
       case 'If':
         visit(node.clause);
         for (const one of [node.then, ...node.elif, ...(node.else ? [node.else] : [])]) {
@@ -67,9 +74,10 @@ export class Flow implements Scope {
         }
         return;
       case 'CaseItem':
-        return this.branch(visitAll);
+        this.branch(visitAll);
+        return;
       default:
-        return visitAll();
+        visitAll();
     }
   }
 

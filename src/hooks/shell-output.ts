@@ -12,7 +12,8 @@ const PRINTERS = new Set([
 const ECHOES = new Set(['echo', 'printf']);
 const SECRET_NAME =
   /(?:^|_)(?:API_?KEY|TOKEN|SECRET|PASSWORD|PASSWD|PASS|PAT|CREDENTIALS|DATABASE_URL)$|_KEY$|PGPASSWORD/;
-const HARMLESS_NAME = /(?:PATH|HOME|DIR|ROOT|SHELL|TERM|TTY|COLOR|LANG|EDITOR|VERSION|ENV)$|^(?:LC|GO|GIT|XDG|CI)_?$/i;
+const HARMLESS_NAME =
+  /(?:PATH|HOME|DIR|ROOT|SHELL|TERM|TTY|COLOR|LANG|EDITOR|VERSION|ENV)$|^(?:LC|GO|GIT|XDG|CI)_?$/i;
 /** Not `${NAME:+set}` or `${#NAME}`, which show no value, nor the start that `${NAME:0:4}` shows. */
 const SHOWN_VARIABLE = /\$(?:(\w+)|\{(\w+)(?:\}|:?[-=?]))/g;
 
@@ -20,7 +21,8 @@ const SHOWN_VARIABLE = /\$(?:(\w+)|\{(\w+)(?:\}|:?[-=?]))/g;
 export function printsInput(program: string, args: readonly Pick<Text, 'value'>[]): boolean {
   if (!PRINTERS.has(program)) return false;
   const text = args.map(({ value }) => value).join(' ');
-  if (SEARCHERS.has(program)) return !/(?:^| )(?:-[a-zA-Z]*[qclL]|--(?:quiet|count|files))/.test(text);
+  if (SEARCHERS.has(program))
+    return !/(?:^| )(?:-[a-zA-Z]*[qclL]|--(?:quiet|count|files))/.test(text);
   // These are the usual ways to list the names in a `.env` file without their values.
   if (program === 'cut') return !/-f ?1(?: |$)/.test(text);
   if (program.endsWith('awk')) return !/\{ ?print \$1 ?\}/.test(text);
@@ -61,7 +63,9 @@ export function isRedirected(node: CommandNode): boolean {
 /** Whether it outputs all environment variables, or one whose name suggests a secret. */
 export function outputsEnvironment(program: string, args: readonly Text[]): boolean {
   if (ECHOES.has(program)) {
-    const shown = args.flatMap((arg) => (arg.computed ? [...arg.value.matchAll(SHOWN_VARIABLE)] : []));
+    const shown = args.flatMap((arg) =>
+      arg.computed ? [...arg.value.matchAll(SHOWN_VARIABLE)] : [],
+    );
     return shown.some(([, plain, braced]) => SECRET_NAME.test(plain ?? braced ?? ''));
   }
   if (program === 'printenv' && args.some(({ value }) => SECRET_NAME.test(value))) return true;

@@ -43,7 +43,9 @@ export function mergedVariables(one: Variables, other: Variables): Variables {
   const names = [...new Set([...one.keys(), ...other.keys()])].slice(0, VARIABLES_MAX);
   const textIn = (variables: Variables, name: string): Text =>
     variables.get(name) ?? oneOf(name, []);
-  return new Map(names.map((name) => [name, oneOf(name, [textIn(one, name), textIn(other, name)])]));
+  return new Map(
+    names.map((name) => [name, oneOf(name, [textIn(one, name), textIn(other, name)])]),
+  );
 }
 
 /** For code that runs repeatedly or later: what `source` may assign is no longer known. */

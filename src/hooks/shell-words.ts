@@ -24,7 +24,8 @@ const SHORT_OPTIONS = /^-[A-Za-z]{2,16}$/;
 /** Marks where the shell splits an unquoted variable. No argument can contain it. */
 const SPLIT = '\0';
 /** `mktemp` without a template or directory of its own, or with a template in `/tmp`. */
-const MKTEMP = /^(?:\$\(|`)mktemp(?: -[dqu]+)*(?: -t [\w.-]+| "?(?:\/tmp|\$\{TMPDIR:-\/tmp\})\/[^\s;|&]+)?[)`]$/;
+const MKTEMP =
+  /^(?:\$\(|`)mktemp(?: -[dqu]+)*(?: -t [\w.-]+| "?(?:\/tmp|\$\{TMPDIR:-\/tmp\})\/[^\s;|&]+)?[)`]$/;
 
 /** A word has several values if it has braces, such as `src/{a,b}`, or an unquoted variable. */
 export function valuesOf(word: CommandArgument, scope: Scope): Argument[] {

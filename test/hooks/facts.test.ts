@@ -101,10 +101,13 @@ t.test('a repository is inspected without running what it configures', async (t)
   t.equal(new LocalRepositories({ PATH: root }).hasChanges(root, ['untracked'], []), true);
 });
 
-t.test('halo policy starter writes a policy that passes its tests, and overwrites nothing', async (t) => {
-  const target = join(t.testdir(), 'starter');
-  const run = (command: string) => runInProcess(runHalo, ['policy', command, target]);
-  matches(t, await run('starter'), { exitCode: 0 });
-  matches(t, await run('test'), { exitCode: 0, out: / 0 failed/ });
-  matches(t, await run('starter'), { exitCode: 2, err: /already exists/ });
-});
+t.test(
+  'halo policy starter writes a policy that passes its tests, and overwrites nothing',
+  async (t) => {
+    const target = join(t.testdir(), 'starter');
+    const run = (command: string) => runInProcess(runHalo, ['policy', command, target]);
+    matches(t, await run('starter'), { exitCode: 0 });
+    matches(t, await run('test'), { exitCode: 0, out: / 0 failed/ });
+    matches(t, await run('starter'), { exitCode: 2, err: /already exists/ });
+  },
+);
