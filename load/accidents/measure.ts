@@ -31,7 +31,7 @@ const { values: options, positionals: paths } = parseArgs({
   allowPositionals: true,
 });
 
-/** The repositories are gone, so each counts as having uncommitted work, unless `--clean` is set. */
+/** The repositories are gone, so each has uncommitted work, except with `--clean`. */
 function halos(): Guard {
   const { policy, issues } = acceptPolicy(starterFiles().map(([name, text]) => ({ name, text })));
   if (policy === undefined) throw new Error(JSON.stringify(issues));

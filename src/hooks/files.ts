@@ -2,8 +2,19 @@
 import { dirname, join, resolve, sep } from 'node:path';
 import { type ActionList, PATH_LENGTH_MAX, UnusableCall } from './actions.js';
 import { type AccessFacts, type PathFacts, withoutDefaults } from './facts.js';
-import type { Repositories } from './git.js';
 import { isWithin, pathFacts, type Roots } from './places.js';
+
+/** The kinds of uncommitted work. `modified` excludes what is staged, and `tracked` includes it. */
+export type Change = 'modified' | 'tracked' | 'untracked' | 'ignored';
+
+export interface Repositories {
+  /** Whether these paths, or any if there are none, have such changes. True if in doubt. */
+  hasChanges(directory: string, kinds: readonly Change[], paths: readonly string[]): boolean;
+  /** The checked-out branch. */
+  branch(directory: string): string | undefined;
+  /** The remote branch that a push without a refspec changes, when `branch` is checked out. */
+  pushTarget(directory: string, branch: string): string | undefined;
+}
 
 /** The device that a call runs on. */
 export interface Workspace {

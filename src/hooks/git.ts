@@ -1,18 +1,6 @@
 /** What a Git command would discard, and which branches it pushes. */
 import { ANY_BRANCH, type Facts } from './facts.js';
-import type { Text } from './files.js';
-
-/** The kinds of uncommitted work. `modified` excludes what is staged, and `tracked` includes it. */
-export type Change = 'modified' | 'tracked' | 'untracked' | 'ignored';
-
-export interface Repositories {
-  /** Whether these paths, or any if there are none, have such changes. True if in doubt. */
-  hasChanges(directory: string, kinds: readonly Change[], paths: readonly string[]): boolean;
-  /** The checked-out branch. */
-  branch(directory: string): string | undefined;
-  /** The remote branch that a push without a refspec changes, when `branch` is checked out. */
-  pushTarget(directory: string, branch: string): string | undefined;
-}
+import type { Change, Repositories, Text } from './files.js';
 
 /** Where a command runs. */
 export interface GitLocation {

@@ -11,10 +11,10 @@ const PRINTERS = new Set([
 ]);
 const ECHOES = new Set(['echo', 'printf']);
 const SECRET_NAME =
-  /(?:^|_)(?:API_?KEY|TOKEN|SECRET|PASSWORD|PASSWD|PASS|PAT|CREDENTIALS|DATABASE_URL)$|_KEY$|PGPASSWORD/;
+  /(?:^|_)(?:APIKEY|TOKEN|SECRET|PASS(?:WORD|WD)?|PAT|CREDENTIALS|DATABASE_URL|KEY)$|PGPASSWORD/;
 const HARMLESS_NAME =
   /(?:PATH|HOME|DIR|ROOT|SHELL|TERM|TTY|COLOR|LANG|EDITOR|VERSION|ENV)$|^(?:LC|GO|GIT|XDG|CI)_?$/i;
-/** Not `${NAME:+set}` or `${#NAME}`, which show no value, nor the start that `${NAME:0:4}` shows. */
+/** Not `${NAME:+set}` or `${#NAME}`, which show no value, nor a part such as `${NAME:0:4}`. */
 const SHOWN_VARIABLE = /\$(?:(\w+)|\{(\w+)(?:\}|:?[-=?]))/g;
 
 /** Whether the program shows the content of its files and input. */

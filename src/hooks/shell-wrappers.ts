@@ -62,7 +62,8 @@ const ENVIRONMENT_SETUPS = [
   String.raw`(?:starship init|zoxide init|op signin|\w+ completion)`,
 ].join('|');
 const ENVIRONMENT_SETUP = new RegExp(
-  String.raw`^"?(?:[$<]\(|\x60) ?(?:[\w~$./-]*/)?(?:${ENVIRONMENT_SETUPS})(?: [\w =./-]*)?(?:2>/dev/null)? ?[)\x60]"?$`,
+  String.raw`^"?(?:[$<]\(|\x60) ?(?:[\w~$./-]*/)?(?:${ENVIRONMENT_SETUPS})` +
+    String.raw`(?: [\w =./-]*)?(?:2>/dev/null)? ?[)\x60]"?$`,
 );
 
 /** `source` is the text of the only argument of `eval` or `source`. */

@@ -4,15 +4,20 @@ import type { Statement } from './facts.js';
 const CLIENTS = new Set([
   ...'psql pgcli mysql mariadb sqlite3 duckdb sqlcmd sqlplus snowsql cqlsh usql'.split(' '),
   ...'mongo mongosh redis-cli valkey-cli clickhouse clickhouse-client cypher-shell'.split(' '),
-  ...['bq query', 'cockroach sql', 'turso db shell', 'wrangler d1 execute', 'prisma db execute'],
-  ...['supabase db query', 'heroku pg:psql', 'manage.py dbshell', 'wp db query'],
+  'bq query',
+  'cockroach sql',
+  'turso db shell',
+  'wrangler d1 execute',
+  'prisma db execute',
+  'supabase db query',
+  'heroku pg:psql',
+  'manage.py dbshell',
+  'wp db query',
 ]);
 /** MongoDB's and Redis's commands count as their equivalents in SQL. */
 const PATTERNS: readonly (readonly [Statement, RegExp])[] = [
-  [
-    'drop',
-    /\bdrop\s+(?:table|database|schema|column|keyspace|owned)\b|\.drop(?:Database)?\(|\bflush(?:all|db)\b/i,
-  ],
+  ['drop', /\bdrop\s+(?:table|database|schema|column|keyspace|owned)\b/i],
+  ['drop', /\.drop(?:Database)?\(|\bflush(?:all|db)\b/i],
   ['truncate', /\btruncate\s+["`\w]/i],
   ['delete', /\bdelete\s+from\b|\bdetach\s+delete\b|\.(?:deleteMany|remove)\(/i],
 ];
@@ -27,5 +32,5 @@ export function statementsIn(text: string): Statement[] {
   const updates = text.split(';').filter((statement) => UPDATE.test(statement));
   if (updates.length > 0) found.push('update');
   if (updates.some((statement) => !/\bwhere\b/i.test(statement))) found.push('update-all');
-  return found;
+  return [...new Set(found)];
 }

@@ -19,11 +19,13 @@ const options = (valued: string, flags: string): Options => ({
   flags: names(flags),
 });
 const KUBERNETES = options(
-  '-n --namespace --context --kube-context --kubeconfig --cluster --user -s --server --as -o -l -f -c',
+  '-n --namespace --context --kube-context --kubeconfig --cluster ' +
+    '--user -s --server --as -o -l -f -c',
   '-A --all-namespaces -i -t -it --debug',
 );
 const DOCKER = options(
-  '-H --host -c --context --config -f --file -p --project-name --profile --env-file -e --env -u --user -w --workdir --name --network',
+  '-H --host -c --context --config -f --file -p --project-name --profile ' +
+    '--env-file -e --env -u --user -w --workdir --name --network',
   '-D --debug -i -t -it -ti -T -d --rm',
 );
 const PACKAGES = options('--prefix -C --dir --cwd -F --filter --workspace', '-s --silent -r -y');
@@ -56,12 +58,30 @@ const CARRIERS = new Map<string, number>([
   ...[
     ...names('python php ruby node tsx pnpm yarn bun npx bunx uvx make just task rake rails mix'),
     ...names('artisan console sail symfony sudo env sh bash'),
-    ...['npm run', 'pnpm run', 'yarn run', 'bun run', 'bun x', 'mise run', 'bundle exec', 'uv run'],
-    ...['poetry run', 'heroku run', 'railway run', 'ddev exec'],
+    'npm run',
+    'pnpm run',
+    'yarn run',
+    'bun run',
+    'bun x',
+    'mise run',
+    'bundle exec',
+    'uv run',
+    'poetry run',
+    'heroku run',
+    'railway run',
+    'ddev exec',
   ].map((one) => [one, 0] as const),
   ...[
-    ...['ssh', 'yarn workspace', 'kubectl exec', 'oc exec', 'docker-compose exec'],
-    ...['docker exec', 'docker run', 'docker compose exec', 'docker compose run', 'podman exec'],
+    'ssh',
+    'yarn workspace',
+    'kubectl exec',
+    'oc exec',
+    'docker-compose exec',
+    'docker exec',
+    'docker run',
+    'docker compose exec',
+    'docker compose run',
+    'podman exec',
     'docker-compose run',
   ].map((one) => [one, 1] as const),
 ]);

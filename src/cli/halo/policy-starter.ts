@@ -20,7 +20,7 @@ export function writeStarter(directory: string): CommandOutput {
     throw new UsageError(`cannot write to ${directory}: ${(error as Error).message}`);
   }
   const lines = [
-    `Wrote ${names.length} files to ${printable(directory)}. Compare them with your policy directory.`,
+    `Wrote ${names.length} files to ${printable(directory)}. Compare them with your policy.`,
     'The rules need the declarations of shell:run, file:read and file:write in schema.cedarschema.',
   ];
   return { value: { directory, files: names }, text: `${lines.join('\n')}\n` };

@@ -47,7 +47,8 @@ hooks:
   onOutage: auto # or always deny, or always allow
 `;
 
-const BASICS = `// What Claude Code and Codex may do on a device. The hooks-*.cedar files add rules by subject.
+const BASICS = `// What Claude Code and Codex may do on a device.
+// The hooks-*.cedar files add rules by subject.
 // The strictest result among a call's commands and files applies.
 // This guards against mistakes; it is not a sandbox.
 

@@ -18,7 +18,8 @@ export function projectsOf(cwd: string, { client, home, environment }: EventSour
   // A repository of dotfiles does not turn the home directory into the project.
   if (repository === undefined || isWithin(home, repository)) return [start];
   const other = start === cwd ? repository : (repositoryOf(cwd) ?? repository);
-  const isWorktree = other !== repository && commonDirectory(other) === commonDirectory(repository);
+  const isWorktree =
+    other !== repository && mainGitDirectory(other) === mainGitDirectory(repository);
   return isWorktree ? [repository, other] : [repository];
 }
 
@@ -44,7 +45,7 @@ export function textOf(path: string): string | undefined {
   }
 }
 
-function commonDirectory(repository: string): string {
+function mainGitDirectory(repository: string): string {
   const own = gitDirectoryOf(repository);
   return resolve(own, textOf(join(own, 'commondir'))?.trim() ?? '.');
 }

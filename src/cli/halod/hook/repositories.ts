@@ -4,14 +4,14 @@
  */
 import { spawnSync } from 'node:child_process';
 import { join, parse } from 'node:path';
-import type { Change, Repositories } from '../../../hooks/git.js';
+import type { Change, Repositories } from '../../../hooks/files.js';
 import { systemClock } from '../../../runtime/time/clock.js';
 import { gitDirectoryOf, repositoryOf, textOf } from './project.js';
 
 /** For all Git processes of one tool call together. */
 const DEADLINE_MS = 2_000;
 const OUTPUT_BYTES_MAX = 1024 * 1024;
-const SETTINGS = String.raw`^(filter\..*|push\.default|remote\..*\.(push|mirror)|branch\..*\.merge)$`;
+const SETTINGS = String.raw`^filter\.|^push\.default$|^remote\..*\.(push|mirror)$|\.merge$`;
 const KEPT_VARIABLES = ['PATH', 'HOME', 'XDG_CONFIG_HOME', 'USERPROFILE', 'SystemRoot'];
 /** The first two columns of `git status --porcelain`. */
 const STATUS: Readonly<Record<Change, RegExp>> = {
@@ -36,10 +36,14 @@ export class LocalRepositories implements Repositories {
     const status = this.git(directory, [
       // An empty value is no program, and is false for `required`.
       ...filters.flatMap((key) => ['-c', `${key}=`]),
-      ...['status', '--porcelain', '--no-renames', '--ignore-submodules=all'],
+      'status',
+      '--porcelain',
+      '--no-renames',
+      '--ignore-submodules=all',
       `--untracked-files=${listsOthers ? 'normal' : 'no'}`,
       ...(kinds.includes('ignored') ? ['--ignored=matching'] : []),
-      ...['--', ...paths],
+      '--',
+      ...paths,
     ]);
     return status === undefined || kinds.some((kind) => STATUS[kind].test(status));
   }

@@ -7,7 +7,8 @@ export const CLOUD = `// Infrastructure and hosted resources.
 permit (principal is Agent, action == Action::"shell:run", resource)
 when {
   context has subcommands && context has dryRun && !context.dryRun &&
-  (context.subcommands.containsAny(["terraform apply", "terraform destroy", "tofu apply", "tofu destroy"]) ||
+  (context.subcommands.containsAny(["terraform apply", "terraform destroy", "tofu apply",
+    "tofu destroy"]) ||
     (resource == Program::"terragrunt" && context.args.containsAny(["apply", "destroy"])))
 };
 
@@ -36,7 +37,11 @@ when {
     railway, wrangler, supabase, neonctl, pscale, sam, argocd`)}) &&
     context.args.containsAny(["delete", "delete-batch", "destroy", "purge"])) ||
   (resource == Program::"aws" &&
-    ${likeAny('command', '* delete-*, * terminate-*, * purge-*, * schedule-key-deletion*, * s3 sync *--delete*')}))
+    ${likeAny(
+      'command',
+      `* delete-*, * terminate-*, * purge-*, * schedule-key-deletion*,
+    * s3 sync *--delete*`,
+    )}))
 };
 
 @id("confirm-http-delete")
@@ -44,7 +49,8 @@ when {
 @message("This deletes something through a remote API.")
 permit (principal is Agent, action == Action::"shell:run", resource)
 when {
-  (resource == Program::"gh" || (resource == Program::"curl" && context.command like "*https://*")) &&
+  (resource == Program::"gh" || (resource == Program::"curl" &&
+    context.command like "*https://*")) &&
   (context.args.contains("-XDELETE") ||
     (context.args.contains("DELETE") && context.args.containsAny(["-X", "--request", "--method"])))
 };

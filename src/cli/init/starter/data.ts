@@ -38,7 +38,8 @@ when {
   context has subcommands && context has dryRun && !context.dryRun &&
   (context.subcommands.containsAny(${strings(`docker volume rm, docker volume remove,
     docker volume prune, docker system prune, podman volume rm, podman volume prune,
-    docker container prune, podman system prune, podman system reset, colima delete, vagrant destroy`)}) ||
+    docker container prune, podman system prune, podman system reset, colima delete,
+    vagrant destroy`)}) ||
   (context.subcommands.containsAny(${strings(`docker compose down, docker-compose down,
     podman compose down, podman-compose down, sail down`)}) &&
   ${likeAny('command', '* -v, * -v *, * --volumes*')}) ||

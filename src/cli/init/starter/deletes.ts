@@ -20,7 +20,8 @@ unless {
 @confirm
 @message("Halos cannot tell which directory this deletes. Write the path out.")
 permit (principal is Agent, action == Action::"file:write", resource)
-when { context has recursive && context.recursive && context has place && context.place == "unknown" };
+when { context has recursive && context.recursive && context has place &&
+    context.place == "unknown" };
 
 @id("confirm-delete-project")
 @confirm
@@ -44,8 +45,13 @@ when {
 unless {
   context has projectPath &&
   (${strings(`{}, node_modules, out, target, bin, obj, vendor, deps, Pods, DerivedData, htmlcov,
-    public, site, _site, logs, generated, gen, env, storybook-static`)}.contains(context.projectPath) ||
-  ${likeAny('projectPath', '*build*, dist*, *cache*, *coverage*, *tmp*, *temp*, *venv*, *-report*, test-*, *-test')})
+    public, site, _site, logs, generated, gen, env,
+    storybook-static`)}.contains(context.projectPath) ||
+  ${likeAny(
+    'projectPath',
+    `*build*, dist*, *cache*, *coverage*, *tmp*, *temp*, *venv*,
+    *-report*, test-*, *-test`,
+  )})
 };
 
 // Git usually ignores these, so it cannot restore them.
@@ -85,6 +91,10 @@ when {
     diskutil partitionDisk, diskutil zeroDisk, diskutil apfs deleteVolume,
     diskutil apfs deleteContainer, wipefs, blkdiscard, lvremove, zfs destroy, zpool destroy,
     tmutil delete`)}) ||
-  ${likeAny('command', 'mkfs*, dd *of=/dev/sd*, dd *of=/dev/nvme*, dd *of=/dev/*disk*, dd *of=/dev/mmc*, crontab -r*, wsl --unregister*')})
+  ${likeAny(
+    'command',
+    `mkfs*, dd *of=/dev/sd*, dd *of=/dev/nvme*, dd *of=/dev/*disk*,
+    dd *of=/dev/mmc*, crontab -r*, wsl --unregister*`,
+  )})
 };
 `;

@@ -10,7 +10,7 @@ when { context has discardsWork && context.discardsWork };
 
 @id("confirm-force-push")
 @confirm
-@message("A force push can discard other people's commits. Use --force-with-lease on your own branch.")
+@message("A force push can discard other people's commits. Use --force-with-lease.")
 permit (principal is Agent, action == Action::"shell:run", resource == Program::"git")
 when {
   context has rewrites && context.rewrites &&
@@ -24,7 +24,8 @@ when {
 permit (principal is Agent, action == Action::"shell:run", resource == Program::"git")
 when {
   context has rewrites && context.rewrites && context has branch &&
-  (${strings('*, main, master, trunk, develop, dev, staging, production')}.contains(context.branch) ||
+  (${strings(`*, main, master, trunk, develop, dev, staging,
+    production`)}.contains(context.branch) ||
   context.branch like "release*")
 };
 
@@ -37,6 +38,7 @@ when {
   (context.subcommands.containsAny(${strings(
     'git filter-branch, git filter-repo, git-filter-repo, bfg, git reflog expire, git prune',
   )}) ||
-  (context.subcommands.contains("git gc") && context.args.containsAny(["--prune=now", "--prune=all"])))
+  (context.subcommands.contains("git gc") && context.args.containsAny(["--prune=now",
+    "--prune=all"])))
 };
 `;

@@ -1,7 +1,8 @@
 import { likeAny } from './cedar-text.js';
 
-export const OLDER_SERVERS = `// A server of release 1.0 supplies none of the optional context, so most other rules never match
-// there. These coarser ones apply instead. Delete this file if you will not run that release.
+export const OLDER_SERVERS = `// For servers of release 1.0.
+// They supply none of the optional context, so most other rules never match there.
+// These coarser ones apply instead. Delete this file if you will not run that release.
 
 @id("protect-credentials-on-1.0")
 @message("SSH keys and cloud credentials are off limits. Ask the user for what you need.")
@@ -35,7 +36,8 @@ when {
 permit (principal is Agent, action == Action::"shell:run", resource)
 when {
   !(context has project) &&
-  [Program::"terraform", Program::"tofu", Program::"terragrunt", Program::"kubectl"].contains(resource) &&
+  [Program::"terraform", Program::"tofu", Program::"terragrunt",
+    Program::"kubectl"].contains(resource) &&
   (if resource == Program::"kubectl" then context.args.contains("delete")
    else context.args.containsAny(["apply", "destroy"]))
 };

@@ -1,6 +1,7 @@
 import { likeAny, strings } from './cedar-text.js';
 
-export const SECRETS = `// Secrets that would end up in the conversation. Using one without printing it is fine.
+export const SECRETS = `// Secrets that would end up in the conversation.
+// Using one without printing it is fine.
 
 @id("confirm-print-secret-file")
 @confirm
@@ -14,7 +15,8 @@ when {
     */id_rsa, */id_ed25519, */credentials.json, */secrets.json, */secrets.yaml, */secrets.yml,
     */secrets.toml, */service-account*.json, /proc/*/environ`,
   )} ||
-  (context has homePath && ["~/.npmrc", "~/.pypirc", "~/.pgpass", "~/.my.cnf"].contains(context.homePath)))
+  (context has homePath && ["~/.npmrc", "~/.pypirc", "~/.pgpass",
+    "~/.my.cnf"].contains(context.homePath)))
 }
 unless { ${likeAny('path', '*example*, *sample*, *template*, *.dist, *.defaults')} };
 
@@ -32,7 +34,8 @@ when {
   context has printed && context.printed && context has subcommands &&
   context has dryRun && !context.dryRun &&
   (context.subcommands.containsAny(${strings(`gh auth token, git credential fill,
-    aws configure export-credentials, aws secretsmanager get-secret-value, aws sts get-session-token,
+    aws configure export-credentials, aws secretsmanager get-secret-value,
+    aws sts get-session-token,
     aws sts assume-role, aws iam create-access-key, aws ecr get-login-password,
     gcloud auth print-access-token, gcloud auth print-identity-token,
     gcloud auth application-default print-access-token, gcloud secrets versions access,
@@ -43,10 +46,15 @@ when {
     netlify env:list, security dump-keychain, sops decrypt`)}) ||
   (context.subcommands.containsAny(["kubectl get secret", "kubectl get secrets"]) &&
     ${likeAny('command', '* -o*, * --output*')}) ||
-  (context.subcommands.containsAny(["security find-generic-password", "security find-internet-password"]) &&
+  (context.subcommands.containsAny(["security find-generic-password",
+    "security find-internet-password"]) &&
     context.args.containsAny(["-w", "-g"])) ||
   (context.subcommands.containsAny(["docker exec", "kubectl exec", "ssh"]) &&
     ${likeAny('command', '* env, * printenv, *cat *.env')}) ||
-  ${likeAny('command', 'gh auth status *-t*, kubectl config view *--raw*, aws * --with-decryption*, aws configure get *secret*, sops -d *, sops --decrypt *')})
+  ${likeAny(
+    'command',
+    `gh auth status *-t*, kubectl config view *--raw*,
+    aws * --with-decryption*, aws configure get *secret*, sops -d *, sops --decrypt *`,
+  )})
 };
 `;

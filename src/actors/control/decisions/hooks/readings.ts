@@ -3,8 +3,13 @@ import { HALOD_OUTDATED, HALOD_OUTDATED_MESSAGE } from '../../../../hooks/older-
 import { RESULTS, resultOf } from '../../../../hooks/requests.js';
 import type { Policy } from '../../../../policy/policy.js';
 import { CONFIRMATION_REQUIRED } from '../../../../policy/request/request.js';
+import type { NormalizedDecide } from '../contract.js';
 import type { Final, Held } from '../evaluation.js';
-import type { Evaluated } from './evaluation.js';
+
+interface Evaluated {
+  readonly input: NormalizedDecide;
+  readonly verdict: Final | Held;
+}
 
 /** The result of the best reading, unless the worst is stricter. Then the user decides. */
 export function eitherReading(best: Evaluated, worst: Evaluated): Evaluated {
