@@ -192,7 +192,7 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
 
     await tab.load('/approvals');
     await tab.sees('for ann · teams: research, payments', tab.row('ops/shell'));
-    await tab.sees(/command: TOKEN="\[masked\].* ls/, tab.row('ops/shell'));
+    await tab.sees(/command: "?TOKEN=\\?"\[masked\]\\?" ls/, tab.row('ops/shell'));
     await tab.sees('via planner · workload: planner-pod', tab.row('ops/deploy'));
     t.same(await layoutFindings(), []);
     await tab.press('Approve', tab.row('ops/deploy'));
