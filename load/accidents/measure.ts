@@ -37,7 +37,7 @@ function halos(): Guard {
   if (policy === undefined) throw new Error(JSON.stringify(issues));
   return ({ command, cwd = DEFAULT_DIRECTORY, start = cwd, branch }) => {
     const workspace = {
-      home: ANY_HOME.exec(start)?.[0] ?? '/home/ann',
+      home: ANY_HOME.exec(start)?.[0] ?? '/Users/ann',
       directory: cwd,
       projects: [start],
       repositories: assumedRepositories(!options.clean, branch),

@@ -37,7 +37,7 @@ export interface PathFacts {
   readonly place: Place;
   /** Such as `~/.ssh/config`. Empty outside a home directory. */
   readonly homePath: string;
-  /** Such as `src/app.ts`, or `.` for the project itself. Empty outside the project. */
+  /** Such as `lib/app.py`, or `.` for the project itself. Empty outside the project. */
   readonly projectPath: string;
 }
 

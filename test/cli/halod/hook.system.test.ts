@@ -124,7 +124,11 @@ t.test('the strictest action decides, and the call has one audit record', async 
       arguments: { command: 'git status | head -n 1 > out.txt' },
     },
     { decision: 'deny', action: 'file:read', context: { directory: cwd, inside: false } },
-    { decision: 'allow', reasons: ['confirm-force-push'], hook: { tool: 'Bash', confirm: true } },
+    {
+      decision: 'allow',
+      reasons: ['confirm-force-push', 'confirm-rewrite-shared-branch'],
+      hook: { tool: 'Bash', confirm: true },
+    },
     { decision: 'deny', principal: { id: 'codex' }, caller: { user, teams: ['staff'] } },
   ]);
   t.equal(records.length, 4);
