@@ -24,7 +24,7 @@ async function builtIns(): Promise<Load> {
 async function start(load: Load): Promise<void> {
   const args = process.argv.slice(2);
   const fs = load<typeof import('node:fs')>('node:fs');
-  const cacheFile = args[0] === 'hook' ? cacheFileOf(args) : undefined;
+  const cacheFile = args[0] === 'hook' && !args.includes('--help') ? cacheFileOf(args) : undefined;
   // V8 validates cached code only against its own version and the source's length, so the cache
   // file starts with the source's digest.
   const header = Buffer.from(HALOD_DIGEST);

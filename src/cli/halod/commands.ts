@@ -1,21 +1,23 @@
 import { hostname } from 'node:os';
+import { resolve } from 'node:path';
 import { type Console, printable } from '../../command-line/console.js';
 import { EXIT_DONE, EXIT_FAILED, UsageError } from '../../command-line/exit-codes.js';
 import type { OptionSpec } from '../../command-line/option-table.js';
 import { parseChoice, parseDurationMs } from '../../command-line/option-values.js';
 import { Daemon } from './daemon.js';
+import type { Device } from './device.js';
 import { caOf, deviceOf, type Given, SHARED, stateOf } from './device-options.js';
 import { enroll, readable, readToken } from './enroll.js';
 import { HOOK_OPTIONS, hookCommand } from './hook/command.js';
 import type { Host } from './host.js';
 import { refreshPosture } from './refresh-posture.js';
 import { CallError, ServerClient, serverUrl } from './server-client.js';
-import { CLIENTS, type ClientName } from './setup/clients.js';
-import { enrollIfLocal } from './setup/local-enrollment.js';
-import { printSettings, setUp, undo } from './setup/setup.js';
-import { LockedError } from './state.js';
-import { readStatus, statusText } from './status.js';
+import { installService, uninstallService } from './service.js';
+import { SETUP_OPTIONS, setupCommand } from './setup/command.js';
+import { LockedError, type StateDirectory } from './state.js';
+import { hasProblems, readStatus, statusText } from './status/status.js';
 import { isBackingOff, isUpkeepDue, startUpkeep } from './upkeep.js';
+import { WORKLOAD_OPTIONS, workloadOf } from './workload.js';
 
 /** The device was revoked, so restarting the daemon is pointless. */
 export const EXIT_REVOKED = 3;
@@ -48,14 +50,7 @@ export const COMMANDS: readonly DaemonCommand[] = [
   {
     name: 'setup <client>',
     description: 'Connect claude-code or codex to the gateway, and verify the connection',
-    options: [
-      { name: 'print', help: 'Print the settings for central management instead' },
-      { name: 'undo', help: 'Restore the settings that setup replaced' },
-      { name: 'gateway', value: 'NAME', help: 'The gateway to use, if there are several' },
-      { name: 'dir', value: 'DIR', help: 'Enroll with the `halo up` there (default: ./halos)' },
-      { name: 'user', value: 'USER', help: 'Enroll for this user (default: its administrator)' },
-      ...SHARED,
-    ],
+    options: SETUP_OPTIONS,
     run: setupCommand,
   },
   {
@@ -70,19 +65,26 @@ export const COMMANDS: readonly DaemonCommand[] = [
     run: runCommand,
   },
   {
+    name: 'service <action>',
+    description: 'install or uninstall a launchd or systemd user service for `halod run`',
+    options: SHARED,
+    run: serviceCommand,
+  },
+  {
     name: 'status',
-    description: 'Show the identity, last contact, posture and hints',
+    description: 'Show the identity and posture, and diagnose the setup of each client',
     options: [{ name: 'json', help: 'Print JSON output, including the facts' }, ...SHARED],
     run: statusCommand,
   },
   {
     name: 'token',
-    description: 'Print the device credential, or a new agent token',
+    description: 'Print the device credential, or a new token for an agent or a workload',
     options: [
       { name: 'agent', value: 'NAME', help: 'Print a token for this agent' },
       { name: 'audience', value: 'AUDIENCE', help: 'Token audience; repeatable', repeats: true },
       { name: 'header', help: 'Print a JSON object with the Authorization header, for MCP' },
       { name: 'scope', value: 'SCOPES', help: 'Space-separated scopes (default: all allowed)' },
+      ...WORKLOAD_OPTIONS,
       ...SHARED,
     ],
     run: tokenCommand,
@@ -126,16 +128,15 @@ async function enrollCommand(given: Given, console: Console, host: Host): Promis
   return EXIT_DONE;
 }
 
-async function setupCommand(given: Given, console: Console, host: Host, [word = '']: string[]) {
-  const name = parseChoice('the client', word, Object.keys(CLIENTS) as ClientName[]);
-  if (given.on('print') && given.on('undo')) throw new UsageError('specify --print or --undo');
+async function serviceCommand(given: Given, console: Console, host: Host, [word = '']: string[]) {
   const state = stateOf(given, host);
-  const setup = { name, state, console, host, gateway: given.text('gateway') };
-  if (given.on('undo')) await undo(setup);
-  else {
-    await enrollIfLocal({ directory: given.text('dir'), user: given.text('user') }, setup);
-    await (given.on('print') ? printSettings : setUp)(setup, await deviceOf(given, console, host));
+  if (parseChoice('the action', word, ['install', 'uninstall']) === 'uninstall') {
+    await uninstallService(state, console, host);
+    return EXIT_DONE;
   }
+  const { caFile } = await deviceOf(given, console, host);
+  const options = caFile === undefined ? [] : ['--ca-file', resolve(caFile)];
+  await installService(state, options, console, host);
   return EXIT_DONE;
 }
 
@@ -171,32 +172,46 @@ async function runIfDue(given: Given, console: Console, host: Host): Promise<num
 }
 
 async function statusCommand(given: Given, console: Console, host: Host): Promise<number> {
-  const status = await readStatus(await deviceOf(given, console, host), stateOf(given, host), host);
+  const device = await deviceOf(given, console, host);
+  const status = await readStatus(device, stateOf(given, host), console, host);
   console.out(given.on('json') ? `${JSON.stringify(status)}\n` : statusText(status));
-  return status.state === 'revoked' ? EXIT_REVOKED : EXIT_DONE;
+  if (status.state === 'revoked') return EXIT_REVOKED;
+  return hasProblems(status) ? EXIT_FAILED : EXIT_DONE;
 }
 
 async function tokenCommand(given: Given, console: Console, host: Host): Promise<number> {
   const agent = given.text('agent');
   const scope = given.text('scope');
   const audiences = given.text('audience')?.split('\n');
-  if (agent === undefined && (audiences ?? scope) !== undefined) {
-    throw new UsageError('--audience and --scope require --agent');
+  const workload = await workloadOf(given, console, host);
+  if (workload !== undefined && agent !== undefined) {
+    throw new UsageError('specify --agent or --workload: workloads.yaml names a workload’s agent');
   }
-  const device = await deviceOf(given, console, host);
-  const state = stateOf(given, host);
-  if (state.contact(device.identity).isRevoked) {
-    throw new CallError('The device was revoked.', 403, 'device_revoked');
+  if ((agent ?? workload) === undefined && (audiences ?? scope) !== undefined) {
+    throw new UsageError('--audience and --scope require --agent or --workload');
   }
-  const token = await (agent === undefined
-    ? device.usableCredential()
-    : device.agentToken({ agent, audiences, scope }));
-  // An agent token proves that the server is reachable again.
-  const mayReport =
-    agent !== undefined || !isBackingOff(state.contact(device.identity), host.clock.wallMs());
-  if (mayReport) await refreshPosture(device, state, host);
-  startUpkeep(device, state, host);
+  const request = agent === undefined ? undefined : { agent, audiences, scope };
+  const token = await (workload?.token(audiences ?? [], scope) ??
+    deviceToken(await deviceOf(given, console, host), request, stateOf(given, host), host));
   const header = JSON.stringify({ Authorization: `Bearer ${token}` });
   console.out(`${given.on('header') ? header : token}\n`);
   return EXIT_DONE;
+}
+
+/** An agent token, or without `request` the device credential. */
+async function deviceToken(
+  device: Device,
+  request: Parameters<Device['agentToken']>[0] | undefined,
+  state: StateDirectory,
+  host: Host,
+): Promise<string> {
+  const contact = state.contact(device.identity);
+  if (contact.isRevoked) throw new CallError('The device was revoked.', 403, 'device_revoked');
+  const token = await (request ? device.agentToken(request) : device.usableCredential());
+  // An agent token proves that the server is reachable again.
+  if (request || !isBackingOff(contact, host.clock.wallMs())) {
+    await refreshPosture(device, state, host);
+  }
+  startUpkeep(device, state, host);
+  return token;
 }

@@ -54,7 +54,7 @@ export async function enroll(
     }
   } else if (saved !== undefined && !enrollment.isForced && !state.contact(saved).isRevoked) {
     // The saved credential is sent only to the server that issued it.
-    if (saved.url !== url || !(await isRevoked(new Device(saved, client, state, host)))) {
+    if (saved.url !== url || !(await isGone(new Device(saved, client, state, host)))) {
       throw new UsageError(`already enrolled as ${saved.id}: use --force to replace that identity`);
     }
   }
@@ -71,10 +71,11 @@ export async function enroll(
   throw new Error('a delayed request replaced the new credential: run the same command again');
 }
 
-function isRevoked(device: Device): Promise<boolean> {
+/** Revoked, or lost when the server was restored from a backup. */
+function isGone(device: Device): Promise<boolean> {
   return device.call({ path: AUTHENTICATE }).then(
     () => false,
-    (error: unknown) => isRejected(error, 'device_revoked'),
+    (error: unknown) => isRejected(error, 'device_revoked', 'device_unknown'),
   );
 }
 

@@ -12,6 +12,8 @@ export interface Host {
   readonly args: readonly string[];
   /** Starts this program in the background. Only the bundle can, so it does nothing elsewhere. */
   readonly startDetached: (args: readonly string[]) => void;
+  /** The working directory. */
+  readonly directory: () => string;
   readonly platform: NodeJS.Platform;
   /** Precedes the paths of machine-wide files, such as a client's managed settings. */
   readonly systemRoot: string;
@@ -28,6 +30,7 @@ export const systemHost: Host = {
   program: () => [process.execPath, realpathSync(process.argv[1] ?? '')],
   args: process.argv.slice(1),
   startDetached: () => undefined,
+  directory: () => process.cwd(),
   platform: process.platform,
   systemRoot: '',
   clock: systemClock,

@@ -11,17 +11,17 @@ import { isReportDue } from './upkeep.js';
 const REPORT_MS_MAX = 3_000;
 const SILENT = { environment: {}, out: () => undefined, err: () => undefined };
 
-/** Never rejects, and never waits for the lock. */
+/** Returns whether a report was due. Never rejects, and never waits for the lock. */
 export async function refreshPosture(
   device: Device,
   state: StateDirectory,
   host: Host,
-): Promise<void> {
+): Promise<boolean> {
   const contact = state.contact(device.identity);
   const { facts } = collectFacts(state.factsPath, host.version);
   const hasChanged = (contact.reportedFacts ?? JSON.stringify(facts)) !== JSON.stringify(facts);
   const isStale = isReportDue(contact, host.clock.wallMs()) || contact.error !== undefined;
-  if (!hasChanged && !isStale) return;
+  if (!hasChanged && !isStale) return false;
   let hasLock = false;
   await state
     .locked(() => {
@@ -33,4 +33,5 @@ export async function refreshPosture(
       if (!hasLock) await sendReport(device, facts, host, REPORT_MS_MAX);
     })
     .catch(() => undefined);
+  return true;
 }

@@ -68,7 +68,10 @@ export function serverUrl(origin: string, text: string): string {
 export interface DeviceRequest {
   readonly path: string;
   readonly credential?: string;
+  /** `URLSearchParams` are sent as a form, and any other object as JSON. */
   readonly body?: object;
+  /** The path is not under `/api/v1`. */
+  readonly isAtRoot?: boolean;
 }
 
 export interface ServerAccess {
@@ -145,19 +148,21 @@ export class ServerClient {
     return work();
   }
 
-  private urlOf({ path }: DeviceRequest): string {
-    return `${this.url}${this.access.isGateway ? '' : '/api/v1'}${path}`;
+  private urlOf({ path, isAtRoot }: DeviceRequest): string {
+    return `${this.url}${this.access.isGateway || isAtRoot ? '' : '/api/v1'}${path}`;
   }
 
   private async send(call: DeviceRequest, signal: AbortSignal): Promise<IncomingMessage> {
     const url = new URL(this.urlOf(call));
-    const body = call.body && JSON.stringify(call.body);
+    const isForm = call.body instanceof URLSearchParams;
+    const body = isForm ? String(call.body) : call.body && JSON.stringify(call.body);
+    const type = isForm ? 'application/x-www-form-urlencoded' : 'application/json';
     const headers = {
       host: url.host,
       accept: `application/json${this.access.isGateway ? ', text/event-stream' : ''}`,
       'user-agent': `halod/${this.host.version}`,
       ...(call.credential && { authorization: `Bearer ${call.credential}` }),
-      ...(body && { 'content-type': 'application/json' }),
+      ...(body && { 'content-type': type }),
     };
     const options = { method: body ? 'POST' : 'GET', headers, signal };
     const request =
@@ -188,7 +193,8 @@ export class ServerClient {
     if (status === 204 || (status < 300 && this.access.isGateway)) return {};
     if (status < 300 && body !== undefined) return body;
     const waitMs = retryAfterMs(headers['retry-after'], this.host.clock.wallMs());
-    const { code, detail, title, error } = (body ?? {}) as Record<string, unknown>;
+    const fields = (body ?? {}) as Record<string, unknown>;
+    const { code, detail = fields['error_description'], title, error } = fields;
     const reason = (error as { message?: unknown } | undefined)?.message;
     if (this.access.isGateway && typeof reason === 'string') throw new CallError(reason, status);
     if (typeof code === 'string' && code !== 'route_unknown') {

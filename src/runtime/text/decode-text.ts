@@ -45,7 +45,8 @@ export function decodeText(bytes: Uint8Array): string {
   throw new TextError(line, `has the invisible character U+${code}: remove it`);
 }
 
-function encodingOf([first, second]: Uint8Array): string {
+/** UTF-8, unless the text starts with a UTF-16 byte-order mark. */
+export function encodingOf([first, second]: Uint8Array): string {
   if (first === 0xff && second === 0xfe) return 'utf-16le';
   return first === 0xfe && second === 0xff ? 'utf-16be' : 'utf-8';
 }

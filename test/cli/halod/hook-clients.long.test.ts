@@ -3,7 +3,15 @@
  * a network namespace that has only loopback. `terraform` and `git` are scripts that create a file.
  */
 import { spawnSync } from 'node:child_process';
-import { copyFileSync, existsSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -150,9 +158,14 @@ async function testDecisions(t: Test, { shell, write }: Client, machine: Machine
   t.notOk(has('offline'));
   matches(t, blocked, /Halos blocked this call/);
 
-  const program = join(setup.home, 'halod.js');
-  await run([{ ...shell('touch crashed'), before: () => rmSync(program) }]);
-  copyFileSync(programPath('halod'), program);
+  await run([{ ...shell('touch moved'), before: () => rmSync(join(setup.home, 'halod.js')) }]);
+  t.ok(has('moved'), 'the launcher has a copy of the program');
+
+  const launcher = join(setup.home, '.halod/bin/halod');
+  await run([
+    { ...shell('touch crashed'), before: () => renameSync(launcher, `${launcher}.away`) },
+  ]);
+  renameSync(`${launcher}.away`, launcher);
   t.notOk(has('crashed'), 'a hook that cannot start blocks the call');
 }
 

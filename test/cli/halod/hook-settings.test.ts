@@ -47,7 +47,7 @@ t.test(
           path: ['hooks', 'state', `${file}:pre_tool_use:1:0`],
           // From `hooks/list` of Codex 0.177.3.
           value: {
-            trusted_hash: 'sha256:883dba5c1ae274cb8fd4f23ed4ca1a4e70fd79cbd67914754411265a65a415cc',
+            trusted_hash: 'sha256:f3d814f14890db615d3dbe7e9f0e9b21c4018dd4775227aedb79bd3b405d2783',
           },
         },
       ],

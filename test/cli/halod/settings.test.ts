@@ -2,7 +2,7 @@
 import { chmodSync, lstatSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { CLIENTS, type ClientName } from '../../../src/cli/halod/setup/clients.js';
+import { CLIENTS, type ClientName, type Target } from '../../../src/cli/halod/setup/clients.js';
 import { replaceSettings } from '../../../src/cli/halod/setup/settings.js';
 import { parseToml } from '../../../src/cli/halod/setup/toml-patch.js';
 import { systemRandom } from '../../../src/runtime/random.js';
@@ -26,13 +26,24 @@ command = 'C:\\tool'
 startup_timeout_sec = 10.0
 `;
 
-function machine(t: Test, client: ClientName, files: Parameters<Test['testdir']>[0]) {
+function machine(
+  t: Test,
+  client: ClientName,
+  files: Parameters<Test['testdir']>[0],
+  more: Partial<Target> = {},
+) {
   const home = t.testdir(files);
   const record = join(home, 'record.json');
   const halod = (...words: string[]) => ["/it's here/halod", ...words];
   const target = { home, environment: {}, halod, agent: client, gatewayUrl: URL };
   const settings = (mcp = DOCS) =>
-    CLIENTS[client].settings({ ...target, allowsWebSearch: false, hookMode: undefined, mcp });
+    CLIENTS[client].settings({
+      ...target,
+      allowsWebSearch: false,
+      hookMode: undefined,
+      mcp,
+      ...more,
+    });
   return {
     home,
     setUp: (mcp = DOCS) => replaceSettings(record, settings(mcp), systemRandom),
@@ -98,7 +109,62 @@ t.test('TOML keeps its comments, strings and what Codex adds later', async (t) =
   writeFileSync(join(home, path), read(path) + added);
   t.same(await setUp(), []);
   await undo();
-  t.equal(read(path), TOML.replace(' # for now', '') + added);
+  t.equal(read(path), TOML + added);
+});
+
+t.test('every TOML layout is accepted, and keeps its comments', async (t) => {
+  const path = '.codex/config.toml';
+  const own = '{hooks = [{type = "command", command = "own"}]}';
+  const layouts = [
+    'mcp_servers = {a = {command = "x"}} # one\nmodel_providers = {mine = {name = "#"}}  # two\n',
+    'mcp_servers.a.command = "x" # one\nmodel_providers.mine.name = "\u200b"# two\n',
+    `[hooks] # one\nPreToolUse = [ # two\n  ${own}, # three\n]\n`,
+    `hooks.PreToolUse = [${own}] # one\n`,
+    '# one\n[[hooks.PreToolUse]] # two\nmatcher = "a" # three\n[[hooks.PreToolUse.hooks]]\ncommand = "own"\n[tui]\n',
+    'model_provider = "mine"   # one\n[model_providers.mine] # two\nname = "Mine"\nenv_key = "KEY" # three\n',
+  ];
+  for (const text of layouts) {
+    await t.test(JSON.stringify(text), async (t) => {
+      const target = { hookMode: 'observe', earlierProviders: ['openai', 'mine'] };
+      const { setUp, undo, read } = machine(
+        t,
+        'codex',
+        { '.codex': { 'config.toml': text } },
+        target,
+      );
+      const comments = (toml: string) => toml.match(/# \w+/g);
+      await setUp();
+      const provider = { base_url: `${URL}/v1`, env_key: undefined };
+      matches(t, parseToml(read(path)), {
+        openai_base_url: `${URL}/v1`,
+        model_providers: { halos: provider, mine: provider },
+        mcp_servers: { 'docs-v2': { url: DOCS[0]?.url } },
+      });
+      t.match(read(path), /halod' hook codex/);
+      t.same(comments(read(path)), comments(text));
+      t.same(await setUp(), []);
+      await undo();
+      t.same([parseToml(read(path)), comments(read(path))], [parseToml(text), comments(text)]);
+    });
+  }
+});
+
+t.test('JSON that Claude Code accepts is kept, with its invisible characters', async (t) => {
+  const permissions = { allow: ['Bash(grep "\u200b\u00ad\u2028\ufffd\u007f")'] };
+  const files = { '.claude': { 'settings.json': JSON.stringify({ permissions, hooks: null }) } };
+  const { setUp, read } = machine(t, 'claude-code', files, { hookMode: 'observe' });
+  await setUp();
+  matches(t, JSON.parse(read('.claude/settings.json')), {
+    permissions,
+    hooks: { PreToolUse: Array },
+  });
+});
+
+t.test('a read-only file is not replaced', async (t) => {
+  const { home, setUp, read } = machine(t, 'codex', { '.codex': { 'config.toml': TOML } });
+  chmodSync(join(home, '.codex/config.toml'), 0o444);
+  await rejectsWith(t, setUp(), /config.toml is read-only/);
+  t.equal(read('.codex/config.toml'), TOML);
 });
 
 t.test('a file that cannot be edited is named, and none is changed', async (t) => {
@@ -110,7 +176,6 @@ t.test('a file that cannot be edited is named, and none is changed', async (t) =
     ],
     ['claude-code', { '.claude': { 'settings.json': '{"env": []}' } }, /env in .* be an object/],
     ['codex', { '.codex': { 'config.toml': 'key = sk-secret' } }, /is not valid TOML\); nothing/],
-    ['codex', { '.codex': { 'config.toml': 'mcp_servers = {a = {}}' } }, /inline table/],
   ] as const) {
     await t.test(String(message), async (t) => {
       const { setUp, undo } = machine(t, client, files);

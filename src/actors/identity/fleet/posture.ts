@@ -31,7 +31,8 @@ const FAILURES: ReadonlySet<Reason['code']> = new Set([
   'release_outdated',
 ]);
 
-const RUN_DAEMON = 'Make sure that `halod run` is running on the device.';
+const RUN_DAEMON =
+  'Run `halod run --once` on the device, or keep it reporting with `halod service install`.';
 const REVOKED: Reason = { code: 'revoked', detail: 'The device was revoked.' };
 const KILLED: Reason = { code: 'killed', detail: 'The device or its user is on the kill list.' };
 const NO_POLICY: Reason = {

@@ -16,7 +16,7 @@ export const fleetProblems = problems({
     meaning:
       'The device has no fresh report, a required fact or the release is unknown, or there is no ' +
       '`posture.yaml`.',
-    usualCause: '`halod run` is not running on the device.',
+    usualCause: 'The device has not reported lately: it is idle, and has no `halod service`.',
   },
   report_kinds_exceeded: {
     status: 422,

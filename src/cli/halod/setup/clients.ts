@@ -1,7 +1,7 @@
 /** The settings that connect each coding agent to a gateway. */
 import { join, resolve } from 'node:path';
 import { shellWord } from '../../../command-line/shell-word.js';
-import { checkClaudeHook, hookSetting, trustCodexHook } from './hook-settings.js';
+import { hookSetting } from './hook-settings.js';
 import type { Setting } from './settings.js';
 
 /** The inputs from which a client's settings are built. */
@@ -11,7 +11,12 @@ export interface Target {
   /** Returns the full command line that runs `halod` with these arguments for this device. */
   readonly halod: (...words: string[]) => string[];
   readonly agent: string;
-  readonly gatewayUrl: string;
+  /** For a workload, the options of `halod token` that replace `--agent`. */
+  readonly workload?: readonly string[];
+  /** Undefined leaves the client's model calls and its login alone. */
+  readonly gatewayUrl: string | undefined;
+  /** The Codex providers that are redirected to the gateway, for the sessions that they began. */
+  readonly earlierProviders?: readonly string[];
   /** Whether every model of the client's dialect allows the provider's web search. */
   readonly allowsWebSearch: boolean;
   /**
@@ -25,6 +30,10 @@ export interface Target {
 export interface Client {
   readonly title: string;
   readonly program: string;
+  /** The name of its subscription login. */
+  readonly vendor: string;
+  /** The key of its MCP servers. */
+  readonly mcpKey: string;
   readonly dialect: 'anthropic' | 'openai';
   /** Environment variables that take precedence over the settings. */
   readonly overrides: readonly string[];
@@ -32,8 +41,6 @@ export interface Client {
   readonly directoryVariable: string;
   /** The main settings file comes first. */
   settings(target: Target): Setting[];
-  /** Runs once the hook's setting is written. */
-  readonly checkHook: typeof trustCodexHook;
 }
 
 export const MODEL_AUDIENCE = 'halo:gateway';
@@ -58,12 +65,28 @@ export function movedDirectory(
   return directory ? resolve(directory) : undefined;
 }
 
+/** A client's main settings file, and the one with its MCP servers. */
+export function filesOf(
+  name: ClientName,
+  home: string,
+  environment: Target['environment'],
+): { readonly file: string; readonly mcpFile: string } {
+  const directory = movedDirectory(CLIENTS[name], environment);
+  if (name === 'codex') {
+    const file = join(directory ?? join(home, '.codex'), 'config.toml');
+    return { file, mcpFile: file };
+  }
+  const file = join(directory ?? join(home, '.claude'), 'settings.json');
+  return { file, mcpFile: join(directory ?? home, '.claude.json') };
+}
+
 function shellCommand(words: readonly string[]): string {
   return words.map(shellWord).join(' ');
 }
 
-function tokenCommand({ halod, agent }: Target, audience: string, ...more: string[]): string[] {
-  return halod('token', '--agent', agent, '--audience', audience, ...more);
+function tokenCommand(target: Target, audience: string, ...more: string[]): string[] {
+  const { halod, agent, workload = ['--agent', agent] } = target;
+  return halod('token', ...workload, '--audience', audience, ...more);
 }
 
 function hookSettings({ halod, agent, mcp, hookMode }: Target, file: string): Setting[] {
@@ -73,9 +96,8 @@ function hookSettings({ halod, agent, mcp, hookMode }: Target, file: string): Se
 }
 
 function claudeCode(target: Target): Setting[] {
-  const directory = movedDirectory(CLIENTS['claude-code'], target.environment);
-  const file = join(directory ?? join(target.home, '.claude'), 'settings.json');
-  const mcpFile = join(directory ?? target.home, '.claude.json');
+  const { file, mcpFile } = filesOf('claude-code', target.home, target.environment);
+  if (target.gatewayUrl === undefined) return hookSettings(target, file);
   return [
     { file, path: ['apiKeyHelper'], value: shellCommand(tokenCommand(target, MODEL_AUDIENCE)) },
     { file, path: ['env', 'ANTHROPIC_BASE_URL'], value: target.gatewayUrl },
@@ -90,9 +112,8 @@ function claudeCode(target: Target): Setting[] {
 }
 
 function codex(target: Target): Setting[] {
-  const directory =
-    movedDirectory(CLIENTS.codex, target.environment) ?? join(target.home, '.codex');
-  const file = join(directory, 'config.toml');
+  const { file } = filesOf('codex', target.home, target.environment);
+  if (target.gatewayUrl === undefined) return hookSettings(target, file);
   const [command, ...args] = tokenCommand(target, MODEL_AUDIENCE);
   const auth = { command, args, timeout_ms: HELPER_TIMEOUT_MS, refresh_interval_ms: REFRESH_MS };
   const base = { name: 'Halos', base_url: `${target.gatewayUrl}/v1`, wire_api: 'responses' };
@@ -101,6 +122,12 @@ function codex(target: Target): Setting[] {
     // Codex includes this tool in every request, so the gateway would otherwise reject them all.
     ...(target.allowsWebSearch ? [] : [{ file, path: ['web_search'], value: 'disabled' }]),
     { file, path: ['model_providers', 'halos'], value: { ...base, auth } },
+    ...(target.earlierProviders ?? []).map((name) =>
+      // Codex lets only the URL of its built-in provider be changed.
+      name === 'openai'
+        ? { file, path: ['openai_base_url'], value: base.base_url }
+        : { file, path: ['model_providers', name], value: { ...base, auth } },
+    ),
     ...hookSettings(target, file),
     ...target.mcp.map(({ name, url }) => {
       const helper = shellCommand(tokenCommand(target, url, '--header'));
@@ -111,7 +138,7 @@ function codex(target: Target): Setting[] {
 }
 
 /** Neither client accepts a dot in the name of an MCP server. */
-function clientName(name: string): string {
+export function clientName(name: string): string {
   return name.replaceAll('.', '-');
 }
 
@@ -120,20 +147,22 @@ export const CLIENTS = {
   'claude-code': {
     title: 'Claude Code',
     program: 'claude',
+    vendor: 'Claude',
+    mcpKey: 'mcpServers',
     dialect: 'anthropic',
     overrides: CLAUDE_OVERRIDES,
     directoryVariable: 'CLAUDE_CONFIG_DIR',
     settings: claudeCode,
-    checkHook: checkClaudeHook,
   },
   codex: {
     title: 'Codex',
     program: 'codex',
+    vendor: 'ChatGPT',
+    mcpKey: 'mcp_servers',
     dialect: 'openai',
     overrides: [],
     directoryVariable: 'CODEX_HOME',
     settings: codex,
-    checkHook: trustCodexHook,
   },
 } as const satisfies Record<string, Client>;
 

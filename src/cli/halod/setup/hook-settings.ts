@@ -8,10 +8,13 @@ import { shellWord } from '../../../command-line/shell-word.js';
 import type { Clock } from '../../../runtime/time/clock.js';
 import { HOOKS, TRUST } from './codex-trust.js';
 import { readTable, type Setting } from './settings.js';
-import { isSame, valueAt } from './table.js';
+import { isSame, isTable, type Table, valueAt } from './table.js';
 
 /** Longer than a hook waits for an approver. */
 const TIMEOUT_SECONDS = 600;
+/** Clients show it while the hook runs, which is noticeable only during an approval. */
+const STATUS_MESSAGE = 'Checking with Halos (may wait for an approver)';
+const HALOD_HOOK = /halod\S* hook (claude-code|codex)\b/;
 /** Codex starts in well under a second. */
 const CODEX_MS_MAX = 10_000;
 
@@ -23,9 +26,11 @@ interface Handler {
 interface Listed extends Handler {
   readonly key: string;
   readonly currentHash: string;
+  readonly enabled?: boolean;
+  readonly trustStatus: string;
 }
 
-export interface Checked {
+interface Checked {
   readonly settings: readonly Setting[];
   readonly warning?: string;
 }
@@ -36,14 +41,62 @@ export interface Checked {
  */
 export function hookSetting(file: string, words: readonly string[]): Setting {
   const command = words.map(shellWord).join(' ');
-  // The keys are in alphabetical order, because `trustCodexHook` must reproduce Codex's hash.
-  const handler = { command, onFailure: 'block', timeout: TIMEOUT_SECONDS, type: 'command' };
+  const handler = {
+    command,
+    onFailure: 'block',
+    statusMessage: STATUS_MESSAGE,
+    timeout: TIMEOUT_SECONDS,
+    type: 'command',
+  };
   return { file, path: HOOKS, value: { hooks: [handler] }, isItem: true };
 }
 
-export async function checkClaudeHook({ file }: Setting): Promise<Checked> {
-  if (valueAt(await readTable(file), ['disableAllHooks']) !== true) return { settings: [] };
-  return { settings: [], warning: `remove disableAllHooks from ${file}, or the hook will not run` };
+/** The handlers in a client's settings that run `halod hook`, whoever installed them. */
+export function halodHooks(table: Table): (Handler & { readonly position: string })[] {
+  const itemsOf = (list: unknown): Table[] =>
+    Array.isArray(list) ? list.map((item) => (isTable(item) ? item : {})) : [];
+  return itemsOf(valueAt(table, HOOKS)).flatMap(({ hooks }, group) =>
+    itemsOf(hooks).flatMap((handler, index) => {
+      const { command } = handler;
+      if (typeof command !== 'string' || !HALOD_HOOK.test(command)) return [];
+      return { ...handler, command, position: `${group}:${index}` };
+    }),
+  );
+}
+
+/** Why Codex would skip the hook in this file. Undefined if it runs it, or if there is none. */
+export async function codexHookState(
+  file: string,
+  environment: NodeJS.ProcessEnv,
+  clock: Clock,
+): Promise<'disabled' | 'untrusted' | 'ignored' | undefined> {
+  const table = await readTable(file).catch(() => ({}));
+  const [hook] = halodHooks(table);
+  if (hook === undefined) return undefined;
+  const { position, ...handler } = hook;
+  const listed = await codexHooks(environment, clock);
+  if (listed === undefined) {
+    const trust = (key: string) =>
+      valueAt(table, [...TRUST, keyOf(file, position, environment), key]);
+    if (trust('enabled') === false) return 'disabled';
+    return trust('trusted_hash') === hashOf(handler) ? undefined : 'untrusted';
+  }
+  const own = listed.find(({ command }) => command === handler.command);
+  if (own === undefined) return 'ignored';
+  if (own.enabled === false) return 'disabled';
+  return ['trusted', 'managed'].includes(own.trustStatus) ? undefined : 'untrusted';
+}
+
+function keyOf(file: string, position: string, environment: NodeJS.ProcessEnv): string {
+  const path = environment['CODEX_HOME'] ? join(realpathSync(dirname(file)), 'config.toml') : file;
+  return `${path}:pre_tool_use:${position}`;
+}
+
+/** As Codex computes it, with the keys in alphabetical order. */
+function hashOf(handler: Handler): string {
+  const keys = Object.entries({ async: false, ...handler }).sort(([a], [b]) => (a < b ? -1 : 1));
+  const identity = { event_name: 'pre_tool_use', hooks: [Object.fromEntries(keys)] };
+  return `sha256:${hash('sha256', JSON.stringify(identity))}`;
 }
 
 /**
@@ -61,10 +114,8 @@ export async function trustCodexHook(
   const own = listed?.find(({ command }) => command === handler.command);
   const groups = valueAt(await readTable(file), HOOKS) as unknown[];
   const index = groups.findIndex((group) => isSame(group, value));
-  const path = environment['CODEX_HOME'] ? join(realpathSync(dirname(file)), 'config.toml') : file;
-  const identity = { event_name: 'pre_tool_use', hooks: [{ async: false, ...handler }] };
-  const key = own?.key ?? `${path}:pre_tool_use:${index}:0`;
-  const trusted_hash = own?.currentHash ?? `sha256:${hash('sha256', JSON.stringify(identity))}`;
+  const key = own?.key ?? keyOf(file, `${index}:0`, environment);
+  const trusted_hash = own?.currentHash ?? hashOf(handler);
   const settings = [{ file, path: [...TRUST, key], value: { trusted_hash } }];
   if (own !== undefined) return { settings };
   const why = listed ? 'Codex does not load the hook' : 'cannot run codex to verify the hook';

@@ -1,10 +1,10 @@
 /** Merges settings into a client's JSON and TOML files, and takes them out again. */
-import { existsSync } from 'node:fs';
+import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { chmod, mkdir, readFile, readlink, realpath, rm, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { replacePrivateFile, whyUnreadable } from '../../../command-line/private-file.js';
 import type { Random } from '../../../runtime/random.js';
-import { decodeText } from '../../../runtime/text/decode-text.js';
+import { encodingOf } from '../../../runtime/text/decode-text.js';
 import { HOOKS, moveTrust } from './codex-trust.js';
 import { isSame, isTable, type Table, valueAt } from './table.js';
 import { parseToml, patchToml } from './toml-patch.js';
@@ -25,14 +25,15 @@ interface Applied extends Setting {
 
 /**
  * Replaces the settings that `recordFile` lists with `settings`, and returns the changed files. A
- * value that the user has changed since is not reverted. If a file is invalid, none is written.
+ * value that the user has changed since is not reverted. If a file is invalid or read-only, none
+ * is written.
  */
 export async function replaceSettings(
   recordFile: string,
   settings: readonly Setting[],
   random: Random,
 ): Promise<string[]> {
-  const { applied: earlier = [] } = (await open(recordFile)).table as { applied?: Applied[] };
+  const earlier = await recordedSettings(recordFile);
   const applied: Applied[] = [];
   const changed = new Map<string, string>();
   for (const file of new Set([...settings, ...earlier].map((one) => one.file))) {
@@ -45,6 +46,7 @@ export async function replaceSettings(
     const moved = moveTrust(file, table, hooks).map((path) => ({ path }));
     applied.push(...own.map((one) => apply(table, one)));
     if (isSame(table, parse(file, text))) continue;
+    requireWritable(file);
     const touched = [...old, ...moved, ...own];
     changed.set(file, render(file, text, table, touched).replaceAll('\n', newline));
   }
@@ -54,6 +56,19 @@ export async function replaceSettings(
   for (const [file, text] of changed) await write(file, text, random);
   await (applied.length > 0 ? record(applied) : rm(recordFile, { force: true }));
   return [...changed.keys()];
+}
+
+/** The settings that are applied now. The first is in the client's main file. */
+export async function recordedSettings(recordFile: string): Promise<Applied[]> {
+  return ((await open(recordFile)).table as { applied?: Applied[] }).applied ?? [];
+}
+
+/** The file's table without the settings that `recordFile` lists. */
+export async function originalTable(recordFile: string, file: string): Promise<Table> {
+  const { table } = await open(file);
+  const applied = (await recordedSettings(recordFile)).filter((one) => one.file === file);
+  for (const one of applied.toReversed()) revert(table, one);
+  return table;
 }
 
 export async function readTable(file: string): Promise<Table> {
@@ -76,8 +91,8 @@ function apply(table: Table, setting: Setting): Applied {
     put(table, setting, setting.value);
     return { ...setting, before };
   }
-  if (before !== undefined && !Array.isArray(before)) throw misshapen(setting, 'a list');
   const items = before ?? [];
+  if (!Array.isArray(items)) throw misshapen(setting, 'a list');
   const isListed = items.some((item) => isSame(item, setting.value));
   if (!isListed) put(table, setting, [...items, setting.value]);
   return setting;
@@ -118,7 +133,8 @@ function misshapen({ file, path }: Setting, expected: string): Error {
 async function open(file: string): Promise<{ text: string; table: Table; newline: string }> {
   try {
     const bytes = existsSync(file) ? await readFile(file) : Buffer.alloc(0);
-    const text = decodeText(bytes);
+    // Invisible characters are data here: a client saves whatever its user has pasted.
+    const text = new TextDecoder(encodingOf(bytes)).decode(bytes).replaceAll('\r\n', '\n');
     return { text, table: parse(file, text), newline: bytes.includes('\r') ? '\r\n' : '\n' };
   } catch (error) {
     throw new Error(`cannot use ${file} (${whyUnreadable(error)}); nothing was changed`);
@@ -151,9 +167,23 @@ function render(
     : `${JSON.stringify(table, undefined, indent)}\n`;
   if (result === undefined) {
     const advice = 'add the settings from --print yourself';
-    throw new Error(`${file} has an inline table that cannot be extended: ${advice}`);
+    throw new Error(`${file} has a layout that cannot be edited: ${advice}`);
   }
   return result;
+}
+
+/** A file is replaced by renaming, which its own mode would not prevent. */
+function requireWritable(file: string): void {
+  if (!existsSync(file)) return;
+  try {
+    accessSync(file, constants.W_OK);
+    // Root may write to any file.
+    if ((statSync(file).mode & 0o222) !== 0) return;
+  } catch {
+    // Reported below.
+  }
+  const advice = 'make it writable, or change it where it is generated (see --print)';
+  throw new Error(`${file} is read-only: ${advice}; nothing was changed`);
 }
 
 /** Keeps the file's mode, and writes through a symbolic link, as from a dotfiles repository. */

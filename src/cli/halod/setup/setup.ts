@@ -1,158 +1,206 @@
-/** `halod setup`: finds the gateway, verifies it as the client's agent, and writes the settings. */
+/** `halod setup`: verifies the gateway as the client's agent, and writes the settings. */
 import { hash } from 'node:crypto';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
-import type { Catalog } from '../../../actors/control/catalog/contract.js';
 import { type Console, printable } from '../../../command-line/console.js';
-import { UsageError } from '../../../command-line/exit-codes.js';
-import { isLoopback } from '../../../command-line/option-values.js';
 import type { Device } from '../device.js';
 import type { Host } from '../host.js';
-import type { StateDirectory } from '../state.js';
+import { installLauncher } from '../launcher.js';
+import { overridesOf } from '../status/overrides.js';
+import type { Workload } from '../workload.js';
 import {
   CLIENTS,
   type Client,
-  type ClientName,
+  clientName,
+  filesOf,
   MODEL_AUDIENCE,
   movedDirectory,
   type Target,
 } from './clients.js';
-import { replaceSettings, settingsAlone } from './settings.js';
+import { trustCodexHook } from './hook-settings.js';
+import { hasCodexSessions, hasLogin, homeOf, managedFiles } from './machine.js';
+import { type Choice, INITIALIZE, type Offer, offerOf, verify, verifyAgent } from './offer.js';
+import { originalTable, replaceSettings, settingsAlone } from './settings.js';
+import { valueAt } from './table.js';
 
 /** Enough to tell one user's directories apart. */
 const DIGEST_LENGTH = 12;
-const INITIALIZE = {
-  jsonrpc: '2.0',
-  id: 1,
-  method: 'initialize',
-  params: {
-    protocolVersion: '2025-06-18',
-    capabilities: {},
-    clientInfo: { name: 'halod', version: '1' },
-  },
-};
 
-export interface Setup {
-  readonly name: ClientName;
-  readonly state: StateDirectory;
+export interface Setup extends Choice {
   readonly console: Console;
   readonly host: Host;
-  /** The name of a gateway, if the user chose one. */
-  readonly gateway: string | undefined;
 }
 
 /** Changes nothing unless the gateway accepts the agent. */
 export async function setUp(setup: Setup, device: Device): Promise<void> {
-  const { name, console, host } = setup;
-  const client: Client = CLIENTS[name];
-  const offered = await targetOf(setup, device);
-  await verify(device, name, MODEL_AUDIENCE, `${offered.gatewayUrl}/v1/models`);
-  const mcp: Target['mcp'][number][] = [];
-  for (const server of offered.mcp) {
-    try {
-      await verify(device, name, server.url, server.url, INITIALIZE);
-      mcp.push(server);
-    } catch (error) {
-      warn(console, `skipped the MCP server ${server.name}: ${(error as Error).message}`);
-    }
-  }
-  const settings = client.settings({ ...offered, mcp });
-  const files = await replaceSettings(recordFile(setup), settings, host.random);
-  const hook = settings.find(({ path }) => path[0] === 'hooks');
-  if (hook !== undefined) {
-    const checked = await client.checkHook(hook, console.environment, host.clock);
-    await replaceSettings(recordFile(setup), [...settings, ...checked.settings], host.random);
-    if (checked.warning !== undefined) warn(console, checked.warning);
-  }
-  for (const variable of client.overrides.filter((one) => console.environment[one])) {
-    warn(console, `unset ${variable}, which ${client.title} prefers to these settings`);
-  }
-  const lines = [
-    `${client.title} uses ${offered.gatewayUrl} as the agent ${name} of ${device.identity.user}.`,
-    ...(mcp.length === 0 ? [] : [`MCP servers: ${mcp.map((one) => one.name).join(', ')}`]),
-    ...(hook === undefined ? [] : [`Its tool calls are checked in ${offered.hookMode} mode.`]),
+  const { name, console } = setup;
+  const { title, program } = CLIENTS[name];
+  const offer = await offerOf(setup, device);
+  const { gatewayUrl, hookMode } = offer;
+  if (gatewayUrl === undefined) await verifyAgent(device, name);
+  else await verify(device, name, { audience: MODEL_AUDIENCE, url: `${gatewayUrl}/v1/models` });
+  const mcp = await usableServers(setup, offer, device);
+  const isSignedIn = await hasLogin(name, console.environment);
+  const earlier = name === 'codex' && gatewayUrl !== undefined;
+  const earlierProviders = earlier ? await earlierProvidersOf(setup, isSignedIn) : [];
+  const files = await write(setup, { ...offer, mcp, earlierProviders });
+  const agent = `the agent ${name} of ${device.identity.user}`;
+  print(console, [
+    gatewayUrl === undefined
+      ? `${title} is ${agent}. It keeps its own login, and Halos sees none of its model calls.`
+      : `${title} uses ${gatewayUrl} as ${agent}.`,
+    mcp.length > 0 && `MCP servers: ${mcp.map((one) => one.name).join(', ')}`,
+    hookMode !== undefined && `Its tool calls are checked in ${hookMode} mode.`,
+    hookMode !== undefined &&
+      'Its commands and file paths are recorded in the audit log, in personal projects too.',
+    ...(gatewayUrl !== undefined && isSignedIn ? loginNotice(setup, hookMode) : []),
+    earlier && sessionNotice(setup, isSignedIn),
     ...files.map((file) => `Updated ${file}`),
-    `Run \`${client.program}\` as usual. To revert, run \`halod setup ${name} --undo\`.`,
-  ];
-  console.out(lines.map((line) => `${printable(line)}\n`).join(''));
+    `Run \`${program}\` as usual. To revert, run \`halod setup ${name} --undo\`.`,
+  ]);
+}
+
+/** A workload has no device, and therefore no hook and no list of MCP servers. */
+export async function setUpWorkload(
+  setup: Setup,
+  workload: Workload,
+  gatewayUrl: string,
+): Promise<void> {
+  const credential = await workload.token([MODEL_AUDIENCE]);
+  await workload.client.callGateway(`${gatewayUrl}/v1/models`, { credential });
+  const offer = { gatewayUrl, hookMode: undefined, allowsWebSearch: false, mcp: [] };
+  const files = await write(setup, { ...offer, workload: workload.options });
+  print(setup.console, [
+    `${CLIENTS[setup.name].title} uses ${gatewayUrl} as this workload, and renews its own token.`,
+    ...files.map((file) => `Updated ${file}`),
+  ]);
 }
 
 /** Prints settings for use on other machines, so they contain none of this machine's paths. */
 export async function printSettings(setup: Setup, device: Device): Promise<void> {
-  const { console } = setup;
+  const { name, console, host } = setup;
   const halod = (...words: string[]) => ['halod', ...words];
-  const target = { ...(await targetOf(setup, device)), halod, home: '~', environment: {} };
-  const [main, ...others] = settingsAlone(CLIENTS[setup.name].settings(target));
+  const offer = await offerOf(setup, device);
+  const target = { ...offer, agent: name, halod, home: '~', environment: {} };
+  const [main, ...others] = settingsAlone(CLIENTS[name].settings(target));
   console.out(main?.[1] ?? '');
+  const trust =
+    name === 'codex' ? ' In a user’s own config.toml, Codex would not trust the hook.' : '';
+  console.err(
+    `\nSave this as ${managedFiles(name, host)[0]} on each machine.${trust}\n` +
+      'Each machine needs `halod` and `node` on its PATH, and an enrolled device for each user.\n',
+  );
   for (const [file, text] of others) console.err(`\nIn addition, for ${file}:\n${text}`);
 }
 
-/** Needs no server. */
+/** Needs no server. The launcher stays, because a running client still calls it. */
 export async function undo(setup: Setup): Promise<void> {
   const files = await replaceSettings(recordFile(setup), [], setup.host.random);
   const lines = files.map((file) => `Restored ${printable(file)}\n`);
   setup.console.out(lines.join('') || 'Nothing to undo.\n');
 }
 
+/** Returns the changed files. */
+async function write(
+  setup: Setup,
+  offer: Offer & Pick<Target, 'earlierProviders' | 'workload'>,
+): Promise<string[]> {
+  const { name, state, console, host } = setup;
+  const { environment } = console;
+  const launcher = await installLauncher(state, environment, host);
+  const halod = (...words: string[]) => [...launcher, ...words, '--state-dir', state.path];
+  const target = { ...offer, agent: name, halod, home: homeOf(environment), environment };
+  const settings = CLIENTS[name].settings(target);
+  const files = await replaceSettings(recordFile(setup), settings, host.random);
+  const hook = settings.find(({ path }) => path[0] === 'hooks');
+  if (hook !== undefined && name === 'codex') {
+    const trust = await trustCodexHook(hook, environment, host.clock);
+    await replaceSettings(recordFile(setup), [...settings, ...trust.settings], host.random);
+    if (trust.warning !== undefined) warn(console, trust.warning);
+  }
+  const { file } = ownFiles(setup);
+  const installed = { name, file, gatewayUrl: offer.gatewayUrl, hasHook: hook !== undefined };
+  for (const { text, fix } of await overridesOf(installed, environment, host)) {
+    warn(console, `${text} ${fix}`);
+  }
+  return files;
+}
+
+/** Leaves out the servers that fail, and those whose name the user has given to another one. */
+async function usableServers(setup: Setup, offer: Offer, device: Device): Promise<Offer['mcp']> {
+  if (offer.mcp.length === 0) return [];
+  const { mcpFile } = ownFiles(setup);
+  const table = await originalTable(recordFile(setup), mcpFile);
+  const usable: Offer['mcp'][number][] = [];
+  for (const { name, url } of offer.mcp) {
+    const path = [CLIENTS[setup.name].mcpKey, clientName(name)];
+    try {
+      if (valueAt(table, path) !== undefined && valueAt(table, [...path, 'url']) !== url) {
+        const advice = 'to add the gateway’s, rename yours and repeat this command';
+        throw new Error(`${mcpFile} has your own server of that name; ${advice}`);
+      }
+      await verify(device, setup.name, { audience: url, url, body: INITIALIZE });
+      usable.push({ name, url });
+    } catch (error) {
+      warn(setup.console, `skipped the MCP server ${name}: ${(error as Error).message}`);
+    }
+  }
+  return usable;
+}
+
+/**
+ * Codex resumes a session with the provider that started it. The built-in one always sends the
+ * user's own credential, so it is redirected only if that is not a ChatGPT login.
+ */
+async function earlierProvidersOf(setup: Setup, isSignedIn: boolean): Promise<string[]> {
+  const { file } = ownFiles(setup);
+  const table = await originalTable(recordFile(setup), file);
+  const previous = String(table['model_provider']);
+  const isOwn = valueAt(table, ['model_providers', previous, 'base_url']) !== undefined;
+  return [
+    ...(isSignedIn ? [] : ['openai']),
+    ...(isOwn && previous !== 'halos' && hasCodexSessions(file) ? [previous] : []),
+  ];
+}
+
+function sessionNotice(setup: Setup, isSignedIn: boolean): string | false {
+  if (!hasCodexSessions(ownFiles(setup).file)) return false;
+  const effect = isSignedIn
+    ? 'still uses your ChatGPT login, and bypasses the gateway'
+    : 'now calls the gateway, which rejects its old key';
+  const fork = 'To continue it through Halos, use `codex fork` instead of `codex resume`.';
+  return `A session that began with Codex’s built-in provider ${effect}. ${fork}`;
+}
+
+function loginNotice({ name }: Setup, hookMode: string | undefined): (string | false)[] {
+  const { title, vendor } = CLIENTS[name];
+  return [
+    `${title} no longer uses your ${vendor} login: calls are billed at API prices to your ` +
+      'organization’s key, not to your subscription.',
+    name === 'claude-code' && 'Settings from the Claude admin console no longer reach it.',
+    hookMode !== undefined &&
+      `To keep your login, and check only tool calls, run \`halod setup ${name} --hooks-only\`.`,
+  ];
+}
+
+function ownFiles({ name, console: { environment } }: Setup): ReturnType<typeof filesOf> {
+  return filesOf(name, homeOf(environment), environment);
+}
+
 /** One per settings directory, so that setting up a second one does not revert the first. */
 function recordFile({ state, name, console }: Setup): string {
   const { environment } = console;
-  const directory = movedDirectory(CLIENTS[name], environment);
-  const usual = join(environment['HOME'] || homedir(), `.${CLIENTS[name].program}`);
+  const client: Client = CLIENTS[name];
+  const directory = movedDirectory(client, environment);
+  const usual = join(homeOf(environment), `.${client.program}`);
   const isUsual = directory === undefined || directory === usual;
   const suffix = isUsual ? '' : `-${hash('sha256', directory).slice(0, DIGEST_LENGTH)}`;
   return join(state.path, `setup-${name}${suffix}.json`);
 }
 
+function print(console: Console, lines: readonly (string | false)[]): void {
+  console.out(lines.map((line) => (line === false ? '' : `${printable(line)}\n`)).join(''));
+}
+
 function warn(console: Console, message: string): void {
   console.err(`halod: warning: ${printable(message)}\n`);
-}
-
-async function targetOf(setup: Setup, device: Device): Promise<Target> {
-  const { name, state, host, console } = setup;
-  const { dialect, title } = CLIENTS[name];
-  const { items = [] } = await device.client.retrying(() =>
-    device.call<{ items: Catalog[] }>({ path: '/catalog' }),
-  );
-  // Prefers gateways with a public URL, because a loopback URL works only on the gateway's machine.
-  const all = items
-    .filter((one) => setup.gateway === undefined || one.name === setup.gateway)
-    .toSorted((one, other) => Number(isLocal(one)) - Number(isLocal(other)));
-  const modelsOf = ({ models }: Catalog) => models.filter((one) => one.dialect === dialect);
-  const gateway = all.find((one) => modelsOf(one).length > 0);
-  if (gateway === undefined) {
-    const which = setup.gateway === undefined ? 'no gateway' : `no gateway named ${setup.gateway}`;
-    const advice = 'add a provider and a model to gateway.yaml, and check that the gateway runs';
-    throw new UsageError(`${which} serves the ${dialect} API, which ${title} needs: ${advice}`);
-  }
-  const mcp = all.flatMap((one) => one.mcp);
-  const hooks = await device.client.retrying(() =>
-    device.call<{ mode: string; onOutage: string }>({ path: '/hooks' }),
-  );
-  // An outage can come before the hook's first call.
-  state.allowsDuringOutage = hooks.onOutage === 'allow';
-  const { environment } = console;
-  return {
-    home: environment['HOME'] || homedir(),
-    environment,
-    halod: (...words) => [...host.program(), ...words, '--state-dir', state.path],
-    agent: name,
-    gatewayUrl: gateway.url,
-    hookMode: hooks.mode,
-    allowsWebSearch: modelsOf(gateway).every((one) => one.providerTools.includes('web_search')),
-    mcp: mcp.filter((one, at) => mcp.findIndex((first) => first.name === one.name) === at),
-  };
-}
-
-function isLocal({ url }: Catalog): boolean {
-  return isLoopback(new URL(url).hostname);
-}
-
-/** Obtains a token as the client's helper will, and makes a free call with it. */
-async function verify(device: Device, agent: string, audience: string, url: string, body?: object) {
-  const credential = await device.agentToken({ agent, audiences: [audience] }).catch((error) => {
-    if (error.code !== 'invalid_target') throw error;
-    throw new Error(`add ${audience} to the audiences of ${agent} in workloads.yaml`);
-  });
-  await device.client.callGateway(url, { credential, ...(body && { body }) });
 }

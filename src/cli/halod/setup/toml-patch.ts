@@ -1,88 +1,121 @@
-/** Changes values in a TOML file, and keeps every other line as it is, including comments. */
-import { parse, stringify } from 'smol-toml';
+/** Changes values in a TOML file, and keeps every comment and every other line as it is. */
+import { stringify } from 'smol-toml';
 import { isSame, isTable, type Table, valueAt } from './table.js';
+import {
+  commentsOf,
+  dottedKey,
+  inline,
+  KEY,
+  type Path,
+  parseToml,
+  type Statement,
+  statementsOf,
+} from './toml-statements.js';
 
-type Path = readonly string[];
-
-/** A table header or a key with its value. Blank lines and comments have no `path`. */
-interface Statement {
-  readonly text: string;
-  readonly path?: Path;
-  readonly isHeader?: boolean;
-}
-
-const KEY = /^(?:"(?:[^"\\]|\\.)*"|'[^']*'|[^="'])+/;
-/**
- * Matches brackets, braces and line breaks. Strings and comments are matched whole, so that such
- * characters inside them are skipped.
- */
-const TOKEN =
-  /"""(?:[^\\]|\\.)*?"{3,5}|'{3}.*?'{3,5}|"(?:[^"\\]|\\.)*"|'[^']*'|#[^\n]*|[[\]{}\n]/gs;
-
-export function parseToml(text: string): Table {
-  return parse(text, { integersAsBigInt: 'asNeeded' });
-}
+export { parseToml };
 
 /** Rewrites `paths` in valid TOML. Undefined if the result would not be `wanted`. */
 export function patchToml(text: string, wanted: Table, paths: readonly Path[]): string | undefined {
   let result = text === '' || text.endsWith('\n') ? text : `${text}\n`;
   try {
-    for (const path of paths) {
-      const value = valueAt(wanted, path);
-      if (!isSame(value, valueAt(parseToml(result), path))) result = replace(result, path, value);
-    }
+    for (const path of paths) result = patch(result, wanted, path);
     return isSame(parseToml(result), wanted) ? result : undefined;
   } catch {
     return undefined;
   }
 }
 
-function replace(text: string, path: Path, value: unknown): string {
-  const all = statements(text);
-  const isReplaced = (one?: Statement) => path.every((key, at) => one?.path?.[at] === key);
-  const kept = all.map((one, at) => {
-    const isGap = one.text === '\n' && all[at + 1]?.isHeader && isReplaced(all[at + 1]);
-    return isGap || isReplaced(one) ? '' : one.text;
+function patch(text: string, wanted: Table, path: Path): string {
+  const current = valueAt(parseToml(text), path);
+  const value = valueAt(wanted, path);
+  if (isSame(current, value)) return text;
+  const all = statementsOf(text);
+  // The key itself, or an inline table that contains it.
+  const owner = all.find((one) => one.path && !one.isHeader && startsWith(path, one.path));
+  if (owner?.path !== undefined) {
+    const changed = rewritten(owner, valueAt(wanted, owner.path));
+    return all.map((one) => (one === owner ? changed : one.text)).join('');
+  }
+  if (isTable(current) && isTable(value)) {
+    const keys = Object.keys({ ...current, ...value });
+    return keys.reduce((result, key) => patch(result, wanted, [...path, key]), text);
+  }
+  if (Array.isArray(current) && Array.isArray(value)) return patchList(all, path, current, value);
+  const rest = without(all, (one) => startsWith(one.path, path));
+  return value === undefined ? rest : added(rest, path, value);
+}
+
+function startsWith(path: Path | undefined, prefix: Path): boolean {
+  return path !== undefined && prefix.every((key, at) => path[at] === key);
+}
+
+/** A comment inside a value that spans lines moves above it. */
+function rewritten(statement: Statement, value: unknown): string {
+  if (value === undefined) return commentLines(statement);
+  const comments = commentsOf(statement);
+  const isTrailing = comments.length > 0 && statement.text.endsWith(`${comments.at(-1)}\n`);
+  const last = isTrailing ? (comments.pop() ?? '') : '';
+  const gap = /[ \t]*$/.exec(statement.text.slice(0, -last.length - 1))?.[0] ?? '';
+  const above = comments.map((comment) => `${comment}\n`).join('');
+  return `${above}${KEY.exec(statement.text)}= ${inline(value)}${gap}${last}\n`;
+}
+
+function commentLines(statement: Statement): string {
+  return commentsOf(statement)
+    .map((comment) => `${comment}\n`)
+    .join('');
+}
+
+/** Also removes the blank line before a removed header, which `added` puts there. */
+function without(all: readonly Statement[], isRemoved: (one: Statement) => boolean): string {
+  const texts = all.map((one, at) => {
+    const next = all[at + 1];
+    if (one.text === '\n' && next?.isHeader && isRemoved(next)) return '';
+    return one.path !== undefined && isRemoved(one) ? commentLines(one) : one.text;
   });
-  if (value === undefined) return kept.join('');
-  const nested = path.reduceRight((inner, key) => ({ [key]: inner }), value);
-  const added = `${stringify(nested).trim()}\n`;
-  if (added.startsWith('[')) {
-    const before = kept.join('');
-    return before === '' ? added : `${before}\n${added}`;
-  }
-  // A root key must precede the first header.
-  const old = all.findIndex((one) => isReplaced(one) && !one.isHeader);
-  const header = all.findIndex(({ isHeader }) => isHeader);
-  const root = header < 0 ? all : all.slice(0, header);
-  const end = root.findLastIndex((one) => one.path !== undefined) + 1;
-  return kept.toSpliced(old >= 0 && old < end ? old : end, 0, added).join('');
+  return texts.join('');
 }
 
-function statements(text: string): Statement[] {
-  const all: Statement[] = [];
-  let start: number = 0;
-  let depth: number = 0;
-  let table: Path = [];
-  for (const { 0: token, index } of text.matchAll(TOKEN)) {
-    if (token === '[' || token === '{') depth += 1;
-    if (token === ']' || token === '}') depth -= 1;
-    if (token !== '\n' || depth > 0) continue;
-    const line = text.slice(start, index + 1);
-    start = index + 1;
-    if (/^\s*(#|$)/.test(line)) all.push({ text: line });
-    else if (/^\s*\[/.test(line)) {
-      table = onlyPath(parseToml(line));
-      all.push({ text: line, path: table, isHeader: true });
-    } else {
-      all.push({ text: line, path: [...table, ...onlyPath(parseToml(`${KEY.exec(line)}=0`))] });
+/** Edits an array of tables: the items that stay are untouched, and new ones are appended. */
+function patchList(
+  all: readonly Statement[],
+  path: Path,
+  current: readonly unknown[],
+  wanted: readonly unknown[],
+): string {
+  const removed = new Set<Statement>();
+  let seen = 0;
+  let kept = 0;
+  let isKept = true;
+  for (const one of all.filter((statement) => startsWith(statement.path, path))) {
+    if (one.isHeader && one.path?.length === path.length) {
+      isKept = kept < wanted.length && isSame(current[seen], wanted[kept]);
+      seen += 1;
+      if (isKept) kept += 1;
     }
+    if (!isKept) removed.add(one);
   }
-  return all;
+  const rest = without(all, (one) => removed.has(one));
+  return kept === wanted.length ? rest : added(rest, path, wanted.slice(kept));
 }
 
-/** The keys of a table that has one key at each level. */
-function onlyPath(value: unknown): string[] {
-  const [entry] = isTable(value) ? Object.entries(value) : [];
-  return entry === undefined ? [] : [entry[0], ...onlyPath(entry[1])];
+function added(text: string, path: Path, value: unknown): string {
+  if (isTable(value) || (Array.isArray(value) && value.length > 0 && value.every(isTable))) {
+    const nested = path.reduceRight<unknown>((inner, key) => ({ [key]: inner }), value);
+    return `${text}${text === '' ? '' : '\n'}${stringify(nested).trim()}\n`;
+  }
+  // A key goes at the end of the innermost table that contains it, or before the first header.
+  const all = statementsOf(text);
+  const [header] = all
+    .filter((one) => one.isHeader && one.path && startsWith(path, one.path))
+    .toSorted((one, other) => (other.path?.length ?? 0) - (one.path?.length ?? 0));
+  const start = header === undefined ? 0 : all.indexOf(header) + 1;
+  const next = all.findIndex((one, at) => at >= start && one.isHeader);
+  const section = all.slice(start, next < 0 ? undefined : next);
+  const end = start + section.findLastIndex((one) => one.path !== undefined) + 1;
+  const line = `${dottedKey(path.slice(header?.path?.length ?? 0))} = ${inline(value)}\n`;
+  return all
+    .map((one) => one.text)
+    .toSpliced(end, 0, line)
+    .join('');
 }

@@ -63,14 +63,17 @@ function command(
     return (
       `Invoke-WebRequest ${download} -OutFile $HOME\\halod.js -ErrorAction Stop; ` +
       `'${token}' | node $HOME\\halod.js ${enroll} --name ${powerShellWord(name)}` +
-      clients.map((client) => `; if ($?) { node $HOME\\halod.js setup ${client} }`).join('')
+      clients
+        .map((client) => `; if ($?) { node $HOME\\halod.js setup ${client} --if-installed }`)
+        .join('')
     );
   }
   const halod = '~/.local/bin/halod';
   return (
     `mkdir -p ~/.local/bin && curl -fsS -o ${halod} ${download} && chmod +x ${halod} && ` +
     `echo ${token} | ${halod} ${enroll} --name ${shellWord(name)}` +
-    clients.map((client) => ` && ${halod} setup ${client}`).join('')
+    // A variable, because the `halod` of an older replica would reject the flag.
+    clients.map((client) => ` && HALO_IF_INSTALLED=1 ${halod} setup ${client}`).join('')
   );
 }
 
@@ -91,9 +94,8 @@ function Instructions({
       />
       <p>
         The command downloads <code>halod</code>, which needs Node.js 20.15 or newer, and enrolls
-        the device{clients.length > 0 && ', then connects its coding agents to the gateway'}.
-        Afterward, keep <code>halod run</code> running. The token works once and expires{' '}
-        <Time at={issued.expiresAt} />.
+        the device{clients.length > 0 && ', then connects its coding agents to the gateway'}. The
+        token works once and expires <Time at={issued.expiresAt} />.
       </p>
       <details>
         <summary>Show only the token</summary>

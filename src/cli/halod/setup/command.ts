@@ -1,0 +1,58 @@
+/** The command line of `halod setup`. */
+import type { Console } from '../../../command-line/console.js';
+import { EXIT_DONE, UsageError } from '../../../command-line/exit-codes.js';
+import { parseChoice } from '../../../command-line/option-values.js';
+import { deviceOf, type Given, SHARED, stateOf } from '../device-options.js';
+import type { Host } from '../host.js';
+import { serverUrl } from '../server-client.js';
+import { WORKLOAD_OPTIONS, workloadOf } from '../workload.js';
+import { CLIENTS, type ClientName } from './clients.js';
+import { enrollIfLocal } from './local-enrollment.js';
+import { isInstalled } from './machine.js';
+import { printSettings, setUp, setUpWorkload, undo } from './setup.js';
+
+export const SETUP_OPTIONS = [
+  { name: 'hooks-only', help: 'Check tool calls, and leave model calls and the login alone' },
+  { name: 'if-installed', help: 'Do nothing if the client is not installed' },
+  { name: 'print', help: 'Print the settings for central management instead' },
+  { name: 'undo', help: 'Restore the settings that setup replaced' },
+  { name: 'gateway', value: 'NAME', help: 'The gateway to use, if there are several' },
+  { name: 'dir', value: 'DIR', help: 'Enroll with the `halo up` there (default: ./halos)' },
+  { name: 'user', value: 'USER', help: 'Enroll for this user (default: its administrator)' },
+  ...WORKLOAD_OPTIONS,
+  { name: 'gateway-url', value: 'URL', help: 'With --workload: the gateway (default: --url)' },
+  ...SHARED,
+];
+
+export async function setupCommand(
+  given: Given,
+  console: Console,
+  host: Host,
+  [word = '']: string[],
+): Promise<number> {
+  const name = parseChoice('the client', word, Object.keys(CLIENTS) as ClientName[]);
+  if (given.on('print') && given.on('undo')) throw new UsageError('specify --print or --undo');
+  const state = stateOf(given, host);
+  const isHooksOnly = given.on('hooks-only');
+  const setup = { name, state, console, host, isHooksOnly, gateway: given.text('gateway') };
+  if (given.on('undo')) {
+    await undo(setup);
+    return EXIT_DONE;
+  }
+  if (given.on('if-installed') && !isInstalled(name, console.environment)) {
+    const later = `If you install it, run \`halod setup ${name}\`.`;
+    console.out(`Skipped ${CLIENTS[name].title}, which is not installed. ${later}\n`);
+    return EXIT_DONE;
+  }
+  const workload = await workloadOf(given, console, host);
+  if (workload === undefined) {
+    await enrollIfLocal({ directory: given.text('dir'), user: given.text('user') }, setup);
+    await (given.on('print') ? printSettings : setUp)(setup, await deviceOf(given, console, host));
+  } else if (isHooksOnly || given.on('print')) {
+    throw new UsageError('--hooks-only and --print need a device, not --workload');
+  } else {
+    const url = serverUrl(given.origin('gateway-url'), given.text('gateway-url') ?? workload.url);
+    await setUpWorkload(setup, workload, url);
+  }
+  return EXIT_DONE;
+}
