@@ -20,7 +20,7 @@ const NETWORK_VARIABLE = /^((https|all|no)_proxy|NODE_EXTRA_CA_CERTS)$/i;
 type Variables = readonly (readonly [name: string, value: string])[];
 type Command = readonly string[];
 
-interface ServiceManager {
+interface ServiceDefinition {
   readonly file: string;
   readonly text: (command: Command, variables: Variables) => string;
   readonly start: readonly Command[];
@@ -34,7 +34,7 @@ export async function installService(
   host: Host,
 ): Promise<void> {
   const { environment } = console;
-  const { file, text, start, stop } = managerOf(state, environment, host);
+  const { file, text, start, stop } = definitionOf(state, environment, host);
   const launcher = await installLauncher(state, environment, host);
   const variables = Object.entries(environment).flatMap(([name, value]) =>
     value && NETWORK_VARIABLE.test(name) ? [[name, value] as const] : [],
@@ -62,7 +62,7 @@ export async function uninstallService(
   console: Console,
   host: Host,
 ): Promise<void> {
-  const { file, stop } = managerOf(state, console.environment, host);
+  const { file, stop } = definitionOf(state, console.environment, host);
   if (!existsSync(file)) return console.out('No service is installed.\n');
   const { failure } = await runCommand(stop, console.environment);
   if (failure) console.err(`halod: warning: cannot stop the service (${printable(failure)})\n`);
@@ -70,11 +70,11 @@ export async function uninstallService(
   console.out(`Removed ${printable(file)}\n`);
 }
 
-function managerOf(
+function definitionOf(
   state: StateDirectory,
   environment: Console['environment'],
   { platform }: Host,
-): ServiceManager {
+): ServiceDefinition {
   const home = environment['HOME'] || homedir();
   if (platform === 'darwin') {
     const file = join(home, 'Library/LaunchAgents', `${LABEL}.plist`);

@@ -66,7 +66,10 @@ export async function workloadOf(
     url,
     client,
     options: [
-      ...['--workload', source === GITHUB ? source : resolve(source), '--url', url],
+      '--workload',
+      source === GITHUB ? source : resolve(source),
+      '--url',
+      url,
       ...(caFile === undefined ? [] : ['--ca-file', resolve(caFile)]),
     ],
     token: async (audiences, scope) => {

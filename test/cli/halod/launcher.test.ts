@@ -125,7 +125,7 @@ for (const { platform, manager, file, lines, calls } of SERVICES) {
     t.equal(statSync(join(home, file)).mode & 0o777, 0o600);
     await uninstallService(state, console, host);
     t.notOk(existsSync(join(home, file)));
-    t.match(readFileSync(join(home, 'calls'), 'utf8'), calls);
+    matches(t, readFileSync(join(home, 'calls'), 'utf8'), calls);
     t.notMatch(output, /warning/);
 
     write(`bin/${manager}`, 'echo No session >&2; exit 1');

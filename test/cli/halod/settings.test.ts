@@ -120,8 +120,10 @@ t.test('every TOML layout is accepted, and keeps its comments', async (t) => {
     'mcp_servers.a.command = "x" # one\nmodel_providers.mine.name = "\u200b"# two\n',
     `[hooks] # one\nPreToolUse = [ # two\n  ${own}, # three\n]\n`,
     `hooks.PreToolUse = [${own}] # one\n`,
-    '# one\n[[hooks.PreToolUse]] # two\nmatcher = "a" # three\n[[hooks.PreToolUse.hooks]]\ncommand = "own"\n[tui]\n',
-    'model_provider = "mine"   # one\n[model_providers.mine] # two\nname = "Mine"\nenv_key = "KEY" # three\n',
+    '# one\n[[hooks.PreToolUse]] # two\nmatcher = "a" # three\n' +
+      '[[hooks.PreToolUse.hooks]]\ncommand = "own"\n[tui]\n',
+    'model_provider = "mine"   # one\n[model_providers.mine] # two\n' +
+      'name = "Mine"\nenv_key = "KEY" # three\n',
   ];
   for (const text of layouts) {
     await t.test(JSON.stringify(text), async (t) => {

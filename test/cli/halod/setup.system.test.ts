@@ -1,4 +1,4 @@
-/** `halod setup` and `halod status` on the starter setup, with users who each have their own home. */
+/** `halod setup` and `halod status` on the starter setup, each test in a home of its own. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';

@@ -125,7 +125,7 @@ async function inspectManaged(
 ): Promise<ClientStatus[]> {
   const commands = commandsIn(name, await tableOrEmpty(file));
   if (commands.length === 0) return [];
-  const fix = `Put \`halod\` and \`node\` on your PATH, or ask your administrator to correct ${file}.`;
+  const fix = `Put \`halod\` and \`node\` on your PATH, or have an administrator fix ${file}.`;
   const trials = commands.map((one) => tryCommand(one, { environment, device, fix }));
   const gatewayUrl = commands.find((one) => one.gatewayUrl)?.gatewayUrl;
   const hasHook = commands.some(({ isHook }) => isHook);
