@@ -63,6 +63,8 @@ export interface RejectionFacts extends Pick<NotAdmitted, 'caller' | 'decision' 
  */
 export class Rejection extends Error {
   facts: RejectionFacts = {};
+  /** The credential was rejected, but a new one from the same source may be accepted. */
+  isRenewable = false;
 
   constructor(
     readonly code: ErrorCode,
@@ -76,6 +78,13 @@ export class Rejection extends Error {
   because(facts: RejectionFacts): this {
     this.facts = facts;
     return this;
+  }
+
+  /** A copy, because one rejection can end many calls. */
+  withMessage(message: string): Rejection {
+    const copy = new Rejection(this.code, message, this.headers);
+    copy.isRenewable = this.isRenewable;
+    return copy;
   }
 
   get status(): number {

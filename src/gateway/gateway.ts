@@ -83,6 +83,7 @@ export class Gateway {
   private current: Generation | undefined;
   private readonly publisher: CatalogPublisher;
   private url = '';
+  private serverUrl = '';
   private readonly listener: Listener;
 
   constructor(private readonly parts: GatewayParts) {
@@ -106,6 +107,7 @@ export class Gateway {
     this.listener = new Listener({
       routes: this.routes,
       notReady: () => (admission.isReady ? [] : [KILL_LIST_AWAITED]),
+      serverUrl: () => this.serverUrl,
       onRejected: (code) => metrics.rejected(code),
       clock,
       random,
@@ -132,6 +134,7 @@ export class Gateway {
     const previous = this.current;
     const next = this.generationOf(config);
     this.config = config;
+    this.serverUrl = new URL(config.mcp.issuer ?? (this.parts.serverUrls[0] as string)).origin;
     this.current = next;
     this.generations.add(next);
     this.metrics.declare(config.models.declared, config.mcp.servers);

@@ -1,4 +1,5 @@
 /** `halo-gateway` as a process: with the CLI, nginx and halo-shadow, and at shutdown. */
+
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
@@ -17,6 +18,7 @@ import type { ProviderCall } from '../fixtures/gateway/stand-in.js';
 import { HOST, hasNginx, startNginx } from '../fixtures/http/nginx.js';
 import { requireInstalled } from '../fixtures/installed.js';
 import { containing, matches } from '../fixtures/match.js';
+import { freePort } from '../fixtures/postgres/server.js';
 import { runCommand } from '../fixtures/programs/halo-program.js';
 import { eventually, type HaloServer } from '../fixtures/programs/halo-server.js';
 import { installShadow, JOB_TOKEN } from '../fixtures/programs/shadow-workers.js';
@@ -97,6 +99,20 @@ t.test('each event arrives before the next is sent, also through nginx', async (
     upstream.response.end();
     t.equal((await reply.ended).text, sent, api);
   }
+});
+
+t.test('without a gateway, nginx returns an error that both dialects can read', async (t) => {
+  if (!requireInstalled(t, 'nginx', hasNginx())) return;
+  const nginx = await startNginx({ replicas: [1], application: await freePort(), gateway: true });
+  t.teardown(() => nginx.stop());
+  const target = { host: '127.0.0.1', port: nginx.port, servername: HOST, ca: nginx.certificate };
+  const sent = { path: '/v1/messages', method: 'POST', headers: { host: HOST }, agent: false };
+  const [response] = await once(request({ ...target, ...sent }).end('{}'), 'response');
+  matches(t, await new Reply(response).ended, {
+    status: 503,
+    headers: { 'content-type': 'application/json' },
+    json: { type: 'error', error: { type: 'api_error', message: /^Halos is unavailable/ } },
+  });
 });
 
 t.test('the reference lists the gateway’s metrics, errors and log fields', async (t) => {

@@ -9,7 +9,7 @@ import { json } from 'node:stream/consumers';
 import t from 'tap';
 import { runHalo } from '../../src/cli/halo/program.js';
 import { publicKeyOf } from '../../src/command-line/signing-key.js';
-import { GATEWAY_AUDIENCE } from '../../src/gateway/models/model-routes.js';
+import { GATEWAY_AUDIENCE } from '../../src/gateway/admission/credentials.js';
 import { delegationForm } from '../fixtures/agents/issuer.js';
 import { exchanged } from '../fixtures/agents/site.js';
 import { call, requestFor, streamOf } from '../fixtures/gateway/client.js';

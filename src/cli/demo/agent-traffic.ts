@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { SignJWT } from 'jose';
 import { EXCHANGE_GRANT, JWT_TYPE } from '../../actors/identity/agents/oauth-names.js';
-import { GATEWAY_AUDIENCE } from '../../gateway/models/model-routes.js';
+import { GATEWAY_AUDIENCE } from '../../gateway/admission/credentials.js';
 import { systemRandom, uuidV7 } from '../../runtime/random.js';
 import { systemClock } from '../../runtime/time/clock.js';
 import type { Demo, DemoGateway } from './demo.js';

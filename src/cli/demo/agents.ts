@@ -1,5 +1,5 @@
 /** Sample agent identities: workloads that call models, a personal agent, and one revocation. */
-import { GATEWAY_AUDIENCE } from '../../gateway/models/model-routes.js';
+import { GATEWAY_AUDIENCE } from '../../gateway/admission/credentials.js';
 import {
   CLUSTER,
   CLUSTER_KEYS,

@@ -4,6 +4,7 @@ import { type Console, printable } from '../../command-line/console.js';
 import { EXIT_DONE, EXIT_FAILED, UsageError } from '../../command-line/exit-codes.js';
 import type { OptionSpec } from '../../command-line/option-table.js';
 import { parseChoice, parseDurationMs } from '../../command-line/option-values.js';
+import { agentToken, type TokenRequest } from './agent-token.js';
 import { Daemon } from './daemon.js';
 import type { Device } from './device.js';
 import { caOf, deviceOf, type Given, SHARED, stateOf } from './device-options.js';
@@ -201,15 +202,17 @@ async function tokenCommand(given: Given, console: Console, host: Host): Promise
 /** An agent token, or without `request` the device credential. */
 async function deviceToken(
   device: Device,
-  request: Parameters<Device['agentToken']>[0] | undefined,
+  request: TokenRequest | undefined,
   state: StateDirectory,
   host: Host,
 ): Promise<string> {
   const contact = state.contact(device.identity);
   if (contact.isRevoked) throw new CallError('The device was revoked.', 403, 'device_revoked');
-  const token = await (request ? device.agentToken(request) : device.usableCredential());
-  // An agent token proves that the server is reachable again.
-  if (request || !isBackingOff(contact, host.clock.wallMs())) {
+  const { token, isSaved } = request
+    ? await agentToken(request, device, state, host)
+    : { token: await device.usableCredential(), isSaved: false };
+  // A new agent token proves that the server is reachable again.
+  if (request ? !isSaved : !isBackingOff(contact, host.clock.wallMs())) {
     await refreshPosture(device, state, host);
   }
   startUpkeep(device, state, host);

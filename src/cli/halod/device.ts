@@ -48,11 +48,18 @@ export class Device {
     }
   }
 
-  /** Requests a token for an agent that acts for the device's user. */
-  async agentToken(body: { agent: string; [field: string]: unknown }): Promise<string> {
-    const { access_token: token } = await this.client.retrying(() =>
-      this.call<{ access_token: string }>({ path: '/agent-credentials', body }),
-    );
+  /**
+   * Requests a token for an agent that acts for the device's user. `onceWithinMs` disables retries.
+   */
+  async agentToken(
+    body: { agent: string; [field: string]: unknown },
+    onceWithinMs?: number,
+  ): Promise<string> {
+    const attempt = () =>
+      this.call<{ access_token: string }>({ path: '/agent-credentials', body }, onceWithinMs);
+    const { access_token: token } = await (onceWithinMs === undefined
+      ? this.client.retrying(attempt)
+      : attempt());
     if (typeof token !== 'string') throw new Error('the server returned no token');
     return printable(token);
   }

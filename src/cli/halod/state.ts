@@ -71,8 +71,10 @@ const SCRATCH_MS = 900_000;
 const LOCK_POLL_MS = 100;
 /** Long enough for a background report and rotation to finish. */
 const LOCK_WAIT_MS = 5_000;
-const OWN_NAME =
-  /^(device(\.json|-key\.pem)|status\.json|hook-|facts\.d$|bin$|setup-|workload-|lock-.*\.sock$)/;
+const OWN_NAMES = [
+  /^(device(\.json|-key\.pem)|status\.json|facts\.d$|bin$|lock-.*\.sock$)/,
+  /^(hook|setup|workload|token)-/,
+];
 const IS_WINDOWS = process.platform === 'win32';
 
 /** Another process holds the directory's lock. */
@@ -171,6 +173,21 @@ export class StateDirectory {
     else rmSync(path, { force: true });
   }
 
+  /** The last model token of a coding agent. */
+  savedToken(agent: string): string | undefined {
+    return this.read(`token-${agent}`)?.trim();
+  }
+
+  /** Undefined removes it. The copy is only a fallback, so a failure to write it is ignored. */
+  saveToken(agent: string, token: string | undefined): void {
+    try {
+      if (token === undefined) rmSync(join(this.path, `token-${agent}`), { force: true });
+      else this.write(`token-${agent}`, `${token}\n`);
+    } catch {
+      return;
+    }
+  }
+
   /** The private key that makes enrollment safe to retry, in PEM. Created if missing or damaged. */
   deviceKey(): string {
     const saved = this.read(KEY);
@@ -201,7 +218,7 @@ export class StateDirectory {
     }
     if (!IS_WINDOWS && (statSync(this.path).mode & 0o077) !== 0) {
       // Changing the mode of a directory with other uses, such as a home, would break them.
-      if (!fileSystem.list(this.path).every((name) => OWN_NAME.test(name))) {
+      if (!fileSystem.list(this.path).every((name) => OWN_NAMES.some((own) => own.test(name)))) {
         const advice = 'use a dedicated directory, or run chmod 700 on it';
         throw new UsageError(`other users can access ${this.path}: ${advice}`);
       }

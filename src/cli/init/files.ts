@@ -98,25 +98,29 @@ function gatewayConfig(choices: Choices): string {
   );
   const models = [...new Set(choices.providers.map(({ dialect }) => dialect))].flatMap(
     (dialect) => {
-      const names = choices.providers
-        .filter((one) => one.dialect === dialect)
-        .map(({ name }) => name);
+      const serving = choices.providers.filter((one) => one.dialect === dialect);
+      const names = serving.map(({ name }) => name);
       const listed = names.map((name) => `{name: ${name}}`).join(', ');
       const from = names.length === 1 ? `provider: ${names[0]}` : `providers: [${listed}]`;
-      return PROVIDERS[dialect].patterns.map((one) => `  - {name: "${one}", ${from}}\n`);
+      // A cloud may not offer web search at all.
+      const tools = serving.some(({ cloud }) => cloud) ? '' : ', providerTools: [web_search]';
+      return PROVIDERS[dialect].patterns.map((one) => `  - {name: "${one}", ${from}${tools}}\n`);
     },
   );
   return `# The gateway. Changes to this file and to the prices apply without a restart.
 providers:
 ${providers.join('')}
 # A pattern also covers future models. Prices and context windows come from the bundled catalog.
-# To allow the provider's web search, which bypasses policy, add providerTools: [web_search].
+# providerTools: [web_search] allows the provider's web search, which bypasses egress policy.
 models:
 ${models.join('')}pricesFile: prices.yaml
 
 decide: true # policy/ decides each call, and the audit log records it
 requireAgent: true # programs use an agent token or an API key, not the device's credential
 holds: metered # users can spend their whole budget; with maximum, none is ever exceeded
+showKillReasons: false # true also tells a killed user, device, agent or team the reason
+# If the server is unavailable in observe mode, coding agents keep the models that they were using.
+onOutage: {codingAgents: auto}
 
 # Where clients reach the gateway.
 ${choices.domain === undefined ? '# ' : ''}publicUrl: ${gatewayUrl(choices)}
@@ -134,6 +138,17 @@ prices:
 # screen shows when it is used.
 fallback: {input: 15, output: 75, cacheRead: 1.5}
 `;
+
+const OUTAGE =
+  'Halos is unavailable: its proxy cannot reach it. Try again shortly. If this lasts, tell your ' +
+  'Halos administrator.';
+const OUTAGE_ERROR = { type: 'api_error', code: 'gateway_unreachable', message: OUTAGE };
+const OUTAGE_BODIES = {
+  anthropic: JSON.stringify({ type: 'error', error: OUTAGE_ERROR }),
+  openai: JSON.stringify({ error: { ...OUTAGE_ERROR, param: null } }),
+  mcp: JSON.stringify({ jsonrpc: '2.0', id: null, error: { code: -32603, message: OUTAGE } }),
+  api: JSON.stringify({ status: 503, code: 'server_unreachable', title: OUTAGE }),
+};
 
 function caddyfile(domain: string): string {
   return `# TLS for \`halo up\`. Point ${domain} at this machine, then run: caddy run
@@ -153,6 +168,22 @@ ${domain} {
 		transport http {
 			keepalive 8s
 			write_buffer 32KiB
+		}
+	}
+
+	# While Halos is down, each client gets an error in the format that it shows.
+	handle_errors {
+		@anthropic path /v1/messages*
+		@openai path /v1/chat/* /v1/responses* /v1/embeddings /v1/models*
+		@mcp path /mcp/*
+		@browser header Accept *text/html*
+		route {
+			respond @browser "${OUTAGE}" 503
+			header Content-Type application/json
+			respond @anthropic \`${OUTAGE_BODIES.anthropic}\` 503
+			respond @openai \`${OUTAGE_BODIES.openai}\` 503
+			respond @mcp \`${OUTAGE_BODIES.mcp}\` 503
+			respond \`${OUTAGE_BODIES.api}\` 503
 		}
 	}
 }

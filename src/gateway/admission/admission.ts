@@ -3,6 +3,7 @@
  * has Halos decide on the call. An admitted call ends on a kill, a revocation, a timeout or
  * shutdown.
  */
+
 import type { Admissions } from '../../client/admissions/admission-client.js';
 import type {
   AdmissionRequest,
@@ -23,7 +24,15 @@ import { type Clock, delay, repeat, type Timer } from '../../runtime/time/clock.
 import type { GatewayConfig } from '../config/config.js';
 import { Rejection, unavailable } from '../errors.js';
 import type { Limits } from '../limits.js';
-import { AcceptedCredentials, keyOf, type Presented, requireWellFormed } from './credentials.js';
+import {
+  AcceptedCredentials,
+  GATEWAY_AUDIENCE,
+  keyOf,
+  type Presented,
+  requireWellFormed,
+} from './credentials.js';
+import { KillRejections } from './kills.js';
+import { ObserveMode, REPEATABLE_MS } from './observe-mode.js';
 import { OutageWatch } from './outage-watch.js';
 import { Pass } from './pass.js';
 import { BudgetBusy, rejectionOf, rejectsCredential } from './rejections.js';
@@ -40,7 +49,10 @@ export interface AdmissionOptions {
   readonly urls: readonly string[];
   readonly token: () => Promise<string>;
   readonly client: Admissions;
-  readonly config: Pick<GatewayConfig, 'budgets' | 'onOutage' | 'requireAgent' | 'requirePosture'>;
+  readonly config: Pick<
+    GatewayConfig,
+    'budgets' | 'onOutage' | 'requireAgent' | 'requirePosture' | 'showKillReasons'
+  >;
   readonly limits: Limits;
   readonly clock: Clock;
   readonly log: Log;
@@ -57,6 +69,8 @@ export class Admission {
   readonly outage: OutageWatch;
   readonly kills: KillList;
   readonly waiting: WaitingCalls;
+  readonly observeMode: ObserveMode;
+  private readonly killRejections: KillRejections;
   private readonly accepted: AcceptedCredentials;
   private readonly passes = new Set<Pass>();
   /** One timer for all passes costs less than several for each. */
@@ -76,6 +90,9 @@ export class Admission {
       onEvent: (event) => this.onKillList(event),
       beforeAck: () => this.rechecking,
     });
+    this.killRejections = new KillRejections(this.kills, options.config);
+    const isAuto = (): boolean => options.config.onOutage.isAuto;
+    this.observeMode = new ObserveMode({ url: urls, token }, isAuto, clock);
     this.sweeping = repeat(clock, limits.sweepMs, () => this.sweep());
   }
 
@@ -105,7 +122,8 @@ export class Admission {
     }
     if (this.closedBy !== undefined) throw this.closedBy;
     // Checked and registered in one step, so that no kill falls in between.
-    const pass = new Pass(identified, presented, key, this.options.clock.monotonicMs(), this.kills);
+    const nowMs = this.options.clock.monotonicMs();
+    const pass = new Pass(identified, presented, key, nowMs, this.killRejections);
     pass.endIfKilled();
     pass.throwIfEnded();
     this.passes.add(pass);
@@ -182,6 +200,7 @@ export class Admission {
     this.sweeping.cancel();
     this.kills.close();
     this.outage.close();
+    this.observeMode.close();
   }
 
   /** The SDK acknowledges a version after this returns, so killed passes have ended by then. */
@@ -214,16 +233,22 @@ export class Admission {
     const result = this.outage.isUp ? await client.admit(request, last) : undefined;
     if (result?.admitted) {
       this.accepted.add(key, result);
+      // An approval or a mandate covers only a counted number of calls.
+      const { approval, mandate } = result.decision ?? {};
+      this.observeMode.note(result, needs, (approval ?? mandate) === undefined);
       return result;
     }
     if (result === undefined || (result.retryable && result.code !== 'server_outdated')) {
       if (result !== undefined) this.outage.suspect();
-      return this.duringOutage(key, needs, result);
+      return this.duringOutage(presented, key, needs, result);
     }
     if (rejectsCredential(result)) this.accepted.delete(key);
     // A denied caller may have new teams and budgets too.
     else if (result.caller !== undefined) this.accepted.add(key, result as Identified);
-    throw rejectionOf(result, needs, clock.wallMs()).because(result);
+    if (result.caller !== undefined) this.observeMode.note(result as Identified, needs, false);
+    const rejection = rejectionOf(result, needs, clock.wallMs());
+    const kill = this.killRejections.messageOf(result, last);
+    throw (kill === undefined ? rejection : rejection.withMessage(kill)).because(result);
   }
 
   /** The gateway itself applies `requireAgent` to every credential but an API key. */
@@ -233,20 +258,29 @@ export class Admission {
     return { ...presented, requirePosture, ...(requireAgent && isKey && { requireAgent }) };
   }
 
-  /** Applies `onOutage`. A decision and a posture check always need a server. */
-  private duringOutage(key: string, needs: Needs, result: NotAdmitted | undefined): Grant {
+  /** Applies `onOutage`. A posture check always needs a server. */
+  private duringOutage(
+    { audience }: Presented,
+    key: string,
+    needs: Needs,
+    result: NotAdmitted | undefined,
+  ): Grant {
     const { onOutage, requirePosture } = this.options.config;
     const isOnlyBudgets = result?.code === 'budgets_unavailable';
-    const last = isOnlyBudgets
-      ? (result as Identified)
-      : this.accepted.find(key, onOutage.credentialsMs);
+    const isModelCall = audience === GATEWAY_AUDIENCE;
+    const recent = isModelCall ? this.accepted.find(key, REPEATABLE_MS) : undefined;
+    const isObserved = recent !== undefined && this.observeMode.covers(recent, needs);
+    const cached = isObserved ? recent : this.accepted.find(key, onOutage.credentialsMs);
+    const last = isOnlyBudgets ? (result as Identified) : cached;
     if (last === undefined) throw unavailable('authentication');
     if (!isOnlyBudgets && requirePosture) throw unavailable('the posture check');
-    if (!isOnlyBudgets && (needs.decision || needs.list)) throw unavailable('authorization');
+    const isDecided = isOnlyBudgets || isObserved;
+    if (!isDecided && (needs.decision || needs.list)) throw unavailable('authorization');
     const { caller, identity, watch, budgets } = last;
     const { items: unheld = [], lacking } = needs.hold ? planHold(budgets, needs.hold) : {};
     if (lacking !== undefined) throw new Rejection('budget_subject_missing', lacking);
-    if (unheld.length > 0 && !onOutage.allowsUnbudgeted) throw unavailable('budgets');
+    const mayBeUnbudgeted = isObserved || onOutage.allowsUnbudgeted;
+    if (unheld.length > 0 && !mayBeUnbudgeted) throw unavailable('budgets');
     return { admitted: true, caller, identity, watch, budgets, unheld };
   }
 

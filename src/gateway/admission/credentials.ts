@@ -4,6 +4,8 @@ import type { Identified } from '../../client/admissions/admission-types.js';
 import type { Clock } from '../../runtime/time/clock.js';
 import { Rejection } from '../errors.js';
 
+/** Agent tokens for models must be issued for this audience. */
+export const GATEWAY_AUDIENCE = 'halo:gateway';
 /** About 100 MB. The credentials that were accepted longest ago are dropped first. */
 const ACCEPTED_MAX = 100_000;
 /** Visible ASCII, up to the size of the longest agent token. */

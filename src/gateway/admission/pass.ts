@@ -1,10 +1,12 @@
 /**
  * A pass tracks one admitted call or tunnel for kills and timeouts, until its owner releases it.
  */
+
 import type { Identified } from '../../client/admissions/admission-types.js';
-import type { Caller, KillList, KillTarget } from '../../client/gateway.js';
-import { Rejection } from '../errors.js';
+import type { Caller, KillTarget } from '../../client/gateway.js';
+import type { Rejection } from '../errors.js';
 import type { Presented } from './credentials.js';
+import type { KillRejections } from './kills.js';
 
 /** Created by `Admission.open`. */
 export class Pass {
@@ -31,7 +33,7 @@ export class Pass {
     /** Identifies the credential. */
     readonly key: string,
     readonly admittedAtMs: number,
-    private readonly kills: Pick<KillList, 'find'>,
+    private readonly kills: KillRejections,
   ) {
     this.movedAtMs = admittedAtMs;
     this.checkedAtMs = admittedAtMs;
@@ -70,14 +72,10 @@ export class Pass {
       ...this.providerTargets,
     ],
   ): void {
-    for (const { kind, id } of targets) {
-      const kill = this.kills.find(kind, id);
-      if (kill === undefined) continue;
-      this.end(
-        new Rejection('killed', `The ${kind} ${kill.id} is killed: ${kill.reason}`).because({
-          kill: { kind, id: kill.id },
-        }),
-      );
+    for (const target of targets) {
+      const rejection = this.kills.of(target);
+      if (rejection === undefined) continue;
+      this.end(rejection);
       return;
     }
   }

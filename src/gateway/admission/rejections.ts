@@ -32,6 +32,14 @@ const REQUEST_ERRORS: Readonly<Record<string, ErrorCode>> = {
  */
 const CREDENTIAL_ERRORS = /^(device_|agent_token_|api_key_|audience_mismatch$|too_many_failures$)/;
 
+/** The client's credential helper may already have a replacement. */
+const RENEWABLE_ERRORS = new Set([
+  'agent_token_expired',
+  'agent_token_invalid',
+  'device_unknown',
+  'too_many_failures',
+]);
+
 /** Whether the credential itself was rejected, so that it must not pass during an outage. */
 export function rejectsCredential({ code }: NotAdmitted): boolean {
   return code.endsWith('_killed') || CREDENTIAL_ERRORS.test(code);
@@ -46,10 +54,12 @@ export function rejectionOf(
   if (code.endsWith('_killed'))
     return new Rejection('killed', `The caller is killed (${code}). ${detail}`);
   if (CREDENTIAL_ERRORS.test(code)) {
-    return new Rejection(
-      'credential_invalid',
-      `Halos rejected the credential (${code}). ${detail}`,
-    );
+    const message = `Halos rejected the credential (${code}). ${detail}`;
+    const rejection = new Rejection('credential_invalid', message);
+    // If its device, session or user has ended, no new token can be issued either.
+    const isOnlyToken = code === 'agent_token_revoked' && detail.startsWith('Token ');
+    rejection.isRenewable = isOnlyToken || RENEWABLE_ERRORS.has(code);
+    return rejection;
   }
   if (code === 'posture_noncompliant' || code === 'posture_unknown')
     return noncompliant(code, result);

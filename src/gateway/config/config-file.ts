@@ -61,11 +61,13 @@ export const configFile = object({
   decide: defaulted(flag, false),
   requireAgent: defaulted(flag, false),
   requirePosture: defaulted(flag, false),
+  showKillReasons: optional(flag),
   drain: defaulted(duration('5s', '10m'), '5s'),
   onOutage: optional(
     object({
       credentials: optional(duration('15m', '24h')),
       budgets: optional(word('refuse', 'allow')),
+      codingAgents: optional(word('refuse', 'auto')),
     }),
   ),
   shadow: optional(

@@ -55,7 +55,14 @@ export interface GatewayConfig {
   readonly requireAgent: boolean;
   readonly requirePosture: boolean;
   readonly drainMs: number;
-  readonly onOutage: { readonly credentialsMs: number; readonly allowsUnbudgeted: boolean };
+  readonly onOutage: {
+    readonly credentialsMs: number;
+    readonly allowsUnbudgeted: boolean;
+    /** Coding agents continue in observe mode. */
+    readonly isAuto: boolean;
+  };
+  /** For kills of callers. Undefined: only to the calls that a kill ends. */
+  readonly showKillReasons: boolean | undefined;
   readonly shadow: { readonly url: string; readonly token: string; readonly sample: number } | null;
   /** Reloading these changes the keys of providers and MCP servers, and the shadow token. */
   readonly keyFiles: readonly KeyFile[];
@@ -125,7 +132,9 @@ export async function readGatewayConfig(path: string): Promise<GatewayConfig> {
     onOutage: {
       credentialsMs: configMs(onOutage?.credentials ?? '0s'),
       allowsUnbudgeted: onOutage?.budgets === 'allow',
+      isAuto: onOutage?.codingAgents === 'auto',
     },
+    showKillReasons: file.showKillReasons,
     shadow: shadow ? shadowOf(shadow, await reloadable(shadow.jobTokenFile, firstToken)) : null,
     keyFiles,
     sources,

@@ -9,7 +9,7 @@ import type { Random } from '../../runtime/random.js';
 import { type Clock, delay } from '../../runtime/time/clock.js';
 import { type ErrorCode, Rejection } from '../errors.js';
 import { listenOn } from './listen.js';
-import { IdentifiedResponse, newRequestId, withRequestId } from './request-id.js';
+import { forCaller, IdentifiedResponse, newRequestId } from './request-id.js';
 import { sendError, sendJson } from './respond.js';
 
 /** Longer than the 60 seconds of most load balancers, so that they close idle connections first. */
@@ -28,6 +28,8 @@ export interface ListenerOptions {
   readonly routes: ReadonlyMap<string, Handler>;
   /** Why the gateway should get no traffic; empty if it is ready. */
   readonly notReady: () => readonly string[];
+  /** Where users reach the Halos server. */
+  readonly serverUrl: () => string;
   readonly onRejected: (code: ErrorCode) => void;
   readonly clock: Clock;
   readonly random: Random;
@@ -71,8 +73,9 @@ export class Listener {
   }
 
   private async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const requestId = newRequestId(this.options.random);
-    (response as IdentifiedResponse).requestId = requestId;
+    const identified = response as IdentifiedResponse;
+    identified.requestId = newRequestId(this.options.random);
+    identified.serverUrl = this.options.serverUrl();
     const url = request.url ?? '';
     const queryAt = url.indexOf('?');
     const path = queryAt < 0 ? url : url.slice(0, queryAt);
@@ -87,7 +90,7 @@ export class Listener {
     } catch (error) {
       const rejection = this.rejectionFor(error);
       this.options.onRejected(rejection.code);
-      sendError(response, dialectOf(request, path), withRequestId(rejection, requestId));
+      sendError(response, dialectOf(request, path), forCaller(rejection, response));
     }
     if (response.writableFinished || response.destroyed || response.socket === null) {
       this.busy -= 1;

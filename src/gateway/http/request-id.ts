@@ -1,7 +1,8 @@
 /** Every response names its request, so that an operator can find the call in the activity log. */
 import { type OutgoingHttpHeader, type OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import type { Random } from '../../runtime/random.js';
-import { Rejection } from '../errors.js';
+import type { Rejection } from '../errors.js';
+import { codingAgentOf, explanation } from './coding-agents.js';
 
 /** Providers' own `request-id` and `x-request-id` pass through unchanged. */
 export const REQUEST_ID_HEADER = 'x-halo-request-id';
@@ -16,6 +17,8 @@ export function newRequestId(random: Random): string {
 /** Adds the header in `writeHead`. After `setHeader`, Node would merge repeated headers. */
 export class IdentifiedResponse extends ServerResponse {
   requestId = '';
+  /** Where users reach the Halos server, for links in errors. */
+  serverUrl = '';
 
   override writeHead(status: number, headers?: string | Headers): this {
     const all = Array.isArray(headers)
@@ -29,7 +32,15 @@ export function requestIdOf(response: ServerResponse): string {
   return (response as IdentifiedResponse).requestId;
 }
 
-/** Adds the ID to the message, which clients show. A copy, as one rejection can end many calls. */
-export function withRequestId({ code, message, headers }: Rejection, id: string): Rejection {
-  return new Rejection(code, `${message} (request ${id})`, headers);
+/** Adds the ID to the message, which clients show. */
+export function withRequestId(rejection: Rejection, id: string): Rejection {
+  return rejection.withMessage(`${rejection.message} (request ${id})`);
+}
+
+/** The rejection as this response's caller receives it. */
+export function forCaller(rejection: Rejection, response: ServerResponse): Rejection {
+  const { requestId, serverUrl, req: request } = response as IdentifiedResponse;
+  if (codingAgentOf(request) === undefined) return withRequestId(rejection, requestId);
+  const explained = rejection.withMessage(explanation(rejection, requestId, serverUrl));
+  return withRequestId(explained, requestId);
 }

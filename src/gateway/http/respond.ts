@@ -1,7 +1,10 @@
 /** The gateway's own responses, with errors in the format that each dialect's clients read. */
+
 import type { ServerResponse } from 'node:http';
 import type { Dialect } from '../../pricing/usage.js';
 import type { Rejection } from '../errors.js';
+import { codingAgentOf, statusFor } from './coding-agents.js';
+import { forCaller } from './request-id.js';
 
 /** Both dialects' SDKs know these types. */
 const ERROR_TYPES: Readonly<Record<number, string>> = {
@@ -36,7 +39,15 @@ export function sendJson(
   body: object,
   headers: Readonly<Record<string, string>> = {},
 ): void {
-  const text = JSON.stringify(body);
+  send(response, status, JSON.stringify(body), headers);
+}
+
+function send(
+  response: ServerResponse,
+  status: number,
+  text: string,
+  headers: Readonly<Record<string, string>>,
+): void {
   response
     .writeHead(status, {
       'content-type': 'application/json',
@@ -53,12 +64,29 @@ export function sendError(response: ServerResponse, dialect: Dialect, error: Rej
     if (!response.writableEnded) response.destroy();
     return;
   }
-  // Codex replaces the message of a 429 for quota with advice about an OpenAI plan.
-  const isCodex = String(response.req.headers['originator']).startsWith('codex');
-  const status = isCodex && error.code === 'insufficient_quota' ? 400 : error.status;
-  sendJson(response, status, errorBody(dialect, error), {
+  const { req: request } = response;
+  const agent = codingAgentOf(request);
+  const status = statusFor(request, error);
+  const headers: Record<string, string> = {
     'x-should-retry': String(error.isTransient),
-    ...(error.status === 401 && { 'www-authenticate': 'Bearer' }),
+    ...(status === 401 && { 'www-authenticate': 'Bearer' }),
     ...error.headers,
-  });
+  };
+  // Both show the message only after a few attempts, which their own backoff reaches sooner.
+  if (agent !== undefined) delete headers['retry-after'];
+  // Codex prints the whole body of a 400. Its model calls do not ask for JSON.
+  if (agent === 'codex' && status === 400 && request.headers.accept === 'text/event-stream') {
+    const text = { 'content-type': 'text/plain; charset=utf-8', 'x-halo-error': error.code };
+    send(response, status, error.message, { ...text, ...headers });
+  } else {
+    sendJson(response, status, errorBody(dialect, error), headers);
+  }
+}
+
+/** The error of a streamed response that has already begun, as its caller receives it. */
+export function streamError(rejection: Rejection, response: ServerResponse): ErrorFields {
+  const { code, message, status, isTransient } = forCaller(rejection, response);
+  // For other codes, Codex retries, or replaces the message with advice about an OpenAI plan.
+  const isFinalForCodex = codingAgentOf(response.req) === 'codex' && !isTransient && status < 500;
+  return { code: isFinalForCodex ? 'invalid_prompt' : code, message, status };
 }

@@ -1,4 +1,5 @@
 /** `/mcp/{name}`: authorizes each message of MCP's streamable HTTP transport, and forwards it. */
+
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Decision, Intent } from '../../client/admissions/admission-types.js';
 import type { Admissions } from '../../client/gateway.js';
@@ -9,12 +10,13 @@ import type { Pass } from '../admission/pass.js';
 import type { CallRecorder } from '../calls/call-recorder.js';
 import type { McpConfig, McpServer } from '../config/config.js';
 import { Rejection } from '../errors.js';
+import { codingAgentOf, mcpStatusFor } from '../http/coding-agents.js';
 import { presentedBy } from '../http/headers.js';
 import { invalid } from '../http/json-object.js';
 import { KeyMask } from '../http/key-mask.js';
 import type { Handler } from '../http/listener.js';
 import type { Buffers } from '../http/request-body.js';
-import { requestIdOf, withRequestId } from '../http/request-id.js';
+import { forCaller, requestIdOf } from '../http/request-id.js';
 import { sendJson } from '../http/respond.js';
 import { Upstream } from '../http/upstream.js';
 import type { Limits } from '../limits.js';
@@ -137,7 +139,7 @@ export class McpRoutes {
     } catch (error) {
       if (!(error instanceof Rejection)) throw error;
       metrics.rejected(error.code);
-      this.reject(call, withRequestId(error, requestIdOf(call.response)));
+      this.reject(call, forCaller(error, call.response));
       this.record(call, startMs, error);
     } finally {
       if (call.pass !== undefined) {
@@ -223,14 +225,20 @@ export class McpRoutes {
 
   private reject(call: Call, rejection: Rejection): void {
     const { route, response, message } = call;
-    const { code, status, headers } = rejection;
+    const { code, headers } = rejection;
+    const status = mcpStatusFor(call.request, rejection);
     const id = message?.id;
+    // A tool's error reaches the model, which can then tell its user.
+    const isToolError =
+      code === 'policy_denied' ||
+      code === 'approval_pending' ||
+      (rejection.status === 403 && codingAgentOf(call.request) !== undefined);
     if (response.headersSent) {
       // What a slow client has not read yet must not be delivered after a kill.
       if (response.writableNeedDrain) response.destroy();
       else if (id === undefined || (isListening(call) && status >= 500)) response.end();
       else response.end(`event: message\ndata: ${JSON.stringify(errorMessage(id, rejection))}\n\n`);
-    } else if (message?.tool && (code === 'policy_denied' || code === 'approval_pending')) {
+    } else if (message?.tool && isToolError) {
       const error = message.tool.isTask ? errorMessage : toolError;
       sendJson(response, 200, error(id, rejection), headers);
     } else {

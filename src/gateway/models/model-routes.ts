@@ -1,10 +1,12 @@
 /** The routes below `/v1`: each call is admitted, held, forwarded, settled and logged. */
+
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { unescape as percentDecode } from 'node:querystring';
 import type { Resource } from '../../client/admissions/admission-types.js';
 import type { Budgets, KillTarget, Releases } from '../../client/gateway.js';
 import type { Log } from '../../runtime/log/log.js';
 import type { Admission, Grant } from '../admission/admission.js';
+import { GATEWAY_AUDIENCE } from '../admission/credentials.js';
 import type { Pass } from '../admission/pass.js';
 import { APPROVAL_HEADER } from '../admission/rejections.js';
 import type { CallRecorder } from '../calls/call-recorder.js';
@@ -12,6 +14,7 @@ import { recordModelCall } from '../calls/model-call.js';
 import type { GatewayConfig, Model } from '../config/config.js';
 import { Rejection } from '../errors.js';
 import { clientSession } from '../http/client-session.js';
+import { statusFor } from '../http/coding-agents.js';
 import { presentedBy } from '../http/headers.js';
 import { JsonObject } from '../http/json-object.js';
 import type { Handler } from '../http/listener.js';
@@ -33,8 +36,6 @@ import type { ResponseReader } from './response-reader.js';
 import type { ShadowQueue } from './shadow-queue.js';
 import { firstHold, settle } from './spending.js';
 
-/** Agent tokens must be issued for this audience. */
-export const GATEWAY_AUDIENCE = 'halo:gateway';
 const MODEL_ACTION = 'model:call';
 
 export interface ModelRoutesOptions extends RelayHost {
@@ -274,7 +275,9 @@ export class ModelRoutes {
     const fields = {
       requestId: requestIdOf(response),
       route: call.endpoint.name,
-      status: response.headersSent ? response.statusCode : rejection?.status,
+      status: response.headersSent
+        ? response.statusCode
+        : rejection && statusFor(call.request, rejection),
       outcome,
       client: call.request.socket.remoteAddress,
       ...call.pass?.caller,

@@ -15,7 +15,7 @@ import { EventSplitter } from '../http/event-splitter.js';
 import { responseHead } from '../http/headers.js';
 import type { KeyMask } from '../http/key-mask.js';
 import { type Allocation, type Buffers, joined } from '../http/request-body.js';
-import { requestIdOf, withRequestId } from '../http/request-id.js';
+import { streamError } from '../http/respond.js';
 import type { Limits } from '../limits.js';
 import { type Charge, NO_CHARGE, type Progress } from './charge.js';
 import { ClientStream } from './client-stream.js';
@@ -335,8 +335,7 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
     this.rejection = rejection;
     this.charge();
     if (response.headersSent) {
-      const named = rejection && withRequestId(rejection, requestIdOf(response));
-      response.end(named ? this.reader.errorEvents(named) : '');
+      response.end(rejection ? this.reader.errorEvents(streamError(rejection, response)) : '');
     }
     this.end(rejection);
     this.abort?.();

@@ -3,7 +3,7 @@ import { chmodSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node
 import { join } from 'node:path';
 import t from 'tap';
 import { runHalod } from '../../../src/cli/halod/program.js';
-import { GATEWAY_AUDIENCE } from '../../../src/gateway/models/model-routes.js';
+import { GATEWAY_AUDIENCE } from '../../../src/gateway/admission/credentials.js';
 import { PATHS, requestFor } from '../../fixtures/gateway/client.js';
 import { GatewaySite, WITHIN_MS } from '../../fixtures/gateway/site.js';
 import { containing, matches } from '../../fixtures/match.js';

@@ -12,6 +12,7 @@ import { STARTER } from '../../fixtures/hooks/starter.js';
 import { keepAlive } from '../../fixtures/keep-alive.js';
 import { claimsOf, MANDATE_POLICY, signed } from '../../fixtures/mandates.js';
 import { containing, matches } from '../../fixtures/match.js';
+import { patientClock } from '../../fixtures/patience.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { programPath } from '../../fixtures/programs/new-setup.js';
 import { enrollmentToken, Machine, Network } from './fixtures/machine.js';
@@ -393,6 +394,23 @@ t.test('with onOutage: auto, an outage blocks calls only in enforce mode', async
   };
   t.equal(await duringOutage('observe'), 'silent');
   t.match(await duringOutage('enforce'), /^exit 2: .*Halos is unavailable.*halod status/);
+});
+
+t.test('a coding agent’s last model token bridges an outage, but not a kill', async (t) => {
+  const { machine, network, id } = await laptop(t);
+  const args = ['token', '--agent', 'codex', '--audience', 'halo:gateway'];
+  const token = (isDown: boolean) => {
+    network.fails = () => isDown;
+    // The quick clock would end the one attempt before the server responds.
+    return machine.run(args, { clock: isDown ? clock : patientClock() });
+  };
+  matches(t, await token(true), { exitCode: 1, err: /Halos is unavailable/ });
+  const { out } = await token(false);
+  t.match(out, /^eyJ/);
+  matches(t, await token(true), { exitCode: 0, out });
+  await site.kill(t, 'device', id);
+  matches(t, await token(false), { exitCode: 1, err: /Halos denied codex: .*device_killed/ });
+  matches(t, await token(true), { exitCode: 1, out: '' });
 });
 
 t.test('observe mode records results, and enforces only kills and revocations', async (t) => {

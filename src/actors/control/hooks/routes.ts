@@ -68,7 +68,8 @@ const getSettings = defineRoute({
   summary: 'Get how the policy treats hook calls',
   method: 'GET',
   path: '/api/v1/hooks',
-  callers: ['device'],
+  callers: ['device', 'gateway'],
+  isFrequent: true,
   answers: [
     {
       status: 200,
