@@ -141,7 +141,6 @@ t.test('a killed MCP server does not look like a missing sign-in', async (t) => 
 
 async function behindProxy(t: Test, onOutage: object) {
   const [proxy, url] = await site.proxy(t);
-  t.teardown(() => proxy.heal());
   const settings = { config: { ...config, onOutage }, serverUrls: [url], isPatient: true };
   const own = await site.gateway(t, settings);
   t.teardown(() => proxy.heal());
@@ -177,6 +176,7 @@ t.test('with codingAgents: auto, earlier calls repeat until the mode is enforce'
   t.equal(await outcome(unknown.token), UNAVAILABLE);
   t.equal(await outcome(killed.token), '403 killed');
   proxy.heal();
+  await eventually(() => own.inner.admission.outage.isUp, WITHIN_MS);
   await own.settled();
   t.same(await site.spent(known.user), { used: 2 * COST, held: 0 });
 

@@ -136,7 +136,7 @@ prices:
 
 # For models that are newer than the catalog. It is deliberately high, and the console's Models
 # screen shows when it is used.
-fallback: {input: 15, output: 75, cacheRead: 1.5}
+fallback: {input: 15, output: 75, cacheRead: 1.5, tools: {web_search: 10}}
 `;
 
 const OUTAGE =
