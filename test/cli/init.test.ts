@@ -23,7 +23,7 @@ t.test('the files are valid, and only secrets/ has secrets', async (t) => {
     decide: true,
     requireAgent: true,
     providers: [{ key: KEY }],
-    warnings: { length: 0 },
+    warnings: [/^Provider-run tools of claude-/],
     mcp: { publicUrl: 'https://halo.example.com:8443' },
   });
   const checked = await halo('policy', 'check', join(directory, 'policy'));
