@@ -143,7 +143,6 @@ async function behindProxy(t: Test, onOutage: object) {
   const [proxy, url] = await site.proxy(t);
   const settings = { config: { ...config, onOutage }, serverUrls: [url], isPatient: true };
   const own = await site.gateway(t, settings);
-  t.teardown(() => proxy.heal());
   const untilAllows = (allows: boolean) =>
     eventually(() => own.inner.admission.observeMode.allowsOutage === allows, WITHIN_MS);
   return { own, proxy, untilAllows };
@@ -168,6 +167,8 @@ t.test('with codingAgents: auto, earlier calls repeat until the mode is enforce'
   for (const { token } of [known, killed]) await own.call(token);
   await own.call(known.token, forModel('free'));
   await site.kill(t, 'user', killed.user);
+  // Teardowns run in reverse order, and lifting the kill waits for this gateway.
+  t.teardown(() => proxy.heal());
   await untilAllows(true);
   proxy.refuse();
   const outcome = async (token: string, sent?: Sent) => (await own.call(token, sent)).outcome;
