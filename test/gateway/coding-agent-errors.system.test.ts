@@ -143,6 +143,7 @@ async function behindProxy(t: Test, onOutage: object) {
   const [proxy, url] = await site.proxy(t);
   const settings = { config: { ...config, onOutage }, serverUrls: [url], isPatient: true };
   const own = await site.gateway(t, settings);
+  t.teardown(() => proxy.heal());
   const untilAllows = (allows: boolean) =>
     eventually(() => own.inner.admission.observeMode.allowsOutage === allows, WITHIN_MS);
   return { own, proxy, untilAllows };
