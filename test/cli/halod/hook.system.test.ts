@@ -238,13 +238,13 @@ t.test('a mandate is matched automatically, if it covers all that needs approval
   t.equal(results.filter((one) => one === 'silent').length, 2);
 });
 
-t.test('a confirmation is a denial in the modes in which Claude Code may not ask', async (t) => {
+t.test('a confirmation is a denial in the mode in which Claude Code may not ask', async (t) => {
   const { use } = await laptop(t);
   const push = (permission_mode: string) =>
     use('Bash', { command: 'git push -f' }, undefined, { permission_mode });
   matches(t, await Promise.all(['acceptEdits', 'auto', 'bypassPermissions'].map(push)), [
     /^ask/,
-    /^deny/,
+    /^ask/,
     /^deny/,
   ]);
 });
@@ -253,9 +253,8 @@ t.test('the agent needs a personal entry for the user', async (t) => {
   t.match(await (await laptop(t, 'guest')).bash('ls'), /^deny: .*no personal entry/);
 });
 
-t.test('a malformed or oversized event is blocked before any request', async (t) => {
-  const { machine, network, send, use } = await laptop(t);
-  network.fails = () => t.fail('a request was sent');
+t.test('a malformed or oversized event is blocked in enforce mode', async (t) => {
+  const { machine, send, use } = await laptop(t);
   const cases: [Promise<string>, RegExp][] = [
     [send(''), /not a JSON object/],
     [send('{"tool_name": "Bash"'), /not a JSON object/],
@@ -271,6 +270,35 @@ t.test('a malformed or oversized event is blocked before any request', async (t)
     t.match(await result, new RegExp(`^exit 2: .*${expected.source}`));
   const silent = await machine.run(['hook', 'codex'], { input: () => new PassThrough() });
   matches(t, silent, { exitCode: 2, err: /no event arrived/ });
+});
+
+t.test('the same rules decide the events of Cursor', async (t) => {
+  const { send, cwd } = await laptop(t);
+  const use = (tool_name: string, tool_input: unknown) => {
+    const event = { conversation_id: 'c', cursor_version: '1', workspace_roots: [cwd], cwd: '' };
+    return send(`\ufeff${JSON.stringify({ ...event, tool_name, tool_input })}`);
+  };
+  t.equal(await use('Shell', { command: 'ls', cwd: '' }), 'silent');
+  t.equal(await use('Delete', { path: 'it’s old.txt' }), 'silent');
+  t.match(await use('Shell', { command: 'git push -f' }), /^deny: .*this client cannot ask/);
+  const credentials = /^deny: .*protect-credentials/;
+  t.match(await use('Shell', { command: 'cat id_rsa', working_directory: '../.ssh' }), credentials);
+  t.match(await use('Read', { path: '../.ssh/id_rsa' }), credentials);
+  t.match(await use('Delete', { path: '../.ssh/id_rsa' }), credentials);
+  t.match(await use('MCP:drop', '{"force": true}'), /^deny: .*no-forced-tools/);
+});
+
+t.test('observe mode blocks an unknown client only for a kill', async (t) => {
+  const own = await laptop(t);
+  await setHooks({ mode: 'observe' }, own);
+  const unknown = () => own.send('{"toolName": "bash", "toolArgs": "ls"}');
+  t.equal(await unknown(), 'silent');
+  const kill = '/api/v1/kills/agent/claude-code';
+  matches(t, await server.admin('PUT', kill, { reason: 'a test' }), { status: 201 });
+  t.match(await unknown(), /^deny: .*killed/);
+  await server.admin('DELETE', kill);
+  await setHooks({ mode: 'enforce' }, own);
+  t.match(await unknown(), /^exit 2: .*has no tool_name/);
 });
 
 t.test('the program caches its code, and blocks the call however it fails', async (t) => {

@@ -4,9 +4,10 @@ import { existsSync, readlinkSync, realpathSync } from 'node:fs';
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
 import type { JsonObject } from '../../../audit-format/canonical-json.js';
 import { type HookClient, type LocalCall, UnusableCall } from '../../../hooks/actions.js';
-import { localCall } from '../../../hooks/tool-calls.js';
+import { localCall, toolId } from '../../../hooks/tool-calls.js';
 import { isRecord, parseObject } from '../../../runtime/json.js';
 import { readCapped } from '../../../runtime/read-capped.js';
+import { isCursorEvent, translateCursorEvent } from './cursor.js';
 import { type EventSource, goesToGateway } from './gateway-route.js';
 import { workspaceOf } from './workspace.js';
 
@@ -16,8 +17,8 @@ const EVENT_BYTES_MAX = 16 * 1024 * 1024;
 const CALL_BYTES_MAX = 1024 * 1024;
 /** As many links as Linux follows. */
 const LINKS_MAX = 40;
-/** In these permission modes, some versions of Claude Code confirm a call without asking. */
-const UNATTENDED_MODES: readonly unknown[] = ['auto', 'bypassPermissions'];
+/** In this permission mode, some versions of Claude Code confirm a call without asking. */
+const BYPASS_MODE = 'bypassPermissions';
 
 export interface HookBody extends LocalCall {
   readonly agent: HookClient;
@@ -36,8 +37,10 @@ export async function readEvent(input: NodeJS.ReadableStream): Promise<string> {
 /** Rejects with `UnusableCall`. */
 export async function bodyOf(text: string, source: EventSource): Promise<HookBody> {
   const { client } = source;
-  const event = parseObject(text.trim());
-  if (event === undefined) throw new UnusableCall('the event is not a JSON object');
+  const parsed = parseObject(text.trim());
+  if (parsed === undefined) throw new UnusableCall('the event is not a JSON object');
+  const isCursor = isCursorEvent(parsed);
+  const event = isCursor ? translateCursorEvent(parsed, source.home) : parsed;
   const field = (key: string): string => {
     const value = event[key];
     if (typeof value === 'string' && value !== '') return value;
@@ -51,17 +54,38 @@ export async function bodyOf(text: string, source: EventSource): Promise<HookBod
   if (sent === undefined) throw new UnusableCall('the event has no tool_input');
   // Codex's free-form tools have text as their input, instead of an object.
   const input = (isRecord(sent) ? sent : { input: sent }) as JsonObject;
-  const workspace = workspaceOf(directory, input, source, realPath);
-  const call = (await goesToGateway({ tool, directory, server: event['mcp_server'] }, source))
-    ? { actions: [], arguments: {} }
-    : localCall(client, tool, input, workspace);
+  const environment = isCursor
+    ? { ...source.environment, CLAUDE_PROJECT_DIR: field('project') }
+    : source.environment;
+  const workspace = workspaceOf(directory, input, { ...source, environment }, realPath);
+  const mcpCall = { tool, directory, server: event['mcp_server'] };
+  // Cursor has MCP servers of its own.
+  const call =
+    !isCursor && (await goesToGateway(mcpCall, source))
+      ? { actions: [], arguments: {} }
+      : localCall(client, tool, input, workspace);
   if (Buffer.byteLength(JSON.stringify(call)) > CALL_BYTES_MAX) {
     throw new UnusableCall('its arguments are larger than 1 MiB');
   }
-  // Codex ignores an `ask` decision and runs the tool.
-  const canConfirm = client !== 'codex' && !UNATTENDED_MODES.includes(event['permission_mode']);
+  // Codex ignores an `ask` decision and runs the tool, and Cursor is not known to enforce one.
+  const canConfirm = client !== 'codex' && !isCursor && event['permission_mode'] !== BYPASS_MODE;
   const located = { directory: workspace.directory, project: workspace.projects[0] ?? directory };
   return { ...call, agent: client, session, tool, ...located, canConfirm };
+}
+
+/** Stands in for an event that cannot be read, so that the server can still apply a kill. */
+export function unreadableCall(client: HookClient, home: string): HookBody {
+  const tool = 'unreadable_event';
+  return {
+    actions: [{ action: 'tool:call', resource: toolId(client, tool) }],
+    arguments: {},
+    agent: client,
+    session: 'unknown',
+    tool,
+    directory: home,
+    project: home,
+    canConfirm: false,
+  };
 }
 
 /** Also follows a link to a file that does not exist yet, which a write would create. */

@@ -1,7 +1,7 @@
 /**
  * `halod hook`. Both clients run the tool if their hook crashes or times out, so every step here
- * has a deadline, and a failure is exit code 2, which blocks the call. The exception is an outage
- * after the server has sent `onOutage: allow`.
+ * has a deadline, and a failure is exit code 2, which blocks the call. The exceptions are an outage
+ * after the server has sent `onOutage: allow`, and an unreadable event in observe mode.
  */
 import { homedir } from 'node:os';
 import { type Console, printable } from '../../../command-line/console.js';
@@ -9,11 +9,12 @@ import { type HookClient, UnusableCall } from '../../../hooks/actions.js';
 import { delay } from '../../../runtime/time/clock.js';
 import type { Device } from '../device.js';
 import type { Host } from '../host.js';
-import { CallError } from '../server-client.js';
+import { CallError, isRejected } from '../server-client.js';
 import { decideOnce } from '../shared-decision.js';
 import type { StateDirectory } from '../state.js';
 import { startUpkeep } from '../upkeep.js';
-import { bodyOf, type HookBody, readEvent } from './event.js';
+import { bodyOf, type HookBody, readEvent, unreadableCall } from './event.js';
+import type { EventSource } from './gateway-route.js';
 import { withFallback } from './older-servers.js';
 import { type HookResult, responseOf } from './responses.js';
 
@@ -39,15 +40,13 @@ export interface HookOptions {
 /** Returns the exit code, and never rejects. */
 export async function runHook(options: HookOptions, console: Console, host: Host): Promise<number> {
   try {
-    const home = console.environment['HOME'] ?? homedir();
     const { environment } = console;
-    const event = await eventText(host);
-    const body = await bodyOf(event, { ...options, home, environment });
-    const device = await options.device();
-    startUpkeep(device, options.state, host);
-    const hook = new Hook(body, device, options.state, host);
-    const call = { event, body, command: host.args };
-    const result = await decideOnce(call, options.state, host, () => hook.decide(options.waitMs));
+    const source = { ...options, home: environment['HOME'] ?? homedir(), environment };
+    const result = await decideEvent(source, host).catch((error: unknown) => {
+      const isUnusable = error instanceof UnusableCall || isRejected(error, 'validation_failed');
+      if (!isUnusable) throw error;
+      return decideUnreadable(error, source, host);
+    });
     const response = responseOf(result);
     if (response !== '') console.out(response);
     return 0;
@@ -55,6 +54,48 @@ export async function runHook(options: HookOptions, console: Console, host: Host
     console.err(`${printable(explanationOf(error as Error))}\n`);
     return EXIT_BLOCKED;
   }
+}
+
+async function decideEvent(
+  source: HookOptions & EventSource,
+  host: Host,
+): Promise<Partial<HookResult>> {
+  const event = await eventText(host);
+  const body = await bodyOf(event, source);
+  const device = await source.device();
+  startUpkeep(device, source.state, host);
+  const hook = new Hook(body, device, source.state, host);
+  const call = { event, body, command: host.args };
+  return decideOnce(call, source.state, host, () => hook.decide(source.waitMs));
+}
+
+/**
+ * Other clients run this hook too, with events of their own. Observe mode blocks those only for a
+ * kill or a revocation. Enforce mode rejects with `cause`.
+ */
+async function decideUnreadable(
+  cause: Error,
+  source: HookOptions & EventSource,
+  host: Host,
+): Promise<Partial<HookResult>> {
+  const { state, client, home } = source;
+  const device = await source.device().catch(() => Promise.reject(cause));
+  try {
+    const { mode } = await device.call<{ mode: string }>({ path: '/hooks' }, CALL_MS_MAX);
+    if (mode !== 'observe') throw cause;
+  } catch (error) {
+    if (isDeviceRejected(error)) state.allowsDuringOutage = false;
+    if (isOutage(error) && state.allowsDuringOutage) return { decision: 'allow' };
+    throw error;
+  }
+  const result = await new Hook(unreadableCall(client, home), device, state, host).decide(0);
+  // The mode can have changed in the meantime.
+  if (result.decision !== 'deny' && result.onOutage !== undefined && !result.observed) throw cause;
+  return result;
+}
+
+function isDeviceRejected(error: unknown): boolean {
+  return error instanceof CallError && error.code.startsWith('device_');
 }
 
 function explanationOf(error: Error): string {
@@ -122,8 +163,7 @@ class Hook {
       return result;
     } catch (error) {
       // A killed or revoked device must not regain access by going offline.
-      const isRejected = error instanceof CallError && error.code.startsWith('device_');
-      if (isRejected) state.allowsDuringOutage = false;
+      if (isDeviceRejected(error)) state.allowsDuringOutage = false;
       throw error;
     }
   }

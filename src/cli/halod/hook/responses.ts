@@ -11,6 +11,7 @@ export interface HookResult {
   readonly message: string;
   readonly action: string;
   readonly resource: { readonly type: string; readonly id: string };
+  readonly observed: LocalResult;
   readonly onOutage: 'deny' | 'allow';
 }
 
