@@ -2,6 +2,7 @@
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { importBundle } from './assets.js';
+import { after } from './clock.js';
 import { Loading } from './components/view.js';
 import type { Screen } from './feature.js';
 import { Store, useStore } from './store.js';
@@ -9,14 +10,13 @@ import { Store, useStore } from './store.js';
 /** Leaves the network to the first screen and its data. */
 const PRELOAD_DELAY_MS = 2_000;
 
-type ScreenName<Module> = {
-  [Name in keyof Module]: Module[Name] extends Screen ? Name : never;
-}[keyof Module];
+/** The exports of a feature's `index.tsx`, by name. */
+type Module = Readonly<Record<string, Screen | undefined>>;
 
 const loaders: (() => Promise<void>)[] = [];
 
-/** `folder` is the feature's folder in `screens`, and `Module` the type of its `index.tsx`. */
-export function lazyScreens<Module>(folder: string): (name: ScreenName<Module>) => Screen {
+/** `folder` is the feature's folder in `screens`. */
+export function lazyScreens(folder: string): (name: string) => Screen {
   const loaded = new Store<Module | undefined>(undefined);
   const load = async (): Promise<void> => {
     if (loaded.value === undefined) loaded.set(await importBundle<Module>(folder));
@@ -24,10 +24,12 @@ export function lazyScreens<Module>(folder: string): (name: ScreenName<Module>) 
   loaders.push(load);
   return (name) =>
     function LazyScreen({ params }): VNode {
-      const Loaded = useStore(loaded)?.[name] as Screen | undefined;
+      const module = useStore(loaded);
+      const Loaded = module?.[name];
       const [hasFailed, setFailed] = useState(false);
       useEffect(() => void load().catch(() => setFailed(true)), []);
       if (Loaded !== undefined) return <Loaded params={params} />;
+      if (module !== undefined) throw new Error(`${folder} has no screen ${name}`);
       if (hasFailed) throw new Error('The screen could not be loaded');
       return <Loading />;
     };
@@ -35,11 +37,10 @@ export function lazyScreens<Module>(folder: string): (name: ScreenName<Module>) 
 
 /** Loads every screen in the background, so that an open tab survives an outage or an upgrade. */
 export function usePreloadedScreens(): void {
-  useEffect(() => {
-    const timer = setTimeout(async () => {
-      // A screen that fails here is loaded again when it is opened.
-      for (const load of loaders) await load().catch(() => undefined);
-    }, PRELOAD_DELAY_MS);
-    return () => clearTimeout(timer);
-  }, []);
+  useEffect(() => after(PRELOAD_DELAY_MS, preload), []);
+}
+
+async function preload(): Promise<void> {
+  // A screen that fails here is loaded again when it is opened.
+  for (const load of loaders) await load().catch(() => undefined);
 }

@@ -282,9 +282,13 @@ t.test('the same rules decide the events of Cursor', async (t) => {
   t.equal(await use('Delete', { path: 'it’s old.txt' }), 'silent');
   t.match(await use('Shell', { command: 'git push -f' }), /^deny: .*this client cannot ask/);
   const credentials = /^deny: .*protect-credentials/;
-  t.match(await use('Shell', { command: 'cat id_rsa', working_directory: '../.ssh' }), credentials);
-  t.match(await use('Read', { path: '../.ssh/id_rsa' }), credentials);
-  t.match(await use('Delete', { path: '../.ssh/id_rsa' }), credentials);
+  matches(
+    t,
+    await use('Shell', { command: 'cat id_rsa', working_directory: '../.ssh' }),
+    credentials,
+  );
+  matches(t, await use('Read', { path: '../.ssh/id_rsa' }), credentials);
+  matches(t, await use('Delete', { path: '../.ssh/id_rsa' }), credentials);
   t.match(await use('MCP:drop', '{"force": true}'), /^deny: .*no-forced-tools/);
 });
 

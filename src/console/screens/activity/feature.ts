@@ -2,7 +2,7 @@ import { type Query, withQuery } from '../../api/client.js';
 import type { Feature } from '../../feature.js';
 import { lazyScreens } from '../../lazy-screens.js';
 
-const screen = lazyScreens<typeof import('./index.js')>('activity');
+const screen = lazyScreens('activity');
 
 export function activityHref(filter: Query, isOwn = false): string {
   return isOwn

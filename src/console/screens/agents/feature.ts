@@ -2,7 +2,7 @@ import { path } from '../../api/client.js';
 import type { Feature } from '../../feature.js';
 import { lazyScreens } from '../../lazy-screens.js';
 
-const screen = lazyScreens<typeof import('./index.js')>('agents');
+const screen = lazyScreens('agents');
 
 export const hrefOf = (name: string): string => path`/console/agents/${name}`;
 

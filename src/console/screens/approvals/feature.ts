@@ -3,7 +3,7 @@ import type { Feature } from '../../feature.js';
 import { lazyScreens } from '../../lazy-screens.js';
 import { Waiting } from './waiting.js';
 
-const screen = lazyScreens<typeof import('./index.js')>('approvals');
+const screen = lazyScreens('approvals');
 
 export const requestHref = (id: string): string => path`/console/approvals/requests/${id}`;
 

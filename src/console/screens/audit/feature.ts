@@ -2,7 +2,7 @@ import { path } from '../../api/client.js';
 import type { Feature } from '../../feature.js';
 import { lazyScreens } from '../../lazy-screens.js';
 
-const screen = lazyScreens<typeof import('./index.js')>('audit');
+const screen = lazyScreens('audit');
 
 export const recordHref = (ref: string): string => path`/console/audit/${ref}`;
 

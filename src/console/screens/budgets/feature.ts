@@ -2,7 +2,7 @@ import { path, splitId } from '../../api/client.js';
 import type { Feature } from '../../feature.js';
 import { lazyScreens } from '../../lazy-screens.js';
 
-const screen = lazyScreens<typeof import('./index.js')>('budgets');
+const screen = lazyScreens('budgets');
 
 export function budgetHref(name: string, subject?: string): string {
   return path`/console/budgets/${name}` + (subject === undefined ? '' : path`/${subject}`);

@@ -2,7 +2,7 @@ import { path } from '../../api/client.js';
 import type { Feature } from '../../feature.js';
 import { lazyScreens } from '../../lazy-screens.js';
 
-const screen = lazyScreens<typeof import('./index.js')>('devices');
+const screen = lazyScreens('devices');
 
 export const deviceHref = (id: string): string => path`/console/devices/${id}`;
 

@@ -2,7 +2,7 @@ import { path } from '../../api/client.js';
 import type { Feature } from '../../feature.js';
 import { lazyScreens } from '../../lazy-screens.js';
 
-const screen = lazyScreens<typeof import('./index.js')>('gateways');
+const screen = lazyScreens('gateways');
 
 export const hrefOf = (id: string): string => path`/console/gateways/${id}`;
 

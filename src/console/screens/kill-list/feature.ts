@@ -2,7 +2,7 @@ import { path, splitId } from '../../api/client.js';
 import type { Feature } from '../../feature.js';
 import { lazyScreens } from '../../lazy-screens.js';
 
-const screen = lazyScreens<typeof import('./index.js')>('kill-list');
+const screen = lazyScreens('kill-list');
 
 export const hrefOf = (kind: string, id: string): string => path`/console/kill-list/${kind}/${id}`;
 

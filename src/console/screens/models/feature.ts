@@ -1,7 +1,7 @@
 import type { Feature } from '../../feature.js';
 import { lazyScreens } from '../../lazy-screens.js';
 
-const screen = lazyScreens<typeof import('./index.js')>('models');
+const screen = lazyScreens('models');
 
 const link = () => ['Open models', '/console/models'] as const;
 

@@ -1,7 +1,7 @@
 import type { Feature } from '../../feature.js';
 import { lazyScreens } from '../../lazy-screens.js';
 
-const screen = lazyScreens<typeof import('./index.js')>('my-access');
+const screen = lazyScreens('my-access');
 
 export const myAccess: Feature = {
   label: 'My access',

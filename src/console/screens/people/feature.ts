@@ -2,7 +2,7 @@ import { path } from '../../api/client.js';
 import type { Feature } from '../../feature.js';
 import { lazyScreens } from '../../lazy-screens.js';
 
-const screen = lazyScreens<typeof import('./index.js')>('people');
+const screen = lazyScreens('people');
 
 export const hrefOf = (user: string): string => path`/console/people/${user}`;
 

@@ -3,7 +3,7 @@ import type { Trial } from '../../api/types.js';
 import type { Feature } from '../../feature.js';
 import { lazyScreens } from '../../lazy-screens.js';
 
-const screen = lazyScreens<typeof import('./index.js')>('releases');
+const screen = lazyScreens('releases');
 
 export const hrefOf = (kind: Trial['kind'], name: string): string =>
   path`/console/releases/${kind}s/${name}`;

@@ -1,7 +1,7 @@
 import type { Feature } from '../../feature.js';
 import { lazyScreens } from '../../lazy-screens.js';
 
-const screen = lazyScreens<typeof import('./index.js')>('spend');
+const screen = lazyScreens('spend');
 
 export const spend: Feature = {
   label: 'Spend',

@@ -1,7 +1,7 @@
 import type { Feature } from '../../feature.js';
 import { lazyScreens } from '../../lazy-screens.js';
 
-const screen = lazyScreens<typeof import('./index.js')>('system');
+const screen = lazyScreens('system');
 
 const open = (): [string, string] => ['Open system', '/console/system'];
 
