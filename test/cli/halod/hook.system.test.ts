@@ -297,10 +297,10 @@ t.test('observe mode blocks an unknown client only for a kill', async (t) => {
   await setHooks({ mode: 'observe' }, own);
   const unknown = () => own.send('{"toolName": "bash", "toolArgs": "ls"}');
   t.equal(await unknown(), 'silent');
-  const kill = '/api/v1/kills/agent/claude-code';
-  matches(t, await server.admin('PUT', kill, { reason: 'a test' }), { status: 201 });
-  t.match(await unknown(), /^deny: .*killed/);
-  await server.admin('DELETE', kill);
+  await t.test('while the agent is killed', async (t) => {
+    await site.kill(t, 'agent', 'claude-code');
+    t.match(await unknown(), /^deny: .*killed/);
+  });
   await setHooks({ mode: 'enforce' }, own);
   t.match(await unknown(), /^exit 2: .*has no tool_name/);
 });

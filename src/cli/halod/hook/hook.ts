@@ -86,7 +86,7 @@ async function decideUnreadable(
   } catch (error) {
     if (isDeviceRejected(error)) state.allowsDuringOutage = false;
     if (isOutage(error) && state.allowsDuringOutage) return { decision: 'allow' };
-    throw error;
+    throw isDeviceRejected(error) ? error : cause;
   }
   const result = await new Hook(unreadableCall(client, home), device, state, host).decide(0);
   // The mode can have changed in the meantime.
