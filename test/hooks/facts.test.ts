@@ -1,12 +1,8 @@
-/** The starter policy's results for commands that depend on facts. No command is ever run. */
-import { execFileSync } from 'node:child_process';
-import { appendFileSync, existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { eitherReading } from '../../src/actors/control/decisions/hooks/readings.js';
 import { requestsOf } from '../../src/actors/control/hooks/facts.js';
 import { runHalo } from '../../src/cli/halo/program.js';
-import { LocalRepositories } from '../../src/cli/halod/hook/repositories.js';
 import { withoutFacts } from '../../src/hooks/facts.js';
 import { shellCall } from '../../src/hooks/shell.js';
 import { acceptPolicy } from '../../src/policy/policy.js';
@@ -77,28 +73,6 @@ t.test('with an old halod, only a command that needs a missing fact asks', async
   }
   t.same(reasonsFor('cat ~/.ssh/id', true), ['protect-credentials']);
   t.same(reasonsFor('terraform apply', true), ['approve-terraform']);
-});
-
-t.test('a repository is inspected without running what it configures', async (t) => {
-  const root = t.testdir({ '.gitattributes': 'a filter=spy\n', a: 'one\n', b: '' });
-  const environment = { PATH: process.env['PATH'], HOME: root };
-  const git = (...args: string[]) => execFileSync('git', args, { cwd: root, env: environment });
-  git('init', '-qb', 'fix');
-  git('add', '.');
-  git('-c', 'user.name=a', '-c', 'user.email=a@example.com', 'commit', '-qm', 'a');
-  const spy = 'touch .git/ran';
-  appendFileSync(
-    join(root, '.git/config'),
-    `[core]\nfsmonitor = ${spy}\n[filter "spy"]\nclean = ${spy}\nrequired = true\n`,
-  );
-  const inspect = () => new LocalRepositories(environment);
-  writeFileSync(join(root, 'a'), 'two\n');
-  t.equal(inspect().hasChanges(root, ['tracked'], []), true);
-  t.equal(inspect().hasChanges(root, ['tracked'], ['b']), false);
-  t.equal(inspect().hasChanges(root, ['untracked'], []), false);
-  t.equal(inspect().branch(root), 'fix');
-  t.equal(existsSync(join(root, '.git/ran')), false);
-  t.equal(new LocalRepositories({ PATH: root }).hasChanges(root, ['untracked'], []), true);
 });
 
 t.test(

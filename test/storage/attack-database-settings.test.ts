@@ -21,6 +21,11 @@ import { body, contend, unkeyed, View } from './contract/view.js';
 const cluster = await openDatabases();
 t.teardown(() => cluster.stop());
 
+/** `transaction_timeout` exists since PostgreSQL 17. */
+const KNOWN = new Set(
+  (await cluster.server.sql('SELECT name FROM pg_settings')).map(({ name }) => name),
+);
+
 /** Common settings, each with a harmful value. */
 const HARSH = {
   default_transaction_isolation: 'serializable',
@@ -38,7 +43,7 @@ const HARSH = {
 
 async function harshDatabase(): Promise<TestDatabase> {
   const database = await cluster.database();
-  for (const [name, value] of Object.entries(HARSH)) {
+  for (const [name, value] of Object.entries(HARSH).filter(([name]) => KNOWN.has(name))) {
     await database.sql(
       `ALTER ROLE halo_serving IN DATABASE ${database.name} SET ${name} = '${value}'`,
     );
@@ -260,7 +265,7 @@ t.test('a query timeout does not abort a migration that waits for another', asyn
   const release = await holdLocks(t, database.ownerUrl, lock);
   const bounds = ['statement_timeout', 'transaction_timeout', 'lock_timeout'];
   // They apply to the statements before the wait, so they must outlast a stall.
-  for (const name of bounds) {
+  for (const name of bounds.filter((name) => KNOWN.has(name))) {
     await cluster.server.sql(`ALTER DATABASE ${database.name} SET ${name} = '1500ms'`);
   }
   const [{ to }] = await Promise.all([
