@@ -138,7 +138,10 @@ t.test(
     const script = commands.join('').replace('http://127.0.0.1:8080', url);
     const env = { ...withNpx(), HALO_URL: url, TMPDIR: cwd };
     const { stdout, stderr } = await run('sh', ['-c', script], { cwd, env });
-    t.match(stderr, /^halo: warning: unknown user ann.*\nhalod: reported, posture unknown\..*\n$/);
+    t.match(
+      stderr,
+      /^halo: warning: unknown user ann.*\nhalod: reported, posture not required\..*\n$/,
+    );
     t.equal(normalized(stdout), normalized(printed.join('')));
     const [lines = ''] = blocksOf('Use the CLI').commands;
     const ran = await run('sh', ['-ec', lines], { cwd, env });
