@@ -40,7 +40,7 @@ export interface Workload {
   readonly client: ServerClient;
   /** The options with which another process, in any directory, is the same workload. */
   readonly options: readonly string[];
-  /** Every call exchanges anew, so a client that repeats it renews its token. */
+  /** Each call does a new exchange, so repeating it renews the token. */
   token(audiences: readonly string[], scope?: string): Promise<string>;
 }
 

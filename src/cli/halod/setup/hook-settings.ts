@@ -51,7 +51,7 @@ export function hookSetting(file: string, words: readonly string[]): Setting {
   return { file, path: HOOKS, value: { hooks: [handler] }, isItem: true };
 }
 
-/** The handlers in a client's settings that run `halod hook`, whoever installed them. */
+/** The handlers in a client's settings that run `halod hook`, from any installation. */
 export function halodHooks(table: Table): (Handler & { readonly position: string })[] {
   const itemsOf = (list: unknown): Table[] =>
     Array.isArray(list) ? list.map((item) => (isTable(item) ? item : {})) : [];
