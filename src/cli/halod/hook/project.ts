@@ -36,16 +36,17 @@ export function gitDirectoryOf(repository: string): string {
 }
 
 /** Undefined unless it is a small regular file, since reading a pipe could block the hook. */
-export function textOf(path: string): string | undefined {
+export function textOf(path: string, bytesMax = FILE_BYTES_MAX): string | undefined {
   try {
     const stats = statSync(path);
-    return stats.isFile() && stats.size <= FILE_BYTES_MAX ? readFileSync(path, 'utf8') : undefined;
+    return stats.isFile() && stats.size <= bytesMax ? readFileSync(path, 'utf8') : undefined;
   } catch {
     return undefined;
   }
 }
 
-function mainGitDirectory(repository: string): string {
+/** The Git directory that all worktrees of a repository share. */
+export function mainGitDirectory(repository: string): string {
   const own = gitDirectoryOf(repository);
   return resolve(own, textOf(join(own, 'commondir'))?.trim() ?? '.');
 }
