@@ -1,7 +1,15 @@
 /** Failover between two providers of each dialect, for each kind of failure that triggers it. */
 import t, { type Test } from 'tap';
 import { systemClock } from '../../src/runtime/time/clock.js';
-import { APIS, type Api, open, PATHS, requestFor, streamOf } from '../fixtures/gateway/client.js';
+import {
+  APIS,
+  type Api,
+  open,
+  PATHS,
+  type Reply,
+  requestFor,
+  streamOf,
+} from '../fixtures/gateway/client.js';
 import { COST, event, eventsFor } from '../fixtures/gateway/replies.js';
 import { GatewaySite, WITHIN_MS } from '../fixtures/gateway/site.js';
 import { type ProviderCall, StandIn } from '../fixtures/gateway/stand-in.js';
@@ -45,6 +53,10 @@ async function setUp(t: Test, firstUrl = first.url) {
 }
 
 const OVERLOADED = { type: 'overloaded_error', message: 'Overloaded' };
+const NO_CREDIT = {
+  type: 'invalid_request_error',
+  message: 'Your credit balance is too low to access the Anthropic API.',
+};
 const begun = (call: ProviderCall, end: () => void): void => {
   const { response, json, events } = call;
   if (!json.stream) end();
@@ -61,6 +73,8 @@ const FAULTS: Readonly<Record<string, ((call: ProviderCall) => void) | undefined
       (call: ProviderCall) => call.reply(status, { error: OVERLOADED }),
     ]),
   ),
+  'an empty balance': (call) => call.reply(400, { error: NO_CREDIT }),
+  'status 402': (call) => call.reply(402, { error: { type: 'billing_error', message: 'Unpaid.' } }),
   'an error before any output': (call) =>
     begun(call, () => {
       if (!call.json.stream) call.reply(200, { error: OVERLOADED });
@@ -268,6 +282,182 @@ t.test('a call is held at the highest price, and a failure is published', async 
   const failing = JSON.stringify({ provider: 'openai', model: 'mini', cause: '529' });
   await eventually(async () => (await published()).includes(failing), WITHIN_MS);
   matches(t, await published(), containing('"failover":["second-openai"]'));
+});
+
+const SESSION = { 'session-id': 'a' };
+const THINKING = {
+  messages: event({ type: 'content_block_start', content_block: { type: 'thinking' } }),
+  responses: event({ type: 'response.output_item.added', item: { type: 'reasoning' } }),
+};
+
+/** Resolves after the gateway has checked its deadlines twice more. */
+async function sweeps(reply: Reply): Promise<void> {
+  await reply.received(reply.text.length + 1);
+  await reply.received(reply.text.length + 1);
+}
+
+t.test('a stalled call moves, is charged once, and later calls avoid the stall', async (t) => {
+  for (const api of APIS) {
+    for (const stall of ['before its headers', 'after its first event', 'unstreamed']) {
+      const { gateway, user, credential, skip } = await setUp(t);
+      const sent =
+        stall === 'unstreamed' ? { path: PATHS[api], body: requestFor(api) } : streamOf(api);
+      const arriving = first.next();
+      const calling = gateway.call(credential, sent);
+      const upstream = await arriving;
+      if (stall === 'after its first event') upstream.send(upstream.events[0]!);
+      skip(api === 'chat' && stall !== 'unstreamed' ? 241_000 : 65_000);
+      t.equal((await calling).outcome, '200', `${api}, ${stall}`);
+      await upstream.closed;
+      skip(30_000);
+      await gateway.call(credential, sent);
+      await gateway.settled();
+      t.same([first.calls.length, gateway.inner.failing[0]?.cause], [1, 'stalled']);
+      t.same(await site.spent(user), { used: 2 * SECOND_COST[api], held: 0 });
+    }
+  }
+});
+
+t.test('a model may think silently for three minutes, and longer with keep-alives', async (t) => {
+  for (const api of ['messages', 'responses'] as const) {
+    for (const isAlive of [true, false]) {
+      const { gateway, credential, skip } = await setUp(t);
+      const arriving = first.next();
+      const headers = { originator: 'codex_exec' };
+      const opening = open(gateway.url, credential, { ...streamOf(api), headers });
+      const upstream = await arriving;
+      upstream.send(upstream.events[0] + THINKING[api]);
+      skip(2_000);
+      const reply = await opening;
+      await sweeps(reply);
+      skip(150_000);
+      await sweeps(reply);
+      t.match(reply.text, /^event: (ping|keepalive)\n/, 'the client gets events that it counts');
+      t.equal(second.calls.length, 0);
+      if (isAlive) {
+        upstream.send(': alive\n\n');
+        await eventually(() => reply.text.includes(THINKING[api]), WITHIN_MS, 'the events');
+      }
+      skip(isAlive ? 150_000 : 31_000);
+      if (isAlive) upstream.finish(1);
+      t.same([(await reply.ended).outcome, second.calls.length], ['200', isAlive ? 0 : 1]);
+    }
+  }
+});
+
+t.test(
+  'a stall at the last provider is reported, and a client that leaves pays nothing',
+  async (t) => {
+    const { gateway, user, credential, skip } = await setUp(t);
+    await site.kill(t, 'provider', 'second-anthropic');
+    const arriving = first.next();
+    const opening = open(gateway.url, credential, streamOf('messages'));
+    const upstream = await arriving;
+    upstream.send(upstream.events[0]!);
+    skip(2_000);
+    const reply = await opening;
+    skip(400_000);
+    await eventually(() => reply.text.includes('message_start'), WITHIN_MS, 'the events');
+    t.equal(gateway.inner.failing[0]?.cause, 'stalled');
+    reply.disconnect();
+    await gateway.settled();
+    t.same(await site.spent(user), { used: 0, held: 0 });
+  },
+);
+
+t.test('after a stream breaks or stalls, the retry goes to another provider', async (t) => {
+  const breaks: Record<string, (call: ProviderCall) => void> = {
+    reset: (call) => call.response.destroy(),
+    'early end': (call) => call.response.end(),
+    'error event': (call) => call.response.end(event({ type: 'error', error: OVERLOADED })),
+    silence: () => undefined,
+  };
+  for (const [name, interrupt] of Object.entries(breaks)) {
+    const { gateway, user, credential, skip } = await setUp(t);
+    const headers = { ...SESSION, 'user-agent': 'claude-cli/2.1.0' };
+    const sent = { ...streamOf('messages', { max_tokens: 10_000 }), headers };
+    const [reply, upstream] = await gateway.begin(credential, sent, 4);
+    const [, concurrent] = await gateway.begin(credential, streamOf('messages'), 4);
+    concurrent.finish(4);
+    interrupt(upstream);
+    const hasFailed = () => {
+      if (name === 'silence') skip(30_000);
+      return gateway.inner.failing.length > 0;
+    };
+    await eventually(hasFailed, WITHIN_MS, name);
+    t.match((await reply.ended).text, /event: error/, name);
+    t.equal(gateway.inner.failing[0]?.cause, name === 'silence' ? 'stalled' : 'stream_broken');
+    skip(600_000);
+    t.same([(await gateway.call(credential, sent)).outcome, second.calls.length], ['200', 1]);
+    await gateway.settled();
+    if (name !== 'silence') continue;
+    // Metered by time, the stalled call would cost at least 90,000.
+    t.ok((await site.spent(user)).used < 30_000, 'silence is free');
+  }
+});
+
+t.test('sessions keep their caches until three callers have failed in a row', async (t) => {
+  const { gateway, credential } = await setUp(t);
+  const isFirst = async (key: string, headers = {}): Promise<boolean> => {
+    const { length } = second.calls;
+    await gateway.call(key, { headers });
+    return second.calls.length === length;
+  };
+  const others = await Promise.all([1, 2, 3, 4].map(() => site.device()));
+  for (const one of [{ credential }, ...others]) await isFirst(one.credential, SESSION);
+  const fail = (key: string): Promise<boolean> => {
+    void first.next().then((call) => call.reply(529, {}, { 'retry-after': '100' }));
+    return isFirst(key, SESSION);
+  };
+  await fail(others[0]!.credential);
+  t.same([await isFirst(credential), await isFirst(credential, SESSION)], [false, true]);
+  for (const one of others.slice(1)) await fail(one.credential);
+  t.equal(await isFirst(credential, SESSION), false);
+});
+
+t.test('one caller’s requests never pause a provider for the others', async (t) => {
+  const { gateway, credential } = await setUp(t);
+  const other = await site.device();
+  const echo = 'Your credit balance is too low: Extra inputs are not permitted';
+  for (const [status, error] of [
+    [400, { ...NO_CREDIT, message: echo }],
+    [429, { code: 'rate_limit_exceeded', message: 'Request too large for mini on tokens per min' }],
+    [200, { code: 'image_parse_error', message: 'Unreadable.' }],
+    [403, { message: 'Blocked.' }],
+    [500, { message: 'Internal error.' }],
+  ] as const) {
+    first.onCall = (call) => call.reply(status, { error });
+    for (const id of ['a', 'b', 'c']) {
+      await gateway.call(credential, { headers: { 'session-id': `${id}${status}` } });
+    }
+    if (status !== 403 && status !== 500) t.same(gateway.inner.failing, [], error.message);
+    first.onCall = finish;
+    const { length } = first.calls;
+    await gateway.call(other.credential);
+    t.equal(first.calls.length, length + 1, error.message);
+  }
+});
+
+t.test('an empty balance moves every session, and the overview names the provider', async (t) => {
+  const { gateway, credential } = await setUp(t);
+  const other = await site.device();
+  await gateway.call(other.credential, { headers: SESSION });
+  first.onCall = (call) => call.reply(429, { error: { code: 'project_spend_limit_exceeded' } });
+  await gateway.call(credential);
+  await gateway.call(other.credential, { headers: SESSION });
+  t.same([first.calls.length, second.calls.length], [2, 2]);
+  await gateway.inner.publish();
+  const title = 'Provider openai is out of credit or has reached its spending limit';
+  const overview = async () => (await site.server.admin('GET', '/api/v1/overview')).json.problems;
+  const isNamed = (one: any) => one.title === title && one.severity === 'critical';
+  await eventually(async () => (await overview()).some(isNamed), WITHIN_MS, 'the problem');
+});
+
+t.test('the model list has the field that Codex requires', async (t) => {
+  const { gateway, credential } = await setUp(t);
+  const path = '/v1/models?client_version=0.177.3';
+  const { json } = await gateway.call(credential, { method: 'GET', path });
+  t.same([json.models, json.data.length], [[], 2]);
 });
 
 t.test('compaction is charged, and counting input tokens is free', async (t) => {

@@ -3,16 +3,10 @@
 import { array, defaulted, define, type Infer, object, optional, type Struct } from 'superstruct';
 import { SUBJECT_KINDS } from '../../client/admissions/admission-types.js';
 import { flag, fraction, name, wholeNumber, word } from '../../config/yaml-values.js';
-import { durationMs } from '../../runtime/time/duration.js';
 import { parseNetwork } from '../egress/destination.js';
-import { mcpServer, origin, provider, upstreamUrl } from './upstream-file.js';
+import { configMs, mcpServer, origin, provider, upstreamUrl } from './upstream-file.js';
 
 const TOKENS_MAX = 100_000_000;
-
-/** Milliseconds of a duration in this file; NaN if it is invalid. */
-export function configMs(text: unknown): number {
-  return durationMs(text, ['ms', 's', 'm', 'h']);
-}
 
 function duration(example: string, most: string): Struct<string, null> {
   const expected = `must be a duration such as ${example}, up to ${most}`;

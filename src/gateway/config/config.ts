@@ -6,12 +6,12 @@ import { readPrices } from '../../pricing/price-file.js';
 import { CodedError } from '../../runtime/failure.js';
 import { firstToken, onlySecret } from '../../runtime/text/secret-lines.js';
 import { type Network, parseNetwork } from '../egress/destination.js';
-import { type ConfigFile, configFile, configMs } from './config-file.js';
+import { type ConfigFile, configFile } from './config-file.js';
 import type { KeyFile } from './key-file.js';
 import type { Model, Provider } from './model.js';
 import { isPattern, ModelTable } from './model-table.js';
 import { priceWarnings } from './price-warnings.js';
-import { conflictOf } from './upstream-file.js';
+import { configMs, conflictOf } from './upstream-file.js';
 import {
   type McpServer,
   mcpServerOf,

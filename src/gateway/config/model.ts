@@ -11,6 +11,8 @@ export interface Provider extends UpstreamSettings {
   readonly dialect: Dialect;
   /** The chat completion field that `outputCap` inserts. */
   readonly outputLimit: string;
+  /** How long a small streamed call may take to begin. `stallOf` derives the other deadlines. */
+  readonly stallTimeoutMs: number;
   /** Multiplies the prices of tokens. */
   readonly priceFactor?: number | undefined;
 }

@@ -2,6 +2,7 @@
 import { array, defaulted, define, type Infer, object, optional, record } from 'superstruct';
 import { flag, name, text, word } from '../../config/yaml-values.js';
 import { priceFactor } from '../../pricing/price-file.js';
+import { durationMs } from '../../runtime/time/duration.js';
 import { cloudSettings } from '../clouds/cloud.js';
 import { isSettable } from '../http/headers.js';
 
@@ -38,6 +39,16 @@ const proxyUrl = define<string>('a URL', (one) =>
     : (origin.validate(one)[0]?.message ?? true),
 );
 
+/** Milliseconds of a duration in `gateway.yaml`; NaN if it is invalid. */
+export function configMs(text: unknown): number {
+  return durationMs(text, ['ms', 's', 'm', 'h']);
+}
+
+const stallTimeout = define<string>('a duration', (one) => {
+  const isValid = configMs(one) >= configMs('1s') && configMs(one) <= configMs('1h');
+  return isValid || 'must be a duration such as 2m, from 1s to 1h';
+});
+
 const connection = {
   keyFile: optional(name),
   keyHeader: optional(headerName),
@@ -53,6 +64,7 @@ export const provider = object({
   ...connection,
   dropBetas: optional(array(matching(/^(?=.)[\w.-]*\*?$/, 'one beta flag, or a prefix and *'))),
   dropFields: optional(array(fieldPath)),
+  stallTimeout: defaulted(stallTimeout, '1m'),
   priceFactor: optional(priceFactor),
   outputLimit: defaulted(word('max_completion_tokens', 'max_tokens'), 'max_completion_tokens'),
 });

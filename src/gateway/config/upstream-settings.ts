@@ -5,7 +5,7 @@ import { cloudUrl } from '../clouds/cloud.js';
 import type { SecretHeader, UpstreamSettings } from '../http/upstream.js';
 import type { KeyFile } from './key-file.js';
 import type { Provider } from './model.js';
-import type { WrittenProvider, WrittenServer } from './upstream-file.js';
+import { configMs, type WrittenProvider, type WrittenServer } from './upstream-file.js';
 
 /** An MCP server that clients reach at `/mcp/{name}`. */
 export interface McpServer extends UpstreamSettings {
@@ -37,7 +37,9 @@ export async function providerOf(written: WrittenProvider, files: SecretFiles): 
   const keyHeader = written.keyHeader?.toLowerCase() ?? usualHeader;
   const own = { name, dialect, outputLimit, priceFactor, cloud, dropBetas, dropFields };
   const key = keyFile === undefined ? null : await files.key(keyFile);
-  return withKey({ ...own, url: url.href, keyHeader, proxy: await proxyOf(written, files) }, key);
+  const stallTimeoutMs = configMs(written.stallTimeout);
+  const proxy = await proxyOf(written, files);
+  return withKey({ ...own, url: url.href, keyHeader, stallTimeoutMs, proxy }, key);
 }
 
 export async function mcpServerOf(written: WrittenServer, files: SecretFiles): Promise<McpServer> {

@@ -3,16 +3,17 @@
  * one's events are withheld, and the client receives only enough to keep its connection alive.
  */
 import type { ServerResponse } from 'node:http';
+import { codingAgentOf } from '../http/coding-agents.js';
 import type { Endpoint } from './endpoints.js';
 
 const STREAM_HEADERS = ['x-accel-buffering', 'no'];
 /** Headers are withheld this long, so that an early failover can still send its own. */
 const KEEP_ALIVE_AFTER_MS = 2_000;
-/** The longest that events are withheld: Codex gives up after five minutes with only comments. */
-const WITHHELD_MAX_MS = 60_000;
 const WITHHELD_BYTES_MAX = 1024 * 1024;
-/** The keep-alive for Anthropic's clients. Other clients get an SSE comment. */
 const PING = 'event: ping\ndata: {"type":"ping"}\n\n';
+/** Codex gives up after five minutes with only comments. It ignores unknown events. */
+const CODEX_PING = 'event: keepalive\ndata: {"type":"keepalive"}\n\n';
+const COMMENT = ': waiting\n\n';
 
 export class ClientStream {
   /** The events as they arrived, and as the client is to receive them. */
@@ -57,12 +58,17 @@ export class ClientStream {
   /** Call this about once a second, with the time since the request was sent. */
   keepAlive(elapsedMs: number): void {
     const { response, head } = this;
-    if (head !== undefined && this.canMove) {
-      if (elapsedMs >= KEEP_ALIVE_AFTER_MS) this.writeHead();
-      if (elapsedMs >= WITHHELD_MAX_MS) response.write(this.pass('', '', true), 'latin1');
-    }
+    if (this.canMove && elapsedMs >= KEEP_ALIVE_AFTER_MS) this.writeHead();
     if (!response.headersSent || (head !== undefined && !this.canMove)) return;
-    response.write(this.endpoint.name === 'messages' ? PING : ': waiting\n\n');
+    const isCodex = this.canMove && codingAgentOf(response.req) === 'codex';
+    response.write(this.endpoint.name === 'messages' ? PING : isCodex ? CODEX_PING : COMMENT);
+  }
+
+  /** Sends what is withheld, because the call stays with this provider after all. */
+  release(): void {
+    if (!this.canMove) return;
+    const events = this.pass('', '', true);
+    if (events !== '') this.response.write(events, 'latin1');
   }
 
   /** An earlier provider's attempt may already have written the headers. */

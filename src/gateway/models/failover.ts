@@ -5,8 +5,8 @@ import type { Model } from '../config/config.js';
 import { Rejection } from '../errors.js';
 import type { ModelRequest } from './model-request.js';
 import type { ModelState } from './model-state.js';
-import { CONTEXT_UNKNOWN } from './provider-errors.js';
-import type { ProviderFailure, ProviderHealth } from './provider-health.js';
+import { CONTEXT_UNKNOWN, type ProviderFailure } from './provider-errors.js';
+import type { Attempt } from './provider-health.js';
 
 /** A prompt cache lasts at most an hour, so a session that is idle for longer can move freely. */
 const STICKY_MS = 60 * 60_000;
@@ -15,6 +15,8 @@ export interface FailoverHost {
   readonly state: Pick<ModelState, 'health' | 'sessionProviders'>;
   readonly admission: { readonly kills: Pick<KillList, 'find'> };
   readonly clock: Clock;
+  /** The user, or else the workload. One caller's failures alone do not show an outage. */
+  readonly caller: string;
 }
 
 export class Failover {
@@ -24,7 +26,12 @@ export class Failover {
   cause = '';
   private readonly untried: Model[];
   private preferred: string | undefined;
-  private startMs = 0;
+  /** The provider that last served the session, and so has its prompt cache. */
+  private readonly cachedAt: string | undefined;
+  /** The provider that failed the session's last call. */
+  private readonly avoided: string | undefined;
+  /** Undefined for token counting: it has its own quota and permission, unlike generation. */
+  private attempt: Attempt | undefined;
   private hasTriedPaused = false;
   private hasFailed = false;
 
@@ -40,13 +47,22 @@ export class Failover {
   ) {
     this.untried = [...(model.candidates ?? [model])];
     const last = session === undefined ? undefined : host.state.sessionProviders.get(session);
-    if (last && host.clock.monotonicMs() - last.atMs < STICKY_MS) this.preferred = last.provider;
+    if (last && host.clock.monotonicMs() - last.atMs < STICKY_MS) {
+      if (last.hasFailed) this.avoided = last.provider;
+      else this.cachedAt = last.provider;
+    }
+    this.preferred = this.cachedAt;
     this.request = prepare(this.best([]) ?? (this.untried[0] as Model));
     this.preferred = this.request.storedAt ?? this.preferred;
   }
 
   get hasOthers(): boolean {
     return this.untried.length > 0;
+  }
+
+  /** Whether a retry by the client could go to a provider that this call has not tried. */
+  get hasAlternative(): boolean {
+    return this.best() !== undefined;
   }
 
   /** If every provider is killed, the current one's kill targets; otherwise empty. */
@@ -68,11 +84,13 @@ export class Failover {
    * the failure on to the client, or a `Rejection` to send instead.
    */
   failed(failure: ProviderFailure, isWanted: boolean): boolean | Rejection {
-    const { health } = this;
+    const { attempt } = this;
+    const { health } = this.host.state;
     this.cause = failure.cause;
     const isContextUnknown = failure === CONTEXT_UNKNOWN;
-    if (isContextUnknown) health?.succeeded(this.request.model, this.startMs);
-    else health?.failed(this.request.model, this.startMs, failure);
+    if (attempt && isContextUnknown) health.succeeded(attempt, false);
+    else if (attempt) health.failed(attempt, failure);
+    if (failure.scope !== 'request') this.noteInSession(true);
     if (isWanted && this.next()) {
       this.hasFailed ||= !isContextUnknown;
       return true;
@@ -88,22 +106,37 @@ export class Failover {
    * example if this one lacks the model or a beta flag.
    */
   responded(isServed: boolean): void {
-    const { state, clock } = this.host;
-    const { model, endpoint } = this.request;
-    this.health?.succeeded(model, this.startMs);
-    if (this.session === undefined || !isServed || endpoint.isFree) return;
-    const sticky = { provider: model.provider.name, atMs: clock.monotonicMs() };
-    state.sessionProviders.set(this.session, sticky);
+    if (this.attempt) this.host.state.health.succeeded(this.attempt, false);
+    if (isServed) this.noteInSession(false);
+    else this.stopAvoiding();
   }
 
-  /** Undefined for token counting: it has its own quota and permission, unlike generation. */
-  private get health(): ProviderHealth | undefined {
-    return this.request.endpoint.isFree ? undefined : this.host.state.health;
+  /** Call when the provider has sent a whole response without an error. */
+  completed(): void {
+    if (this.attempt) this.host.state.health.succeeded(this.attempt, true);
+  }
+
+  private stopAvoiding(): void {
+    const { sessionProviders } = this.host.state;
+    if (this.session === undefined || this.request.endpoint.isFree) return;
+    const last = sessionProviders.get(this.session);
+    if (last?.hasFailed) sessionProviders.set(this.session, { ...last, atMs: -Infinity });
+  }
+
+  private noteInSession(hasFailed: boolean): void {
+    const { state, clock } = this.host;
+    const { model, endpoint } = this.request;
+    if (this.session === undefined || endpoint.isFree) return;
+    const provider = model.provider.name;
+    const last = state.sessionProviders.get(this.session);
+    // A concurrent call of the session may already have found a provider that works.
+    if (hasFailed && last?.hasFailed === false && last.provider !== provider) return;
+    state.sessionProviders.set(this.session, { provider, hasFailed, atMs: clock.monotonicMs() });
   }
 
   private next(): boolean {
     for (let model = this.best(); model !== undefined; model = this.best()) {
-      this.hasTriedPaused ||= this.host.state.health.pausedForMs(model) > 0;
+      this.hasTriedPaused ||= this.pausedForMs(model) > 0;
       try {
         if (model !== this.request.model) this.request = this.prepare(model);
         this.begin(model);
@@ -120,20 +153,27 @@ export class Failover {
   private begin(model: Model): void {
     const at = this.untried.indexOf(model);
     if (at >= 0) this.untried.splice(at, 1);
-    this.startMs = this.health?.begin(model) ?? 0;
+    const { state, caller } = this.host;
+    if (!this.request.endpoint.isFree) this.attempt = state.health.begin(model, caller);
+  }
+
+  private pausedForMs(model: Model): number {
+    const { state, caller } = this.host;
+    return state.health.pausedForMs(model, caller, model.provider.name === this.cachedAt);
   }
 
   /** Of the paused providers, a call tries only the one whose pause ends first. */
   private best(tools: Iterable<string> = this.request.providerTools): Model | undefined {
-    const { state, admission } = this.host;
+    const { admission } = this.host;
     let best: Model | undefined;
     let bestRank: number = Infinity;
     for (const model of this.untried) {
       const targets = providerTargets(model, tools);
       if (targets.some(({ kind, id }) => admission.kills.find(kind, id))) continue;
-      const pausedMs = state.health.pausedForMs(model);
+      const pausedMs = this.pausedForMs(model);
       if (pausedMs > 0 && this.hasTriedPaused) continue;
-      const rank = pausedMs || (model.provider.name === this.preferred ? -1 : 0);
+      const { name } = model.provider;
+      const rank = pausedMs || (name === this.preferred ? -2 : name === this.avoided ? 0 : -1);
       if (rank < bestRank) {
         best = model;
         bestRank = rank;

@@ -135,7 +135,8 @@ export class ModelRoutes {
     this.options.hooks.observe(pass.caller, session, parsed);
     call.session = `${pass.identified.identity}\n${model.name}\n${session ?? ''}`;
     const sticky = session && model.candidates && call.session;
-    const host = { state, admission, clock: this.options.clock };
+    const caller = pass.caller.user ?? pass.identified.identity;
+    const host = { state, admission, clock: this.options.clock, caller };
     const failover = new Failover(host, model, sticky, (candidate) => {
       const body = parsed ?? new JsonObject(bytes);
       parsed = undefined;
@@ -316,7 +317,8 @@ export class ModelRoutes {
       return sendJson(response, 200, one);
     }
     const ends = { first_id: data[0]?.id ?? null, last_id: data.at(-1)?.id ?? null };
-    sendJson(response, 200, { object: 'list', data, has_more: false, ...ends });
+    // Codex requires `models`. Its entries would replace the prompts and settings that it ships.
+    sendJson(response, 200, { object: 'list', data, has_more: false, ...ends, models: [] });
   }
 
   /** Omits the models that are killed, or that the policy always denies to the caller. */

@@ -7,6 +7,13 @@ import { StoredContext } from './stored-context.js';
 
 const SESSIONS_KEPT = 10_000;
 
+interface LastProvider {
+  readonly provider: string;
+  /** The session's next call prefers any other provider. */
+  readonly hasFailed: boolean;
+  readonly atMs: number;
+}
+
 export class ModelState {
   readonly stored = new StoredContext();
   /** The share of its input that each session's last call read from the provider's cache. */
@@ -14,9 +21,7 @@ export class ModelState {
   readonly meters = new Set<Meter>();
   readonly health: ProviderHealth;
   /** Prompt caches are per provider, so a session stays with the one that last served it. */
-  readonly sessionProviders = new RecentMap<string, { provider: string; atMs: number }>(
-    SESSIONS_KEPT,
-  );
+  readonly sessionProviders = new RecentMap<string, LastProvider>(SESSIONS_KEPT);
 
   constructor(clock: Clock) {
     this.health = new ProviderHealth(clock);

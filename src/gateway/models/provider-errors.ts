@@ -1,10 +1,31 @@
-/** A provider's errors, and whether another provider could serve the call instead. Pure. */
+/** Classifies a provider's failures: whether a call can move, and whom they affect. Pure. */
 import { isRecord } from '../../runtime/json.js';
 import { Rejection } from '../errors.js';
-import type { ProviderFailure } from './provider-health.js';
+
+export interface ProviderFailure {
+  /** A gateway error code, a status such as `529`, or a name from this file. */
+  readonly cause: string;
+  /**
+   * Whose calls would fail too. `request`: no others. `caller`: unknown, because a request can
+   * provoke this failure. `model`: all calls to this model. `account`: all calls to this provider.
+   */
+  readonly scope: 'request' | 'caller' | 'model' | 'account';
+  /** A call that meets it loses a minute or its partial response, so probes must be rare. */
+  readonly isCostly?: boolean;
+  readonly retryAfterMs?: number | undefined;
+}
 
 /** The provider is healthy, but another one created the request's stored or encrypted context. */
-export const CONTEXT_UNKNOWN: ProviderFailure = { cause: 'context_unknown' };
+export const CONTEXT_UNKNOWN: ProviderFailure = { cause: 'context_unknown', scope: 'request' };
+export const STALLED: ProviderFailure = { cause: 'stalled', scope: 'model', isCostly: true };
+/** Silence that may also be one request's hidden reasoning. */
+export const MAYBE_STALLED: ProviderFailure = { ...STALLED, scope: 'caller' };
+export const STREAM_BROKEN: ProviderFailure = {
+  cause: 'stream_broken',
+  scope: 'model',
+  isCostly: true,
+};
+const OUT_OF_CREDIT: ProviderFailure = { cause: 'out_of_credit', scope: 'account' };
 
 /** Azure, and proxies in between, can send the message without its code. */
 const CONTEXT_ERRORS = [
@@ -12,9 +33,19 @@ const CONTEXT_ERRORS = [
   /(?:Item|Conversation|Previous response) with id .{1,200} not found/,
   /encrypted content .{0,200}could not be (?:verified|decrypted)/i,
 ];
+const CREDIT_CODE =
+  /^(?:billing_|insufficient_quota$|credit_balance_)|(?:spend|usage)_limit_(?:exceeded|reached)$/;
+/** Anthropic sends these as an ordinary `invalid_request_error`. */
+const CREDIT_MESSAGES = [
+  /^Your credit balance is too low/,
+  /^You have reached your (?:specified )?(?:workspace )?API usage limits/,
+  /^This organization has been disabled/,
+];
 /** Errors in a successful response that the request itself caused. */
 const REQUEST_ERROR =
-  /invalid|bad_?request|context_length|too_large|not_found|content_filter|policy/i;
+  /invalid|bad_?request|context_length|too_large|not_found|filter|policy|image|unsupported/i;
+/** These codes are the provider's own trouble, whichever type they come with. */
+const CAPACITY_ERROR = /rate_limit|overloaded/;
 
 /** The fields of a provider's error response or error event. */
 export interface ProviderError {
@@ -28,23 +59,44 @@ export function errorIn(value: unknown): ProviderError {
   const whole = Array.isArray(value) ? value[0] : value;
   const outer = isRecord(whole) ? whole : {};
   const { error = outer } = isRecord(outer['response']) ? outer['response'] : outer;
-  const { type, code, message } = isRecord(error) ? error : { type: '', code: '', message: error };
+  const fields = isRecord(error) ? error : { message: error };
+  const { type, code, message, details } = fields;
   const text = (one: unknown): string => (typeof one === 'string' ? one : '');
-  return { type: text(type), code: text(code), message: text(message) };
+  const detailed = isRecord(details) ? details['error_code'] : undefined;
+  return { type: text(type), code: text(code ?? detailed), message: text(message) };
 }
 
-/** `status` is below 300 for an error within a successful response. */
+/** Whether the account has run out of credit, or has reached a spending limit. */
+export function isOutOfCredit(status: number, { type, code, message }: ProviderError): boolean {
+  if (status === 402 || CREDIT_CODE.test(code) || CREDIT_CODE.test(type)) return true;
+  // A validation error reads `field: problem`, and a caller can give a field any name.
+  return !message.includes(': ') && CREDIT_MESSAGES.some((one) => one.test(message));
+}
+
+/**
+ * Undefined if the request is at fault, so that every provider would reject it. `status` is below
+ * 300 for an error within a successful response.
+ */
 export function failureOf(
   status: number,
-  { type, code, message }: ProviderError,
+  error: ProviderError,
   headers: readonly string[],
   nowMs: number,
 ): ProviderFailure | undefined {
+  const { type, code, message } = error;
+  if (isOutOfCredit(status, error)) return OUT_OF_CREDIT;
   if (CONTEXT_ERRORS.some((one) => one.test(`${code} ${message}`))) return CONTEXT_UNKNOWN;
-  if (status < 300) return REQUEST_ERROR.test(code || type) ? undefined : { cause: 'error_event' };
+  // This request alone exceeds the account's tokens per minute. Another account may allow more.
+  if (message.startsWith('Request too large for ')) return { cause: '429', scope: 'request' };
+  if (status < 300) {
+    if (CAPACITY_ERROR.test(code || type)) return { cause: 'error_event', scope: 'model' };
+    if (REQUEST_ERROR.test(`${code} ${type}`)) return undefined;
+    return { cause: 'error_event', scope: 'caller' };
+  }
   // Clouds return 403 for a credential that has expired or lacks a permission.
   if (status < 500 && status !== 429 && status !== 403) return undefined;
-  return { cause: String(status), retryAfterMs: retryAfterMs(headers, nowMs) };
+  const scope = status === 403 || status === 500 ? 'caller' : 'model';
+  return { cause: String(status), scope, retryAfterMs: retryAfterMs(headers, nowMs) };
 }
 
 /** Names only the error's code, because its message could have an internal address. */

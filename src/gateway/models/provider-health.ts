@@ -1,23 +1,28 @@
-/** Which providers are failing for which models. One that fails is paused, and then probed once. */
+/**
+ * Which providers are failing for which models. One that fails is paused, and then probed once.
+ * The more callers it has failed, the more calls the pause applies to.
+ */
 import { BoundedCache } from '../../runtime/collections/bounded-cache.js';
 import { backoffMs } from '../../runtime/time/backoff.js';
 import type { Clock } from '../../runtime/time/clock.js';
 import type { Model } from '../config/config.js';
+import { type ProviderFailure, STREAM_BROKEN } from './provider-errors.js';
 
 const PAUSE = { backoffMinMs: 2_000, backoffMaxMs: 60_000 };
+const COSTLY_PAUSE = { backoffMinMs: 60_000, backoffMaxMs: 300_000 };
+/** A person has to add credit, which takes a while. */
+const ACCOUNT_PAUSE_MS = 60_000;
 const RETRY_AFTER_MAX_MS = 300_000;
 /** A probe without a result by then, such as one whose client left, is replaced by another. */
 const PROBE_MS = 30_000;
 /** A provider and model are no longer reported as failing this long after their pause has ended. */
 const REPORTED_MS = 120_000;
+/** An account does not recover without help, and only a new session probes it. */
+const ACCOUNT_REPORTED_MS = 3_600_000;
 /** With a model pattern such as `claude-*`, clients can send any number of names. */
 const PAIRS_MAX = 1_000;
-
-export interface ProviderFailure {
-  /** A gateway error code, a status such as `529`, `error_event` or `context_unknown`. */
-  readonly cause: string;
-  readonly retryAfterMs?: number | undefined;
-}
+/** Sessions leave their prompt caches once this many callers have failed in a row. */
+const OUTAGE_CALLERS = 3;
 
 export interface FailingProvider {
   readonly provider: string;
@@ -25,8 +30,18 @@ export interface FailingProvider {
   readonly cause: string;
 }
 
+/** One call's attempt at a provider. */
+export interface Attempt {
+  readonly model: Model;
+  readonly caller: string;
+  readonly startMs: number;
+}
+
 interface Pause extends FailingProvider {
+  readonly scope: ProviderFailure['scope'];
   readonly failures: number;
+  /** Who has failed since the last success, up to `OUTAGE_CALLERS`. */
+  readonly callers: Set<string>;
   readonly sinceMs: number;
   untilMs: number;
 }
@@ -36,45 +51,78 @@ export class ProviderHealth {
 
   constructor(private readonly clock: Clock) {}
 
-  /** Zero if the provider can be tried now. */
-  pausedForMs(model: Model): number {
+  /** Zero if this call can try the provider now. `isCached`: its session's cache is there. */
+  pausedForMs(model: Model, caller: string, isCached: boolean): number {
     const pause = this.pauseOf(model);
-    return pause === undefined ? 0 : Math.max(0, pause.untilMs - this.clock.monotonicMs());
+    if (pause === undefined || !applies(pause, caller, isCached)) return 0;
+    return Math.max(0, pause.untilMs - this.clock.monotonicMs());
   }
 
-  /** Returns the attempt's start. After a pause, this attempt is the only probe. */
-  begin(model: Model): number {
-    const nowMs = this.clock.monotonicMs();
+  /** After a pause, this attempt is the only probe. */
+  begin(model: Model, caller: string): Attempt {
+    const startMs = this.clock.monotonicMs();
     const pause = this.pauseOf(model);
-    if (pause !== undefined && pause.untilMs <= nowMs) pause.untilMs = nowMs + PROBE_MS;
-    return nowMs;
+    if (pause !== undefined && pause.untilMs <= startMs) pause.untilMs = startMs + PROBE_MS;
+    return { model, caller, startMs };
   }
 
-  /** Ends the pause, unless the attempt began before the failure that caused it. */
-  succeeded(model: Model, startMs: number): void {
-    if (startMs >= (this.pauseOf(model)?.sinceMs ?? Infinity)) this.pauses.delete(keyOf(model));
+  /**
+   * Ends the pause, unless the attempt began before the failure that caused it. After broken
+   * streams, only a complete response does.
+   */
+  succeeded({ model, startMs }: Attempt, isComplete: boolean): void {
+    if (this.pauses.size === 0) return;
+    for (const key of [model.provider.name, keyOf(model)]) {
+      const pause = this.pauses.get(key);
+      if (pause === undefined || startMs < pause.sinceMs) continue;
+      if (isComplete || pause.cause !== STREAM_BROKEN.cause) this.pauses.delete(key);
+    }
   }
 
-  failed(model: Model, startMs: number, { cause, retryAfterMs }: ProviderFailure): void {
-    const last = this.pauseOf(model);
-    if (last !== undefined && startMs < last.sinceMs && retryAfterMs === undefined) return;
-    const failures = (last?.failures ?? 0) + 1;
+  failed({ model, caller, startMs }: Attempt, failure: ProviderFailure): void {
+    const { cause, scope, retryAfterMs } = failure;
+    if (scope === 'request') return;
+    const key = scope === 'account' ? model.provider.name : keyOf(model);
     const sinceMs = this.clock.monotonicMs();
-    const forMs = Math.min(retryAfterMs ?? backoffMs(failures, PAUSE), RETRY_AFTER_MAX_MS);
+    const known = this.pauses.get(key);
+    const last = known && isRecent(known, sinceMs) ? known : undefined;
+    const callers = last?.callers ?? new Set();
+    if (callers.size < OUTAGE_CALLERS) callers.add(caller);
+    // Concurrent calls that meet one failure do not lengthen its pause, unless theirs is worse.
+    const isKnown = last !== undefined && startMs < last.sinceMs && retryAfterMs === undefined;
+    if (isKnown && (!failure.isCostly || last.cause === cause)) return;
+    const failures = (last?.failures ?? 0) + 1;
+    const untilMs = sinceMs + pauseMs(failure, failures);
     const names = { provider: model.provider.name, model: model.name };
-    this.pauses.set(keyOf(model), { ...names, cause, failures, sinceMs, untilMs: sinceMs + forMs });
+    this.pauses.set(key, { ...names, cause, scope, failures, callers, sinceMs, untilMs });
   }
 
   failing(): FailingProvider[] {
     const nowMs = this.clock.monotonicMs();
     return [...this.pauses.values()]
-      .filter(({ untilMs }) => nowMs < untilMs + REPORTED_MS)
+      .filter((pause) => isRecent(pause, nowMs))
       .map(({ provider, model, cause }) => ({ provider, model, cause }));
   }
 
   private pauseOf(model: Model): Pause | undefined {
-    return this.pauses.size === 0 ? undefined : this.pauses.get(keyOf(model));
+    if (this.pauses.size === 0) return undefined;
+    return this.pauses.get(model.provider.name) ?? this.pauses.get(keyOf(model));
   }
+}
+
+function applies({ scope, callers }: Pause, caller: string, isCached: boolean): boolean {
+  if (scope === 'account' || callers.size >= OUTAGE_CALLERS) return true;
+  return !isCached && (scope === 'model' || callers.size > 1 || callers.has(caller));
+}
+
+function pauseMs({ scope, isCostly, retryAfterMs }: ProviderFailure, failures: number): number {
+  if (scope === 'account') return ACCOUNT_PAUSE_MS;
+  if (retryAfterMs !== undefined) return Math.min(retryAfterMs, RETRY_AFTER_MAX_MS);
+  return backoffMs(failures, isCostly ? COSTLY_PAUSE : PAUSE);
+}
+
+function isRecent({ scope, untilMs }: Pause, nowMs: number): boolean {
+  return nowMs < untilMs + (scope === 'account' ? ACCOUNT_REPORTED_MS : REPORTED_MS);
 }
 
 function keyOf({ provider, name }: Model): string {

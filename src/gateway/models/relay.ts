@@ -11,6 +11,7 @@ import { parseJson } from '../../runtime/json.js';
 import type { Clock, Timer } from '../../runtime/time/clock.js';
 import type { Pass } from '../admission/pass.js';
 import { Rejection } from '../errors.js';
+import { codingAgentOf } from '../http/coding-agents.js';
 import { EventSplitter } from '../http/event-splitter.js';
 import { responseHead } from '../http/headers.js';
 import type { KeyMask } from '../http/key-mask.js';
@@ -28,14 +29,18 @@ import {
   failureOf,
   invalidResponse,
   type ProviderError,
+  type ProviderFailure,
+  STREAM_BROKEN,
 } from './provider-errors.js';
-import type { ProviderFailure } from './provider-health.js';
 import { ResponseReader } from './response-reader.js';
+import { stallOf } from './stall.js';
 
 /** An intermediate proxy gave up on the provider, which may still have billed a response. */
 const MAYBE_BILLED = new Set([502, 504, 524]);
 /** Such a status within this time is taken to mean that the proxy did not reach the provider. */
 const MAYBE_BILLED_AFTER_MS = 5_000;
+/** A model that is still working by then, and shows it, keeps the call and is passed on. */
+const WITHHELD_MAX_MS = 60_000;
 /** The first character of a comment, or of a `data`, `event`, `id` or `retry` field. */
 const EVENT_START = /^[:deir]/;
 
@@ -52,7 +57,7 @@ export interface RelayOptions {
   readonly pass: Pass;
   readonly mask: KeyMask;
   readonly meter: Meter;
-  readonly failover: Pick<Failover, 'hasOthers' | 'failed' | 'responded'>;
+  readonly failover: Failover;
   readonly allocation: Allocation;
   /** Receives the successful response as it passes, in Latin-1. */
   readonly onText: ((text: string) => void) | undefined;
@@ -89,8 +94,12 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
   /** Streaming was requested, but the content type is not SSE. The body's first bytes decide. */
   private mayBeStream = false;
   private readonly client: ClientStream;
-  /** Whether this attempt's success or failure has been reported to the `Failover`. */
-  private isReported = false;
+  /** What the `Failover` has been told about this attempt. */
+  private reported: 'nothing' | 'output' | 'end' = 'nothing';
+  /** When the provider last sent anything. */
+  private heardAtMs: number | undefined;
+  /** The provider has missed its deadline, and has not resumed. */
+  private isStalled = false;
   private readonly onClose = (): void => this.onClientClosed();
   private isFlushDue = false;
   /** The call has used up its holds, and waits for another. */
@@ -121,8 +130,22 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
   progress(): Progress {
     const { usage, generatedBytes } = this.reader;
     const nowMs = this.host.clock.monotonicMs();
-    const elapsedMs = nowMs - (this.sentAtMs ?? nowMs);
+    const sentAtMs = this.sentAtMs ?? nowMs;
+    // A stall is not metered as hidden reasoning, unless the response may only be slow.
+    const isIdle = this.isStalled && this.showsWork;
+    const workedUntilMs = this.reader.hasBegun ? (this.heardAtMs ?? nowMs) : sentAtMs;
+    const elapsedMs = (isIdle ? workedUntilMs : nowMs) - sentAtMs;
     return { usage: usage.usage, isFinal: usage.isFinal, generatedBytes, elapsedMs };
+  }
+
+  /** Whether the response would show it if the model were working. */
+  private get showsWork(): boolean {
+    const { isStream, endpoint } = this.request;
+    return this.reader.hasBegun || (isStream && endpoint.name !== 'chat');
+  }
+
+  private get elapsedMs(): number {
+    return this.sentAtMs === undefined ? 0 : this.host.clock.monotonicMs() - this.sentAtMs;
   }
 
   /** Pauses or resumes reading from the provider, as the meter requires. */
@@ -166,6 +189,7 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
     if (this.isFinished) return true;
     const { response, pass, allocation } = this.call;
     pass.hasMoved = true;
+    this.heardAtMs = this.host.clock.monotonicMs();
     this.chunks.push(chunk);
     if (this.mayBeStream) {
       const start = chunk.toString('latin1').trimStart();
@@ -203,8 +227,30 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
 
   private sweep(): void {
     if (this.isFinished) return;
-    this.client.keepAlive(this.progress().elapsedMs);
+    this.checkDeadline();
+    if (this.isFinished) return;
+    this.client.keepAlive(this.elapsedMs);
     this.proceed();
+  }
+
+  private checkDeadline(): void {
+    const { response, failover } = this.call;
+    const { sentAtMs, elapsedMs, isClientGone, reader } = this;
+    if (sentAtMs === undefined || reader.isComplete) return;
+    const nowMs = sentAtMs + elapsedMs;
+    // A provider that the gateway is not reading from cannot be heard.
+    if (this.isPaused || response.writableNeedDrain) this.heardAtMs = nowMs;
+    const silentMs = nowMs - (this.heardAtMs ?? sentAtMs);
+    const { hasBegun } = reader;
+    const stall = stallOf(this.request, { elapsedMs, silentMs, hasBegun, isClientGone });
+    const isNew = stall !== undefined && !this.isStalled;
+    this.isStalled = stall !== undefined;
+    if (!isNew || this.reported === 'end' || this.movesAfter(stall, 'output')) return;
+    if (!isClientGone) this.client.release();
+    // These clients would give up a little later. Others may be waiting for a slow response.
+    if (hasBegun && codingAgentOf(response.req) !== undefined && failover.hasAlternative) {
+      this.cut(new Rejection('provider_disconnected', 'The provider stopped responding.'));
+    }
   }
 
   /** Coalesces the events of one read into one write, without adding a delay. */
@@ -246,23 +292,47 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
     const events = this.call.mask.text(unmasked);
     const shown = reader.takeEvents(events);
     const isDecided = reader.generatedBytes > 0 || reader.isComplete;
-    if (isDecided && this.moves(reader.generatedBytes > 0 ? undefined : reader.error)) return '';
-    return this.client.pass(events, shown, isDecided);
+    if (reader.generatedBytes > 0) this.reportOutput();
+    if (reader.isComplete && this.moves(reader.error)) return '';
+    const isWorking = this.client.canMove && reader.hasBegun && this.elapsedMs >= WITHHELD_MAX_MS;
+    return this.client.pass(events, shown, isDecided || isWorking);
   }
 
-  /** Reports the first output or error to the `Failover`. Returns whether the relay finished. */
+  private reportOutput(): void {
+    if (this.reported !== 'nothing') return;
+    this.reported = 'output';
+    this.call.failover.responded(true);
+  }
+
+  /** Reports the response's end to the `Failover`. Returns whether the relay finished. */
   private moves(error: ProviderError | undefined): boolean {
-    if (this.isReported) return false;
+    if (this.reported === 'end') return false;
     const failure = error && failureOf(this.status, error, this.headers, this.host.clock.wallMs());
-    if (failure !== undefined) return this.movesAfter(failure);
-    this.isReported = true;
-    this.call.failover.responded(error === undefined);
+    if (failure !== undefined) return this.movesAfter(this.afterOutput(failure));
+    if (error === undefined) {
+      this.reportOutput();
+      this.call.failover.completed();
+    } else {
+      this.call.failover.responded(false);
+    }
+    this.reported = 'end';
     return false;
   }
 
-  private movesAfter(failure: ProviderFailure): boolean {
-    this.isReported = true;
-    const next = this.call.failover.failed(failure, this.client.canMove && !this.isClientGone);
+  /** Once the client has output, a failure costs it a retry. */
+  private afterOutput(failure: ProviderFailure): ProviderFailure {
+    const { scope } = failure;
+    return this.hasOutput && scope !== 'account' ? { ...STREAM_BROKEN, scope } : failure;
+  }
+
+  private get hasOutput(): boolean {
+    return this.splitter !== undefined && this.reader.generatedBytes > 0;
+  }
+
+  private movesAfter(failure: ProviderFailure, reported: 'output' | 'end' = 'end'): boolean {
+    this.reported = reported;
+    const canMove = this.client.canMove && !this.hasOutput && !this.isClientGone;
+    const next = this.call.failover.failed(failure, canMove);
     if (next === false) return false;
     if (next === true) {
       this.stop();
@@ -276,7 +346,9 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
   }
 
   private fail(reason: Rejection): void {
-    if (this.isFinished || (!this.isReported && this.movesAfter({ cause: reason.code }))) return;
+    if (this.isFinished) return;
+    const failure: ProviderFailure = { cause: reason.code, scope: 'model' };
+    if (this.reported !== 'end' && this.movesAfter(this.afterOutput(failure))) return;
     this.cut(reason);
   }
 
@@ -363,6 +435,7 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
     const { sentAtMs, status, reader } = this;
     if (sentAtMs === undefined || this.request.endpoint.isFree) return false;
     const { usage, generatedBytes, elapsedMs } = this.progress();
+    if (this.isStalled && this.showsWork && !reader.hasBegun && !reader.isComplete) return false;
     if (status >= 300) return MAYBE_BILLED.has(status) && elapsedMs >= MAYBE_BILLED_AFTER_MS;
     return reader.error === undefined || usage !== undefined || generatedBytes > 0;
   }

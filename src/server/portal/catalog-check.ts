@@ -6,6 +6,7 @@ import { ALIAS_SUFFIX } from '../../client/catalog.js';
 import type { RouteContext } from '../../http/routes/route.js';
 import type { View } from '../../http/schema/view.js';
 import type { Ask } from '../../runtime/actors/contract.js';
+import { failingProviders } from './provider-check.js';
 import type { overviewProblem } from './schemas.js';
 
 type Problem = View<typeof overviewProblem>;
@@ -16,7 +17,8 @@ const NAMED_MAX = 3;
 export async function checkCatalogs({ ask }: RouteContext): Promise<{ problems: Problem[] }> {
   const all = await ask(catalogs).list();
   const ignored = all.flatMap(ignoredConfig).slice(0, NAMED_MAX);
-  return { problems: [...ignored, ...(await unusedAliases(all, ask)), ...fallbackPrices(all)] };
+  const aliases = await unusedAliases(all, ask);
+  return { problems: [...failingProviders(all), ...ignored, ...aliases, ...fallbackPrices(all)] };
 }
 
 async function unusedAliases(all: readonly Catalog[], ask: Ask): Promise<Problem[]> {

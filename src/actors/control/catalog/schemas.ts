@@ -43,7 +43,7 @@ const model = fields({
 const failing = fields({
   provider: name('The provider whose last call failed.'),
   model: name('The model of that call.'),
-  cause: name('A status, an error code of the gateway, or `error_event`.'),
+  cause: name('A status, an error code of the gateway, or a cause such as `out_of_credit`.'),
 });
 
 const mcpServer = fields({

@@ -10,5 +10,5 @@ export const models: Feature = {
   icon: 'model',
   section: 'Operations',
   screens: { '/console/models': screen('Models') },
-  problems: { fallback_price: link, gateway_config_ignored: link },
+  problems: { fallback_price: link, gateway_config_ignored: link, provider_failing: link },
 };
