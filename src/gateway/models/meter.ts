@@ -16,6 +16,7 @@ import {
   type Progress,
   withinLimit,
 } from './charge.js';
+import { BYTES_PER_TOKEN } from './input-size.js';
 import type { ModelRequest } from './model-request.js';
 import { HOLD_TTL_SECONDS, STEP_TOKENS } from './spending.js';
 
@@ -93,10 +94,12 @@ export class Meter {
     return !(this.isRequesting && this.lacks(0));
   }
 
-  /** The charge if the call ended now. */
-  charge(): Charge {
-    const source = this.source as Metered;
-    return finalCharge(source.request, source.progress(), this.call);
+  /** The charge if the call ended with this progress and `aheadTokens` more output. */
+  charge(progress: Progress, aheadTokens: number): Charge {
+    const { request } = this.source as Metered;
+    if (aheadTokens === 0) return finalCharge(request, progress, this.call);
+    const generatedBytes = (meteredOutput(request, progress) + aheadTokens) * BYTES_PER_TOKEN;
+    return finalCharge(request, { ...progress, generatedBytes }, this.call);
   }
 
   /** Releases the further holds. The first one is settled with the whole charge. */

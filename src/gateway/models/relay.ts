@@ -129,18 +129,26 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
 
   progress(): Progress {
     const { usage, generatedBytes } = this.reader;
-    const nowMs = this.host.clock.monotonicMs();
-    const sentAtMs = this.sentAtMs ?? nowMs;
-    // A stall is not metered as hidden reasoning, unless the response may only be slow.
-    const isIdle = this.isStalled && this.showsWork;
-    const workedUntilMs = this.reader.hasBegun ? (this.heardAtMs ?? nowMs) : sentAtMs;
-    const elapsedMs = (isIdle ? workedUntilMs : nowMs) - sentAtMs;
+    const { elapsedMs } = this;
     return { usage: usage.usage, isFinal: usage.isFinal, generatedBytes, elapsedMs };
   }
 
-  /** Whether the response would show it if the model were working. */
-  private get showsWork(): boolean {
+  /** What the call costs if it ends now, with up to `aheadTokens` more output. */
+  cost(aheadTokens = 0): Charge {
+    if (!this.isBilled()) return NO_CHARGE;
+    const progress = this.progress();
+    const workedMs = (this.heardAtMs ?? 0) - (this.sentAtMs ?? 0);
+    const elapsedMs = this.isIdle ? workedMs : progress.elapsedMs;
+    return this.call.meter.charge({ ...progress, elapsedMs }, aheadTokens);
+  }
+
+  /**
+   * The call has stalled, and its response would show it if the model were working. A call that a
+   * budget has ended is charged as it was metered, or its retry would find room again.
+   */
+  private get isIdle(): boolean {
     const { isStream, endpoint } = this.request;
+    if (!this.isStalled || this.reader.isComplete || this.rejection?.facts.refusedBy) return false;
     return this.reader.hasBegun || (isStream && endpoint.name !== 'chat');
   }
 
@@ -428,14 +436,14 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
   private charge(): void {
     if (this.isCharged) return;
     this.isCharged = true;
-    this.call.onCharge(this.isBilled() ? this.call.meter.charge() : NO_CHARGE, this.reader);
+    this.call.onCharge(this.cost(), this.reader);
   }
 
   private isBilled(): boolean {
     const { sentAtMs, status, reader } = this;
     if (sentAtMs === undefined || this.request.endpoint.isFree) return false;
     const { usage, generatedBytes, elapsedMs } = this.progress();
-    if (this.isStalled && this.showsWork && !reader.hasBegun && !reader.isComplete) return false;
+    if (this.isIdle && !reader.hasBegun) return false;
     if (status >= 300) return MAYBE_BILLED.has(status) && elapsedMs >= MAYBE_BILLED_AFTER_MS;
     return reader.error === undefined || usage !== undefined || generatedBytes > 0;
   }
