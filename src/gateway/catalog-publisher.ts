@@ -66,17 +66,36 @@ export class CatalogPublisher {
     const now = [source.config, source.problem, source.served.size, this.health.text];
     if (now.every((one, at) => one === this.last[at]) && clock.monotonicMs() < this.dueMs) return;
     this.last = now;
-    const result = await this.calls.call('PUT', '/api/v1/catalog', {
-      body: JSON.stringify(publicationOf(source, listenUrl)),
+    const publication = publicationOf(source, listenUrl);
+    let result = await this.publish(publication);
+    if (!result.isAway && result.status === 422) {
+      result = await this.publish({
+        ...publication,
+        models: publication.models.map(forOlderServer),
+      });
+    }
+    const isInvalid = !result.isAway && [400, 413, 422].includes(result.status);
+    if (!result.isAway && isInvalid) {
+      this.log.warn({ reason: result.body['detail'] }, 'Cannot publish the models.');
+    }
+    this.dueMs = clock.monotonicMs() + (isInvalid || result.status === 200 ? REFRESH_MS : RETRY_MS);
+  }
+
+  private publish(publication: object): ReturnType<ServerCalls['call']> {
+    return this.calls.call('PUT', '/api/v1/catalog', {
+      body: JSON.stringify(publication),
       withinMs: CALL_MS,
       isValidBody: () => true,
       needsRoute: true,
       signal: this.stopping.signal,
     });
-    const isInvalid = !result.isAway && (result.status === 400 || result.status === 413);
-    if (isInvalid) this.log.warn({ reason: result.body['detail'] }, 'Cannot publish the models.');
-    this.dueMs = clock.monotonicMs() + (isInvalid || result.status === 200 ? REFRESH_MS : RETRY_MS);
   }
+}
+
+/** Release 1.0.0 rejects `estimatedFrom`, and flags only fallback prices. */
+function forOlderServer(model: ReturnType<typeof described>): ReturnType<typeof described> {
+  if (model.price?.estimatedFrom === undefined) return model;
+  return { ...model, price: { ...model.price, source: 'fallback', estimatedFrom: undefined } };
 }
 
 function publicationOf({ config, problem, served, failing }: Published, listenUrl: string) {
@@ -108,6 +127,12 @@ function described(model: Model) {
     dialect: provider.dialect,
     maxInputTokens,
     providerTools: providerTools.slice(0, CATALOG_LIMITS.tools),
-    price: rates && { input, output, cacheRead, source: priceSource },
+    price: rates && {
+      input,
+      output,
+      cacheRead,
+      source: priceSource,
+      estimatedFrom: model.estimatedFrom,
+    },
   };
 }

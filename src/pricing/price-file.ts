@@ -6,18 +6,20 @@
 import { define, type Infer, nullable, object, optional, record } from 'superstruct';
 import { loadConfigFile } from '../command-line/config-file.js';
 import { readText } from '../command-line/private-file.js';
-import { name, wholeNumber } from '../config/yaml-values.js';
+import { flag, name, wholeNumber } from '../config/yaml-values.js';
 
-const DOLLARS_MAX = 1_000;
+export const DOLLARS_MAX = 1_000;
 /** No model is this cheap, so a smaller figure is a price per token or per thousand tokens. */
-const DOLLARS_MIN = 0.001;
+export const DOLLARS_MIN = 0.001;
+
+export function isPrice(one: unknown): one is number {
+  return one === 0 || (typeof one === 'number' && one >= DOLLARS_MIN && one <= DOLLARS_MAX);
+}
 
 const dollarsPer = (unit: string) =>
   define<number>('a price', (one) => {
-    const isPrice =
-      one === 0 || (typeof one === 'number' && one >= DOLLARS_MIN && one <= DOLLARS_MAX);
     return (
-      isPrice ||
+      isPrice(one) ||
       `must be a number of US dollars per ${unit}: 0, or ${DOLLARS_MIN} to ${DOLLARS_MAX}`
     );
   });
@@ -44,6 +46,7 @@ const entry = object({
 });
 const priceFile = object({
   prices: optional(nullable(record(name, entry))),
+  estimates: optional(flag),
   fallback: optional(entry),
 });
 
@@ -54,6 +57,8 @@ export type RatesEntry = Omit<TierEntry, 'longContext'>;
 
 export interface Prices {
   readonly byModel: ReadonlyMap<string, PriceEntry>;
+  /** Whether a gateway estimates the prices that it lacks. */
+  readonly estimates: boolean;
   /** For a gateway's models that the catalog should price but does not know. */
   readonly fallback: PriceEntry | undefined;
 }
@@ -74,5 +79,6 @@ export async function readPrices(path: string, readFile = readText): Promise<Pri
     warn: () => undefined,
     read: readFile,
   });
-  return { byModel: new Map(Object.entries(read.prices ?? {})), fallback: read.fallback };
+  const { prices, estimates = false, fallback } = read;
+  return { byModel: new Map(Object.entries(prices ?? {})), estimates, fallback };
 }

@@ -15,6 +15,16 @@ const ANTHROPIC_REGIONS = { us: 1.1 };
 const STANDARD_REGIONS = new Set(['global', 'not_available', '']);
 /** Factors are kept in ten-thousandths, so that costs stay exact. */
 const FACTOR_UNIT = 10_000;
+/**
+ * Estimates for tiers without a price, as factors on the standard prices. Most current models cost
+ * twice as much in a fast tier. Anthropic's own `priority` is reserved capacity at standard prices.
+ */
+const TIER_ESTIMATES = {
+  anthropic: { fast: 2 },
+  openai: { fast: 2, priority: 2, flex: 1 },
+};
+/** Estimates for tools without a price, in dollars per thousand calls: both makers' list prices. */
+const TOOL_ESTIMATES = { web_search: 10, file_search: 2.5 };
 
 /** Microusd per million tokens. Integers, so that costs are exact. */
 type Rates = Readonly<Record<(typeof KINDS)[number], number>>;
@@ -35,6 +45,9 @@ export interface CallBounds {
   readonly region?: string | undefined;
 }
 
+/** What to estimate: the tiers and tools that an entry lacks, or also the entry itself. */
+export type Estimates = 'none' | 'gaps' | 'all';
+
 /** One entry of the price table, with its defaults filled in. */
 export class Price {
   /** Whether no call can cost anything. */
@@ -45,12 +58,15 @@ export class Price {
   private readonly tools: ReadonlyMap<string, number>;
 
   private readonly regions: ReadonlyMap<string, number>;
+  private readonly estimatedTiers = new Map<string, Tier>();
+  private readonly estimatedTools = new Map<string, number>();
 
   /** `factor` multiplies the prices of tokens, as a provider's regional endpoint does. */
   constructor(
     entry: PriceEntry,
     dialect: Dialect,
     private readonly factor = 1,
+    private readonly estimates: Estimates = 'none',
   ) {
     const regions = entry.regions ?? (dialect === 'anthropic' ? ANTHROPIC_REGIONS : {});
     this.regions = new Map(Object.entries(regions));
@@ -64,14 +80,32 @@ export class Price {
       ...Object.values(longContext?.rates ?? {}),
     ]);
     this.isFree = [...all, ...this.tools.values()].every((rate) => rate === 0);
+    if (estimates === 'none' || this.isFree) return;
+    for (const [name, times] of Object.entries(TIER_ESTIMATES[dialect])) {
+      if (!this.tiers.has(name)) this.estimatedTiers.set(name, multiplied(this.standard, times));
+    }
+    for (const [name, dollars] of Object.entries(TOOL_ESTIMATES)) {
+      if (!this.tools.has(name)) this.estimatedTools.set(name, microusd(dollars));
+    }
   }
 
   hasTier(tier: string | undefined): boolean {
-    return tier === undefined || STANDARD_TIERS.has(tier) || this.tiers.has(tier);
+    if (tier === undefined || STANDARD_TIERS.has(tier)) return true;
+    return this.tiers.has(tier) || this.estimatedTiers.has(tier);
   }
 
   hasTool(name: string): boolean {
-    return this.tools.has(name);
+    return this.tools.has(name) || this.estimatedTools.has(name);
+  }
+
+  /** Whether `cost` uses an estimated price for any part of this usage. */
+  isEstimate(usage: Usage, priceOf?: (model: string) => Price | undefined): boolean {
+    const others = (usage.steps ?? []).map(({ model }) => model && priceOf?.(model));
+    return (
+      [this, ...others].some((price) => price && price.estimates === 'all') ||
+      this.estimatedTiers.has(usage.tier ?? '') ||
+      Object.keys(usage.tools ?? {}).some((name) => this.estimatedTools.has(name))
+    );
   }
 
   /**
@@ -87,7 +121,7 @@ export class Price {
     }
     let tools = 0;
     for (const [name, calls] of Object.entries(usage.tools ?? {})) {
-      tools += calls * (this.tools.get(name) ?? 0);
+      tools += calls * (this.tools.get(name) ?? this.estimatedTools.get(name) ?? 0);
     }
     return Math.ceil((tokens + tools * (MILLION / TOOL_CALLS_PRICED)) / MILLION);
   }
@@ -129,13 +163,22 @@ export class Price {
 
   private tiersFor(name: string | undefined): readonly Tier[] {
     if (name === undefined || STANDARD_TIERS.has(name)) return [this.standard];
-    const tier = this.tiers.get(name);
+    const tier = this.tiers.get(name) ?? this.estimatedTiers.get(name);
     return tier === undefined ? [this.standard, ...this.tiers.values()] : [tier];
   }
 }
 
 function ratesFor({ rates, longContext }: Tier, input: number): Rates {
   return longContext !== undefined && input > longContext.above ? longContext.rates : rates;
+}
+
+function multiplied({ rates, longContext: long }: Tier, factor: number): Tier {
+  const times = (one: Rates) =>
+    Object.fromEntries(KINDS.map((kind) => [kind, one[kind] * factor])) as Rates;
+  return {
+    rates: times(rates),
+    ...(long && { longContext: { ...long, rates: times(long.rates) } }),
+  };
 }
 
 function tierOf(entry: TierEntry, dialect: Dialect): Tier {

@@ -1,35 +1,97 @@
 /**
- * Looks up a model's list prices in the data that `@pydantic/genai-prices` ships, without network
- * access. Import it dynamically: the data is large, and many configurations do not need it.
+ * Looks up a model's list prices in the data that `@pydantic/genai-prices` ships, or in an update
+ * of it, without network access. Import it dynamically: the data is large, and many configurations
+ * do not need it.
  */
-import { calcPrice, findProvider, type ModelPrice } from '@pydantic/genai-prices';
+import {
+  calcPrice,
+  findProvider,
+  type ModelInfo,
+  type ModelPrice,
+  type PriceOptions,
+  type Provider,
+} from '@pydantic/genai-prices';
 import { dependencyVersion } from '../command-line/version.js';
+import { type CatalogData, PRICE_KEYS } from './catalog-data.js';
+import { CATALOG_PACKAGE } from './catalog-file.js';
 import type { PriceEntry, RatesEntry, TierEntry } from './price-file.js';
 
-const PACKAGE = '@pydantic/genai-prices';
-const TOOLS = { web_search: 'web_searches_kcount', file_search: 'storage_searches_kcount' };
-const CACHE_RATES = {
-  cacheRead: 'cache_read_mtok',
-  cacheWrite: 'cache_write_mtok',
-  cacheWrite1h: 'cache_write_1h_mtok',
-};
-
 export interface PublishedPrice {
+  /** The catalog's name for the model. */
+  readonly id: string;
   readonly entry: PriceEntry;
   readonly contextWindow: number | undefined;
-  /** The package and its version, for a comment in the price file. */
-  readonly source: string;
 }
 
-/** The IDs of a provider's current models. */
-export function publishedModels(provider: string): string[] {
-  const { models = [] } = findProvider({ providerId: provider }) ?? {};
-  return models.filter(({ deprecated }) => !deprecated).map(({ id }) => id);
+/** The package and its version, for a comment in the price file. */
+export function bundledSource(): string {
+  return `${CATALOG_PACKAGE} ${dependencyVersion(CATALOG_PACKAGE)}`;
 }
 
-/** Undefined if the data has no token prices for it. `provider` is an ID such as `openai`. */
-export function publishedPrice(provider: string, model: string): PublishedPrice | undefined {
-  const find = (priceContext = {}) => calcPrice({}, model, { providerId: provider, priceContext });
+/** Every `provider` is an ID such as `openai`. */
+export class PriceCatalog {
+  private readonly updated = new Map<string, Provider>();
+
+  /** Bundled models that the update lacks keep their prices. */
+  constructor(update: CatalogData = []) {
+    for (const { id, models } of update) {
+      const bundled = findProvider({ providerId: id }) as Provider;
+      this.updated.set(id, { ...bundled, models: merge(bundled.models, models) });
+    }
+  }
+
+  /** The IDs of a provider's current models. */
+  models(provider: string): string[] {
+    return this.all(provider).flatMap(({ id, deprecated }) => (deprecated ? [] : [id]));
+  }
+
+  /** As `models`, with the deprecated ones. */
+  ids(provider: string): string[] {
+    return this.all(provider).map(({ id }) => id);
+  }
+
+  /** Undefined if the data has no token prices for it. */
+  price(provider: string, model: string): PublishedPrice | undefined {
+    const updated = this.updated.get(provider);
+    return lookUp(model, updated ? { provider: updated } : { providerId: provider });
+  }
+
+  /** The price of the first of these pairs of provider and model that has one. */
+  firstPrice(
+    names: readonly (readonly [provider: string, model: string])[],
+  ): PublishedPrice | undefined {
+    return names.map((pair) => this.price(...pair)).find(Boolean);
+  }
+
+  /** The prices listed under one of `ids`, whichever names its rule matches. */
+  listedEntry(provider: string, id: string, timestamp: Date): PriceEntry | undefined {
+    const listed = this.all(provider).filter((model) => model.id === id);
+    const models = listed.map((model) => ({ ...model, match: { equals: 'it' } }));
+    const only = { id: provider, name: provider, api_pattern: '', models };
+    return lookUp('it', { provider: only, timestamp })?.entry;
+  }
+
+  private all(provider: string): readonly ModelInfo[] {
+    return (this.updated.get(provider) ?? findProvider({ providerId: provider }))?.models ?? [];
+  }
+}
+
+/**
+ * The first matching rule wins. The models that only one side has come first, because the other
+ * side may have a broader rule from before they existed.
+ */
+function merge(bundled: readonly ModelInfo[], update: readonly ModelInfo[]): ModelInfo[] {
+  const bundledIds = new Set(bundled.map(({ id }) => id));
+  const updateIds = new Set(update.map(({ id }) => id));
+  return [
+    ...update.filter(({ id }) => !bundledIds.has(id)),
+    ...bundled.filter(({ id }) => !updateIds.has(id)),
+    ...update.filter(({ id }) => bundledIds.has(id)),
+  ];
+}
+
+function lookUp(model: string, options: PriceOptions): PublishedPrice | undefined {
+  const find = (priceContext = {}) => calcPrice({}, model, { ...options, priceContext });
   const found = find();
   if (found === null) return undefined;
   // A model that is priced in another unit, such as minutes of audio, must not look free.
@@ -41,23 +103,16 @@ export function publishedPrice(provider: string, model: string): PublishedPrice 
     if (name === undefined || name === 'default') return [];
     return [[name, tierOf(find(when)?.model_price ?? found.model_price)]];
   });
-  const tools = listed(TOOLS, found.model_price, 0);
+  const tools = listed(PRICE_KEYS.tools, found.model_price, 0);
   return {
+    id: found.model.id,
     entry: {
       ...standard,
       ...(tiers.length === 0 ? {} : { tiers: Object.fromEntries(tiers) }),
       ...(Object.keys(tools).length === 0 ? {} : { tools }),
     },
     contextWindow: found.model.context_window ?? undefined,
-    source: `${PACKAGE} ${dependencyVersion(PACKAGE)}`,
   };
-}
-
-/** The price of the first of these pairs of provider and model that has one. */
-export function firstPublishedPrice(
-  names: readonly (readonly [provider: string, model: string])[],
-): PublishedPrice | undefined {
-  return names.map((pair) => publishedPrice(...pair)).find(Boolean);
 }
 
 /**
@@ -75,9 +130,9 @@ function tierOf(prices: ModelPrice): TierEntry {
 
 function ratesOf(prices: ModelPrice, inputTokens: number): RatesEntry {
   return {
-    input: priceAt(prices['input_mtok'], inputTokens) ?? 0,
-    output: priceAt(prices['output_mtok'], inputTokens) ?? 0,
-    ...listed(CACHE_RATES, prices, inputTokens),
+    input: priceAt(prices[PRICE_KEYS.tokens.input], inputTokens) ?? 0,
+    output: priceAt(prices[PRICE_KEYS.tokens.output], inputTokens) ?? 0,
+    ...listed(PRICE_KEYS.cache, prices, inputTokens),
   };
 }
 

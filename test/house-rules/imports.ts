@@ -62,7 +62,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   credentials: ['storage', 'runtime'],
   writes: ['effects', ...BELOW],
   'command-line': [...BELOW],
-  pricing: ['command-line', 'config'],
+  pricing: ['command-line', 'runtime', 'config'],
   http: ['credentials', 'writes', ...BELOW],
   actors: [
     'hooks',

@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import t from 'tap';
 import { Price } from '../../src/pricing/price.js';
 import { readPriceFile } from '../../src/pricing/price-file.js';
-import { publishedPrice } from '../../src/pricing/published-prices.js';
+import { bundledSource, PriceCatalog } from '../../src/pricing/published-prices.js';
 import { inputTokens } from '../../src/pricing/usage.js';
 
 const none = { input: 0, cacheRead: 0, cacheWrite: 0, cacheWrite1h: 0, output: 0 };
@@ -83,13 +83,14 @@ t.test('no call within the bounds costs more than the maximum', async (t) => {
 });
 
 t.test('published prices give the same cost as the package that lists them', async (t) => {
+  const catalog = new PriceCatalog();
+  t.match(bundledSource(), /^@pydantic\/genai-prices \d/);
   for (const [provider, model] of [
     ['openai', 'gpt-4o-mini'],
     ['openai', 'gpt-5.4'],
     ['anthropic', 'claude-sonnet-4-5'],
   ] as const) {
-    const published = publishedPrice(provider, model);
-    t.match(published?.source, /^@pydantic\/genai-prices \d/);
+    const published = catalog.price(provider, model);
     const ours = new Price(published?.entry ?? { input: 0, output: 0 }, provider);
     for (const input of [1000, 300_000]) {
       const usage = { input_tokens: input + 2000, cache_read_tokens: 2000, output_tokens: 500 };
@@ -100,8 +101,8 @@ t.test('published prices give the same cost as the package that lists them', asy
       );
     }
   }
-  t.equal(publishedPrice('openai', 'no-such-model'), undefined);
-  t.equal(publishedPrice('openai', 'whisper-1'), undefined, 'priced per minute, so not free');
+  t.equal(catalog.price('openai', 'no-such-model'), undefined);
+  t.equal(catalog.price('openai', 'whisper-1'), undefined, 'priced per minute, so not free');
 });
 
 t.test('a price file is read as editors save it, and errors name the line', async (t) => {

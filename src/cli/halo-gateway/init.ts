@@ -68,17 +68,18 @@ export async function init(given: GivenOptions<string>, console: Console): Promi
   const existing = [configFile, pricesFile].find((path) => existsSync(path));
   if (existing !== undefined) throw new Error(`${existing} already exists; edit or remove it`);
 
-  const { firstPublishedPrice } = await import('../../pricing/published-prices.js');
+  const { bundledSource, PriceCatalog } = await import('../../pricing/published-prices.js');
   const { catalogNames, isRegional } = await import('../../gateway/clouds/cloud.js');
   // A regional provider gets a `priceFactor` in its entry, so look up the global list price.
   const priced = { dialect, cloud, priceFactor: isRegional(cloud) ? 1 : undefined };
+  const catalog = new PriceCatalog();
   const models = names.map((name) => ({
     name,
-    published: provider === 'local' ? undefined : firstPublishedPrice(catalogNames(priced, name)),
+    published: provider === 'local' ? undefined : catalog.firstPrice(catalogNames(priced, name)),
   }));
   await mkdir(dirname(configFile), { recursive: true });
   await writeFile(configFile, configText(chosenProvider, models), { flag: 'wx' });
-  await writeFile(pricesFile, pricesText(provider, models), { flag: 'wx' });
+  await writeFile(pricesFile, pricesText(provider, models, bundledSource()), { flag: 'wx' });
   console.out(`Wrote ${configFile} and ${pricesFile}.\n`);
   await writePolicy(join(dirname(configFile), POLICY_DIR), names, console);
   if (provider !== 'local' && cloud === undefined) {
@@ -190,8 +191,8 @@ decide: false
 `;
 }
 
-function pricesText(provider: string, models: readonly StarterModel[]): string {
-  const source = models.find(({ published }) => published)?.published?.source;
+function pricesText(provider: string, models: readonly StarterModel[], source: string): string {
+  const isPublished = models.some(({ published }) => published);
   const entries: Record<string, object> = {};
   let unknown = '';
   for (const { name, published } of models) {
@@ -201,7 +202,7 @@ function pricesText(provider: string, models: readonly StarterModel[]): string {
   }
   return (
     '# US dollars per million tokens; tools per thousand calls. Only this file applies.\n' +
-    (source === undefined ? '' : `# From ${source}. Compare with your provider's price list.\n`) +
+    (isPublished ? `# From ${source}. Compare with your provider's price list.\n` : '') +
     unknown +
     stringify({ prices: entries }, { aliasDuplicateObjects: false })
   );

@@ -39,6 +39,7 @@ import { declareUp } from '../up/command.js';
 import { CHAOS_COMMAND } from './chaos-command.js';
 import { MODULE_COMMANDS } from './module-commands.js';
 import { POLICY_COMMANDS } from './policy-commands.js';
+import { PRICE_COMMANDS } from './prices-command.js';
 import { showStatus } from './status.js';
 
 /** Where `halo-server serve --dev` listens and keeps its token. */
@@ -121,6 +122,7 @@ function buildProgram(console: Console, end: ExitStatus): Command {
     STATUS,
     ...Object.values(MODULE_COMMANDS).flat(),
     POLICY_COMMANDS,
+    PRICE_COMMANDS,
     CHAOS_COMMAND,
   ];
   for (const one of commands) {

@@ -134,8 +134,12 @@ const PRICES = `# US dollars per million tokens. Prices listed here override the
 prices:
   # my-model: {input: 5, output: 25, cacheRead: 0.5}
 
-# For models that are newer than the catalog. It is deliberately high, and the console's Models
-# screen shows when it is used.
+# A model that is newer than the catalog costs as much as the newest known one of its family. Fast
+# calls and searches without a price are estimated too. \`halo prices update\` gets newer prices.
+estimates: true
+
+# For models of unknown families. It is deliberately high, and the console's Models screen shows
+# when it is used.
 fallback: {input: 15, output: 75, cacheRead: 1.5, tools: {web_search: 10}}
 `;
 

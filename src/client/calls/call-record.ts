@@ -46,9 +46,9 @@ export interface CallDetails {
   cachedTokens: number;
   outputTokens: number;
   microusd: number;
-  /** The provider reported no final usage. */
+  /** The provider reported no final usage, or a price is estimated. */
   estimated: boolean;
-  /** The model has no price of its own. */
+  /** The model is charged at the fallback price. */
   fallback: boolean;
   durationMs: number;
   firstByteMs: number;

@@ -53,7 +53,7 @@ export function recordModelCall(
     cachedTokens: charge.cachedTokens,
     outputTokens: charge.outputTokens,
     microusd: charge.microusd,
-    estimated: charge.isEstimated || undefined,
+    estimated: charge.isEstimated || charge.isPriceEstimated,
     fallback: (charge.microusd > 0 && model?.fallback) || undefined,
     firstByteMs: firstByteMs === undefined ? undefined : Math.round(firstByteMs),
   } as const;

@@ -2,6 +2,7 @@ import { dirname, resolve } from 'node:path';
 import { loadConfigFile, startupErrors } from '../../command-line/config-file.js';
 import { othersCanRead, readText, whyUnreadable } from '../../command-line/private-file.js';
 import type { YamlReader } from '../../config/yaml-reader.js';
+import { catalogPath, readCatalogFile } from '../../pricing/catalog-file.js';
 import { readPrices } from '../../pricing/price-file.js';
 import { CodedError } from '../../runtime/failure.js';
 import { firstToken, onlySecret } from '../../runtime/text/secret-lines.js';
@@ -66,8 +67,8 @@ export interface GatewayConfig {
   readonly shadow: { readonly url: string; readonly token: string; readonly sample: number } | null;
   /** Reloading these changes the keys of providers and MCP servers, and the shadow token. */
   readonly keyFiles: readonly KeyFile[];
-  /** The text of the configuration and price files, by path. */
-  readonly sources: ReadonlyMap<string, string>;
+  /** The text of the configuration and price files, by path; undefined for an absent one. */
+  readonly sources: ReadonlyMap<string, string | undefined>;
   /** Messages about settings that are valid but probably unintended. */
   readonly warnings: readonly string[];
 }
@@ -75,8 +76,10 @@ export interface GatewayConfig {
 /** Throws `CodedError` `gateway_config_invalid`, whose message never contains a key. */
 export async function readGatewayConfig(path: string): Promise<GatewayConfig> {
   const warnings: string[] = [];
-  const sources = new Map<string, string>();
+  const sources = new Map<string, string | undefined>();
   const readSource = async (source: string): Promise<string> => {
+    // An optional file is watched while it is absent, too.
+    sources.set(source, undefined);
     const text = await readText(source);
     sources.set(source, text);
     return text;
@@ -100,14 +103,7 @@ export async function readGatewayConfig(path: string): Promise<GatewayConfig> {
   };
   const providers: Provider[] = [];
   for (const written of file.providers) providers.push(await providerOf(written, files));
-  const prices =
-    file.pricesFile === undefined
-      ? undefined
-      : await readPrices(resolve(dirname(path), file.pricesFile), readSource).catch(
-          (error: Error) => {
-            throw invalid(path, error.message);
-          },
-        );
+  const { prices, update } = await pricesOf(path, file, readSource, warnings);
   const mcp = await mcpOf(file, secret, files);
   const entries = file.models.map(({ providers: listed, provider = '', ...written }) => {
     const servers = (listed ?? [{ name: provider }]).map(({ name, model }) => ({
@@ -116,7 +112,7 @@ export async function readGatewayConfig(path: string): Promise<GatewayConfig> {
     }));
     return { ...written, servers };
   });
-  const models = await ModelTable.open(entries, prices);
+  const models = await ModelTable.open(entries, prices, update);
   const { budgets, decide, requireAgent, requirePosture, onOutage, shadow } = file;
   return {
     providers,
@@ -153,6 +149,21 @@ function parse(path: string, read: typeof readText, warnings: string[]): Promise
     warn: (message) => warnings.push(message),
     read,
   });
+}
+
+async function pricesOf(path: string, file: ConfigFile, read: typeof readText, warnings: string[]) {
+  if (file.pricesFile === undefined) return {};
+  const pricesPath = resolve(dirname(path), file.pricesFile);
+  try {
+    const prices = await readPrices(pricesPath, read);
+    const catalog = await readCatalogFile(catalogPath(pricesPath), read);
+    if (catalog?.predatesRelease) {
+      warnings.push(`${catalogPath(pricesPath)} is from another release. Run halo prices update.`);
+    }
+    return { prices, update: catalog?.providers };
+  } catch (error) {
+    throw invalid(path, (error as Error).message);
+  }
 }
 
 function checkReferences(file: ConfigFile, reader: YamlReader): void {

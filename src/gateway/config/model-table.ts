@@ -1,15 +1,15 @@
 /** The models of a configuration: those that it names, and those that its patterns match. */
 import { ALIAS_SUFFIX } from '../../client/catalog.js';
+import type { CatalogData } from '../../pricing/catalog-data.js';
 import { Price } from '../../pricing/price.js';
-import type { PriceEntry, Prices } from '../../pricing/price-file.js';
+import type { Prices } from '../../pricing/price-file.js';
+import type { PriceCatalog } from '../../pricing/published-prices.js';
 import type { Dialect } from '../../pricing/usage.js';
 import { isSameModel } from '../../runtime/text/aliases.js';
-import { catalogNames } from '../clouds/cloud.js';
 import type { ConfigFile } from './config-file.js';
 import type { Model, Provider } from './model.js';
 import { ModelAliases } from './model-aliases.js';
-
-type PriceCatalog = typeof import('../../pricing/published-prices.js');
+import { ModelPrices, ownName } from './model-prices.js';
 
 /** One provider of a model. `model` is its name there; `*` stands for the requested name. */
 interface Server {
@@ -59,12 +59,17 @@ export class ModelTable extends Map<string, Model> {
   private readonly named: ReadonlyMap<string, Entry>;
   /** The longest first. */
   private readonly patterns: readonly Entry[];
+  private readonly modelPrices: ModelPrices;
   private readonly resolved = new Map<string, Model>();
 
-  static async open(entries: readonly Entry[], prices: Prices | undefined): Promise<ModelTable> {
+  static async open(
+    entries: readonly Entry[],
+    prices: Prices | undefined,
+    update?: CatalogData,
+  ): Promise<ModelTable> {
     const isNeeded = entries.some((one) => isPattern(one.name) || !one.maxInputTokens);
-    const catalog = isNeeded ? await import('../../pricing/published-prices.js') : undefined;
-    return new ModelTable(entries, prices, catalog);
+    const library = isNeeded ? await import('../../pricing/published-prices.js') : undefined;
+    return new ModelTable(entries, prices, library && new library.PriceCatalog(update));
   }
 
   private constructor(
@@ -73,6 +78,7 @@ export class ModelTable extends Map<string, Model> {
     private readonly catalog: PriceCatalog | undefined,
   ) {
     super();
+    this.modelPrices = new ModelPrices(prices, catalog);
     this.named = new Map(entries.map((entry) => [entry.name, entry]));
     this.patterns = entries
       .filter(({ name }) => isPattern(name))
@@ -81,9 +87,10 @@ export class ModelTable extends Map<string, Model> {
     for (const model of this.declared) if (!isPattern(model.name)) this.set(model.name, model);
     this.aliases = new ModelAliases([...this.values()]);
     for (const dialect of new Set(this.patterns.map(dialectOf))) {
-      for (const id of catalog?.publishedModels(dialect) ?? []) {
+      for (const id of catalog?.models(dialect) ?? []) {
         const model = this.get(id);
-        if (model?.name === id && model.price && !model.fallback) this.set(id, model);
+        if (model?.name === id && model.price && !model.fallback && !model.estimatedFrom)
+          this.set(id, model);
       }
     }
   }
@@ -120,7 +127,7 @@ export class ModelTable extends Map<string, Model> {
   /** Adds `-0` where the catalog does: `claude-sonnet-4-20250514` becomes `claude-sonnet-4-0`. */
   private undated(requested: string, dialect: Dialect): string {
     const name = requested.replace(ALIAS_SUFFIX, '') || requested;
-    return this.catalog?.publishedModels(dialect).includes(`${name}-0`) ? `${name}-0` : name;
+    return this.catalog?.models(dialect).includes(`${name}-0`) ? `${name}-0` : name;
   }
 
   /** Providers without a price are left out, unless none has one. */
@@ -134,34 +141,30 @@ export class ModelTable extends Map<string, Model> {
   private servedBy(server: Server, whole: Entry, matched?: Entry, isAlias = false): Model {
     const { servers: _, ...entry } = whole;
     const { name, providerModel = name } = entry;
-    const { provider, model: given } = server;
-    const own = given?.replace('*', () => providerModel);
+    const { provider, model: template } = server;
+    const own = ownName({ template, providerModel });
     const pattern = matched ?? this.patterns.find((one) => matches(one, name));
-    // Without this flag, neither the catalog nor the fallback price applies, only the price file.
-    const isAutomatic = pattern !== undefined || isPattern(name) || !entry.maxInputTokens;
-    const ids = provider.cloud && own ? [own, providerModel] : [providerModel];
-    const published =
-      isAutomatic && !isPattern(name)
-        ? this.catalog?.firstPublishedPrice(ids.flatMap((id) => catalogNames(provider, id)))
-        : undefined;
-    const shared = isAlias ? [providerModel, name] : [name, providerModel];
-    const names = [`${provider.name}/${name}`, ...(own === undefined ? [] : [own]), ...shared];
-    const sources: [Model['priceSource'], PriceEntry | undefined][] = [
-      ['file', names.map((one) => this.prices?.byModel.get(one)).find(Boolean)],
-      ['file', pattern && this.prices?.byModel.get(pattern.name)],
-      ['catalog', published?.entry],
-      ['fallback', isAutomatic ? this.prices?.fallback : undefined],
-    ];
-    const [priceSource, rates] = sources.find(([, found]) => found) ?? [];
+    const { rates, priceSource, estimatedFrom, contextWindow } = this.modelPrices.find({
+      provider,
+      template,
+      name,
+      providerModel,
+      isAlias,
+      pattern: pattern?.name,
+      isAutomatic: pattern !== undefined || isPattern(name) || !entry.maxInputTokens,
+    });
+    const gaps = this.prices?.estimates ? 'gaps' : 'none';
+    const estimates = estimatedFrom === undefined ? gaps : 'all';
     return {
       ...entry,
       ...(own !== undefined && { providerModel: own }),
       provider,
-      maxInputTokens: entry.maxInputTokens ?? published?.contextWindow ?? INPUT_TOKENS_DEFAULT,
+      maxInputTokens: entry.maxInputTokens ?? contextWindow ?? INPUT_TOKENS_DEFAULT,
       maxOutputTokens: entry.maxOutputTokens ?? OUTPUT_TOKENS_DEFAULT,
-      price: rates && new Price(rates, provider.dialect, provider.priceFactor),
+      price: rates && new Price(rates, provider.dialect, provider.priceFactor, estimates),
       rates,
       priceSource,
+      estimatedFrom,
       fallback: priceSource === 'fallback',
       pattern: this.named.has(name) ? undefined : pattern?.name,
     };

@@ -28,6 +28,8 @@ export interface Model extends Omit<ConfigFile['models'][number], 'provider' | '
   /** The unprocessed price entry. `priceSource` is where it comes from. */
   readonly rates?: PriceEntry | undefined;
   readonly priceSource?: 'file' | 'catalog' | 'fallback' | undefined;
+  /** The model of the same family whose price it takes, because it has none of its own. */
+  readonly estimatedFrom?: string | undefined;
   /** Whether the price is the price file's fallback. */
   readonly fallback?: boolean;
   /** The pattern that matched, if the file does not name the model. */

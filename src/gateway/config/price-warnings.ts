@@ -13,7 +13,7 @@ const REGIONAL_HOST = /^[a-z]{2}\.api\.openai\.com$/;
 
 export function priceWarnings(models: readonly Model[], pricesFile = 'The catalog'): string[] {
   const warnings = new Set<string>();
-  for (const { name, price, provider, providerTools } of models.flatMap(
+  for (const { name, price, provider, providerTools, estimatedFrom } of models.flatMap(
     (one) => one.candidates ?? one,
   )) {
     if (price === undefined) {
@@ -22,6 +22,11 @@ export function priceWarnings(models: readonly Model[], pricesFile = 'The catalo
         : `no price for ${name}, so its calls are`;
       warnings.add(`${pricesFile} has ${lack} rejected.`);
       continue;
+    }
+    if (estimatedFrom !== undefined) {
+      warnings.add(
+        `${pricesFile} has no price for ${name}, so it is estimated from ${estimatedFrom}.`,
+      );
     }
     const hasSurcharge =
       isRegional(provider.cloud) || REGIONAL_HOST.test(new URL(provider.url).hostname);

@@ -16,6 +16,8 @@ export interface Charge {
   readonly outputTokens: number;
   /** The provider reported no final usage. */
   readonly isEstimated: boolean;
+  /** The model, tier or a tool has no price of its own, so `microusd` uses an estimated one. */
+  readonly isPriceEstimated?: boolean;
 }
 
 /** The state of a response so far. */
@@ -87,8 +89,8 @@ function priced(request: ModelRequest, usage: Usage, isEstimated: boolean): Char
   // A provider may report a model under its dated name.
   const priceOf = (model: string) =>
     otherPrices.get(model) ?? otherPrices.get(model.replace(/-\d{8}$/, ''));
-  const cost = price.cost(whole, priceOf);
-  return chargeOf(cost, usage, isEstimated);
+  const charge = chargeOf(price.cost(whole, priceOf), usage, isEstimated);
+  return price.isEstimate(whole, priceOf) ? { ...charge, isPriceEstimated: true } : charge;
 }
 
 function chargeOf(microusd: number, usage: Usage, isEstimated: boolean): Charge {

@@ -287,7 +287,7 @@ export class ModelRoutes {
       inputTokens: charge.inputTokens,
       outputTokens: charge.outputTokens,
       costMicrousd: charge.microusd,
-      estimated: charge.isEstimated || undefined,
+      estimated: charge.isEstimated || charge.isPriceEstimated,
       hold: call.grant?.hold?.id,
       durationMs: Math.round(clock.monotonicMs() - call.startMs),
     };

@@ -75,7 +75,7 @@ function fallbackPrices(all: readonly Catalog[]): Problem[] {
       severity: 'warning',
       title: 'Calls are charged at the fallback price',
       detail: `No price is known for ${names.slice(0, NAMED_MAX).join(', ')}${more}.`,
-      nextStep: 'Add the real prices to the gateway’s price file.',
+      nextStep: 'Run `halo prices update`, or add the real prices to the gateway’s price file.',
     },
   ];
 }

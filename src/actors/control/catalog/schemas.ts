@@ -27,6 +27,7 @@ const price = fields({
   output: finiteNumber('US dollars per million output tokens.'),
   cacheRead: optional(finiteNumber('US dollars per million cached input tokens.')),
   source: word(['file', 'catalog', 'fallback'], 'Where the price comes from.'),
+  estimatedFrom: optional(name('For an estimate: the model of the same family whose price it is.')),
 });
 
 const model = fields({

@@ -139,7 +139,9 @@ export class CallIndex {
       row.lastAtMs = Math.max(row.lastAtMs, call.atMs);
       row.calls += 1;
       row.failed += Number(call.outcome !== 'ok');
-      row.microusd += call.microusd ?? 0;
+      const { microusd = 0, estimated } = call;
+      row.microusd += microusd;
+      if (estimated) row.estimatedMicrousd = (row.estimatedMicrousd ?? 0) + microusd;
     }
     return [...rows.values()].sort((one, other) => other.lastAtMs - one.lastAtMs);
   }

@@ -38,6 +38,7 @@ export interface StoredCall extends CallFilter {
   readonly requestId: string;
   readonly outcome: string;
   readonly microusd?: number | undefined;
+  readonly estimated?: boolean | undefined;
   readonly command?: string | undefined;
 }
 
@@ -86,6 +87,7 @@ export interface SessionRow {
   readonly calls: number;
   readonly failed: number;
   readonly microusd: number;
+  readonly estimatedMicrousd?: number;
 }
 
 export interface Retention {

@@ -194,7 +194,7 @@ export class CallTables implements CallStore {
         WHERE session IS NOT NULL GROUP BY 1, 2, 3 ORDER BY max(at_ms) DESC LIMIT ${query.limit}
       ) AS s, LATERAL (
         SELECT min(at_ms), max(at_ms) AS last, count(*), count(*) FILTER (WHERE outcome <> 'ok'),
-          sum(microusd)
+          sum(microusd), sum(microusd) FILTER (WHERE strpos(record, '"estimated":true') > 0)
         FROM halo_calls AS c WHERE c.session = s.session AND at_ms >= ${values.of(query.sinceMs)}
           AND (c."user", c.agent) IS NOT DISTINCT FROM (s."user", s.agent)
       ) AS sums ORDER BY last DESC`;
@@ -207,6 +207,7 @@ export class CallTables implements CallStore {
       calls: integer(row, 5),
       failed: integer(row, 6),
       microusd: Number(row[7]),
+      ...(row[8] !== null && { estimatedMicrousd: Number(row[8]) }),
     }));
   }
 

@@ -27,6 +27,11 @@ function cost(microusd: number): string {
   return dollarsText(microusd < CENT ? microusd : Math.round(microusd / CENT) * CENT);
 }
 
+/** Marks a cost that is estimated, in whole or in part. */
+function markedCost(microusd: number, isEstimated: boolean | undefined): string {
+  return (isEstimated ? '~' : '') + cost(microusd);
+}
+
 export function spendCsv({ items }: Report, by: readonly string[]): string {
   const names = [...by, ...MEASURES];
   return csvLine(names) + items.map((item) => csvRow(item, names)).join('');
@@ -40,7 +45,7 @@ export function spendText({ from, to, zone, items, total }: Report, by: readonly
       heading: name.toUpperCase(),
       value: (item: Item) => String(fieldOf(item, name) ?? '-'),
     })),
-    { heading: 'COST', value: ({ microusd }) => cost(microusd) },
+    { heading: 'COST', value: (item) => markedCost(item.microusd, item.estimatedMicrousd > 0) },
     { heading: 'CALLS', value: ({ calls }) => numberText(calls) },
     { heading: 'INPUT', value: ({ inputTokens }) => numberText(inputTokens) },
     {
@@ -52,7 +57,7 @@ export function spendText({ from, to, zone, items, total }: Report, by: readonly
   const { microusd, estimatedMicrousd, fallbackMicrousd } = total;
   const lines = [
     `Total: ${cost(microusd)} ${period}.`,
-    estimatedMicrousd > 0 && `${cost(estimatedMicrousd)} is estimated.`,
+    estimatedMicrousd > 0 && `${cost(estimatedMicrousd)} is estimated (~).`,
     fallbackMicrousd > 0 && `${cost(fallbackMicrousd)} is at a fallback price.`,
   ];
   return `${tableText(columns, items)}${lines.filter(Boolean).join(' ')}\n`;
@@ -66,7 +71,10 @@ const CALL_COLUMNS: readonly Column<ShownCall>[] = [
   },
   { heading: 'CALLED', value: ({ model, tool, host }) => model ?? tool ?? host ?? '-' },
   { heading: 'OUTCOME', value: ({ outcome }) => outcome },
-  { heading: 'COST', value: ({ microusd }) => (microusd ? cost(microusd) : '-') },
+  {
+    heading: 'COST',
+    value: ({ microusd, estimated }) => (microusd ? markedCost(microusd, estimated) : '-'),
+  },
   { heading: 'REQUEST', value: ({ requestId }) => requestId },
 ];
 

@@ -53,8 +53,8 @@ export const sentCall = fields({
   cachedTokens: amount('Input tokens that were read from the provider’s cache.'),
   outputTokens: amount('Output tokens.'),
   microusd: amount('The cost in millionths of a US dollar.'),
-  estimated: optional(yesOrNo('The provider reported no final usage.')),
-  fallback: optional(yesOrNo('The model has no price of its own.')),
+  estimated: optional(yesOrNo('The provider reported no final usage, or a price is estimated.')),
+  fallback: optional(yesOrNo('The model is charged at the fallback price.')),
   durationMs: amount('The duration of the call.'),
   firstByteMs: amount('The time until the provider’s response headers.'),
   calls: amount('For the kind `total`: how many calls it stands for.'),
@@ -81,6 +81,7 @@ export const callSession = fields({
   calls: count('Calls of every kind.'),
   failed: count('Calls with an outcome other than `ok`.'),
   microusd: count('The cost of these calls.'),
+  estimatedMicrousd: optional(count('The part of the cost that is estimated, if any.')),
 });
 
 const measures = {
@@ -89,7 +90,7 @@ const measures = {
   cachedTokens: count('Input tokens that were read from the provider’s cache.'),
   outputTokens: count('Output tokens.'),
   microusd: count('The cost in millionths of a US dollar.'),
-  estimatedMicrousd: count('The part of the cost for which the provider reported no usage.'),
+  estimatedMicrousd: count('The part of the cost whose usage or price is estimated.'),
   fallbackMicrousd: count('The part of the cost that used a fallback price.'),
 };
 

@@ -10,7 +10,8 @@ import { type Column, type Listed, Table } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { counted, sentenceCase } from '../../text/format.js';
 import { UserLink } from '../links.js';
-import { dollars, type Scope } from '../spend/report.js';
+import type { Scope } from '../spend/report.js';
+import { markedDollars } from '../spend/report.js';
 import { activityHref } from './feature.js';
 
 const RECENT_SESSIONS = 5;
@@ -95,7 +96,7 @@ export function RecentSessions({ scope: { filter, isOwn = false } }: { scope: Sc
         <Named sub={failed > 0 && `${failed} denied or failed`}>{counted(calls, 'call')}</Named>
       ),
     ],
-    ['Cost', ({ microusd }) => dollars(microusd), 'number'],
+    ['Cost', markedDollars, 'number'],
   ];
   return (
     <Card

@@ -11,7 +11,7 @@ import { Card, Code, Empty, Facts, Named, Notice, Page } from '../../components/
 import { type Column, type Listed, Table, usePage } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { counted, sentenceCase, visible } from '../../text/format.js';
-import { dollars, shortCount } from '../spend/report.js';
+import { dollars, markedDollars, shortCount } from '../spend/report.js';
 import { CallerName, CauseLinks, Outcome, SessionLink } from './calls.js';
 import { activityHref } from './feature.js';
 
@@ -148,7 +148,7 @@ function SessionSummary({ url, filter }: { readonly url: string; readonly filter
                 'Last call': <Time at={one.lastAt} />,
                 Calls: one.calls.toLocaleString('en-US'),
                 'Denied or failed': one.failed.toLocaleString('en-US'),
-                Cost: dollars(one.microusd),
+                Cost: markedDollars(one),
               }}
             />
           </div>

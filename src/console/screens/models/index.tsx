@@ -21,6 +21,14 @@ const usesFallback = (model: Model): boolean =>
 
 function sourceBadge(model: Model): VNode {
   if (model.price === undefined) return <Badge tone="danger">No price</Badge>;
+  const { estimatedFrom } = model.price;
+  if (estimatedFrom !== undefined) {
+    return (
+      <Named sub={`Like ${estimatedFrom}`}>
+        <Badge tone="warning">Estimated</Badge>
+      </Named>
+    );
+  }
   const tone = usesFallback(model) ? 'warning' : 'neutral';
   return <Badge tone={tone}>{SOURCES[model.price.source]}</Badge>;
 }
@@ -40,9 +48,19 @@ function rank(model: Model): number {
   return model.used ? 0 : isPattern(model) ? 2 : 1;
 }
 
+function PriceAdvice(): VNode {
+  return (
+    <>
+      Run <code>halo prices update</code>, or add the real prices to the gateway’s price file. They
+      apply without a restart.
+    </>
+  );
+}
+
 function GatewayCatalog({ of }: { readonly of: Catalog }): VNode {
   const { name, url, models, mcp, problem, failing = [] } = of;
   const unknown = models.filter(usesFallback).map((model) => model.name);
+  const estimated = models.filter(({ price }) => price?.estimatedFrom).map((model) => model.name);
   const rows = [...models].sort((a, b) => rank(a) - rank(b) || (a.name < b.name ? -1 : 1));
   return (
     <>
@@ -61,7 +79,12 @@ function GatewayCatalog({ of }: { readonly of: Catalog }): VNode {
       )}
       {unknown.length > 0 && (
         <Notice tone="warning" title={`Charged at the fallback price: ${unknown.join(', ')}`}>
-          Add the real prices to the gateway’s price file. They apply without a restart.
+          <PriceAdvice />
+        </Notice>
+      )}
+      {estimated.length > 0 && (
+        <Notice tone="warning" title={`Charged at an estimated price: ${estimated.join(', ')}`}>
+          <PriceAdvice />
         </Notice>
       )}
       {models.length > 0 && (

@@ -58,13 +58,15 @@ function Stacks({ report, by }: { readonly report: SpendReport; readonly by: Dim
   const top = roundUp(Math.max(...days.map(sumOn)));
   const colorOf = ({ isOther }: Series, at: number) => `series-${isOther ? 'other' : at}`;
   const period = `${labelOf(days[0])} to ${labelOf(report.to)}, ${report.zone}`;
+  const { estimatedMicrousd } = report.total;
+  const estimated = estimatedMicrousd > 0 ? `; ${dollars(estimatedMicrousd)} estimated` : '';
   const shown = hovered ? sumOn(hovered) : report.total.microusd;
   const summary = days.filter(sumOn).map((day) => `${labelOf(day)}: ${dollars(sumOn(day))}`);
   return (
     <div class="pad">
       <p>
         <strong class="figure">{dollars(shown)}</strong>{' '}
-        <span class="muted">{hovered ? `on ${labelOf(hovered)}` : period}</span>
+        <span class="muted">{hovered ? `on ${labelOf(hovered)}` : period + estimated}</span>
       </p>
       <div class="stacks" role="img" aria-label={`Daily spend. ${summary.join(', ')}`}>
         <div class="stacks-scale">

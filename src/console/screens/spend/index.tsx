@@ -17,6 +17,7 @@ import {
   DIMENSIONS,
   type Dimension,
   dollars,
+  markedDollars,
   nameOf,
   type SpendItem,
   shortCount,
@@ -76,11 +77,16 @@ function Totals({ total }: Pick<SpendReport, 'total'>): VNode {
   );
 }
 
+function priceNote({ fallbackMicrousd, estimatedMicrousd }: SpendItem): string | false {
+  if (fallbackMicrousd > 0) return 'At a fallback price';
+  return estimatedMicrousd > 0 && `${dollars(estimatedMicrousd)} estimated`;
+}
+
 function Ranking({ report, by }: { readonly report: SpendReport; readonly by: Dimension }): VNode {
   const { items, total } = report;
   const percent = ({ microusd }: SpendItem): number => (100 * microusd) / (total.microusd || 1);
   const nameCell = (item: SpendItem): VNode => (
-    <Named sub={by === 'model' && item.fallbackMicrousd > 0 && 'At a fallback price'}>
+    <Named sub={by === 'model' && priceNote(item)}>
       {item[by] === undefined ? (
         <span class="muted">{nameOf(item, by)}</span>
       ) : (
@@ -92,7 +98,7 @@ function Ranking({ report, by }: { readonly report: SpendReport; readonly by: Di
   );
   const columns: Column<SpendItem>[] = [
     [sentenceCase(by), nameCell],
-    ['Spend', ({ microusd }) => dollars(microusd), 'number'],
+    ['Spend', markedDollars, 'number'],
     ['Share', (item) => `${percent(item).toFixed(1)}%`, 'number'],
     ['Calls', ({ calls }) => calls.toLocaleString('en-US'), 'number'],
     ['Input tokens', ({ inputTokens }) => shortCount(inputTokens), 'number'],

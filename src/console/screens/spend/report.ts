@@ -32,6 +32,14 @@ export function dollars(microusd: number): string {
   return amount(microusd, 'microusd');
 }
 
+/** Marks a cost that is estimated, in whole or in part. */
+export function markedDollars(of: {
+  microusd: number;
+  estimatedMicrousd?: number | undefined;
+}): string {
+  return (of.estimatedMicrousd ? '≈ ' : '') + dollars(of.microusd);
+}
+
 export function shortCount(count: number): string {
   return count.toLocaleString('en-US', { notation: 'compact', maximumSignificantDigits: 3 });
 }

@@ -1,0 +1,59 @@
+/** Reads the price data of `halo prices update` from a file or a URL. */
+import { createReadStream } from 'node:fs';
+import { UsageError } from '../../command-line/exit-codes.js';
+import { isLoopback, parsePath } from '../../command-line/option-values.js';
+import { whyUnreadable } from '../../command-line/private-file.js';
+import { unusedProxy } from '../../runtime/proxy-environment.js';
+import { decodeText } from '../../runtime/text/decode-text.js';
+import { systemClock } from '../../runtime/time/clock.js';
+
+/** The publisher's file has less than 1 MiB. */
+const MEBIBYTES_MAX = 16;
+const DOWNLOAD_MS = 30_000;
+
+export async function readPriceSource(source: string): Promise<string> {
+  if (!/^https?:\/\//i.test(source)) {
+    return textOf(createReadStream(parsePath('--from', source))).catch((error: unknown) => {
+      throw new Error(`cannot read ${source} (${whyUnreadable(error)})`);
+    });
+  }
+  if (!isProtected(source)) {
+    throw new UsageError('--from must be a file, or an https URL without a user or password');
+  }
+  return download(source).catch((error: Error) => {
+    const why = whyUnreadable(error.cause ?? error);
+    const causes = [why, unusedProxy(process.env)].filter(Boolean).join('; ');
+    throw new Error(`cannot download ${source} (${causes}); save it, and use --from FILE`);
+  });
+}
+
+/** Prices decide how fast budgets are used, so nothing on the network may change them. */
+function isProtected(address: string): boolean {
+  if (!URL.canParse(address)) return false;
+  const { protocol, hostname, username, password } = new URL(address);
+  return username + password === '' && (protocol === 'https:' || isLoopback(hostname));
+}
+
+async function download(url: string): Promise<string> {
+  const deadline = new AbortController();
+  const timer = systemClock.schedule(() => deadline.abort(new Error('timed out')), DOWNLOAD_MS);
+  try {
+    const { status, body } = await fetch(url, { redirect: 'manual', signal: deadline.signal });
+    if (status === 200 && body !== null) return await textOf(body);
+    await body?.cancel();
+    throw new Error(`status ${status}`);
+  } finally {
+    timer.cancel();
+  }
+}
+
+async function textOf(chunks: AsyncIterable<Uint8Array>): Promise<string> {
+  const parts: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const chunk of chunks) {
+    bytes += chunk.length;
+    if (bytes > MEBIBYTES_MAX * 1024 * 1024) throw new Error(`larger than ${MEBIBYTES_MAX} MiB`);
+    parts.push(chunk);
+  }
+  return decodeText(Buffer.concat(parts));
+}

@@ -1,0 +1,112 @@
+/** Compares two catalogs by the prices that a gateway would charge. */
+import { isDeepStrictEqual } from 'node:util';
+import type { CatalogData } from './catalog-data.js';
+import type { PriceEntry } from './price-file.js';
+import { PriceCatalog } from './published-prices.js';
+
+/** Providers have cut prices to a fifth. A change in units is a factor of a thousand. */
+const FACTOR_MAX = 10;
+/** Data may announce later prices, which are checked at this time. */
+const FAR_FUTURE = new Date('2100-01-01');
+const NO_MODELS = ['no-such-model', 'claude-no-such-model', 'gpt-no-such-model'];
+
+export interface PriceChange {
+  readonly provider: string;
+  readonly model: string;
+  /** Absent for a new model. */
+  readonly before?: PriceEntry | undefined;
+  /** Absent if the model has lost its price. */
+  readonly after?: PriceEntry | undefined;
+}
+
+export interface Comparison {
+  /** The data, with the current models that it lacks. */
+  readonly merged: CatalogData;
+  readonly changes: readonly PriceChange[];
+  /** Why the data is implausible. */
+  readonly doubts: readonly string[];
+}
+
+/** `current` is undefined for the bundled catalog. Throws if the library rejects the data. */
+export function compareCatalogs(
+  current: CatalogData | undefined,
+  data: CatalogData,
+  now: Date,
+): Comparison {
+  const before = new PriceCatalog(current);
+  const merged = data.map(({ id, models }) => {
+    const ids = new Set(models.map((model) => model.id));
+    const earlier = current?.find((one) => one.id === id)?.models ?? [];
+    return { id, models: [...earlier.filter((model) => !ids.has(model.id)), ...models] };
+  });
+  merged.push(...(current ?? []).filter(({ id }) => !data.some((one) => one.id === id)));
+  const after = new PriceCatalog(merged);
+  const changes = changesAt(data, before, after, now);
+  const doubts = [
+    ...data.flatMap((provider) => providerDoubts(provider, before, after)),
+    ...[...changes, ...changesAt(data, before, after, FAR_FUTURE)].flatMap(priceDoubts),
+  ];
+  return { merged, changes, doubts: [...new Set(doubts)] };
+}
+
+function changesAt(
+  data: CatalogData,
+  earlier: PriceCatalog,
+  later: PriceCatalog,
+  time: Date,
+): PriceChange[] {
+  return data.flatMap(({ id: provider }) => {
+    const known = new Set(earlier.ids(provider));
+    return later.ids(provider).flatMap((model) => {
+      const before = known.has(model) ? earlier.listedEntry(provider, model, time) : undefined;
+      const after = later.listedEntry(provider, model, time);
+      return isDeepStrictEqual(before, after) ? [] : [{ provider, model, before, after }];
+    });
+  });
+}
+
+function providerDoubts(
+  { id, models }: CatalogData[number],
+  before: PriceCatalog,
+  after: PriceCatalog,
+): string[] {
+  const doubts: string[] = [];
+  const listed = new Set(models.map((model) => model.id));
+  const known = before.ids(id);
+  const missing = known.filter((model) => !listed.has(model));
+  if (missing.length > known.length / 2) {
+    doubts.push(`it lacks ${missing.length} of the ${known.length} known models of ${id}`);
+  }
+  // A rule that is too broad would take other models' calls, or the fallback's.
+  for (const name of [...known, ...NO_MODELS]) {
+    const earlier = before.price(id, name)?.id;
+    const later = after.price(id, name)?.id;
+    if (later !== undefined && later !== earlier && later !== name && !missing.includes(name)) {
+      doubts.push(`${id}/${later} would also match ${name}`);
+    }
+  }
+  return doubts;
+}
+
+function priceDoubts({ provider, model, before, after }: PriceChange): string[] {
+  const name = `${provider}/${model}`;
+  if (after === undefined) return [];
+  if (before === undefined) return after.input + after.output === 0 ? [`${name} is free`] : [];
+  const earlier = pricesIn(before);
+  return [...pricesIn(after)].flatMap(([kind, price]) => {
+    // A free preview may get any price.
+    const old = earlier.get(kind) || price;
+    const isNear = price <= old * FACTOR_MAX && old <= price * FACTOR_MAX;
+    return isNear ? [] : [`the ${kind} price of ${name} changes from $${old} to $${price}`];
+  });
+}
+
+/** Every price of an entry, by a path such as `tiers.flex.input`. */
+export function pricesIn(entry: object, prefix = ''): Map<string, number> {
+  return new Map(
+    Object.entries(entry).flatMap(([key, value]): [string, number][] => {
+      if (typeof value === 'object') return [...pricesIn(value, `${prefix}${key}.`)];
+      return key === 'above' ? [] : [[prefix + key, value]];
+    }),
+  );
+}

@@ -1,0 +1,131 @@
+/**
+ * Validates price data in the format of `@pydantic/genai-prices`, and keeps the part that Halos
+ * uses. Unknown fields are dropped, because the publisher adds fields at any time.
+ */
+import type { MatchLogic, ModelInfo, ModelPrice, Provider } from '@pydantic/genai-prices';
+import { isRecord } from '../runtime/json.js';
+import { DOLLARS_MAX, DOLLARS_MIN, isPrice } from './price-file.js';
+
+/** The providers that a gateway looks up. The first two make the models, and are required. */
+export const CATALOG_PROVIDERS = ['anthropic', 'openai', 'aws', 'google', 'azure'] as const;
+const MAKERS = CATALOG_PROVIDERS.slice(0, 2);
+
+export const PRICE_KEYS = {
+  tokens: { input: 'input_mtok', output: 'output_mtok' },
+  cache: {
+    cacheRead: 'cache_read_mtok',
+    cacheWrite: 'cache_write_mtok',
+    cacheWrite1h: 'cache_write_1h_mtok',
+  },
+  tools: { web_search: 'web_searches_kcount', file_search: 'storage_searches_kcount' },
+} as const;
+const USED_KEYS = Object.values(PRICE_KEYS).flatMap((group): string[] => Object.values(group));
+
+/** Ten times as many as the largest provider has. */
+const MODELS_MAX = 1_000;
+/** For the rules, dated prices, variants and price steps of one model. */
+const LIST_MAX = 100;
+const RULE_DEPTH_MAX = 5;
+const TEXT = /^[ -~]{1,200}$/;
+const TEXT_RULES = ['equals', 'starts_with', 'ends_with', 'contains', 'regex'];
+/** Rules run on names that callers choose, so none may backtrack for long. */
+const SLOW_REGEX = /\)[*+{]|(?:[*+].*){3}/;
+
+export type CatalogData = readonly Pick<Provider, 'id' | 'models'>[];
+
+type Json = Readonly<Record<string, unknown>>;
+
+/** Throws an `Error` that names the model and the cause. */
+export function parseCatalogData(value: unknown): CatalogData {
+  if (!Array.isArray(value)) throw new Error('it must be a list of providers');
+  return CATALOG_PROVIDERS.flatMap((id) => {
+    const provider: unknown = value.find((one) => isRecord(one) && one['id'] === id);
+    if (provider === undefined && !MAKERS.includes(id)) return [];
+    if (!isRecord(provider)) throw new Error(`it lacks the provider ${id}`);
+    const models = listIn(provider['models'], `the models of ${id}`, MODELS_MAX);
+    return [{ id, models: models.flatMap((model) => modelOf(model, id) ?? []) }];
+  });
+}
+
+/** Undefined for a model that is priced in another unit, such as minutes of audio. */
+function modelOf(model: Json, provider: string): ModelInfo | undefined {
+  const { id, match, prices, context_window: window, price_variants: variants } = model;
+  if (typeof id !== 'string' || !TEXT.test(id)) throw new Error(`a model of ${provider} has no ID`);
+  try {
+    const dated = Array.isArray(prices) ? listIn(prices, 'prices') : [{ prices }];
+    if (dated.some((one) => hasOtherUnit(one['prices']))) return undefined;
+    return {
+      id,
+      match: ruleOf(match, 1),
+      prices: dated.map(conditionalOf),
+      price_variants: listIn(variants ?? [], 'price_variants', LIST_MAX, 0).flatMap(variantOf),
+      ...(window !== undefined && window !== null && { context_window: tokensOf(window, 1) }),
+      ...(model['deprecated'] === true && { deprecated: true }),
+    };
+  } catch (error) {
+    throw new Error(`${provider}/${id}: ${(error as Error).message}`);
+  }
+}
+
+function hasOtherUnit(prices: unknown): boolean {
+  return isRecord(prices) && !('input_mtok' in prices) && Object.values(prices).some(Boolean);
+}
+
+/** Other conditions, such as batch processing, never apply to a gateway's calls. */
+function variantOf(variant: Json): NonNullable<ModelInfo['price_variants']> {
+  const { when } = variant;
+  const tier = isRecord(when) && Object.keys(when).length === 1 && when['service_tier'];
+  if (typeof tier !== 'string' || !TEXT.test(tier)) return [];
+  return [{ ...conditionalOf(variant), when: { service_tier: tier } }];
+}
+
+/** The library validates a constraint when it looks up a price. */
+function conditionalOf({ prices, constraint }: Json): { prices: ModelPrice } {
+  if (!isRecord(prices)) throw new Error('its prices must be an object');
+  const listed = USED_KEYS.filter((key) => prices[key] !== undefined && prices[key] !== null);
+  return {
+    prices: Object.fromEntries(listed.map((key) => [key, priceOf(prices[key], key)])),
+    ...(constraint !== undefined && constraint !== null && { constraint }),
+  };
+}
+
+function priceOf(price: unknown, key: string): ModelPrice[string] {
+  if (!isRecord(price)) return dollarsOf(price, key);
+  const tiers = listIn(price['tiers'], key, LIST_MAX, 0).map((step) => ({
+    start: tokensOf(step['start'], 0),
+    price: dollarsOf(step['price'], key),
+  }));
+  return { base: dollarsOf(price['base'], key), tiers };
+}
+
+function dollarsOf(price: unknown, key: string): number {
+  if (isPrice(price)) return price;
+  throw new Error(`${key} must be 0, or ${DOLLARS_MIN} to ${DOLLARS_MAX} US dollars`);
+}
+
+function tokensOf(count: unknown, least: number): number {
+  if (Number.isSafeInteger(count) && (count as number) >= least) return count as number;
+  throw new Error('a number of tokens is invalid');
+}
+
+function ruleOf(rule: unknown, depth: number): MatchLogic {
+  const [[kind, value] = ['', undefined], ...others] = Object.entries(isRecord(rule) ? rule : {});
+  if ((kind === 'or' || kind === 'and') && others.length === 0 && depth < RULE_DEPTH_MAX) {
+    const rules = listIn(value, 'match').map((one) => ruleOf(one, depth + 1));
+    return kind === 'or' ? { or: rules } : { and: rules };
+  }
+  const isText = typeof value === 'string' && TEXT.test(value);
+  if (!isText || others.length > 0 || !TEXT_RULES.includes(kind)) {
+    throw new Error('its match rule is invalid');
+  }
+  if (kind === 'regex' && SLOW_REGEX.test(new RegExp(value).source)) {
+    throw new Error('its regular expression could be slow');
+  }
+  return { [kind]: value } as MatchLogic;
+}
+
+function listIn(value: unknown, what: string, most = LIST_MAX, least = 1): Json[] {
+  const isList = Array.isArray(value) && value.length >= least && value.length <= most;
+  if (isList && value.every(isRecord)) return value;
+  throw new Error(`${what} must be a list of ${least} to ${most} objects`);
+}

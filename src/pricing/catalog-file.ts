@@ -1,0 +1,43 @@
+/** The file in which `halo prices update` keeps a newer catalog, next to the price file. */
+import { dirname, join } from 'node:path';
+import { hasCode, readText, whyUnreadable } from '../command-line/private-file.js';
+import { dependencyVersion } from '../command-line/version.js';
+import { parseObject } from '../runtime/json.js';
+import { type CatalogData, parseCatalogData } from './catalog-data.js';
+
+export const CATALOG_PACKAGE = '@pydantic/genai-prices';
+const FORMAT = 1;
+
+export interface CatalogFile {
+  readonly providers: CatalogData;
+  /** Halos has been upgraded since, so the bundled prices may be newer than these. */
+  readonly predatesRelease: boolean;
+}
+
+export function catalogPath(pricesPath: string): string {
+  return join(dirname(pricesPath), 'price-catalog.json');
+}
+
+export function catalogText(providers: CatalogData, updatedAt: string): string {
+  const bundled = dependencyVersion(CATALOG_PACKAGE);
+  return `${JSON.stringify({ format: FORMAT, updatedAt, bundled, providers })}\n`;
+}
+
+/** Undefined if there is no such file. Throws an `Error` that names the file and the cause. */
+export async function readCatalogFile(
+  path: string,
+  readFile = readText,
+): Promise<CatalogFile | undefined> {
+  try {
+    const file = parseObject(await readFile(path));
+    if (file?.['format'] !== FORMAT) throw new Error('it is not a price catalog');
+    return {
+      providers: parseCatalogData(file['providers']),
+      predatesRelease: file['bundled'] !== dependencyVersion(CATALOG_PACKAGE),
+    };
+  } catch (error) {
+    if (hasCode(error, 'ENOENT')) return undefined;
+    const advice = 'delete it, and run `halo prices update` again';
+    throw new Error(`${path} cannot be used (${whyUnreadable(error)}): ${advice}`);
+  }
+}
