@@ -23,6 +23,7 @@ export const ERROR_STATUS = {
   method_not_allowed: 405,
   body_too_large: 413,
   insufficient_quota: 429,
+  prompt_cap_reached: 429,
   rate_limit_exceeded: 429,
   too_many_tunnels: 429,
   gateway_misconfigured: 500,

@@ -48,7 +48,9 @@ agents: {actAsUser: true}
 
 const BUDGETS = `# Every model call is charged to these. Without a zone, days are in UTC.
 budgets:
-  - {name: spend, per: user, unit: microusd, period: day, limit: $100}
+  - {name: spend, per: user, unit: microusd, period: day, limit: $100, leadsMayAdd: $200}
+  # Stops a runaway loop. The user's next message continues, and users can raise their own cap.
+  - {name: prompt, per: prompt, unit: microusd, limit: $40}
   - {name: workloads, per: agent, callers: workloads, unit: microusd, period: day, limit: $100}
   # - {name: team, per: team, unit: microusd, period: month, limit: $5000}
 `;

@@ -17,7 +17,7 @@ const ATTEMPT_TIMEOUT_MS = 3_000;
  */
 const EXTRA_ATTEMPTS = 2;
 /** The request fields that a server of version 1.0 rejects. */
-const NEWER_FIELDS = new Set(['aliases', 'requireAgent']);
+const NEWER_FIELDS = new Set(['aliases', 'requireAgent', 'prompt', 'withUsage']);
 /** After a server rejects one of those fields, requests omit them for this long. */
 const NEWER_FIELDS_PAUSE_MS = 60_000;
 const BACKOFF = { backoffMinMs: 50, backoffMaxMs: 1_000 };

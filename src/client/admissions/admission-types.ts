@@ -24,6 +24,8 @@ export type Caller = {
 };
 
 export const SUBJECT_KINDS = ['user', 'team', 'agent', 'device', 'root', 'all'] as const;
+/** In `budgets.yaml`, a budget can also be a cap on each of a caller's prompts. */
+export const BUDGET_SCOPES = [...SUBJECT_KINDS, 'prompt'] as const;
 export type BudgetUnit = NonNullable<HoldItem['unit']>;
 
 /** A budget, and which part of a caller it is charged to. */
@@ -34,7 +36,8 @@ export interface BudgetRule {
 }
 
 /** A budget that can apply to a caller. */
-export interface CallerBudget extends BudgetRule {
+export interface CallerBudget extends Omit<BudgetRule, 'per'> {
+  readonly per: (typeof BUDGET_SCOPES)[number];
   /** Absent if the caller has none, as a workload has no user. */
   readonly subject?: string;
   /** Patterns of the models that it covers. Absent: all. */
@@ -49,6 +52,26 @@ export interface CallCost {
   /** The model's other names, whose budgets apply too. */
   readonly aliases?: readonly string[] | undefined;
   readonly amounts: { readonly [Unit in BudgetUnit]?: number };
+}
+
+export interface WantedHold extends CallCost {
+  readonly ttlSeconds?: number;
+  /** The call is admitted while usage is below each limit. */
+  readonly metered?: true | undefined;
+  /** The client's ID of the prompt that caused the call, for budgets with `per: prompt`. */
+  readonly prompt?: string | undefined;
+  /** Asks for `usage` in the result. */
+  readonly withUsage?: true | undefined;
+}
+
+/** How much of the caller's limit in a budget is spent, without holds. */
+export interface BudgetUse {
+  readonly budget: string;
+  readonly period: string;
+  readonly limit: number;
+  readonly settled: number;
+  /** In RFC 3339 format. */
+  readonly resetAt?: string;
 }
 
 export interface Resource {
@@ -85,10 +108,7 @@ export interface AdmissionRequest {
   /** Budgets to charge in addition to those with `per` in `budgets.yaml`. */
   readonly budgets?: readonly BudgetRule[] | undefined;
   readonly decision?: Intent | undefined;
-  /** With `metered`, the call is admitted while usage is below each limit. */
-  readonly hold?:
-    | (CallCost & { readonly ttlSeconds?: number; readonly metered?: true | undefined })
-    | undefined;
+  readonly hold?: WantedHold | undefined;
   /** Asks which of these resources the policy always denies to the caller. */
   readonly list?: { readonly action: string; readonly resources: readonly Resource[] } | undefined;
   /** With `decision`: the audience of a `callerToken` to issue. */
@@ -122,6 +142,8 @@ export interface Admitted extends Identified {
   readonly decision?: Decision;
   /** Absent if no budget applies. Settle or release it exactly once. */
   readonly hold?: { readonly id: string; readonly items: readonly HoldItem[] };
+  /** With `hold.withUsage`: the held budgets, except caps per prompt. */
+  readonly usage?: readonly BudgetUse[];
   /** Indexes into `list.resources`. */
   readonly denied?: readonly number[];
   /** A short-lived JWT that names the caller to an upstream server. */

@@ -2,9 +2,9 @@
 
 import { isSameModel, mostSpecific, parseModelName } from '../../runtime/text/aliases.js';
 import type { FullBudget, HoldItem } from '../budgets/hold-types.js';
-import type { BudgetRule, CallCost, CallerBudget } from './admission-types.js';
+import type { CallCost, CallerBudget } from './admission-types.js';
 
-const PERSONAL = new Set<BudgetRule['per']>(['user', 'team', 'agent', 'device']);
+const PERSONAL = new Set<CallerBudget['per']>(['user', 'team', 'agent', 'device']);
 
 export interface HoldPlan {
   readonly items: readonly HoldItem[];

@@ -5,7 +5,7 @@ import type {
   NotAdmitted,
 } from '../../client/admissions/admission-types.js';
 import { isBlockedByHolds } from '../../client/admissions/hold-plan.js';
-import type { HoldItem } from '../../client/budgets/hold-types.js';
+import type { FullBudget, HoldItem } from '../../client/budgets/hold-types.js';
 import { type ErrorCode, Rejection } from '../errors.js';
 
 /** Carries the ref of an approval, in both directions. */
@@ -65,7 +65,10 @@ export function rejectionOf(
     return noncompliant(code, result);
   if (code === 'budget_subject_missing') return new Rejection(code, detail);
   if (code === 'budget_exhausted') {
-    return budgetExhausted(result, hold?.metered ? 'metered' : 'maximum', nowMs);
+    return (
+      promptCapReached(result) ??
+      budgetExhausted(result, hold?.metered ? 'metered' : 'maximum', nowMs)
+    );
   }
   if (decision && intent) return denied(result, decision, intent);
   const cause = REQUEST_ERRORS[code];
@@ -105,6 +108,24 @@ function noncompliant(code: ErrorCode, { detail, reasons = [] }: NotAdmitted): R
   // Facts and hints are free text, and a header is visible ASCII.
   const ascii = message.replaceAll('’', "'").replace(/[^ -~]+/g, '?');
   return new Rejection(code, message, { [POSTURE_HEADER]: ascii.slice(0, HEADER_LENGTH_MAX) });
+}
+
+/** Undefined if another budget is full too, because the next message would then fail as well. */
+function promptCapReached({ refusedBy = [], budgets = [] }: NotAdmitted): Rejection | undefined {
+  const caps = budgets.filter(({ per }) => per === 'prompt');
+  const capOf = (name: string) => caps.find((cap) => cap.name === name);
+  const isFull = ({ budget, limit, used, held = 0 }: FullBudget): boolean =>
+    capOf(budget) === undefined && used - held >= limit;
+  const reached = refusedBy.find(({ budget }) => capOf(budget) !== undefined);
+  if (reached === undefined || refusedBy.some(isFull)) return undefined;
+  const { budget, limit, used } = reached;
+  const unit = capOf(budget)?.unit;
+  const text = (amount: number) => (unit === 'microusd' ? dollars(amount) : `${amount} ${unit}`);
+  return new Rejection(
+    'prompt_cap_reached',
+    `Halos stopped this prompt: it has used ${text(used)}, and the cap ${budget} is ` +
+      `${text(limit)} per prompt. Send a new message to continue.`,
+  );
 }
 
 /** The call may fit once running calls have been settled. */

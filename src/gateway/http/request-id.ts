@@ -19,13 +19,20 @@ export class IdentifiedResponse extends ServerResponse {
   requestId = '';
   /** Where users reach the Halos server, for links in errors. */
   serverUrl = '';
+  /** Further headers of the gateway's own, as alternating names and values. */
+  readonly ownHeaders: string[] = [];
 
   override writeHead(status: number, headers?: string | Headers): this {
     const all = Array.isArray(headers)
-      ? [...headers, REQUEST_ID_HEADER, this.requestId]
+      ? [...headers, ...this.ownHeaders, REQUEST_ID_HEADER, this.requestId]
       : { ...(headers as OutgoingHttpHeaders), [REQUEST_ID_HEADER]: this.requestId };
     return super.writeHead(status, all);
   }
+}
+
+/** Adds a header to the provider's response, when that is relayed. */
+export function addHeader(response: ServerResponse, name: string, value: string): void {
+  (response as IdentifiedResponse).ownHeaders.push(name, value);
 }
 
 export function requestIdOf(response: ServerResponse): string {

@@ -13,11 +13,13 @@ import type { CallRecorder } from '../calls/call-recorder.js';
 import { recordModelCall } from '../calls/model-call.js';
 import type { GatewayConfig, Model } from '../config/config.js';
 import { Rejection } from '../errors.js';
+import { setBudgetHeaders } from '../http/budget-headers.js';
 import { clientSession } from '../http/client-session.js';
-import { statusFor } from '../http/coding-agents.js';
+import { codingAgentOf, statusFor } from '../http/coding-agents.js';
 import { presentedBy } from '../http/headers.js';
 import { JsonObject } from '../http/json-object.js';
 import type { Handler } from '../http/listener.js';
+import { promptIdOf } from '../http/prompt-id.js';
 import type { Allocation } from '../http/request-body.js';
 import { requestIdOf } from '../http/request-id.js';
 import { sendJson } from '../http/respond.js';
@@ -165,12 +167,15 @@ export class ModelRoutes {
     const isMetered = config.holds === 'metered';
     const { held, hold } = firstHold(request, call.model?.candidates, isMetered);
     const resource = this.resourceOf(call.model ?? request.model);
+    const prompt = promptIdOf(call.request.headers);
+    const withUsage = codingAgentOf(call.request) === 'codex' || undefined;
     const needs = {
       decision: config.decide ? { action: MODEL_ACTION, resource, approval } : undefined,
-      hold: hold && { ...hold, aliases: resource.aliases },
+      hold: hold && { ...hold, aliases: resource.aliases, prompt, withUsage },
     };
     const grant = await admission.admitOrWait(pass, needs, () => !call.response.destroyed);
     call.grant = grant;
+    if (grant.usage !== undefined) setBudgetHeaders(call.response, grant.usage);
     const cachedShare = this.options.state.cachedShares.get(call.session) ?? 0;
     return new Meter(this.options, { pass, grant, held, isMetered, cachedShare });
   }

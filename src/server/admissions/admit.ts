@@ -93,6 +93,7 @@ class Steps {
   private posture: Decide['posture'];
   private items: readonly HoldItem[] = [];
   private isHeld = false;
+  private usage: Admitted['usage'];
 
   constructor(
     private readonly id: string,
@@ -125,6 +126,7 @@ class Steps {
       ...(resource && { watch: [...identified.watch, ...killTargetsOf({ resource, aliases })] }),
       ...(decision && { decision }),
       ...(this.isHeld && { hold: { id: this.id, items } }),
+      ...(this.usage && { usage: this.usage }),
       ...(denied && { denied }),
       ...(callerTokenFor && {
         callerToken: await callerToken(identified.caller, callerTokenFor, this.id, this.context),
@@ -220,13 +222,20 @@ class Steps {
     if (this.isHeld || items.length === 0) return;
     const ttlMs = (this.request.hold?.ttlSeconds ?? HOLD_TTL_SECONDS) * 1_000;
     const metered = this.request.hold?.metered ? 'start' : undefined;
-    const hold = { gateway, id, items, ttlMs, metered, waits: true } as const;
+    const { prompt, withUsage } = this.request.hold ?? {};
+    const hold = { gateway, id, items, ttlMs, metered, prompt, withUsage, waits: true } as const;
     const made = await this.context.ask(budgets).hold(hold);
     this.isHeld = made.allowed;
-    if (made.allowed) return;
-    const refusedBy = made.refusedBy.map(({ resetAtMs, ...full }) =>
-      resetAtMs === null ? full : { ...full, resetAt: timeText(resetAtMs) as string },
-    );
+    if (made.allowed) {
+      this.usage = made.usage?.map(withResetAt);
+      return;
+    }
+    const refusedBy = made.refusedBy.map(withResetAt);
     throw new Denial('budget_exhausted', 'A budget is full.', { items, refusedBy });
   }
+}
+
+function withResetAt<Status extends { readonly resetAtMs: number | null }>(status: Status) {
+  const { resetAtMs, ...rest } = status;
+  return resetAtMs === null ? rest : { ...rest, resetAt: timeText(resetAtMs) as string };
 }

@@ -13,7 +13,6 @@ import { deviceProblems } from '../../actors/identity/devices/problems.js';
 import { budgetsFile } from '../../actors/spending/budgets/settings.js';
 import type {
   AdmissionRequest,
-  BudgetRule,
   Caller,
   CallerBudget,
   Identified,
@@ -41,7 +40,7 @@ export async function identify(
   const isToken = request.credential.startsWith('eyJ');
   const identifyCaller = kind?.identify ?? (isToken ? identifyAgent : identifyDevice);
   const { credential, isPostureExempt = false, ...found } = await identifyCaller(request, context);
-  const budgets = budgetsOf(found.caller, request.budgets ?? [], context.settings);
+  const budgets = budgetsOf(found.caller, request, context.settings);
   return { identified: { ...found, budgets }, credential, isPostureExempt };
 }
 
@@ -87,10 +86,11 @@ async function identifyAgent(
  */
 function budgetsOf(
   caller: Caller,
-  listed: readonly BudgetRule[],
+  { budgets: listed = [], hold }: AdmissionRequest,
   settings: AcceptedSettings,
 ): CallerBudget[] {
-  const subjects = { ...caller, team: caller.teams[0], all: 'all' };
+  const prompt = caller.user ?? `agent:${caller.agent}`;
+  const subjects = { ...caller, team: caller.teams[0], all: 'all', prompt };
   const withSubject = (rule: CallerBudget): CallerBudget => {
     const subject = subjects[rule.per];
     return subject === undefined ? rule : { ...rule, subject };
@@ -98,6 +98,7 @@ function budgetsOf(
   const all = new Map(listed.map((rule) => [rule.name, withSubject({ ...rule, listed: true })]));
   for (const { name, unit, per, models, callers } of settings.of(budgetsFile).values()) {
     if (callers === 'workloads' && caller.user !== undefined) continue;
+    if (per === 'prompt' && hold?.prompt === undefined) continue;
     const same = all.get(name) ?? { unit, per };
     if (per === undefined || same.per !== per || same.unit !== unit) continue;
     all.set(name, withSubject(models ? { name, unit, per, models } : { name, unit, per }));

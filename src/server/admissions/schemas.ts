@@ -3,10 +3,17 @@ import { array, optional, string } from 'superstruct';
 import { mandateId } from '../../actors/control/decisions/mandates/schemas.js';
 import { caller, madeDecision, round } from '../../actors/control/decisions/schemas.js';
 import { reason } from '../../actors/identity/fleet/schemas.js';
-import { AMOUNT_MAX, holdItem, madeHold, UNITS } from '../../actors/spending/budgets/schemas.js';
-import { SUBJECT_KINDS } from '../../client/admissions/admission-types.js';
+import {
+  AMOUNT_MAX,
+  budget,
+  holdItem,
+  madeHold,
+  UNITS,
+} from '../../actors/spending/budgets/schemas.js';
+import { BUDGET_SCOPES, SUBJECT_KINDS } from '../../client/admissions/admission-types.js';
 import { CATALOG_LIMITS } from '../../client/catalog.js';
 import {
+  count,
   fields,
   integerBetween,
   listOf,
@@ -58,6 +65,10 @@ export const admissionRequest = fields({
       amounts: fields({ microusd: amount, tokens: amount, requests: amount }),
       ttlSeconds: optional(integerBetween(1, 86_400, 'How long to wait for usage.', 900)),
       metered: optional(yesOrNo('Admit while usage is below each limit, even if the hold is not.')),
+      prompt: optional(
+        opaque(128, 'The client’s ID of the prompt, for budgets with `per: prompt`.'),
+      ),
+      withUsage: optional(yesOrNo('Return `usage`.')),
     }),
   ),
   list: optional(
@@ -81,6 +92,7 @@ export const admission = fields({
     array(
       fields({
         ...budgetRule,
+        per: word([...BUDGET_SCOPES], 'The part of the caller that is charged, or its prompt.'),
         subject: optional(name('Absent if the caller has none.')),
         models: optional(array(name('A pattern of the models that it covers.'))),
         listed: optional(yesOrNo('Whether the request listed it.')),
@@ -89,6 +101,17 @@ export const admission = fields({
   ),
   decision: optional(fields(decision)),
   hold: optional(fields({ id: name('The hold ID.'), items: array(holdItem) })),
+  usage: optional(
+    array(
+      fields({
+        budget: budgetRule.name,
+        period: budget.schema.period,
+        limit: count('The caller’s limit.'),
+        settled: count('The usage without holds.'),
+        resetAt: optional(time('When the oldest usage expires.')),
+      }),
+    ),
+  ),
   denied: optional(array(integerBetween(0, LISTED_RESOURCES_MAX, 'An index into `resources`.'))),
   callerToken: optional(string()),
   items: optional(array(holdItem)),

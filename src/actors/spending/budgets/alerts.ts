@@ -2,7 +2,8 @@
  * Alerts when a limit is nearly used or denies a hold. Deduplicated per period, across replicas.
  */
 import { type AuditEvent, eventTime, SERVER } from '../../../writes/audit-event-kinds.js';
-import type { AlertKind, BudgetUsage } from './state.js';
+import type { BudgetUsage } from './budget-usage.js';
+import type { AlertKind } from './state.js';
 
 /**
  * The events to record for a subject after a batch. `deniedAmount` is the largest amount that it
@@ -15,7 +16,8 @@ export function alertOnce(
 ): AuditEvent<'budget.nearly-used' | 'budget.refused'>[] {
   const isNearly = (amount: number): boolean =>
     amount > 0 && amount >= use.limit * use.budget.alertAt;
-  const isNearlyUsed = isNearly(use.used);
+  // A costly prompt is normal, so only a stopped one is reported.
+  const isNearlyUsed = use.budget.per !== 'prompt' && isNearly(use.used);
   if (!isNearlyUsed && deniedAmount === undefined) return [];
   const { held } = use;
   const settled = use.used - held;

@@ -61,11 +61,26 @@ export interface CreateHold extends HoldKey {
   readonly metered?: Metering | null | undefined;
   /** Set if the caller retries while only other holds block it. Such a denial is not audited. */
   readonly waits?: boolean;
+  /** The prompt that caused the call. Without it, budgets with `per: prompt` count nothing. */
+  readonly prompt?: string | undefined;
+  /** Asks for `usage` in the result. A retry's result has none. */
+  readonly withUsage?: boolean | undefined;
+}
+
+/** How much of a subject's limit is spent, without holds. */
+export interface SettledUsage extends Omit<BudgetStatus, 'used'> {
+  readonly budget: string;
+  readonly period: string;
+  readonly settled: number;
 }
 
 /** A denied hold charges nothing. */
 export type HoldResult =
-  | { readonly allowed: true; readonly expiresAtMs: number }
+  | {
+      readonly allowed: true;
+      readonly expiresAtMs: number;
+      readonly usage?: readonly SettledUsage[];
+    }
   | { readonly allowed: false; readonly refusedBy: readonly FullSubject[] };
 
 type FullSubject = BudgetSubject & BudgetStatus & { readonly held?: number };

@@ -6,13 +6,14 @@ import { documentName } from '../../../storage/store.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { type GatewaysState, requireLiveGateway } from '../../control/gateways/state.js';
 import { alertOnce } from './alerts.js';
+import type { BudgetUsage } from './budget-usage.js';
 import type { BudgetCaller, BudgetSubject } from './contract.js';
 import { FinishedIds } from './finished-ids.js';
 import { HistoryDraft } from './history.js';
 import { HoldRows } from './hold-rows.js';
 import { budgetProblems } from './problems.js';
 import type { Budget } from './settings.js';
-import { type BudgetUsage, UsageRow, usageKey } from './state.js';
+import { UsageRow, usageKey } from './state.js';
 
 export type KnownBudgets = ReadonlyMap<string, Budget>;
 

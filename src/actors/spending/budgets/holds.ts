@@ -6,6 +6,7 @@
 import { isBlockedByHolds } from '../../../client/admissions/hold-plan.js';
 import { CodedError } from '../../../runtime/failure.js';
 import { problemError } from '../../../runtime/problem.js';
+import type { BudgetUsage } from './budget-usage.js';
 import { hasRoom, requireRoom } from './capacity.js';
 import {
   type BatchedHoldResult,
@@ -18,11 +19,11 @@ import {
   type HoldProblem,
   type HoldResult,
   type ReleaseHold,
+  type SettledUsage,
 } from './contract.js';
 import { type BudgetsDraft, chargedSubjects, resolveSubject } from './draft.js';
 import { type HeldItem, type HoldRow, holdKey, type StoredHold } from './hold-rows.js';
 import { budgetProblems } from './problems.js';
-import type { BudgetUsage } from './state.js';
 
 const ENDED = 'This hold has ended. Use a new ID.';
 
@@ -52,10 +53,11 @@ export function makeHold(draft: BudgetsDraft, request: CreateHold): HoldResult {
   if (draft.finished.has(holdKey(request))) throw problemError(budgetProblems.hold_mismatch, ENDED);
   const items = mergeItems(draft, request.items);
   const metered = request.metered ?? undefined;
-  const full = items.filter(({ use, amount }) => !use.admits(amount, metered));
+  const terms = { metered, prompt: request.prompt };
+  const full = items.filter(({ use, amount }) => !use.admits(amount, terms));
   if (full.length > 0) {
     const refusedBy = full.map(({ budget, subject, amount, use }) => {
-      const status = { budget, subject, ...use.status() };
+      const status = { budget, subject, ...use.statusFor(terms) };
       if (!request.waits && metered === undefined) {
         draft.recordDenial(use, amount);
         return status;
@@ -70,13 +72,24 @@ export function makeHold(draft: BudgetsDraft, request: CreateHold): HoldResult {
   }
   requireRoom(unit, 'hold');
   const held = items.map(({ budget, subject, amount, use }): HeldItem => {
-    const { of, slot, cuts } = use.hold(amount, metered);
+    const { of, slot, cuts } = use.hold(amount, terms);
     return { budget, subject, amount, of, slot, cuts };
   });
   const expiresAtMs = unit.nowMs + request.ttlMs;
   stored.hold = { items: held, expiresAtMs };
   draft.holds.register(request.gateway);
-  return { allowed: true, expiresAtMs };
+  return {
+    allowed: true,
+    expiresAtMs,
+    ...(request.withUsage && { usage: items.flatMap(usageOf) }),
+  };
+}
+
+/** None for a cap per prompt, which is no allowance that runs out. */
+function usageOf({ budget, use }: WantedItem): SettledUsage[] {
+  if (use.budget.per === 'prompt') return [];
+  const { limit, used, resetAtMs } = use.status();
+  return [{ budget, period: use.budget.period, limit, settled: used - use.held, resetAtMs }];
 }
 
 /** An invalid hold fails alone; the others are still created. */

@@ -4,6 +4,7 @@ import type { ResultOf } from '../../../runtime/actors/contract.js';
 import type { ReadView } from '../../../runtime/streams/stream-behavior.js';
 import { type DocumentKey, documentName, type Store } from '../../../storage/store.js';
 import type { StorageTypes } from '../../../writes/storage-types.js';
+import type { BudgetUsage } from './budget-usage.js';
 import type {
   BudgetAmount,
   BudgetSubject,
@@ -21,7 +22,7 @@ import { historyZone, readHistory } from './history.js';
 import { rollingMs } from './periods.js';
 import { Rankings } from './ranking.js';
 import type { Budget } from './settings.js';
-import { type BudgetUsage, UsageRow, usageKey } from './state.js';
+import { UsageRow, usageKey } from './state.js';
 
 type View = Omit<ReadView<StorageTypes>, 'position'>;
 

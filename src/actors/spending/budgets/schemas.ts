@@ -1,7 +1,7 @@
 /** Budget schemas for HTTP and for messages between threads. Amounts are in the budget's unit. */
 
 import { array, boolean, enums, nullable, optional } from 'superstruct';
-import { SUBJECT_KINDS } from '../../../client/admissions/admission-types.js';
+import { BUDGET_SCOPES } from '../../../client/admissions/admission-types.js';
 import {
   count,
   fields,
@@ -33,16 +33,17 @@ export function parseDays(text: unknown): number | undefined {
 export const budget = fields({
   name: name('The budget name.'),
   unit: enums([...UNITS]),
-  period: name('A rolling duration, `day`, `week`, `month`, or `total`.'),
+  period: name('A rolling duration, `day`, `week`, `month`, `total`, or `prompt`.'),
   zone: optional(name('The time zone of a calendar period.')),
   weekStart: optional(name('The first day of the week.')),
   limit: count('The default limit for subjects without an override, in the budget’s unit.'),
   subjects: enums(['user', 'any']),
-  per: optional(word([...SUBJECT_KINDS], 'The kind of subject of a budget that applies itself.')),
+  per: optional(word([...BUDGET_SCOPES], 'The kind of subject of a budget that applies itself.')),
   models: optional(array(name('A pattern of the models that it covers.'))),
   teamLimits: optional(
     array(fields({ team: name('The paying team.'), limit: count('In the budget’s unit.') })),
   ),
+  leadsMayAdd: optional(count('The most that leads can add to one user’s limit in a period.')),
   alertAt: share('The fraction of the limit that triggers an alert.'),
   retain: optional(name('How long an unused counter of a `total` budget is kept, such as `30d`.')),
 });

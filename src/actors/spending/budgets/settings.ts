@@ -1,6 +1,6 @@
 /** `budgets.yaml`: each budget's unit, limit and period. */
 import { array, defaulted, define, type Infer, object, optional, record } from 'superstruct';
-import { SUBJECT_KINDS } from '../../../client/admissions/admission-types.js';
+import { BUDGET_SCOPES } from '../../../client/admissions/admission-types.js';
 import type { YamlReader } from '../../../config/yaml-reader.js';
 import { fraction, name, timeZone, word } from '../../../config/yaml-values.js';
 import type { SettingsFile } from '../../../policy/files/settings-file.js';
@@ -26,7 +26,8 @@ const days = define<string>(
 const budget = object({
   name,
   unit: word('microusd', 'tokens', 'requests'),
-  period: word(...Object.keys(ROLLING_PERIODS), ...CALENDAR_PERIODS, 'total'),
+  /** Required, except with `per: prompt`. */
+  period: optional(word(...Object.keys(ROLLING_PERIODS), ...CALENDAR_PERIODS, 'total')),
   /** Like `weekStart`, applies only to calendar periods. */
   zone: defaulted(timeZone, 'UTC'),
   weekStart: defaulted(word(...WEEKDAYS), 'monday'),
@@ -39,16 +40,22 @@ const budget = object({
   /** How long a `total` counter outlives its last use. Default: permanently. */
   retain: optional(days),
   /** Makes the budget apply to every admitted model call whose caller has this subject. */
-  per: optional(word(...SUBJECT_KINDS)),
+  per: optional(word(...BUDGET_SCOPES)),
   /** With `workloads`, callers that act for a user are not charged. */
   callers: optional(word('workloads')),
   /** Patterns of model names. Default: all. */
   models: optional(array(name)),
   /** Limits by team name. They replace `limit` for that team, or for the users that it pays for. */
   teamLimits: optional(record(name, limit)),
+  /** The most that team leads and approvers can add to one user's limit in a period. */
+  leadsMayAdd: optional(limit),
 });
 /** A budget definition with defaults applied. */
-export interface Budget extends Omit<Infer<typeof budget>, 'limit' | 'retain' | 'teamLimits'> {
+export interface Budget
+  extends Omit<Infer<typeof budget>, 'limit' | 'period' | 'retain' | 'teamLimits' | 'leadsMayAdd'> {
+  /** `prompt` with `per: prompt`. */
+  readonly period: string;
+  readonly leadsMayAdd?: number;
   /** In the budget's unit. */
   readonly limit: number;
   readonly retainDays?: number;
@@ -96,7 +103,8 @@ export const budgetsFile: SettingsFile<ReadonlyMap<string, Budget>> = {
 
 /** Validates cross-field constraints, and converts dollars and days. */
 function validateBudget(yaml: YamlReader, index: number, written: Infer<typeof budget>): Budget {
-  const { limit, retain, teamLimits, ...one } = written;
+  const { limit, retain, teamLimits, leadsMayAdd, period = 'prompt', ...rest } = written;
+  const one = { ...rest, period };
   const at = (field: string): (string | number)[] => ['budgets', index, field];
   if (one.period in ROLLING_PERIODS) yaml.warnAt(at('zone'), NO_ZONE);
   else if (!isCalendarZone(one.zone)) {
@@ -129,7 +137,8 @@ function validateBudget(yaml: YamlReader, index: number, written: Infer<typeof b
   return {
     ...one,
     limit: amountOf(limit, 'limit'),
-    ...(one.per === 'user' && { subjects: 'user' }),
+    ...((one.per === 'user' || one.per === 'prompt') && { subjects: 'user' }),
+    ...(leadsMayAdd !== undefined && { leadsMayAdd: amountOf(leadsMayAdd, 'leadsMayAdd') }),
     ...(byTeam.length > 0 && { teamLimits: new Map(byTeam) }),
     ...(retainDays === undefined ? {} : { retainDays }),
   };
@@ -139,15 +148,22 @@ function checkScope(yaml: YamlReader, index: number, written: Infer<typeof budge
   const { per, models, teamLimits, subjects } = written;
   const report = (field: string, message: string): void =>
     yaml.atPath(['budgets', index, field], message);
-  if (teamLimits && per !== 'user' && per !== 'team') {
-    report('teamLimits', 'teamLimits needs per: user or per: team');
+  if (teamLimits && per !== 'user' && per !== 'team' && per !== 'prompt') {
+    report('teamLimits', 'teamLimits needs per: user, team or prompt');
+  }
+  if (per === 'prompt' && written.period) report('period', 'per: prompt takes no period');
+  if (per !== 'prompt' && !written.period) {
+    yaml.atPath(['budgets', index], 'period is required, such as day, month or 1h');
+  }
+  if (written.leadsMayAdd !== undefined && (per ?? subjects) !== 'user') {
+    report('leadsMayAdd', 'leadsMayAdd needs per: user');
   }
   if (written.callers && (per === undefined || per === 'user' || per === 'device')) {
-    report('callers', 'callers: workloads needs per: agent, team, root or all');
+    report('callers', 'callers: workloads needs per: agent, team, root, prompt or all');
   }
   if (models && per === undefined) report('models', 'models needs per');
   if (models?.length === 0) report('models', 'models: list at least one, or remove the key');
-  if (subjects === 'user' && per !== undefined && per !== 'user') {
+  if (subjects === 'user' && per !== undefined && per !== 'user' && per !== 'prompt') {
     report('subjects', `subjects: user contradicts per: ${per}`);
   }
 }

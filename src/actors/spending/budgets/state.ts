@@ -1,10 +1,6 @@
-/**
- * One document per budget and subject holds the usage of all slots, so a lookup reads one row for
- * any period. No total is stored, because which slots count depends on the current time.
- */
-import type { Metering } from '../../../client/budgets/hold-types.js';
 import type { DocumentKey } from '../../../storage/store.js';
-import type { BudgetStatus, LimitOverride, SubjectView } from './contract.js';
+import { BudgetUsage } from './budget-usage.js';
+import type { LimitOverride } from './contract.js';
 import {
   activeOverride,
   liveOverrides,
@@ -12,8 +8,9 @@ import {
   storedOverrides,
   withOverride,
 } from './overrides.js';
-import { definitionOf, isSameCount, type Slots, slotsAt } from './periods.js';
-import { type Budget, defaultLimit } from './settings.js';
+import { definitionOf, isSameCount } from './periods.js';
+import { PromptUsage } from './prompt-usage.js';
+import type { Budget } from './settings.js';
 
 const DAY_MS = 86_400_000;
 /**
@@ -25,8 +22,6 @@ const KEPT_DAYS = 95;
 const HOLD_DAYS = 8;
 /** While a period change rolls out, replicas count under the old and the new definition. */
 const COUNTS_MAX = 2;
-/** The fraction of a limit that running streamed responses can hold beyond the limit. */
-const ALLOWANCE = 0.1;
 
 /**
  * A slot's usage. `held` is the part of `used` that unsettled holds charged.
@@ -35,7 +30,7 @@ const ALLOWANCE = 0.1;
  * the last such adjustment, and caps what holds created before it can release. Without the cap,
  * they would release amounts that newer holds charged.
  */
-type SlotUse = readonly [used: number, held: number, cuts?: number, uncut?: number];
+export type SlotUse = readonly [used: number, held: number, cuts?: number, uncut?: number];
 
 /** `alerted`: the limit is nearly used. `refused`: a hold was denied. */
 export type AlertKind = 'alerted' | 'refused';
@@ -49,13 +44,15 @@ interface SentAlert {
 }
 
 /** The usage counted under one definition of the budget. */
-interface Count {
+export interface Count {
   /** Identifies the budget's unit and period (`definitionOf`). */
   readonly of: string;
   readonly slots: Record<string, SlotUse>;
   readonly told: { [What in AlertKind]?: SentAlert };
-  /** How much of `ALLOWANCE` continued holds have used since usage was last below the limit. */
+  /** How much continued holds have overdrawn since usage was last below the limit. */
   lent?: number | undefined;
+  /** With `per: prompt`: when each slot's prompt last began a call. */
+  seenAtMs?: Record<string, number>;
 }
 
 interface StoredUse {
@@ -141,7 +138,8 @@ export class UsageRow {
       this.counts.splice(COUNTS_MAX);
     }
     if (budget.period === 'total') this.retainDays = budget.retainDays;
-    return new BudgetUsage(this, budget, count, this.nowMs);
+    const Usage = budget.per === 'prompt' ? PromptUsage : BudgetUsage;
+    return new Usage(this, budget, count, this.nowMs);
   }
 
   /**
@@ -218,140 +216,5 @@ export class UsageRow {
       ...overrides.map((one) => one.untilMs ?? Number.POSITIVE_INFINITY),
     );
     return { body: JSON.stringify(body), expiresAtMs: Number.isFinite(untilMs) ? untilMs : null };
-  }
-}
-
-/** A subject's usage, evaluated against one budget's period and limit. */
-export class BudgetUsage {
-  private readonly slots: Slots;
-
-  constructor(
-    private readonly use: UsageRow,
-    readonly budget: Budget,
-    private readonly count: Count,
-    private readonly nowMs: number,
-  ) {
-    this.slots = slotsAt(budget, nowMs);
-    for (const slot of Object.keys(count.slots)) {
-      if (!this.slots.isKept(slot)) delete count.slots[slot];
-    }
-  }
-
-  get subject(): string {
-    return this.use.subject;
-  }
-
-  get limit(): number {
-    return this.use.ownLimit(this.budget)?.limit ?? defaultLimit(this.budget, this.subject);
-  }
-
-  get used(): number {
-    let used = 0;
-    for (const slot in this.count.slots) {
-      if (this.slots.counts(slot)) used += this.count.slots[slot]?.[0] ?? 0;
-    }
-    return Math.min(used, Number.MAX_SAFE_INTEGER);
-  }
-
-  /** The part of `used` that is not settled. */
-  get held(): number {
-    return this.activeSlots().reduce((sum, slot) => sum + (this.count.slots[slot]?.[1] ?? 0), 0);
-  }
-
-  /** The slot to which new usage is charged. */
-  get now(): Charged {
-    const { now: slot } = this.slots;
-    const cuts = this.count.slots[slot]?.[2];
-    return { of: this.count.of, slot, cuts };
-  }
-
-  fits(amount: number): boolean {
-    return this.used + amount <= this.limit;
-  }
-
-  /**
-   * A metered hold is allowed while usage is below the limit, even if it overdraws the budget. At
-   * or above the limit, `continue` holds share `ALLOWANCE` so that running responses can finish;
-   * the first is allowed whatever its size. Budgets that count requests are never overdrawn.
-   */
-  admits(amount: number, metered: Metering | undefined): boolean {
-    if (metered === undefined || this.budget.unit === 'requests') return this.fits(amount);
-    const { limit } = this;
-    if (this.used < limit) return true;
-    if (metered === 'start' || limit === 0) return false;
-    const { lent = 0 } = this.count;
-    return lent === 0 || lent + amount <= limit * ALLOWANCE;
-  }
-
-  /** Counts usage at `atMs`. Ignores it if its slot has expired. */
-  add(amount: number, atMs: number): void {
-    const slot = this.slots.at(atMs);
-    if (slot !== undefined) this.charge(slot, amount, 0);
-  }
-
-  hold(amount: number, metered?: Metering): Charged {
-    if (metered !== undefined) {
-      this.count.lent = this.used < this.limit ? undefined : (this.count.lent ?? 0) + amount;
-    }
-    this.charge(this.slots.now, amount, amount);
-    return this.now;
-  }
-
-  /** Reduces slots newest first, never below 0, and settled usage before held amounts. */
-  lower(amount: number): void {
-    let left = amount;
-    for (const slot of this.activeSlots()) {
-      const [used, held, cuts = 0, uncut = 0] = this.count.slots[slot] ?? [0, 0];
-      const taken = Math.min(used, left);
-      if (taken === 0) continue;
-      left -= taken;
-      const rest = used - taken;
-      const now: SlotUse = rest < held ? [rest, rest, cuts + 1, rest] : [rest, held, cuts, uncut];
-      this.use.put(this.count.slots, slot, now);
-    }
-  }
-
-  /** Marks an alert as sent. Returns false if it already was, for this limit and period. */
-  claimAlert(alert: AlertKind, isEstimate: boolean): boolean {
-    const { limit, nowMs } = this;
-    const before = this.count.told[alert];
-    const wasSent = before?.limit === limit && nowMs < (before.untilMs ?? Number.POSITIVE_INFINITY);
-    if (wasSent && (isEstimate || !before.isEstimate)) return false;
-    const untilMs = this.slots.periodEndsAtMs;
-    this.count.told[alert] = isEstimate ? { limit, untilMs, isEstimate } : { limit, untilMs };
-    this.use.touch();
-    return true;
-  }
-
-  renew(): void {
-    this.use.renew();
-  }
-
-  status(): BudgetStatus {
-    const { limit, used, slots } = this;
-    const oldest = this.activeSlots().findLast((slot) => (this.count.slots[slot]?.[0] ?? 0) > 0);
-    return { limit, used, resetAtMs: oldest === undefined ? null : slots.endsAtMs(oldest) };
-  }
-
-  view(): SubjectView {
-    const slots = this.activeSlots().map((slot) => {
-      const [used, held] = this.count.slots[slot] ?? [0, 0];
-      const fromMs = this.slots.startsAtMs(slot);
-      const untilMs = this.slots.endsAtMs(slot);
-      return { fromMs, untilMs, used, held };
-    });
-    const own = this.use.ownLimit(this.budget) ?? null;
-    return { subject: this.subject, ...this.status(), held: this.held, own, slots };
-  }
-
-  private charge(slot: string, used: number, held: number): void {
-    const [usedBefore, heldBefore, cuts = 0, uncut = 0] = this.count.slots[slot] ?? [0, 0];
-    this.use.put(this.count.slots, slot, [usedBefore + used, heldBefore + held, cuts, uncut]);
-  }
-
-  /** The slots that count toward the limit, newest first. A calendar period has at most one. */
-  private activeSlots(): string[] {
-    const slots = Object.keys(this.count.slots).filter((slot) => this.slots.counts(slot));
-    return slots.sort((one, other) => Number(other) - Number(one));
   }
 }

@@ -101,6 +101,8 @@ function claudeCode(target: Target): Setting[] {
   return [
     { file, path: ['apiKeyHelper'], value: shellCommand(tokenCommand(target, MODEL_AUDIENCE)) },
     { file, path: ['env', 'ANTHROPIC_BASE_URL'], value: target.gatewayUrl },
+    // Adds the prompt's ID to each call, for the cap per prompt.
+    { file, path: ['env', 'CLAUDE_CODE_GATEWAY_HINT_HEADERS'], value: '1' },
     ...CLAUDE_OVERRIDES.map((name) => ({ file, path: ['env', name], value: undefined })),
     ...hookSettings(target, file),
     ...target.mcp.map(({ name, url }) => {

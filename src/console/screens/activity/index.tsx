@@ -32,6 +32,7 @@ const OUTCOMES: Choices = [
   ['would_need_approval', 'Would need approval'],
   ['would_confirm', 'Would confirm'],
   ['insufficient_quota', 'Insufficient quota'],
+  ['prompt_cap_reached', 'Prompt cap reached'],
   ['killed', 'Killed'],
   ['provider_error', 'Provider error'],
 ];

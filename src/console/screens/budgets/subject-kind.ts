@@ -1,8 +1,8 @@
 import type { Budget } from '../../api/types.js';
 
 /** Undefined if only the gateways' configuration determines what the subjects are. */
-export function subjectKind({ per, subjects }: Budget): Budget['per'] {
-  return per ?? (subjects === 'user' ? 'user' : undefined);
+export function subjectKind({ per, subjects }: Budget): Exclude<Budget['per'], 'prompt'> {
+  return (per === 'prompt' ? undefined : per) ?? (subjects === 'user' ? 'user' : undefined);
 }
 
 /** The word for one subject, such as `team`. */

@@ -1,0 +1,83 @@
+/**
+ * The usage of a budget with `per: prompt`. The subject is the caller, and each of its recent
+ * prompts has one slot, so that prompts need no rows of their own and share the caller's limit.
+ */
+import { hash } from 'node:crypto';
+import { BudgetUsage, type HoldTerms } from './budget-usage.js';
+import type { BudgetStatus } from './contract.js';
+import type { Slots } from './periods.js';
+import type { Budget } from './settings.js';
+import type { Charged, Count, UsageRow } from './state.js';
+
+/** A counter expires this long after its prompt last began a call. */
+export const PROMPT_IDLE_MS = 2 * 3_600_000;
+/** Counters per caller, which keeps a row below 16 KB. Beyond it, the longest idle one goes. */
+export const PROMPTS_MAX = 256;
+/** Enough of a hash that a caller's prompts do not collide. */
+const SLOT_LENGTH = 12;
+/** No counter has this name, so whatever is charged to it is not counted. */
+const NO_SLOT = '';
+
+export class PromptUsage extends BudgetUsage {
+  private readonly seenAtMs: Record<string, number>;
+
+  constructor(row: UsageRow, budget: Budget, count: Count, nowMs: number) {
+    const recent = Object.entries(count.seenAtMs ?? {}).filter(
+      ([, atMs]) => atMs > nowMs - PROMPT_IDLE_MS,
+    );
+    const seenAtMs = Object.fromEntries(recent);
+    super(row, budget, count, nowMs, promptSlots(seenAtMs, nowMs));
+    this.seenAtMs = seenAtMs;
+    count.seenAtMs = seenAtMs;
+  }
+
+  /** The usage of the costliest recent prompt. */
+  override get used(): number {
+    return Math.max(0, ...Object.values(this.count.slots).map(([used]) => used));
+  }
+
+  /** Only settled usage counts, and a running response is never stopped. */
+  override admits(_amount: number, terms: HoldTerms): boolean {
+    return terms.prompt === undefined || this.statusFor(terms).used < this.limit;
+  }
+
+  /** Reserves nothing. The hold only tells its settlement which prompt to charge. */
+  override hold(_amount: number, { prompt }: HoldTerms = {}): Charged {
+    if (prompt === undefined) return { of: this.count.of, slot: NO_SLOT };
+    const slot = slotOf(prompt);
+    this.seenAtMs[slot] = this.nowMs;
+    this.charge(slot, 0, 0);
+    if (Object.keys(this.seenAtMs).length > PROMPTS_MAX) this.dropLongestIdle(slot);
+    return { of: this.count.of, slot };
+  }
+
+  override statusFor({ prompt }: HoldTerms): BudgetStatus {
+    const [used = 0] = prompt === undefined ? [] : (this.count.slots[slotOf(prompt)] ?? []);
+    return { limit: this.limit, used, resetAtMs: null };
+  }
+
+  private dropLongestIdle(kept: string): void {
+    const others = Object.entries(this.seenAtMs).filter(([slot]) => slot !== kept);
+    const [slot] = others.reduce((oldest, one) => (one[1] < oldest[1] ? one : oldest));
+    delete this.seenAtMs[slot];
+    delete this.count.slots[slot];
+  }
+}
+
+function slotOf(prompt: string): string {
+  return hash('sha256', prompt, 'base64url').slice(0, SLOT_LENGTH);
+}
+
+function promptSlots(seenAtMs: Readonly<Record<string, number>>, nowMs: number): Slots {
+  const isKept = (slot: string): boolean => Object.hasOwn(seenAtMs, slot);
+  return {
+    now: NO_SLOT,
+    periodEndsAtMs: nowMs + PROMPT_IDLE_MS,
+    // Usage that is reported without a hold names no prompt.
+    at: () => undefined,
+    counts: isKept,
+    isKept,
+    startsAtMs: () => null,
+    endsAtMs: () => null,
+  };
+}
