@@ -65,8 +65,11 @@ import { admissionRoute } from './admissions/routes.js';
 import type { ModuleName } from './modules.js';
 import { nameRoutes } from './names/routes.js';
 import { operationRoutes } from './operation-routes.js';
+import { leadRoutes } from './portal/lead-routes.js';
 import { meRoutes } from './portal/me-routes.js';
 import { overviewRoutes } from './portal/overview-routes.js';
+import { ownBudgetRoutes } from './portal/own-budget-routes.js';
+import { promptRoute } from './portal/prompt-route.js';
 import { searchRoutes } from './portal/search-routes.js';
 import { userListRoutes } from './portal/user-routes.js';
 
@@ -144,6 +147,9 @@ export const ROUTES: readonly Route[] = [
   ...hookRoutes,
   ...loginLinkRoutes,
   ...meRoutes,
+  ...ownBudgetRoutes,
+  ...leadRoutes,
+  promptRoute,
   ...nameRoutes,
   ...overviewRoutes,
   ...searchRoutes,

@@ -5,12 +5,14 @@ import { EXIT_DONE, EXIT_FAILED, UsageError } from '../../command-line/exit-code
 import type { OptionSpec } from '../../command-line/option-table.js';
 import { parseChoice, parseDurationMs } from '../../command-line/option-values.js';
 import { agentToken, type TokenRequest } from './agent-token.js';
+import { BUDGET_OPTIONS, budgetCommand } from './budget.js';
 import { Daemon } from './daemon.js';
 import type { Device } from './device.js';
 import { caOf, deviceOf, type Given, SHARED, stateOf } from './device-options.js';
 import { enroll, readable, readToken } from './enroll.js';
 import { HOOK_OPTIONS, hookCommand } from './hook/command.js';
 import type { Host } from './host.js';
+import { PROMPT_OPTIONS, promptCommand } from './prompt/prompt.js';
 import { refreshPosture } from './refresh-posture.js';
 import { CallError, ServerClient, serverUrl } from './server-client.js';
 import { installService, uninstallService } from './service.js';
@@ -78,6 +80,12 @@ export const COMMANDS: readonly DaemonCommand[] = [
     run: statusCommand,
   },
   {
+    name: 'budget [action] [amount]',
+    description: 'list your budgets, request an amount more, or set your cap per prompt',
+    options: BUDGET_OPTIONS,
+    run: budgetCommand,
+  },
+  {
     name: 'token',
     description: 'Print the device credential, or a new token for an agent or a workload',
     options: [
@@ -95,6 +103,13 @@ export const COMMANDS: readonly DaemonCommand[] = [
     description: 'Check the tool call on standard input, as the hook of claude-code or codex',
     options: HOOK_OPTIONS,
     run: hookCommand,
+  },
+  {
+    name: 'prompt <client>',
+    description:
+      'Show budget warnings and other notices, as the prompt hook of claude-code or codex',
+    options: PROMPT_OPTIONS,
+    run: promptCommand,
   },
 ];
 

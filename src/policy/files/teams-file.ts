@@ -12,6 +12,7 @@ const MEMBER_KINDS = ['groups', 'users', 'agents'] as const;
  */
 const UNLIKELY = {
   groups: /^$|^\s|\s$|[*\u00a0“”\p{Cf}]/u,
+  leads: /^$|[\s,;<*“”\p{Cf}]/u,
   users: /^$|[\s,;<*“”\p{Cf}]/u,
   agents: /^$|::|[\s,;*“”\p{Cf}]/u,
 };
@@ -20,6 +21,8 @@ export type Members = { readonly [Kind in (typeof MEMBER_KINDS)[number]]: readon
 
 export interface Team extends Members {
   readonly name: string;
+  /** They see the team's spend and decide its members' budget requests. They need not be members. */
+  readonly leads?: readonly string[];
 }
 
 export interface Teams {
@@ -38,7 +41,9 @@ const teamName = define<string>('name', (value) => {
 });
 const names = defaulted(array(name), []);
 const file = object({
-  teams: array(object({ name: teamName, groups: names, users: names, agents: names })),
+  teams: array(
+    object({ name: teamName, groups: names, users: names, agents: names, leads: names }),
+  ),
 });
 
 export const teamsFile: SettingsFile<Teams> = {
@@ -48,13 +53,17 @@ export const teamsFile: SettingsFile<Teams> = {
     const written = yaml.read(file)?.teams;
     if (written === undefined) return undefined;
     if (written.length > TEAMS_MAX) yaml.atPath(['teams'], `teams: list at most ${TEAMS_MAX}`);
-    const all = written.map((team) => ({ ...team, users: team.users.map(canonicalUser) }));
+    const all = written.map((team) => ({
+      ...team,
+      users: team.users.map(canonicalUser),
+      leads: team.leads.map(canonicalUser),
+    }));
     const seen = new Set<string>();
     for (const [index, team] of all.entries()) {
       const folded = team.name.normalize().toLowerCase();
       if (seen.has(folded)) yaml.atPath(['teams', index, 'name'], 'duplicate team name');
       seen.add(folded);
-      for (const kind of MEMBER_KINDS) {
+      for (const kind of [...MEMBER_KINDS, 'leads'] as const) {
         for (const [at, member] of team[kind].entries()) {
           if (!UNLIKELY[kind].test(member)) continue;
           const message = `${JSON.stringify(member)} may match nobody: list one name per item`;

@@ -1,5 +1,6 @@
 /** Self-service routes: the caller's own identity, budgets and devices. They need no role. */
 import { optional } from 'superstruct';
+import { agents } from '../../actors/identity/agents/contract.js';
 import { devices, type SelfEnrollment } from '../../actors/identity/devices/contract.js';
 import { deviceProblems } from '../../actors/identity/devices/problems.js';
 import { listedDevices } from '../../actors/identity/devices/routes.js';
@@ -8,8 +9,6 @@ import { directoryProblems } from '../../actors/identity/directory/problems.js';
 import { requests } from '../../actors/identity/requests/contract.js';
 import { type SessionView, sessions } from '../../actors/identity/sessions/contract.js';
 import { sessionProblems } from '../../actors/identity/sessions/problems.js';
-import { budgets } from '../../actors/spending/budgets/contract.js';
-import { budgetProblems } from '../../actors/spending/budgets/problems.js';
 import type { Role } from '../../credentials/roles.js';
 import {
   administrator,
@@ -22,9 +21,9 @@ import {
 import { fields, name, opaque, time } from '../../http/schema/schema.js';
 import type { View } from '../../http/schema/view.js';
 import type { Ask } from '../../runtime/actors/contract.js';
-import { CodedError } from '../../runtime/failure.js';
 import { problemError } from '../../runtime/problem.js';
 import { idempotencyProblems } from '../../writes/idempotency-problems.js';
+import { ownBudgets } from './own-budgets.js';
 import { me } from './schemas.js';
 
 type Me = View<typeof me>;
@@ -39,7 +38,7 @@ export function rolesOf(caller: RouteCaller): readonly Role[] {
   return caller.kind === 'person' ? caller.roles : [];
 }
 
-function userOf(caller: RouteCaller): UserCaller {
+export function userOf(caller: RouteCaller): UserCaller {
   if (caller.kind !== 'person') throw new Error('the route accepts callers other than sessions');
   return caller;
 }
@@ -50,45 +49,14 @@ async function sessionOf(ask: Ask, caller: UserCaller): Promise<SessionView> {
   return session;
 }
 
-/**
- * The user's budgets. Empty, not an error, until a policy is loaded, so that users can still sign
- * in and see what is wrong.
- */
-async function budgetsOf(ask: Ask, subject: string): Promise<Me['budgets']> {
-  try {
-    const ofUsers = (await ask(budgets).list()).filter(({ subjects }) => subjects === 'user');
-    return await Promise.all(
-      ofUsers.map(async (budget) => {
-        const { limit, used, held, resetAtMs } = await ask(budgets).explain({
-          budget: budget.name,
-          subject,
-        });
-        const remaining = Math.max(0, limit - used);
-        return {
-          budget,
-          subject,
-          limit,
-          used,
-          held,
-          remaining,
-          ...(resetAtMs === null ? {} : { resetAtMs }),
-        };
-      }),
-    );
-  } catch (error) {
-    if (error instanceof CodedError && error.code === budgetProblems.budgets_awaited.code)
-      return [];
-    throw error;
-  }
-}
-
 async function accessOf(ask: Ask, caller: UserCaller): Promise<Partial<Me>> {
   const { user, roles, temporary } = caller;
-  const [session, grants, requestable, own] = await Promise.all([
+  const [session, grants, requestable, own, leads] = await Promise.all([
     sessionOf(ask, caller),
     ask(requests).list({ user, status: 'approved', after: '', limit: GRANTS_MAX }),
     ask(requests).offers(),
-    budgetsOf(ask, user),
+    ownBudgets(ask, { user }),
+    ask(agents).ledTeams(user),
   ]);
   const { groups } = session;
   const enrollment = await ask(devices).selfEnrollment({ user, groups });
@@ -101,6 +69,7 @@ async function accessOf(ask: Ask, caller: UserCaller): Promise<Partial<Me>> {
     grants,
     requestable,
     budgets: own,
+    leads,
     enrollment,
   };
 }

@@ -6,11 +6,21 @@ import { session } from '../../actors/identity/sessions/schemas.js';
 import { replicaStatus } from '../../actors/replicas/leader/schemas.js';
 import { budget, budgetSpend, explainedSubject } from '../../actors/spending/budgets/schemas.js';
 import { ROLES } from '../../credentials/roles.js';
-import { count, fields, name, time, userName, word } from '../../http/schema/schema.js';
+import { count, fields, name, opaque, time, userName, word } from '../../http/schema/schema.js';
 
 const roles = array(enums(ROLES));
 const { subject, limit, used, held, remaining, resetAt } = explainedSubject.schema;
 const { id, signedInAt, expiresAt } = session.schema;
+
+/** A subject of a budget that is charged for the caller's calls. */
+export const ownBudget = fields({ budget, subject, limit, used, held, remaining, resetAt });
+
+export const notice = fields({
+  id: opaque(1_024, 'Show the notice once for each ID, until it expires.'),
+  text: string(),
+  path: optional(opaque(1_024, 'The console screen to link to, after the text.')),
+  expiresAt: time('When the notice no longer applies, and its ID may be used again.'),
+});
 
 export const me = fields({
   kind: word(['user', 'token'], 'A signed-in user or an admin token.'),
@@ -20,7 +30,8 @@ export const me = fields({
   groups: session.schema.groups,
   session: optional(fields({ id, signedInAt, expiresAt })),
   grants: array(accessRequest),
-  budgets: array(fields({ budget, subject, limit, used, held, remaining, resetAt })),
+  budgets: array(ownBudget),
+  leads: optional(array(name('A team that the user leads.'))),
   requestable: array(
     fields({
       kind: accessRequest.schema.kind,

@@ -19,7 +19,7 @@ import type { StorageTypes } from '../../../writes/storage-types.js';
 import { type Reads, type SettingsEnvironment, streamActor } from '../../../writes/stream.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { KILL_LIST_STREAM } from '../../control/kill-list/state.js';
-import { teamsOf } from '../directory/teams.js';
+import { teamsLedBy, teamsOf } from '../directory/teams.js';
 import { type AgentSummary, agents, type Revocation, type Revoke } from './contract.js';
 import { identify } from './identify.js';
 import { exchange, type Issuing, isListed, issuePersonal, isWorkload } from './issue.js';
@@ -34,7 +34,7 @@ import {
   REVOCATIONS_STREAM,
   revocationRecord,
 } from './state.js';
-import { audiencesOf } from './user-audiences.js';
+import { audiencesOf, personalEntries } from './user-audiences.js';
 
 export interface AgentsEnvironment extends SettingsEnvironment {
   readonly random: Random;
@@ -91,6 +91,10 @@ function readsOf(environment: AgentsEnvironment): Reads<typeof agents, AgentsSta
       return isOwner || isListed(entry, groups.inDirectory(user), teams) ? entry.scope : null;
     },
     audiencesOf: (state, user) => audiencesOf(state, settings, user),
+    personalAgents: (state, user) =>
+      personalEntries(state, settings, user).map(({ agent }) => agent),
+    ledTeams: ({ groups, bindings: links }, user) =>
+      teamsLedBy(settings.of(teamsFile), { groups, links }, user),
     teams: (state, { user }, view) => {
       const teams = settings.of(teamsFile);
       const own = new Set(teamsOf(teams, { groups: state.groups, links: state.bindings }, user));

@@ -99,8 +99,12 @@ export const agents = actor(
     personalScope: read<Record<'agent' | 'user' | 'device', string>, readonly string[] | null>(),
     /** The audiences of the agents that this user may run on a device. Ignores kills. */
     audiencesOf: read<string, readonly string[]>(),
+    /** The names of those agents. */
+    personalAgents: read<string, readonly string[]>(),
     /** With a user: only that user's teams. In file order. */
     teams: read<{ readonly user?: string | undefined }, readonly TeamSummary[]>(),
+    /** The names of the teams that this user leads. */
+    ledTeams: read<string, readonly string[]>(),
     /** The names of SCIM groups, and the killed teams whose members are stored with the kill. */
     memberNames: read<
       void,

@@ -67,5 +67,6 @@ export const teamSummary = fields({
   unknownGroups: array(name('One of `groups` that SCIM does not have, so it adds no member.')),
   users: array(string()),
   agents: array(string()),
+  leads: optional(array(string())),
   killed: yesOrNo('Whether the team is on the kill list.'),
 });

@@ -8,16 +8,24 @@ import type { AcceptedSettings } from '../../../writes/accepted-settings.js';
 import { isEnded } from '../devices/generations.js';
 import { teamsOf } from '../directory/teams.js';
 import { isListed } from './issue.js';
-import { workloadsFile } from './settings.js';
+import { type Personal, workloadsFile } from './settings.js';
 import type { AgentsState } from './state.js';
 
-/** As for a device, the groups that only a sign-in claims do not count. */
 export function audiencesOf(
-  { groups, bindings: links, devices, directory }: AgentsState,
+  state: AgentsState,
   settings: AcceptedSettings,
   user: string,
 ): string[] | Failure {
   if (settings.isAwaited) return problemFailure(httpProblems.stale);
+  return [...new Set(personalEntries(state, settings, user).flatMap(({ audiences }) => audiences))];
+}
+
+/** As for a device, the groups that only a sign-in claims count only through teams. */
+export function personalEntries(
+  { groups, bindings: links, devices, directory }: AgentsState,
+  settings: AcceptedSettings,
+  user: string,
+): Personal[] {
   const inGroups = groups.inDirectory(user);
   const teams = teamsOf(settings.of(teamsFile), { groups, links }, user);
   const owns = (agent: string): boolean => {
@@ -28,6 +36,5 @@ export function audiencesOf(
     return !revocations.has(device.id) && !isEnded({ directory, endedTokens }, device);
   };
   const entries = [...settings.of(workloadsFile).personal.values()];
-  const own = entries.filter((entry) => isListed(entry, inGroups, teams) || owns(entry.agent));
-  return [...new Set(own.flatMap(({ audiences }) => audiences))];
+  return entries.filter((entry) => isListed(entry, inGroups, teams) || owns(entry.agent));
 }

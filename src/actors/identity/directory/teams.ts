@@ -29,6 +29,13 @@ export function teamsOf(
   return teamsWith(teams, { users, groups: inGroups, agents: [] });
 }
 
+/** The teams that list any of the user's names under `leads`. */
+export function teamsLedBy(teams: Teams, { links }: TeamViews, user: string): string[] {
+  const names = links.namesOf(user);
+  const led = teams.all.filter(({ leads }) => leads?.some((lead) => names.includes(lead)));
+  return led.map(({ name }) => name);
+}
+
 /**
  * The killed teams that the caller would still be in if `teams.yaml` had not dropped the team, or
  * SCIM had not renamed its group. Only kills may use these: they grant nothing and pay for nothing.

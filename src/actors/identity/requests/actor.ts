@@ -4,7 +4,7 @@
  * Owns the `requests` stream: who requested access, who approved it, and until when. It grants
  * nothing itself: the actors that enforce access follow the stream (`grants.ts`). Follows the user
  * directory, because deprovisioning ends all of a user's requests. Calls: `contract.ts`. Logic:
- * `decide.ts`.
+ * `decide.ts`. A request for more budget is the exception: `raises.ts` sets the limit.
  *
  * The leader replica delivers decisions to a webhook (`delivery.ts`), and opens pull requests for
  * permanent access (`proposal.ts`).
@@ -24,6 +24,7 @@ import {
   type ForgeEnvironment,
   forgeDestination,
 } from '../../delivery/pull-requests/pull-requests.js';
+import { TEAM_VIEWS, TeamBudgets } from '../../spending/budgets/team-budgets.js';
 import { bindingsView } from '../bindings/shared-views.js';
 import { directoryView } from '../directory/shared-view.js';
 import { type GetRequest, type ListRequests, type RequestView, requests } from './contract.js';
@@ -33,6 +34,7 @@ import { RequestsDraft } from './draft.js';
 import { accessEdit } from './edit-files.js';
 import { requestProblems } from './problems.js';
 import { accessProposals, withProposals } from './proposal.js';
+import { isForLead } from './raises.js';
 import { type AccessRequest, REQUESTS_STREAM, requestStateOf } from './record.js';
 import { type RequestSettings, requestsFile } from './settings.js';
 import { applyRecord, insertionIndex, RequestsState, unrecordedEnds, viewOf } from './state.js';
@@ -42,6 +44,8 @@ export interface RequestsEnvironment
     DeliveryEnvironment,
     ForgeEnvironment {}
 
+/** Far more than a lead leaves undecided. */
+const LEAD_REQUESTS_MAX = 100;
 const RECORD_ENDS: WriteAsk = { kind: 'endOver', payload: undefined };
 
 /** `rolesFile` validates proposed changes to that file. */
@@ -52,6 +56,7 @@ export function requestsActor(
   const { settings, random, store, forge } = environment;
   const known = (): RequestSettings | undefined =>
     settings.isAwaited ? undefined : settings.of(requestsFile);
+  const teamBudgets = new TeamBudgets(settings);
   const outboxes = [
     notificationOutbox(environment),
     new Outbox(
@@ -68,9 +73,12 @@ export function requestsActor(
     RequestSettings | undefined
   > => ({
     follows: [REQUESTS_STREAM],
-    shares: [directoryView, bindingsView],
+    shares: [directoryView, bindingsView, ...TEAM_VIEWS],
     appendsTo: [REQUESTS_STREAM],
-    emptyState: (views: Views) => new RequestsState(views),
+    emptyState: (views: Views) => {
+      teamBudgets.use(views);
+      return new RequestsState(views);
+    },
     apply: applyRecord,
     reads: {
       get: (state, query, { storeTimeMs }) => {
@@ -82,13 +90,21 @@ export function requestsActor(
         items: await shown(listRequests(state, page, storeTimeMs), staleMs !== undefined),
         ...(staleMs === undefined ? {} : { staleMs }),
       }),
+      pendingForLead: (state, { lead, teams }, { storeTimeMs }) => {
+        const isDecidable = (request: AccessRequest): boolean =>
+          request.decision === undefined &&
+          !state.links.namesOf(lead).includes(request.user) &&
+          isForLead(teamBudgets, request, lead, teams);
+        const page = { limit: LEAD_REQUESTS_MAX, after: '', status: 'pending' } as const;
+        return listRequests(state, page, storeTimeMs, isDecidable);
+      },
       countPending: (state, _none, { storeTimeMs }) => countPending(state, storeTimeMs),
       offers: () => settings.of(requestsFile).offers,
       endedOf: (state, user) => countEnded(state, user),
     },
     settings: known,
     draft: (state: RequestsState, unit, current: RequestSettings | undefined) =>
-      new RequestsDraft(state, unit, current, random, forge !== undefined),
+      new RequestsDraft(state, unit, current, random, teamBudgets, forge !== undefined),
     writes: decideRequests,
     due: (state, storeTimeMs) =>
       unrecordedEnds(state, storeTimeMs).length > 0 ? [RECORD_ENDS] : [],
@@ -121,10 +137,12 @@ function listRequests(
   state: RequestsState,
   { limit, after, user, status }: ListRequests,
   nowMs: number,
+  isWanted: (request: AccessRequest) => boolean = () => true,
 ): readonly RequestView[] {
   const found: RequestView[] = [];
   for (const request of newestFirst(state, after, user)) {
     if (found.length === limit) break;
+    if (!isWanted(request)) continue;
     const matches =
       status === undefined || requestStateOf(request, state.directory, nowMs).status === status;
     if (matches) found.push(viewOf(request, state.directory, nowMs));

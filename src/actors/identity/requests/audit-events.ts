@@ -23,7 +23,12 @@ export const requestAuditEvents = {
   'access-request.made': {
     when: 'Temporary access was requested.',
     by: ['user', 'device', 'admin'],
-    data: { ...WHAT, seconds: 'duration, counted from approval', reason: 'stated reason' },
+    data: {
+      ...WHAT,
+      seconds: 'duration, counted from approval',
+      reason: 'stated reason',
+      raise: 'for more budget: `subject`, `amount` and `unit`; otherwise null',
+    },
     sentence: '{user} requested {kind} {item}',
     restore: ONLY_GRANTS,
   },

@@ -3,6 +3,7 @@ import { type Column, factsText, tableText, timeColumn } from '../../../command-
 import { formatDuration } from '../../../command-line/option-values.js';
 import { type Received, readAs } from '../../../command-line/read-response.js';
 import { pullRequestFacts } from '../../delivery/pull-requests/proposal.js';
+import { roundedText } from '../../spending/budgets/dollars.js';
 import { accessRequest } from './schemas.js';
 
 type Request = Received<typeof accessRequest>;
@@ -53,8 +54,9 @@ export function requestOutput(response: unknown): CommandOutput {
   return { value, text: factsText([...facts, ...pullRequestFacts(value.pullRequest)]) };
 }
 
-function whatOf({ kind, item }: Request): string {
-  return `${kind} ${item}`;
+function whatOf({ kind, item, raise }: Request): string {
+  const more = raise && `: ${roundedText(raise.amount, raise.unit)} more for ${raise.subject}`;
+  return `${kind} ${item}${more ?? ''}`;
 }
 
 function timeOf(seconds: number): string {

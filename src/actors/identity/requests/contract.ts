@@ -3,6 +3,7 @@ import type { View } from '../../../http/schema/view.js';
 import { actor, read, write } from '../../../runtime/actors/contract.js';
 import type { AllowsStale } from '../../../runtime/streams/stream-behavior.js';
 import type { ByAdmin } from '../../../writes/idempotency.js';
+import type { BudgetSubject } from '../../spending/budgets/contract.js';
 import type { accessRequest, STATUSES } from './schemas.js';
 
 export type RequestView = View<typeof accessRequest>;
@@ -17,6 +18,13 @@ export interface CreateRequest extends ByAdmin {
   readonly reason: string;
   /** Default: one hour, or the item's maximum if that is shorter. */
   readonly seconds?: number;
+  /** With the kind `budget`. The caller has checked that the subject is one of the user's. */
+  readonly raise?: { readonly subject: string; readonly amount: number };
+}
+
+/** The usage row that approving or ending a budget request must lock; see `raisedRowOf`. */
+export interface WithRaisedRow {
+  readonly raised?: BudgetSubject | undefined;
 }
 
 /** The new request, or the pending duplicate that blocked it. */
@@ -27,14 +35,16 @@ export interface CreatedRequest {
 
 /**
  * Codes: `request_unknown`, `request_own`. An approval can also fail with `role_not_held`,
- * `request_not_listed`, `request_too_long` or `requests_awaited`.
+ * `request_not_listed`, `request_too_long`, `raise_not_allowed` or `requests_awaited`.
  */
-export interface DecideRequest extends ByAdmin {
+export interface DecideRequest extends ByAdmin, WithRaisedRow {
   readonly id: string;
   readonly reason: string;
   /** The approver's roles. */
   readonly roles: readonly Role[];
   readonly temporary?: TemporaryRoles;
+  /** Set if the caller acts as a lead of this team, not by a role. */
+  readonly team?: string;
 }
 
 export interface DecidedRequest {
@@ -46,7 +56,7 @@ export interface DecidedRequest {
 }
 
 /** Ends a grant, or withdraws the caller's own pending request. Code: `request_unknown`. */
-export interface EndRequest extends ByAdmin {
+export interface EndRequest extends ByAdmin, WithRaisedRow {
   readonly id: string;
   readonly reason: string;
   /** If set, the request must be for this user. */
@@ -82,6 +92,8 @@ export const requests = actor(
     list: read<ListRequests, readonly RequestView[]>(),
     /** Like `list`, and may be served from an outdated view. */
     page: read<ListRequests & AllowsStale, { items: readonly RequestView[]; staleMs?: number }>(),
+    /** The newest pending budget requests that the lead may decide for those teams. */
+    pendingForLead: read<{ lead: string; teams: readonly string[] }, readonly RequestView[]>(),
     countPending: read<void, number>(),
     offers: read<void, readonly Pick<RequestView, 'kind' | 'item' | 'seconds'>[]>(),
     /** How many of that user's requests their last deprovisioning ended. */

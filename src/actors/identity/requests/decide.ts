@@ -19,6 +19,16 @@ import type { RequestsDraft } from './draft.js';
 import { backingGrants, cappedBy } from './grants.js';
 import type { NotificationEvent } from './notifications.js';
 import { requestProblems } from './problems.js';
+import {
+  applyRaise,
+  isForLead,
+  isRaise,
+  type RaiseRequest,
+  raisableBudget,
+  raisedRows,
+  raiseEndsAtMs,
+  revertRaise,
+} from './raises.js';
 import { type AccessRequest, holdersOf, ROLE_KIND } from './record.js';
 import { SECONDS_DEFAULT } from './settings.js';
 
@@ -62,18 +72,40 @@ function create(draft: RequestsDraft, input: CreateRequest): CreatedRequest {
   return draft.unit.once(input.idempotency, () => createOne(draft, input), wasCreated);
 }
 
-function createOne(draft: RequestsDraft, input: CreateRequest): CreatedRequest {
-  const { user, kind, item, reason, by } = input;
+function termsOf(
+  draft: RequestsDraft,
+  input: CreateRequest,
+): Pick<AccessRequest, 'seconds' | 'raise'> {
+  const { nowMs } = draft;
+  if (input.raise !== undefined) {
+    const budget = raisableBudget(draft, input.item);
+    const seconds = Math.ceil((raiseEndsAtMs(budget, nowMs) - nowMs) / MS_PER_SECOND);
+    return { seconds, raise: { ...input.raise, unit: budget.unit } };
+  }
   const longest = longestSeconds(draft, input);
   const seconds = input.seconds ?? Math.min(SECONDS_DEFAULT, longest);
   requireTime(seconds, longest);
+  return { seconds };
+}
+
+function createOne(draft: RequestsDraft, input: CreateRequest): CreatedRequest {
+  const { user, kind, item, reason, by } = input;
+  const { seconds, raise } = termsOf(draft, input);
   const { active, generation } = draft.directoryUser(user);
   if (!active) throw problemError(directoryProblems.user_inactive);
   const pending = draft.pending(user, kind, item);
   if (pending !== undefined) return { isNew: false, request: draft.view(pending) };
   const { unit, nowMs } = draft;
   const id = `req_${uuidV7(draft.random, nowMs)}`;
-  const data = { request: id, user, kind, item, seconds, reason };
+  const data = {
+    request: id,
+    user,
+    kind,
+    item,
+    seconds,
+    reason,
+    raise: raise ? { ...raise } : null,
+  };
   unit.evidence.record({ kind: 'access-request.made', by, data });
   const request: AccessRequest = {
     slot: draft.takeSlot(),
@@ -95,6 +127,7 @@ function createOne(draft: RequestsDraft, input: CreateRequest): CreatedRequest {
     endedBy: undefined,
     endReason: undefined,
     endedAtMs: undefined,
+    raise,
   };
   draft.put(request);
   return { isNew: true, request: draft.view(request) };
@@ -104,6 +137,16 @@ function requireRequest(draft: RequestsDraft, id: string, ofUser?: string): Acce
   const request = draft.find(id);
   const isOwn = ofUser === undefined || request?.user === ofUser;
   if (request === undefined || !isOwn) throw problemError(requestProblems.request_unknown);
+  return request;
+}
+
+/** A lead finds only the budget requests of the team's members. */
+function requireDecidable(draft: RequestsDraft, { id, by, team }: DecideRequest): AccessRequest {
+  const request = requireRequest(draft, id);
+  if (team !== undefined && !isForLead(draft.teamBudgets, request, by.id, [team])) {
+    throw problemError(requestProblems.request_unknown);
+  }
+  requireOther(draft, request, by);
   return request;
 }
 
@@ -150,10 +193,10 @@ function dependencyOn(
 }
 
 function approve(draft: RequestsDraft, input: DecideRequest): DecidedRequest {
-  const { id, by, reason, roles } = input;
-  const request = requireRequest(draft, id);
-  requireOther(draft, request, by);
+  const { by, reason, roles } = input;
+  const request = requireDecidable(draft, input);
   if (draft.stateOf(request).status !== 'pending') return unchanged(draft, request);
+  if (isRaise(request)) return approveRaise(draft, request, input);
   requireHeld(request, roles);
   requireTime(request.seconds, longestSeconds(draft, request));
   const backing = backingOf(draft, request, input);
@@ -166,9 +209,22 @@ function approve(draft: RequestsDraft, input: DecideRequest): DecidedRequest {
   return pullRequest ? { ...result, request: { ...result.request, pullRequest } } : result;
 }
 
-function deny(draft: RequestsDraft, { id, by, reason }: DecideRequest): DecidedRequest {
-  const request = requireRequest(draft, id);
-  requireOther(draft, request, by);
+function approveRaise(
+  draft: RequestsDraft,
+  request: RaiseRequest,
+  input: DecideRequest,
+): DecidedRequest {
+  const { by, reason } = input;
+  const raised = applyRaise(draft, request, input);
+  const data = { ...named(request), endsAt: eventTime(raised.endsAtMs), reason };
+  const ref = draft.unit.evidence.record({ kind: 'access-request.approved', by, data });
+  const approved = { ...request, ...decided(draft, by, reason, 'approved'), ...raised };
+  return applied(draft, approved, 'approved', ref);
+}
+
+function deny(draft: RequestsDraft, input: DecideRequest): DecidedRequest {
+  const { by, reason } = input;
+  const request = requireDecidable(draft, input);
   if (draft.stateOf(request).status !== 'pending') return unchanged(draft, request);
   const data = { ...named(request), reason };
   const ref = draft.unit.evidence.record({ kind: 'access-request.denied', by, data });
@@ -188,6 +244,7 @@ function end(draft: RequestsDraft, input: EndRequest): DecidedRequest {
   if (status !== 'approved' && !(status === 'pending' && isOwnRequest)) {
     return unchanged(draft, request);
   }
+  if (status === 'approved' && isRaise(request)) revertRaise(draft, request, input);
   const data = { ...named(request), reason };
   const ref = draft.unit.evidence.record({ kind: 'access-request.ended', by, data });
   const endReason = draft.unit.evidence.mask('reason', reason);
@@ -283,8 +340,8 @@ function unchanged(draft: RequestsDraft, request: AccessRequest): DecidedRequest
 
 export const decideRequests: Writes<typeof requests, RequestsDraft, RequestsDraft['settings']> = {
   create,
-  approve,
+  approve: { rows: raisedRows, decide: approve },
   deny,
-  end,
+  end: { rows: raisedRows, decide: end },
   endOver,
 };

@@ -2,6 +2,7 @@ import type { Random } from '../../../runtime/random.js';
 import { Slots } from '../../../writes/slots.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import type { PullRequestView } from '../../delivery/pull-requests/proposal.js';
+import type { TeamBudgets } from '../../spending/budgets/team-budgets.js';
 import type { DirectoryUser } from '../directory/contract.js';
 import { userIn } from '../directory/state.js';
 import type { RequestView } from './contract.js';
@@ -24,6 +25,7 @@ export class RequestsDraft {
     /** Undefined until `requests.yaml` is loaded. */
     readonly settings: RequestSettings | undefined,
     readonly random: Random,
+    readonly teamBudgets: TeamBudgets,
     private readonly hasForge = false,
   ) {
     this.slots = new Slots(state.byAge.values(), (slot) => this.isFree(slot), state.nextSlot);

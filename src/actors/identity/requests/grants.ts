@@ -63,7 +63,7 @@ export class Grants {
       this.byUser.remove(before.user, before);
       for (const [user] of before.backers ?? []) this.byBacker.remove(user, before);
     }
-    if (isGranted(request)) {
+    if (isGranted(request) && request.raise === undefined) {
       this.bySlot.set(request.slot, request);
       this.byUser.add(request.user, request);
       for (const [user] of request.backers ?? []) this.byBacker.add(user, request);

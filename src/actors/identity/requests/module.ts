@@ -13,9 +13,9 @@ export const requestsModule = defineModule({
   auditEvents: requestAuditEvents,
   writes: {
     create: ['access-request.made'],
-    approve: ['access-request.approved'],
+    approve: ['access-request.approved', 'budget.limit-set'],
     deny: ['access-request.denied'],
-    end: ['access-request.ended'],
+    end: ['access-request.ended', 'budget.limit-set'],
     endOver: ['access-request.ended'],
   },
 });

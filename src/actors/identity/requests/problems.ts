@@ -45,6 +45,12 @@ export const requestProblems = problems({
     meaning: 'The request is for a role that the approver does not have. It is still pending.',
     usualCause: 'An approver tries to grant the role `admin`.',
   },
+  raise_not_allowed: {
+    status: 403,
+    title: 'Limit cannot be raised by this caller',
+    meaning: 'Only an administrator can raise this limit. `detail` specifies why. It is unchanged.',
+    usualCause: 'The budget’s `leadsMayAdd` is missing or used up, or the limit is a team’s own.',
+  },
   not_in_force: {
     status: 409,
     title: 'No active access to end',

@@ -19,6 +19,8 @@ import type { RequestStatus } from './contract.js';
 export const REQUESTS_STREAM = 'requests';
 
 export const ROLE_KIND = 'role';
+/** With `raise`, the item is a budget's name. */
+export const BUDGET_KIND = 'budget';
 
 /** A request expires if it stays undecided for this long. */
 export const UNDECIDED_MAX_MS = 7 * 86_400_000;
@@ -53,6 +55,17 @@ export interface AccessRequest {
   readonly backedBy?: readonly string[] | undefined;
   /** The holders of the `backedBy` grants and of their own backing grants, with generations. */
   readonly backers?: readonly Holder[] | undefined;
+  /** Version 1.0 ignores it, and rejects the approval because `requests.yaml` lacks the item. */
+  readonly raise?: Raise | undefined;
+}
+
+/** An amount that approval adds to a subject's limit in a budget. */
+export interface Raise {
+  readonly subject: string;
+  readonly amount: number;
+  readonly unit: 'microusd' | 'tokens' | 'requests';
+  /** It was approved without the admin role, so it counts toward the budget's `leadsMayAdd`. */
+  readonly isByLead?: true;
 }
 
 export type Holder = readonly [user: string, generation: number];
@@ -123,6 +136,7 @@ const FIELDS = [
   'endedAtMs',
   'backedBy',
   'backers',
+  'raise',
 ] as const satisfies readonly (keyof AccessRequest)[];
 
 export function requestRecord(request: AccessRequest, format: Format): Append {

@@ -27,14 +27,20 @@ import { deviceProblems } from '../devices/problems.js';
 import { requesterOf } from '../devices/requester.js';
 import { directoryProblems } from '../directory/problems.js';
 import type { CountEnded } from '../directory/receipt.js';
-import { type DecidedRequest, type RequestView, requests } from './contract.js';
+import {
+  type CreatedRequest,
+  type DecidedRequest,
+  type RequestView,
+  requests,
+  type WithRaisedRow,
+} from './contract.js';
 import { requestProblems } from './problems.js';
 import { accessRequest, STATUSES } from './schemas.js';
 
 const pages = paging('Requests', BY_KEY);
 const byId = fields({ id: accessRequest.schema.id });
 const reasoned = { struct: fields({ reason: nameWithText('Human-readable reason.') }) };
-const REQUESTER_PROBLEMS = [
+export const REQUESTER_PROBLEMS = [
   deviceProblems.device_unknown,
   deviceProblems.device_revoked,
   deviceProblems.device_killed,
@@ -89,18 +95,25 @@ const createRequest = defineRoute({
         'must be specified: an admin token requests on behalf of a user',
       );
     }
-    const { isNew, request } = await ask(requests).create({
+    const created = await ask(requests).create({
       ...what,
       user,
       ...requester.as,
       ...(seconds === undefined ? {} : { seconds }),
     });
-    if (isNew) return { status: 201, view: request };
-    const { id } = request;
-    const detail = `A request for the same item is still pending: ${id}.`;
-    throw new HttpProblem(requestProblems.request_pending, { detail, id });
+    return creationResponse(created);
   },
 });
+
+export function creationResponse({ isNew, request }: CreatedRequest): {
+  status: number;
+  view: RequestView;
+} {
+  if (isNew) return { status: 201, view: request };
+  const { id } = request;
+  const detail = `A request for the same item is still pending: ${id}.`;
+  throw new HttpProblem(requestProblems.request_pending, { detail, id });
+}
 
 const listRequests = defineRoute({
   operationId: 'listRequests',
@@ -182,6 +195,7 @@ function decideRoute(word: keyof typeof DECIDING): Route {
       ...(word === 'approve'
         ? [
             requestProblems.role_not_held,
+            requestProblems.raise_not_allowed,
             requestProblems.request_not_listed,
             requestProblems.request_too_long,
             requestProblems.requests_awaited,
@@ -196,6 +210,7 @@ function decideRoute(word: keyof typeof DECIDING): Route {
         ...as,
         roles: rolesOf(call.caller),
         ...temporaryRoles(call.caller),
+        raised: await raisedRowOf(ask, call.path.id),
       };
       return decisionResponse(await ask(requests)[word](input), httpProblems.already_decided);
     },
@@ -219,12 +234,24 @@ const endRequest = defineRoute({
       ...call.path,
       ...call.body,
       ...as,
+      raised: await raisedRowOf(ask, call.path.id),
       ...(user === undefined ? {} : { asUser: user }),
       ...(ofUser === undefined ? {} : { ofUser }),
     });
     return decisionResponse(ended, requestProblems.not_in_force);
   },
 });
+
+/**
+ * The usage row of a budget request, which a write must name before it can read the request. If
+ * this read fails, the write reports an unknown request itself, and any other kind still succeeds.
+ */
+export async function raisedRowOf(ask: Ask, id: string): Promise<WithRaisedRow['raised']> {
+  const request = await ask(requests)
+    .get({ id })
+    .catch(() => undefined);
+  return request?.raise && { budget: request.item, subject: request.raise.subject };
+}
 
 interface Requester {
   readonly as: ByAdmin;
@@ -234,7 +261,7 @@ interface Requester {
   readonly onlyUser: (role: Role) => string | undefined;
 }
 
-async function resolveRequester(
+export async function resolveRequester(
   call: Pick<RouteInput<unknown, unknown, unknown>, 'caller' | 'idempotency'>,
   ask: Ask,
 ): Promise<Requester> {
@@ -253,7 +280,7 @@ function rolesOf(caller: RouteCaller): readonly Role[] {
 }
 
 /** If nothing changed, throws an error that reports the request's current state. */
-function decisionResponse(
+export function decisionResponse(
   { isDone, request, ref }: DecidedRequest,
   otherwise: typeof httpProblems.already_decided | typeof requestProblems.not_in_force,
 ): { status: number; view: RequestView; ref?: string } {

@@ -1,6 +1,7 @@
 import { enums, optional } from 'superstruct';
 import { count, fields, name, time, userName, yesOrNo } from '../../../http/schema/schema.js';
 import { pullRequest } from '../../delivery/pull-requests/proposal.js';
+import { UNITS } from '../../spending/budgets/schemas.js';
 
 /** Only `pending` blocks the user's next request for the same item. */
 export const STATUSES = ['pending', 'approved', 'denied', 'expired', 'ended'] as const;
@@ -17,9 +18,16 @@ export const accessRequest = fields({
   id: name('The request ID.'),
   status: enums(STATUSES),
   user: userName(),
-  kind: name('`role`, or another kind from `requests.yaml`.'),
+  kind: name('`role`, `budget`, or another kind from `requests.yaml`.'),
   item: name('The requested item.'),
   reason: name('The stated reason.'),
+  raise: optional(
+    fields({
+      subject: name('The subject whose limit is raised.'),
+      amount: count('What approval adds to the limit, until the period ends.'),
+      unit: enums([...UNITS]),
+    }),
+  ),
   seconds: count('The duration, counted from approval.'),
   askedBy: name('The requester: the user, their device, or an admin token.'),
   askedAt: time('When it happened.'),

@@ -9,7 +9,7 @@ import { ROLE_KIND } from './record.js';
 /** One hour, which covers most work that needs elevated access. */
 export const SECONDS_DEFAULT = 3_600;
 /** 30 days. Access that is needed for longer should be permanent. */
-const SECONDS_MAX = 30 * 86_400;
+export const SECONDS_MAX = 30 * 86_400;
 
 const offer = object({
   kind: name,

@@ -91,7 +91,7 @@ export function viewOf(
   const { id, user, kind, item, reason, seconds, askedBy, askedAtMs } = request;
   const { status, finalAtMs: overAtMs } = requestStateOf(request, directory, nowMs);
   const { decision, decidedBy = '', decisionReason = '', decidedAtMs = 0, endsAtMs } = request;
-  const { endedBy, endReason } = request;
+  const { endedBy, endReason, raise } = request;
   const decided = { by: decidedBy, reason: decisionReason, atMs: decidedAtMs };
   return {
     id,
@@ -100,6 +100,7 @@ export function viewOf(
     kind,
     item,
     reason,
+    ...(raise && { raise: { subject: raise.subject, amount: raise.amount, unit: raise.unit } }),
     seconds,
     askedBy,
     askedAtMs,

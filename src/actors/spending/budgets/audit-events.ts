@@ -38,7 +38,7 @@ export const budgetAuditEvents = {
   },
   'budget.limit-set': {
     when: 'A subject’s limit override was set or changed.',
-    by: ['admin', 'user'],
+    by: ['admin', 'user', 'device'],
     data: {
       budget: BUDGET,
       subject: SUBJECT,

@@ -1,6 +1,7 @@
 /** Dollar amounts as users write and read them. They are stored in microdollars. */
 
 const MICRO = 1_000_000;
+const CENT = 10_000;
 const DOLLARS = /^(-\$|\$-?)(\d{1,9}|\d{1,3}(?:,\d{3}){1,2})(?:\.(\d{1,6}))?$/;
 /** Ten cents. A smaller limit hardly pays for one call. */
 const SUSPICIOUS_BELOW = 100_000;
@@ -19,6 +20,12 @@ export function dollarsText(micro: number): string {
   const whole = ((Math.abs(micro) - fraction) / MICRO).toLocaleString('en-US');
   const digits = String(fraction).padStart(6, '0');
   return `${micro < 0 ? '-' : ''}$${whole}.${digits.replace(/0{1,4}$/, '')}`;
+}
+
+/** An amount for a sentence, such as `$50.00` or `1,200 tokens`. Dollars are rounded to cents. */
+export function roundedText(amount: number, unit: string): string {
+  if (unit !== 'microusd') return `${amount.toLocaleString('en-US')} ${unit}`;
+  return dollarsText(Math.round(amount / CENT) * CENT);
 }
 
 /** A warning for a bare number of microdollars that was probably meant as dollars. */

@@ -159,6 +159,7 @@ function budgetView(whole: Budget): BudgetView {
     weekStart,
     retainDays,
     per,
+    callers,
     models,
     teamLimits,
     payingTeamOf: _,
@@ -169,6 +170,7 @@ function budgetView(whole: Budget): BudgetView {
   return {
     ...budget,
     ...(per && { per }),
+    ...(callers && { callers }),
     ...(models && { models }),
     ...(teamLimits && { teamLimits: [...teamLimits].map(([team, limit]) => ({ team, limit })) }),
     ...(isCalendar ? { zone } : {}),

@@ -39,6 +39,7 @@ export const budget = fields({
   limit: count('The default limit for subjects without an override, in the budget’s unit.'),
   subjects: enums(['user', 'any']),
   per: optional(word([...BUDGET_SCOPES], 'The kind of subject of a budget that applies itself.')),
+  callers: optional(word(['workloads'], 'Callers that act for a user are not charged.')),
   models: optional(array(name('A pattern of the models that it covers.'))),
   teamLimits: optional(
     array(fields({ team: name('The paying team.'), limit: count('In the budget’s unit.') })),

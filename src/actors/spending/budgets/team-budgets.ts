@@ -7,7 +7,7 @@ import type { AcceptedSettings } from '../../../writes/accepted-settings.js';
 import type { Views } from '../../../writes/storage-types.js';
 import { linksView } from '../../identity/bindings/shared-views.js';
 import { groupsView } from '../../identity/directory/scim/user-groups.js';
-import { type TeamViews, teamsOf } from '../../identity/directory/teams.js';
+import { type TeamViews, teamsLedBy, teamsOf } from '../../identity/directory/teams.js';
 import type { KnownBudgets } from './draft.js';
 import { budgetsFile } from './settings.js';
 
@@ -21,6 +21,14 @@ export class TeamBudgets {
 
   use(views: Views): void {
     this.views = { links: views.use(linksView), groups: views.use(groupsView) };
+  }
+
+  /** Whether `lead` leads that team, and the user is in it. */
+  leads(lead: string, team: string, user: string): boolean {
+    const teams = this.settings.of(teamsFile);
+    if (this.views === undefined || !teamsLedBy(teams, this.views, lead).includes(team))
+      return false;
+    return teamsOf(teams, this.views, user).includes(team);
   }
 
   get known(): KnownBudgets {

@@ -17,6 +17,7 @@ import {
   textLike,
   userName,
 } from '../../../http/schema/schema.js';
+import type { Ask } from '../../../runtime/actors/contract.js';
 import { budgetProblems } from '../budgets/problems.js';
 import { type CallPosition, DIMENSIONS, type Grouping, TOTALS_DAYS } from './call-store.js';
 import { calls, type RecordedCall } from './contract.js';
@@ -126,7 +127,17 @@ function scopeOf(isOwn: boolean) {
 }
 type Scope = ReturnType<typeof scopeOf>;
 
-const getSpend = (scope: Scope): Route =>
+/** Rejects unless the caller leads the team. */
+type RequireLead = (ask: Ask, caller: RouteCaller, team: string) => Promise<void>;
+
+/** The report for team leads, which must have the filter `team`. */
+export function teamSpendRoute(requireLead: RequireLead): Route {
+  const { callers } = scopeOf(true);
+  const names = { id: 'Team', whose: 'a led team’s ', path: '/api/v1/me/team' };
+  return getSpend({ ...scopeOf(false), ...names, callers }, requireLead);
+}
+
+const getSpend = (scope: Scope, requireLead?: RequireLead): Route =>
   defineRoute({
     operationId: `get${scope.id}Spend`,
     summary: `Report ${scope.whose}spend on models, in any grouping`,
@@ -151,9 +162,15 @@ const getSpend = (scope: Scope): Route =>
       provider,
     }),
     answers: [{ status: 200, description: 'Sorted by day, then by cost.', body: spendReport }],
-    problems: [callProblems.range_invalid, callProblems.report_too_large, httpProblems.stale],
+    problems: [
+      callProblems.range_invalid,
+      callProblems.report_too_large,
+      httpProblems.stale,
+      ...(requireLead ? [httpProblems.role_missing] : []),
+    ],
     caching: 'private-entity-tag',
     handle: async ({ query: { from, to, days, by, top, ...given }, caller }, { ask }) => {
+      await requireLead?.(ask, caller, given.team ?? '');
       const groups = [...new Set(by?.split(','))] as Grouping[];
       const request = { from, to, days, top, by: groups, filter: scope.limited(given, caller) };
       return { status: 200, body: await ask(calls).spend(request) };
@@ -219,7 +236,9 @@ const listSessions = (scope: Scope): Route =>
 
 export const callRoutes: readonly Route[] = [
   addCalls,
-  ...[scopeOf(false), scopeOf(true)].flatMap((scope) =>
-    [getSpend, listCalls, listSessions].map((define) => define(scope)),
-  ),
+  ...[scopeOf(false), scopeOf(true)].flatMap((scope) => [
+    getSpend(scope),
+    listCalls(scope),
+    listSessions(scope),
+  ]),
 ];

@@ -1,7 +1,7 @@
 /** The settings that connect each coding agent to a gateway. */
 import { join, resolve } from 'node:path';
 import { shellWord } from '../../../command-line/shell-word.js';
-import { hookSetting } from './hook-settings.js';
+import { hookSetting, promptHookSetting } from './hook-settings.js';
 import type { Setting } from './settings.js';
 
 /** The inputs from which a client's settings are built. */
@@ -89,10 +89,12 @@ function tokenCommand(target: Target, audience: string, ...more: string[]): stri
   return halod('token', ...workload, '--audience', audience, ...more);
 }
 
-function hookSettings({ halod, agent, mcp, hookMode }: Target, file: string): Setting[] {
+function hookSettings({ halod, agent, mcp, hookMode, workload }: Target, file: string): Setting[] {
+  if (workload !== undefined) return [];
   const servers = mcp.map(({ name }) => clientName(name)).join();
   const words = halod('hook', agent, ...(servers === '' ? [] : ['--gateway-mcp', servers]));
-  return hookMode === undefined ? [] : [hookSetting(file, words)];
+  const prompt = promptHookSetting(file, halod('prompt', agent));
+  return hookMode === undefined ? [prompt] : [hookSetting(file, words), prompt];
 }
 
 function claudeCode(target: Target): Setting[] {

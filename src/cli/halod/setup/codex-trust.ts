@@ -4,22 +4,34 @@ import { basename, dirname, join } from 'node:path';
 import { isTable, type Table, valueAt } from './table.js';
 
 export const HOOKS = ['hooks', 'PreToolUse'];
+export const PROMPT_HOOKS = ['hooks', 'UserPromptSubmit'];
 export const TRUST = ['hooks', 'state'];
-/** Captures the settings file, the index of the hook group, and the hook's index in that group. */
-const KEY = /^(.+):pre_tool_use:(\d+):(\d+)$/s;
+/** Captures the settings file, the event, the index of the hook group, and the index in that group. */
+const KEY = /^(.+):([a-z_]+):(\d+):(\d+)$/s;
 
-/** Call this after removing groups from the list `before`. Returns the changed paths. */
-export function moveTrust(file: string, table: Table, before: unknown): string[][] {
+/** The name in trust keys of the event whose hooks are listed at `path`, such as `pre_tool_use`. */
+export function eventOf(path: readonly string[]): string {
+  return (path[1] ?? '').replace(/\B[A-Z]/g, '_$&').toLowerCase();
+}
+
+/** Call this after removing groups from `before`, the list at `path`. Returns the changed paths. */
+export function moveTrust(
+  file: string,
+  table: Table,
+  path: readonly string[],
+  before: unknown,
+): string[][] {
   const trust = valueAt(table, TRUST);
-  const after = valueAt(table, HOOKS) ?? [];
+  const after = valueAt(table, path) ?? [];
   if (!isTable(trust) || !Array.isArray(before) || !Array.isArray(after)) return [];
   const names = namesOf(file);
   const moves = Object.entries(trust).flatMap(([from, value]) => {
-    const [, name = '', group, hook] = KEY.exec(from) ?? [];
+    const [, name = '', event, group, hook] = KEY.exec(from) ?? [];
     const old = Number(group);
     const at = after.indexOf(before[Number(group)]);
-    if (!names.includes(name) || old >= before.length || at === old) return [];
-    return [{ from, to: at < 0 ? undefined : `${name}:pre_tool_use:${at}:${hook}`, value }];
+    const isListed = names.includes(name) && event === eventOf(path) && old < before.length;
+    if (!isListed || at === old) return [];
+    return [{ from, to: at < 0 ? undefined : `${name}:${event}:${at}:${hook}`, value }];
   });
   for (const { from } of moves) delete trust[from];
   for (const { to, value } of moves) if (to !== undefined) trust[to] = value;

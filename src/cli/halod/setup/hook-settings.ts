@@ -1,4 +1,4 @@
-/** The settings that make a client run `halod hook` before every tool call. */
+/** The settings that make a client run `halod hook` before every tool call, and `halod prompt`. */
 import { spawn } from 'node:child_process';
 import { hash } from 'node:crypto';
 import { realpathSync } from 'node:fs';
@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { shellWord } from '../../../command-line/shell-word.js';
 import type { Clock } from '../../../runtime/time/clock.js';
-import { HOOKS, TRUST } from './codex-trust.js';
+import { eventOf, HOOKS, PROMPT_HOOKS, TRUST } from './codex-trust.js';
 import { readTable, type Setting } from './settings.js';
 import { isSame, isTable, type Table, valueAt } from './table.js';
 
@@ -14,6 +14,8 @@ import { isSame, isTable, type Table, valueAt } from './table.js';
 const TIMEOUT_SECONDS = 600;
 /** Clients show it while the hook runs, which is noticeable only during an approval. */
 const STATUS_MESSAGE = 'Checking with Halos (may wait for an approver)';
+/** Only a backstop: `halod prompt` waits for less than a second. */
+const PROMPT_TIMEOUT_SECONDS = 5;
 const HALOD_HOOK = /halod\S* hook (claude-code|codex)\b/;
 /** Codex starts in well under a second. */
 const CODEX_MS_MAX = 10_000;
@@ -51,6 +53,17 @@ export function hookSetting(file: string, words: readonly string[]): Setting {
   return { file, path: HOOKS, value: { hooks: [handler] }, isItem: true };
 }
 
+/** Exit code 2, as from a missing Node or an older `halod`, would block every prompt. */
+export function promptHookSetting(file: string, words: readonly string[]): Setting {
+  const command = `${words.map(shellWord).join(' ')} || exit 0`;
+  const handler = { command, timeout: PROMPT_TIMEOUT_SECONDS, type: 'command' };
+  return { file, path: PROMPT_HOOKS, value: { hooks: [handler] }, isItem: true };
+}
+
+export function isToolHook({ path }: Setting): boolean {
+  return isSame(path, HOOKS);
+}
+
 /** The handlers in a client's settings that run `halod hook`, from any installation. */
 export function halodHooks(table: Table): (Handler & { readonly position: string })[] {
   const itemsOf = (list: unknown): Table[] =>
@@ -77,9 +90,9 @@ export async function codexHookState(
   const listed = await codexHooks(environment, clock);
   if (listed === undefined) {
     const trust = (key: string) =>
-      valueAt(table, [...TRUST, keyOf(file, position, environment), key]);
+      valueAt(table, [...TRUST, keyOf(file, HOOKS, position, environment), key]);
     if (trust('enabled') === false) return 'disabled';
-    return trust('trusted_hash') === hashOf(handler) ? undefined : 'untrusted';
+    return trust('trusted_hash') === hashOf(HOOKS, handler) ? undefined : 'untrusted';
   }
   const own = listed.find(({ command }) => command === handler.command);
   if (own === undefined) return 'ignored';
@@ -87,37 +100,47 @@ export async function codexHookState(
   return ['trusted', 'managed'].includes(own.trustStatus) ? undefined : 'untrusted';
 }
 
-function keyOf(file: string, position: string, environment: NodeJS.ProcessEnv): string {
+function keyOf(
+  file: string,
+  list: readonly string[],
+  position: string,
+  environment: NodeJS.ProcessEnv,
+): string {
   const path = environment['CODEX_HOME'] ? join(realpathSync(dirname(file)), 'config.toml') : file;
-  return `${path}:pre_tool_use:${position}`;
+  return `${path}:${eventOf(list)}:${position}`;
 }
 
 /** As Codex computes it, with the keys in alphabetical order. */
-function hashOf(handler: Handler): string {
+function hashOf(list: readonly string[], handler: Handler): string {
   const keys = Object.entries({ async: false, ...handler }).sort(([a], [b]) => (a < b ? -1 : 1));
-  const identity = { event_name: 'pre_tool_use', hooks: [Object.fromEntries(keys)] };
+  const identity = { event_name: eventOf(list), hooks: [Object.fromEntries(keys)] };
   return `sha256:${hash('sha256', JSON.stringify(identity))}`;
 }
 
 /**
  * Codex silently skips a hook until its hash is recorded as trusted. This queries the installed
  * Codex for the hash, which also proves that it loads the hook, and otherwise computes it. The
- * hook's setting must already be written.
+ * hooks' settings must already be written.
  */
-export async function trustCodexHook(
-  { file, value }: Setting,
+export async function trustCodexHooks(
+  hooks: readonly Setting[],
   environment: NodeJS.ProcessEnv,
   clock: Clock,
 ): Promise<Checked> {
-  const [handler] = (value as { hooks: [Handler] }).hooks;
   const listed = await codexHooks(environment, clock);
-  const own = listed?.find(({ command }) => command === handler.command);
-  const groups = valueAt(await readTable(file), HOOKS) as unknown[];
-  const index = groups.findIndex((group) => isSame(group, value));
-  const key = own?.key ?? keyOf(file, `${index}:0`, environment);
-  const trusted_hash = own?.currentHash ?? hashOf(handler);
-  const settings = [{ file, path: [...TRUST, key], value: { trusted_hash } }];
-  if (own !== undefined) return { settings };
+  const settings: Setting[] = [];
+  let isVerified = true;
+  for (const { file, path, value } of hooks) {
+    const [handler] = (value as { hooks: [Handler] }).hooks;
+    const own = listed?.find(({ command }) => command === handler.command);
+    const groups = valueAt(await readTable(file), path) as unknown[];
+    const index = groups.findIndex((group) => isSame(group, value));
+    const key = own?.key ?? keyOf(file, path, `${index}:0`, environment);
+    const trusted_hash = own?.currentHash ?? hashOf(path, handler);
+    settings.push({ file, path: [...TRUST, key], value: { trusted_hash } });
+    isVerified &&= own !== undefined;
+  }
+  if (isVerified) return { settings };
   const why = listed ? 'Codex does not load the hook' : 'cannot run codex to verify the hook';
   return { settings, warning: `${why}: check that /hooks in Codex shows it as active` };
 }

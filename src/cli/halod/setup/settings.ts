@@ -5,7 +5,7 @@ import { dirname, resolve } from 'node:path';
 import { replacePrivateFile, whyUnreadable } from '../../../command-line/private-file.js';
 import type { Random } from '../../../runtime/random.js';
 import { encodingOf } from '../../../runtime/text/decode-text.js';
-import { HOOKS, moveTrust } from './codex-trust.js';
+import { HOOKS, moveTrust, PROMPT_HOOKS } from './codex-trust.js';
 import { isSame, isTable, type Table, valueAt } from './table.js';
 import { parseToml, patchToml } from './toml-patch.js';
 
@@ -41,9 +41,11 @@ export async function replaceSettings(
     const [old = [], own = []] = [earlier, settings].map((all) =>
       all.filter((one) => one.file === file),
     );
-    const hooks = valueAt(table, HOOKS);
+    const lists = [HOOKS, PROMPT_HOOKS].map((path) => ({ path, items: valueAt(table, path) }));
     for (const one of old.toReversed()) revert(table, one);
-    const moved = moveTrust(file, table, hooks).map((path) => ({ path }));
+    const moved = lists
+      .flatMap(({ path, items }) => moveTrust(file, table, path, items))
+      .map((path) => ({ path }));
     applied.push(...own.map((one) => apply(table, one)));
     if (isSame(table, parse(file, text))) continue;
     requireWritable(file);

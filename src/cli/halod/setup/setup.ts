@@ -16,7 +16,7 @@ import {
   movedDirectory,
   type Target,
 } from './clients.js';
-import { trustCodexHook } from './hook-settings.js';
+import { isToolHook, trustCodexHooks } from './hook-settings.js';
 import { hasCodexSessions, hasLogin, homeOf, managedFiles } from './machine.js';
 import { type Choice, INITIALIZE, type Offer, offerOf, verify, verifyAgent } from './offer.js';
 import { originalTable, replaceSettings, settingsAlone } from './settings.js';
@@ -111,14 +111,14 @@ async function write(
   const target = { ...offer, agent: name, halod, home: homeOf(environment), environment };
   const settings = CLIENTS[name].settings(target);
   const files = await replaceSettings(recordFile(setup), settings, host.random);
-  const hook = settings.find(({ path }) => path[0] === 'hooks');
-  if (hook !== undefined && name === 'codex') {
-    const trust = await trustCodexHook(hook, environment, host.clock);
+  const hooks = settings.filter(({ path }) => path[0] === 'hooks');
+  if (hooks.length > 0 && name === 'codex') {
+    const trust = await trustCodexHooks(hooks, environment, host.clock);
     await replaceSettings(recordFile(setup), [...settings, ...trust.settings], host.random);
     if (trust.warning !== undefined) warn(console, trust.warning);
   }
   const { file } = ownFiles(setup);
-  const installed = { name, file, gatewayUrl: offer.gatewayUrl, hasHook: hook !== undefined };
+  const installed = { name, file, gatewayUrl: offer.gatewayUrl, hasHook: hooks.some(isToolHook) };
   for (const { text, fix } of await overridesOf(installed, environment, host)) {
     warn(console, `${text} ${fix}`);
   }

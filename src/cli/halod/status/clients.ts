@@ -5,7 +5,7 @@ import type { Device } from '../device.js';
 import type { Host } from '../host.js';
 import { launcherPath } from '../launcher.js';
 import { CLIENTS, type ClientName, filesOf, type Target } from '../setup/clients.js';
-import { codexHookState, halodHooks } from '../setup/hook-settings.js';
+import { codexHookState, halodHooks, isToolHook } from '../setup/hook-settings.js';
 import { homeOf, managedFiles, namesIn, tableOrEmpty } from '../setup/machine.js';
 import { readTable, recordedSettings, type Setting } from '../setup/settings.js';
 import { isSame, isTable, valueAt } from '../setup/table.js';
@@ -64,7 +64,7 @@ async function inspectPersonal(
   if (file === undefined) return [];
   const { title, directoryVariable } = CLIENTS[name];
   const gatewayUrl = gatewayIn(settings);
-  const hasHook = settings.some(({ isItem }) => isItem);
+  const hasHook = settings.some(isToolHook);
   const active = filesOf(name, homeOf(environment), environment).file;
   const variable = file === active ? '' : `${directoryVariable}=${shellWord(dirname(file))} `;
   const command = `halod setup ${name}${gatewayUrl === undefined ? ' --hooks-only' : ''}`;
@@ -84,7 +84,8 @@ async function inspectPersonal(
     for (const setting of settings.filter((one) => one.file === path && one.path[0] !== 'hooks')) {
       if (includes(valueAt(table, setting.path), setting.value)) continue;
       // These are the user's to change: without them, only an optional feature differs.
-      const isOptional = ['web_search', CLIENTS[name].mcpKey].includes(setting.path[0] ?? '');
+      const optional = ['web_search', 'CLAUDE_CODE_GATEWAY_HINT_HEADERS', CLIENTS[name].mcpKey];
+      const isOptional = setting.path.some((key) => optional.includes(key));
       const text = `${setting.path.join('.')} in ${path} has changed since setup.`;
       findings.push((isOptional ? note : problem)(text, fix));
     }

@@ -1,5 +1,6 @@
 /** `halod status`: the state of the device, and a diagnosis of each client's setup. */
 import { type Console, factsText } from '../../../command-line/console.js';
+import { budgetRow, fetchBudgets, type OwnBudget } from '../budget.js';
 import type { Device } from '../device.js';
 import { collectFacts, type Facts } from '../facts.js';
 import type { Host } from '../host.js';
@@ -23,6 +24,8 @@ export interface Status {
   readonly isRotating: boolean;
   readonly lastContactAt: string | null;
   readonly posture: Posture | null;
+  /** Empty if the server cannot be reached, or is too old to list them. */
+  readonly budgets: readonly OwnBudget[];
   readonly errors: readonly string[];
   readonly facts: Facts;
   readonly warnings: readonly string[];
@@ -71,6 +74,7 @@ export async function readStatus(
     isRotating: nextCredential !== undefined,
     lastContactAt: reportedAtMs === undefined ? null : new Date(reportedAtMs).toISOString(),
     posture: blockedState(failure) === undefined ? (current ?? posture) : null,
+    budgets: accepted ? await fetchBudgets(accepted).catch(() => []) : [],
     errors: [...new Set(errors)],
     ...collectFacts(state.factsPath, host.version),
     findings: deviceFindings(failure, state),
@@ -115,6 +119,7 @@ export function statusText(status: Status): string {
     ['credential', `from ${status.rotatedAt}${isRotating ? ', rotation in progress' : ''}`],
     ['last contact', status.lastContactAt ?? 'never'],
     ...(posture === null ? [] : postureRows(posture, age)),
+    ...status.budgets.map(budgetRow),
     ...status.errors.map((error): Row => ['error', error]),
     ...status.warnings.map((warning): Row => ['warning', warning]),
     ...status.findings.flatMap(findingRows),

@@ -11,7 +11,7 @@ import { type Column, type Listed, Table } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
 import type { Params } from '../../feature.js';
-import { duration, sentenceCase } from '../../text/format.js';
+import { amount, duration, sentenceCase } from '../../text/format.js';
 import { UserLink } from '../links.js';
 import { PullRequest } from '../releases/pull-request.js';
 import { requestHref } from './feature.js';
@@ -26,24 +26,43 @@ const STATUSES: Readonly<Record<AccessRequest['status'], readonly [Tone, string]
 
 const PERMANENT = 'This also proposes permanent access. Merged access does not expire.';
 
-const titleOf = ({ kind, item }: AccessRequest): string => `${sentenceCase(kind)}: ${item}`;
+function titleOf({ kind, item, user, raise }: AccessRequest): string {
+  if (raise === undefined) return `${sentenceCase(kind)}: ${item}`;
+  const whose = raise.subject === user ? '' : ` for ${raise.subject}`;
+  return `${amount(raise.amount, raise.unit)} more in ${item}${whose}`;
+}
 
-function settle(request: AccessRequest, route: string, verb: string, done: string): Action {
-  const { id, user, seconds, reason } = request;
+const lengthOf = ({ seconds, raise }: AccessRequest): string =>
+  raise === undefined ? duration(seconds) : 'the rest of the period';
+
+/** `base` is the API path of a team's lead, who needs no role. */
+function settle(
+  request: AccessRequest,
+  route: string,
+  verb: string,
+  done: string,
+  base = '',
+): Action {
+  const { id, user, reason } = request;
   return {
     title:
       route === 'end' && request.status === 'approved' ? 'End this access' : `${verb} this request`,
     verb,
     isDestructive: route !== 'approve',
-    target: [titleOf(request), `For ${user}, ${duration(seconds)}: “${reason}”`],
+    target: [titleOf(request), `For ${user}, ${lengthOf(request)}: “${reason}”`],
     effect: route === 'approve' && request.proposesPermanentAccess && PERMANENT,
     fields: [REASON],
-    request: (body) => ({ method: 'POST', url: path`/requests/${id}/${route}`, body }),
+    request: (body) => ({ method: 'POST', url: base + path`/requests/${id}/${route}`, body }),
     done: `${done} ${request.item} for ${user}`,
   };
 }
 
-function RequestActions({ request }: { readonly request: AccessRequest }): VNode | null {
+interface ActionsProps {
+  readonly request: AccessRequest;
+  readonly ledTeam?: string | undefined;
+}
+
+function RequestActions({ request, ledTeam }: ActionsProps): VNode | null {
   const { user, may } = useSession();
   const isOwn = user === request.user;
   const lacksRole = request.kind === 'role' && !may(request.item as Role);
@@ -57,14 +76,16 @@ function RequestActions({ request }: { readonly request: AccessRequest }): VNode
   }
   if (request.status !== 'pending') return null;
   if (isOwn) return <ActionButton action={settle(request, 'end', 'Withdraw', 'Withdrew')} />;
+  const base = ledTeam === undefined ? '' : path`/me/teams/${ledTeam}`;
+  const needs = ledTeam === undefined ? 'approver' : undefined;
   return (
     <>
-      <ActionButton needs="approver" action={settle(request, 'deny', 'Deny', 'Denied')} />
+      <ActionButton needs={needs} action={settle(request, 'deny', 'Deny', 'Denied', base)} />
       <ActionButton
-        needs="approver"
+        needs={needs}
         look="primary"
         blocked={lacksRole && 'You cannot grant a role that you do not have.'}
-        action={settle(request, 'approve', 'Approve', 'Approved')}
+        action={settle(request, 'approve', 'Approve', 'Approved', base)}
       />
     </>
   );
@@ -78,39 +99,48 @@ function Status({ request }: { readonly request: AccessRequest }): VNode {
 const endOf = ({ endedAt, decision, expiresAt }: AccessRequest): string | undefined =>
   endedAt ?? decision?.endsAt ?? expiresAt;
 
-const USER: Column<AccessRequest> = ['User', ({ user }) => <UserLink user={user} />];
-const COLUMNS: readonly Column<AccessRequest>[] = [
-  [
-    'Access',
-    (request) => (
-      <Named sub={`For ${duration(request.seconds)}`}>
-        <a href={requestHref(request.id)}>{titleOf(request)}</a>
-      </Named>
-    ),
-  ],
-  USER,
-  ['Reason', ({ reason }) => reason],
-  ['Status', (request) => <Status request={request} />],
-  ['Expires', (request) => <Time at={endOf(request)} absent="—" />],
-  ['Actions', (request) => <RequestActions request={request} />, 'actions'],
-];
+/** A lead has no role, and cannot open another user's pages. */
+function columnsOf({ isOfOneUser, ledTeam }: TableProps): Column<AccessRequest>[] {
+  const isLead = ledTeam !== undefined;
+  const user: Column<AccessRequest> = [
+    'User',
+    ({ user }) => (isLead ? user : <UserLink user={user} />),
+  ];
+  return [
+    [
+      'Access',
+      (request) => (
+        <Named sub={`For ${lengthOf(request)}`}>
+          {isLead ? titleOf(request) : <a href={requestHref(request.id)}>{titleOf(request)}</a>}
+        </Named>
+      ),
+    ],
+    ...(isOfOneUser ? [] : [user]),
+    ['Reason', ({ reason }) => reason],
+    ['Status', (request) => <Status request={request} />],
+    ['Expires', (request) => <Time at={endOf(request)} absent="—" />],
+    ['Actions', (request) => <RequestActions request={request} ledTeam={ledTeam} />, 'actions'],
+  ];
+}
 
 interface TableProps {
   readonly of: Resource<Listed<AccessRequest>>;
   readonly empty: ComponentChildren;
   readonly isOfOneUser?: boolean;
+  /** The signed-in user decides these requests as this team's lead. */
+  readonly ledTeam?: string;
 }
 
 export const REQUESTS_CURSOR = 'requests-cursor';
 
-export function RequestTable({ of, empty, isOfOneUser }: TableProps): VNode {
-  const columns = COLUMNS.filter((column) => !isOfOneUser || column !== USER);
+export function RequestTable(props: TableProps): VNode {
+  const { of, empty } = props;
   return (
     <Table
       of={of}
       label="Access requests"
       cursor={REQUESTS_CURSOR}
-      columns={columns}
+      columns={columnsOf(props)}
       keyOf={({ id }) => id}
       empty={empty}
     />
@@ -138,7 +168,7 @@ export function RequestScreen({ params: { id = '' } }: { readonly params: Params
                 of={{
                   User: <UserLink user={request.user} />,
                   Reason: request.reason,
-                  Duration: duration(request.seconds),
+                  Duration: sentenceCase(lengthOf(request)),
                   'Requested by': request.askedBy,
                   Requested: <Time at={request.askedAt} />,
                   'Decided by': request.decision?.by,

@@ -42,7 +42,7 @@ export function BudgetSummaries({ spend }: { readonly spend: Overview['spend'] }
               <p class="total">
                 <strong class="figure">{amount(used, budget.unit)}</strong>{' '}
                 <span class="muted">
-                  this period
+                  {budget.per === 'prompt' ? 'in their costliest recent prompts' : 'this period'}
                   {budget.per !== 'all' && `, by ${counted(subjects, subjectNoun(budget))}`}
                 </span>
               </p>

@@ -7,5 +7,10 @@ export const myAccess: Feature = {
   label: 'My access',
   icon: 'key',
   section: 'Personal',
-  screens: { '/console/me': screen('MyAccess'), '/console/me/activity': screen('OwnCalls') },
+  screens: {
+    '/console/me': screen('MyAccess'),
+    '/console/me/activity': screen('OwnCalls'),
+    '/console/me/budgets': screen('BudgetsScreen'),
+    '/console/me/teams/:team': screen('LedTeamScreen'),
+  },
 };

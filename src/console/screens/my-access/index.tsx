@@ -3,23 +3,21 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { useSession } from '../../api/session.js';
-import type { AccessRequest, Device, Me, Session } from '../../api/types.js';
+import type { Device, Me, Session } from '../../api/types.js';
 import { type Action, ActionButton } from '../../components/action.js';
 import { Card, Empty, Facts, Named, Page, Tags } from '../../components/layout.js';
 import { usePage } from '../../components/table.js';
-import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
-import { amount, counted, duration, sentenceCase } from '../../text/format.js';
+import { counted, duration, sentenceCase } from '../../text/format.js';
 import { Calls } from '../activity/index.js';
-import { REQUESTS_CURSOR, RequestTable } from '../approvals/requests.js';
-import { Meter } from '../budgets/meter.js';
 import { enrollOwn } from '../devices/actions.js';
 import { DeviceTable } from '../devices/table.js';
 import { OwnPosture } from '../fleet/posture.js';
 import { ApiKeys } from '../people/api-keys.js';
 import { SESSIONS_CURSOR, SessionTable } from '../people/sessions.js';
-import { Difference } from '../spend/difference.js';
 import { Usage } from '../spend/usage.js';
+import { OwnBudgets, OwnRequests } from './budgets.js';
+import { LedTeams } from './team.js';
 
 const USUAL_SECONDS = [900, 3_600, 14_400, 28_800, 86_400, 604_800];
 
@@ -81,32 +79,6 @@ function Catalog({ me: { requestable, grants } }: { readonly me: Me }): VNode {
   );
 }
 
-function OwnBudgets({ me: { budgets } }: { readonly me: Me }): VNode {
-  return (
-    <Card title="My budgets">
-      {budgets.length === 0 && <Empty title="No budget applies to you" />}
-      {budgets.map((usage) => {
-        const { budget, remaining, resetAt } = usage;
-        return (
-          <div class="pad" key={budget.name}>
-            <p>
-              <strong class="figure">{amount(remaining, budget.unit)}</strong>{' '}
-              <span class="muted">left in {budget.name}</span>
-            </p>
-            <Meter of={usage} unit={budget.unit} alertAt={budget.alertAt} />
-            <Difference budget={budget} usage={usage} />
-            {resetAt && (
-              <p>
-                Resets <Time at={resetAt} />
-              </p>
-            )}
-          </div>
-        );
-      })}
-    </Card>
-  );
-}
-
 function whyNotEnroll({ allowed, reason, maxDevices = 0 }: Me['enrollment']): string | undefined {
   if (allowed) return undefined;
   if (reason === 'limit_reached')
@@ -121,7 +93,6 @@ function whyNotEnroll({ allowed, reason, maxDevices = 0 }: Me['enrollment']): st
 function Portal({ me }: { readonly me: Me }): VNode {
   const user = me.name;
   const devices = usePage<Device>('/me/devices');
-  const requests = usePage<AccessRequest>('/requests', { user }, REQUESTS_CURSOR);
   const sessions = usePage<Session>('/sessions', { user }, SESSIONS_CURSOR);
   const { maxDevices, devices: enrolled } = me.enrollment;
   const blocked = whyNotEnroll(me.enrollment);
@@ -152,18 +123,13 @@ function Portal({ me }: { readonly me: Me }): VNode {
     <>
       {isNew && deviceCard}
       <OwnPosture />
+      <LedTeams me={me} />
       <div class="columns">
         <Catalog me={me} />
         <OwnBudgets me={me} />
       </div>
       <Usage scope={{ filter: {}, isOwn: true }} by="model" />
-      <Card title="My requests">
-        <RequestTable
-          of={requests}
-          isOfOneUser
-          empty={<Empty title="You have not requested anything" />}
-        />
-      </Card>
+      <OwnRequests user={user} />
       {!isNew && deviceCard}
       <ApiKeys user={user} title="My API keys" />
       <Card title="My sessions">
@@ -214,3 +180,6 @@ export function MyAccess(): VNode {
 export function OwnCalls(): VNode {
   return <Calls isOwn />;
 }
+
+export { BudgetsScreen } from './budgets.js';
+export { LedTeamScreen } from './team.js';

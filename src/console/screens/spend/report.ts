@@ -17,10 +17,13 @@ export interface Scope {
   readonly filter: Query;
   /** Shows only the signed-in user's calls, which needs no role. */
   readonly isOwn?: boolean;
+  /** The signed-in user leads the filter's team, and needs no role. */
+  readonly isLed?: boolean;
 }
 
-export function useSpend({ filter, isOwn }: Scope, query: Query): Resource<SpendReport> {
-  const url = withQuery(isOwn ? '/me/spend' : '/spend', { ...filter, ...query });
+export function useSpend({ filter, isOwn, isLed }: Scope, query: Query): Resource<SpendReport> {
+  const ofOthers = isLed ? '/me/team/spend' : '/spend';
+  const url = withQuery(isOwn ? '/me/spend' : ofOthers, { ...filter, ...query });
   return useResource(url, REPORT_POLL_MS);
 }
 

@@ -67,14 +67,16 @@ export function TeamList(): VNode {
   );
 }
 
-function Members({ team: { groups, users, agents } }: { readonly team: Team }): VNode {
+function Members({ team: { groups, users, agents, leads = [] } }: { readonly team: Team }): VNode {
   return (
     <ul class="list">
-      {Object.entries({ Groups: groups, Users: users, Agents: agents }).map(([label, names]) => (
-        <li key={label}>
-          <Named sub={<Tags names={names} />}>{label}</Named>
-        </li>
-      ))}
+      {Object.entries({ Groups: groups, Users: users, Agents: agents, Leads: leads }).map(
+        ([label, names]) => (
+          <li key={label}>
+            <Named sub={<Tags names={names} />}>{label}</Named>
+          </li>
+        ),
+      )}
     </ul>
   );
 }

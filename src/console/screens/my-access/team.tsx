@@ -1,0 +1,76 @@
+/** What a team's lead sees: its members' requests, its budgets and its spend. */
+import type { VNode } from 'preact';
+import { path } from '../../api/client.js';
+import { mapped, useResource } from '../../api/resource.js';
+import type { AccessRequest, Me } from '../../api/types.js';
+import { Card, Empty, Named, Page } from '../../components/layout.js';
+import { View } from '../../components/view.js';
+import type { Params } from '../../feature.js';
+import { counted } from '../../text/format.js';
+import { RequestTable } from '../approvals/requests.js';
+import { DailySpend } from '../spend/chart.js';
+import { Allowance } from './budgets.js';
+
+interface LedTeam {
+  readonly budgets: Me['budgets'];
+  readonly requests: readonly AccessRequest[];
+}
+
+function TeamRow({ team }: { readonly team: string }): VNode {
+  const waiting = useResource<LedTeam>(path`/me/teams/${team}`).data?.requests.length;
+  return (
+    <li>
+      <Named sub={waiting ? `${counted(waiting, 'request')} waiting for you` : undefined}>
+        <a href={path`/console/me/teams/${team}`}>{team}</a>
+      </Named>
+    </li>
+  );
+}
+
+export function LedTeams({ me: { leads = [] } }: { readonly me: Me }): VNode | null {
+  if (leads.length === 0) return null;
+  return (
+    <Card title="Teams that I lead">
+      <ul class="list">
+        {leads.map((team) => (
+          <TeamRow key={team} team={team} />
+        ))}
+      </ul>
+    </Card>
+  );
+}
+
+export function LedTeamScreen({ params: { team = '' } }: { readonly params: Params }): VNode {
+  const resource = useResource<LedTeam>(path`/me/teams/${team}`);
+  const scope = { filter: { team }, isLed: true };
+  return (
+    <Page title={team} back={['My access', '/console/me']}>
+      <View of={resource}>
+        {({ budgets }) => (
+          <>
+            <Card title="Requests for more budget">
+              <RequestTable
+                of={mapped(resource, ({ requests }) => ({ items: requests }))}
+                ledTeam={team}
+                empty={<Empty icon="ok" title="No request is waiting" />}
+              />
+            </Card>
+            {budgets.length > 0 && (
+              <Card title="Team budgets" note="Only an administrator can raise these.">
+                {budgets.map((usage) => (
+                  <Allowance key={usage.budget.name} usage={usage} />
+                ))}
+              </Card>
+            )}
+            <Card title="Spend by user">
+              <DailySpend scope={scope} by="user" />
+            </Card>
+            <Card title="Spend by model">
+              <DailySpend scope={scope} by="model" />
+            </Card>
+          </>
+        )}
+      </View>
+    </Page>
+  );
+}

@@ -1,0 +1,101 @@
+/**
+ * The messages that a coding agent shows when its user sends a prompt. The server lists all that
+ * apply now, and the device shows each `id` once until it expires. None quotes a request's reason,
+ * because a client may pass the text to its model.
+ */
+import { agents } from '../../actors/identity/agents/contract.js';
+import { type RequestView, requests } from '../../actors/identity/requests/contract.js';
+import { roundedText } from '../../actors/spending/budgets/dollars.js';
+import { rollingMs } from '../../actors/spending/budgets/periods.js';
+import type { View } from '../../http/schema/view.js';
+import type { Ask } from '../../runtime/actors/contract.js';
+import { type OwnBudget, ownBudgets, type Spender } from './own-budgets.js';
+import type { notice } from './schemas.js';
+
+export type Notice = View<typeof notice>;
+
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
+/** A last warning, after the one at the budget's `alertAt`. */
+const LAST_WARNING_AT = 0.95;
+/** How long a warning of a `total` budget is not repeated. */
+const TOTAL_WARNING_MS = 90 * DAY_MS;
+/** A user's newest requests, among which recent decisions are. */
+const OWN_REQUESTS_MAX = 20;
+const BUDGETS_SCREEN = '/console/me/budgets';
+
+export async function noticesFor(ask: Ask, spender: Spender, nowMs: number): Promise<Notice[]> {
+  const { user } = spender;
+  const [budgets, own, waiting] = await Promise.all([
+    ownBudgets(ask, spender),
+    ask(requests).list({ user, after: '', limit: OWN_REQUESTS_MAX }),
+    waitingFor(ask, user),
+  ]);
+  return [
+    ...own.flatMap((request) => decisionNotice(request, nowMs) ?? []),
+    ...budgets.flatMap((usage) => budgetNotice(usage, nowMs) ?? []),
+    ...waiting,
+  ];
+}
+
+/** For the highest threshold that settled usage has reached. A new limit warns again. */
+export function budgetNotice(usage: OwnBudget, nowMs: number): Notice | undefined {
+  const { budget, subject, limit, used, held, resetAtMs } = usage;
+  // Neither a cap per prompt nor a rate limit is an allowance that runs out.
+  if (budget.per === 'prompt' || budget.period === '1m' || limit === 0) return undefined;
+  const settled = used - held;
+  const thresholds = [1, Math.max(LAST_WARNING_AT, budget.alertAt), budget.alertAt];
+  const threshold = thresholds.find((share) => settled > 0 && settled >= limit * share);
+  if (threshold === undefined) return undefined;
+  const lengthMs = rollingMs(budget);
+  const [spent, most] = [settled, limit].map((amount) => roundedText(amount, budget.unit));
+  const state = threshold === 1 ? 'used up' : `${Math.floor((100 * settled) / limit)}% used`;
+  const verb = lengthMs === undefined ? 'It resets' : 'Its oldest usage expires';
+  const reset = resetAtMs === undefined ? '' : ` ${verb} in ${durationText(resetAtMs - nowMs)}.`;
+  return {
+    id: JSON.stringify(['budget', budget.name, subject, limit, threshold]),
+    text: `${titleOf(usage)} is ${state}: ${spent} of ${most}.${reset} Ask for more:`,
+    path: BUDGETS_SCREEN,
+    expiresAtMs:
+      lengthMs === undefined ? (resetAtMs ?? nowMs + TOTAL_WARNING_MS) : nowMs + lengthMs,
+  };
+}
+
+function titleOf({ budget: { name, per, subjects }, subject }: OwnBudget): string {
+  if (subjects === 'user') return `Your budget “${name}”`;
+  if (per === 'all') return `The shared budget “${name}”`;
+  return `The budget “${name}” of ${per === 'device' ? 'this device' : `the ${per} ${subject}`}`;
+}
+
+function decisionNotice(request: RequestView, nowMs: number): Notice | undefined {
+  const { id, item, raise, decision, status } = request;
+  if (raise === undefined || decision === undefined || status !== decision.status) return undefined;
+  const expiresAtMs = decision.atMs + DAY_MS;
+  if (expiresAtMs <= nowMs) return undefined;
+  const what = `${roundedText(raise.amount, raise.unit)} more in “${item}”`;
+  const text = `${decision.by} ${decision.status} your request for ${what}:`;
+  return { id: `decided ${id}`, text, path: `/console/approvals/requests/${id}`, expiresAtMs };
+}
+
+async function waitingFor(ask: Ask, lead: string): Promise<Notice[]> {
+  const each = (await ask(agents).ledTeams(lead)).map(async (team) => {
+    const pending = await ask(requests).pendingForLead({ lead, teams: [team] });
+    return pending.map(({ id, user, item, raise, expiresAtMs = 0 }) => ({
+      id: `waiting ${id}`,
+      text: `${user} asks you for ${raise && roundedText(raise.amount, raise.unit)} more in “${item}”:`,
+      path: `/console/me/teams/${encodeURIComponent(team)}`,
+      expiresAtMs,
+    }));
+  });
+  return (await Promise.all(each)).flat();
+}
+
+/** Such as `40 minutes`, `5 hours` or `12 days`. The server does not know the user's time zone. */
+export function durationText(ms: number): string {
+  const counted = (unitMs: number, unit: string): string => {
+    const count = Math.max(1, Math.round(ms / unitMs));
+    return `${count} ${unit}${count === 1 ? '' : 's'}`;
+  };
+  if (ms >= 2 * DAY_MS) return counted(DAY_MS, 'day');
+  return ms >= 2 * HOUR_MS ? counted(HOUR_MS, 'hour') : counted(60_000, 'minute');
+}
