@@ -13,7 +13,7 @@ type EvaluateAs = (id: string, ignored: readonly string[]) => PolicyVerdict;
 /** The strictness of a verdict that no other can exceed. */
 const DENIED = 3;
 
-function strictness({ decision, reasons }: PolicyVerdict): number {
+export function strictness({ decision, reasons }: PolicyVerdict): number {
   if (decision === 'allow') return 0;
   if (decision === 'needs_approval') return 2;
   return reasons[0] === CONFIRMATION_REQUIRED ? 1 : DENIED;

@@ -97,7 +97,7 @@ async function setCap(
   const path = `/me/budgets/${encodeURIComponent(budget.name)}/cap`;
   await device.call({ path, body: { limit, seconds: Math.floor(ms / 1_000) } });
   const cap = roundedText(limit, budget.unit);
-  return `Each prompt can use ${cap} for the next ${formatDuration(ms)}. Your other budgets still apply.`;
+  return `For ${formatDuration(ms)}, each prompt can use ${cap}. Your other budgets still apply.`;
 }
 
 function chosen(candidates: readonly OwnBudget[], given: Given, ifNone: string): OwnBudget {

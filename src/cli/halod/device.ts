@@ -8,7 +8,13 @@
 import { printable } from '../../command-line/console.js';
 import { digestOf, mintSecret } from '../../credentials/secrets.js';
 import type { Host } from './host.js';
-import { CallError, type DeviceRequest, isRejected, type ServerClient } from './server-client.js';
+import {
+  CallError,
+  type DeviceRequest,
+  isRejected,
+  type ServerClient,
+  SIGN_IN_REQUIRED,
+} from './server-client.js';
 import type { Identity, StateDirectory } from './state.js';
 
 const ROTATION_MS = 7 * 24 * 3_600_000;
@@ -115,7 +121,7 @@ export class Device {
       return device?.id === this.identity.id;
     } catch (error) {
       if (isUnknown(error)) return false;
-      if (isRejected(error, 'device_killed')) return true;
+      if (isRejected(error, 'device_killed', SIGN_IN_REQUIRED)) return true;
       throw error;
     }
   }

@@ -22,6 +22,7 @@ const RESPONSE_BYTES_MAX = 1_048_576;
 /** Interactive commands ride out a restart or failover, and then give up. */
 const RETRY_DELAYS_MS = [250, 1_000, 2_000];
 const RETRY_AFTER_MS_MAX = 10_000;
+export const SIGN_IN_REQUIRED = 'device_sign_in_required';
 const BAD_CERTIFICATE = /CERT|UNABLE_TO_VERIFY/;
 const UNTRUSTED = /SELF_SIGNED|UNABLE_TO_(VERIFY|GET_ISSUER)/;
 
@@ -198,7 +199,8 @@ export class ServerClient {
     const reason = (error as { message?: unknown } | undefined)?.message;
     if (this.access.isGateway && typeof reason === 'string') throw new CallError(reason, status);
     if (typeof code === 'string' && code !== 'route_unknown') {
-      throw new CallError(`${detail ?? title} (${code})`, status, code, waitMs);
+      const link = code === SIGN_IN_REQUIRED ? ` Open ${this.url}/auth/login` : '';
+      throw new CallError(`${detail ?? title}${link} (${code})`, status, code, waitMs);
     }
     const redirect = headers.location === undefined ? '' : ` to ${headers.location}`;
     const advice = status < 500 ? '; check the URL, the proxy’s routes and the Halos version' : '';

@@ -1,5 +1,5 @@
-import { array, defaulted, define, object } from 'superstruct';
-import { name } from '../../config/yaml-values.js';
+import { array, defaulted, define, object, optional } from 'superstruct';
+import { flag, name } from '../../config/yaml-values.js';
 import { referencesIn } from '../names/references.js';
 import { canonicalUser } from '../request/user-name.js';
 import type { SettingsFile } from './settings-file.js';
@@ -21,7 +21,7 @@ export type Members = { readonly [Kind in (typeof MEMBER_KINDS)[number]]: readon
 
 export interface Team extends Members {
   readonly name: string;
-  /** They see the team's spend and decide its members' budget requests. They need not be members. */
+  /** They see the team's spend and decide its members' budget requests. Not members as such. */
   readonly leads?: readonly string[];
 }
 
@@ -30,6 +30,8 @@ export interface Teams {
   readonly all: readonly Team[];
   /** Indexes into `all`, by the kind and name of a member, such as `users ann`. */
   readonly byMember: ReadonlyMap<string, readonly number[]>;
+  /** Set if the groups of each user's last sign-in count for `groups`, in addition to SCIM's. */
+  readonly signInGroups?: { readonly maxAgeMs?: number } | undefined;
 }
 
 /** Must be valid in kills and budgets, which trim names and reject control characters. */
@@ -40,7 +42,14 @@ const teamName = define<string>('name', (value) => {
   );
 });
 const names = defaulted(array(name), []);
+const DAY_MS = 86_400_000;
+const maxAge = define<string>('days', (value) => {
+  const isDays = typeof value === 'string' && /^[1-9]\d{0,2}d$/.test(value);
+  return isDays || 'must be a number of days from 1d to 999d';
+});
 const file = object({
+  signInGroups: optional(flag),
+  signInMaxAge: optional(maxAge),
   teams: array(
     object({ name: teamName, groups: names, users: names, agents: names, leads: names }),
   ),
@@ -50,8 +59,11 @@ export const teamsFile: SettingsFile<Teams> = {
   name: 'teams.yaml',
   absent: { all: [], byMember: new Map() },
   read: (yaml) => {
-    const written = yaml.read(file)?.teams;
+    const { teams: written, signInGroups, signInMaxAge } = yaml.read(file) ?? {};
     if (written === undefined) return undefined;
+    if (signInMaxAge !== undefined && !signInGroups) {
+      yaml.atPath(['signInMaxAge'], 'signInMaxAge needs signInGroups: true');
+    }
     if (written.length > TEAMS_MAX) yaml.atPath(['teams'], `teams: list at most ${TEAMS_MAX}`);
     const all = written.map((team) => ({
       ...team,
@@ -72,7 +84,8 @@ export const teamsFile: SettingsFile<Teams> = {
       }
       if (keysOf(team).length === 0) yaml.warnAt(['teams', index], `${team.name} has no members`);
     }
-    return indexTeams(all);
+    const age = signInMaxAge && { maxAgeMs: Number.parseInt(signInMaxAge, 10) * DAY_MS };
+    return { ...indexTeams(all), ...(signInGroups && { signInGroups: { ...age } }) };
   },
   defines: ({ all }) => all.map(({ name }) => ({ kind: 'team', name })),
   references: ({ all }) =>

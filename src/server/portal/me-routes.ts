@@ -51,12 +51,13 @@ async function sessionOf(ask: Ask, caller: UserCaller): Promise<SessionView> {
 
 async function accessOf(ask: Ask, caller: UserCaller): Promise<Partial<Me>> {
   const { user, roles, temporary } = caller;
-  const [session, grants, requestable, own, leads] = await Promise.all([
+  const [session, grants, requestable, own, leads, signInDueAtMs] = await Promise.all([
     sessionOf(ask, caller),
     ask(requests).list({ user, status: 'approved', after: '', limit: GRANTS_MAX }),
     ask(requests).offers(),
     ownBudgets(ask, { user }),
     ask(agents).ledTeams(user),
+    ask(agents).signInDue(user),
   ]);
   const { groups } = session;
   const enrollment = await ask(devices).selfEnrollment({ user, groups });
@@ -70,6 +71,7 @@ async function accessOf(ask: Ask, caller: UserCaller): Promise<Partial<Me>> {
     requestable,
     budgets: own,
     leads,
+    ...(signInDueAtMs !== null && { signInDueAtMs }),
     enrollment,
   };
 }

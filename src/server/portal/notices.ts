@@ -22,20 +22,35 @@ const LAST_WARNING_AT = 0.95;
 const TOTAL_WARNING_MS = 90 * DAY_MS;
 /** A user's newest requests, among which recent decisions are. */
 const OWN_REQUESTS_MAX = 20;
+/** Covers a long weekend, and an overnight task that begins on the last day. */
+const SIGN_IN_WARNING_MS = 5 * DAY_MS;
+const LAST_HOURS_MS = 4 * HOUR_MS;
+const SIGN_IN = '/auth/login?return=/console/me';
 const BUDGETS_SCREEN = '/console/me/budgets';
 
 export async function noticesFor(ask: Ask, spender: Spender, nowMs: number): Promise<Notice[]> {
   const { user } = spender;
-  const [budgets, own, waiting] = await Promise.all([
+  const [budgets, own, waiting, signInDueAtMs] = await Promise.all([
     ownBudgets(ask, spender),
     ask(requests).list({ user, after: '', limit: OWN_REQUESTS_MAX }),
     waitingFor(ask, user),
+    ask(agents).signInDue(user),
   ]);
   return [
+    ...signInNotices(signInDueAtMs, nowMs),
     ...own.flatMap((request) => decisionNotice(request, nowMs) ?? []),
     ...budgets.flatMap((usage) => budgetNotice(usage, nowMs) ?? []),
     ...waiting,
   ];
+}
+
+/** Once a day, and once more in the last hours. */
+export function signInNotices(dueAtMs: number | null, nowMs: number): Notice[] {
+  if (dueAtMs === null || dueAtMs <= nowMs || dueAtMs - nowMs > SIGN_IN_WARNING_MS) return [];
+  const leftMs = dueAtMs - nowMs;
+  const step = leftMs <= LAST_HOURS_MS ? 0 : Math.ceil(leftMs / DAY_MS);
+  const text = `Your devices stop working in ${durationText(leftMs)}, unless you sign in again:`;
+  return [{ id: `sign-in ${dueAtMs} ${step}`, text, path: SIGN_IN, expiresAtMs: dueAtMs }];
 }
 
 /** For the highest threshold that settled usage has reached. A new limit warns again. */
@@ -68,23 +83,26 @@ function titleOf({ budget: { name, per, subjects }, subject }: OwnBudget): strin
 }
 
 function decisionNotice(request: RequestView, nowMs: number): Notice | undefined {
-  const { id, item, raise, decision, status } = request;
+  const { id, raise, decision, status } = request;
   if (raise === undefined || decision === undefined || status !== decision.status) return undefined;
   const expiresAtMs = decision.atMs + DAY_MS;
   if (expiresAtMs <= nowMs) return undefined;
-  const what = `${roundedText(raise.amount, raise.unit)} more in “${item}”`;
-  const text = `${decision.by} ${decision.status} your request for ${what}:`;
+  const text = `${decision.by} ${decision.status} your request for ${raiseText(request)}:`;
   return { id: `decided ${id}`, text, path: `/console/approvals/requests/${id}`, expiresAtMs };
+}
+
+function raiseText({ item, raise }: RequestView): string {
+  return `${roundedText(raise?.amount ?? 0, raise?.unit ?? '')} more in “${item}”`;
 }
 
 async function waitingFor(ask: Ask, lead: string): Promise<Notice[]> {
   const each = (await ask(agents).ledTeams(lead)).map(async (team) => {
     const pending = await ask(requests).pendingForLead({ lead, teams: [team] });
-    return pending.map(({ id, user, item, raise, expiresAtMs = 0 }) => ({
-      id: `waiting ${id}`,
-      text: `${user} asks you for ${raise && roundedText(raise.amount, raise.unit)} more in “${item}”:`,
+    return pending.map((request) => ({
+      id: `waiting ${request.id}`,
+      text: `${request.user} asks you for ${raiseText(request)}:`,
       path: `/console/me/teams/${encodeURIComponent(team)}`,
-      expiresAtMs,
+      expiresAtMs: request.expiresAtMs ?? 0,
     }));
   });
   return (await Promise.all(each)).flat();

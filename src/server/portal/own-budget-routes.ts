@@ -1,14 +1,11 @@
 /** What users do with their own budgets, in the console or from a device. No role is needed. */
 import { array, optional } from 'superstruct';
+import { DEVICE_REJECTIONS } from '../../actors/identity/devices/problems.js';
 import { directoryProblems } from '../../actors/identity/directory/problems.js';
 import { requests } from '../../actors/identity/requests/contract.js';
 import { requestProblems } from '../../actors/identity/requests/problems.js';
 import { BUDGET_KIND } from '../../actors/identity/requests/record.js';
-import {
-  creationResponse,
-  REQUESTER_PROBLEMS,
-  resolveRequester,
-} from '../../actors/identity/requests/routes.js';
+import { creationResponse, resolveRequester } from '../../actors/identity/requests/routes.js';
 import { accessRequest } from '../../actors/identity/requests/schemas.js';
 import { budgets } from '../../actors/spending/budgets/contract.js';
 import { budgetProblems } from '../../actors/spending/budgets/problems.js';
@@ -57,7 +54,7 @@ const listOwnBudgets = defineRoute({
       body: fields({ items: array(ownBudget) }),
     },
   ],
-  problems: REQUESTER_PROBLEMS,
+  problems: DEVICE_REJECTIONS,
   caching: 'private-entity-tag',
   handle: async (call, { ask }) => ({
     status: 200,
@@ -89,7 +86,7 @@ const requestMore = defineRoute({
     requestProblems.request_pending,
     requestProblems.requests_awaited,
     directoryProblems.user_inactive,
-    ...REQUESTER_PROBLEMS,
+    ...DEVICE_REJECTIONS,
   ],
   handle: async (call, { ask }) => {
     const { as, user, own } = await callerOf(call, ask);
@@ -120,7 +117,7 @@ const setOwnCap = defineRoute({
     budgetProblems.budget_unknown,
     budgetProblems.limit_already_expired,
     requestProblems.raise_not_allowed,
-    ...REQUESTER_PROBLEMS,
+    ...DEVICE_REJECTIONS,
   ],
   handle: async (call, { ask, clock }) => {
     const { as, own } = await callerOf(call, ask);

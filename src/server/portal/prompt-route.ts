@@ -1,8 +1,8 @@
 /** The route that `halod prompt` calls when a user sends a prompt to a coding agent. */
 import { array, optional } from 'superstruct';
 import { client, session } from '../../actors/control/hooks/schemas.js';
+import { DEVICE_REJECTIONS } from '../../actors/identity/devices/problems.js';
 import { requesterOf } from '../../actors/identity/devices/requester.js';
-import { REQUESTER_PROBLEMS } from '../../actors/identity/requests/routes.js';
 import { defineRoute, type Route } from '../../http/routes/route.js';
 import { fields, opaque } from '../../http/schema/schema.js';
 import { noticesFor } from './notices.js';
@@ -29,7 +29,7 @@ export const promptRoute: Route = defineRoute({
       }),
     },
   ],
-  problems: REQUESTER_PROBLEMS,
+  problems: DEVICE_REJECTIONS,
   handle: async ({ body: { agent }, caller }, { ask, clock, publicUrl }) => {
     const device = await requesterOf(caller, ask);
     if (device.type !== 'device') throw new Error('only a device can run a hook');

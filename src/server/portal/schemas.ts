@@ -31,6 +31,7 @@ export const me = fields({
   session: optional(fields({ id, signedInAt, expiresAt })),
   grants: array(accessRequest),
   budgets: array(ownBudget),
+  signInDueAt: optional(time('When the user’s devices need a new sign-in.')),
   leads: optional(array(name('A team that the user leads.'))),
   requestable: array(
     fields({

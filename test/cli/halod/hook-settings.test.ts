@@ -2,7 +2,7 @@ import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { CLIENTS, type Target } from '../../../src/cli/halod/setup/clients.js';
-import { hookSetting, trustCodexHook } from '../../../src/cli/halod/setup/hook-settings.js';
+import { hookSetting, trustCodexHooks } from '../../../src/cli/halod/setup/hook-settings.js';
 import { readTable, replaceSettings } from '../../../src/cli/halod/setup/settings.js';
 import { systemRandom } from '../../../src/runtime/random.js';
 import { systemClock } from '../../../src/runtime/time/clock.js';
@@ -41,7 +41,7 @@ t.test(
     const file = join(directory, 'config.toml');
     const setting = hookSetting(file, ['halod', 'hook', 'codex']);
     await replaceSettings(join(directory, 'record.json'), [setting], systemRandom);
-    matches(t, await trustCodexHook(setting, { PATH: directory }, systemClock), {
+    matches(t, await trustCodexHooks([setting], { PATH: directory }, systemClock), {
       settings: [
         {
           path: ['hooks', 'state', `${file}:pre_tool_use:1:0`],
@@ -64,7 +64,7 @@ t.test('a user’s later hooks stay trusted when setup is repeated or undone', a
     const setUp = async (program: string) => {
       const setting = hookSetting(file, [program, 'hook', 'codex']);
       await replaceSettings(record, [setting], systemRandom);
-      const { settings } = await trustCodexHook(setting, {}, systemClock);
+      const { settings } = await trustCodexHooks([setting], {}, systemClock);
       await replaceSettings(record, [setting, ...settings], systemRandom);
     };
     const key = (group: number, source = file) => `${source}:pre_tool_use:${group}:0`;

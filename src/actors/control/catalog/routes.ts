@@ -3,7 +3,7 @@ import { array } from 'superstruct';
 import { mayActAs } from '../../../credentials/roles.js';
 import { defineRoute, type Route } from '../../../http/routes/route.js';
 import { fields } from '../../../http/schema/schema.js';
-import { deviceProblems } from '../../identity/devices/problems.js';
+import { DEVICE_REJECTIONS } from '../../identity/devices/problems.js';
 import { requesterOf } from '../../identity/devices/requester.js';
 import { catalogs, type Publish } from './contract.js';
 import { catalog, publication } from './schemas.js';
@@ -43,11 +43,7 @@ const getCatalog = defineRoute({
       body: fields({ items: array(catalog) }),
     },
   ],
-  problems: [
-    deviceProblems.device_unknown,
-    deviceProblems.device_revoked,
-    deviceProblems.device_killed,
-  ],
+  problems: [...DEVICE_REJECTIONS],
   handle: async ({ caller }, { ask }) => {
     await requesterOf(caller, ask);
     const all = await ask(catalogs).list();

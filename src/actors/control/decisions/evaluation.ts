@@ -1,11 +1,12 @@
 /** Applies kills and policies to a request. Changes nothing. */
 import type { Party } from '../../../audit-format/event.js';
 import type { Caller } from '../../../client/admissions/admission-types.js';
+import { type PolicyVerdict, strictness } from '../../../policy/alias-rules.js';
 import { teamsFile } from '../../../policy/files/teams-file.js';
 import type { Owners, Policy } from '../../../policy/policy.js';
 import { isAgentType } from '../../../policy/request/agent-context.js';
 import { isUserType } from '../../../policy/request/user-name.js';
-import { formerTeamsOf, teamsOf } from '../../identity/directory/teams.js';
+import { formerTeamsOf, teamsOf, unconfirmedTeamsOf } from '../../identity/directory/teams.js';
 import type { MissingInputs, NormalizedDecide } from './contract.js';
 import { deprovisionedParty, killedParty, resourceParties } from './kill-history.js';
 import { agentOf, knownUserOf, ownersOfChain, usersOfAgent, usersOfDevices } from './owners.js';
@@ -25,6 +26,8 @@ export interface Final {
   readonly decision: 'allow' | 'deny';
   readonly reasons: readonly string[];
 }
+
+const NO_OMISSIONS = [[]];
 
 export class Evaluation {
   constructor(
@@ -54,14 +57,17 @@ export class Evaluation {
     if (killed !== undefined) return denied(`killed:${killed}`);
     const gone = deprovisionedParty(state.directory, parties);
     if (gone !== undefined) return denied(`deprovisioned:${gone}`);
-    const { decision, reasons } = policy.decide(...this.query(input, teams));
+    const { decision, reasons } = this.strictestVerdict(input, teams);
     return decision === 'needs_approval'
       ? { input, policy, reasons, parties }
       : { decision, reasons };
   }
 
   alwaysDenies(input: NormalizedDecide): boolean {
-    return this.policy.alwaysDenies(...this.query(input, this.teams(input)));
+    const teams = this.teams(input);
+    return this.omissions(input).some((omitted) =>
+      this.policy.alwaysDenies(...this.query(input, teams, omitted)),
+    );
   }
 
   /** Null without a valid credential. */
@@ -72,7 +78,33 @@ export class Evaluation {
       : null;
   }
 
-  private query(input: NormalizedDecide, teams: readonly string[]): Parameters<Policy['decide']> {
+  private strictestVerdict(input: NormalizedDecide, teams: readonly string[]): PolicyVerdict {
+    return this.omissions(input)
+      .map((omitted) => this.policy.decide(...this.query(input, teams, omitted)))
+      .reduce((strictest, one) => (strictness(one) > strictness(strictest) ? one : strictest));
+  }
+
+  /**
+   * The sets of teams to leave out, one per evaluation. An unconfirmed team must grant nothing and
+   * keep its bans, so a request must pass with all such teams, with none, and with each one alone.
+   */
+  private omissions(input: NormalizedDecide): readonly (readonly string[])[] {
+    const { policy, state, nowMs } = this;
+    const stale = unconfirmedTeamsOf(
+      policy.settings(teamsFile),
+      state,
+      memberOf(input).user,
+      nowMs,
+    );
+    if (stale.length < 2) return stale.length === 0 ? NO_OMISSIONS : [[], stale];
+    return [[], stale, ...stale.map((kept) => stale.filter((team) => team !== kept))];
+  }
+
+  private query(
+    input: NormalizedDecide,
+    own: readonly string[],
+    omitted: readonly string[],
+  ): Parameters<Policy['decide']> {
     const { state, policy, nowMs } = this;
     const agent = agentOf(input);
     const grantsOf = ({ users, devices }: Owners) => {
@@ -81,7 +113,10 @@ export class Evaluation {
       return state.grantsOf(all, nowMs);
     };
     const all = policy.settings(teamsFile);
-    const teamsOfUser = (user: string): readonly string[] => teamsOf(all, state, user);
+    const without = (names: readonly string[]) =>
+      omitted.length === 0 ? names : names.filter((team) => !omitted.includes(team));
+    const teams = without(own);
+    const teamsOfUser = (user: string): readonly string[] => without(teamsOf(all, state, user));
     const hasGroups = all.all.length > 0 || agent?.user !== undefined;
     const membership = hasGroups
       ? { actsFor: agent?.user, teams, teamsOf: teamsOfUser }

@@ -23,7 +23,7 @@ import { fieldProblem } from '../../../http/schema/validation.js';
 import { ARGUMENTS_BYTES_MAX, checkedArguments } from '../../../policy/request/arguments.js';
 import { canonicalRequest } from '../../../policy/request/request.js';
 import { isAdministrator } from '../../../writes/audit-event-kinds.js';
-import { deviceProblems } from '../../identity/devices/problems.js';
+import { DEVICE_REJECTIONS } from '../../identity/devices/problems.js';
 import { requesterOf } from '../../identity/devices/requester.js';
 import { settle } from './approval-flow.js';
 import { type ApprovalView, decisions, type Settled } from './contract.js';
@@ -104,9 +104,7 @@ const makeDecision = defineRoute({
   ],
   problems: [
     decisionProblems.principal_not_own,
-    deviceProblems.device_unknown,
-    deviceProblems.device_revoked,
-    deviceProblems.device_killed,
+    ...DEVICE_REJECTIONS,
     httpProblems.evidence_too_large,
     httpProblems.evidence_invalid,
   ],
@@ -161,12 +159,7 @@ const getDecision = defineRoute({
       body: fields({ decision: DECISIONS, approval: optional(approvalStatus) }),
     },
   ],
-  problems: [
-    decisionProblems.decision_unknown,
-    deviceProblems.device_unknown,
-    deviceProblems.device_revoked,
-    deviceProblems.device_killed,
-  ],
+  problems: [decisionProblems.decision_unknown, ...DEVICE_REJECTIONS],
   handle: async (call, { ask }) => {
     const { type, id } = await requesterOf(call.caller, ask);
     const { ref } = call.path;

@@ -13,19 +13,13 @@ import {
   yesOrNo,
 } from '../../../http/schema/schema.js';
 import { ARGUMENTS_BYTES_MAX } from '../../../policy/request/arguments.js';
-import { deviceProblems } from '../../identity/devices/problems.js';
+import { DEVICE_REJECTIONS } from '../../identity/devices/problems.js';
 import { requesterOf } from '../../identity/devices/requester.js';
 import { decisions } from '../decisions/contract.js';
 import { WITHIN_MS_MAX } from '../decisions/hooks/presence.js';
 import { commandRoutes } from './command-routes.js';
 import { decideHookCall } from './decide-call.js';
 import { client, hookCall, hookResult, onOutage, session } from './schemas.js';
-
-const DEVICE_PROBLEMS = [
-  deviceProblems.device_unknown,
-  deviceProblems.device_revoked,
-  deviceProblems.device_killed,
-];
 
 const decideCall = defineRoute({
   operationId: 'decideHookCall',
@@ -55,7 +49,7 @@ const decideCall = defineRoute({
     bytesMax: 2 * ARGUMENTS_BYTES_MAX,
   },
   answers: [{ status: 200, description: 'What the client must do.', body: hookResult }],
-  problems: [...DEVICE_PROBLEMS, httpProblems.evidence_too_large, httpProblems.evidence_invalid],
+  problems: [...DEVICE_REJECTIONS, httpProblems.evidence_too_large, httpProblems.evidence_invalid],
   handle: async ({ body, caller }, context) => {
     const device = await requesterOf(caller, context.ask);
     if (device.type !== 'device') throw new Error('only a device can run a hook');
@@ -80,7 +74,7 @@ const getSettings = defineRoute({
       }),
     },
   ],
-  problems: DEVICE_PROBLEMS,
+  problems: DEVICE_REJECTIONS,
   handle: async ({ caller }, { ask }) => {
     await requesterOf(caller, ask);
     return { status: 200, body: { ...(await ask(decisions).hookSettings()) } };

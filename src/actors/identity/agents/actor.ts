@@ -19,7 +19,13 @@ import type { StorageTypes } from '../../../writes/storage-types.js';
 import { type Reads, type SettingsEnvironment, streamActor } from '../../../writes/stream.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { KILL_LIST_STREAM } from '../../control/kill-list/state.js';
-import { teamsLedBy, teamsOf } from '../directory/teams.js';
+import {
+  confirmedTeamsOf,
+  signInDueAtMs,
+  teamsLedBy,
+  teamsOf,
+  unconfirmedTeamsOf,
+} from '../directory/teams.js';
 import { type AgentSummary, agents, type Revocation, type Revoke } from './contract.js';
 import { identify } from './identify.js';
 import { exchange, type Issuing, isListed, issuePersonal, isWorkload } from './issue.js';
@@ -82,36 +88,51 @@ function readsOf(environment: AgentsEnvironment): Reads<typeof agents, AgentsSta
       );
     },
     identify: (state, input, view) => identify(snapshotOf(state, view), settings, input),
-    personalScope: ({ groups, bindings: links }, { agent, user, device }) => {
+    personalScope: ({ groups, bindings: links }, { agent, user, device }, view) => {
       const entry = settings.of(workloadsFile).personal.get(agent);
       const owner = settings.of(agentOwnersFile).get(agent);
       if (entry === undefined) return null;
-      const teams = teamsOf(settings.of(teamsFile), { groups, links }, user);
+      const teams = confirmedTeamsOf(
+        settings.of(teamsFile),
+        { groups, links },
+        user,
+        view.storeTimeMs,
+      );
       const isOwner = owner?.user === user || owner?.device === device;
       return isOwner || isListed(entry, groups.inDirectory(user), teams) ? entry.scope : null;
     },
-    audiencesOf: (state, user) => audiencesOf(state, settings, user),
-    personalAgents: (state, user) =>
-      personalEntries(state, settings, user).map(({ agent }) => agent),
+    audiencesOf: (state, user, view) => audiencesOf(state, settings, user, view.storeTimeMs),
+    personalAgents: (state, user, view) =>
+      personalEntries(state, settings, user, view.storeTimeMs).map(({ agent }) => agent),
     ledTeams: ({ groups, bindings: links }, user) =>
       teamsLedBy(settings.of(teamsFile), { groups, links }, user),
+    unconfirmedTeams: ({ groups, bindings: links }, user, view) =>
+      unconfirmedTeamsOf(settings.of(teamsFile), { groups, links }, user, view.storeTimeMs),
+    signInDue: ({ groups, bindings: links }, user) => {
+      const dueAtMs = signInDueAtMs(settings.of(teamsFile), { groups, links }, user);
+      return Number.isFinite(dueAtMs) ? dueAtMs : null;
+    },
     teams: (state, { user }, view) => {
       const teams = settings.of(teamsFile);
       const own = new Set(teamsOf(teams, { groups: state.groups, links: state.bindings }, user));
       const isKilled = (name: string) =>
         killOf(snapshotOf(state, view), 'team', name) !== undefined;
+      const isKnown = (group: string): boolean =>
+        state.groups.has(group) || (!!teams.signInGroups && state.groups.signIns.has(group));
       return teams.all
         .filter(({ name }) => user === undefined || own.has(name))
         .map((team) => ({
           ...team,
-          unknownGroups: team.groups.filter((group) => !state.groups.has(group)),
+          unknownGroups: team.groups.filter((group) => !isKnown(group)),
           killed: isKilled(team.name),
         }));
     },
-    memberNames: ({ groups, kills }) => ({
-      ...groups.names(),
-      retainedTeams: [...kills.killedTeams.keys()],
-    }),
+    memberNames: ({ groups, kills }) => {
+      const names = groups.names();
+      const claimed = settings.of(teamsFile).signInGroups ? groups.signIns.groupNames : [];
+      const retainedTeams = [...kills.killedTeams.keys()];
+      return { ...names, groups: [...new Set([...names.groups, ...claimed])], retainedTeams };
+    },
     stillAllowed: (_state, _none, { position }) => stillAllowed(store, incarnation, position),
     revocations: (state, { after, limit }, { storeTimeMs }) =>
       [...state.revocations.values()]

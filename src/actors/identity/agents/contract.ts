@@ -103,6 +103,10 @@ export const agents = actor(
     personalAgents: read<string, readonly string[]>(),
     /** With a user: only that user's teams. In file order. */
     teams: read<{ readonly user?: string | undefined }, readonly TeamSummary[]>(),
+    /** The user's teams that are known only from a stale or earlier sign-in, and grant nothing. */
+    unconfirmedTeams: read<string, readonly string[]>(),
+    /** When the user's devices need a new sign-in. Null: never. */
+    signInDue: read<string, number | null>(),
     /** The names of the teams that this user leads. */
     ledTeams: read<string, readonly string[]>(),
     /** The names of SCIM groups, and the killed teams whose members are stored with the kill. */

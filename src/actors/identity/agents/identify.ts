@@ -8,7 +8,8 @@ import type { Failure } from '../../../runtime/failure.js';
 import { problemFailure } from '../../../runtime/problem.js';
 import type { AcceptedSettings } from '../../../writes/accepted-settings.js';
 import type { KillTarget } from '../../control/kill-list/contract.js';
-import { formerTeamsOf, teamsOf } from '../directory/teams.js';
+import { deviceProblems } from '../devices/problems.js';
+import { formerTeamsOf, signInDueAtMs, teamsOf } from '../directory/teams.js';
 import { isDeprovisioned } from '../directory/user-block.js';
 import type { CallerStanding, Identify } from './contract.js';
 import { agentProblems } from './problems.js';
@@ -36,7 +37,12 @@ export function identify(
   }
   const added = [...owners, ...[...teams, ...former].map((id) => ({ kind: 'team', id }))];
   const killed = added.map(({ kind, id }) => killOf(at, kind, id)).find(Boolean);
-  return killed ?? { teams, watch: [...targets, ...added] };
+  if (killed !== undefined) return killed;
+  const { user, device } = caller;
+  if (user && device && at.nowMs >= signInDueAtMs(defined, { groups, links }, user)) {
+    return problemFailure(deviceProblems.device_sign_in_required);
+  }
+  return { teams, watch: [...targets, ...added] };
 }
 
 function ownersOf(

@@ -9,7 +9,7 @@ import { deviceParty, eventTime, userParty } from '../../../writes/audit-event-k
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { decisionProblems } from '../../control/decisions/problems.js';
 import { userIn } from '../directory/state.js';
-import { teamsOf } from '../directory/teams.js';
+import { confirmedTeamsOf } from '../directory/teams.js';
 import {
   ACTOR_AUDIENCE,
   actOf,
@@ -159,7 +159,12 @@ export function issuePersonal(draft: Issuing, input: IssuePersonal): Claims {
   const owner = draft.owners.get(agent);
   const isOwner = owner !== undefined && (owner.user === user || owner.device === root.id);
   const groups = session ? state.groups.of(session) : state.groups.inDirectory(user);
-  const teams = teamsOf(draft.teams, { groups: state.groups, links: state.bindings }, user);
+  const teams = confirmedTeamsOf(
+    draft.teams,
+    { groups: state.groups, links: state.bindings },
+    user,
+    nowMs,
+  );
   if (grant === undefined || !(isOwner || isListed(grant, groups, teams))) {
     const detail =
       'The agent needs a personal entry in workloads.yaml, and you must own it or be in one of ' +

@@ -64,7 +64,7 @@ export const agentSummary = fields({
 export const teamSummary = fields({
   name: name('Team name.'),
   groups: array(string()),
-  unknownGroups: array(name('One of `groups` that SCIM does not have, so it adds no member.')),
+  unknownGroups: array(name('One of `groups` that adds no member, as Halos has not seen it.')),
   users: array(string()),
   agents: array(string()),
   leads: optional(array(string())),

@@ -6,7 +6,7 @@ import type { Failure } from '../../../runtime/failure.js';
 import { problemFailure } from '../../../runtime/problem.js';
 import type { AcceptedSettings } from '../../../writes/accepted-settings.js';
 import { isEnded } from '../devices/generations.js';
-import { teamsOf } from '../directory/teams.js';
+import { confirmedTeamsOf } from '../directory/teams.js';
 import { isListed } from './issue.js';
 import { type Personal, workloadsFile } from './settings.js';
 import type { AgentsState } from './state.js';
@@ -15,9 +15,12 @@ export function audiencesOf(
   state: AgentsState,
   settings: AcceptedSettings,
   user: string,
+  nowMs: number,
 ): string[] | Failure {
   if (settings.isAwaited) return problemFailure(httpProblems.stale);
-  return [...new Set(personalEntries(state, settings, user).flatMap(({ audiences }) => audiences))];
+  return [
+    ...new Set(personalEntries(state, settings, user, nowMs).flatMap(({ audiences }) => audiences)),
+  ];
 }
 
 /** As for a device, the groups that only a sign-in claims count only through teams. */
@@ -25,9 +28,10 @@ export function personalEntries(
   { groups, bindings: links, devices, directory }: AgentsState,
   settings: AcceptedSettings,
   user: string,
+  nowMs: number,
 ): Personal[] {
   const inGroups = groups.inDirectory(user);
-  const teams = teamsOf(settings.of(teamsFile), { groups, links }, user);
+  const teams = confirmedTeamsOf(settings.of(teamsFile), { groups, links }, user, nowMs);
   const owns = (agent: string): boolean => {
     const owner = settings.of(agentOwnersFile).get(agent);
     const device = devices.byId.get(owner?.device ?? '');

@@ -14,9 +14,10 @@
  */
 
 import { type ForgetCredentials, stillAllowed } from '../../../credentials/auth-cache.js';
+import { teamsFile } from '../../../policy/files/teams-file.js';
 import { type ActorDefinition, Escalate, type WriteAsk } from '../../../runtime/actors/actor.js';
 import { type Failure, isFailure } from '../../../runtime/failure.js';
-import { problemError } from '../../../runtime/problem.js';
+import { problemError, problemFailure } from '../../../runtime/problem.js';
 import type { Random } from '../../../runtime/random.js';
 import type { ReadView } from '../../../runtime/streams/stream-behavior.js';
 import type { Clock } from '../../../runtime/time/clock.js';
@@ -30,7 +31,10 @@ import {
 } from '../../../writes/stream.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { KILL_LIST_STREAM } from '../../control/kill-list/state.js';
+import { bindingsView } from '../bindings/shared-views.js';
+import { groupsView } from '../directory/scim/user-groups.js';
 import { directoryView } from '../directory/shared-view.js';
+import { signInDueAtMs, type TeamViews } from '../directory/teams.js';
 import {
   type ConfirmFirstUse,
   type DevicePage,
@@ -72,6 +76,7 @@ export interface DevicesEnvironment extends StreamEnvironment {
   readonly settings?: AcceptedSettings;
 }
 
+const SIGN_IN_REQUIRED = problemFailure(deviceProblems.device_sign_in_required);
 const REVOKE_ENDED: WriteAsk = { kind: 'revokeEnded', payload: undefined };
 
 export function devicesActor(environment: DevicesEnvironment): ActorDefinition {
@@ -81,12 +86,13 @@ export function devicesActor(environment: DevicesEnvironment): ActorDefinition {
 class DevicesParts implements StreamParts<typeof devices, DevicesState, DevicesDraft> {
   /** Applied in the same catch-up read as the shared views. */
   readonly follows = [KILL_LIST_STREAM];
-  readonly shares = [devicesView, directoryView];
+  readonly shares = [devicesView, directoryView, groupsView, bindingsView];
   readonly appendsTo = [DEVICES_STREAM];
   readonly apply = applyRecord;
   readonly writes = decideDevices;
   private readonly lastSeen: LastSeenTracker;
   private readonly tokens: TokenRows;
+  private teamViews: TeamViews | undefined;
   private finder: DeviceFinder | undefined;
   /** A random ID for the actor's state, which changes when the actor restarts. */
   private readonly view: string;
@@ -122,6 +128,7 @@ class DevicesParts implements StreamParts<typeof devices, DevicesState, DevicesD
   };
 
   emptyState(views: Views): DevicesState {
+    this.teamViews = { groups: views.use(groupsView), links: views.use(bindingsView) };
     return new DevicesState(views);
   }
 
@@ -156,6 +163,12 @@ class DevicesParts implements StreamParts<typeof devices, DevicesState, DevicesD
     return { devices: state.byId.size, revoked: state.revocations.size };
   }
 
+  /** A cached authentication can outlast the age by up to a minute. */
+  private isSignInDue(user: string, nowMs: number): boolean {
+    const teams = this.environment.settings?.of(teamsFile);
+    return !!teams && !!this.teamViews && nowMs >= signInDueAtMs(teams, this.teamViews, user);
+  }
+
   private authenticate(
     state: DevicesState,
     digest: string,
@@ -163,6 +176,7 @@ class DevicesParts implements StreamParts<typeof devices, DevicesState, DevicesD
   ): string | Failure | Escalate {
     const device = checkCredential(state, digest, storeTimeMs);
     if (isFailure(device)) return device;
+    if (this.isSignInDue(device.user, storeTimeMs)) return SIGN_IN_REQUIRED;
     this.lastSeen.note(device, storeTimeMs);
     if (device.unconfirmed) {
       return new Escalate('confirmFirstUse', {

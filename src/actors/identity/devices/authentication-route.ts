@@ -37,6 +37,7 @@ export const deviceAuthentication: AuthenticationRoute = {
     httpProblems.too_many_failures,
     deviceProblems.device_revoked,
     deviceProblems.device_killed,
+    deviceProblems.device_sign_in_required,
     ...SERVER_PROBLEMS,
   ],
 };

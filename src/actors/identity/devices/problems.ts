@@ -28,6 +28,14 @@ export const deviceProblems = problems({
       'An operator put the device or its user on the kill list. Lifting the kill restores access.',
     usualCause: 'An incident. The kill list shows who created the kill and why.',
   },
+  device_sign_in_required: {
+    status: 403,
+    title: 'The device’s user must sign in again',
+    detail:
+      'Your last sign-in is too old. Sign in to Halos again, which renews all of your devices.',
+    meaning: 'The user’s last sign-in is older than `signInMaxAge` in `teams.yaml`.',
+    usualCause: 'A vacation. While the identity provider is down, use `halo session extend`.',
+  },
   device_not_found: {
     status: 404,
     title: 'Device not found',
@@ -81,3 +89,11 @@ export const deviceProblems = problems({
     usualCause: 'The wrong ID in the path.',
   },
 });
+
+/** The errors of any route that authenticates a device. */
+export const DEVICE_REJECTIONS = [
+  deviceProblems.device_unknown,
+  deviceProblems.device_revoked,
+  deviceProblems.device_killed,
+  deviceProblems.device_sign_in_required,
+];

@@ -18,7 +18,7 @@ import { canonicalUser } from '../../../policy/request/user-name.js';
 import type { Ask } from '../../../runtime/actors/contract.js';
 import { CodedError } from '../../../runtime/failure.js';
 import { problemError } from '../../../runtime/problem.js';
-import { deviceProblems } from '../devices/problems.js';
+import { DEVICE_REJECTIONS, deviceProblems } from '../devices/problems.js';
 import { requesterOf } from '../devices/requester.js';
 import { fleet, type ListFleetDevices, type Reason } from './contract.js';
 import { fleetReportRoutes } from './report-routes.js';
@@ -139,12 +139,7 @@ const getDevicePosture = defineRoute({
       body: devicePosture,
     },
   ],
-  problems: [
-    deviceProblems.device_not_found,
-    deviceProblems.device_unknown,
-    deviceProblems.device_revoked,
-    deviceProblems.device_killed,
-  ],
+  problems: [deviceProblems.device_not_found, ...DEVICE_REJECTIONS],
   handle: async ({ caller, path: { id } }, context) => {
     const { ask } = context;
     if (caller.kind === 'device' && (await requesterOf(caller, ask)).id !== id) {

@@ -107,7 +107,7 @@ function objectionToLead(
   if (leadsMayAdd === undefined) {
     return `The budget ${name} has no leadsMayAdd, so only an administrator can raise it.`;
   }
-  if (limit === 0 || limit < defaultLimit(budget, subject)) {
+  if (limit === 0 || limit < defaultLimit(budget, subject, draft.nowMs)) {
     return 'An administrator has restricted this limit, so only an administrator can raise it.';
   }
   const earlier = draft.active(
@@ -118,7 +118,7 @@ function objectionToLead(
   const [most, left] = [leadsMayAdd, Math.max(0, leadsMayAdd - added)].map((one) =>
     roundedText(one, unit),
   );
-  return `Leads can add ${most} per user and period, of which ${left} is left. Ask an administrator.`;
+  return `Leads can add ${most} per user and period, and ${left} is left. Ask an administrator.`;
 }
 
 function lockedBudgets(

@@ -23,7 +23,7 @@ import {
 import { fieldProblem } from '../../../http/schema/validation.js';
 import type { Ask } from '../../../runtime/actors/contract.js';
 import type { ByAdmin } from '../../../writes/idempotency.js';
-import { deviceProblems } from '../devices/problems.js';
+import { DEVICE_REJECTIONS } from '../devices/problems.js';
 import { requesterOf } from '../devices/requester.js';
 import { directoryProblems } from '../directory/problems.js';
 import type { CountEnded } from '../directory/receipt.js';
@@ -40,11 +40,6 @@ import { accessRequest, STATUSES } from './schemas.js';
 const pages = paging('Requests', BY_KEY);
 const byId = fields({ id: accessRequest.schema.id });
 const reasoned = { struct: fields({ reason: nameWithText('Human-readable reason.') }) };
-export const REQUESTER_PROBLEMS = [
-  deviceProblems.device_unknown,
-  deviceProblems.device_revoked,
-  deviceProblems.device_killed,
-];
 
 const createRequest = defineRoute({
   operationId: 'createRequest',
@@ -75,7 +70,7 @@ const createRequest = defineRoute({
     requestProblems.request_pending,
     requestProblems.requests_awaited,
     directoryProblems.user_inactive,
-    ...REQUESTER_PROBLEMS,
+    ...DEVICE_REJECTIONS,
   ],
   handle: async (call, { ask }) => {
     const requester = await resolveRequester(call, ask);
@@ -135,7 +130,7 @@ const listRequests = defineRoute({
       body: fields({ items: array(accessRequest), ...pages.next }),
     },
   ],
-  problems: REQUESTER_PROBLEMS,
+  problems: DEVICE_REJECTIONS,
   caching: 'private-entity-tag',
   handle: async (call, { ask }) => {
     const { limit, after = '' } = pages.parse(call.query);
@@ -165,7 +160,7 @@ const getRequest = defineRoute({
   callers: ['session', 'device', 'viewer'],
   pathParameters: byId,
   answers: [{ status: 200, description: 'The request.', body: accessRequest }],
-  problems: [requestProblems.request_unknown, ...REQUESTER_PROBLEMS],
+  problems: [requestProblems.request_unknown, ...DEVICE_REJECTIONS],
   handle: async (call, { ask }) => {
     const ofUser = (await resolveRequester(call, ask)).onlyUser('viewer');
     const lookup = { ...call.path, ...(ofUser === undefined ? {} : { ofUser }) };
@@ -226,7 +221,7 @@ const endRequest = defineRoute({
   pathParameters: byId,
   body: { ...reasoned, example: { reason: 'The work is done.' } },
   answers: [{ status: 200, description: 'The updated request.', body: accessRequest }],
-  problems: [requestProblems.request_unknown, requestProblems.not_in_force, ...REQUESTER_PROBLEMS],
+  problems: [requestProblems.request_unknown, requestProblems.not_in_force, ...DEVICE_REJECTIONS],
   handle: async (call, { ask }) => {
     const { as, user, onlyUser } = await resolveRequester(call, ask);
     const ofUser = onlyUser('approver');

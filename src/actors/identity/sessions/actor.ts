@@ -1,8 +1,9 @@
 /**
  * The sessions actor.
  *
- * Owns the `sessions` stream, the KV rows for sign-ins, provider logouts and last-use times, and
- * the encrypted ID tokens. Also binds user names to OIDC identities. Follows the kill list, the
+ * Owns the `sessions` and `sign-ins` streams, the KV rows for sign-ins, provider logouts and
+ * last-use times, and the encrypted ID tokens.
+ * Also binds user names to OIDC identities. Follows the kill list, the
  * user directory, which ends all of a deprovisioned user's sessions, and access requests, which
  * grant temporary roles. Calls: `contract.ts`. Logic: `decide.ts`.
  *
@@ -32,6 +33,7 @@ import { BINDINGS_STREAM } from '../bindings/record.js';
 import { bindingsView } from '../bindings/shared-views.js';
 import { groupsView } from '../directory/scim/user-groups.js';
 import { directoryView } from '../directory/shared-view.js';
+import { SIGN_INS_STREAM } from '../directory/sign-ins.js';
 import { isUserKilled } from '../directory/user-block.js';
 import type { TimedRoles } from '../requests/grants.js';
 import { REQUESTS_STREAM } from '../requests/record.js';
@@ -47,6 +49,7 @@ import {
 import { decideSessions, signInKvKeys } from './decide.js';
 import { SessionsDraft } from './draft.js';
 import { hasUnseeded } from './identity-binding.js';
+import { dueGraceMs } from './last-sign-in.js';
 import { LastUse } from './last-use.js';
 import { sessionProblems } from './problems.js';
 import { type RoleSettings, rolesFile, rolesOf } from './settings.js';
@@ -83,7 +86,7 @@ class SessionsParts implements StreamParts<typeof sessions, SessionsState, Sessi
   /** Applied in the same catch-up read as the shared views. */
   readonly follows = [KILL_LIST_STREAM, REQUESTS_STREAM];
   readonly shares = [sessionsView, groupsView, directoryView, bindingsView];
-  readonly appendsTo = [SESSIONS_STREAM, BINDINGS_STREAM];
+  readonly appendsTo = [SESSIONS_STREAM, BINDINGS_STREAM, SIGN_INS_STREAM];
   readonly apply = applyRecord;
   readonly writes = decideSessions;
   private readonly lastUse: LastUse;
@@ -151,7 +154,9 @@ class SessionsParts implements StreamParts<typeof sessions, SessionsState, Sessi
 
   due(state: SessionsState, storeTimeMs: number): readonly WriteAsk[] {
     const payload = this.lastUse.take(storeTimeMs);
+    const graceMs = dueGraceMs(state, this.environment.settings);
     return [
+      ...(graceMs === undefined ? [] : [{ kind: 'beginGrace', payload: graceMs }]),
       ...(payload === undefined ? [] : [{ kind: 'noteUse', payload }]),
       ...(hasUnseeded(state) ? [{ kind: 'seedBindings', payload: undefined }] : []),
     ];

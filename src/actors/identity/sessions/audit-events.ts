@@ -44,6 +44,13 @@ export const sessionAuditEvents = {
     sentence: '{user} signed in',
     restore: ONLY_GRANTS,
   },
+  'sign-ins.extended': {
+    when: 'All devices were allowed to work without a new sign-in for a time.',
+    by: ['admin', 'user', 'server'],
+    data: { until: 'expiration time', reason: 'stated reason' },
+    sentence: '{by} extended the sign-ins of all users',
+    restore: ONLY_GRANTS,
+  },
   'session.ended': {
     when: 'A session was ended before it expired.',
     by: ['user', 'admin', 'identity-provider', 'server'],

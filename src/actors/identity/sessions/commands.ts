@@ -2,6 +2,7 @@ import type { Api } from '../../../command-line/api.js';
 import type { CommandGroup, CommandOutput } from '../../../command-line/command.js';
 import { type Column, tableText, timeColumn } from '../../../command-line/console.js';
 import { UsageError } from '../../../command-line/exit-codes.js';
+import { parseDurationMs } from '../../../command-line/option-values.js';
 import {
   fetchItems,
   LIMIT,
@@ -10,8 +11,9 @@ import {
   moreText,
 } from '../../../command-line/pages.js';
 import { type Received, readAs } from '../../../command-line/read-response.js';
+import { reasonOf } from '../../../command-line/reason-option.js';
 import { forKnownUser } from '../../../command-line/unknown-user.js';
-import { revokedSessions, session } from './schemas.js';
+import { EXTENSION_SECONDS_MAX, extendedSignIns, revokedSessions, session } from './schemas.js';
 
 type Session = Received<typeof session>;
 
@@ -53,6 +55,27 @@ export const SESSION_COMMANDS: CommandGroup = {
         return forKnownUser(user, async (api) =>
           revoked(await api.post('/api/v1/sessions/revoke', { user, sessionId })),
         );
+      },
+    },
+    {
+      usage: 'extend',
+      description: 'Let all devices work without the new sign-in that signInMaxAge requires',
+      options: [
+        {
+          name: 'for',
+          value: 'TIME',
+          help: 'How long, from now (default 1d; 0s ends an extension)',
+        },
+        { name: 'reason', value: 'TEXT', help: 'Reason, recorded in the audit log (required)' },
+      ],
+      prepare: ({ given }) => {
+        const bounds = { minMs: 0, maxMs: EXTENSION_SECONDS_MAX * 1_000 };
+        const ms = parseDurationMs('--for', given.text('for') ?? '1d', bounds);
+        const body = { seconds: Math.floor(ms / 1_000), reason: reasonOf(given) };
+        return async (api) => {
+          const value = readAs(extendedSignIns, await api.post('/api/v1/sessions/extend', body));
+          return { value, text: `No sign-in is due before ${value.until}.\n` };
+        };
       },
     },
   ],

@@ -33,6 +33,8 @@ export interface ProviderSession {
 export interface SignIn {
   readonly user: string;
   readonly groups: readonly string[];
+  /** The provider sent no groups claim, or an incomplete one. */
+  readonly lacksGroups?: boolean;
   /** Identifies the attempt across replicas, so that it creates only one session. */
   readonly attempt: string;
   readonly idleMs: number;
@@ -43,6 +45,12 @@ export interface SignIn {
   readonly provider?: ProviderSession;
   /** For a sign-in with a link: the audit ref of the link's creation. */
   readonly link?: string;
+}
+
+/** Lets all devices work without a new sign-in for this long. */
+export interface ExtendSignIns extends ByAdmin {
+  readonly ms: number;
+  readonly reason: string;
 }
 
 /** A sign-in link, which is stored nowhere but in its URL and the audit log. */
@@ -177,6 +185,10 @@ export const sessions = actor(
     signedOutOf: read<string, number>(),
     signIn: write<SignIn, SignedIn>(),
     /** Returns the audit ref. */
+    /** Returns the end of the extension. */
+    extendSignIns: write<ExtendSignIns, number>({ operator: true }),
+    /** Internal: extends by that many ms, unless there has been an extension before. */
+    beginGrace: write<number, void>(),
     recordLink: write<RecordLink, string>(),
     signOut: write<SignOut, SignedOut>({ operator: true, revokes: true }),
     signOutByProvider: write<SignOutByProvider, Revoked>({ operator: true, revokes: true }),

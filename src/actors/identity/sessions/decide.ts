@@ -21,6 +21,7 @@ import type {
 } from './contract.js';
 import { KEPT_MS, type SessionsDraft } from './draft.js';
 import { bindIdentity, seedBindings } from './identity-binding.js';
+import { beginGrace, extendSignIns, recordSignIn } from './last-sign-in.js';
 import { useKvKey } from './last-use.js';
 import { sessionProblems } from './problems.js';
 import { providerSessionKey, providerUserKey, type Session } from './state.js';
@@ -96,6 +97,7 @@ function signIn(draft: SessionsDraft, input: SignIn): SignedIn {
     unit.putDocument(idTokenKey(session), provider.sealedIdToken, session.expiresAtMs);
   }
   draft.put(session);
+  recordSignIn(draft, input);
   const { id, signedInAtMs } = session;
   const times = { signedInAtMs, lastUsedAtMs: nowMs, expiresAtMs: session.expiresAtMs };
   return {
@@ -215,4 +217,6 @@ export const decideSessions: Writes<typeof sessions, SessionsDraft> = {
   revoke,
   noteUse,
   seedBindings,
+  extendSignIns,
+  beginGrace,
 };

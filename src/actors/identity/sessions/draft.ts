@@ -3,6 +3,7 @@ import { Slots } from '../../../writes/slots.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { BindingsDraft } from '../bindings/draft.js';
 import type { DirectoryUser } from '../directory/contract.js';
+import type { LastSignIn } from '../directory/sign-ins.js';
 import { userIn } from '../directory/state.js';
 import { hasEnded, type Session, type SessionsState, sessionRecord } from './state.js';
 
@@ -18,6 +19,8 @@ export class SessionsDraft {
   readonly bindings: BindingsDraft;
   /** Names to take out of `SessionsState.unseeded` after the commit. */
   readonly seeded = new Set<string>();
+  /** This batch's sign-ins, by user. */
+  readonly signIns = new Map<string, LastSignIn>();
 
   constructor(
     readonly state: SessionsState,

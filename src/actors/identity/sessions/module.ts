@@ -7,13 +7,15 @@ export const sessionsModule = defineModule({
   contract: sessions,
   settings: [rolesFile],
   stored: {
-    journal: ['sessions'],
+    journal: ['sessions', 'sign-ins'],
     documents: ['session-id-token'],
     kv: ['provider-ended', 'session-use', 'sign-in'],
   },
   auditEvents: sessionAuditEvents,
   writes: {
     signIn: ['session.started', 'session.ended', 'user.name-linked', 'login-link.used'],
+    extendSignIns: ['sign-ins.extended'],
+    beginGrace: ['sign-ins.extended'],
     recordLink: ['login-link.created'],
     seedBindings: ['user.name-linked'],
     signOut: ['session.ended'],

@@ -10,7 +10,7 @@ import {
   type Route,
   type RouteCaller,
 } from '../../../http/routes/route.js';
-import { fields, name, userName } from '../../../http/schema/schema.js';
+import { fields, integerBetween, name, userName } from '../../../http/schema/schema.js';
 import { fieldProblem } from '../../../http/schema/validation.js';
 import type { Ask } from '../../../runtime/actors/contract.js';
 import { directory } from '../directory/contract.js';
@@ -18,7 +18,7 @@ import type { CountEnded, KnowsUser } from '../directory/receipt.js';
 import type { ListUsers } from '../directory/required-routes.js';
 import { sessions } from './contract.js';
 import { sessionProblems } from './problems.js';
-import { revokedSessions, session } from './schemas.js';
+import { EXTENSION_SECONDS_MAX, extendedSignIns, revokedSessions, session } from './schemas.js';
 
 const pages = paging('Sessions', BY_EPOCH_POSITION);
 
@@ -92,6 +92,32 @@ const revokeSessions = defineRoute({
   },
 });
 
+const extendSignIns = defineRoute({
+  operationId: 'extendSignIns',
+  summary:
+    'Let all devices work without a new sign-in, such as while the identity provider is down',
+  method: 'POST',
+  path: '/api/v1/sessions/extend',
+  callers: ['admin'],
+  body: {
+    struct: fields({
+      seconds: integerBetween(
+        0,
+        EXTENSION_SECONDS_MAX,
+        'From now. It replaces an earlier extension.',
+      ),
+      reason: name('Human-readable reason.'),
+    }),
+    example: { seconds: 86_400, reason: 'The identity provider is down.' },
+  },
+  answers: [{ status: 200, description: 'The extension.', body: extendedSignIns }],
+  handle: async (call, { ask }) => {
+    const { seconds, reason } = call.body;
+    const input = { ms: seconds * 1_000, reason, ...asAdmin(call) };
+    return { status: 200, view: { untilMs: await ask(sessions).extendSignIns(input) } };
+  },
+});
+
 /** Non-administrators may address only themselves, which is also their default. */
 function targetUser(caller: RouteCaller, user: string | undefined): string | undefined {
   const only = onlyUser(caller);
@@ -115,4 +141,4 @@ export async function seedSessionBindings(ask: Ask): Promise<void> {
 /** For listing the users that SCIM has not provisioned. */
 export const unprovisionedWithSessions: ListUsers = (ask) => ask(sessions).unprovisioned();
 
-export const sessionRoutes: readonly Route[] = [listSessions, revokeSessions];
+export const sessionRoutes: readonly Route[] = [listSessions, revokeSessions, extendSignIns];

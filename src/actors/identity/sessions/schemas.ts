@@ -27,3 +27,8 @@ export const revokedSessions = fields({
   revoked: count('The number of sessions ended.'),
   ref: optional(name('The ref of the audit record.')),
 });
+
+/** 30 days. A longer extension would defeat the maximum age. */
+export const EXTENSION_SECONDS_MAX = 30 * 86_400;
+
+export const extendedSignIns = fields({ until: time('No sign-in is due before this time.') });

@@ -3,7 +3,7 @@
  */
 import { type AuditEvent, eventTime, SERVER } from '../../../writes/audit-event-kinds.js';
 import type { BudgetUsage } from './budget-usage.js';
-import type { AlertKind } from './state.js';
+import type { AlertKind } from './count.js';
 
 /**
  * The events to record for a subject after a batch. `deniedAmount` is the largest amount that it

@@ -1,8 +1,8 @@
 import type { Metering } from '../../../client/budgets/hold-types.js';
 import type { BudgetStatus, SubjectView } from './contract.js';
+import type { AlertKind, Charged, Count, CountedRow, SlotUse } from './count.js';
 import { type Slots, slotsAt } from './periods.js';
 import { type Budget, defaultLimit } from './settings.js';
-import type { AlertKind, Charged, Count, SlotUse, UsageRow } from './state.js';
 
 /** The fraction of a limit that running streamed responses can hold beyond the limit. */
 const ALLOWANCE = 0.1;
@@ -16,7 +16,7 @@ export interface HoldTerms {
 /** A subject's usage, evaluated against one budget's period and limit. */
 export class BudgetUsage {
   constructor(
-    protected readonly use: UsageRow,
+    protected readonly use: CountedRow,
     readonly budget: Budget,
     protected readonly count: Count,
     protected readonly nowMs: number,
@@ -32,7 +32,9 @@ export class BudgetUsage {
   }
 
   get limit(): number {
-    return this.use.ownLimit(this.budget)?.limit ?? defaultLimit(this.budget, this.subject);
+    return (
+      this.use.ownLimit(this.budget)?.limit ?? defaultLimit(this.budget, this.subject, this.nowMs)
+    );
   }
 
   get used(): number {

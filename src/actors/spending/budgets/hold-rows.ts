@@ -2,8 +2,8 @@
 import { type DocumentKey, documentName } from '../../../storage/store.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import type { BudgetAmount, BudgetSubject, HoldKey } from './contract.js';
+import type { Charged } from './count.js';
 import { FINISHED_ROW_KEPT_MS, type FinishedIds } from './finished-ids.js';
-import type { Charged } from './state.js';
 
 const DAY_MS = 86_400_000;
 /**

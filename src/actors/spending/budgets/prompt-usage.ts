@@ -5,9 +5,9 @@
 import { hash } from 'node:crypto';
 import { BudgetUsage, type HoldTerms } from './budget-usage.js';
 import type { BudgetStatus } from './contract.js';
+import type { Charged, Count, CountedRow } from './count.js';
 import type { Slots } from './periods.js';
 import type { Budget } from './settings.js';
-import type { Charged, Count, UsageRow } from './state.js';
 
 /** A counter expires this long after its prompt last began a call. */
 export const PROMPT_IDLE_MS = 2 * 3_600_000;
@@ -21,7 +21,7 @@ const NO_SLOT = '';
 export class PromptUsage extends BudgetUsage {
   private readonly seenAtMs: Record<string, number>;
 
-  constructor(row: UsageRow, budget: Budget, count: Count, nowMs: number) {
+  constructor(row: CountedRow, budget: Budget, count: Count, nowMs: number) {
     const recent = Object.entries(count.seenAtMs ?? {}).filter(
       ([, atMs]) => atMs > nowMs - PROMPT_IDLE_MS,
     );

@@ -61,7 +61,13 @@ export interface Budget
   readonly retainDays?: number;
   readonly teamLimits?: ReadonlyMap<string, number>;
   /** Finds the team whose `teamLimits` entry applies to a user. Set by `team-budgets.ts`. */
-  readonly payingTeamOf?: (user: string) => string | undefined;
+  readonly payingTeamOf?: (user: string, nowMs: number) => PayingTeam | undefined;
+}
+
+export interface PayingTeam {
+  readonly name: string;
+  /** The membership is known only from a stale or earlier sign-in. */
+  readonly isUnconfirmed: boolean;
 }
 
 /** The most budgets with `per`. Each admission checks them all, and may lock a row for each. */
@@ -172,7 +178,12 @@ function checkScope(yaml: YamlReader, index: number, written: Infer<typeof budge
 export function defaultLimit(
   { limit, teamLimits, per, payingTeamOf }: Budget,
   subject: string,
+  nowMs: number,
 ): number {
   if (teamLimits === undefined) return limit;
-  return teamLimits.get((per === 'team' ? subject : payingTeamOf?.(subject)) ?? '') ?? limit;
+  if (per === 'team') return teamLimits.get(subject) ?? limit;
+  const team = payingTeamOf?.(subject, nowMs);
+  const ofTeam = teamLimits.get(team?.name ?? '') ?? limit;
+  // An unconfirmed team can lower the limit, but not raise it.
+  return team?.isUnconfirmed ? Math.min(ofTeam, limit) : ofTeam;
 }

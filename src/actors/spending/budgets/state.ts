@@ -1,6 +1,7 @@
 import type { DocumentKey } from '../../../storage/store.js';
 import { BudgetUsage } from './budget-usage.js';
 import type { LimitOverride } from './contract.js';
+import type { Charged, Count, CountedRow, SlotUse } from './count.js';
 import {
   activeOverride,
   liveOverrides,
@@ -23,38 +24,6 @@ const HOLD_DAYS = 8;
 /** While a period change rolls out, replicas count under the old and the new definition. */
 const COUNTS_MAX = 2;
 
-/**
- * A slot's usage. `held` is the part of `used` that unsettled holds charged.
- *
- * `cuts` counts the adjustments that reduced `held`. `uncut` is what remains of the amount held at
- * the last such adjustment, and caps what holds created before it can release. Without the cap,
- * they would release amounts that newer holds charged.
- */
-export type SlotUse = readonly [used: number, held: number, cuts?: number, uncut?: number];
-
-/** `alerted`: the limit is nearly used. `refused`: a hold was denied. */
-export type AlertKind = 'alerted' | 'refused';
-
-/** Suppresses repeat alerts for this limit until `untilMs` (Unix epoch ms; null: permanently). */
-interface SentAlert {
-  readonly limit: number;
-  readonly untilMs: number | null;
-  /** Set if holds caused the alert, not settled usage. */
-  readonly isEstimate?: true;
-}
-
-/** The usage counted under one definition of the budget. */
-export interface Count {
-  /** Identifies the budget's unit and period (`definitionOf`). */
-  readonly of: string;
-  readonly slots: Record<string, SlotUse>;
-  readonly told: { [What in AlertKind]?: SentAlert };
-  /** How much continued holds have overdrawn since usage was last below the limit. */
-  lent?: number | undefined;
-  /** With `per: prompt`: when each slot's prompt last began a call. */
-  seenAtMs?: Record<string, number>;
-}
-
 interface StoredUse {
   /** The most recently used definition comes first. */
   readonly counts: readonly Count[];
@@ -75,21 +44,13 @@ function hasHolds({ slots }: Count): boolean {
   return Object.values(slots).some(([, held]) => held > 0);
 }
 
-/** The budget definition and the slot, a span of time, to which an amount was charged. */
-export interface Charged {
-  readonly of: string;
-  readonly slot: string;
-  /** The slot's `cuts` at the time of the charge. Defaults to 0. */
-  readonly cuts?: number | undefined;
-}
-
 /** The key of a subject's usage row. The budget name is escaped to prevent collisions. */
 export function usageKey(budget: string, subject: string): DocumentKey {
   return { kind: `budget-use/${budget.replace(/[%/]/g, encodeURIComponent)}`, id: subject };
 }
 
 /** A subject's mutable usage row, evaluated at a fixed time. */
-export class UsageRow {
+export class UsageRow implements CountedRow {
   private counts: Count[];
   private overrides: StoredLimit[];
   private readonly usedOn: number | undefined;

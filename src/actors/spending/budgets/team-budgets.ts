@@ -1,5 +1,5 @@
 /**
- * Connects `teamLimits` to the current SCIM groups. The actor finds a user's team itself, so that
+ * Connects `teamLimits` to the current groups. The actor finds a user's team itself, so that
  * reports, and gateways that know no teams, use the same limit as admissions.
  */
 import { teamsFile } from '../../../policy/files/teams-file.js';
@@ -7,9 +7,14 @@ import type { AcceptedSettings } from '../../../writes/accepted-settings.js';
 import type { Views } from '../../../writes/storage-types.js';
 import { linksView } from '../../identity/bindings/shared-views.js';
 import { groupsView } from '../../identity/directory/scim/user-groups.js';
-import { type TeamViews, teamsLedBy, teamsOf } from '../../identity/directory/teams.js';
+import {
+  type TeamViews,
+  teamsLedBy,
+  teamsOf,
+  unconfirmedTeamsOf,
+} from '../../identity/directory/teams.js';
 import type { KnownBudgets } from './draft.js';
-import { budgetsFile } from './settings.js';
+import { budgetsFile, type PayingTeam } from './settings.js';
 
 export const TEAM_VIEWS = [linksView, groupsView];
 
@@ -36,7 +41,15 @@ export class TeamBudgets {
     let known = this.connected.get(written);
     if (known === undefined) {
       const teams = this.settings.of(teamsFile);
-      const payingTeamOf = (user: string) => this.views && teamsOf(teams, this.views, user)[0];
+      const payingTeamOf = (user: string, nowMs: number): PayingTeam | undefined => {
+        const { views } = this;
+        const name = views && teamsOf(teams, views, user)[0];
+        if (views === undefined || name === undefined) return undefined;
+        return {
+          name,
+          isUnconfirmed: unconfirmedTeamsOf(teams, views, user, nowMs).includes(name),
+        };
+      };
       known = new Map([...written].map(([name, budget]) => [name, { ...budget, payingTeamOf }]));
       this.connected.set(written, known);
     }

@@ -6,7 +6,7 @@ import { isTable, type Table, valueAt } from './table.js';
 export const HOOKS = ['hooks', 'PreToolUse'];
 export const PROMPT_HOOKS = ['hooks', 'UserPromptSubmit'];
 export const TRUST = ['hooks', 'state'];
-/** Captures the settings file, the event, the index of the hook group, and the index in that group. */
+/** Captures the settings file, the event, the hook group's index, and the hook's index in it. */
 const KEY = /^(.+):([a-z_]+):(\d+):(\d+)$/s;
 
 /** The name in trust keys of the event whose hooks are listed at `path`, such as `pre_tool_use`. */

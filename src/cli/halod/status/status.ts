@@ -7,7 +7,7 @@ import type { Host } from '../host.js';
 import { missingProgram } from '../launcher.js';
 import { type Posture, postureIn, postureRows } from '../posture.js';
 import { refreshPosture } from '../refresh-posture.js';
-import { CallError, isRejected } from '../server-client.js';
+import { CallError, isRejected, SIGN_IN_REQUIRED } from '../server-client.js';
 import type { StateDirectory } from '../state.js';
 import { type ClientStatus, inspectClients } from './clients.js';
 import { type Finding, note, problem } from './overrides.js';
@@ -92,6 +92,9 @@ function deviceFindings(failure: unknown, state: StateDirectory): Finding[] {
   if (failure instanceof CallError && failure.isUnknownCredential) findings.push(UNKNOWN_DEVICE);
   if (blockedState(failure) === 'revoked')
     findings.push(problem('The device was revoked.', ENROLL));
+  if (isRejected(failure, SIGN_IN_REQUIRED)) {
+    findings.push(problem('Your last sign-in is too old.', 'Open the link above in a browser.'));
+  }
   const program = missingProgram(state);
   if (program !== undefined) {
     const text = `halod has moved from ${program}, so clients run a copy, which gets no updates.`;

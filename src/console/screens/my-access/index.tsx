@@ -4,9 +4,11 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { useSession } from '../../api/session.js';
 import type { Device, Me, Session } from '../../api/types.js';
+import { nowMs } from '../../clock.js';
 import { type Action, ActionButton } from '../../components/action.js';
-import { Card, Empty, Facts, Named, Page, Tags } from '../../components/layout.js';
+import { Card, Empty, Facts, Named, Notice, Page, Tags } from '../../components/layout.js';
 import { usePage } from '../../components/table.js';
+import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
 import { counted, duration, sentenceCase } from '../../text/format.js';
 import { Calls } from '../activity/index.js';
@@ -19,6 +21,7 @@ import { Usage } from '../spend/usage.js';
 import { OwnBudgets, OwnRequests } from './budgets.js';
 import { LedTeams } from './team.js';
 
+const SIGN_IN_WARNING_MS = 5 * 86_400_000;
 const USUAL_SECONDS = [900, 3_600, 14_400, 28_800, 86_400, 604_800];
 
 function requestAccess({ kind, item, seconds: longest }: Me['requestable'][number]): Action {
@@ -90,6 +93,24 @@ function whyNotEnroll({ allowed, reason, maxDevices = 0 }: Me['enrollment']): st
   return `${cause} Ask an administrator for an enrollment token.`;
 }
 
+function SignInDue({ me: { signInDueAt, enrollment } }: { readonly me: Me }): VNode | null {
+  if (signInDueAt === undefined || enrollment.devices === 0) return null;
+  const leftMs = Date.parse(signInDueAt) - nowMs();
+  if (leftMs > SIGN_IN_WARNING_MS) return null;
+  return (
+    <Notice
+      tone="warning"
+      title={`Your devices ${leftMs > 0 ? 'will soon need' : 'need'} a new sign-in`}
+    >
+      It is due <Time at={signInDueAt} />.{' '}
+      <a href="/auth/login?return=/console/me" target="_top">
+        Sign in again
+      </a>{' '}
+      to renew all of them.
+    </Notice>
+  );
+}
+
 function Portal({ me }: { readonly me: Me }): VNode {
   const user = me.name;
   const devices = usePage<Device>('/me/devices');
@@ -122,6 +143,7 @@ function Portal({ me }: { readonly me: Me }): VNode {
   return (
     <>
       {isNew && deviceCard}
+      <SignInDue me={me} />
       <OwnPosture />
       <LedTeams me={me} />
       <div class="columns">

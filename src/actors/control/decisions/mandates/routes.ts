@@ -9,7 +9,7 @@ import {
 } from '../../../../http/routes/route.js';
 import { fields, name, opaque, word } from '../../../../http/schema/schema.js';
 import type { Ask } from '../../../../runtime/actors/contract.js';
-import { deviceProblems } from '../../../identity/devices/problems.js';
+import { DEVICE_REJECTIONS } from '../../../identity/devices/problems.js';
 import { requesterOf } from '../../../identity/devices/requester.js';
 import { decisions } from '../contract.js';
 import type { MandateCaller } from './contract.js';
@@ -23,11 +23,6 @@ import {
 } from './schemas.js';
 import { signerKey } from './settings.js';
 
-const OF_DEVICES = [
-  deviceProblems.device_unknown,
-  deviceProblems.device_revoked,
-  deviceProblems.device_killed,
-];
 const byId = fields({ id: mandateId });
 const pages = paging('Mandates', BY_KEY, { standard: 50, most: 100 });
 
@@ -64,7 +59,7 @@ const registerMandate = defineRoute({
     mandateProblems.mandate_invalid,
     mandateProblems.mandate_conflict,
     mandateProblems.mandate_not_own,
-    ...OF_DEVICES,
+    ...DEVICE_REJECTIONS,
   ],
   handle: async (call, { ask }) => {
     const caller = await callerOf(call, ask);
@@ -126,7 +121,11 @@ const revokeMandate = defineRoute({
     example: { reason: 'The release was postponed.' },
   },
   answers: [{ status: 200, description: 'The revoked mandate.', body: mandate }],
-  problems: [mandateProblems.mandate_unknown, mandateProblems.mandate_not_own, ...OF_DEVICES],
+  problems: [
+    mandateProblems.mandate_unknown,
+    mandateProblems.mandate_not_own,
+    ...DEVICE_REJECTIONS,
+  ],
   handle: async (call, { ask }) => {
     const input = { ...call.path, ...call.body, ...(await callerOf(call, ask)) };
     return { status: 200, view: await ask(decisions).revokeMandate(input) };
@@ -141,7 +140,7 @@ const getSigner = defineRoute({
   callers: ['viewer', 'device'],
   pathParameters: fields({ key: signerKey }),
   answers: [{ status: 200, description: 'The claims to sign with.', body: mandateSigner }],
-  problems: [mandateProblems.mandate_signer_unknown, ...OF_DEVICES],
+  problems: [mandateProblems.mandate_signer_unknown, ...DEVICE_REJECTIONS],
   handle: async ({ caller, path }, { ask }) => {
     // Verifies a device's credential.
     await requesterOf(caller, ask);

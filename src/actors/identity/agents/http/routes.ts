@@ -4,7 +4,7 @@ import { asAdmin, defineRoute, type Route } from '../../../../http/routes/route.
 import { fields, listOf, name, opaque, userName } from '../../../../http/schema/schema.js';
 import type { View } from '../../../../http/schema/view.js';
 import { decisionProblems } from '../../../control/decisions/problems.js';
-import { deviceProblems } from '../../devices/problems.js';
+import { DEVICE_REJECTIONS } from '../../devices/problems.js';
 import { requesterOf } from '../../devices/requester.js';
 import { type Claims, userOf, words } from '../claims.js';
 import { agents } from '../contract.js';
@@ -43,9 +43,7 @@ const issueCredential = defineRoute({
     agentProblems.exchange_rejected,
     agentProblems.invalid_scope,
     agentProblems.invalid_target,
-    deviceProblems.device_unknown,
-    deviceProblems.device_revoked,
-    deviceProblems.device_killed,
+    ...DEVICE_REJECTIONS,
   ],
   handle: async ({ body, caller }, { ask, agentTokens }) => {
     const root =

@@ -1,6 +1,6 @@
 /**
- * Group membership for the actors that depend on it. They follow the `scim` stream and keep only
- * the names and memberships.
+ * Group membership for the actors that depend on it. They follow the `scim` stream, of which they
+ * keep only the names and memberships, and the `sign-ins` stream.
  *
  * For a group that SCIM manages, SCIM membership applies. For any other group, the sign-in's claims
  * apply, unless SCIM managed the group after that sign-in: removed members must not regain it.
@@ -10,6 +10,7 @@ import { canonicalUser } from '../../../../policy/request/user-name.js';
 import { MultiMap } from '../../../../runtime/collections/multi-map.js';
 import type { SharedStreams } from '../../../../runtime/streams/shared-view.js';
 import type { StoredRecord } from '../../../../storage/store.js';
+import { SIGN_INS_STREAM, SignIns } from '../sign-ins.js';
 import { Memberships } from './memberships.js';
 import {
   type FormerName,
@@ -30,6 +31,7 @@ export interface SignInGroups {
 export type GroupsChanged = { readonly user: string } | 'everybody' | 'nobody';
 
 export class UserGroups {
+  readonly signIns = new SignIns();
   private readonly memberships = new Memberships();
   /** By ordinal. */
   private readonly people = new Map<number, string>();
@@ -48,16 +50,23 @@ export class UserGroups {
   private readonly formerOwners = new Map<string, number>();
 
   apply(stored: StoredRecord): GroupsChanged {
-    return this.applied(readScimRecord(stored));
+    if (stored.stream !== SIGN_INS_STREAM) return this.applied(readScimRecord(stored));
+    this.signIns.apply(stored);
+    // A session keeps the groups of its own sign-in.
+    return 'nobody';
   }
 
   /** The user's effective groups, unordered. */
-  of({ user, groups, signedInAtMs }: SignInGroups): readonly string[] {
-    if (this.known.size === 0 && this.former.size === 0) return groups;
-    const claimed = groups.filter(
+  of(signIn: SignInGroups): readonly string[] {
+    if (this.known.size === 0 && this.former.size === 0) return signIn.groups;
+    return [...this.inDirectory(signIn.user), ...this.unmanaged(signIn)];
+  }
+
+  /** The claimed groups for which the claim applies, and not SCIM. */
+  unmanaged({ groups, signedInAtMs }: SignInGroups): readonly string[] {
+    return groups.filter(
       (name) => !this.known.has(name) && signedInAtMs > (this.former.get(name) ?? 0),
     );
-    return [...this.inDirectory(user), ...claimed];
   }
 
   has(name: string): boolean {
@@ -214,7 +223,7 @@ export function formerNames(
 
 /** The group memberships that the actors of a thread share. */
 export const groupsView: SharedStreams<UserGroups, GroupsChanged, StoredRecord> = {
-  streams: [SCIM_STREAM],
+  streams: [SCIM_STREAM, SIGN_INS_STREAM],
   emptyState: () => new UserGroups(),
   apply: (groups, record) => groups.apply(record),
 };

@@ -29,6 +29,10 @@ export function isIncomplete(claims: Claims, names: ClaimNames): boolean {
   return lacksGroups || !namesUser(claims, names);
 }
 
+export function hasGroupsClaim(claims: Claims, { groupsClaim }: ClaimNames): boolean {
+  return (claimAt(claims, groupsClaim) ?? undefined) !== undefined;
+}
+
 /** Whether the claims are enough to sign a user in, possibly without groups. */
 export function namesUser(claims: Claims, names: ClaimNames): boolean {
   const user = claims[names.userClaim];

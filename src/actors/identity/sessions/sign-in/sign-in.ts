@@ -19,7 +19,7 @@ import {
   unpackPerson,
 } from '../contract.js';
 import { sessionProblems } from '../problems.js';
-import { personIn } from './claims.js';
+import { hasGroupsClaim, personIn } from './claims.js';
 import { type CookieScope, sessionCookie } from './cookies.js';
 import { type LoginState, LoginStates, type OpenedState } from './login-state.js';
 import type { SignInOptions } from './options.js';
@@ -174,7 +174,7 @@ export class SignIn {
   /** Creates at most one session per `attempt`. */
   createSession(
     ask: Ask,
-    who: Pick<SessionSignIn, 'user' | 'groups' | 'attempt' | 'provider' | 'link'>,
+    who: Pick<SessionSignIn, 'user' | 'groups' | 'lacksGroups' | 'attempt' | 'provider' | 'link'>,
   ): Promise<SignedIn> {
     const { idleMs, maxMs, cookieDomain } = this.settings;
     return ask(sessions).signIn({ ...who, idleMs, maxMs, withNeighbors: cookieDomain !== null });
@@ -229,6 +229,7 @@ export class SignIn {
     return this.createSession(ask, {
       user,
       groups,
+      lacksGroups: lacksGroups || !hasGroupsClaim(claims, provider.options),
       attempt,
       provider: { issuer, subject, ...known, issuedAtMs, sealedIdToken },
     });

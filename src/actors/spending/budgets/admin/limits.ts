@@ -48,7 +48,12 @@ export function removeLimit(
     draft.unit.evidence.record({
       kind: 'budget.limit-removed',
       by: request.by,
-      data: { budget: budget.name, subject, limit: defaultLimit(budget, subject), removed },
+      data: {
+        budget: budget.name,
+        subject,
+        limit: defaultLimit(budget, subject, draft.unit.nowMs),
+        removed,
+      },
     });
     row.setOverride(undefined, budget);
   }
