@@ -303,8 +303,8 @@ t.test(
     const { exitCode, err } = await halo('kill', 'team', 'quarantine', ...wait);
     t.same([exitCode, first.inner.admission.running], [0, 0]);
     matches(t, (await running.ended).text, containing('quarantine'));
-    matches(t, err, containing('SCIM has no group missing'));
-    matches(t, (await halo('teams')).out, containing('suspects, missing (not in SCIM)'));
+    matches(t, err, containing('unknown group missing'));
+    matches(t, (await halo('teams')).out, containing('suspects, missing (unknown)'));
     await scim('PATCH', `/Groups/${suspects}`, {
       Operations: [{ op: 'replace', path: 'displayName', value: 'under-review' }],
     });
@@ -366,7 +366,7 @@ t.test('a kill or limit with an unknown name succeeds, warns and is reported', a
   await untilReported('A kill names the unknown agent Coder. Did you mean coder?');
   await untilReported('A limit in the team budget names the unknown team Payments');
   const check = await halo('policy', 'check', join(site.directory, 'agent-policy'));
-  matches(t, check, { exitCode: 0, out: /teams.yaml:7:\d+: warning: SCIM has no group missing/ });
+  matches(t, check, { exitCode: 0, out: /teams.yaml:7:\d+: warning: unknown group missing/ });
 });
 
 t.test('a ban on a team outlasts a change in the letter case of its SCIM group', async (t) => {

@@ -99,8 +99,8 @@ forbid (principal, action, resource == Model::"claude-next");`,
     'more.cedar:2 teams.yaml or halos.yaml does not declare Team::"Engineering", so no entity is ' +
       'in it or has it; did you mean engineering?',
     'more.cedar:2 unknown model claude-opsu-4-1; did you mean claude-opus-4-1?',
-    'roles.yaml:1 SCIM has no group interns',
-    'teams.yaml:3 SCIM has no group contractors; did you mean Contractors?',
+    'roles.yaml:1 unknown group interns',
+    'teams.yaml:3 unknown group contractors; did you mean Contractors?',
     'teams.yaml:4 unknown agent codx; did you mean codex?',
   ]);
 });

@@ -36,7 +36,7 @@ export function nounOf(kind: NameKind): string {
 
 /** Such as `unknown agent Claude-Code; did you mean claude-code?`. */
 export function unknownNameText({ kind, name }: Named, suggestion: string | undefined): string {
-  const fact = kind === 'group' ? `SCIM has no group ${name}` : `unknown ${nounOf(kind)} ${name}`;
+  const fact = `unknown ${nounOf(kind)} ${name}`;
   return suggestion === undefined ? fact : `${fact}; did you mean ${suggestion}?`;
 }
 

@@ -92,5 +92,5 @@ async function teamWarning(api: Api, id: string): Promise<string | undefined> {
   const team = items?.find(({ name }) => name === id);
   if (items && !team) return `teams.yaml has no team ${id}; \`halo teams\` lists them`;
   const [group] = team?.unknownGroups ?? [];
-  return group && `SCIM has no group ${group}, so the kill may miss members of ${id}`;
+  return group && `unknown group ${group}, so the kill may miss members of ${id}`;
 }

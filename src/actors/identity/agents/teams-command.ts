@@ -11,7 +11,7 @@ const COLUMNS: ReadonlyArray<Column<Received<typeof teamSummary>>> = [
   {
     heading: 'GROUPS',
     value: ({ groups, unknownGroups }) =>
-      groups.map((one) => (unknownGroups.includes(one) ? `${one} (not in SCIM)` : one)).join(', '),
+      groups.map((one) => (unknownGroups.includes(one) ? `${one} (unknown)` : one)).join(', '),
   },
   { heading: 'USERS', value: ({ users }) => users.join(', ') },
   { heading: 'AGENTS', value: ({ agents }) => agents.join(', ') },
