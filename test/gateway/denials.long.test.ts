@@ -168,7 +168,8 @@ const ROWS: readonly Row[] = [
       (text) => text.replace('$100', '0'),
       '429 insufficient_quota',
     ),
-    shows: /Halos denied this call. The budget spend of ann is full.*higher limit. See http/,
+    shows:
+      /Halos denied this call. The budget spend of ann is full.*halod budget request`. See http/,
   },
   {
     name: 'a rate limit',

@@ -44,7 +44,7 @@ t.test('invalid settings name the file, the line and the cause', async (t) => {
   }
   for (const [fields, cause] of [
     ['per: team, teamLimits: {c: 1}', 'has no team c'],
-    ['per: agent, teamLimits: {a: 1}', 'needs per: user or per: team'],
+    ['per: agent, teamLimits: {a: 1}', 'needs per: user, team or prompt'],
     ['per: team, teamLimits: {a: $1}', 'not tokens'],
     ['models: [m]', 'models needs per'],
     ['per: team, subjects: user', 'contradicts'],

@@ -71,13 +71,13 @@ const usersView: SharedStreams<Set<string>, string, Entry> = {
   },
 };
 
-async function openActor(journal: Journal) {
+async function openActor(journal: Journal, shares = [usersView]) {
   const notified: string[] = [];
   const context = { clock: systemClock, publish: () => undefined } as unknown as ActorContext;
   const behavior: any = {
     follows: [],
     writes: [],
-    shares: [usersView],
+    shares,
     inspect: () => ({}),
     emptyState: (views: any) => views.use(usersView, (key: string) => notified.push(key)),
     read: (users: Set<string>) => users,
@@ -182,4 +182,9 @@ t.test('a record that a shared view cannot apply stops every actor that uses it'
   await rejectsWith(t, one.read(), MustReopen);
   journal.deliveries[0]!();
   await rejectsWith(t, early, MustReopen);
+});
+
+t.test('an actor cannot share two views of one stream, which have only one cursor', async (t) => {
+  const opening = openActor(new Journal(), [usersView, { ...usersView }]);
+  await rejectsWith(t, opening, { message: 'An actor follows users twice.' });
 });

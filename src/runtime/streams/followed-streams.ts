@@ -27,6 +27,7 @@ export class FollowedStreams<State, T extends StoreTypes> {
     store: StreamStore<T>,
     onApplied: (count: number) => void,
   ): Promise<FollowedStreams<State, T>> {
+    requireDistinctStreams(behavior);
     const subscription = new Subscription(store, behavior, onApplied);
     const { views } = subscription;
     try {
@@ -138,6 +139,14 @@ class Subscription<T extends StoreTypes> implements SharedViews<T['record']> {
     for (const unsubscribe of this.unsubscribe) unsubscribe();
     for (const view of this.views) view.release();
   }
+}
+
+/** A stream has one cursor per actor, so the view that lags behind would skip records. */
+function requireDistinctStreams<T extends StoreTypes>(behavior: StreamBehavior<unknown, T>): void {
+  const { follows, shares = [] } = behavior;
+  const all = [...follows, ...shares.flatMap(({ streams }) => streams)];
+  const repeated = all.find((stream, index) => all.indexOf(stream) !== index);
+  if (repeated !== undefined) throw new RangeError(`An actor follows ${repeated} twice.`);
 }
 
 /** After a database restart, each actor verifies its own cursors before it adopts newer ones. */

@@ -2,7 +2,11 @@ import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { CLIENTS, type Target } from '../../../src/cli/halod/setup/clients.js';
-import { hookSetting, trustCodexHooks } from '../../../src/cli/halod/setup/hook-settings.js';
+import {
+  hookSetting,
+  isToolHook,
+  trustCodexHooks,
+} from '../../../src/cli/halod/setup/hook-settings.js';
 import { readTable, replaceSettings } from '../../../src/cli/halod/setup/settings.js';
 import { systemRandom } from '../../../src/runtime/random.js';
 import { systemClock } from '../../../src/runtime/time/clock.js';
@@ -23,8 +27,7 @@ t.test(
   'each client gets a hook that fails closed, if the policy decides local actions',
   async (t) => {
     for (const { settings } of Object.values(CLIENTS)) {
-      const hooksOf = (target: Target) =>
-        settings(target).filter(({ path }) => path[0] === 'hooks');
+      const hooksOf = (target: Target) => settings(target).filter(isToolHook);
       const command = "'/my bin/halod' hook codex --gateway-mcp a-b";
       matches(t, hooksOf(TARGET), [
         { isItem: true, value: { hooks: [{ command, onFailure: 'block' }] } },

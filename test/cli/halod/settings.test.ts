@@ -62,7 +62,10 @@ t.test('other JSON settings survive, and undo restores the replaced ones', async
   chmodSync(join(home, 'dotfile'), 0o640);
   await setUp();
   const { env, model, apiKeyHelper } = JSON.parse(read('dotfile'));
-  t.strictSame([model, env], ['opus', { A: '1', ANTHROPIC_BASE_URL: URL }]);
+  t.strictSame(
+    [model, env],
+    ['opus', { A: '1', ANTHROPIC_BASE_URL: URL, CLAUDE_CODE_GATEWAY_HINT_HEADERS: '1' }],
+  );
   matches(t, apiKeyHelper, containing(`'/it'\\''s here/halod' token --agent claude-code`));
   t.match(read('dotfile'), /^\{\r\n\t"model"/);
   t.ok(lstatSync(join(home, '.claude/settings.json')).isSymbolicLink());

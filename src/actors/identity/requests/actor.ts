@@ -24,8 +24,9 @@ import {
   type ForgeEnvironment,
   forgeDestination,
 } from '../../delivery/pull-requests/pull-requests.js';
-import { TEAM_VIEWS, TeamBudgets } from '../../spending/budgets/team-budgets.js';
+import { TeamBudgets } from '../../spending/budgets/team-budgets.js';
 import { bindingsView } from '../bindings/shared-views.js';
+import { groupsView } from '../directory/scim/user-groups.js';
 import { directoryView } from '../directory/shared-view.js';
 import { type GetRequest, type ListRequests, type RequestView, requests } from './contract.js';
 import { decideRequests } from './decide.js';
@@ -73,10 +74,10 @@ export function requestsActor(
     RequestSettings | undefined
   > => ({
     follows: [REQUESTS_STREAM],
-    shares: [directoryView, bindingsView, ...TEAM_VIEWS],
+    shares: [directoryView, bindingsView, groupsView],
     appendsTo: [REQUESTS_STREAM],
     emptyState: (views: Views) => {
-      teamBudgets.use(views);
+      teamBudgets.use({ links: views.use(bindingsView), groups: views.use(groupsView) });
       return new RequestsState(views);
     },
     apply: applyRecord,

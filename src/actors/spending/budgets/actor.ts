@@ -19,6 +19,8 @@ import { type DocumentKey, documentName, newRow, type RowKey } from '../../../st
 import { type SettingsEnvironment, streamActor } from '../../../writes/stream.js';
 import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { followGateways, GATEWAYS_STREAM, GatewaysState } from '../../control/gateways/state.js';
+import { linksView } from '../../identity/bindings/shared-views.js';
+import { groupsView } from '../../identity/directory/scim/user-groups.js';
 import { adjustUse, removeLimit, setLimit } from './admin/limits.js';
 import { listHolds, releaseAsAdmin } from './admin/open-holds.js';
 import { purgeCounters } from './admin/purge.js';
@@ -46,7 +48,7 @@ import { budgetProblems } from './problems.js';
 import { BudgetReader } from './reading.js';
 import { budgetsFile } from './settings.js';
 import { usageKey } from './state.js';
-import { TEAM_VIEWS, TeamBudgets } from './team-budgets.js';
+import { TeamBudgets } from './team-budgets.js';
 import { acknowledgeUsage, addUsage, batchKey } from './usage.js';
 
 /** About 250 ms of PostgreSQL time, so a commit stays far below the timeouts under any backlog. */
@@ -67,9 +69,9 @@ export function budgetsActor(environment: SettingsEnvironment): ActorDefinition 
       return {
         follows: [GATEWAYS_STREAM],
         appendsTo: [],
-        shares: TEAM_VIEWS,
+        shares: [linksView, groupsView],
         emptyState: (views) => {
-          teamBudgets.use(views);
+          teamBudgets.use({ links: views.use(linksView), groups: views.use(groupsView) });
           return new GatewaysState();
         },
         apply: followGateways,

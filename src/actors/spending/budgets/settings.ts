@@ -23,11 +23,13 @@ const days = define<string>(
     parseDays(one) !== undefined || `must be a number of days from 1d to ${RETAIN_DAYS_MAX}d`,
 );
 
+const PERIODS = [...Object.keys(ROLLING_PERIODS), ...CALENDAR_PERIODS, 'total'];
+
 const budget = object({
   name,
   unit: word('microusd', 'tokens', 'requests'),
   /** Required, except with `per: prompt`. */
-  period: optional(word(...Object.keys(ROLLING_PERIODS), ...CALENDAR_PERIODS, 'total')),
+  period: optional(word(...PERIODS)),
   /** Like `weekStart`, applies only to calendar periods. */
   zone: defaulted(timeZone, 'UTC'),
   weekStart: defaulted(word(...WEEKDAYS), 'monday'),
@@ -159,7 +161,7 @@ function checkScope(yaml: YamlReader, index: number, written: Infer<typeof budge
   }
   if (per === 'prompt' && written.period) report('period', 'per: prompt takes no period');
   if (per !== 'prompt' && !written.period) {
-    yaml.atPath(['budgets', index], 'period is required, such as day, month or 1h');
+    yaml.atPath(['budgets', index], `period: missing, must be one of ${PERIODS.join(', ')}`);
   }
   if (written.leadsMayAdd !== undefined && (per ?? subjects) !== 'user') {
     report('leadsMayAdd', 'leadsMayAdd needs per: user');

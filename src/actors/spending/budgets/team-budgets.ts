@@ -4,9 +4,6 @@
  */
 import { teamsFile } from '../../../policy/files/teams-file.js';
 import type { AcceptedSettings } from '../../../writes/accepted-settings.js';
-import type { Views } from '../../../writes/storage-types.js';
-import { linksView } from '../../identity/bindings/shared-views.js';
-import { groupsView } from '../../identity/directory/scim/user-groups.js';
 import {
   type TeamViews,
   teamsLedBy,
@@ -16,16 +13,14 @@ import {
 import type { KnownBudgets } from './draft.js';
 import { budgetsFile, type PayingTeam } from './settings.js';
 
-export const TEAM_VIEWS = [linksView, groupsView];
-
 export class TeamBudgets {
   private views: TeamViews | undefined;
   private readonly connected = new WeakMap<KnownBudgets, KnownBudgets>();
 
   constructor(private readonly settings: AcceptedSettings) {}
 
-  use(views: Views): void {
-    this.views = { links: views.use(linksView), groups: views.use(groupsView) };
+  use(views: TeamViews): void {
+    this.views = views;
   }
 
   /** Whether `lead` leads that team, and the user is in it. */
