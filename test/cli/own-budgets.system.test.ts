@@ -11,7 +11,9 @@ import { NewSetup } from '../fixtures/programs/new-setup.js';
 
 const setup = await NewSetup.init(t, ['anthropic']);
 // Each call of the stand-in provider costs $1.
-setup.edit('halos/prices.yaml', () => 'prices: {claude-test: {input: 10000, output: 0}}');
+setup.edit('halos/prices.yaml', () => 'prices: {claude-test: {input: 100, output: 0}}');
+const usage = { input_tokens: 10_000, output_tokens: 1 };
+setup.provider.onCall = (call) => call.reply(200, { type: 'message', content: [], usage });
 setup.edit(
   'halos/policy/teams.yaml',
   () => `teams:
