@@ -1,11 +1,7 @@
 /** Assembles a gateway from its configuration: admission, budgets, routes and the listener. */
 import { AdmissionClient } from '../client/admissions/admission-client.js';
-import {
-  type Admissions,
-  openReleases,
-  type Releases,
-  type UsageEvent,
-} from '../client/gateway.js';
+import { openReleases, type Releases, type UsageEvent } from '../client/gateway.js';
+import type { RunningCalls } from '../client/usage/running-calls.js';
 import type { ListenAddress } from '../command-line/option-values.js';
 import { whyUnreadable } from '../command-line/private-file.js';
 import type { MetricFamily } from '../http/metrics/families.js';
@@ -67,7 +63,7 @@ interface Generation {
 /** Stays connected to Halos from construction until `stop`. */
 export class Gateway {
   readonly admission: Admission;
-  readonly budgets: Admissions;
+  readonly budgets: AdmissionClient;
   releases: Releases | undefined;
   config: GatewayConfig;
   /** Why a newer configuration is ignored. */
@@ -174,7 +170,8 @@ export class Gateway {
     };
     const { drainMs } = config;
     const state = this.modelState;
-    const models = new ModelRoutes({ ...shared, budgets: client, shadow, state, drainMs });
+    const journal = client.running as RunningCalls;
+    const models = new ModelRoutes({ ...shared, budgets: client, journal, shadow, state, drainMs });
     const mcp = new McpRoutes({ ...shared, client, mcp: config.mcp, serverUrls: urls, token });
     return { models, mcp, shadow, running: 0 };
   }
@@ -244,7 +241,7 @@ function following<Settings extends object>(current: () => Settings): Settings {
   return Object.defineProperties({}, Object.fromEntries(getters)) as Settings;
 }
 
-function openUsage(parts: GatewayParts): Admissions {
+function openUsage(parts: GatewayParts): AdmissionClient {
   const { serverUrls: url, token, usageDir: folder, log, clientClock = systemClock } = parts;
   const onEvent = (event: UsageEvent): void => {
     const { type, ...facts } = event;

@@ -137,6 +137,14 @@ function allowedStates({ user, hold, isComplete, isGatewayKilled }: Attempt): st
   return isGatewayKilled ? [free, stillHeld] : [free];
 }
 
+/** The state that matches the call's one record, if the next gateway has settled it. */
+async function recoveredState({ user, isComplete, isGatewayKilled }: Attempt) {
+  if (isComplete || !isGatewayKilled) return undefined;
+  const { items } = (await admin().admin('GET', `/api/v1/calls?user=${user}`)).json;
+  const isRecovered = items.length === 1 && items[0].outcome === 'gateway_crashed';
+  return isRecovered ? `${items[0].microusd}/0` : undefined;
+}
+
 t.test('killing gateways and replicas in mid-stream neither loses nor doubles spend', async (t) => {
   const attempts: Attempt[] = [];
   for (let round = 0; round < ROUNDS; round += 1) attempts.push(...(await playRound(round)));
@@ -145,7 +153,7 @@ t.test('killing gateways and replicas in mid-stream neither loses nor doubles sp
     for (const attempt of attempts) {
       const { json } = await admin().admin('GET', `/api/v1/budgets/spend?explain=${attempt.user}`);
       const state = `${json.used}/${json.held}`;
-      if (!allowedStates(attempt).includes(state))
+      if (!allowedStates(attempt).includes(state) && state !== (await recoveredState(attempt)))
         found.push(`${JSON.stringify(attempt)}: ${state}`);
     }
     return found;

@@ -1,19 +1,11 @@
-/**
- * What a user of the real Claude Code and Codex sees in the terminal for each denial and outage,
- * and how soon. The file runs itself in a network namespace that has only loopback.
- */
-import { spawnSync } from 'node:child_process';
-import { networkInterfaces } from 'node:os';
-import { fileURLToPath } from 'node:url';
 import t, { type Test } from 'tap';
 import { TEXT } from '../fixtures/gateway/replies.js';
 import { WITHIN_MS } from '../fixtures/gateway/site.js';
 import type { ProviderCall } from '../fixtures/gateway/stand-in.js';
 import { ScriptedModel, type Step } from '../fixtures/hooks/scripted-model.js';
-import { requireInstalled, requirePrograms } from '../fixtures/installed.js';
 import { matches } from '../fixtures/match.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
-import { type Client, Workstation } from './fixtures/workstation.js';
+import { type Client, isIsolated, runIsolated, Workstation } from './fixtures/workstation.js';
 
 const SHOWN_WITHIN_MS = 5_000;
 /** What the clients show instead if a status misleads them. */
@@ -366,21 +358,11 @@ async function testClient(t: Test, client: Client): Promise<void> {
   }
 }
 
-const isInstalled = CLIENTS.every(({ program }) => program !== '');
-if (Object.keys(networkInterfaces()).join() === 'lo' && process.argv[2] === 'isolated') {
+if (isIsolated()) {
   for (const client of CLIENTS.filter(({ name }) => name === (process.argv[3] ?? name))) {
     await t.test(client.name, (t) => testClient(t, client));
   }
-} else if (
-  requirePrograms(t, 'unshare', 'ip', 'tmux', 'caddy') &&
-  requireInstalled(t, 'Claude Code and Codex', isInstalled)
-) {
-  const script = 'ip link set lo up && exec "$0" "$1" isolated';
-  const namespace = process.getuid?.() === 0 ? ['--net'] : ['--net', '--map-root-user'];
-  const args = [...namespace, 'sh', '-c', script, process.execPath, fileURLToPath(import.meta.url)];
-  const { status, stdout, stderr } = spawnSync('unshare', args, { encoding: 'utf8' });
-  t.test('both clients show each denial and outage within five seconds', async (t) => {
-    t.comment(stdout + stderr);
-    t.equal(status, 0);
-  });
+} else {
+  const name = 'both clients show each denial and outage within five seconds';
+  runIsolated(t, import.meta.url, name, 'tmux', 'caddy');
 }

@@ -377,8 +377,6 @@ t.test('after a stream breaks or stalls, the retry goes to another provider', as
     const headers = { ...SESSION, 'user-agent': 'claude-cli/2.1.0' };
     const sent = { ...streamOf('messages', { max_tokens: 10_000 }), headers };
     const [reply, upstream] = await gateway.begin(credential, sent, 4);
-    const [, concurrent] = await gateway.begin(credential, streamOf('messages'), 4);
-    concurrent.finish(4);
     interrupt(upstream);
     const hasFailed = () => {
       if (name === 'silence') skip(30_000);
@@ -394,6 +392,20 @@ t.test('after a stream breaks or stalls, the retry goes to another provider', as
     // Metered by time, the stalled call would cost at least 90,000.
     t.ok((await site.spent(user)).used < 30_000, 'silence is free');
   }
+});
+
+t.test('a stream that breaks before its usage is charged as its session continued', async (t) => {
+  const { gateway, user, credential } = await setUp(t);
+  const sent = {
+    ...streamOf('responses', { max_output_tokens: 1, input: 'a'.repeat(9_000) }),
+    headers: SESSION,
+  };
+  await gateway.call(credential, sent);
+  const [reply, upstream] = await gateway.begin(credential, sent, 4);
+  upstream.response.end();
+  await reply.ended;
+  await gateway.settled();
+  t.same(await site.spent(user), { used: COST + 100 + 10, held: 0 }, '100 cached tokens');
 });
 
 t.test('sessions keep their caches until three callers have failed in a row', async (t) => {

@@ -1,7 +1,7 @@
 /** `halo-gateway` as a process: with the CLI, nginx and halo-shadow, and at shutdown. */
 
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import { join } from 'node:path';
@@ -193,6 +193,54 @@ t.test('usage from an outage counts once after a crash and a restart', async (t)
   await (await serve(t, directory)).stop();
   t.same(await site.spent(user), { used: 2 * COST, held: 0 });
 });
+
+t.test(
+  'calls that run during a crash are settled and recorded once, above what was known',
+  async (t) => {
+    const directory = await site.gatewayFiles({ holds: 'metered' });
+    const gateway = await serve(t, directory);
+    const { user, credential } = await site.device();
+    const arriving = provider.next();
+    const opening = open(gateway.url, credential, streamOf('messages', { max_tokens: 50_000 }));
+    const upstream = await arriving;
+    upstream.send(upstream.events[0]!);
+    const long = await opening;
+    const firstHold = (await site.spent(user)).held;
+    const [finishing, finished] = await begin(gateway, credential);
+    const usage = join(directory, 'usage');
+    const journal = () =>
+      readdirSync(usage, { recursive: true, encoding: 'utf8' })
+        .filter((name) => name.endsWith('.running'))
+        .map((name) => readFileSync(join(usage, name), 'utf8'))
+        .join();
+    await eventually(() => journal().includes('"id":2'), WITHIN_MS, 'both calls');
+    finished.finish(1);
+    await finishing.ended;
+    // 4,000 tokens need a second hold. The last 1,000 arrive just before the crash.
+    const write = (tokens: number): Promise<void> => {
+      const text = eventsFor('/messages', ['abc'.repeat(tokens)])[3]!;
+      upstream.send(text);
+      return long.received(long.text.length + text.length);
+    };
+    await write(4_000);
+    await eventually(async () => (await site.spent(user)).held > 1.8 * firstHold, WITHIN_MS);
+    await eventually(() => journal().includes('"amount":0'), WITHIN_MS, 'the second hold');
+    await write(1_000);
+    await gateway.stop('SIGKILL');
+    await (await serve(t, directory)).stop();
+    await (await serve(t, directory)).stop();
+    const { items } = (await server.admin('GET', `/api/v1/calls?user=${user}`)).json;
+    const crashed = items.find(({ outcome }: any) => outcome === 'gateway_crashed');
+    matches(t, crashed, {
+      estimated: true,
+      model: 'claude',
+      inputTokens: 100,
+      outputTokens: 5_250,
+    });
+    t.same([items.length, crashed.microusd], [2, 100 * 2 + 5_250 * 10]);
+    t.same(await site.spent(user), { used: COST + crashed.microusd, held: 0 });
+  },
+);
 
 t.test('sampled chat completions reach halo-shadow, and a full queue drops jobs', async (t) => {
   const installation = installShadow(t, `${provider.url}/v1`, ['candidate']);

@@ -26,6 +26,10 @@ Exit codes: 0 success, 1 failure, 2 usage error.
 const CHECK_OPTIONS = [
   CONFIG_OPTION,
   { name: 'connect', help: 'Also test each provider and MCP server with a free request' },
+  {
+    name: 'call',
+    help: 'Like --connect, but with a tiny billed call as Claude Code or Codex sends it',
+  },
 ];
 
 export function runHaloGateway(args: readonly string[], console: Console): Promise<number> {
@@ -81,9 +85,10 @@ async function check(given: GivenOptions<string>, console: Console): Promise<voi
       `mcp      ${listed(mcp.servers.map(({ name }) => name))}\n` +
       `budgets  ${listed(budgets.map(({ name, unit, per }) => `${name} (${unit} per ${per})`))}\n`,
   );
-  if (!given.on('connect')) return;
+  const isReal = given.on('call');
+  if (!given.on('connect') && !isReal) return;
   const { checkConnections } = await import('../../gateway/clouds/connection-check.js');
-  const findings = await checkConnections(config, systemClock);
+  const findings = await checkConnections(config, systemClock, isReal);
   for (const { name, result, detail } of findings) {
     console.out(`${result.padEnd(8)} ${name}: ${detail}\n`);
   }

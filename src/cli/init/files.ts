@@ -88,6 +88,11 @@ ${prefix}HALO_TRUSTED_PROXIES=127.0.0.1/32
 `;
 }
 
+/** Of OpenAI's models, Bedrock has only the GPT family. */
+function serves({ cloud }: Provider, pattern: string): boolean {
+  return cloud?.type !== 'bedrock' || /^(claude|gpt)-/.test(pattern);
+}
+
 function gatewayConfig(choices: Choices): string {
   const providers = choices.providers.map(({ name, dialect, url, cloud }) =>
     [
@@ -96,16 +101,19 @@ function gatewayConfig(choices: Choices): string {
       cloud === undefined ? `    keyFile: ${keyPath(name)}\n` : cloudLines(cloud),
     ].join(''),
   );
-  const models = [...new Set(choices.providers.map(({ dialect }) => dialect))].flatMap(
-    (dialect) => {
-      const serving = choices.providers.filter((one) => one.dialect === dialect);
+  const dialects = [...new Set(choices.providers.map(({ dialect }) => dialect))];
+  const models = dialects.flatMap((dialect) =>
+    PROVIDERS[dialect].patterns.map((pattern) => {
+      const serving = choices.providers.filter(
+        (one) => one.dialect === dialect && serves(one, pattern),
+      );
       const names = serving.map(({ name }) => name);
       const listed = names.map((name) => `{name: ${name}}`).join(', ');
       const from = names.length === 1 ? `provider: ${names[0]}` : `providers: [${listed}]`;
       // A cloud may not offer web search at all.
       const tools = serving.some(({ cloud }) => cloud) ? '' : ', providerTools: [web_search]';
-      return PROVIDERS[dialect].patterns.map((one) => `  - {name: "${one}", ${from}${tools}}\n`);
-    },
+      return names.length === 0 ? '' : `  - {name: "${pattern}", ${from}${tools}}\n`;
+    }),
   );
   return `# The gateway. Changes to this file and to the prices apply without a restart.
 providers:

@@ -28,6 +28,8 @@ import {
 
 const HOST_NAME = /^(?=.{1,253}$)[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$/;
 
+const ANTHROPIC_PATH = /\/anthropic(\/v1)?\/*(?=\?|$)/;
+
 type Given = GivenOptions<string>;
 
 export async function init(directory: string, given: Given, console: Console): Promise<void> {
@@ -99,9 +101,10 @@ async function readProviders(given: Given): Promise<Provider[]> {
       return [{ name, dialect, url: url ?? PROVIDERS[dialect].url, key }];
     }
     const claude = { name, dialect: 'anthropic', url, cloud, key: undefined } as const;
-    // Only Azure serves OpenAI's models under their own names. One URL covers one dialect.
-    if (cloud.type !== 'azure' || url !== undefined) return [claude];
-    return [claude, { ...claude, name: 'azure-openai', dialect: 'openai' }];
+    const openAiUrl = url?.replace(ANTHROPIC_PATH, '/openai/v1');
+    // Vertex does not serve Codex's models, and a URL of another form covers only one dialect.
+    if (cloud.type === 'vertex' || (url !== undefined && openAiUrl === url)) return [claude];
+    return [claude, { ...claude, name: `${name}-openai`, dialect: 'openai', url: openAiUrl }];
   });
   return (await Promise.all(providers)).flat();
 }

@@ -9,6 +9,7 @@ import { type Clock, repeat, systemClock, type Timer } from '../../runtime/time/
 import { CallQueue } from '../calls/call-queue.js';
 import type { ServerAccess } from '../transport/server-access.js';
 import { ServerCalls, type ServerResult } from '../transport/server-calls.js';
+import { type RunningCall, RunningCalls } from '../usage/running-calls.js';
 import { endsHold, settlesAny } from '../usage/settlements.js';
 import type { BudgetAmount, UsageBatch } from '../usage/usage-batch.js';
 import type { UsageCounts, UsageEvent } from '../usage/usage-events.js';
@@ -125,6 +126,8 @@ export class BudgetClient implements Budgets {
   protected readonly queue: UsageQueue;
   /** @internal */
   protected readonly callQueue: CallQueue;
+  /** @internal Undefined without a folder. */
+  readonly running: RunningCalls | undefined;
   private readonly spool: DiskSpool | undefined;
   private readonly adoptionTimer: Timer | undefined;
   /** Abandoned hold IDs, oldest first. A server may still grant one, but its charge is released. */
@@ -155,6 +158,7 @@ export class BudgetClient implements Budgets {
     };
     this.queue = new UsageQueue({ calls, clock, random, bytesMax, spool, onEvent, onCalls });
     if (spool === undefined) return;
+    this.running = new RunningCalls({ directory: () => spool.directory, clock, random });
     this.takingOver = this.takeOver(spool);
     this.adoptionTimer = repeat(clock, TAKE_OVER_PERIOD_MS, () => {
       this.takingOver = this.takeOver(spool);
@@ -284,6 +288,7 @@ export class BudgetClient implements Budgets {
     const waiting = await this.flush({ timeoutMs: Math.max(0, endMs - this.clock.monotonicMs()) });
     this.callQueue.close();
     await this.queue.close();
+    this.running?.close();
     this.spool?.close();
     return waiting;
   }
@@ -330,9 +335,19 @@ export class BudgetClient implements Budgets {
         () => this.queue.hasRoom,
         (batch) => this.queue.take(batch),
         (batch) => this.callQueue.take(batch),
+        (calls) => this.settleOrphans(calls),
       );
     } catch (error) {
       this.emitUnsaved((error as Error).message);
+    }
+  }
+
+  /** Settles and records the calls that were running when their process died. */
+  private settleOrphans(calls: readonly RunningCall[]): void {
+    for (const { call, usage } of calls) {
+      this.queue.addCall(JSON.stringify(call), () => {
+        for (const record of usage) this.queue.add(record);
+      });
     }
   }
 

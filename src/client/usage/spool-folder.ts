@@ -12,6 +12,7 @@
 import {
   closeSync,
   existsSync,
+  fstatSync,
   mkdirSync,
   openSync,
   readdirSync,
@@ -125,6 +126,15 @@ export class SpoolFolder {
     // A longer path would be silently truncated, and the socket created elsewhere.
     if (Buffer.byteLength(path) <= SOCKET_PATH_BYTES_MAX) return path;
     throw new Error(`The path of the folder ${folder} is too long for a Unix socket.`);
+  }
+}
+
+/** False once the open file has been deleted. */
+export function isLinked(descriptor: number): boolean {
+  try {
+    return fstatSync(descriptor).nlink > 0;
+  } catch {
+    return false;
   }
 }
 

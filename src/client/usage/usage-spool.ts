@@ -9,7 +9,6 @@
 import {
   closeSync,
   existsSync,
-  fstatSync,
   openSync,
   readFileSync,
   renameSync,
@@ -17,12 +16,18 @@ import {
   writeFileSync,
   writeSync,
 } from 'node:fs';
-import { join } from 'node:path';
+import { extname, join } from 'node:path';
 import { parseObject } from '../../runtime/json.js';
 import type { Random } from '../../runtime/random.js';
 import type { Clock } from '../../runtime/time/clock.js';
 import type { CallBatch, CallSpool } from '../calls/call-queue.js';
-import { SpoolFolder } from './spool-folder.js';
+import {
+  RUNNING_SUFFIX,
+  type RunningCall,
+  takeRunningCalls,
+  UNFINISHED_RUNNING_SUFFIX,
+} from './running-calls.js';
+import { isLinked, SpoolFolder } from './spool-folder.js';
 import { bytesOf, isBatchId, type UsageBatch, type UsageSpool } from './usage-batch.js';
 
 const SUFFIX = '.jsonl';
@@ -65,6 +70,11 @@ export class DiskSpool implements UsageSpool, CallSpool {
       if (!FULL.has(codeOf(error))) throw error;
       this.fail(error);
     }
+  }
+
+  /** This process's own directory. Throws if it cannot be created. */
+  get directory(): string {
+    return this.openFolder().own;
   }
 
   add(batch: UsageBatch, records: readonly string[]): void {
@@ -171,13 +181,17 @@ export class DiskSpool implements UsageSpool, CallSpool {
     hasRoom: () => boolean,
     take: (batch: UsageBatch) => void,
     takeCalls?: (batch: CallBatch) => void,
+    takeRunning?: (calls: readonly RunningCall[]) => void,
   ): Promise<void> {
     this.catchUp();
     if (this.folder === undefined) return;
     for await (const name of this.folder.takeOver(hasRoom)) {
       const batch = this.read(name);
       if (batch !== undefined) take(batch);
-      else if (name.endsWith(UNFINISHED_SUFFIX)) this.discard(name);
+      else if ([UNFINISHED_SUFFIX, UNFINISHED_RUNNING_SUFFIX].includes(extname(name)))
+        this.discard(name);
+      else if (name.endsWith(RUNNING_SUFFIX))
+        takeRunning?.(takeRunningCalls(this.pathOf(name, '')));
       else if (name.endsWith(CALLS_SUFFIX)) this.readCalls(name, takeCalls);
     }
   }
@@ -296,14 +310,6 @@ function write(
     throw error;
   }
   onWritten?.(lines.length);
-}
-
-function isLinked(descriptor: number): boolean {
-  try {
-    return fstatSync(descriptor).nlink > 0;
-  } catch {
-    return false;
-  }
 }
 
 function codeOf(error: unknown): string {

@@ -52,16 +52,24 @@ export class CallRecorder {
 
   /** Call once per call. `settle` runs exactly once; its usage is written with the record. */
   record(context: CallContext, facts: CallFacts, settle?: () => void): void {
-    const { client, spans, clock } = this.options;
+    const record = this.draft(context, facts);
+    if (record === undefined) {
+      settle?.();
+      return;
+    }
+    this.options.client.record(record, settle);
+    this.options.spans?.add(record, context);
+  }
+
+  /** The record, without sending it. Undefined if the call gets none. */
+  draft(context: CallContext, facts: CallFacts): CallRecord | undefined {
+    const { clock } = this.options;
     const { rejection } = context;
     const identified = this.identify(context);
     const caller = identified?.caller ?? rejection?.facts.caller;
     // Skip unknown callers, or anyone could fill the activity log with invalid credentials.
-    if (caller === undefined && rejection?.code !== 'killed') {
-      settle?.();
-      return;
-    }
-    const record: CallRecord = {
+    if (caller === undefined && rejection?.code !== 'killed') return undefined;
+    return {
       requestId: context.requestId,
       at: new Date(clock.wallMs()).toISOString(),
       user: caller?.user,
@@ -76,8 +84,6 @@ export class CallRecorder {
       host: recordText(facts.host),
       ...(rejection && this.causeOf(rejection, identified)),
     };
-    client.record(record, settle);
-    spans?.add(record, context);
   }
 
   private identify({ pass, presented, rejection }: CallContext): Identified | undefined {

@@ -1,5 +1,6 @@
 /** The record of a model call. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { CallRecord } from '../../client/calls/call-record.js';
 import type { Grant } from '../admission/admission.js';
 import type { Pass } from '../admission/pass.js';
 import type { Model } from '../config/config.js';
@@ -33,11 +34,29 @@ export interface ModelCallEnd extends Partial<RelayResult> {
 export function recordModelCall(
   recorder: CallRecorder,
   call: ModelCall,
-  { outcome, rejection, status, firstByteMs, audience }: ModelCallEnd,
+  end: ModelCallEnd,
   settle?: () => void,
 ): void {
   if (call.isRecorded) return;
   call.isRecorded = true;
+  const { context, facts } = describe(call, end);
+  recorder.record(context, facts, settle);
+}
+
+/** The record that an admitted call would have if it ended now. */
+export function draftModelCall(
+  recorder: CallRecorder,
+  call: ModelCall,
+  end: ModelCallEnd,
+): CallRecord {
+  const { context, facts } = describe(call, end);
+  return recorder.draft(context, facts) as CallRecord;
+}
+
+function describe(
+  call: ModelCall,
+  { outcome, rejection, status, firstByteMs, audience }: ModelCallEnd,
+) {
   const { request, response, startMs, pass, endpoint, model, charge } = call;
   const presented = () => presentedBy(request, audience);
   const requestId = requestIdOf(response);
@@ -57,5 +76,5 @@ export function recordModelCall(
     fallback: (charge.microusd > 0 && model?.fallback) || undefined,
     firstByteMs: firstByteMs === undefined ? undefined : Math.round(firstByteMs),
   } as const;
-  recorder.record(context, facts, settle);
+  return { context, facts };
 }

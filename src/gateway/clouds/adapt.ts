@@ -1,21 +1,15 @@
 /** Adapts a request's path, headers and body to one provider. It never changes the dialect. */
 import { isRecord } from '../../runtime/json.js';
+import { CLAUDE_CODE_AGENT } from '../http/coding-agents.js';
 import { JsonObject } from '../http/json-object.js';
 import { type Cloud, type CloudOf, cloudModel } from './cloud.js';
+import { type Adaptation, type AllRewrites, isListed, rewritesFor } from './rewrites.js';
 
 /** Dropped for clouds: they select guardrails, tiers or the billed project, or are signed. */
 const CLOUD_HEADER = /^x-(amz|goog-|vertex-|ms-)/;
 /** Vertex has its own name for Anthropic's first API version. */
 const FIRST_VERSION = '2023-06-01';
 const FIRST_VERTEX_VERSION = 'vertex-2023-10-16';
-
-export interface Adaptation {
-  readonly cloud?: Cloud | undefined;
-  /** Flags to remove from `anthropic-beta`. A trailing `*` matches any suffix. */
-  readonly dropBetas?: readonly string[] | undefined;
-  /** Body fields to remove, as dotted paths. A path applies to each element of an array. */
-  readonly dropFields?: readonly string[] | undefined;
-}
 
 export interface Outgoing {
   /** Relative to the base URL. */
@@ -27,8 +21,11 @@ export interface Outgoing {
 
 /** The body must already have been accepted as a `JsonObject`. */
 export function adapted(given: Outgoing, settings: Adaptation): Outgoing {
-  const { cloud, dropFields = [] } = settings;
-  const headers = keptHeaders(given.headers, settings);
+  const { cloud } = settings;
+  const kind = { path: given.path, isClaudeCode: isFromClaudeCode(given.headers) };
+  const rewrites = rewritesFor(settings, kind);
+  const { dropFields } = rewrites;
+  const headers = keptHeaders(given.headers, cloud, rewrites);
   const isRenamed = cloud?.type === 'bedrock' && cloud.inferenceProfile !== undefined;
   const isEdited = cloud?.type === 'vertex' || isRenamed || dropFields.length > 0;
   if (given.body === null || !isEdited) return { ...given, headers };
@@ -41,24 +38,40 @@ export function adapted(given: Outgoing, settings: Adaptation): Outgoing {
   return { path, headers, body: body.bytes() };
 }
 
-function keptHeaders(headers: readonly string[], { cloud, dropBetas }: Adaptation): string[] {
-  const isKept = (flag: string): boolean =>
-    flag !== '' &&
-    !dropBetas?.some((one) =>
-      one.endsWith('*') ? flag.startsWith(one.slice(0, -1)) : flag === one,
-    );
+function isFromClaudeCode(headers: readonly string[]): boolean {
+  return headers.some((value, at) => {
+    const name = at % 2 === 1 ? headers[at - 1] : undefined;
+    if (name === 'user-agent') return CLAUDE_CODE_AGENT.test(value);
+    return name === 'anthropic-beta' && value.includes('claude-code-');
+  });
+}
+
+function keptHeaders(
+  headers: readonly string[],
+  cloud: Cloud | undefined,
+  rewrites: AllRewrites,
+): string[] {
   const kept: string[] = [];
   for (let at = 0; at < headers.length; at += 2) {
     const name = headers[at] as string;
     const value = headers[at + 1] as string;
-    if (name === 'anthropic-beta' && dropBetas !== undefined) {
-      const flags = value.split(',').map((flag) => flag.trim());
-      if (flags.some(isKept)) kept.push(name, flags.filter(isKept).join(','));
-    } else if (cloud === undefined || !CLOUD_HEADER.test(name)) {
-      kept.push(name, value);
-    }
+    if (cloud !== undefined && CLOUD_HEADER.test(name)) continue;
+    if (isListed(rewrites.dropHeaders, name)) continue;
+    const sent = name === 'anthropic-beta' ? keptFlags(value, rewrites) : value;
+    if (sent !== undefined) kept.push(name, sent);
   }
   return kept;
+}
+
+/** Undefined if none remains. */
+function keptFlags(header: string, { dropBetas, renameBetas }: AllRewrites): string | undefined {
+  const flags = header
+    .split(',')
+    .map((flag) => flag.trim())
+    .filter((flag) => flag !== '' && !isListed(dropBetas, flag))
+    .map((flag) => (Object.hasOwn(renameBetas, flag) ? (renameBetas[flag] as string) : flag))
+    .filter((flag) => !isListed(dropBetas, flag));
+  return [...new Set(flags)].join(',') || undefined;
 }
 
 /** Moves the API version into the body and the model into the path, which it returns. */

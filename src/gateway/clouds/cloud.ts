@@ -61,13 +61,16 @@ export function cloudUrl(cloud: Cloud, dialect: Dialect): string {
   return `https://${region}-aiplatform.googleapis.com/v1`;
 }
 
-/** The cloud's ID for one of Anthropic's model names. Any other name is returned as it is. */
+/** The cloud's ID for one of Anthropic's or OpenAI's names. Any other is returned as it is. */
 export function cloudModel(cloud: Cloud | undefined, model: string): string {
+  const profile = cloud?.type === 'bedrock' ? cloud.inferenceProfile : undefined;
+  // The open-weight `gpt-oss` models have no profiles.
+  if (profile !== undefined && /^gpt-\d/.test(model)) return `${profile}.openai.${model}`;
   if (!model.startsWith('claude-')) return model;
   if (cloud?.type === 'vertex') return model.replace(DATED, '@$1');
-  if (cloud?.type !== 'bedrock' || cloud.inferenceProfile === undefined) return model;
+  if (profile === undefined) return model;
   const suffix = BEDROCK_SUFFIXES.get(model) ?? (DATED.test(model) ? '-v1:0' : '');
-  return `${cloud.inferenceProfile}.anthropic.${model}${suffix}`;
+  return `${profile}.anthropic.${model}${suffix}`;
 }
 
 /** Whether the settings select an endpoint that costs more than the list price. */

@@ -1,13 +1,34 @@
-/** `halo-gateway check --connect`: one free request to each provider and MCP server. */
+/** `halo-gateway check --connect`: one request to each provider and MCP server. */
+import { isRecord, parseJson } from '../../runtime/json.js';
 import type { Clock } from '../../runtime/time/clock.js';
 import type { GatewayConfig, McpServer, Provider } from '../config/config.js';
 import { Upstream, type UpstreamSettings } from '../http/upstream.js';
+import { errorIn, isOutOfCredit, type ProviderError } from '../models/provider-errors.js';
+import { ResponseReader } from '../models/response-reader.js';
 import { CredentialError } from './credential.js';
+import { emptyProbe, type Probe, realProbe, type Target, targetOf } from './probes.js';
 
 /** Time to obtain a credential and to connect, which have ten seconds each, and to respond. */
 const CHECK_MS = 25_000;
 const BODY_BYTES_MAX = 64 * 1024;
 const QUOTED_MAX = 300;
+const INVALID = [400, 422];
+/** How providers reject a request without input. */
+const NO_INPUT = new RegExp(
+  [
+    'at least one (?:\\w+ )?message',
+    'One of .{1,2}input',
+    'empty_array',
+    '\\bno messages',
+    '\\b(?:messages|input|contents)\\b.{0,80}(?:empty|required|too short|at least|minimum|missing)',
+  ].join('|'),
+  'i',
+);
+/** How an MCP server rejects a ping outside a session. */
+const NO_SESSION = /jsonrpc|session|initializ/i;
+/** A response of any of the model APIs has one of these. */
+const RESULT_FIELDS = ['content', 'choices', 'output', 'data'];
+const REJECTED_ADVICE = ' To omit what it rejects, set dropBetas, dropFields or dropHeaders.';
 const PERMISSIONS = {
   bedrock: 'The role needs bedrock:InvokeModel and bedrock:InvokeModelWithResponseStream.',
   vertex: 'The account needs roles/aiplatform.user, and the model must be enabled in the project.',
@@ -22,67 +43,135 @@ export interface Finding {
   readonly detail: string;
 }
 
-type Outcome = { readonly status: number; readonly text: string } | { readonly error: Error };
+type Verdict = Omit<Finding, 'name'>;
 
-export function checkConnections(config: GatewayConfig, clock: Clock): Promise<Finding[]> {
-  const models = [...config.models.values()].flatMap((one) => one.candidates ?? one);
+interface Reply {
+  readonly status: number;
+  readonly text: string;
+}
+
+type Outcome = Reply | { readonly error: Error };
+
+/** With `isReal`, each provider gets a small billed call instead of a free, invalid one. */
+export function checkConnections(
+  config: GatewayConfig,
+  clock: Clock,
+  isReal = false,
+): Promise<Finding[]> {
   const ofProvider = async (provider: Provider): Promise<Finding> => {
-    const isAnthropic = provider.dialect === 'anthropic';
-    const known = models.findLast((one) => one.provider === provider && !one.pattern);
-    const model =
-      known?.providerModel ?? known?.name ?? (isAnthropic ? 'claude-sonnet-4-6' : 'gpt-5');
-    // Without messages it is invalid, so it is rejected after authentication and costs nothing.
-    const body = { model, messages: [], max_tokens: 1 };
-    const path = isAnthropic ? '/messages' : '/chat/completions';
-    const headers = isAnthropic ? ['anthropic-version', '2023-06-01'] : [];
-    const outcome = await send(provider, { path, headers, body }, clock);
-    return findingOf(provider, outcome, known ? 'failed' : 'unsure', `the url and ${model}`);
+    const target = targetOf(config, provider);
+    const probe = isReal ? realProbe(target, provider) : emptyProbe(target);
+    const outcome = await send(provider, probe, clock);
+    const verdict =
+      'error' in outcome
+        ? unreachable(provider, outcome.error)
+        : providerVerdict(provider, target, outcome, isReal);
+    return { name: provider.name, ...verdict };
   };
   const ofServer = async (server: McpServer): Promise<Finding> => {
     const path = new URL(server.url).pathname.endsWith('/') ? '/' : '';
     const headers = ['accept', 'application/json, text/event-stream'];
     const body = { jsonrpc: '2.0', id: 1, method: 'ping' };
-    const outcome = await send(server, { path, headers, body }, clock);
-    if (server.callerToken && 'status' in outcome && [401, 403].includes(outcome.status)) {
-      const detail = `Status ${outcome.status}, possibly because the check has no caller token.`;
-      return { name: server.name, result: 'unsure', detail };
-    }
-    return findingOf(server, outcome, 'failed', 'the url');
+    const outcome = await send(server, { path, headers, body }, clock, false);
+    const verdict =
+      'error' in outcome ? unreachable(server, outcome.error) : serverVerdict(server, outcome);
+    return { name: server.name, ...verdict };
   };
   return Promise.all([...config.providers.map(ofProvider), ...config.mcp.servers.map(ofServer)]);
 }
 
-function findingOf(
-  { name, url, cloud, proxy }: Provider | McpServer,
-  outcome: Outcome,
-  ifNotFound: Finding['result'],
-  addressed: string,
-): Finding {
-  const { host } = new URL(url);
-  if ('error' in outcome) {
-    const { error } = outcome;
-    const code = (error as NodeJS.ErrnoException).code ?? error.name;
-    const way = proxy === undefined ? '' : ` through ${proxy.url}`;
-    const detail =
-      error instanceof CredentialError
-        ? `${error.message} ${error.hint}`
-        : `Cannot connect to ${host}${way} (${code}).${adviceFor(code)}`;
-    return { name, result: 'failed', detail };
+function providerVerdict(
+  provider: Provider,
+  target: Target,
+  reply: Reply,
+  isReal: boolean,
+): Verdict {
+  const { host } = new URL(provider.url);
+  const { model, client, isServed } = target;
+  const { status } = reply;
+  const { error, isComplete } = contentOf(reply, target);
+  if (error !== undefined && isOutOfCredit(status, error)) {
+    const detail = `${host} is out of credit or at its spending limit: ${summaryOf(reply, error)}`;
+    return { result: 'failed', detail };
   }
-  const { status, text } = outcome;
-  const summary = `${status} ${text.replace(/[^!-~]+/g, ' ').slice(0, QUOTED_MAX)}`.trim();
+  if (isReal && isComplete) {
+    return {
+      result: 'ok',
+      detail: `${host} completed a call to ${model}${client ? ` as ${client} sends it` : ''}.`,
+    };
+  }
+  // Some servers respond to an empty conversation instead of rejecting it.
+  const isExpected = isComplete || (INVALID.includes(status) && NO_INPUT.test(reply.text));
+  if (!isReal && isExpected) {
+    return {
+      result: 'ok',
+      detail: `${host} accepted the credentials. --call also tests ${model}.`,
+    };
+  }
+  const summary = summaryOf(reply, error);
+  const known = accessVerdict(provider, status, summary);
+  // A real call exists to prove that calls work.
+  if (known !== undefined) return isReal ? { ...known, result: 'failed' } : known;
+  const advice = isReal && INVALID.includes(status) ? REJECTED_ADVICE : '';
+  const detail = `${host} returned ${summary}. Check the url and ${model}.${advice}`;
+  return { result: isServed || status < 400 ? 'failed' : 'unsure', detail };
+}
+
+/** `isComplete`: it is a whole response of the model API, without an error. */
+function contentOf({ status, text }: Reply, { endpoint }: Target) {
+  const body = parseJson(text);
+  if (status >= 300) return { error: errorIn(body), isComplete: false };
+  const reader = new ResponseReader(endpoint, false);
+  if (body === undefined) reader.takeEvents(text);
+  else reader.takeBody(text);
+  const isWhole = isRecord(body) ? RESULT_FIELDS.some((key) => key in body) : reader.isComplete;
+  return { error: reader.error, isComplete: isWhole && !reader.hasFailed };
+}
+
+function serverVerdict(server: McpServer, reply: Reply): Verdict {
+  const { host } = new URL(server.url);
+  const { status, text } = reply;
+  if (server.callerToken && [401, 403].includes(status)) {
+    return {
+      result: 'unsure',
+      detail: `Status ${status}, possibly because the check has no caller token.`,
+    };
+  }
+  if (status < 300 || (INVALID.includes(status) && NO_SESSION.test(text))) {
+    return { result: 'ok', detail: `${host} accepted the credentials.` };
+  }
+  const summary = summaryOf(reply, undefined);
+  const detail = `${host} returned ${summary}. Check the url.`;
+  return accessVerdict(server, status, summary) ?? { result: 'failed', detail };
+}
+
+function accessVerdict(
+  { url, cloud }: UpstreamSettings,
+  status: number,
+  summary: string,
+): Verdict | undefined {
+  const { host } = new URL(url);
   if (status === 401 || status === 403) {
     const advice = cloud === undefined ? 'Check the key.' : PERMISSIONS[cloud.type];
-    return { name, result: 'failed', detail: `${host} denied access: ${summary}. ${advice}` };
+    return { result: 'failed', detail: `${host} denied access: ${summary}. ${advice}` };
   }
-  if (status < 300 || status === 400 || status === 422) {
-    return { name, result: 'ok', detail: `${host} accepted the credentials.` };
-  }
-  if (status === 429 || status >= 500) {
-    return { name, result: 'unsure', detail: `${host} is unavailable: ${summary}` };
-  }
-  const detail = `${host} returned ${summary}. Check ${addressed}.`;
-  return { name, result: status === 404 ? ifNotFound : 'failed', detail };
+  if (status !== 429 && status < 500) return undefined;
+  return { result: 'unsure', detail: `${host} is unavailable: ${summary}` };
+}
+
+function unreachable({ url, proxy }: UpstreamSettings, error: Error): Verdict {
+  const code = (error as NodeJS.ErrnoException).code ?? error.name;
+  const way = proxy === undefined ? '' : ` through ${proxy.url}`;
+  const detail =
+    error instanceof CredentialError
+      ? `${error.message} ${error.hint}`
+      : `Cannot connect to ${new URL(url).host}${way} (${code}).${adviceFor(code)}`;
+  return { result: 'failed', detail };
+}
+
+function summaryOf({ status, text }: Reply, error: ProviderError | undefined): string {
+  const quoted = (error?.message || text).replace(/[^!-~]+/g, ' ').slice(0, QUOTED_MAX);
+  return `${status} ${quoted}`.trim().replace(/\.$/, '');
 }
 
 function adviceFor(code: string): string {
@@ -92,13 +181,13 @@ function adviceFor(code: string): string {
   return ' Check the address, or set proxy: HTTPS_PROXY is ignored.';
 }
 
-interface Probe {
-  readonly path: string;
-  readonly headers: string[];
-  readonly body: object;
-}
-
-async function send(settings: UpstreamSettings, probe: Probe, clock: Clock): Promise<Outcome> {
+/** An MCP server may keep a successful response open, so `readsSuccess` is false for it. */
+async function send(
+  settings: UpstreamSettings,
+  probe: Probe,
+  clock: Clock,
+  readsSuccess = true,
+): Promise<Outcome> {
   const upstream = new Upstream(settings, clock);
   const { mask } = upstream;
   let resolve = (_: Outcome): void => undefined;
@@ -116,7 +205,7 @@ async function send(settings: UpstreamSettings, probe: Probe, clock: Clock): Pro
       onConnect: () => undefined,
       onHeaders: (received) => {
         status = received;
-        if (status >= 200 && status < 300) resolve({ status, text });
+        if (!readsSuccess && status >= 200 && status < 300) resolve({ status, text });
         return true;
       },
       onData: (chunk) => {

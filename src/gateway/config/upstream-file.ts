@@ -4,11 +4,20 @@ import { flag, name, text, word } from '../../config/yaml-values.js';
 import { priceFactor } from '../../pricing/price-file.js';
 import { durationMs } from '../../runtime/time/duration.js';
 import { cloudSettings } from '../clouds/cloud.js';
+import { isListed, tableEntries } from '../clouds/rewrites.js';
 import { isSettable } from '../http/headers.js';
 
 const ROUTE_AT_END = /\/(chat\/completions|responses|embeddings|messages)\/*$/;
 /** `dropFields` cannot remove these: the call would not run or be metered as it was admitted. */
 const NEEDED_FIELD = /^(model|stream|stream_options(\..*)?|max_\w*tokens)$/;
+/** Nor can `dropHeaders` remove these, which the gateway sets or every request needs. */
+const NEEDED_HEADERS = [
+  'authorization',
+  'x-api-key',
+  'content-type',
+  'accept-encoding',
+  'anthropic-version',
+];
 const SCOPE_CHARACTERS_MAX = 2_000;
 
 /** An upstream server's URL. It may have a query. */
@@ -31,6 +40,7 @@ function matching(pattern: RegExp, expected: string) {
 }
 
 const headerName = matching(/^[\w-]{1,64}$/, 'a header name');
+const betaFlag = matching(/^[\w.-]+$/, 'one beta flag');
 const fieldPath = matching(/^[\w-]+(\.[\w-]+){0,7}$/, 'a field name such as tools.strict');
 
 const proxyUrl = define<string>('a URL', (one) =>
@@ -63,7 +73,10 @@ export const provider = object({
   cloud: optional(cloudSettings),
   ...connection,
   dropBetas: optional(array(matching(/^(?=.)[\w.-]*\*?$/, 'one beta flag, or a prefix and *'))),
+  renameBetas: optional(record(betaFlag, betaFlag)),
   dropFields: optional(array(fieldPath)),
+  dropHeaders: optional(array(matching(/^[\w-]{1,64}\*?$/, 'a header name, or a prefix and *'))),
+  keep: optional(array(name)),
   stallTimeout: defaulted(stallTimeout, '1m'),
   priceFactor: optional(priceFactor),
   outputLimit: defaulted(word('max_completion_tokens', 'max_tokens'), 'max_completion_tokens'),
@@ -105,6 +118,16 @@ function providerConflict(written: WrittenProvider): string | undefined {
   if (cloud?.type === 'vertex' && keyFile !== undefined) {
     return 'Vertex takes no keyFile: use cloud.credentialsFile';
   }
+  const entries = tableEntries(cloud);
+  const unknown = written.keep?.find((entry) => !entries.includes(entry));
+  if (unknown !== undefined) {
+    return `keep cannot include ${unknown}: this provider’s defaults are ${entries.join(', ') || 'empty'}`;
+  }
+  const dropped = written.dropHeaders?.map((header) => header.toLowerCase()) ?? [];
+  const header = [...NEEDED_HEADERS, written.keyHeader?.toLowerCase()].find(
+    (one) => one && isListed(dropped, one),
+  );
+  if (header !== undefined) return `dropHeaders cannot include ${header}`;
   const needed = dropFields?.find((field) => NEEDED_FIELD.test(field));
   return needed && `dropFields cannot include ${needed}`;
 }

@@ -25,7 +25,10 @@ export interface SecretFiles {
 
 /** By each SDK's convention, an OpenAI base URL includes `/v1` and an Anthropic one does not. */
 export async function providerOf(written: WrittenProvider, files: SecretFiles): Promise<Provider> {
-  const { name, dialect, outputLimit, priceFactor, dropBetas, dropFields, keyFile } = written;
+  const { name, dialect, outputLimit, priceFactor, keyFile } = written;
+  const { renameBetas, dropBetas, dropFields, keep } = written;
+  const dropHeaders = written.dropHeaders?.map((header) => header.toLowerCase());
+  const rewrites = { renameBetas, dropBetas, dropFields, dropHeaders, keep };
   let { cloud } = written;
   if (cloud?.type === 'vertex' && cloud.credentialsFile !== undefined) {
     cloud = { ...cloud, credentialsFile: resolve(files.directory, cloud.credentialsFile) };
@@ -35,7 +38,7 @@ export async function providerOf(written: WrittenProvider, files: SecretFiles): 
   const usualHeader =
     dialect === 'anthropic' && cloud?.type !== 'bedrock' ? 'x-api-key' : 'authorization';
   const keyHeader = written.keyHeader?.toLowerCase() ?? usualHeader;
-  const own = { name, dialect, outputLimit, priceFactor, cloud, dropBetas, dropFields };
+  const own = { name, dialect, outputLimit, priceFactor, cloud, ...rewrites };
   const key = keyFile === undefined ? null : await files.key(keyFile);
   const stallTimeoutMs = configMs(written.stallTimeout);
   const proxy = await proxyOf(written, files);

@@ -7,6 +7,8 @@ import type { ErrorCode, Rejection } from '../errors.js';
 
 export type CodingAgent = 'claude-code' | 'codex';
 
+/** Matches its `User-Agent`. */
+export const CLAUDE_CODE_AGENT = /^claude-(cli|code)\//;
 /** Failed Dependency. Claude Code neither retries it nor takes it for a failed login. */
 const SHOWN_BY_CLAUDE_CODE = 424;
 /** Codex retries every other status, or replaces its message. */
@@ -55,7 +57,7 @@ const SCREENS: Partial<Record<ErrorCode, string>> = {
 /** Untrusted, so it may change only how an error is presented. */
 export function codingAgentOf({ headers }: IncomingMessage): CodingAgent | undefined {
   const { originator = '', 'user-agent': userAgent = '' } = headers;
-  if (/^claude-(cli|code)\//.test(userAgent)) return 'claude-code';
+  if (CLAUDE_CODE_AGENT.test(userAgent)) return 'claude-code';
   // Codex takes its name from its front end, but each of them sends the turn's metadata.
   const isCodex = [originator, userAgent].some((name) => /^codex/i.test(String(name)));
   return isCodex || 'x-codex-turn-metadata' in headers ? 'codex' : undefined;

@@ -1,9 +1,10 @@
 /** A server that the gateway forwards to, with its connections and its credentials. */
 import { type Dispatcher, Pool } from 'undici';
 import { type Clock, systemClock } from '../../runtime/time/clock.js';
-import { type Adaptation, adapted, type Outgoing } from '../clouds/adapt.js';
+import { adapted, type Outgoing } from '../clouds/adapt.js';
 import { credentialSource, type SourceSettings } from '../clouds/credential-source.js';
 import { RenewedCredential } from '../clouds/renewed-credential.js';
+import type { Adaptation } from '../clouds/rewrites.js';
 import { TokenClient } from '../clouds/token-client.js';
 import { type ClientRequest, requestHeaders } from './headers.js';
 import { KeyMask } from './key-mask.js';
@@ -56,7 +57,7 @@ export class Upstream {
     clock: Clock = systemClock,
   ) {
     const url = new URL(settings.url);
-    const { cloud, proxy, dropBetas, dropFields } = settings;
+    const { cloud, proxy, renameBetas, dropBetas, dropFields, dropHeaders } = settings;
     const connect = proxy && proxyConnector(proxy);
     // Disable undici's five-minute timeouts; `Admission` ends idle calls instead.
     const timeouts = { headersTimeout: 0, bodyTimeout: 0 };
@@ -65,7 +66,7 @@ export class Upstream {
     this.path = url.pathname.replace(/\/+$/, '');
     this.query = url.searchParams;
     this.search = url.search;
-    this.isAdapted = (cloud ?? dropBetas ?? dropFields) !== undefined;
+    this.isAdapted = (cloud ?? renameBetas ?? dropBetas ?? dropFields ?? dropHeaders) !== undefined;
     const source = settings.key === null ? credentialSource(settings) : undefined;
     if (source === undefined) return;
     this.obtained = new KeyMask();

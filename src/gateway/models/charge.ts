@@ -69,6 +69,29 @@ export function finalCharge(
   return { ...charge, microusd, tokens: Math.min(charge.tokens, most.tokens) };
 }
 
+/** A session's previous call, whose input the provider reported. */
+export interface LastCall {
+  readonly provider: string;
+  readonly inputTokens: number;
+  readonly cachedTokens: number;
+  /** What the gateway had estimated. */
+  readonly likelyInputTokens: number;
+}
+
+/**
+ * The likely input of a call that extends the session's previous one. It favors the caller, so it
+ * is only for calls that the provider broke off.
+ */
+export function continuedUsage(
+  { model, likelyInputTokens }: ModelRequest,
+  last: LastCall | undefined,
+): Usage | undefined {
+  if (last?.provider !== model.provider.name) return undefined;
+  if (likelyInputTokens < last.likelyInputTokens) return undefined;
+  const input = likelyInputTokens - last.likelyInputTokens;
+  return { ...NO_USAGE, cacheRead: last.inputTokens, input };
+}
+
 export function meteredOutput(request: ModelRequest, progress: Progress): number {
   const bySize = progress.generatedBytes / BYTES_PER_TOKEN;
   const byTime = (progress.elapsedMs * TOKENS_PER_SECOND) / 1000;

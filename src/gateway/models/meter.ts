@@ -12,6 +12,7 @@ import {
   type Charge,
   estimatedCharge,
   finalCharge,
+  type LastCall,
   meteredOutput,
   type Progress,
   withinLimit,
@@ -43,6 +44,8 @@ export interface MeteredCall {
   readonly isMetered: boolean;
   /** The share of the input that the session's previous call read from the cache. */
   readonly cachedShare: number;
+  /** The previous call of the same conversation. */
+  readonly continued?: LastCall | undefined;
 }
 
 /** The response that is being relayed. */
@@ -58,7 +61,8 @@ export class Meter {
   private readonly held: Amounts;
   /** The first hold's items that grow with the output. */
   private readonly items: readonly HoldItem[];
-  private readonly further: Hold[] = [];
+  /** The holds after the first. */
+  readonly further: Hold[] = [];
   private readonly loans: [borrower: Meter, amounts: Amounts][] = [];
   private checkAtTokens = Infinity;
   private isRequesting = false;
@@ -71,6 +75,10 @@ export class Meter {
   ) {
     this.held = { microusd: call.held.microusd, tokens: call.held.tokens };
     this.items = call.grant.hold?.items.filter(({ unit }) => unit !== 'requests') ?? [];
+  }
+
+  get continued(): LastCall | undefined {
+    return this.call.continued;
   }
 
   follow(source: Metered): void {

@@ -4,13 +4,14 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { unescape as percentDecode } from 'node:querystring';
 import type { Resource } from '../../client/admissions/admission-types.js';
 import type { Budgets, KillTarget, Releases } from '../../client/gateway.js';
+import type { RunningCalls } from '../../client/usage/running-calls.js';
 import type { Log } from '../../runtime/log/log.js';
 import type { Admission, Grant } from '../admission/admission.js';
 import { GATEWAY_AUDIENCE } from '../admission/credentials.js';
 import type { Pass } from '../admission/pass.js';
 import { APPROVAL_HEADER } from '../admission/rejections.js';
 import type { CallRecorder } from '../calls/call-recorder.js';
-import { recordModelCall } from '../calls/model-call.js';
+import { draftModelCall, recordModelCall } from '../calls/model-call.js';
 import type { GatewayConfig, Model } from '../config/config.js';
 import { Rejection } from '../errors.js';
 import { setBudgetHeaders } from '../http/budget-headers.js';
@@ -26,6 +27,7 @@ import { sendJson } from '../http/respond.js';
 import { Upstream } from '../http/upstream.js';
 import type { GatewayMetrics } from '../metrics.js';
 import { type Charge, NO_CHARGE } from './charge.js';
+import { Checkpoint, CRASHED } from './checkpoint.js';
 import { ENDPOINTS, type Endpoint } from './endpoints.js';
 import { Failover, providerTargets } from './failover.js';
 import type { HookWatch } from './hook-watch.js';
@@ -44,6 +46,7 @@ export interface ModelRoutesOptions extends RelayHost {
   readonly config: GatewayConfig;
   readonly admission: Admission;
   readonly budgets: Budgets;
+  readonly journal: RunningCalls;
   readonly state: ModelState;
   readonly shadow: ShadowQueue | undefined;
   readonly hooks: HookWatch;
@@ -176,15 +179,20 @@ export class ModelRoutes {
     const grant = await admission.admitOrWait(pass, needs, () => !call.response.destroyed);
     call.grant = grant;
     if (grant.usage !== undefined) setBudgetHeaders(call.response, grant.usage);
-    const cachedShare = this.options.state.cachedShares.get(call.session) ?? 0;
-    return new Meter(this.options, { pass, grant, held, isMetered, cachedShare });
+    const last = this.options.state.lastCalls.get(call.session);
+    const cachedShare = last === undefined ? 0 : last.cachedTokens / last.inputTokens;
+    // Without a session, the previous call may belong to another conversation.
+    const continued = clientSession(call.request) === undefined ? undefined : last;
+    return new Meter(this.options, { pass, grant, held, isMetered, cachedShare, continued });
   }
 
   /** Keeps the session's cached share and stored context sizes, to estimate later calls' input. */
   private learn(call: Call, request: ModelRequest, reader: ResponseReader): void {
     const { inputTokens, cachedTokens, outputTokens, isEstimated } = call.charge;
     if (isEstimated || inputTokens === 0) return;
-    this.options.state.cachedShares.set(call.session, cachedTokens / inputTokens);
+    const { likelyInputTokens, model } = request;
+    const last = { provider: model.provider.name, inputTokens, cachedTokens, likelyInputTokens };
+    this.options.state.lastCalls.set(call.session, last);
     if (!request.isStored) return;
     this.options.state.stored.add(
       reader.storedIds,
@@ -235,9 +243,15 @@ export class ModelRoutes {
     const grant = call.grant as Grant;
     const upstream = this.upstreams.get(request.model.provider.name) as Upstream;
     pass.providerTargets = failover.targets;
-    return new Promise((onEnd) => {
+    return new Promise((resolve) => {
+      let checkpoint: Checkpoint | undefined;
+      const onEnd = (result: RelayResult | undefined): void => {
+        checkpoint?.end();
+        resolve(result);
+      };
       const onCharge = (charge: Charge, reader: ResponseReader): void => {
         call.charge = charge;
+        checkpoint?.end();
         this.store(call, relay.result, undefined, () => {
           settle(budgets, grant, charge);
           meter.close();
@@ -254,13 +268,24 @@ export class ModelRoutes {
         failover,
         allocation: call,
         onText,
+        onProgress: () => checkpoint?.update(),
         onCharge,
         onEnd,
       });
+      if (!request.endpoint.isFree) checkpoint = this.checkpointOf(call, meter, relay);
       const { credential } = pass.presented;
       const { endpoint, body } = request;
       upstream.forward(call.request, { path: endpoint.path, body, credential }, relay);
     });
+  }
+
+  private checkpointOf(call: Call, meter: Meter, relay: Relay): Checkpoint {
+    const { journal, recorder } = this.options;
+    const recordOf = (charge: Charge) => {
+      const end = { ...relay.result, outcome: CRASHED, audience: GATEWAY_AUDIENCE };
+      return draftModelCall(recorder, { ...call, charge }, end);
+    };
+    return new Checkpoint({ journal, grant: call.grant as Grant, meter, relay, recordOf });
   }
 
   private store(call: Call, result?: RelayResult, denial?: Rejection, settling?: () => void): void {

@@ -1,6 +1,7 @@
 /** A gateway's state about running and earlier model calls. It outlives a configuration reload. */
 import { RecentMap } from '../../runtime/collections/recent-map.js';
 import type { Clock } from '../../runtime/time/clock.js';
+import type { LastCall } from './charge.js';
 import type { Meter } from './meter.js';
 import { ProviderHealth } from './provider-health.js';
 import { StoredContext } from './stored-context.js';
@@ -16,8 +17,7 @@ interface LastProvider {
 
 export class ModelState {
   readonly stored = new StoredContext();
-  /** The share of its input that each session's last call read from the provider's cache. */
-  readonly cachedShares = new RecentMap<string, number>(SESSIONS_KEPT);
+  readonly lastCalls = new RecentMap<string, LastCall>(SESSIONS_KEPT);
   readonly meters = new Set<Meter>();
   readonly health: ProviderHealth;
   /** Prompt caches are per provider, so a session stays with the one that last served it. */

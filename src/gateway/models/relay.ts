@@ -18,7 +18,7 @@ import type { KeyMask } from '../http/key-mask.js';
 import { type Allocation, type Buffers, joined } from '../http/request-body.js';
 import { streamError } from '../http/respond.js';
 import type { Limits } from '../limits.js';
-import { type Charge, NO_CHARGE, type Progress } from './charge.js';
+import { type Charge, continuedUsage, NO_CHARGE, type Progress } from './charge.js';
 import { ClientStream } from './client-stream.js';
 import type { Failover } from './failover.js';
 import type { Meter, Metered } from './meter.js';
@@ -61,6 +61,8 @@ export interface RelayOptions {
   readonly allocation: Allocation;
   /** Receives the successful response as it passes, in Latin-1. */
   readonly onText: ((text: string) => void) | undefined;
+  /** Called when the call's cost may have changed, before the client receives more. */
+  readonly onProgress: () => void;
   readonly onCharge: (charge: Charge, reader: ResponseReader) => void;
   /** Undefined if the call moves to another provider. It has then not been charged. */
   readonly onEnd: (result: RelayResult | undefined) => void;
@@ -98,8 +100,12 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
   private reported: 'nothing' | 'output' | 'end' = 'nothing';
   /** When the provider last sent anything. */
   private heardAtMs: number | undefined;
+  /** When the gateway was last not reading. The provider's silence until then does not count. */
+  private blockedAtMs = -Infinity;
   /** The provider has missed its deadline, and has not resumed. */
   private isStalled = false;
+  /** The provider failed after its first output. */
+  private isBroken = false;
   private readonly onClose = (): void => this.onClientClosed();
   private isFlushDue = false;
   /** The call has used up its holds, and waits for another. */
@@ -139,7 +145,9 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
     const progress = this.progress();
     const workedMs = (this.heardAtMs ?? 0) - (this.sentAtMs ?? 0);
     const elapsedMs = this.isIdle ? workedMs : progress.elapsedMs;
-    return this.call.meter.charge({ ...progress, elapsedMs }, aheadTokens);
+    const { meter } = this.call;
+    const assumed = this.isBroken ? continuedUsage(this.request, meter.continued) : undefined;
+    return meter.charge({ ...progress, usage: progress.usage ?? assumed, elapsedMs }, aheadTokens);
   }
 
   /**
@@ -160,6 +168,7 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
   proceed(): void {
     const { isPaused } = this;
     this.isPaused = !this.call.meter.advance();
+    this.call.onProgress();
     if (isPaused && !this.isPaused && !this.isFinished) this.resume?.();
   }
 
@@ -167,6 +176,7 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
     this.abort = abort;
     if (this.isFinished) abort();
     else this.sentAtMs = this.host.clock.monotonicMs();
+    this.call.onProgress();
   }
 
   onHeaders(status: number, raw: Buffer[], resume: () => void): boolean {
@@ -246,9 +256,8 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
     const { sentAtMs, elapsedMs, isClientGone, reader } = this;
     if (sentAtMs === undefined || reader.isComplete) return;
     const nowMs = sentAtMs + elapsedMs;
-    // A provider that the gateway is not reading from cannot be heard.
-    if (this.isPaused || response.writableNeedDrain) this.heardAtMs = nowMs;
-    const silentMs = nowMs - (this.heardAtMs ?? sentAtMs);
+    if (this.isPaused || response.writableNeedDrain) this.blockedAtMs = nowMs;
+    const silentMs = nowMs - Math.max(this.heardAtMs ?? sentAtMs, this.blockedAtMs);
     const { hasBegun } = reader;
     const stall = stallOf(this.request, { elapsedMs, silentMs, hasBegun, isClientGone });
     const isNew = stall !== undefined && !this.isStalled;
@@ -277,6 +286,7 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
     const events = this.takeEvents(splitter);
     if (this.isFinished) return;
     if (this.reader.hasEnded) this.charge();
+    else this.call.onProgress();
     if (events !== '' && !this.isClientGone) response.write(events, 'latin1');
     else if (isFirst && !this.isClientGone && !this.client.canMove) response.flushHeaders();
     if (splitter.rest.length > this.host.limits.eventBytes) {
@@ -339,6 +349,7 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
 
   private movesAfter(failure: ProviderFailure, reported: 'output' | 'end' = 'end'): boolean {
     this.reported = reported;
+    this.isBroken = this.hasOutput;
     const canMove = this.client.canMove && !this.hasOutput && !this.isClientGone;
     const next = this.call.failover.failed(failure, canMove);
     if (next === false) return false;

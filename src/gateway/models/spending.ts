@@ -1,5 +1,6 @@
 /** What a model call holds on its budgets, and how it is settled. */
 import type { Budgets } from '../../client/gateway.js';
+import type { BudgetAmount } from '../../client/usage/usage-batch.js';
 import type { Grant, Needs } from '../admission/admission.js';
 import type { Model } from '../config/config.js';
 import { LIMITS } from '../limits.js';
@@ -49,12 +50,18 @@ export function firstHold(
 }
 
 /** Saves the usage before returning or, inside `Admissions.record`, with the call's record. */
-export function settle(budgets: Budgets, { hold, unheld = [] }: Grant, charge: Charge): void {
+export function settle(budgets: Budgets, grant: Grant, charge: Charge): void {
+  const usage = usageOf(grant, charge);
+  if (grant.hold !== undefined) budgets.settle(grant.hold, usage);
+  else budgets.report(usage);
+}
+
+/** What the charge adds to each budget. A hold's items are listed even if that is nothing. */
+export function usageOf({ hold, unheld = [] }: Grant, charge: Charge): BudgetAmount[] {
   const usage = (hold?.items ?? unheld).map(({ budget, subject, unit = 'microusd' }) => ({
     budget,
     subject,
     amount: charge[unit],
   }));
-  if (hold !== undefined) budgets.settle(hold, usage);
-  else budgets.report(usage.filter(({ amount }) => amount > 0));
+  return hold === undefined ? usage.filter(({ amount }) => amount > 0) : usage;
 }

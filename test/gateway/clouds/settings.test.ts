@@ -83,6 +83,9 @@ t.test('a wrong setting is rejected with its cause', async (t) => {
     [{ cloud: { ...BEDROCK, project: 'acme' } }, /cloud.project: unknown key/],
     [{ cloud: VERTEX, keyFile: 'key' }, /use cloud.credentialsFile/],
     [{ url, dropFields: ['max_tokens'] }, /cannot include max_tokens/],
+    [{ url, dropHeaders: ['Auth*'] }, /cannot include authorization/],
+    [{ cloud: BEDROCK, keep: ['speed'] }, /defaults are .*context_management/],
+    [{ url, stallTimeout: '0s' }, /stallTimeout: must be a duration/],
     [{ url, dropBetas: ['a,b'] }, /one beta flag/],
     [{ url, proxy: 'http://me:hidden@proxy:3128' }, /^(?!.*hidden).*proxyKeyFile/],
     [{ url, proxy: 'proxy:3128' }, /http or https URL/],
@@ -111,6 +114,56 @@ t.test('listed flags and fields are dropped, and other values keep their bytes',
   );
   t.same(sent.headers, ['anthropic-beta', 'old', 'x-a', 'exact']);
   t.equal(String(sent.body), `{"model":"m",${kept},"tools":[{"a":1},{"b":"strict"}]}`);
+});
+
+t.test(
+  'each cloud gets Claude Code’s request as the client’s own cloud mode sends it',
+  async (t) => {
+    const flags =
+      'context-management-1,mid-conversation-tool-changes-1,advanced-tool-use-2025-11-20';
+    const system = [{ cache_control: { type: 'ephemeral', scope: 'global' } }];
+    const body = Buffer.from(JSON.stringify({ model: 'm', system, context_management: {} }));
+    const sent = async (provider: object, userAgent = 'claude-cli/2', path = '/messages') => {
+      const headers = ['anthropic-beta', flags, 'user-agent', userAgent];
+      const result = adapted({ path, headers, body }, (await read(provider)).providers[0]!);
+      const fields = String(result.body).match(/scope|context_management/g) ?? [];
+      return [result.headers.slice(0, -2).join(' '), ...fields];
+    };
+    const search = 'tool-search-tool-2025-10-19';
+    for (const cloud of [BEDROCK, VERTEX]) {
+      t.same(await sent({ cloud }), [`anthropic-beta ${search}`]);
+      const managed = [`anthropic-beta context-management-1,${search}`, 'context_management'];
+      t.same(await sent({ cloud }, 'an-sdk'), managed, 'other programs keep context management');
+      t.same(await sent({ cloud, keep: ['context-management-*', 'context_management'] }), managed);
+    }
+    for (const provider of [{ cloud: AZURE }, { url: 'https://example.com' }]) {
+      t.same(await sent(provider), [`anthropic-beta ${flags}`, 'scope', 'context_management']);
+    }
+    t.same(await sent({ cloud: VERTEX }, undefined, '/messages/count_tokens'), ['']);
+    t.same(await sent({ cloud: BEDROCK, dropBetas: ['advanced-*'] }), ['']);
+    t.same(await sent({ cloud: BEDROCK, dropHeaders: ['Anthropic-Beta'] }), ['']);
+    const renameBetas = { 'advanced-tool-use-2025-11-20': 'own' };
+    t.same(await sent({ cloud: BEDROCK, renameBetas }), ['anthropic-beta own']);
+  },
+);
+
+t.test('init serves Codex from Bedrock and Azure, in the form that each accepts', async (t) => {
+  const headers = ['x-openai-internal-codex-responses-lite', 'true'];
+  const request = { path: '/responses', headers, body: Buffer.from('{"model":"gpt-5.4"}') };
+  for (const [type, option, model, kept] of [
+    ['bedrock', ['--aws-region', 'us-east-1'], 'us.openai.gpt-5.4', headers],
+    ['azure', ['--azure-resource', 'acme'], 'gpt-5.4', []],
+  ] as const) {
+    const whole = join(directory, `codex-${type}`);
+    const url = ['--provider-url', 'https://private.example/anthropic'];
+    await runInProcess(runHalo, ['init', whole, '--provider', type, ...option, ...url]);
+    const { models } = await readGatewayConfig(join(whole, 'gateway.yaml'));
+    const { provider, price } = models.get('gpt-5.4')!;
+    const sent = adapted(request, provider);
+    t.same([provider.url, price?.isFree], ['https://private.example/openai/v1', false]);
+    t.same([JSON.parse(String(sent.body)).model, sent.headers], [model, kept]);
+    t.equal(models.get('text-embedding-3-small') !== undefined, type === 'azure');
+  }
 });
 
 t.test('Vertex gets its own forms of a dated model and of the first API version', async (t) => {
