@@ -3,5 +3,14 @@
 /** Such as `-20250929`, `@20250929`, `-2024-08-06` and `-0613`. */
 export const ALIAS_SUFFIX = /(?:[-@]20\d{6}|-20\d\d-\d\d-\d\d|-(?:0[1-9]|1[0-2])[0-3]\d|-latest)$/;
 
+/** The reason for killing one of these is not about the caller, so it is always shown. */
+export const RESOURCE_KINDS: ReadonlySet<string> = new Set([
+  'model',
+  'provider',
+  'mcp-server',
+  'tool',
+  'host',
+]);
+
 /** The limits of `PUT /api/v1/catalog`. */
 export const CATALOG_LIMITS = { models: 1_000, mcp: 200, tools: 32, problem: 1_000 } as const;

@@ -72,6 +72,7 @@ export class CatalogPublisher {
       result = await this.publish({
         ...publication,
         models: publication.models.map(forOlderServer),
+        showKillReasons: undefined,
       });
     }
     const isInvalid = !result.isAway && [400, 413, 422].includes(result.status);
@@ -113,6 +114,7 @@ function publicationOf({ config, problem, served, failing }: Published, listenUr
       .slice(0, CATALOG_LIMITS.mcp)
       .map(({ name }) => ({ name, url: `${url}/mcp/${name}` })),
     failing: failing.slice(0, CATALOG_LIMITS.models),
+    showKillReasons: config.showKillReasons || undefined,
     problem: problem?.slice(0, CATALOG_LIMITS.problem).toWellFormed(),
   };
 }

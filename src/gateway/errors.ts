@@ -97,6 +97,8 @@ export class Rejection extends Error {
   }
 }
 
+export const FOREIGN_KEY = 'The API key is not a Halos API key, device credential or agent token.';
+
 /** No Halos server responded to a check, such as `authentication`. */
 export function unavailable(check: string): Rejection {
   return new Rejection('control_plane_unavailable', `Halos is unavailable for ${check}.`, {

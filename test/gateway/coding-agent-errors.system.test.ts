@@ -1,7 +1,10 @@
 /** The errors that Claude Code and Codex receive, and their model calls during an outage. */
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
+import { get } from 'node:http';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { encodeNotice } from '../../src/runtime/text/token-notice.js';
 import { PATHS, requestFor, type Sent, streamOf } from '../fixtures/gateway/client.js';
 import { TestMcpServer } from '../fixtures/gateway/mcp-server.js';
 import { COST } from '../fixtures/gateway/replies.js';
@@ -99,6 +102,26 @@ t.test('a denial has its cause, the next step and a link to its record', async (
   matches(t, headers, { 'content-type': /^text\/plain/, 'x-halo-error': 'policy_denied' });
   matches(t, (await send(CLAUDE_CODE)).json.error, { code: 'policy_denied', message: /See https/ });
   t.match((await send()).json.error.message, /Use mini. \(request req_\w+\)$/);
+});
+
+t.test('a helper’s notice is shown, and an old one makes Codex run the helper again', async (t) => {
+  const send = (atMs: number) =>
+    gateway.call(encodeNotice({ text: 'Halos denied ü.\x1b', atMs }), { headers: CODEX });
+  // Dated ahead, so that a stall does not age it.
+  matches(t, await send(Date.now() + 1_900), { status: 400, text: /^Halos denied ü\. / });
+  matches(t, await send(Date.now() - 60_000), { status: 401, text: /Halos denied ü/ });
+});
+
+t.test('Codex’s built-in provider falls back to HTTP, and learns how to continue', async (t) => {
+  const upgrade = { ...CODEX, connection: 'upgrade', upgrade: 'websocket' };
+  const [response] = await once(
+    get(`${gateway.url}/v1/responses`, { headers: upgrade }),
+    'response',
+  );
+  t.equal(response.resume().statusCode, 426);
+  const session = '01a2bbcb-9786-79a3-b2e9-bfe67ef06c26';
+  const { text } = await gateway.call('sk-old', { headers: { ...CODEX, 'session-id': session } });
+  matches(t, text, containing(`codex fork ${session}`));
 });
 
 t.test('a stream that is cut ends with the code whose message Codex shows', async (t) => {

@@ -1,10 +1,13 @@
+/** What a user of the real Claude Code and Codex sees for each denial and outage, and how soon. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { TEXT } from '../fixtures/gateway/replies.js';
 import { WITHIN_MS } from '../fixtures/gateway/site.js';
 import type { ProviderCall } from '../fixtures/gateway/stand-in.js';
 import { ScriptedModel, type Step } from '../fixtures/hooks/scripted-model.js';
 import { matches } from '../fixtures/match.js';
-import { eventually } from '../fixtures/programs/halo-server.js';
+import { eventually, pause } from '../fixtures/programs/halo-server.js';
 import { type Client, isIsolated, runIsolated, Workstation } from './fixtures/workstation.js';
 
 const SHOWN_WITHIN_MS = 5_000;
@@ -225,10 +228,11 @@ const ROWS: readonly Row[] = [
       const rule = 'require: [{fact: approved, op: eq, value: true, hint: Install the profile}]';
       station.edit(t, 'policy/posture.yaml', () => rule);
       station.edit(t, 'gateway.yaml', (text) => `${text}requirePosture: true\n`);
-      const isRejected = async () => (await station.outcome()).startsWith('403 posture_');
-      await eventually(isRejected, WITHIN_MS, 'the posture rule');
+      writeFileSync(join(station.setup.home, '.halod/facts.d/a.json'), '{"approved": false}');
+      await station.setup.must('halod', 'run', '--once');
+      await station.until('403 posture_noncompliant');
     },
-    shows: /Halos denied this call. (Device \S+ is not compliant|The posture of).*halod status/,
+    shows: /Halos denied this call. Device \S+ is not compliant.*Install the profile.*halod status/,
   },
   {
     name: 'a provider that rejects the key',
@@ -295,12 +299,11 @@ const ROWS: readonly Row[] = [
     name: 'a killed agent, in a new session',
     arrange: async (t, station) => {
       await station.kill(t, 'agent', station.client.name);
+      // Codex keeps its helper's notice for this long.
+      t.teardown(() => pause(2_000));
       await station.restart();
     },
-    shows: {
-      'claude-code': /Halos denied claude-code: agent\/claude-code is on the kill list.*Ask your/,
-      codex: /Halos denied this call.* is killed or revoked. Run `halod status`/,
-    },
+    shows: /Halos denied \S+ agent\/\S+ is on the kill list. Reason: Incident 7.*Ask your/,
   },
 ];
 

@@ -4,6 +4,7 @@ import { type Console, printable } from '../../command-line/console.js';
 import { EXIT_DONE, EXIT_FAILED, UsageError } from '../../command-line/exit-codes.js';
 import type { OptionSpec } from '../../command-line/option-table.js';
 import { parseChoice, parseDurationMs } from '../../command-line/option-values.js';
+import { encodeNotice } from '../../runtime/text/token-notice.js';
 import { agentToken, type TokenRequest } from './agent-token.js';
 import { BUDGET_OPTIONS, budgetCommand } from './budget.js';
 import { Daemon } from './daemon.js';
@@ -92,6 +93,7 @@ export const COMMANDS: readonly DaemonCommand[] = [
       { name: 'agent', value: 'NAME', help: 'Print a token for this agent' },
       { name: 'audience', value: 'AUDIENCE', help: 'Token audience; repeatable', repeats: true },
       { name: 'header', help: 'Print a JSON object with the Authorization header, for MCP' },
+      { name: 'explain', help: 'On failure, print a notice that the gateway shows to the user' },
       { name: 'scope', value: 'SCOPES', help: 'Space-separated scopes (default: all allowed)' },
       ...WORKLOAD_OPTIONS,
       ...SHARED,
@@ -196,6 +198,17 @@ async function statusCommand(given: Given, console: Console, host: Host): Promis
 }
 
 async function tokenCommand(given: Given, console: Console, host: Host): Promise<number> {
+  const token = await tokenOf(given, console, host).catch((error: Error) => {
+    if (!given.on('explain')) throw error;
+    const source = error.message.startsWith('Halos ') ? '' : 'Halos cannot issue a token: ';
+    return encodeNotice({ text: source + error.message, atMs: host.clock.wallMs() });
+  });
+  const header = JSON.stringify({ Authorization: `Bearer ${token}` });
+  console.out(`${given.on('header') ? header : token}\n`);
+  return EXIT_DONE;
+}
+
+async function tokenOf(given: Given, console: Console, host: Host): Promise<string> {
   const agent = given.text('agent');
   const scope = given.text('scope');
   const audiences = given.text('audience')?.split('\n');
@@ -207,11 +220,8 @@ async function tokenCommand(given: Given, console: Console, host: Host): Promise
     throw new UsageError('--audience and --scope require --agent or --workload');
   }
   const request = agent === undefined ? undefined : { agent, audiences, scope };
-  const token = await (workload?.token(audiences ?? [], scope) ??
-    deviceToken(await deviceOf(given, console, host), request, stateOf(given, host), host));
-  const header = JSON.stringify({ Authorization: `Bearer ${token}` });
-  console.out(`${given.on('header') ? header : token}\n`);
-  return EXIT_DONE;
+  if (workload !== undefined) return workload.token(audiences ?? [], scope);
+  return deviceToken(await deviceOf(given, console, host), request, stateOf(given, host), host);
 }
 
 /** An agent token, or without `request` the device credential. */

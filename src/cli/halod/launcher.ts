@@ -7,6 +7,7 @@ import { chmod, mkdir, readFile, rename, rm, symlink, writeFile } from 'node:fs/
 import { delimiter, isAbsolute, join } from 'node:path';
 import type { Console } from '../../command-line/console.js';
 import { shellWord } from '../../command-line/shell-word.js';
+import { uuidV7 } from '../../runtime/random.js';
 import type { Host } from './host.js';
 import type { StateDirectory } from './state.js';
 
@@ -40,12 +41,15 @@ export async function installLauncher(
   const [node = '', program = ''] = host.program();
   const bin = join(state.path, 'bin');
   await mkdir(bin, { recursive: true, mode: 0o700 });
-  // Replaced atomically, because hooks may be running.
+  // Replaced atomically, because hooks and other setups may be running.
   const replace = async (name: string, create: (path: string) => Promise<void>): Promise<void> => {
-    const draft = join(bin, `${name}.tmp`);
-    await rm(draft, { force: true });
-    await create(draft);
-    await rename(draft, join(bin, name));
+    const draft = join(bin, `${name}.${uuidV7(host.random, host.clock.wallMs())}.tmp`);
+    try {
+      await create(draft);
+      await rename(draft, join(bin, name));
+    } finally {
+      await rm(draft, { force: true });
+    }
   };
   const bundle = await readFile(program);
   await replace(PROGRAM_COPY, (path) => writeFile(path, bundle, { mode: 0o600, flush: true }));
@@ -91,6 +95,15 @@ link=${shellWord(linkTo(node, environment) ?? node)}
 node=$bin/${NODE_LINK}
 program=$bin/${PROGRAM_LINK}
 [ -f "$program" ] || program=$bin/${PROGRAM_COPY}
+
+# A project's preloads and debugger are not meant for halod, and can keep it from starting.
+case " $NODE_OPTIONS" in *' -r '* | *--require* | *--import* | *loader* | *--inspect*)
+  case $NODE_OPTIONS in
+    *--use-system-ca*) NODE_OPTIONS=--use-system-ca ;;
+    *--use-openssl-ca*) NODE_OPTIONS=--use-openssl-ca ;;
+    *) unset NODE_OPTIONS ;;
+  esac
+esac
 
 # Once a package manager moves its link, the previous version may have lost its libraries.
 if [ -x "$node" ] && { [ "$link" -ef "$node" ] || [ ! -e "$link" ]; }; then

@@ -198,6 +198,9 @@ export class ServerClient {
     const { code, detail = fields['error_description'], title, error } = fields;
     const reason = (error as { message?: unknown } | undefined)?.message;
     if (this.access.isGateway && typeof reason === 'string') throw new CallError(reason, status);
+    if (code === 'server_unreachable') {
+      throw new CallError(`the proxy at ${this.url} cannot reach the server`, status, code, waitMs);
+    }
     if (typeof code === 'string' && code !== 'route_unknown') {
       const link = code === SIGN_IN_REQUIRED ? ` Open ${this.url}/auth/login` : '';
       throw new CallError(`${detail ?? title}${link} (${code})`, status, code, waitMs);

@@ -110,7 +110,7 @@ export class Admission {
       const message = `The gateway is not ready: ${KILL_LIST_AWAITED}.`;
       throw new Rejection('not_ready', message, { 'retry-after': '1' });
     }
-    requireWellFormed(presented, this.options.config.requireAgent);
+    requireWellFormed(presented, this.options.config.requireAgent, this.options.clock.wallMs());
     const key = keyOf(presented);
     let identified = this.accepted.find(key, ACCEPTED_MS);
     // Ask the server again if a cached target is killed: the caller may have left that team.

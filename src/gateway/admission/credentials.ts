@@ -1,8 +1,9 @@
 /** Cached authentication: credentials that Halos has accepted, with their latest caller details. */
 import { hash } from 'node:crypto';
 import type { Identified } from '../../client/admissions/admission-types.js';
+import { decodeNotice } from '../../runtime/text/token-notice.js';
 import type { Clock } from '../../runtime/time/clock.js';
-import { Rejection } from '../errors.js';
+import { FOREIGN_KEY, Rejection } from '../errors.js';
 
 /** Agent tokens for models must be issued for this audience. */
 export const GATEWAY_AUDIENCE = 'halo:gateway';
@@ -10,6 +11,8 @@ export const GATEWAY_AUDIENCE = 'halo:gateway';
 const ACCEPTED_MAX = 100_000;
 /** Visible ASCII, up to the size of the longest agent token. */
 const WELL_FORMED = /^[!-~]{1,6144}$/;
+/** A client that has kept a notice for longer must run its helper again. */
+const NOTICE_MS_MAX = 2_000;
 
 export interface Presented {
   /** A secret. Empty if there is none. */
@@ -21,15 +24,21 @@ export interface Presented {
 }
 
 /** Rejects locally, so that a provider key that was sent by mistake never reaches Halos. */
-export function requireWellFormed({ credential }: Presented, requireAgent: boolean): void {
+export function requireWellFormed(
+  { credential }: Presented,
+  requireAgent: boolean,
+  nowMs: number,
+): void {
   if (credential === '') {
     const message = 'Send a Halos API key, device credential or agent token as the API key.';
     throw new Rejection('credential_missing', message);
   }
   const isDevice = credential.startsWith('halo_device_');
   if (!(isDevice || /^(?:eyJ|halo_key_)/.test(credential)) || !WELL_FORMED.test(credential)) {
-    const message = 'The API key is not a Halos API key, device credential or agent token.';
-    throw new Rejection('credential_invalid', message);
+    const notice = decodeNotice(credential);
+    const rejection = new Rejection('credential_invalid', notice?.text ?? FOREIGN_KEY);
+    rejection.isRenewable = notice !== undefined && Math.abs(nowMs - notice.atMs) > NOTICE_MS_MAX;
+    throw rejection;
   }
   if (isDevice && requireAgent) {
     const message = 'This gateway accepts no device credentials. Use `halod token --agent NAME`.';

@@ -1,11 +1,10 @@
 /** The rejection of a killed call, and whether it discloses the kill's reason. */
 import type { Identified, NotAdmitted } from '../../client/admissions/admission-types.js';
+import { RESOURCE_KINDS } from '../../client/catalog.js';
 import type { KillList, KillTarget } from '../../client/gateway.js';
 import type { GatewayConfig } from '../config/config.js';
 import { Rejection } from '../errors.js';
 
-/** The reason for killing one of these is not about the caller, so it is always shown. */
-const RESOURCE_KINDS = new Set(['model', 'provider', 'mcp-server', 'tool', 'host']);
 /** The ways in which the server names a kill: in an error's detail, and in a decision's reason. */
 const NAMED_KILL = [/^([a-z0-9-]+)\/(.+) is on the kill list\.$/s, /^killed:([^/]+)\/(.+)$/s];
 

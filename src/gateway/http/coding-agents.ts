@@ -3,7 +3,7 @@
  * usual statuses; `docs/internals/adr/0034-errors-for-coding-agents.md` has what each one does.
  */
 import type { IncomingMessage } from 'node:http';
-import type { ErrorCode, Rejection } from '../errors.js';
+import { type ErrorCode, FOREIGN_KEY, type Rejection } from '../errors.js';
 
 export type CodingAgent = 'claude-code' | 'codex';
 
@@ -13,6 +13,9 @@ export const CLAUDE_CODE_AGENT = /^claude-(cli|code)\//;
 const SHOWN_BY_CLAUDE_CODE = 424;
 /** Codex retries every other status, or replaces its message. */
 const SHOWN_BY_CODEX = 400;
+/** Upgrade Required. After it, Codex replaces a WebSocket connection with HTTP. */
+const NO_WEBSOCKET = 426;
+const SESSION_ID = /^[0-9a-f-]{36}$/;
 
 const ASK_ADMINISTRATOR = 'Ask your Halos administrator.';
 const DIAGNOSE = 'Run `halod status`, and restart this client once the cause is fixed.';
@@ -69,6 +72,7 @@ export function statusFor(request: IncomingMessage, rejection: Rejection): numbe
   const agent = codingAgentOf(request);
   // After a 401, both clients run their credential helper again.
   if (agent === undefined || isRenewable) return status;
+  if (agent === 'codex' && request.headers.upgrade === 'websocket') return NO_WEBSOCKET;
   if (agent === 'codex') return isTransient && status >= 500 ? status : SHOWN_BY_CODEX;
   // Claude Code responds to this 401 by showing why its credential helper failed.
   if (code === 'credential_missing') return status;
@@ -81,7 +85,12 @@ export function mcpStatusFor(request: IncomingMessage, { status }: Rejection): n
 }
 
 /** The message with its source, the next step and a link. Terminals show its start first. */
-export function explanation(rejection: Rejection, requestId: string, serverUrl: string): string {
+export function explanation(
+  request: IncomingMessage,
+  rejection: Rejection,
+  requestId: string,
+  serverUrl: string,
+): string {
   const { code, message, status, isTransient } = rejection;
   const verb = status < 500 ? 'denied' : 'could not complete';
   const sentences = [
@@ -93,7 +102,19 @@ export function explanation(rejection: Rejection, requestId: string, serverUrl: 
     sentences.push('Try again shortly. If this lasts, tell your Halos administrator.');
   } else {
     const screen = SCREENS[code] ?? `me/activity?requestId=${requestId}`;
-    sentences.push(ADVICE[code] ?? '', `See ${serverUrl}/console/${screen}`);
+    const advice = resumedSessionAdvice(request, rejection) ?? ADVICE[code] ?? '';
+    sentences.push(advice, `See ${serverUrl}/console/${screen}`);
   }
   return sentences.filter(Boolean).join(' ');
+}
+
+/** Codex resumes a session with its old provider's key, and `codex fork` does not list it. */
+function resumedSessionAdvice(
+  request: IncomingMessage,
+  { message }: Rejection,
+): string | undefined {
+  const session = String(request.headers['session-id'] ?? request.headers['session_id']);
+  const isResumed = message === FOREIGN_KEY && codingAgentOf(request) === 'codex';
+  if (!isResumed || !SESSION_ID.test(session)) return undefined;
+  return `If this session began before Halos was set up, run \`codex fork ${session}\`.`;
 }

@@ -48,6 +48,6 @@ export function withRequestId(rejection: Rejection, id: string): Rejection {
 export function forCaller(rejection: Rejection, response: ServerResponse): Rejection {
   const { requestId, serverUrl, req: request } = response as IdentifiedResponse;
   if (codingAgentOf(request) === undefined) return withRequestId(rejection, requestId);
-  const explained = rejection.withMessage(explanation(rejection, requestId, serverUrl));
+  const explained = rejection.withMessage(explanation(request, rejection, requestId, serverUrl));
   return withRequestId(explained, requestId);
 }

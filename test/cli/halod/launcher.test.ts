@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process';
 import {
   existsSync,
   mkdirSync,
+  readdirSync,
   readFileSync,
   readlinkSync,
   renameSync,
@@ -83,6 +84,31 @@ t.test(
     );
   },
 );
+
+t.test('concurrent setups each install the launcher', async (t) => {
+  const { host, state, environment, run } = machine(t, NVM);
+  await Promise.all(Array.from({ length: 8 }, () => installLauncher(state, environment, host)));
+  matches(t, run(), { status: 0 });
+  t.same(
+    readdirSync(join(state.path, 'bin')).filter((name) => name.endsWith('.tmp')),
+    [],
+  );
+});
+
+t.test('a project’s preloads and debugger do not reach halod, but its CA options do', async (t) => {
+  const { host, state, environment, write } = machine(t, NVM);
+  await installLauncher(state, environment, host);
+  write(`${NVM}/bin/node`, 'printf %s "$NODE_OPTIONS"');
+  for (const [given, kept] of [
+    ['--require ./.pnp.cjs', ''],
+    ['-r ts-node/register --use-openssl-ca', '--use-openssl-ca'],
+    ['--inspect-brk', ''],
+    ['--dns-result-order=ipv4first', '--dns-result-order=ipv4first'],
+  ]) {
+    const env = { ...environment, NODE_OPTIONS: given };
+    t.equal(spawnSync(launcherPath(state), { env, encoding: 'utf8' }).stdout, kept);
+  }
+});
 
 const SERVICES = [
   {

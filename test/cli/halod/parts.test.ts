@@ -5,6 +5,7 @@ import t from 'tap';
 import { collectFacts } from '../../../src/cli/halod/facts.js';
 import { proxyFor } from '../../../src/cli/halod/proxy.js';
 import { type Attempt, Schedule } from '../../../src/cli/halod/schedule.js';
+import { networkFindings } from '../../../src/cli/halod/status/network.js';
 import { seededRandom } from '../../../src/runtime/random.js';
 import { systemClock } from '../../../src/runtime/time/clock.js';
 import { matches } from '../../fixtures/match.js';
@@ -116,6 +117,13 @@ t.test('a skipped file does not leave the values that it would override', async 
     writeFileSync(join(directory, '50-disk.json'), content);
     t.strictSame(collectFacts(directory, '1').facts, { ...builtIn, other: 1 }, name);
   }
+});
+
+t.test('a client that may not trust the private CA gets a note', async (t) => {
+  const fixes = (variables: Record<string, string>, hasOwnCa: boolean) =>
+    networkFindings('codex', 'https://halo.example', variables, hasOwnCa).map(({ fix }) => fix);
+  t.match(fixes({}, true).join(), /set CODEX_CA_CERTIFICATE/);
+  t.same([fixes({ SSL_CERT_FILE: 'ca.pem' }, true), fixes({}, false)], [[], []]);
 });
 
 t.test('NO_PROXY exempts hosts, domains, ports and networks', async (t) => {

@@ -1,7 +1,7 @@
 /** `halod setup` and `halod status` on the starter setup, each test in a home of its own. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
@@ -126,6 +126,7 @@ t.test('setup says what a subscriber loses, and --hooks-only changes only the ho
   });
   await site.must('halo', 'kill', 'agent', 'claude-code', '--reason', 'A test.');
   matches(t, await laptop.hook(hookOf({ hooks }), 'killed'), { out: /"deny".*kill/ });
+  matches(t, await laptop.halod('status'), { exitCode: 1, out: /problem .*on the kill list/ });
   await site.must('halo', 'lift', 'agent', 'claude-code');
 });
 
@@ -139,8 +140,78 @@ t.test('earlier Codex sessions are routed, but a ChatGPT login never is', async 
   matches(t, await laptop.halod('status'), { exitCode: 1, out: /would send your ChatGPT login/ });
   matches(t, await laptop.halod('setup codex'), { out: /subscription[^$]*bypasses the gateway/ });
   matches(t, laptop.read(CODEX), { openai_base_url: undefined, model_providers: routed });
-  await laptop.halod('setup codex --undo');
+  matches(t, await laptop.halod('status'), { exitCode: 0, out: /note .*bypasses the gateway/ });
+  matches(t, await laptop.halod('setup codex --undo'), { out: /cannot resume.*codex fork ID/ });
   t.strictSame(laptop.read(CODEX), parseToml(config));
+});
+
+t.test(
+  'a kill is explained everywhere, with its reason only if the gateway shows it',
+  async (t) => {
+    const laptop = await Laptop.enrolled();
+    await laptop.halod('setup codex');
+    const settings = laptop.read(CODEX);
+    const { command, args } = settings.model_providers.halos.auth;
+    const texts = async (id: string): Promise<string[]> => {
+      const notice = await laptop.shell([command, ...args].map(shellWord).join(' '));
+      const hook = await laptop.hook(hookOf(settings), id);
+      const status = await laptop.halod('status');
+      t.equal(status.exitCode, 1);
+      return [(await call(gatewayUrl, notice.out.trim())).text, hook.out + hook.err, status.out];
+    };
+    for (const isShown of [false, true]) {
+      site.edit('halos/gateway.yaml', (yaml) =>
+        yaml.replace(/Reasons: \w+/, `Reasons: ${isShown}`),
+      );
+      const isPublished = async () =>
+        isShown === ((await site.admin('GET', '/catalog')).items[0].showKillReasons ?? false);
+      await eventually(isPublished, WITHIN_MS, 'the setting');
+      const device = laptop.read('.halod/device.json').id;
+      for (const target of isShown
+        ? ['agent/codex', 'user/bob', `device/${device}`]
+        : ['user/bob']) {
+        await site.admin('PUT', `/kill-list/${target}`, { reason: 'Incident 7' });
+        for (const text of await texts(`kill-${isShown}-${target.split('/')[0]}`)) {
+          t.match(text, /Halos denie.*kill/, target);
+          t.equal(text.includes('Reason: Incident 7.'), isShown, target);
+        }
+        await site.admin('DELETE', `/kill-list/${target}`);
+      }
+    }
+  },
+);
+
+t.test('edited or unrecorded settings are repaired and undone, not duplicated', async (t) => {
+  for (const [client, path, own] of [
+    ['claude-code', CLAUDE, '{"model": "opus"}'],
+    ['codex', CODEX, 'model = "gpt"\n'],
+  ] as const) {
+    const laptop = await Laptop.enrolled({ [path]: own });
+    const original = laptop.read(path);
+    const setup = (more = '') => laptop.halod(`setup ${client}${more}`);
+    const edit = () =>
+      laptop.edit(path, (old) => old.replace('600', '60').replace('wire_api', 'mine = 1\n$&'));
+    await setup();
+    edit();
+    await setup();
+    matches(t, laptop.read(path).hooks.PreToolUse, [{ hooks: [{ timeout: 600 }] }]);
+    if (client === 'codex') t.equal(laptop.read(path).model_providers.halos.mine, 1);
+    await setup(' --undo');
+    t.strictSame(laptop.read(path), original);
+
+    for (const isRepaired of [true, false]) {
+      await setup();
+      rmSync(join(laptop.home, '.halod'), { recursive: true });
+      if (isRepaired) {
+        await laptop.enroll();
+        matches(t, await laptop.halod('status'), { exitCode: 1, out: /program has moved/ });
+        await setup();
+        matches(t, await laptop.halod('status'), { exitCode: 0 });
+      }
+      await setup(' --undo');
+      t.strictSame(laptop.read(path), original);
+    }
+  }
 });
 
 t.test('--if-installed skips a missing client', async (t) => {
@@ -184,7 +255,10 @@ t.test('status is quiet when all is well, and names each fault with its fix', as
   const laptop = await Laptop.enrolled();
   for (const client of ['claude-code', 'codex']) await laptop.halod(`setup ${client}`);
   const healthy = await laptop.halod('status');
-  matches(t, healthy, { exitCode: 0, out: /not required\nclaude-code +ok .*\ncodex +ok .*\n$/ });
+  matches(t, healthy, {
+    exitCode: 0,
+    out: /not required\n(budget .*\n)+claude-code +ok .*\ncodex +ok .*\n$/,
+  });
   const project = 'project/.claude/settings.local.json';
   const faults: [string, (content: string) => string, RegExp][] = [
     [project, () => '{"disableAllHooks": true}', /disableAllHooks in .*local.json turns off/],
@@ -209,6 +283,12 @@ t.test('status is quiet when all is well, and names each fault with its fix', as
     matches(t, await laptop.halod('status'), { exitCode: 1, out }, String(out));
     revert();
   }
+  const proxy = { HTTP_PROXY: 'http://proxy.example', NO_PROXY: 'localhost' };
+  matches(t, await laptop.halod('status', proxy), {
+    exitCode: 1,
+    out: /Add 127.0.0.1 to NO_PROXY/,
+  });
+  matches(t, await laptop.halod('status', { ...proxy, NO_PROXY: 'a, 127.0.0.1' }), { exitCode: 0 });
   laptop.write('.codex/work.config.toml', 'model_provider = "openai"');
   const variables = { ANTHROPIC_API_KEY: 'sk-secret', CODEX_HOME: join(laptop.home, 'other') };
   const { out } = await laptop.halod('status', variables);

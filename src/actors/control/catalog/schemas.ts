@@ -58,6 +58,7 @@ export const publication = fields({
   models: listOf(model, 0, CATALOG_LIMITS.models),
   mcp: listOf(mcpServer, 0, CATALOG_LIMITS.mcp),
   failing: optional(listOf(failing, 0, CATALOG_LIMITS.models)),
+  showKillReasons: optional(yesOrNo('Whether a killed caller learns the reason.')),
   problem: optional(opaque(CATALOG_LIMITS.problem, 'Why a newer configuration is ignored.')),
 });
 

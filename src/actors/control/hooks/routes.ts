@@ -15,6 +15,7 @@ import {
 import { ARGUMENTS_BYTES_MAX } from '../../../policy/request/arguments.js';
 import { DEVICE_REJECTIONS } from '../../identity/devices/problems.js';
 import { requesterOf } from '../../identity/devices/requester.js';
+import { withKillMessage, withKillReason } from '../catalog/kill-reasons.js';
 import { decisions } from '../decisions/contract.js';
 import { WITHIN_MS_MAX } from '../decisions/hooks/presence.js';
 import { commandRoutes } from './command-routes.js';
@@ -51,9 +52,11 @@ const decideCall = defineRoute({
   answers: [{ status: 200, description: 'What the client must do.', body: hookResult }],
   problems: [...DEVICE_REJECTIONS, httpProblems.evidence_too_large, httpProblems.evidence_invalid],
   handle: async ({ body, caller }, context) => {
-    const device = await requesterOf(caller, context.ask);
+    const { ask } = context;
+    const device = await requesterOf(caller, ask).catch(withKillReason(caller, ask));
     if (device.type !== 'device') throw new Error('only a device can run a hook');
-    return { status: 200, body: await decideHookCall(body, device, context) };
+    const result = await decideHookCall(body, device, context);
+    return { status: 200, body: await withKillMessage(result, ask) };
   },
 });
 

@@ -53,6 +53,10 @@ export function killListActor(
           ...versionOf(state, view),
           entries: [...state.entries.values()],
         }),
+        firstOf: (state, targets, { storeTimeMs }) => {
+          const killed = targets.find(({ kind, id }) => state.isKilled(kind, id, storeTimeMs));
+          return (killed && state.find(killed.kind, killed.id)) ?? null;
+        },
       },
       draft: (state, unit) => new KillListDraft(state, unit, members),
       writes: decideKills,

@@ -79,6 +79,8 @@ export const killList = actor(
     version: read<void, KillListVersion>(),
     /** The whole list. Also reflects every change committed before the call. */
     list: read<void, KillListView>(),
+    /** The kill of the first of these targets that has one. */
+    firstOf: read<readonly KillTarget[], KillEntry | null>(),
     kill: write<Kill, Killed>({ operator: true, revokes: true }),
     lift: write<Lift, Lifted>({ operator: true }),
     /** Internal: copies each kill of a user to names that the identity has gained since. */

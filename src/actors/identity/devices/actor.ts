@@ -44,7 +44,7 @@ import {
   type ListDevices,
   packAllowed,
 } from './contract.js';
-import { checkCredential } from './credential-check.js';
+import { checkCredential, killTargetsOf } from './credential-check.js';
 import { decideDevices, enrollmentTokenKvKey, viewOf } from './decide.js';
 import { DevicesDraft } from './draft.js';
 import { DeviceFinder, standingOf } from './finder.js';
@@ -105,6 +105,7 @@ class DevicesParts implements StreamParts<typeof devices, DevicesState, DevicesD
 
   readonly reads: Reads<typeof devices, DevicesState> = {
     authenticate: (state, digest, view) => this.authenticate(state, digest, view.storeTimeMs),
+    killTargets: (state, digest) => killTargetsOf(state, digest),
     stillAllowed: (_state, _none, { position }) =>
       stillAllowed(this.environment.store, this.view, position),
     mayEnroll: (state, input, view) => this.tokens.mayEnroll(state, input, view.storeTimeMs),

@@ -180,6 +180,8 @@ export const devices = actor(
      * `device_unknown`, `device_revoked`, `device_killed`.
      */
     authenticate: read<string, string>(),
+    /** The device and the user of a credential digest, which may be killed. Empty if unknown. */
+    killTargets: read<string, readonly { readonly kind: string; readonly id: string }[]>(),
     /** Whether the cached authentications are still valid: see `http/forward-auth/`. */
     stillAllowed: read<void, StillAllowed>({ shared: true }),
     /** Called before `enroll`, so that a brute-force attempt never becomes a write. */

@@ -23,6 +23,15 @@ export function checkCredential(
   return isKilled(state, device, nowMs) ? about(device, KILLED) : device;
 }
 
+export function killTargetsOf(state: DevicesState, digest: string): { kind: string; id: string }[] {
+  const device = state.byDigest.get(digest);
+  if (device === undefined) return [];
+  return [
+    { kind: 'device', id: device.id },
+    { kind: 'user', id: device.user },
+  ];
+}
+
 /** Adds the credential's owner, for the log. */
 function about({ id, user }: KnownDevice, failure: Failure, how = ''): Failure {
   return { ...failure, about: `${how === '' ? '' : `a ${how} credential of `}${id} of ${user}` };

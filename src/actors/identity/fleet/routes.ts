@@ -18,6 +18,7 @@ import { canonicalUser } from '../../../policy/request/user-name.js';
 import type { Ask } from '../../../runtime/actors/contract.js';
 import { CodedError } from '../../../runtime/failure.js';
 import { problemError } from '../../../runtime/problem.js';
+import { withKillReason } from '../../control/catalog/kill-reasons.js';
 import { DEVICE_REJECTIONS, deviceProblems } from '../devices/problems.js';
 import { requesterOf } from '../devices/requester.js';
 import { fleet, type ListFleetDevices, type Reason } from './contract.js';
@@ -142,8 +143,9 @@ const getDevicePosture = defineRoute({
   problems: [deviceProblems.device_not_found, ...DEVICE_REJECTIONS],
   handle: async ({ caller, path: { id } }, context) => {
     const { ask } = context;
-    if (caller.kind === 'device' && (await requesterOf(caller, ask)).id !== id) {
-      throw problemError(deviceProblems.device_not_found);
+    if (caller.kind === 'device') {
+      const device = await requesterOf(caller, ask).catch(withKillReason(caller, ask));
+      if (device.id !== id) throw problemError(deviceProblems.device_not_found);
     }
     const isOwner = caller.kind === 'person' && !mayActAs(caller.roles, 'viewer');
     const query = ask(fleet).devicePosture(isOwner ? { id, ofUser: caller.user } : { id });

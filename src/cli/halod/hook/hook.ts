@@ -105,6 +105,9 @@ function explanationOf(error: Error): string {
       'Tell the user to try again later, or to run `halod status`.'
     );
   }
+  if (isRejected(error, 'device_killed', 'device_revoked')) {
+    return `Halos denied this call: ${error.message}. Tell the user to run \`halod status\`.`;
+  }
   const why = error instanceof UnusableCall ? 'cannot evaluate' : 'could not check';
   return `Halos blocked this call, which it ${why}: ${error.message}`;
 }

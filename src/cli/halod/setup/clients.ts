@@ -13,6 +13,8 @@ export interface Target {
   readonly agent: string;
   /** For a workload, the options of `halod token` that replace `--agent`. */
   readonly workload?: readonly string[];
+  /** Whether the `halod` that will run is known to have `token --explain`. */
+  readonly canExplain?: boolean;
   /** Undefined leaves the client's model calls and its login alone. */
   readonly gatewayUrl: string | undefined;
   /** The Codex providers that are redirected to the gateway, for the sessions that they began. */
@@ -48,6 +50,11 @@ export const MODEL_AUDIENCE = 'halo:gateway';
 const REFRESH_MS = 300_000;
 /** Covers `halod`'s retries during a server restart. */
 const HELPER_TIMEOUT_MS = 20_000;
+/**
+ * Codex shows nothing during the retries of a request, but shows the error between those of a
+ * stream. Seven of them take about 25 s, as long as its defaults together.
+ */
+const CODEX_RETRIES = { request_max_retries: 1, stream_max_retries: 7 };
 const CLAUDE_OVERRIDES = [
   'ANTHROPIC_API_KEY',
   'ANTHROPIC_AUTH_TOKEN',
@@ -118,9 +125,15 @@ function claudeCode(target: Target): Setting[] {
 function codex(target: Target): Setting[] {
   const { file } = filesOf('codex', target.home, target.environment);
   if (target.gatewayUrl === undefined) return hookSettings(target, file);
-  const [command, ...args] = tokenCommand(target, MODEL_AUDIENCE);
+  const explain = target.canExplain ? ['--explain'] : [];
+  const [command, ...args] = tokenCommand(target, MODEL_AUDIENCE, ...explain);
   const auth = { command, args, timeout_ms: HELPER_TIMEOUT_MS, refresh_interval_ms: REFRESH_MS };
-  const base = { name: 'Halos', base_url: `${target.gatewayUrl}/v1`, wire_api: 'responses' };
+  const base = {
+    name: 'Halos',
+    base_url: `${target.gatewayUrl}/v1`,
+    wire_api: 'responses',
+    ...CODEX_RETRIES,
+  };
   return [
     { file, path: ['model_provider'], value: 'halos' },
     // Codex includes this tool in every request, so the gateway would otherwise reject them all.

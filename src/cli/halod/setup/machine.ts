@@ -14,6 +14,10 @@ const CLAUDE_MANAGED: Readonly<Record<string, string>> = {
   win32: 'C:\\Program Files\\ClaudeCode',
 };
 
+/** `codex fork` lists only the current provider's sessions. */
+export const FORK_ADVICE =
+  'To continue it through Halos, run `codex fork ID`. /status in the session shows its ID.';
+
 export function homeOf(environment: Environment): string {
   return environment['HOME'] || homedir();
 }

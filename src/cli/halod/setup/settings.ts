@@ -6,17 +6,11 @@ import { replacePrivateFile, whyUnreadable } from '../../../command-line/private
 import type { Random } from '../../../runtime/random.js';
 import { encodingOf } from '../../../runtime/text/decode-text.js';
 import { HOOKS, moveTrust, PROMPT_HOOKS } from './codex-trust.js';
-import { isSame, isTable, type Table, valueAt } from './table.js';
+import { isOwn, ownSettings } from './own-settings.js';
+import { isSame, isTable, type Setting, type Table, valueAt } from './table.js';
 import { parseToml, patchToml } from './toml-patch.js';
 
-export interface Setting {
-  readonly file: string;
-  readonly path: readonly string[];
-  /** Undefined removes the key. */
-  readonly value: unknown;
-  /** Adds `value` to the list at `path`, and keeps its other items. */
-  readonly isItem?: boolean;
-}
+export type { Setting };
 
 /** A setting that was applied, with the value that it replaced. */
 interface Applied extends Setting {
@@ -25,31 +19,35 @@ interface Applied extends Setting {
 
 /**
  * Replaces the settings that `recordFile` lists with `settings`, and returns the changed files. A
- * value that the user has changed since is not reverted. If a file is invalid or read-only, none
- * is written.
+ * value that the user has changed since is not reverted, unless it still runs `halod`. `moreFiles`
+ * are searched for such values too. If a file is invalid or read-only, none is written.
  */
 export async function replaceSettings(
   recordFile: string,
   settings: readonly Setting[],
   random: Random,
+  moreFiles: readonly string[] = [],
 ): Promise<string[]> {
   const earlier = await recordedSettings(recordFile);
   const applied: Applied[] = [];
   const changed = new Map<string, string>();
-  for (const file of new Set([...settings, ...earlier].map((one) => one.file))) {
+  const statePath = dirname(recordFile);
+  const files = [...settings, ...earlier].map((one) => one.file);
+  for (const file of new Set([...files, ...moreFiles])) {
     const { text, table, newline } = await open(file);
     const [old = [], own = []] = [earlier, settings].map((all) =>
       all.filter((one) => one.file === file),
     );
     const lists = [HOOKS, PROMPT_HOOKS].map((path) => ({ path, items: valueAt(table, path) }));
-    for (const one of old.toReversed()) revert(table, one);
+    const merged = own.map((one) => withAddedKeys(one, table, statePath));
+    const unrecorded = revertAll(file, table, old, statePath);
     const moved = lists
       .flatMap(({ path, items }) => moveTrust(file, table, path, items))
       .map((path) => ({ path }));
-    applied.push(...own.map((one) => apply(table, one)));
+    applied.push(...own.map((one, at) => ({ ...apply(table, merged[at] ?? one), ...one })));
     if (isSame(table, parse(file, text))) continue;
     requireWritable(file);
-    const touched = [...old, ...moved, ...own];
+    const touched = [...old, ...unrecorded, ...moved, ...own];
     changed.set(file, render(file, text, table, touched).replaceAll('\n', newline));
   }
   const record = (all: Applied[]) => write(recordFile, JSON.stringify({ applied: all }), random);
@@ -69,7 +67,7 @@ export async function recordedSettings(recordFile: string): Promise<Applied[]> {
 export async function originalTable(recordFile: string, file: string): Promise<Table> {
   const { table } = await open(file);
   const applied = (await recordedSettings(recordFile)).filter((one) => one.file === file);
-  for (const one of applied.toReversed()) revert(table, one);
+  revertAll(file, table, applied, dirname(recordFile));
   return table;
 }
 
@@ -98,6 +96,30 @@ function apply(table: Table, setting: Setting): Applied {
   const isListed = items.some((item) => isSame(item, setting.value));
   if (!isListed) put(table, setting, [...items, setting.value]);
   return setting;
+}
+
+/** Keeps the keys that the user or the client has added to a table that setup wrote. */
+function withAddedKeys(setting: Setting, table: Table, statePath: string): Setting {
+  const now = valueAt(table, setting.path);
+  if (!isTable(now) || !isTable(setting.value) || !isOwn(now, statePath)) return setting;
+  return { ...setting, value: { ...now, ...setting.value } };
+}
+
+/** Returns the settings that it removed although `applied` does not list them. */
+function revertAll(
+  file: string,
+  table: Table,
+  applied: readonly Applied[],
+  statePath: string,
+): Setting[] {
+  for (const one of applied.toReversed()) {
+    const now = valueAt(table, one.path);
+    const isEdited = !one.isItem && isOwn(one.value, statePath) && isOwn(now, statePath);
+    revert(table, isEdited ? { ...one, value: now } : one);
+  }
+  const unrecorded = ownSettings(file, table, statePath);
+  for (const one of unrecorded) revert(table, one);
+  return unrecorded;
 }
 
 function revert(table: Table, applied: Applied): void {

@@ -17,13 +17,22 @@ import {
   type Target,
 } from './clients.js';
 import { isToolHook, trustCodexHooks } from './hook-settings.js';
-import { hasCodexSessions, hasLogin, homeOf, managedFiles } from './machine.js';
+import {
+  FORK_ADVICE,
+  hasCodexSessions,
+  hasLogin,
+  homeOf,
+  managedFiles,
+  tableOrEmpty,
+} from './machine.js';
 import { type Choice, INITIALIZE, type Offer, offerOf, verify, verifyAgent } from './offer.js';
-import { originalTable, replaceSettings, settingsAlone } from './settings.js';
+import { originalTable, readTable, replaceSettings, settingsAlone } from './settings.js';
 import { valueAt } from './table.js';
 
 /** Enough to tell one user's directories apart. */
 const DIGEST_LENGTH = 12;
+const HALOS_SESSIONS =
+  'Codex cannot resume a session that began through Halos. To continue one, run `codex fork ID`.';
 
 export interface Setup extends Choice {
   readonly console: Console;
@@ -42,7 +51,8 @@ export async function setUp(setup: Setup, device: Device): Promise<void> {
   const isSignedIn = await hasLogin(name, console.environment);
   const earlier = name === 'codex' && gatewayUrl !== undefined;
   const earlierProviders = earlier ? await earlierProvidersOf(setup, isSignedIn) : [];
-  const files = await write(setup, { ...offer, mcp, earlierProviders });
+  const wasRouted = await hasHalosSessions(setup);
+  const files = await write(setup, { ...offer, mcp, earlierProviders }, device);
   const agent = `the agent ${name} of ${device.identity.user}`;
   print(console, [
     gatewayUrl === undefined
@@ -54,6 +64,7 @@ export async function setUp(setup: Setup, device: Device): Promise<void> {
       'Its commands and file paths are recorded in the audit log, in personal projects too.',
     ...(gatewayUrl !== undefined && isSignedIn ? loginNotice(setup, hookMode) : []),
     earlier && sessionNotice(setup, isSignedIn),
+    wasRouted && gatewayUrl === undefined && HALOS_SESSIONS,
     ...files.map((file) => `Updated ${file}`),
     `Run \`${program}\` as usual. To revert, run \`halod setup ${name} --undo\`.`,
   ]);
@@ -94,23 +105,41 @@ export async function printSettings(setup: Setup, device: Device): Promise<void>
 
 /** Needs no server. The launcher stays, because a running client still calls it. */
 export async function undo(setup: Setup): Promise<void> {
-  const files = await replaceSettings(recordFile(setup), [], setup.host.random);
-  const lines = files.map((file) => `Restored ${printable(file)}\n`);
-  setup.console.out(lines.join('') || 'Nothing to undo.\n');
+  const wasRouted = await hasHalosSessions(setup);
+  const files = await replaceSettings(
+    recordFile(setup),
+    [],
+    setup.host.random,
+    await readableFiles(setup),
+  );
+  const lines = files.map((file) => `Restored ${file}`);
+  print(
+    setup.console,
+    files.length === 0 ? ['Nothing to undo.'] : [...lines, wasRouted && HALOS_SESSIONS],
+  );
 }
 
 /** Returns the changed files. */
 async function write(
   setup: Setup,
   offer: Offer & Pick<Target, 'earlierProviders' | 'workload'>,
+  device?: Device,
 ): Promise<string[]> {
   const { name, state, console, host } = setup;
   const { environment } = console;
   const launcher = await installLauncher(state, environment, host);
   const halod = (...words: string[]) => [...launcher, ...words, '--state-dir', state.path];
-  const target = { ...offer, agent: name, halod, home: homeOf(environment), environment };
+  const target = {
+    ...offer,
+    agent: name,
+    halod,
+    home: homeOf(environment),
+    environment,
+    canExplain: true,
+  };
   const settings = CLIENTS[name].settings(target);
-  const files = await replaceSettings(recordFile(setup), settings, host.random);
+  const searched = await readableFiles(setup);
+  const files = await replaceSettings(recordFile(setup), settings, host.random, searched);
   const hooks = settings.filter(({ path }) => path[0] === 'hooks');
   if (hooks.length > 0 && name === 'codex') {
     const trust = await trustCodexHooks(hooks, environment, host.clock);
@@ -119,7 +148,7 @@ async function write(
   }
   const { file } = ownFiles(setup);
   const installed = { name, file, gatewayUrl: offer.gatewayUrl, hasHook: hooks.some(isToolHook) };
-  for (const { text, fix } of await overridesOf(installed, environment, host)) {
+  for (const { text, fix } of await overridesOf(installed, { environment, host, device })) {
     warn(console, `${text} ${fix}`);
   }
   return files;
@@ -167,8 +196,23 @@ function sessionNotice(setup: Setup, isSignedIn: boolean): string | false {
   const effect = isSignedIn
     ? 'still uses your ChatGPT login, and bypasses the gateway'
     : 'now calls the gateway, which rejects its old key';
-  const fork = 'To continue it through Halos, use `codex fork` instead of `codex resume`.';
-  return `A session that began with Codex’s built-in provider ${effect}. ${fork}`;
+  return `A session that began with Codex’s built-in provider ${effect}. ${FORK_ADVICE}`;
+}
+
+async function hasHalosSessions(setup: Setup): Promise<boolean> {
+  const { file } = ownFiles(setup);
+  return hasCodexSessions(file) && (await tableOrEmpty(file))['model_provider'] === 'halos';
+}
+
+/** A file that setup has no other reason to change must not make it fail. */
+async function readableFiles(setup: Setup): Promise<string[]> {
+  const files = Object.values(ownFiles(setup)).map((file) =>
+    readTable(file).then(
+      () => [file],
+      () => [],
+    ),
+  );
+  return (await Promise.all(files)).flat();
 }
 
 function loginNotice({ name }: Setup, hookMode: string | undefined): (string | false)[] {

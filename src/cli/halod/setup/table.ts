@@ -2,6 +2,15 @@
 
 export type Table = Record<string, unknown>;
 
+export interface Setting {
+  readonly file: string;
+  readonly path: readonly string[];
+  /** Undefined removes the key. */
+  readonly value: unknown;
+  /** Adds `value` to the list at `path`, and keeps its other items. */
+  readonly isItem?: boolean;
+}
+
 export function isTable(value: unknown): value is Table {
   const isObject = typeof value === 'object' && value !== null;
   return isObject && !Array.isArray(value) && !(value instanceof Date);

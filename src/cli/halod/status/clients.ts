@@ -2,16 +2,26 @@
 import { dirname, join } from 'node:path';
 import { shellWord } from '../../../command-line/shell-word.js';
 import type { Device } from '../device.js';
-import type { Host } from '../host.js';
 import { launcherPath } from '../launcher.js';
-import { CLIENTS, type ClientName, filesOf, type Target } from '../setup/clients.js';
+import { isRejected } from '../server-client.js';
+import { CLIENTS, type ClientName, filesOf, MODEL_AUDIENCE } from '../setup/clients.js';
 import { codexHookState, halodHooks, isToolHook } from '../setup/hook-settings.js';
-import { homeOf, managedFiles, namesIn, tableOrEmpty } from '../setup/machine.js';
+import {
+  FORK_ADVICE,
+  hasCodexLogin,
+  hasCodexSessions,
+  homeOf,
+  managedFiles,
+  namesIn,
+  tableOrEmpty,
+} from '../setup/machine.js';
+import { ownSettings } from '../setup/own-settings.js';
 import { readTable, recordedSettings, type Setting } from '../setup/settings.js';
 import { isSame, isTable, valueAt } from '../setup/table.js';
 import type { StateDirectory } from '../state.js';
+import { type Finding, note, problem } from './finding.js';
 import { commandsIn, type InstalledCommand, tryCommand } from './installed-commands.js';
-import { type Finding, note, overridesOf, problem } from './overrides.js';
+import { overridesOf, type Surroundings } from './overrides.js';
 
 export interface ClientStatus {
   readonly client: ClientName;
@@ -20,12 +30,8 @@ export interface ClientStatus {
   readonly findings: readonly Finding[];
 }
 
-export interface Inspection {
+export interface Inspection extends Surroundings {
   readonly state: StateDirectory;
-  readonly environment: Target['environment'];
-  readonly host: Host;
-  /** Undefined unless the server accepts the device. */
-  readonly device: Device | undefined;
 }
 
 const HOOK_STATES = {
@@ -35,13 +41,18 @@ const HOOK_STATES = {
 };
 
 export async function inspectClients(inspection: Inspection): Promise<ClientStatus[]> {
-  const { state, host } = inspection;
+  const { state, host, environment } = inspection;
   const all = (Object.keys(CLIENTS) as ClientName[]).map(async (name) => {
     const isRecord = new RegExp(`^setup-${name}(-[0-9a-f]+)?\\.json$`);
     const records = namesIn(state.path).filter((one) => isRecord.test(one));
     const recorded = await Promise.all(
       records.map((one) => recordedSettings(join(state.path, one)).catch(() => [])),
     );
+    const { file } = filesOf(name, homeOf(environment), environment);
+    // Settings outlive their record if the state directory was deleted.
+    if (!recorded.some((settings) => settings[0]?.file === file)) {
+      recorded.push(ownSettings(file, await tableOrEmpty(file), state.path));
+    }
     const files = recorded.map((settings) => settings[0]?.file);
     const found = await Promise.all([
       ...recorded.map((settings) => inspectPersonal(name, settings, files, inspection)),
@@ -97,8 +108,10 @@ async function inspectPersonal(
     const trials = commands.map((one) => tryCommand(one, { environment, device, fix }));
     findings.push(...(await Promise.all(trials)).flat());
   }
-  const overrides = await overridesOf({ name, file, gatewayUrl, hasHook }, environment, host);
+  const overrides = await overridesOf({ name, file, gatewayUrl, hasHook }, inspection);
   findings.push(...overrides);
+  if (gatewayUrl === undefined && device !== undefined)
+    findings.push(...(await agentFindings(name, device)));
   if (name === 'codex' && hasHook) {
     const variables = file === active ? environment : { ...environment, CODEX_HOME: dirname(file) };
     const hook = await codexHookState(file, variables, host.clock);
@@ -107,7 +120,26 @@ async function inspectPersonal(
   if (namesNode && host.platform !== 'win32' && findings.length === 0) {
     findings.push(note('These settings name Node’s path, so upgrading Node can break them.', fix));
   }
+  if (name === 'codex' && gatewayUrl !== undefined) findings.push(...(await sessionFindings(file)));
   return [{ client: name, file, mode: gatewayUrl ? 'gateway' : 'hooks-only', findings }];
+}
+
+/** Without a token helper, nothing else shows that the hook will deny every call. */
+async function agentFindings(agent: ClientName, device: Device): Promise<Finding[]> {
+  try {
+    await device.agentToken({ agent, audiences: [MODEL_AUDIENCE] });
+    return [];
+  } catch (error) {
+    if (!isRejected(error, 'agent_killed', 'principal_not_own')) return [];
+    return [problem(`Halos denies ${agent}: ${error.message}`, 'Ask your Halos administrator.')];
+  }
+}
+
+async function sessionFindings(file: string): Promise<Finding[]> {
+  if (!hasCodexSessions(file) || !(await hasCodexLogin(file))) return [];
+  const text =
+    'If you resume a session that began with your ChatGPT login, it bypasses the gateway.';
+  return [note(text, FORK_ADVICE)];
 }
 
 function hookFix(state: keyof typeof HOOK_STATES, fix: string): string {
@@ -122,8 +154,9 @@ function usesLauncher(command: InstalledCommand['command'], state: StateDirector
 async function inspectManaged(
   name: ClientName,
   file: string,
-  { environment, host, device }: Inspection,
+  inspection: Inspection,
 ): Promise<ClientStatus[]> {
+  const { environment, device } = inspection;
   const commands = commandsIn(name, await tableOrEmpty(file));
   if (commands.length === 0) return [];
   const fix = `Put \`halod\` and \`node\` on your PATH, or have an administrator fix ${file}.`;
@@ -132,7 +165,8 @@ async function inspectManaged(
   const hasHook = commands.some(({ isHook }) => isHook);
   const findings = [
     ...(await Promise.all(trials)).flat(),
-    ...(await overridesOf({ name, file, gatewayUrl, hasHook }, environment, host)),
+    ...(await overridesOf({ name, file, gatewayUrl, hasHook }, inspection)),
+    ...(gatewayUrl === undefined && device !== undefined ? await agentFindings(name, device) : []),
   ];
   return [{ client: name, file, mode: gatewayUrl ? 'gateway' : 'hooks-only', findings }];
 }

@@ -1,10 +1,11 @@
 /** Runs the `halod` commands in a client's settings, as the client would. */
+import { decodeNotice } from '../../../runtime/text/token-notice.js';
 import type { Device } from '../device.js';
 import { runCommand } from '../run-command.js';
 import { CLIENTS, type ClientName, type Target } from '../setup/clients.js';
 import { halodHooks } from '../setup/hook-settings.js';
 import { isTable, type Table, valueAt } from '../setup/table.js';
-import { type Finding, problem } from './overrides.js';
+import { type Finding, problem } from './finding.js';
 
 export interface InstalledCommand {
   readonly title: string;
@@ -56,7 +57,8 @@ export async function tryCommand(
   const { out, failure, isMissing } = await runCommand(isOnlyStarted ? help : command, environment);
   if (isMissing) return [problem(`${title} cannot start, as a program has moved: ${failure}`, fix)];
   const ask = 'If that cause is not yours to fix, send it to your administrator.';
-  if (failure !== undefined) return [problem(`${title} fails: ${failure}`, ask)];
+  const cause = failure?.replace(/^halod: /, '') ?? decodeNotice(out.trim())?.text;
+  if (cause !== undefined) return [problem(`${title} fails: ${cause}`, ask)];
   if (isOnlyStarted || gatewayUrl === undefined) return [];
   try {
     await device.client.callGateway(`${gatewayUrl}/v1/models`, { credential: out.trim() });

@@ -1,16 +1,19 @@
 /** Finds the variables, files and profiles that take precedence over what setup wrote. */
 import { dirname, join } from 'node:path';
+import type { Device } from '../device.js';
 import type { Host } from '../host.js';
 import { CLIENTS, type ClientName, type Target } from '../setup/clients.js';
 import { halodHooks } from '../setup/hook-settings.js';
 import { hasCodexLogin, managedFiles, namesIn, tableOrEmpty } from '../setup/machine.js';
 import { isTable, type Table, valueAt } from '../setup/table.js';
+import { type Finding, note, problem } from './finding.js';
+import { networkFindings } from './network.js';
 
-export interface Finding {
-  /** A `note` needs no action now, and does not affect the exit code. */
-  readonly severity: 'problem' | 'note';
-  readonly text: string;
-  readonly fix: string;
+export interface Surroundings {
+  readonly environment: Target['environment'];
+  readonly host: Host;
+  /** Undefined unless the server accepts the device. */
+  readonly device: Device | undefined;
 }
 
 export interface Installed {
@@ -25,30 +28,26 @@ type Source = readonly [file: string, table: Table];
 
 const PROFILE = '.config.toml';
 
-export function problem(text: string, fix: string): Finding {
-  return { severity: 'problem', text, fix };
-}
-
-export function note(text: string, fix: string): Finding {
-  return { severity: 'note', text, fix };
-}
-
 export async function overridesOf(
   installed: Installed,
-  environment: Target['environment'],
-  host: Host,
+  { environment, host, device }: Surroundings,
 ): Promise<Finding[]> {
-  const { title, overrides } = CLIENTS[installed.name];
+  const { name, file, gatewayUrl } = installed;
+  const { title, overrides } = CLIENTS[name];
   const variables = overrides
-    .filter((name) => installed.gatewayUrl !== undefined && environment[name])
-    .map((name) =>
+    .filter((one) => gatewayUrl !== undefined && environment[one])
+    .map((one) =>
       problem(
-        `${title} prefers the variable ${name} to the settings for Halos.`,
-        `Run \`unset ${name}\`, and remove it from your shell’s profile.`,
+        `${title} prefers the variable ${one} to the settings for Halos.`,
+        `Run \`unset ${one}\`, and remove it from your shell’s profile.`,
       ),
     );
-  const inFiles = installed.name === 'codex' ? codexOverrides : claudeOverrides;
-  return [...variables, ...(await inFiles(installed, host))];
+  const inFiles = name === 'codex' ? codexOverrides : claudeOverrides;
+  const { env } = await tableOrEmpty(file);
+  const ofClient = { ...environment, ...(isTable(env) && (env as Target['environment'])) };
+  const hasOwnCa = (device?.caFile ?? device?.identity.ca) !== undefined;
+  const network = networkFindings(name, gatewayUrl ?? '', ofClient, hasOwnCa);
+  return [...variables, ...network, ...(await inFiles(installed, host))];
 }
 
 function read(files: readonly string[]): Promise<Source[]> {

@@ -10,7 +10,7 @@ import { refreshPosture } from '../refresh-posture.js';
 import { CallError, isRejected, SIGN_IN_REQUIRED } from '../server-client.js';
 import type { StateDirectory } from '../state.js';
 import { type ClientStatus, inspectClients } from './clients.js';
-import { type Finding, note, problem } from './overrides.js';
+import { type Finding, note, problem } from './finding.js';
 
 type Row = readonly [string, string];
 
@@ -65,6 +65,7 @@ export async function readStatus(
   const now = failure === undefined ? 'active' : (blockedState(failure) ?? saved);
   const errors = [error, (failure as Error | undefined)?.message].flatMap((one) => one ?? []);
   const accepted = now === 'active' ? device : undefined;
+  const clients = await inspectClients({ state, environment, host, device: accepted });
   return {
     device: id,
     user,
@@ -77,8 +78,11 @@ export async function readStatus(
     budgets: accepted ? await fetchBudgets(accepted).catch(() => []) : [],
     errors: [...new Set(errors)],
     ...collectFacts(state.factsPath, host.version),
-    findings: deviceFindings(failure, state),
-    clients: await inspectClients({ state, environment, host, device: accepted }),
+    findings: [
+      ...deviceFindings(failure, state),
+      ...(clients.length > 0 ? accessFindings(failure, state) : []),
+    ],
+    clients,
   };
 }
 
@@ -101,6 +105,23 @@ function deviceFindings(failure: unknown, state: StateDirectory): Finding[] {
     findings.push(note(text, 'Run `halod setup` again for each client.'));
   }
   return findings;
+}
+
+/** What a kill or an outage means for the clients. */
+function accessFindings(failure: unknown, state: StateDirectory): Finding[] {
+  if (blockedState(failure) === 'killed') {
+    const text = 'Halos denies every call, because this device or its user is killed.';
+    return [problem(text, 'Only a Halos administrator can lift a kill.')];
+  }
+  const isOwnFinding = (error: CallError): boolean =>
+    error.isUnknownCredential || isRejected(error, 'device_revoked', SIGN_IN_REQUIRED);
+  if (failure === undefined || (failure instanceof CallError && isOwnFinding(failure))) return [];
+  const isAllowed = state.allowsDuringOutage && failure instanceof CallError && failure.isTransient;
+  const effect = isAllowed ? 'run unchecked' : 'are blocked';
+  const text = `Halos is unavailable, so tool calls ${effect}, and model calls may fail.`;
+  return [
+    problem(text, 'Check your network or VPN. If this lasts, tell your Halos administrator.'),
+  ];
 }
 
 export function hasProblems({ findings, clients }: Status): boolean {
@@ -127,7 +148,8 @@ export function statusText(status: Status): string {
     ...status.warnings.map((warning): Row => ['warning', warning]),
     ...status.findings.flatMap(findingRows),
     ...status.clients.flatMap(({ client, file, mode, findings }): Row[] => {
-      const verdict = isBroken(findings) ? 'needs attention' : 'ok';
+      const healthy = state === 'active' ? 'ok' : 'settings ok';
+      const verdict = isBroken(findings) ? 'needs attention' : healthy;
       const scope = mode === 'hooks-only' ? ', hooks only' : '';
       return [[client, `${verdict}${scope} (${file})`], ...findings.flatMap(findingRows)];
     }),

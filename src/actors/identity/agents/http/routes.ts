@@ -3,6 +3,7 @@ import { BY_KEY, paging } from '../../../../http/routes/paging.js';
 import { asAdmin, defineRoute, type Route } from '../../../../http/routes/route.js';
 import { fields, listOf, name, opaque, userName } from '../../../../http/schema/schema.js';
 import type { View } from '../../../../http/schema/view.js';
+import { withKillReason } from '../../../control/catalog/kill-reasons.js';
 import { decisionProblems } from '../../../control/decisions/problems.js';
 import { DEVICE_REJECTIONS } from '../../devices/problems.js';
 import { requesterOf } from '../../devices/requester.js';
@@ -46,14 +47,15 @@ const issueCredential = defineRoute({
     ...DEVICE_REJECTIONS,
   ],
   handle: async ({ body, caller }, { ask, agentTokens }) => {
+    const explain = withKillReason(caller, ask);
     const root =
       caller.kind === 'person'
         ? ({ type: 'session', id: caller.session } as const)
-        : ({ type: 'device', id: (await requesterOf(caller, ask)).id } as const);
+        : ({ type: 'device', id: (await requesterOf(caller, ask).catch(explain)).id } as const);
     const wanted = { audiences: [...new Set(body.audiences)], scope: words(body.scope) };
     return {
       status: 201,
-      body: await agentTokens.issuePersonal({ agent: body.agent, root, ...wanted }),
+      body: await agentTokens.issuePersonal({ agent: body.agent, root, ...wanted }).catch(explain),
     };
   },
 });
