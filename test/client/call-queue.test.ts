@@ -26,11 +26,12 @@ const callOf = (microusd: number, user = 'ann'): CallRecord => ({
 /** Counts each batch once. Like an older replica, it has no calls route until `hasRoute` is set. */
 async function startServer(t: Test) {
   const batches = { usage: new Map<string, any[]>(), calls: new Map<string, any[]>() };
-  const state = { hasRoute: false };
+  const state = { hasRoute: false, knowsOrigins: true };
   const server = createServer(async (request, response) => {
-    const { batchId, records } = (await json(request)) as any;
+    const { batchId, records, hasOrigins } = (await json(request)) as any;
     const isCalls = request.url === '/api/v1/calls';
     if (isCalls && !state.hasRoute) return response.writeHead(404).end('{"code":"route_unknown"}');
+    if (hasOrigins && !state.knowsOrigins) return response.writeHead(422).end('{"code":"invalid"}');
     const counted = batches[isCalls ? 'calls' : 'usage'];
     if (!counted.has(batchId)) counted.set(batchId, records);
     return response.end(JSON.stringify({ applied: true, ...(isCalls && { refused: 0 }) }));
@@ -121,6 +122,29 @@ t.test('earlier releases find only settlements in a spool file', async (t) => {
   await client.close();
 });
 
+t.test('origins survive a crash, and release 1.0.0 finds records without them', async (t) => {
+  const origin = { repository: 'github.com/acme/shop', client: 'codex/1.2.3', promptId: 'p' };
+  for (const knowsOrigins of [true, false]) {
+    for (const suffix of ['.jsonl', '.calls']) {
+      const { state, open, all } = await startServer(t);
+      const root = t.testdir();
+      const client = open(join(root, 'live'));
+      client.record({ ...callOf(1), ...origin });
+      client.record(callOf(2));
+      if (suffix === '.calls') await client.close();
+      const copy = crashCopy(join(root, 'live'), join(root, 'copy'));
+      await client.close();
+      const names = readdirSync(copy, { recursive: true }) as string[];
+      const text = readFileSync(join(copy, names.find((name) => name.endsWith(suffix))!), 'utf8');
+      const readable = text.split('\n').filter((line) => line.startsWith('{'));
+      t.notMatch(readable.join(), /acme|codex|promptId/);
+      Object.assign(state, { hasRoute: true, knowsOrigins });
+      await open(copy).close();
+      t.strictSame(all('calls'), [{ ...callOf(1), ...(knowsOrigins && origin) }, callOf(2)]);
+    }
+  }
+});
+
 t.test('a full queue keeps the totals of the records that it drops', async (t) => {
   const sent = new Map<string, any[]>();
   let isUp = false;
@@ -135,7 +159,7 @@ t.test('a full queue keeps the totals of the records that it drops', async (t) =
   t.teardown(() => queue.close());
   const ids = new NumberedIds(systemRandom);
   for (let cost = 1; cost <= 2_000; cost += 1) {
-    const records = [JSON.stringify(callOf(cost, `user-${cost % 3}`))];
+    const records = [JSON.stringify({ ...callOf(cost, `user-${cost % 3}`), client: 'codex' })];
     queue.take({ id: ids.next(Date.now()), records, isInDoubt: false });
     if (cost === 1) await queue.flush(30_000);
   }
@@ -151,6 +175,7 @@ t.test('a full queue keeps the totals of the records that it drops', async (t) =
     records.reduce((sum, { calls = 1 }) => sum + calls, 0),
     2_000,
   );
+  t.ok(records.every(({ client }) => client === 'codex'));
   t.equal(records.at(-1).requestId, 'req_2000', 'the newest records are kept');
   matches(t, queue.counts, { waiting: 0, lost: 0 });
 });

@@ -50,6 +50,7 @@ export async function seedMarkup(server: HaloServer): Promise<string[]> {
   });
   return [
     `/spend?model=${name}`,
+    `/spend?model=${name}&by=repository`,
     `/activity?requestId=req_1&session=${name}`,
     `/agents/${name}`,
     '',

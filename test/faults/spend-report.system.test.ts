@@ -17,7 +17,7 @@ import {
   newInstallation,
   pause,
 } from '../fixtures/programs/halo-server.js';
-import { LAST_RELEASE, testWithRelease } from '../server/fixtures/released-build.js';
+import { RELEASE_1_0, testWithRelease } from '../server/fixtures/released-build.js';
 import { Dice } from '../simulation/dice.js';
 
 const ROUNDS = Number(process.env['ROUNDS'] ?? 3);
@@ -26,13 +26,14 @@ const CLIENTS = 6;
 const WITHIN_MS = 60_000;
 const BUDGETS = 'budgets: [{name: spend, unit: microusd, period: total, limit: 900000000000}]';
 
-testWithRelease(t, LAST_RELEASE, 'the report equals the settled charges', async (t, released) => {
+testWithRelease(t, RELEASE_1_0, 'the report equals the settled charges', async (t, released) => {
   t.comment(`SEED=${SEED}`);
   const dice = new Dice(SEED);
   const { directory } = newInstallation();
   const options = ['--policy-dir', join(directory, 'policy')];
   mkdirSync(options[1]!);
   writeFileSync(join(directory, 'policy/budgets.yaml'), BUDGETS);
+  writeFileSync(join(directory, 'policy/repositories.yaml'), 'organizations: [example.com/acme]');
   const halo = await startHaloCluster(1, {}, options);
   const provider = await StandIn.start();
   const processes: HaloServer[] = [];
@@ -57,7 +58,13 @@ testWithRelease(t, LAST_RELEASE, 'the report equals the settled charges', async 
   let complete = 0;
   const load = async ({ url }: HaloServer): Promise<void> => {
     for (;;) {
-      const reply = await call(url, credential, streamOf('messages')).catch(() => undefined);
+      const headers = {
+        'user-agent': 'claude-cli/2.1.358 (external, cli)',
+        'x-halo-repository': `example.com/acme/${complete % 3}`,
+        'x-halo-prompt': String(Math.floor(complete / 10)),
+      };
+      const sent = { ...streamOf('messages'), headers };
+      const reply = await call(url, credential, sent).catch(() => undefined);
       if (reply === undefined) return;
       if (reply.text.includes('message_stop')) complete += 1;
     }
@@ -74,9 +81,10 @@ testWithRelease(t, LAST_RELEASE, 'the report equals the settled charges', async 
     await Promise.all(clients);
     if (isReplicaKilled) replica = await halo.add();
   }
-  // This gateway adopts the usage files of the killed ones, and calls the last release's replica
-  // first.
-  const last = await startGateway(old, replica);
+  // This gateway adopts the usage files of the killed ones.
+  const last = await startGateway(replica);
+  const headers = { 'x-halo-repository': 'example.com/acme/last', 'x-halo-prompt': 'last' };
+  await call(last.url, credential, { ...streamOf('messages'), headers });
   const spooled = () => readdirSync(join(files, 'usage'), { recursive: true }) as string[];
   const isDelivered = () => !spooled().some((name) => /\.(jsonl|calls)$/.test(name));
   // The listing throws if the gateway removes an adopted folder meanwhile.
@@ -88,4 +96,13 @@ testWithRelease(t, LAST_RELEASE, 'the report equals the settled charges', async 
   t.ok(total.microusd >= complete * COST, `all ${complete} complete calls are settled`);
   const [row] = await halo.database.sql('SELECT sum(microusd)::float8 AS sum FROM halo_calls');
   t.equal(row?.['sum'], total.microusd, 'and each has one record');
+  t.same((await old.admin('GET', '/api/v1/spend')).json.total, total, 'the last release agrees');
+  const byOrigin = (await replica.admin('GET', '/api/v1/spend?by=repository,client')).json;
+  t.equal(byOrigin.total.microusd, total.microusd);
+  t.ok(byOrigin.items.some(({ repository }: any) => repository === 'example.com/acme/last'));
+  const [prompts] = await halo.database.sql(
+    `SELECT count(DISTINCT record::json->>'promptId')::int AS count FROM halo_calls
+     WHERE microusd > 0`,
+  );
+  t.equal(byOrigin.total.prompts, prompts?.['count'], 'each prompt counts once');
 });

@@ -35,6 +35,8 @@ const NOT_COPIED = [
   'halo_calls',
   'halo_call_batches',
   'halo_spend',
+  // The file backend derives it from its records.
+  'halo_prompts',
 ];
 
 /** More than the shortest TTL that `makeStoppedDirectory` writes. */

@@ -151,6 +151,13 @@ CREATE TABLE halo_leases (
   CONSTRAINT halo_leases_token_check CHECK ((token >= 1))
 ) WITH (fillfactor=50);
 
+CREATE TABLE halo_prompts (
+  key text COLLATE "C" NOT NULL,
+  expires_at timestamp with time zone NOT NULL,
+  CONSTRAINT halo_prompts_pkey PRIMARY KEY (key)
+);
+CREATE INDEX halo_prompts_expiry ON public.halo_prompts USING btree (expires_at);
+
 CREATE TABLE halo_replicas (
   replica text COLLATE "C" NOT NULL,
   reads_format integer NOT NULL,
@@ -183,6 +190,10 @@ CREATE TABLE halo_spend (
   microusd bigint NOT NULL,
   estimated_microusd bigint NOT NULL,
   fallback_microusd bigint NOT NULL,
+  repository text COLLATE "C" NOT NULL DEFAULT ''::text,
+  client text COLLATE "C" NOT NULL DEFAULT ''::text,
+  prompts bigint NOT NULL DEFAULT 0,
+  prompt_microusd bigint NOT NULL DEFAULT 0,
   CONSTRAINT halo_spend_pkey PRIMARY KEY (day, key)
 );
 CREATE INDEX halo_spend_user ON public.halo_spend USING btree ("user", day);

@@ -15,6 +15,12 @@ const MODELS = [
   { model: 'claude-haiku', provider: 'anthropic', perInput: 0.2, share: 0.05 },
 ] as const;
 const TOOLS = ['github/search_code', 'github/create_pull_request', 'tickets/get_issue'];
+const REPOSITORIES = ['shop', 'shop', 'payments', 'mobile'].map(
+  (name) => `github.com/acme/${name}`,
+);
+const CLIENTS = ['claude-code/2.1.357', 'claude-code/2.1.358', 'codex/0.177.3'];
+/** On the days that have records. */
+const CALLS_PER_PROMPT = 6;
 
 /** The spend of one user or agent on one day. */
 export interface DaySpend {
@@ -40,6 +46,7 @@ function recordsOf(demo: Demo, { caller, daysAgo, microusd }: DaySpend): CallRec
     return { requestId: `req_${hex(demo, 24)}`, at: new Date(atMs).toISOString(), ...caller };
   };
   const session = [8, 4, 4, 4, 12].map((length) => hex(demo, length)).join('-');
+  const origin = { repository: demo.pick(REPOSITORIES), client: demo.pick(CLIENTS) };
   const isDetailed = daysAgo < DETAILED_DAYS;
   const parts = MODELS.flatMap((one) => {
     const length = isDetailed ? Math.ceil(one.share * count) : 1;
@@ -59,6 +66,7 @@ function recordsOf(demo: Demo, { caller, daysAgo, microusd }: DaySpend): CallRec
       outcome: 'ok',
       model,
       provider,
+      ...origin,
       microusd: cost,
       inputTokens,
       cachedTokens: Math.round(inputTokens * (0.7 + 0.25 * demo.random())),
@@ -68,7 +76,8 @@ function recordsOf(demo: Demo, { caller, daysAgo, microusd }: DaySpend): CallRec
       return [{ ...base(), ...usage, kind: 'total', calls: Math.ceil(cost / CALL_MICROUSD) }];
     const durationMs = Math.round(2_000 + 25_000 * demo.random());
     const timing = { status: 200, durationMs, firstByteMs: Math.round(durationMs / 12) };
-    const call: CallRecord = { ...base(), ...usage, ...timing, kind: 'model', session };
+    const promptId = `${session}-${Math.floor(at / CALLS_PER_PROMPT)}`;
+    const call: CallRecord = { ...base(), ...usage, ...timing, kind: 'model', session, promptId };
     const dice = demo.random();
     if (dice < 0.02) return [{ ...call, outcome: 'client_closed', estimated: true }];
     if (dice < 0.6) return [call];

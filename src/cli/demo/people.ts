@@ -45,6 +45,7 @@ export const userSample: Sample = {
     'roles.yaml': ROLES.map(
       (role, index) => `${role}:\n  groups: [halos-${role}s]\n  users: [${userAt(index)}]\n`,
     ).join(''),
+    'repositories.yaml': 'organizations: [github.com/acme]',
     'teams.yaml': JSON.stringify({ teams: TEAMS.map((name) => ({ name, groups: [name] })) }),
   },
   async seed(demo) {

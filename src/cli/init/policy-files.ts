@@ -96,6 +96,12 @@ const AUDIT_LOG = `# The audit log is permanent, and masking can miss a password
 allowedCommands: programs
 `;
 
+const REPOSITORIES = `# Spend reports name the repositories of these organizations.
+# All others are reported as "other".
+organizations:
+  # - github.com/acme
+`;
+
 /** The rules with their schema and examples, which are the same for every setup. */
 export function starterFiles(): [name: string, text: string][] {
   return [
@@ -112,6 +118,7 @@ export function policyFiles(user: string, gatewayUrl: string): [path: string, te
     ['policy/halos.yaml', HALOS + HOOK_SETTINGS],
     ['policy/audit-log.yaml', AUDIT_LOG],
     ['policy/budgets.yaml', BUDGETS],
+    ['policy/repositories.yaml', REPOSITORIES],
     ['policy/teams.yaml', teams(user)],
     ['policy/roles.yaml', roles(user)],
     ['policy/portal.yaml', PORTAL],

@@ -8,6 +8,7 @@ import { keepProcessAlive } from '../../runtime/time/keep-alive.js';
 import { ReconnectPause } from '../kill-list/reconnect-pause.js';
 import type { ServerCalls } from '../transport/server-calls.js';
 import { AGE_MAX_MS, beganAtMs, bytesOf, PERMANENT_ERRORS } from '../usage/usage-batch.js';
+import { hasOrigin, splitOrigins } from './call-origin.js';
 import { CALL_RECORDS_MAX, type CallCounts } from './call-record.js';
 import { totalsOf } from './call-totals.js';
 
@@ -98,17 +99,16 @@ export class CallQueue {
 
   /** Returns false if the batch must be sent again. */
   private async send(batch: CallBatch): Promise<boolean> {
-    const { calls, clock } = this.options;
+    const { clock } = this.options;
     if (clock.wallMs() - beganAtMs(batch) >= AGE_MAX_MS) return this.finish(batch.id, Infinity);
     batch.isInDoubt = true;
     const { signal } = this.closing;
-    const outcome = await calls.post('/api/v1/calls', {
-      body: `{"batchId":"${batch.id}","records":[${batch.records.join(',')}]}`,
-      withinMs: RESPONSE_TIMEOUT_MS,
-      isValidBody: ({ refused }) => typeof refused === 'number',
-      needsRoute: true,
-      signal,
-    });
+    const isNewer = batch.records.some(hasOrigin);
+    let outcome = await this.post(batch.id, batch.records, isNewer);
+    // Release 1.0.0 rejects the whole batch, and has then counted nothing of it.
+    if (isNewer && outcome.status === 422) {
+      outcome = await this.post(batch.id, splitOrigins(batch.records).plain, false);
+    }
     if (signal.aborted) return false;
     if (!outcome.isAway && (outcome.status === 200 || PERMANENT_ERRORS.has(outcome.status))) {
       this.pause.ended(Infinity);
@@ -117,6 +117,21 @@ export class CallQueue {
     this.pause.ended(0);
     this.retry = clock.schedule(() => void this.run(), this.pause.nextMs());
     return false;
+  }
+
+  private post(
+    id: string,
+    records: readonly string[],
+    hasOrigins: boolean,
+  ): ReturnType<ServerCalls['post']> {
+    const flag = hasOrigins ? '"hasOrigins":true,' : '';
+    return this.options.calls.post('/api/v1/calls', {
+      body: `{"batchId":"${id}",${flag}"records":[${records.join(',')}]}`,
+      withinMs: RESPONSE_TIMEOUT_MS,
+      isValidBody: ({ refused }) => typeof refused === 'number',
+      needsRoute: true,
+      signal: this.closing.signal,
+    });
   }
 
   private finish(id: string, rejected: number): true {

@@ -1,4 +1,5 @@
 /** The activity record of one call. It never contains a prompt, a response or arguments. */
+import type { CallOrigin } from './call-origin.js';
 
 /** `total` stands for several model calls whose own records a gateway had no capacity for. */
 export const CALL_KINDS = ['model', 'tool', 'tunnel', 'hook', 'total'] as const;
@@ -9,7 +10,7 @@ export const CALL_RECORDS_MAX = 500;
 type Optional<Fields> = { readonly [Name in keyof Fields]?: Fields[Name] | undefined };
 
 /** Text has 1 to 256 characters, none of them a control character: see `recordText`. */
-export interface CallRecord extends Optional<CallDetails> {
+export interface CallRecord extends Optional<CallDetails>, CallOrigin {
   readonly requestId: string;
   /** When the call ended, in RFC 3339 format. */
   readonly at: string;

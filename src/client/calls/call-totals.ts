@@ -5,14 +5,18 @@ import { type CallRecord, isBilled } from './call-record.js';
 const SLOT_MS = 15 * 60_000;
 const SUMMED = ['inputTokens', 'cachedTokens', 'outputTokens', 'microusd'] as const;
 
-/** The totals produce the same spend reports as the records. Both are serialized as JSON. */
+/** The totals produce the same reports as the records, but count no prompts. Both are JSON. */
 export function totalsOf(records: Iterable<string>): string[] {
   const totals = new Map<string, CallRecord>();
   for (const text of records) {
     const call = JSON.parse(text) as CallRecord;
     if (!isBilled(call)) continue;
     const { requestId, at, user, team, agent, model, provider, estimated, fallback } = call;
-    const group = { user, team, agent, model, provider, estimated, fallback };
+    const { repository, client } = call;
+    // The server finds a missing repository by the session.
+    const session = client && !repository ? call.session : undefined;
+    const origin = { repository, client, session };
+    const group = { user, team, agent, model, provider, estimated, fallback, ...origin };
     const key = JSON.stringify([Math.floor(Date.parse(at) / SLOT_MS), group]);
     const sum = totals.get(key);
     totals.set(key, {

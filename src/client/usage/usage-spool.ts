@@ -20,6 +20,7 @@ import { extname, join } from 'node:path';
 import { parseObject } from '../../runtime/json.js';
 import type { Random } from '../../runtime/random.js';
 import type { Clock } from '../../runtime/time/clock.js';
+import { joinOrigins, splitOrigins } from '../calls/call-origin.js';
 import type { CallBatch, CallSpool } from '../calls/call-queue.js';
 import {
   RUNNING_SUFFIX,
@@ -154,8 +155,10 @@ export class DiskSpool implements UsageSpool, CallSpool {
   }
 
   saveCalls({ id, records }: CallBatch): boolean {
+    const { plain, origins } = splitOrigins(records);
+    const text = [...plain, ...origins].join('\n');
     try {
-      writeFileSync(this.pathOf(id, UNFINISHED_SUFFIX), records.join('\n'), { mode: 0o600 });
+      writeFileSync(this.pathOf(id, UNFINISHED_SUFFIX), text, { mode: 0o600 });
       renameSync(this.pathOf(id, UNFINISHED_SUFFIX), this.pathOf(id, CALLS_SUFFIX));
       return true;
     } catch {
@@ -206,17 +209,18 @@ export class DiskSpool implements UsageSpool, CallSpool {
     const { records } = batch;
     let saved = this.savedCounts.get(batch) ?? records.length;
     const savedCalls = this.savedCalls.get(batch) ?? 0;
-    const calls = (batch.calls ?? []).slice(savedCalls).map((call) => `${CALL_START}${call}}`);
+    const { plain, origins } = splitOrigins((batch.calls ?? []).slice(savedCalls));
+    const calls = plain.map((call) => `${CALL_START}${call}}`);
     const onWritten = (lines: number): void => {
       const own = Math.min(lines, records.length - saved);
       saved += own;
-      this.savedCalls.set(batch, savedCalls + lines - own);
+      this.savedCalls.set(batch, savedCalls + Math.min(lines - own, calls.length));
     };
     try {
       const descriptor = this.descriptorOf(batch);
       // Probes with one record, so that a disk that is still full does not cost a whole batch.
       if (this.isFailing) write(descriptor, records.slice(saved, saved + 1), onWritten);
-      write(descriptor, [...records.slice(saved), ...calls], onWritten);
+      write(descriptor, [...records.slice(saved), ...calls, ...origins], onWritten);
     } catch (error) {
       this.savedCounts.set(batch, saved);
       this.fail(error);
@@ -245,9 +249,10 @@ export class DiskSpool implements UsageSpool, CallSpool {
     const [head] = parsed.flatMap(({ value }) => (value?.['v'] === undefined ? [] : [value]));
     if (head !== undefined && head['v'] !== VERSION) return undefined;
     const records = parsed.flatMap(({ text, value }) => (value && 'at' in value ? [text] : []));
-    const calls = parsed.flatMap(({ text, value }) =>
+    const plain = parsed.flatMap(({ text, value }) =>
       value && text.startsWith(CALL_START) ? [text.slice(CALL_START.length, -1)] : [],
     );
+    const calls = joinOrigins(plain, lines);
     const since = head?.['refusedSinceMs'];
     const batch: UsageBatch = {
       id,
@@ -268,7 +273,7 @@ export class DiskSpool implements UsageSpool, CallSpool {
     const lines = readFileSync(this.pathOf(id, CALLS_SUFFIX), 'utf8').split('\n');
     const records = lines.filter((line) => parseObject(line) !== undefined);
     if (records.length === 0) this.discard(name);
-    else take?.({ id, records, isInDoubt: true });
+    else take?.({ id, records: joinOrigins(records, lines), isInDoubt: true });
   }
 
   private descriptorOf({ id, refusedSinceMs }: UsageBatch): number {

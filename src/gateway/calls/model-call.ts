@@ -10,6 +10,7 @@ import { requestIdOf } from '../http/request-id.js';
 import type { Charge } from '../models/charge.js';
 import type { Endpoint } from '../models/endpoints.js';
 import type { RelayResult } from '../models/relay.js';
+import { originOf } from './call-origin.js';
 import type { CallRecorder } from './call-recorder.js';
 
 export interface ModelCall {
@@ -67,6 +68,7 @@ function describe(
     model: model?.name,
     provider: model?.provider.name,
     status: status || undefined,
+    ...originOf(request),
     decision: call.grant?.decision?.ref,
     inputTokens: charge.inputTokens,
     cachedTokens: charge.cachedTokens,

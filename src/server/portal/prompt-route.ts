@@ -3,8 +3,9 @@ import { array, optional } from 'superstruct';
 import { client, session } from '../../actors/control/hooks/schemas.js';
 import { DEVICE_REJECTIONS } from '../../actors/identity/devices/problems.js';
 import { requesterOf } from '../../actors/identity/devices/requester.js';
+import { recordRepository } from '../../actors/spending/calls/record-call.js';
 import { defineRoute, type Route } from '../../http/routes/route.js';
-import { fields, opaque } from '../../http/schema/schema.js';
+import { fields, name, opaque } from '../../http/schema/schema.js';
 import { noticesFor } from './notices.js';
 import { notice } from './schemas.js';
 
@@ -16,7 +17,13 @@ export const promptRoute: Route = defineRoute({
   callers: ['device'],
   asks: 'read',
   body: {
-    struct: fields({ agent: client, session: optional(session) }),
+    struct: fields({
+      agent: client,
+      session: optional(session),
+      repository: optional(
+        name('The session’s repository, such as `github.com/acme/shop`, for spend reports.'),
+      ),
+    }),
     example: { agent: 'claude-code', session: '5b1e0c52' },
   },
   answers: [
@@ -30,9 +37,13 @@ export const promptRoute: Route = defineRoute({
     },
   ],
   problems: DEVICE_REJECTIONS,
-  handle: async ({ body: { agent }, caller }, { ask, clock, publicUrl }) => {
+  handle: async ({ body, caller }, context) => {
+    const { agent, session, repository } = body;
+    const { ask, clock, publicUrl } = context;
     const device = await requesterOf(caller, ask);
     if (device.type !== 'device') throw new Error('only a device can run a hook');
+    if (session !== undefined)
+      recordRepository(context, { user: device.user, session, repository });
     const spender = { user: device.user, device: device.id, agent };
     const notices = await noticesFor(ask, spender, clock.wallMs());
     return { status: 200, view: { notices, consoleUrl: publicUrl } };

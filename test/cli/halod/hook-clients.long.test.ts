@@ -103,6 +103,7 @@ async function prepare(t: Test, name: string, client: Client) {
   }
   environment['PATH'] = `${join(home, 'bin')}:${environment['PATH']}`;
   setup.edit('halos/policy/halos.yaml', (text) => text.replace('mode: observe', 'mode: enforce'));
+  setup.edit('halos/policy/repositories.yaml', (text) => `${text}  - git.example.com/acme\n`);
   await setup.up();
   copyFileSync(programPath('halod'), join(home, 'halod.js'));
   const { out, err } = await setup.spawn(process.execPath, ['halod.js', 'setup', name]);
@@ -118,10 +119,15 @@ async function prepare(t: Test, name: string, client: Client) {
   );
   const model = new ScriptedModel(setup.provider);
   /** Returns the results of the steps. */
-  const run = async (steps: readonly Step[], resumes = false): Promise<string[]> => {
+  const run = async (steps: readonly Step[], resumes = false, cwd = home): Promise<string[]> => {
     const task = model.task(steps);
     const offline = { CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC: '1', DISABLE_AUTOUPDATER: '1' };
-    const ended = await setup.spawn(client.program!, client.args(task.prompt, resumes), offline);
+    const ended = await setup.spawn(
+      client.program!,
+      client.args(task.prompt, resumes),
+      offline,
+      cwd,
+    );
     t.equal(ended.code, 0, ended.code === 0 ? 'the client completes' : ended.out + ended.err);
     return task.results;
   };
@@ -205,11 +211,32 @@ async function testDetection(t: Test, client: Client, machine: Machine): Promise
   );
 }
 
+async function testSpend(t: Test, name: string, client: Client, machine: Machine): Promise<void> {
+  const { setup, model, run } = machine;
+  const shop = join(setup.home, 'shop');
+  await setup.spawn('git', ['init', shop]);
+  const remote = 'https://ann:secret@git.example.com/acme/shop.git';
+  await setup.spawn('git', ['-C', shop, 'remote', 'add', 'origin', remote]);
+  await run(client.delegate(model.task([client.shell('true')]).prompt), false, shop);
+  await run([client.shell('true')], true, shop);
+  const used = await setup.spent();
+  const report = () => setup.admin('GET', '/spend?by=repository,client');
+  await eventually(async () => (await report()).total.microusd === used, WITHIN_MS, 'the records');
+  matches(t, (await report()).items, [
+    {
+      repository: 'git.example.com/acme/shop',
+      client: new RegExp(`^${name}/\\d+\\.\\d+\\.\\d+$`),
+      prompts: 2,
+    },
+  ]);
+}
+
 const isInstalled = Object.values(CLIENTS).every(({ program }) => program);
 if (Object.keys(networkInterfaces()).join() === 'lo' && process.argv[2] === 'isolated') {
   for (const [name, client] of Object.entries(CLIENTS)) {
     await t.test(name, async (t) => {
       const machine = await prepare(t, name, client);
+      await testSpend(t, name, client, machine);
       await testDecisions(t, client, machine);
       await testDetection(t, client, machine);
     });

@@ -91,6 +91,16 @@ t.test('a notice is shown once until it expires, and the prompt stays on the dev
   t.notMatch(state.bodies.join(), /secret plan/);
 });
 
+t.test('the session’s repository is sent without its credentials', async (t) => {
+  const { state, prompt, path } = await laptop(t);
+  const cwd = join(path, '../shop');
+  mkdirSync(join(cwd, '.git'), { recursive: true });
+  const config = '[remote "origin"]\nurl = https://ann:secret@example.com/acme/shop.git\n';
+  writeFileSync(join(cwd, '.git/config'), config);
+  await prompt(JSON.stringify({ session_id: 's1', cwd }));
+  t.equal(JSON.parse(state.bodies[0]!).repository, 'example.com/acme/shop');
+});
+
 t.test('a response that is too late is shown with the next prompt', async (t) => {
   const { state, prompt } = await laptop(t);
   const { respond } = state;

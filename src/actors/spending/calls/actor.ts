@@ -22,6 +22,7 @@ import type { Store } from '../../../storage/store.js';
 import type { AcceptedSettings } from '../../../writes/accepted-settings.js';
 import type { EvidenceRecorder } from '../../../writes/audit-recorder.js';
 import { CallDocuments } from './call-documents.js';
+import { CallOrigins } from './call-origins.js';
 import { type CallFilter, type CallStore, DAY_MS } from './call-store.js';
 import { CallTables } from './call-tables.js';
 import {
@@ -30,9 +31,12 @@ import {
   type ListCalls,
   type RecordedCall,
   type ReportRequest,
+  type SessionRepository,
 } from './contract.js';
 import { Days } from './days.js';
 import type { CallRetention } from './options.js';
+import { SessionRepositories } from './session-repositories.js';
+import { recordedRepository, repositoriesFile } from './settings.js';
 import { dailyTotals, firstKeptDay, spendReport } from './state.js';
 
 const DAYS_DEFAULT = 7;
@@ -70,6 +74,8 @@ export function openCallStore(store: Store, clock: Clock): CallStore {
 
 class CallsActor implements ActorHandlers {
   private readonly store: CallStore;
+  private readonly sessions: SessionRepositories;
+  private readonly origins: CallOrigins;
   private readonly recordsMax: number;
   private knownDays: Days | undefined;
   private last: Promise<unknown> = Promise.resolve();
@@ -83,6 +89,8 @@ class CallsActor implements ActorHandlers {
   ) {
     const { store, callRetention } = environment;
     this.store = openCallStore(store, clock);
+    this.sessions = new SessionRepositories(store);
+    this.origins = new CallOrigins(this.store, this.sessions);
     this.recordsMax =
       callRetention?.recordsMax ?? RECORDS_MAX_DEFAULT[store.sql ? 'tables' : 'documents'];
     this.pruneAtMs = clock.monotonicMs() + PRUNE_PERIOD_MS;
@@ -121,6 +129,7 @@ class CallsActor implements ActorHandlers {
     const records = batches.flatMap((one) => (one.batchId === undefined ? one.records : []));
     const together = records.length === 0 ? true : this.add({ records });
     const results = asks.map(({ kind, payload }) => {
+      if (kind === 'setRepository') return this.setRepository(payload as SessionRepository);
       if (kind !== 'add')
         return this.enqueue(() => this.store.eraseCommands(payload as CallFilter));
       const batch = payload as AddCalls;
@@ -151,10 +160,12 @@ class CallsActor implements ActorHandlers {
 
   /** A record from a clock that is ahead counts at the current time. */
   private add({ batchId, records: given }: AddCalls): Promise<boolean> {
-    return this.enqueue(() => {
+    return this.enqueue(async () => {
       const nowMs = this.clock.wallMs();
       const sinceMs = this.keptSinceMs;
-      const all = given.map((call) => (call.atMs > nowMs ? { ...call, atMs: nowMs } : call));
+      const dated = given.map((call) => (call.atMs > nowMs ? { ...call, atMs: nowMs } : call));
+      const settings = this.environment.settings.of(repositoriesFile);
+      const all = await this.origins.resolve(dated, settings, this.days);
       const records = all
         .filter(({ kind, atMs }) => kind !== 'total' && atMs >= sinceMs)
         .map((call) => this.withMaskedReason(call));
@@ -163,6 +174,12 @@ class CallsActor implements ActorHandlers {
       }
       return this.store.add({ batchId, records, totals: dailyTotals(all, this.days) });
     });
+  }
+
+  private setRepository({ repository: given, ...session }: SessionRepository): Promise<null> {
+    const settings = this.environment.settings.of(repositoriesFile);
+    const repository = given && recordedRepository(given, settings);
+    return this.enqueue(() => this.sessions.set({ ...session, repository }));
   }
 
   /** The reason of a rejection can repeat the caller's input, such as a key in place of a model. */

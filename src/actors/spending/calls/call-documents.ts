@@ -23,7 +23,10 @@ import {
   type CallStore,
   DAY_MS,
   type DailyTotal,
+  digestOf,
   type NewCalls,
+  type NewTotal,
+  namesOf,
   type Retention,
   type SessionRow,
   type SpendQuery,
@@ -39,6 +42,11 @@ const PAGE_MAX = 500;
 const ERASED_MAX = 100;
 /** The most daily totals: about 120 MB in the index, and as much again in the storage thread. */
 const TOTALS_MAX = 300_000;
+/** Above this, new totals have no repository or client, so that the rest lasts for every call. */
+const ORIGIN_TOTALS_MAX = 150_000;
+/** What the totals of release 1.0.0 lack. */
+const NO_ORIGIN = { repository: '', client: '' };
+const NO_PROMPTS = { prompts: 0, promptMicrousd: 0 };
 /**
  * Above this `Locked.fill`, pruning drops the oldest quarter of the call records, well before
  * storage is full and rejects budget holds.
@@ -54,17 +62,13 @@ export class CallDocuments implements CallStore {
   constructor(
     private readonly store: Store,
     private readonly clock: Clock,
+    private readonly originTotalsMax = ORIGIN_TOTALS_MAX,
   ) {}
 
   async add({ batchId, records, totals }: NewCalls): Promise<boolean> {
     const index = await this.loaded();
-    const sums = totals.map((total) => {
-      const sum = { ...total };
-      const before = index.total(total);
-      if (before !== undefined) addMeasures(sum, before);
-      return sum;
-    });
-    const isFull = index.totalCount >= TOTALS_MAX && totals.some((one) => !index.total(one));
+    const sums = sumsWith(totals, index, index.totalCount < this.originTotalsMax);
+    const isFull = index.totalCount >= TOTALS_MAX && sums.some((one) => !index.total(one));
     this.lastChunk += 1;
     const chunk = String(this.lastChunk).padStart(CHUNK_ID_DIGITS, '0');
     const documents = sums.map(putTotal);
@@ -151,7 +155,9 @@ export class CallDocuments implements CallStore {
   private async loaded(): Promise<CallIndex> {
     if (this.index !== undefined) return this.index;
     const index = new CallIndex();
-    for await (const { body } of this.all(KINDS.total)) index.setTotal(JSON.parse(body));
+    for await (const { body } of this.all(KINDS.total)) {
+      index.setTotal({ ...NO_ORIGIN, ...NO_PROMPTS, ...JSON.parse(body) });
+    }
     for await (const { id, body } of this.all(KINDS.records)) {
       index.addRecords(id, JSON.parse(body));
       this.lastChunk = Number(id);
@@ -167,6 +173,22 @@ export class CallDocuments implements CallStore {
       after = page.at(-1)?.id;
     }
   }
+}
+
+/** The stored totals after these are added. */
+function sumsWith(totals: readonly NewTotal[], index: CallIndex, hasRoom: boolean): DailyTotal[] {
+  const sums = new Map<string, DailyTotal>();
+  for (const { promptKeys = [], ...sum } of totals) {
+    sum.prompts += promptKeys.filter((prompt) => !index.prompts.has(prompt)).length;
+    if (!hasRoom && !index.total(sum)) {
+      Object.assign(sum, NO_ORIGIN);
+      sum.key = digestOf(namesOf(sum));
+    }
+    const before = sums.get(sum.day + sum.key) ?? index.total(sum);
+    if (before !== undefined) addMeasures(sum, before);
+    sums.set(sum.day + sum.key, sum);
+  }
+  return [...sums.values()];
 }
 
 function putTotal(total: DailyTotal): DocumentChange {

@@ -9,6 +9,7 @@ import {
   DIMENSIONS,
   FAILED,
   noMeasures,
+  promptKeyOf,
   type Retention,
   SESSION_CALLS_MAX,
   type SessionRow,
@@ -30,6 +31,8 @@ export class CallIndex {
   readonly emptyChunks: string[] = [];
   private readonly days = new Map<string, Map<string, DailyTotal>>();
   private readonly entries: { call: StoredCall; readonly chunk: Chunk }[] = [];
+  /** The `promptKeyOf` of the records. */
+  readonly prompts = new Set<string>();
   private isSorted = true;
 
   get recordCount(): number {
@@ -57,6 +60,8 @@ export class CallIndex {
       const last = this.entries.at(-1);
       if (last !== undefined && compare(last.call, call) > 0) this.isSorted = false;
       this.entries.push({ call, chunk });
+      const prompt = promptKeyOf(call);
+      if (prompt !== undefined) this.prompts.add(prompt);
     }
   }
 
@@ -78,7 +83,8 @@ export class CallIndex {
     const entries = this.sorted();
     const first = entries.findIndex(({ call }) => call.atMs >= sinceMs);
     const count = Math.max(first < 0 ? entries.length : first, entries.length - recordsMax);
-    for (const { chunk } of entries.splice(0, count)) {
+    for (const { call, chunk } of entries.splice(0, count)) {
+      this.prompts.delete(promptKeyOf(call) ?? '');
       chunk.left -= 1;
       if (chunk.left === 0) this.emptyChunks.push(chunk.id);
     }

@@ -2,13 +2,18 @@
  * Storage for call records and daily totals. PostgreSQL has tables for them, and the other backends
  * use documents. Only the calls actor uses it, and never concurrently.
  */
+import { hash } from 'node:crypto';
+import { isBilled } from '../../../client/calls/call-record.js';
 import { parseNumberedId } from '../../../runtime/numbered-id.js';
 
-export const DIMENSIONS = ['user', 'team', 'agent', 'model', 'provider'] as const;
+/** The dimensions that a client reports about itself. */
+export const ORIGINS = ['repository', 'client'] as const;
+export type Origin = (typeof ORIGINS)[number];
+export const DIMENSIONS = ['user', 'team', 'agent', 'model', 'provider', ...ORIGINS] as const;
 export type Dimension = (typeof DIMENSIONS)[number];
 export type Grouping = Dimension | 'day';
 
-export const MEASURES = [
+export const CALL_MEASURES = [
   'calls',
   'inputTokens',
   'cachedTokens',
@@ -17,6 +22,7 @@ export const MEASURES = [
   'estimatedMicrousd',
   'fallbackMicrousd',
 ] as const;
+export const MEASURES = [...CALL_MEASURES, 'prompts', 'promptMicrousd'] as const;
 export type Measures = Record<(typeof MEASURES)[number], number>;
 
 export const CALL_FILTERS = [
@@ -39,18 +45,27 @@ export interface StoredCall extends CallFilter {
   readonly outcome: string;
   readonly microusd?: number | undefined;
   readonly estimated?: boolean | undefined;
+  readonly inputTokens?: number | undefined;
+  readonly outputTokens?: number | undefined;
+  readonly client?: string | undefined;
+  readonly promptId?: string | undefined;
   readonly command?: string | undefined;
 }
 
 /** `day` is `YYYY-MM-DD`, and an absent dimension is ''. `key` is a digest of the dimensions. */
 export type DailyTotal = Record<Grouping | 'key', string> & Measures;
 
+export interface NewTotal extends DailyTotal {
+  /** Each adds 1 to `prompts`, unless it has been counted. No two totals of a batch share one. */
+  readonly promptKeys?: readonly string[];
+}
+
 export interface NewCalls {
   /** A batch with an ID is added at most once. */
   readonly batchId: string | undefined;
   readonly records: readonly StoredCall[];
   /** Amounts to add to the stored totals. No two have the same day and key. */
-  readonly totals: readonly DailyTotal[];
+  readonly totals: readonly NewTotal[];
 }
 
 export interface SpendQuery {
@@ -122,6 +137,25 @@ export const TOTALS_DAYS = 400;
 /** How long a batch ID is kept for deduplication: a day longer than gateways retry a batch. */
 export const BATCH_KEPT_MS = 8 * DAY_MS;
 const SERIES_HEX_DIGITS = 256;
+/** 132 bits of a digest. */
+const KEY_LENGTH = 22;
+
+export function digestOf(text: string): string {
+  return hash('sha256', text, 'base64url').slice(0, KEY_LENGTH);
+}
+
+/** Without a repository and client, it is the text that release 1.0.0 derives `key` from. */
+export function namesOf(total: Record<Dimension, string>): string {
+  const { user, team, agent, model, provider, repository, client } = total;
+  const names = `${user}\n${team}\n${agent}\n${model}\n${provider}`;
+  return repository + client === '' ? names : `${names}\n${repository}\n${client}`;
+}
+
+/** Clients choose prompt IDs, so a prompt is identified together with its user and agent. */
+export function promptKeyOf(call: StoredCall): string | undefined {
+  const { user = '', agent = '', promptId } = call;
+  return promptId !== undefined && isBilled(call) ? `${user}\n${agent}\n${promptId}` : undefined;
+}
 
 /**
  * The series and bit under which a batch is marked as added (`numbered-id.ts`). Any other kind of
@@ -149,4 +183,6 @@ export function addMeasures(sum: Measures, more: Measures): void {
   sum.microusd += more.microusd;
   sum.estimatedMicrousd += more.estimatedMicrousd;
   sum.fallbackMicrousd += more.fallbackMicrousd;
+  sum.prompts += more.prompts;
+  sum.promptMicrousd += more.promptMicrousd;
 }

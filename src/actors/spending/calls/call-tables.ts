@@ -12,7 +12,9 @@ import {
   type CallFilter,
   type CallQuery,
   type CallStore,
+  DAY_MS,
   DIMENSIONS,
+  digestOf,
   FAILED,
   MEASURES,
   type Measures,
@@ -27,6 +29,8 @@ import {
 
 /** Rows per table in one deletion: tens of milliseconds. */
 const PRUNE_MAX = 5_000;
+/** A prompt that runs for longer than this counts again. */
+const PROMPT_KEPT_MS = 2 * DAY_MS;
 
 const columnOf = (name: string): string =>
   `"${name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)}"`;
@@ -48,14 +52,27 @@ function insertCalls(source: string): string {
     ON CONFLICT DO NOTHING`;
 }
 
-/** As `insertCalls`, for totals. They are locked in key order, to prevent deadlocks. */
-function addTotals(source: string): string {
+/**
+ * As `insertCalls`, for totals. They are locked in key order, to prevent deadlocks. A document of
+ * release 1.0.0 lacks some fields. `newPrompts` is an expression on the total `t`.
+ */
+function addTotals(source: string, newPrompts = '0'): string {
   const sums = MEASURES.map(columnOf).map((name) => `${name} = s.${name} + excluded.${name}`);
+  const values = [
+    ...TOTAL_TEXTS.map((name) => `coalesce(t."${name}", '')`),
+    ...MEASURES.map((name) => `coalesce(t."${name}", 0) + ${name === 'prompts' ? newPrompts : 0}`),
+  ];
   return `
     INSERT INTO halo_spend AS s (${TOTAL_COLUMNS})
-    SELECT t.* FROM ${source}, json_to_record(r) AS t (${TOTAL_FIELDS}) ORDER BY t.day, t.key
+    SELECT ${values.join(', ')} FROM ${source}, json_to_record(r) AS t (${TOTAL_FIELDS})
+    ORDER BY t.day, t.key
     ON CONFLICT (day, key) DO UPDATE SET ${sums.join(', ')}`;
 }
+
+/** Reads all of `prompts`, so they are locked before the first total is. */
+const NEW_PROMPTS = `(
+  SELECT count(*) FROM prompts
+  WHERE prompts.key IN (SELECT json_array_elements_text(r->'promptKeys')))`;
 
 /** A concurrent retry waits for the lock on the series, and then finds its bit set. */
 const ADD: Statement = {
@@ -71,7 +88,12 @@ const ADD: Statement = {
       RETURNING 1
     ), fresh AS (SELECT FROM marked UNION ALL SELECT WHERE $1::text = ''),
     records AS (${insertCalls('fresh, json_array_elements($3::json) AS r')}),
-    totals AS (${addTotals('fresh, json_array_elements($4::json) AS r')})
+    prompts AS (
+      INSERT INTO halo_prompts (key, expires_at)
+      SELECT key, now() + interval '${PROMPT_KEPT_MS} milliseconds'
+      FROM fresh, unnest($5::text[]) AS key ORDER BY key
+      ON CONFLICT DO NOTHING RETURNING key
+    ), totals AS (${addTotals('fresh, json_array_elements($4::json) AS r', NEW_PROMPTS)})
     SELECT count(*) FROM fresh`,
 };
 
@@ -113,8 +135,15 @@ const PRUNE: Statement = {
       DELETE FROM halo_call_batches WHERE ctid = ANY(ARRAY(
         SELECT ctid FROM halo_call_batches WHERE expires_at < now()
         LIMIT ${PRUNE_MAX} FOR UPDATE SKIP LOCKED))
+    ), prompts AS (
+      DELETE FROM halo_prompts WHERE ctid = ANY(ARRAY(
+        SELECT ctid FROM halo_prompts WHERE expires_at < now()
+        LIMIT ${PRUNE_MAX} FOR UPDATE SKIP LOCKED))
+      RETURNING 1
     )
-    SELECT greatest((SELECT count(*) FROM records), (SELECT count(*) FROM totals))`,
+    SELECT greatest(
+      (SELECT count(*) FROM records), (SELECT count(*) FROM totals),
+      (SELECT count(*) FROM prompts))`,
 };
 
 /** Collects the parameters of a dynamically built query, and returns their placeholders. */
@@ -136,7 +165,9 @@ export class CallTables implements CallStore {
 
   async add({ batchId, records, totals }: NewCalls): Promise<boolean> {
     const { series = '', bit = 0n } = batchId === undefined ? {} : batchBit(batchId);
-    const values = [series, bitsText(bit), JSON.stringify(records), JSON.stringify(totals)];
+    const sent = totals.map((one) => ({ ...one, promptKeys: one.promptKeys?.map(digestOf) }));
+    const prompts = sent.flatMap(({ promptKeys = [] }) => promptKeys);
+    const values = [series, bitsText(bit), JSON.stringify(records), JSON.stringify(sent), prompts];
     const [row = []] = await this.sql.write(ADD, values);
     return integer(row, 0) > 0;
   }

@@ -4,7 +4,7 @@ import { numberText } from '../../../command-line/progress-line.js';
 import type { Received } from '../../../command-line/read-response.js';
 import { csvLine } from '../../../runtime/text/csv.js';
 import { dollarsText } from '../budgets/dollars.js';
-import { MEASURES } from './call-store.js';
+import { CALL_MEASURES, ORIGINS } from './call-store.js';
 import { call, type spendReport } from './schemas.js';
 
 export type ShownCall = Received<typeof call>;
@@ -12,7 +12,18 @@ type Report = Received<typeof spendReport>;
 type Item = Report['items'][number];
 
 const CENT = 10_000;
-const CALL_FIELDS = Object.keys(call.schema).filter((name) => name !== 'calls');
+/** Scripts rely on the columns, so the fields that came after release 1.0.0 are only in JSON. */
+const OMITTED_FIELDS = ['calls', 'promptId', ...ORIGINS];
+const CALL_FIELDS = Object.keys(call.schema).filter((name) => !OMITTED_FIELDS.includes(name));
+const PROMPT_FIELDS = ['prompts', 'promptMicrousd', 'microusdPerPrompt', 'cachedShare'];
+const PROMPT_COLUMNS: readonly Column<Item>[] = [
+  { heading: 'PROMPTS', value: ({ prompts = 0 }) => numberText(prompts) },
+  {
+    heading: 'PER PROMPT',
+    value: ({ microusdPerPrompt: each, estimatedMicrousd }) =>
+      each === undefined ? '-' : markedCost(each, estimatedMicrousd > 0),
+  },
+];
 
 const fieldOf = (row: object, name: string): unknown => (row as Record<string, unknown>)[name];
 
@@ -32,8 +43,8 @@ function markedCost(microusd: number, isEstimated: boolean | undefined): string 
   return (isEstimated ? '~' : '') + cost(microusd);
 }
 
-export function spendCsv({ items }: Report, by: readonly string[]): string {
-  const names = [...by, ...MEASURES];
+export function spendCsv({ items, total }: Report, by: readonly string[]): string {
+  const names = [...by, ...CALL_MEASURES, ...(total.prompts === undefined ? [] : PROMPT_FIELDS)];
   return csvLine(names) + items.map((item) => csvRow(item, names)).join('');
 }
 
@@ -46,6 +57,7 @@ export function spendText({ from, to, zone, items, total }: Report, by: readonly
       value: (item: Item) => String(fieldOf(item, name) ?? '-'),
     })),
     { heading: 'COST', value: (item) => markedCost(item.microusd, item.estimatedMicrousd > 0) },
+    ...(total.prompts === undefined ? [] : PROMPT_COLUMNS),
     { heading: 'CALLS', value: ({ calls }) => numberText(calls) },
     { heading: 'INPUT', value: ({ inputTokens }) => numberText(inputTokens) },
     {
@@ -55,10 +67,13 @@ export function spendText({ from, to, zone, items, total }: Report, by: readonly
     { heading: 'OUTPUT', value: ({ outputTokens }) => numberText(outputTokens) },
   ];
   const { microusd, estimatedMicrousd, fallbackMicrousd } = total;
+  const repositories = new Set(items.flatMap(({ repository }) => repository ?? []));
+  const isUnnamed = repositories.size === 1 && repositories.has('other');
   const lines = [
     `Total: ${cost(microusd)} ${period}.`,
     estimatedMicrousd > 0 && `${cost(estimatedMicrousd)} is estimated (~).`,
     fallbackMicrousd > 0 && `${cost(fallbackMicrousd)} is at a fallback price.`,
+    isUnnamed && 'To name repositories, list their organizations in repositories.yaml.',
   ];
   return `${tableText(columns, items)}${lines.filter(Boolean).join(' ')}\n`;
 }

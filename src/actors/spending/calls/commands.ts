@@ -58,9 +58,9 @@ function rangeOf(given: GivenOptions<string>): Query {
 
 const SPEND: CommandSpec = {
   usage: 'spend',
-  description: 'Report spend on models by user, team, agent, model, provider or day',
+  description: 'Report spend on models by user, team, model, repository, client, day and more',
   options: [
-    { name: 'by', value: 'LIST', help: `Group by any of ${GROUPINGS.join(',')} (default user)` },
+    { name: 'by', value: 'LIST', help: `Group by any of ${GROUPINGS.join(', ')} (default user)` },
     { name: 'since', value: 'DAY', help: 'The first day, or a number of days (default 30d)' },
     { name: 'until', value: 'DAY', help: 'The last day (default: today)' },
     ...DIMENSIONS.map(filterOption),

@@ -23,6 +23,13 @@ export interface ReportRequest extends Pick<SpendQuery, 'by' | 'filter'> {
   readonly top?: number | undefined;
 }
 
+export interface SessionRepository {
+  readonly user: string;
+  readonly session: string;
+  /** Undefined outside a repository. */
+  readonly repository?: string | undefined;
+}
+
 export interface ListCalls {
   readonly filter: CallFilter;
   readonly sinceMs?: number | undefined;
@@ -38,6 +45,8 @@ export const calls = actor(
   {
     /** False if the batch was added before. Code: `store_full`. */
     add: write<AddCalls, boolean>(),
+    /** Applies to the session's calls that arrive later and name no repository. */
+    setRepository: write<SessionRepository, null>(),
     /** Removes `command` from some matching records. Returns how many; 0 when none is left. */
     eraseCommands: write<CallFilter, number>(),
     spend: read<ReportRequest, SpendReport>(),

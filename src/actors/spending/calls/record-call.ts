@@ -1,7 +1,7 @@
 /** Lets a route add a call that it decided itself, such as a hook's, to the activity log. */
 import { REASON_LENGTH_MAX, recordText } from '../../../client/calls/call-record.js';
 import type { RouteContext } from '../../../http/routes/route.js';
-import { calls, type RecordedCall } from './contract.js';
+import { calls, type RecordedCall, type SessionRepository } from './contract.js';
 
 /**
  * Returns immediately, so the response does not wait for storage. The record is lost if storage is
@@ -22,4 +22,14 @@ export function recordCall(
   ask(calls)
     .add({ records: [record as RecordedCall] })
     .catch(({ code }) => log.debug({ code }, 'A call record was not stored.'));
+}
+
+/** As `recordCall`, for the repository that a coding agent's session is working in. */
+export function recordRepository(
+  { ask, log }: Pick<RouteContext, 'ask' | 'log'>,
+  session: SessionRepository,
+): void {
+  ask(calls)
+    .setRepository(session)
+    .catch(({ code }) => log.debug({ code }, 'A session’s repository was not stored.'));
 }

@@ -16,6 +16,7 @@ import {
   name,
   textLike,
   userName,
+  yesOrNo,
 } from '../../../http/schema/schema.js';
 import type { Ask } from '../../../runtime/actors/contract.js';
 import { budgetProblems } from '../budgets/problems.js';
@@ -40,6 +41,8 @@ const GROUPINGS = ['day', ...DIMENSIONS];
 const GROUPING = `(${GROUPINGS.join('|')})`;
 /** PostgreSQL cannot store U+0000 in text, and a reason is one line. */
 const CONTROL = /\p{Cc}/u;
+/** Leaves room for the suffix of a resumed session. */
+const CLIENT = /^[!-~]{1,64}$/;
 
 /** PostgreSQL fails the whole batch if an index entry exceeds 2,704 bytes. */
 const INDEXED_BYTES_MAX = 2_400;
@@ -54,6 +57,7 @@ function parseCall(sent: unknown, gateway: string | undefined): RecordedCall | u
   const { user = '', team = '', agent = '', model = '', outcome } = fields;
   if (Buffer.byteLength(user + team + agent + model + outcome) > INDEXED_BYTES_MAX)
     return undefined;
+  if (fields.client !== undefined && !CLIENT.test(fields.client)) return undefined;
   return Object.assign(fields, { atMs, gateway }) as RecordedCall;
 }
 
@@ -67,6 +71,12 @@ const addCalls = defineRoute({
   body: {
     struct: fields({
       batchId: name('A globally unique ID for each batch. It is retained for 8 days.'),
+      hasOrigins: optional(
+        yesOrNo(
+          'Set it if a record has `repository`, `client` or `promptId`. Release 1.0 then rejects ' +
+            'the batch, instead of skipping those records.',
+        ),
+      ),
       records: listOf(asGiven(sentCall), 1, CALL_RECORDS_MAX),
     }),
     example: {
@@ -104,7 +114,7 @@ const BY_TIME: CursorFormat<CallPosition> = {
 };
 const pages = paging('Calls', BY_TIME);
 
-const { user: _, provider, ...shared } = dimensions;
+const { user: _, provider, repository, client, ...shared } = dimensions;
 
 /** The differences between a route for all users and its `/me` variant for the signed-in user. */
 function scopeOf(isOwn: boolean) {
@@ -150,7 +160,7 @@ const getSpend = (scope: Scope, requireLead?: RequireLead): Route =>
       days: optional(integerBetween(1, TOTALS_DAYS, 'The number of days, without `from`.', 30)),
       by: optional(
         textLike(
-          new RegExp(`^${GROUPING}(,${GROUPING}){0,5}$`),
+          new RegExp(`^${GROUPING}(,${GROUPING}){0,${DIMENSIONS.length}}$`),
           `a comma-separated list of ${GROUPINGS.join(', ')}`,
           'What to group by. Default: nothing.',
         ),
@@ -160,6 +170,8 @@ const getSpend = (scope: Scope, requireLead?: RequireLead): Route =>
       ),
       ...scope.filters,
       provider,
+      repository,
+      client,
     }),
     answers: [{ status: 200, description: 'Sorted by day, then by cost.', body: spendReport }],
     problems: [

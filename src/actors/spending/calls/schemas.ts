@@ -5,6 +5,7 @@ import { CALL_KINDS, REASON_LENGTH_MAX } from '../../../client/calls/call-record
 import {
   count,
   fields,
+  finiteNumber,
   integerBetween,
   type Leaf,
   name,
@@ -31,6 +32,8 @@ export const dimensions = {
   agent: optional(name('The agent.')),
   model: optional(name('The model, as `gateway.yaml` names it.')),
   provider: optional(name('The model provider.')),
+  repository: optional(name('Such as `github.com/acme/shop`, or `other`. Untrusted.')),
+  client: optional(name('The coding agent’s version, such as `codex/0.177.3`. Untrusted.')),
 };
 
 export const sentCall = fields({
@@ -41,6 +44,7 @@ export const sentCall = fields({
   ...dimensions,
   device: optional(name('The device ID.')),
   session: optional(name('The session ID that the client sent. Untrusted.')),
+  promptId: optional(name('The prompt ID that the client sent. Untrusted.')),
   tool: optional(name('The tool, as SERVER/NAME for MCP.')),
   host: optional(name('The tunnel’s HOST:PORT.')),
   status: optional(integerBetween(100, 999, 'The provider’s HTTP status.')),
@@ -92,6 +96,12 @@ const measures = {
   microusd: count('The cost in millionths of a US dollar.'),
   estimatedMicrousd: count('The part of the cost whose usage or price is estimated.'),
   fallbackMicrousd: count('The part of the cost that used a fallback price.'),
+  prompts: optional(
+    count('Prompts that began here. Only by repository or client, as are the next.'),
+  ),
+  promptMicrousd: optional(count('The part of the cost whose calls had a prompt ID.')),
+  microusdPerPrompt: optional(count('`promptMicrousd` divided by `prompts`.')),
+  cachedShare: optional(finiteNumber('`cachedTokens` divided by `inputTokens`.')),
 };
 
 export const spendReport = fields({

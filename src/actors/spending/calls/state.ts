@@ -1,12 +1,17 @@
 /** Sums calls into daily totals, and daily totals into reports. */
-import { hash } from 'node:crypto';
 import { isBilled } from '../../../client/calls/call-record.js';
 import { problemError } from '../../../runtime/problem.js';
 import {
   addMeasures,
   type CallStore,
   type DailyTotal,
+  digestOf,
+  type Measures,
+  type NewTotal,
+  namesOf,
   noMeasures,
+  ORIGINS,
+  promptKeyOf,
   type SpendQuery,
   type SpendRow,
   TOTALS_DAYS,
@@ -20,25 +25,31 @@ const DAYS_DEFAULT = 30;
 const ROWS_MAX = 10_000;
 /** The most distinct values that `top` can rank. Only the top ones are serialized. */
 const RANKED_MAX = 100_000;
-/** 132 bits of a digest. */
-const KEY_LENGTH = 22;
 
 export function firstKeptDay(today: string): string {
   return addDays(today, 1 - TOTALS_DAYS);
 }
 
-export function dailyTotals(records: readonly RecordedCall[], days: Days): DailyTotal[] {
-  const totals = new Map<string, DailyTotal>();
+export function dailyTotals(records: readonly RecordedCall[], days: Days): NewTotal[] {
+  const totals = new Map<string, DailyTotal & { promptKeys: string[] }>();
+  const prompts = new Set<string>();
   for (const call of records) {
     if (!isBilled(call)) continue;
-    const { user = '', team = '', agent = '', model = '', provider = '', microusd = 0 } = call;
+    const { user = '', team = '', agent = '', model = '', provider = '' } = call;
+    const { repository = '', client = '', microusd = 0 } = call;
     const day = days.at(call.atMs);
-    const names = `${user}\n${team}\n${agent}\n${model}\n${provider}`;
+    const dimensions = { user, team, agent, model, provider, repository, client };
+    const names = namesOf(dimensions);
     let total = totals.get(day + names);
     if (total === undefined) {
-      const key = hash('sha256', names, 'base64url').slice(0, KEY_LENGTH);
-      total = { day, key, user, team, agent, model, provider, ...noMeasures() };
+      total = { day, key: digestOf(names), ...dimensions, ...noMeasures(), promptKeys: [] };
       totals.set(day + names, total);
+    }
+    const prompt = promptKeyOf(call);
+    if (prompt !== undefined) {
+      total.promptMicrousd += microusd;
+      if (!prompts.has(prompt)) total.promptKeys.push(prompt);
+      prompts.add(prompt);
     }
     total.calls += call.kind === 'total' ? (call.calls ?? 1) : 1;
     total.inputTokens += call.inputTokens ?? 0;
@@ -63,16 +74,32 @@ export async function spendReport(
   const first = Date.parse(from) < Date.parse(kept) ? kept : from;
   const rows = await topRows(store, { from: first, to, by, filter, limit: ROWS_MAX }, top);
   const total = noMeasures();
+  const hasRatios = ORIGINS.some((name) => by.includes(name) || filter[name] !== undefined);
+  const shown = hasRatios ? withRatios : withoutPrompts;
   const items = rows.map(({ group, ...measures }) => {
     addMeasures(total, measures);
     const named = by.flatMap((name, at) => (group[at] ? [[name, group[at]]] : []));
     return {
       ...Object.fromEntries(named),
       ...(group.includes(null) && { other: true }),
-      ...measures,
+      ...shown(measures),
     };
   });
-  return { from, to, items, total };
+  return { from, to, items, total: shown(total) };
+}
+
+function withoutPrompts(measures: Measures): SpendReport['total'] {
+  const { prompts: _, promptMicrousd: __, ...others } = measures;
+  return others;
+}
+
+function withRatios(measures: Measures): SpendReport['total'] {
+  const { prompts, promptMicrousd, inputTokens, cachedTokens } = measures;
+  return {
+    ...measures,
+    ...(prompts > 0 && { microusdPerPrompt: Math.round(promptMicrousd / prompts) }),
+    ...(inputTokens > 0 && { cachedShare: Number((cachedTokens / inputTokens).toFixed(4)) }),
+  };
 }
 
 function rangeOf(request: ReportRequest, today: string): { from: string; to: string } {

@@ -1,18 +1,14 @@
 /** Names a directory's repository by its remote. Reads Git's files, and starts no program. */
 import { join } from 'node:path';
 import { isWithin } from '../../../hooks/places.js';
+import { remoteName } from '../../../hooks/remote-name.js';
 import { mainGitDirectory, repositoryOf, textOf } from './project.js';
 
 /** A configuration grows by about 100 bytes for each tracked branch. */
 const CONFIG_BYTES_MAX = 1024 * 1024;
-/** The API's limit for a name. */
-const NAME_LENGTH_MAX = 256;
 const SECTION = /^\s*\[([^\]]*)\](.*)/;
 const REMOTE = /^remote(?:\s+"(.*)"|\.(.+))$/i;
 const URL_SETTING = /^\s*url\s*=\s*(?:"([^"]*)"|([^\s#;]+))/i;
-/** The short form of an SSH URL, such as `git@example.com:shop/web.git`. */
-const SHORT_URL = /^(?:[^/]*@)?([^:/@]{2,}):(.+)$/;
-const NAME = /^[\w.-]+(?:\/[\w.~%+-]+)+$/;
 
 /**
  * Such as `github.com/acme/shop`, from `origin` or else the first remote. It never has a user,
@@ -25,7 +21,7 @@ export function repositoryName(directory: string, home: string): string | undefi
   const urls = remoteUrls(textOf(join(mainGitDirectory(root), 'config'), CONFIG_BYTES_MAX) ?? '');
   const [first] = urls.values();
   const url = urls.get('origin') ?? first;
-  return url === undefined ? undefined : nameOf(url);
+  return url === undefined ? undefined : remoteName(url);
 }
 
 /** The first URL of each remote, which is the one that Git fetches from. */
@@ -44,15 +40,4 @@ function remoteUrls(config: string): Map<string, string> {
     if (url !== undefined) urls.set(remote, url);
   }
   return urls;
-}
-
-function nameOf(url: string): string | undefined {
-  // A long URL is long because of a token, which is rarely above 2 KB.
-  if (url.length > 16 * NAME_LENGTH_MAX) return undefined;
-  const full = url.includes('://') ? url : url.replace(SHORT_URL, 'ssh://$1/$2');
-  if (!URL.canParse(full)) return undefined;
-  const { hostname, pathname } = new URL(full);
-  const path = pathname.split('/').filter(Boolean).join('/');
-  const name = `${hostname.toLowerCase()}/${path.replace(/\.git$/, '')}`;
-  return name.length <= NAME_LENGTH_MAX && NAME.test(name) ? name : undefined;
 }

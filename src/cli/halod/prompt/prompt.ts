@@ -4,6 +4,8 @@
  * It never blocks a prompt. A background process calls the server, so that not even a hanging name
  * lookup can hold up the client. A response that comes too late is shown with the next prompt.
  */
+import { homedir } from 'node:os';
+import { isAbsolute } from 'node:path';
 import { type Console, printable } from '../../../command-line/console.js';
 import { EXIT_DONE } from '../../../command-line/exit-codes.js';
 import { parseChoice } from '../../../command-line/option-values.js';
@@ -11,6 +13,7 @@ import { HOOK_CLIENTS } from '../../../hooks/actions.js';
 import { parseObject } from '../../../runtime/json.js';
 import { delay } from '../../../runtime/time/clock.js';
 import { deviceOf, type Given, SHARED, stateOf } from '../device-options.js';
+import { repositoryName } from '../hook/remote.js';
 import type { Host } from '../host.js';
 import { type Fetched, type Notice, NoticeFiles } from './notice-file.js';
 
@@ -67,9 +70,12 @@ async function showNotices(
   const event = await readEvent(host);
   if (state.identity() === undefined) return;
   const startedAtMs = clock.wallMs();
-  const session = event['session_id'];
+  const { session_id: session, cwd } = event;
+  const home = console.environment['HOME'] ?? homedir();
+  const isPath = typeof cwd === 'string' && isAbsolute(cwd);
+  const repository = isPath ? repositoryName(cwd, home) : undefined;
   const isSession = typeof session === 'string' && SESSION_ID.test(session);
-  const body = JSON.stringify({ agent: client, ...(isSession && { session }) });
+  const body = JSON.stringify({ agent: client, ...(isSession && { session, repository }) });
   const caFile = given.text('ca-file');
   const ca = caFile === undefined ? [] : ['--ca-file', caFile];
   let fetched = files.read();

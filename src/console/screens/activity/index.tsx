@@ -115,6 +115,8 @@ function OneCall({ call, isOwn }: { readonly call: ActivityCall; readonly isOwn:
             Caller: <CallerName {...call} />,
             'Paying team': linked('teams', call.team),
             Session: call.session && <SessionLink of={call} isOwn={isOwn} />,
+            Repository: call.repository,
+            Client: call.client,
             Provider: call.provider,
             'Provider’s status': call.status,
             Cost: costOf(call),

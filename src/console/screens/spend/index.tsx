@@ -43,7 +43,19 @@ const DRILL_DOWN: Readonly<Record<Dimension, Dimension>> = {
   agent: 'model',
   model: 'user',
   provider: 'model',
+  repository: 'user',
+  client: 'model',
 };
+
+const PROMPT_COLUMNS: readonly Column<SpendItem>[] = [
+  ['Prompts', ({ prompts = 0 }) => prompts.toLocaleString('en-US'), 'number'],
+  [
+    'Per prompt',
+    ({ microusdPerPrompt: microusd, estimatedMicrousd }) =>
+      microusd === undefined ? '—' : markedDollars({ microusd, estimatedMicrousd }),
+    'number',
+  ],
+];
 
 function Totals({ total }: Pick<SpendReport, 'total'>): VNode {
   const { microusd, calls, inputTokens, outputTokens, estimatedMicrousd, fallbackMicrousd } = total;
@@ -100,6 +112,7 @@ function Ranking({ report, by }: { readonly report: SpendReport; readonly by: Di
     [sentenceCase(by), nameCell],
     ['Spend', markedDollars, 'number'],
     ['Share', (item) => `${percent(item).toFixed(1)}%`, 'number'],
+    ...(total.prompts === undefined ? [] : PROMPT_COLUMNS),
     ['Calls', ({ calls }) => calls.toLocaleString('en-US'), 'number'],
     ['Input tokens', ({ inputTokens }) => shortCount(inputTokens), 'number'],
     ['Cached', cacheHitRate, 'number'],
@@ -113,9 +126,30 @@ function Ranking({ report, by }: { readonly report: SpendReport; readonly by: Di
   );
 }
 
+function promptCells({ prompts = 0, microusdPerPrompt, cachedShare }: SpendItem) {
+  return [
+    prompts,
+    microusdPerPrompt === undefined ? '' : microusdPerPrompt / 1e6,
+    cachedShare ?? '',
+  ];
+}
+
+/** Shown while no repository has a name. */
+function RepositoryAdvice({ items }: Pick<SpendReport, 'items'>): VNode | null {
+  if (items.some(({ repository = 'other' }) => repository !== 'other')) return null;
+  return (
+    <Notice tone="info" title="No repository is named yet">
+      List your organizations, such as <code>github.com/acme</code>, in the policy directory’s{' '}
+      <code>repositories.yaml</code>. All other repositories count as “other”.
+    </Notice>
+  );
+}
+
 async function exported(filter: Query, by: Dimension): Promise<Blob> {
-  const { items, from, to } = await get<SpendReport>(withQuery('/spend', { ...filter, by }));
+  const { items, total, from, to } = await get<SpendReport>(withQuery('/spend', { ...filter, by }));
   const counts = ['calls', 'input_tokens', 'cached_tokens', 'output_tokens'];
+  const hasPrompts = total.prompts !== undefined;
+  if (hasPrompts) counts.push('prompts', 'usd_per_prompt', 'cached_share');
   const rows = items.map((item) => [
     from,
     to,
@@ -125,6 +159,7 @@ async function exported(filter: Query, by: Dimension): Promise<Blob> {
     item.inputTokens,
     item.cachedTokens,
     item.outputTokens,
+    ...(hasPrompts ? promptCells(item) : []),
   ]);
   return csv([['from', 'to', by, 'usd', 'estimated_usd', 'fallback_usd', ...counts], ...rows]);
 }
@@ -139,7 +174,9 @@ export function SpendScreen(): VNode {
   const ranking = useSpend({ filter }, { by, top: PAGE_ROWS });
   const actions = (
     <>
-      <ActivityLink filter={{ ...names, provider: undefined }} />
+      <ActivityLink
+        filter={{ ...names, provider: undefined, repository: undefined, client: undefined }}
+      />
       <DownloadButton name={`spend-by-${by}.csv`} load={() => exported(filter, by)}>
         Export CSV
       </DownloadButton>
@@ -148,6 +185,9 @@ export function SpendScreen(): VNode {
   return (
     <Page title="Spend" lead="What model calls through your gateways cost." actions={actions}>
       {ranking.data && <Totals total={ranking.data.total} />}
+      {ranking.data && by === 'repository' && chosen.length === 0 && (
+        <RepositoryAdvice items={ranking.data.items} />
+      )}
       <Card>
         <div class="filters">
           <SelectFilter name="by" label="Group by" choices={GROUPINGS} />

@@ -4,7 +4,15 @@ import { type Resource, useResource } from '../../api/resource.js';
 import type { SpendReport } from '../../api/types.js';
 import { amount } from '../../text/format.js';
 
-export const DIMENSIONS = ['user', 'team', 'agent', 'model', 'provider'] as const;
+export const DIMENSIONS = [
+  'user',
+  'team',
+  'agent',
+  'model',
+  'provider',
+  'repository',
+  'client',
+] as const;
 export type Dimension = (typeof DIMENSIONS)[number];
 export type SpendItem = SpendReport['items'][number];
 

@@ -1,6 +1,7 @@
 /** Who may read which calls, and that records and totals survive an import. */
 import { join } from 'node:path';
 import t from 'tap';
+import { runHalo } from '../../../../src/cli/halo/program.js';
 import { containing, matches } from '../../../fixtures/match.js';
 import { openDatabases } from '../../../fixtures/postgres/database.js';
 import { HaloServer, newInstallation } from '../../../fixtures/programs/halo-server.js';
@@ -32,7 +33,11 @@ const invalid = [
   null,
   { ...record(WIDE, 3), agent: WIDE, model: WIDE },
 ];
-const body = { batchId: 'first', records: [record('eve', 5), record('bob', 70), ...invalid] };
+const origin = { client: 'codex/1.2.3', repository: 'github.com/bob/hobby', promptId: 'p' };
+const body = {
+  batchId: 'first',
+  records: [record('eve', 5), { ...record('bob', 70), ...origin }, ...invalid],
+};
 const send = async (to: HaloServer) =>
   (await to.call('POST', '/api/v1/calls', { token, body })).json;
 
@@ -53,11 +58,39 @@ t.test('without a role, a user sees only their own calls', async (t) => {
   t.equal((await server.call('GET', '/api/v1/calls', { token })).status >= 401, true);
 });
 
+t.test('halo spend shows the cost per prompt by repository and client', async (t) => {
+  const spend = async (...args: string[]) => {
+    let text = '';
+    const write = (more: string): void => {
+      text += more;
+    };
+    const access = ['--url', server.url, '--token-file', installation.tokenFile];
+    await runHalo(['spend', ...args, ...access], {
+      out: write,
+      err: () => undefined,
+      environment: {},
+    });
+    return text;
+  };
+  const table = await spend('--by', 'repository,client');
+  t.match(table, /^REPOSITORY +CLIENT +COST +PROMPTS +PER PROMPT +CALLS +INPUT +CACHED/);
+  t.match(table, /\nother +codex\/1.2.3 +\$0.00007 +1 +\$0.00007 +1 /);
+  t.match(table, /repositories\.yaml/);
+  const [names, row] = (await spend('--client', 'codex/1.2.3', '--csv')).split(/\r?\n/);
+  t.match(names, /,"prompts","promptMicrousd","microusdPerPrompt","cachedShare"$/);
+  t.equal(row, '"bob",1,0,0,0,70,0,0,1,70,70,""');
+  t.match(await spend('--csv'), /,"fallbackMicrousd"\r?\n/, 'other reports keep their columns');
+});
+
 t.test('an import keeps records, totals and which batches were counted', async (t) => {
   // A fixed range, because the default one changes at midnight.
   const [from, to] = [-1, 1].map((days) => new Date(Date.now() + days * 86_400_000).toISOString());
   const range = `from=${from?.slice(0, 10)}&to=${to?.slice(0, 10)}`;
-  const paths = ['/calls', `/spend?by=day,user&${range}`, '/calls/sessions?user=bob'];
+  const paths = [
+    '/calls',
+    `/spend?by=day,user,repository,client&${range}`,
+    '/calls/sessions?user=bob',
+  ];
   const read = (one: HaloServer) =>
     Promise.all(paths.map(async (path) => (await one.admin('GET', `/api/v1${path}`)).json));
   const before = await read(server);
