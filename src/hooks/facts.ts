@@ -71,7 +71,11 @@ export const DEFAULT_FACTS: Readonly<Record<string, Facts>> = {
   'file:write': { ...PATH_DEFAULTS, deletes: false, recursive: false },
 };
 
-const FACT_NAMES = new Set(['project', ...Object.values(DEFAULT_FACTS).flatMap(Object.keys)]);
+const FACT_NAMES = new Set([
+  'project',
+  'repository',
+  ...Object.values(DEFAULT_FACTS).flatMap(Object.keys),
+]);
 
 /** A call, action or context as release 1.0 knows it. */
 export function withoutFacts<Fields extends object>(fields: Fields): Fields {

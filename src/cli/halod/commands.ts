@@ -12,6 +12,7 @@ import type { Device } from './device.js';
 import { caOf, deviceOf, type Given, SHARED, stateOf } from './device-options.js';
 import { enroll, readable, readToken } from './enroll.js';
 import { HOOK_OPTIONS, hookCommand } from './hook/command.js';
+import { cleanUpAfter } from './hook/withdrawal.js';
 import type { Host } from './host.js';
 import { PROMPT_OPTIONS, promptCommand } from './prompt/prompt.js';
 import { refreshPosture } from './refresh-posture.js';
@@ -105,6 +106,16 @@ export const COMMANDS: readonly DaemonCommand[] = [
     description: 'Check the tool call on standard input, as the hook of claude-code or codex',
     options: HOOK_OPTIONS,
     run: hookCommand,
+  },
+  {
+    name: 'hook-cleanup <ref> <pid>',
+    description: 'Withdraw the approval request of a hook that is killed; the hook starts this',
+    options: SHARED,
+    run: async (given, console, host, [ref = '', pid]) => {
+      const device = () => deviceOf(given, console, host);
+      await cleanUpAfter({ ref, pid: Number(pid) }, device, stateOf(given, host), host);
+      return EXIT_DONE;
+    },
   },
   {
     name: 'prompt <client>',

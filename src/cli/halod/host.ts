@@ -3,6 +3,7 @@ import { realpathSync } from 'node:fs';
 import { type Random, systemRandom } from '../../runtime/random.js';
 import { type Clock, systemClock } from '../../runtime/time/clock.js';
 import { type FileSystem, systemFileSystem } from '../../storage/file/directory/file-system.js';
+import { isCallerGone } from './caller.js';
 
 export interface Host {
   readonly version: string;
@@ -22,6 +23,8 @@ export interface Host {
   readonly fileSystem: FileSystem;
   readonly input: () => NodeJS.ReadableStream & { readonly isTTY?: boolean };
   readonly stopSignal: () => AbortSignal;
+  /** Whether the process that started this one has exited or closed its output. */
+  readonly isCallerGone: () => boolean;
 }
 
 export const systemHost: Host = {
@@ -37,6 +40,7 @@ export const systemHost: Host = {
   random: systemRandom,
   fileSystem: systemFileSystem,
   input: () => process.stdin,
+  isCallerGone,
   stopSignal: () => {
     const stop = new AbortController();
     for (const name of ['SIGTERM', 'SIGINT']) process.once(name, () => stop.abort());

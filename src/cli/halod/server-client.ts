@@ -53,6 +53,16 @@ export function isRejected(error: unknown, ...codes: readonly string[]): error i
   return error instanceof CallError && codes.includes(error.code);
 }
 
+/**
+ * True if no server responded or it is unavailable. A 500 is not an outage, because the call itself
+ * may have caused it.
+ */
+export function isOutage(error: unknown): boolean {
+  return (
+    error instanceof CallError && error.isTransient && [0, 502, 503, 504].includes(error.status)
+  );
+}
+
 /** Validates a server URL, and returns it without a trailing slash. */
 export function serverUrl(origin: string, text: string): string {
   const url = URL.canParse(text) ? new URL(text) : undefined;

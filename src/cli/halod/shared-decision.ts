@@ -10,6 +10,7 @@ import { appendFileSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseObject } from '../../runtime/json.js';
 import { delay } from '../../runtime/time/clock.js';
+import { isAlive } from './caller.js';
 import type { Host } from './host.js';
 import type { StateDirectory } from './state.js';
 
@@ -109,12 +110,4 @@ function checksum(text: string): number {
   let sum = 0x811c9dc5;
   for (let at = 0; at < text.length; at += 1) sum = Math.imul(sum ^ text.charCodeAt(at), 0x1000193);
   return sum >>> 0;
-}
-
-function isAlive(pid: number): boolean {
-  try {
-    return process.kill(pid, 0);
-  } catch {
-    return false;
-  }
 }

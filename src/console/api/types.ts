@@ -5,6 +5,7 @@ import type { catalog } from '../../actors/control/catalog/schemas.js';
 import type { mandate } from '../../actors/control/decisions/mandates/schemas.js';
 import type { caller, pendingApproval } from '../../actors/control/decisions/schemas.js';
 import type { gateway } from '../../actors/control/gateways/schemas.js';
+import type { confirmation } from '../../actors/control/hooks/schemas.js';
 import type { killEntry } from '../../actors/control/kill-list/schemas.js';
 import type { trial, trialDetails } from '../../actors/control/releases/schemas.js';
 import type {
@@ -44,6 +45,7 @@ export type ActivityCall = typeof call.TYPE;
 export type CallSession = typeof callSession.TYPE;
 export type SpendReport = typeof spendReport.TYPE;
 export type Caller = typeof caller.TYPE;
+export type Confirmation = typeof confirmation.TYPE;
 export type Device = typeof device.TYPE;
 export type DevicePosture = typeof devicePosture.TYPE;
 export type Fleet = typeof fleetSummary.TYPE;

@@ -238,17 +238,6 @@ t.test('a mandate is matched automatically, if it covers all that needs approval
   t.equal(results.filter((one) => one === 'silent').length, 2);
 });
 
-t.test('a confirmation is a denial in the mode in which Claude Code may not ask', async (t) => {
-  const { use } = await laptop(t);
-  const push = (permission_mode: string) =>
-    use('Bash', { command: 'git push -f' }, undefined, { permission_mode });
-  matches(t, await Promise.all(['acceptEdits', 'auto', 'bypassPermissions'].map(push)), [
-    /^ask/,
-    /^ask/,
-    /^deny/,
-  ]);
-});
-
 t.test('the agent needs a personal entry for the user', async (t) => {
   t.match(await (await laptop(t, 'guest')).bash('ls'), /^deny: .*no personal entry/);
 });

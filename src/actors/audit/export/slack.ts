@@ -11,6 +11,8 @@ const AGE_MS_MAX = 86_400_000;
 const NOTICES_MAX = 20;
 /** Escaping can make a detail five times as long, and Slack accepts 3,000 characters in a block. */
 const DETAIL_LENGTH_MAX = 500;
+/** Likewise for a block's field, in which Slack accepts 2,000 characters. */
+const LOCATION_LENGTH_MAX = 330;
 const ESCAPES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;' };
 
 interface Notice {
@@ -19,6 +21,8 @@ interface Notice {
   /** The console page, relative to `/console` and already URL-encoded. */
   readonly path: string;
   readonly detail: string;
+  /** A second line with its own length limit, so that neither can push the other out. */
+  readonly location?: string;
 }
 
 /** The fields of `data` that notices use, over all their kinds. */
@@ -27,6 +31,8 @@ type Data = Readonly<Record<string, unknown>> & {
   readonly resource?: { readonly id: string };
   readonly caller?: { readonly user?: string } | null;
   readonly arguments?: { readonly command?: unknown } | null;
+  readonly context?: { readonly directory?: unknown };
+  readonly hook?: { readonly directory?: string; readonly repository?: string | null } | null;
 };
 
 const NOTICES = new Map<string, (data: Data, nowMs: number) => Notice | undefined>([
@@ -66,9 +72,12 @@ export function slackMessage(
   const link = (path: string, title: string): string => `<${publicUrl}/console${path}|${title}>`;
   const shown = notices.slice(0, NOTICES_MAX);
   const lines = shown.map(({ path, title }) => link(path, title));
-  const blocks = shown.flatMap(({ detail }, at) => [
+  const blocks = shown.flatMap(({ detail, location }, at) => [
     section({ type: 'mrkdwn', text: `*${lines[at]}*`, verbatim: true }),
-    section({ type: 'plain_text', text: sanitized(detail), emoji: false }),
+    {
+      ...section(plainText(detail)),
+      ...(location && { fields: [plainText(location, LOCATION_LENGTH_MAX)] }),
+    },
   ]);
   if (notices.length > shown.length) {
     const text = link('', `${notices.length - shown.length} more`);
@@ -79,15 +88,19 @@ export function slackMessage(
 }
 
 function approvalNotice(data: Data, nowMs: number): Notice | undefined {
-  const { expiresAt, principal, caller, action, resource } = data;
+  const { expiresAt, principal, caller, action, resource, hook } = data;
   // Only the decision that opens an approval has an expiration.
   if (typeof expiresAt !== 'string' || Date.parse(expiresAt) <= nowMs) return undefined;
   const who = caller?.user ? `${principal?.id} for ${caller.user}` : principal?.id;
-  const command = data['hook'] ? data.arguments?.command : undefined;
+  const command = hook ? data.arguments?.command : undefined;
+  // Release 1.0 records the directory only in the context.
+  const directory = hook && (hook.directory ?? data.context?.directory);
+  const repository = hook?.repository ? `${hook.repository}, ` : '';
   return {
     title: 'An agent is waiting for approval',
     path: '/approvals',
     detail: `${who}: ${typeof command === 'string' ? command : `${action} on ${resource?.id}`}`,
+    ...(typeof directory === 'string' && { location: `In ${repository}${directory}` }),
   };
 }
 
@@ -116,15 +129,19 @@ function pathOf(...segments: readonly unknown[]): string {
  * Truncates the text, escapes it, and breaks up mentions and links with a zero-width space, because
  * some Slack-compatible receivers format `plain_text` too.
  */
-function sanitized(detail: string): string {
+function sanitized(detail: string, lengthMax: number): string {
   const line = visibleJson(detail)
     .slice(1, -1)
     .replace(/\\(["\\])/g, '$1');
-  const short = line.length > DETAIL_LENGTH_MAX ? `${line.slice(0, DETAIL_LENGTH_MAX)}…` : line;
+  const short = line.length > lengthMax ? `${line.slice(0, lengthMax)}…` : line;
   return short
     .toWellFormed()
     .replace(/[&<>]/g, (character) => ESCAPES[character] ?? '')
     .replace(/(?<![\w.])@|:(?=\/\/)|www(?=\.)|\](?=\()/gi, '$&\u200b');
+}
+
+function plainText(text: string, lengthMax = DETAIL_LENGTH_MAX): object {
+  return { type: 'plain_text', text: sanitized(text, lengthMax), emoji: false };
 }
 
 function section(text: object): object {

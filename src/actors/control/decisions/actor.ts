@@ -45,6 +45,8 @@ import {
 } from './contract.js';
 import { type DecidingProcess, DecisionsDraft, decideRequests } from './decide.js';
 import { exactKey } from './exact-request.js';
+import { approversOf } from './hooks/approvers.js';
+import { PERMISSION_KIND, readConfirmation } from './hooks/confirmations.js';
 import { hookSettingsOf } from './hooks/evaluation.js';
 import { missingHooks, presenceKeys } from './hooks/presence.js';
 import { verifyCommand } from './hooks/record.js';
@@ -126,7 +128,13 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
   readonly reads: Reads<typeof decisions, DecisionsState> = {
     get: (_, input) => this.get(input),
     devicesOf: (_, ref) => devicesOfApproval(this.environment.store, ref),
-    waiting: (_, input) => waitingApprovals(this.environment.store, input),
+    waiting: (state, { user, ...page }) => {
+      const askers = user === undefined ? undefined : state.links.namesOf(user);
+      return waitingApprovals(this.environment.store, page, askers);
+    },
+    approvers: (state, user) => approversOf(this.holder.active, state, user),
+    confirmation: (state, input) =>
+      readConfirmation(this.environment.store, state, this.process.recorder, input),
     policy: (_, digest) => archivedPolicy(this.environment.store, digest),
     namedModels: () => this.holder.active?.models ?? [],
     names: async () => ({
@@ -248,7 +256,7 @@ function documentsOf({ kind, payload }: WriteAsk): DocumentKey[] {
   if (kind === 'notePolicy') return [POLICY_INDEX];
   if (kind !== 'decide') {
     const { ref } = payload as Partial<Settle>;
-    if (ref === undefined || kind === 'continueCall') return [];
+    if (ref === undefined || kind === 'continueCall' || kind === 'confirm') return [];
     return kind === 'reveal' ? [...approvalKeys(ref), exactKey(ref)] : approvalKeys(ref);
   }
   const input = payload as Decide;
@@ -266,5 +274,5 @@ function rowsOf({ kind, payload }: WriteAsk): DocumentKey[] {
 }
 
 function isIndex({ kind }: DocumentKey): boolean {
-  return kind === CALL_INDEX_KIND;
+  return kind === CALL_INDEX_KIND || kind === PERMISSION_KIND;
 }

@@ -25,6 +25,12 @@ const ARGUMENTS: Column<Waiting> = {
   value: (waiting) => (hasArguments(waiting) ? visibleJson(waiting.arguments) : ''),
 };
 
+const LOCATION: ReadonlyArray<Column<Waiting>> = [
+  { heading: 'REPOSITORY', value: ({ repository = '' }) => repository },
+  // Quoted, so that invisible characters cannot disguise one directory as another.
+  { heading: 'DIRECTORY', value: ({ directory }) => (directory ? visibleJson(directory) : '') },
+];
+
 function hasArguments(waiting: Waiting): boolean {
   return Object.keys(waiting.arguments ?? {}).length > 0;
 }
@@ -43,7 +49,10 @@ export async function listApprovals(api: Api, limit: number): Promise<CommandOut
     PAGE_LIMIT_MAX,
   );
   const waiting = found.items;
-  const columns = waiting.some(hasArguments) ? [...COLUMNS, ARGUMENTS] : COLUMNS;
+  const columns = [
+    ...COLUMNS,
+    ...[...LOCATION, ARGUMENTS].filter(({ value }) => waiting.some((one) => value(one) !== '')),
+  ];
   const text = waiting.length === 0 ? 'No pending approvals.\n' : tableText(columns, waiting);
   const hints = waiting
     .filter(({ masked }) => masked)

@@ -19,6 +19,7 @@ import type {
   Settled,
 } from './contract.js';
 import { decryptRequest, encryptRequest, exactKey } from './exact-request.js';
+import type { Cancel } from './hooks/contract.js';
 import { agentOf } from './owners.js';
 import { decisionProblems } from './problems.js';
 import {
@@ -135,6 +136,18 @@ export class ApprovalsDraft {
       throw problemError(decisionProblems.approval_unknown);
     if (!isOpen(approval)) return { isDone: false, approval: approvalView(approval) };
     return this.record(key, input, approval, 'withdrawn');
+  }
+
+  /** Ends the approval of a hook call that its client has canceled. */
+  cancel({ ref, device }: Cancel): boolean {
+    const { key, approval } = this.find(ref);
+    const by = { type: 'device', id: device };
+    if (approval.caller.type !== by.type || approval.caller.id !== by.id) {
+      throw problemError(decisionProblems.approval_unknown);
+    }
+    if (!isOpen(approval) || this.unit.nowMs >= approval.expiresAtMs) return false;
+    const input = { ref, by, reason: 'The coding agent canceled the call.' };
+    return this.record(key, input, { ...approval, isCanceled: true }, 'withdrawn').isDone;
   }
 
   reveal({ ref, by }: Pick<Settle, 'ref' | 'by'>): ExactRequest {

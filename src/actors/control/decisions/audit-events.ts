@@ -26,7 +26,8 @@ export const decisionAuditEvents = {
       posture: 'the value of `principal.posture` that the server supplied, or null',
       hook:
         'for a hook call: its `session` and `tool`, whether the user must `confirm` it, and the ' +
-        'result that observe mode `observed`; otherwise null',
+        'result that observe mode `observed`; if it needs approval, its `directory` and ' +
+        '`repository`; if it was confirmed in the console, the `confirmation`; otherwise null',
     },
     sentence: '{principal.id} asked to {action} on {resource.id}',
     restore: 'The call has already run, or has been denied.',
@@ -71,10 +72,17 @@ export const decisionAuditEvents = {
   },
   'decision.withdrawn': {
     when: 'An unredeemed approval or a pending approval request was withdrawn.',
-    by: ['admin', 'user'],
+    by: ['admin', 'user', 'device'],
     data: { decision: 'decision ref', reason: 'stated reason' },
     sentence: '{by} withdrew an approval',
     restore: postWithReason('decisions', 'decision', 'withdraw'),
+  },
+  'decision.confirmed': {
+    when: 'A user allowed a call of their coding agent once, which its client could not ask about.',
+    by: ['user'],
+    data: { decision: 'ref of the denial', device: 'device ID' },
+    sentence: '{by} confirmed a call of their coding agent',
+    restore: ONLY_GRANTS,
   },
   'decision.revealed': {
     when: 'An approver read the unmasked request of an approval.',

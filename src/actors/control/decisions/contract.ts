@@ -112,6 +112,8 @@ export interface Decided {
   readonly message?: string;
   readonly hook?: HookOutcome;
   readonly activity?: HookActivity;
+  /** The user can allow the denied call in the console, under `ref`. */
+  readonly isConfirmable?: true;
   /** Set for a later round of a tool call that was already allowed. */
   readonly isFollowUp?: true;
 }
@@ -159,6 +161,8 @@ export interface ListWaiting {
   readonly limit: number;
   /** The last ref of the previous page; '' for the first page. */
   readonly after: string;
+  /** Lists only the calls that this user's agents and devices wait for. */
+  readonly user?: string;
 }
 
 export interface WaitingApproval {
@@ -180,6 +184,9 @@ export interface RequestedDecision {
   readonly arguments?: Readonly<Record<string, unknown>>;
   readonly reasons: readonly string[];
   readonly caller?: Caller;
+  /** Where a hook call that needs approval runs. */
+  readonly directory?: string;
+  readonly repository?: string;
 }
 
 /** Sorted by ref. A page may be short and still have a next page. */

@@ -21,6 +21,7 @@ import type {
 } from './contract.js';
 import { denied, Evaluation, type Held } from './evaluation.js';
 import { isMasked, maskedRecord, type RecordedData, recordedData } from './exact-request.js';
+import { ConfirmationsDraft, confirmationKeys } from './hooks/confirmations.js';
 import { type Evaluated, evaluateHook, hookSettingsOf, recordedHook } from './hooks/evaluation.js';
 import { checkHook, noteHook, presenceKeys } from './hooks/presence.js';
 import { messageFor } from './hooks/readings.js';
@@ -62,6 +63,7 @@ export class DecisionsDraft {
   /** The policy change that takes effect when the batch commits. */
   noted: PolicyOutcome | undefined;
   readonly approvals: ApprovalsDraft;
+  readonly confirmations: ConfirmationsDraft;
   readonly mandates: MandatesDraft;
   readonly rounds: CallRounds;
   private readonly evaluation: Evaluation | undefined;
@@ -73,6 +75,7 @@ export class DecisionsDraft {
   ) {
     const policy = process.holder.active;
     this.approvals = new ApprovalsDraft(state, unit, process.recorder);
+    this.confirmations = new ConfirmationsDraft(state, unit, process.recorder);
     this.evaluation = policy && new Evaluation(state, policy, unit.nowMs);
     this.rounds = new CallRounds(unit, process.recorder);
     this.mandates = new MandatesDraft({ state, policy, nowMs: unit.nowMs }, unit);
@@ -116,7 +119,7 @@ export class DecisionsDraft {
   }
 
   private evaluate(input: NormalizedDecide): Evaluated | { readonly missing: MissingInputs } {
-    const { evaluation } = this;
+    const { evaluation, confirmations } = this;
     const policy = this.process.holder.active;
     this.requireOwn(input);
     if (input.hook) noteHook(this.unit, input.hook);
@@ -125,7 +128,7 @@ export class DecisionsDraft {
     if (missing !== undefined) return { missing };
     if (!input.hook) return { input, verdict: evaluation.verdict(input) };
     const isMandated = (held: Held): boolean => this.byMandate(held, false).decision === 'allow';
-    return evaluateHook(input, input.hook, { policy, evaluation, isMandated });
+    return evaluateHook(input, input.hook, { policy, evaluation, confirmations, isMandated });
   }
 
   private normalize(asked: Decide): NormalizedDecide {
@@ -201,7 +204,7 @@ export class DecisionsDraft {
         arguments: shown.arguments,
         mandate: use ? { id: use.mandate.id, signer: use.mandate.signer } : null,
         posture: (policy && principalPosture(policy, input)) ?? null,
-        hook: recordedHook(input),
+        hook: recordedHook(input, decision),
       },
     });
     if (opens && policy) {
@@ -219,6 +222,7 @@ export class DecisionsDraft {
     const approval = input.arguments && (opens ? ref : outcome.approval);
     const isExplained = decision !== 'allow' || input.hookOutcome?.confirm;
     const message = isExplained ? messageFor(policy, reasons) : undefined;
+    const isConfirmable = this.confirmations.note(input, { ref, decision, message });
     return {
       decision,
       reasons,
@@ -228,6 +232,7 @@ export class DecisionsDraft {
       ...(use && { mandate: use.mandate.id }),
       ...(message && { message }),
       ...(input.hookOutcome && { hook: input.hookOutcome }),
+      ...(isConfirmable && { isConfirmable }),
       ...(hook && { activity: hook.activity }),
       ...(follows && { isFollowUp: true }),
     };
@@ -304,7 +309,7 @@ export class DecisionsDraft {
   /** Uses the approval of an identical tool call. Undefined if the call needs a new one. */
   private byCall(held: Held): Outcome | undefined {
     const found = this.approvals.ofCall(held.input);
-    if (found === undefined) return undefined;
+    if (found === undefined || found.approval.isCanceled) return undefined;
     const { ref } = found;
     const { status, atMs = 0, expiresAtMs } = found.approval;
     const { nowMs } = this.unit;
@@ -366,6 +371,11 @@ export const decideRequests: Writes<typeof decisions, DecisionsDraft> = {
   approve: (draft, input) => draft.approvals.settle(input, 'approved'),
   deny: (draft, input) => draft.approvals.settle(input, 'denied'),
   withdraw: (draft, input) => draft.approvals.withdraw(input),
+  cancel: (draft, input) => draft.approvals.cancel(input),
+  confirm: {
+    rows: confirmationKeys,
+    decide: (draft, input) => draft.confirmations.confirm(input),
+  },
   listDenied: (draft, input) => draft.listDenied(input),
   reveal: (draft, input) => draft.approvals.reveal(input),
   continueCall: {

@@ -18,6 +18,7 @@ interface DecisionText {
     readonly decision: DecisionOutcome;
     readonly expiresAt: string | null;
     readonly approval?: string | null;
+    readonly hook?: { readonly directory?: string; readonly repository?: string | null } | null;
   };
 }
 
@@ -25,7 +26,9 @@ interface DecisionText {
 export function decodedDecision(text: string): DecodedDecision | undefined {
   const { kind, by, at, data } = JSON.parse(text) as DecisionText;
   if (kind !== 'decision.made') return undefined;
-  const { principal, action, resource, reasons, decision, expiresAt } = data;
+  const { principal, action, resource, reasons, decision, expiresAt, hook } = data;
+  // Release 1.0 records the directory only in the context.
+  const directory = hook && (hook.directory ?? data.context?.['directory']);
   return {
     by,
     at,
@@ -37,6 +40,8 @@ export function decodedDecision(text: string): DecodedDecision | undefined {
     ...(data.arguments && { arguments: data.arguments }),
     ...(data.caller && { caller: data.caller }),
     ...(data.approval && { approval: data.approval }),
+    ...(typeof directory === 'string' && { directory }),
+    ...(hook?.repository && { repository: hook.repository }),
     reasons,
     decision,
     ...(expiresAt === null ? {} : { expiresAtMs: Date.parse(expiresAt) }),

@@ -5,21 +5,25 @@ import type { Store, StoredDocument } from '../../../storage/store.js';
 import type { ListWaiting, WaitingApproval, WaitingPage } from './contract.js';
 import { type DecodedDecision, decodedDecision } from './decision-events.js';
 import { decisionProblems } from './problems.js';
-import { APPROVAL_KINDS, approvalKeys, approvalOf } from './state.js';
+import { APPROVAL_KINDS, type Approval, approvalKeys, approvalOf } from './state.js';
 
 /** Limits per read and per page. Settled approvals stay for months and must be skipped. */
 const DOCUMENTS_PER_READ = 500;
 const DOCUMENTS_SCANNED_MAX = 5_000;
 
+/** With `names`, only the approvals that one of those users requested. */
 export async function waitingApprovals(
   store: Store,
   { limit, after }: ListWaiting,
+  names?: readonly string[],
 ): Promise<WaitingPage> {
+  const isListed = ({ status, askers }: Approval): boolean =>
+    status === 'pending' && (names?.some((name) => askers.includes(name)) ?? true);
   const items: WaitingApproval[] = [];
   let last = after;
   for (let scanned = 0; scanned < DOCUMENTS_SCANNED_MAX; scanned += DOCUMENTS_PER_READ) {
     const documents = await approvalsAfter(store, last);
-    const pending = documents.filter(({ body }) => approvalOf(body).status === 'pending');
+    const pending = documents.filter(({ body }) => isListed(approvalOf(body)));
     // Reads one more than a page, which shows whether there is a next page.
     while (pending.length > 0 && items.length <= limit) {
       items.push(...(await described(store, pending.splice(0, limit + 1 - items.length))));

@@ -29,6 +29,13 @@ export const decisionProblems = problems({
       'agent that belongs to them or their device.',
     usualCause: 'The same token is used both to request and to approve.',
   },
+  confirmation_unknown: {
+    status: 404,
+    title: 'No call to confirm',
+    detail: 'This link has expired or is for another user. Let the agent repeat the call.',
+    meaning: 'Only the user of the device can confirm a call, within ten minutes of its denial.',
+    usualCause: 'The link is older than ten minutes. Repeating the call creates a new one.',
+  },
   nothing_to_reveal: {
     status: 404,
     title: 'No exact request is stored',

@@ -26,7 +26,7 @@ import { isAdministrator } from '../../../writes/audit-event-kinds.js';
 import { DEVICE_REJECTIONS } from '../../identity/devices/problems.js';
 import { requesterOf } from '../../identity/devices/requester.js';
 import { settle } from './approval-flow.js';
-import { type ApprovalView, decisions, type Settled } from './contract.js';
+import { type ApprovalView, decisions, type Settled, type WaitingApproval } from './contract.js';
 import { credentialOf, resourceIdOf } from './credential.js';
 import { decide } from './decision-flow.js';
 import { mandateId } from './mandates/schemas.js';
@@ -246,7 +246,7 @@ const continueCall = defineRoute({
   }),
 });
 
-const pages = paging('Approvals', BY_REF, PAGE_SIZES);
+export const approvalPages = paging('Approvals', BY_REF, PAGE_SIZES);
 
 const listWaiting = defineRoute({
   operationId: 'listWaitingApprovals',
@@ -254,41 +254,39 @@ const listWaiting = defineRoute({
   method: 'GET',
   path: '/api/v1/approvals',
   callers: ['approver'],
-  query: fields(pages.query),
+  query: fields(approvalPages.query),
   answers: [
     {
       status: 200,
       description: 'One page. It may be short or empty and still have a next page.',
       body: fields({
         items: array(pendingApproval),
-        ...pages.next,
+        ...approvalPages.next,
       }),
     },
   ],
   caching: 'private-entity-tag',
   handle: async (call, { ask }) => {
-    const { limit, after = '' } = pages.parse(call.query);
+    const { limit, after = '' } = approvalPages.parse(call.query);
     const { items, next } = await ask(decisions).waiting({ limit, after });
-    return {
-      status: 200,
-      body: {
-        items: items.map(({ ref, asked, masked, expiresAtMs }) => {
-          const { principal, action, resource, reasons, by, at } = asked;
-          const expiresAt = timeText(expiresAtMs);
-          const details = {
-            resourceAttributes: asked.resourceAttributes,
-            context: asked.context,
-            arguments: asked.arguments,
-            caller: asked.caller,
-            masked,
-          };
-          return { ref, principal, action, resource, ...details, reasons, by, at, expiresAt };
-        }),
-        next,
-      },
-    };
+    return { status: 200, body: { items: items.map(waitingBody), next } };
   },
 });
+
+export function waitingBody({ ref, asked, masked, expiresAtMs }: WaitingApproval): object {
+  const { principal, action, resource, reasons, by, at } = asked;
+  const expiresAt = timeText(expiresAtMs);
+  const details = {
+    resourceAttributes: asked.resourceAttributes,
+    context: asked.context,
+    arguments: asked.arguments,
+    caller: asked.caller,
+    directory: asked.directory,
+    repository: asked.repository,
+    masked,
+  };
+  return { ref, principal, action, resource, ...details, reasons, by, at, expiresAt };
+}
 
 function doneNow({ isDone, approval }: Settled): object {
   const body = approvalBody(approval);

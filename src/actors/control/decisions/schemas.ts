@@ -1,4 +1,5 @@
 import { array, boolean, enums, optional, string } from 'superstruct';
+import { EVENT_BYTES_MAX } from '../../../audit-format/format.js';
 import {
   fields,
   jsonObject,
@@ -70,6 +71,8 @@ export const pendingApproval = fields({
   context: jsonObject('The request’s context, masked as in the audit log.'),
   arguments: optional(jsonObject('All arguments of a tool call, masked as in the audit log.')),
   caller: optional(caller),
+  directory: optional(opaque(EVENT_BYTES_MAX, 'For a hook call: its working directory.')),
+  repository: optional(opaque(EVENT_BYTES_MAX, 'For a hook call: as its device reports it.')),
   masked: optional(yesOrNo('Whether part of the request is hidden until it is revealed.')),
   reasons: array(string()),
   by: fields({

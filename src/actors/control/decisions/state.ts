@@ -49,6 +49,8 @@ export interface Approval {
   /** The audit record hides part of the request: see `exact-request.ts`. */
   readonly isMasked?: boolean;
   readonly status: 'pending' | 'approved' | 'denied' | 'withdrawn' | 'redeemed';
+  /** Withdrawn by its own device, so the identical call may request approval again. */
+  readonly isCanceled?: boolean;
   readonly by?: string;
   readonly atMs?: number;
   /** The temporary grant under which `by` approved. The approval is unusable once that ends. */

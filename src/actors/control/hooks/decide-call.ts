@@ -4,6 +4,7 @@
  */
 import type { Infer } from 'superstruct';
 import type { JsonObject } from '../../../audit-format/canonical-json.js';
+import { confirmationAdvice, WAITING_PATH } from '../../../hooks/links.js';
 import { httpProblems } from '../../../http/problems/problems.js';
 import type { RouteContext } from '../../../http/routes/route.js';
 import { checkedArguments } from '../../../policy/request/arguments.js';
@@ -12,7 +13,7 @@ import { agents } from '../../identity/agents/contract.js';
 import type { Requester } from '../../identity/devices/requester.js';
 import type { RecordedCall } from '../../spending/calls/contract.js';
 import { recordCall } from '../../spending/calls/record-call.js';
-import { decisions } from '../decisions/contract.js';
+import { type Decided, decisions } from '../decisions/contract.js';
 import { decide } from '../decisions/decision-flow.js';
 import { requestsOf } from './facts.js';
 import type { hookCall, hookResult } from './schemas.js';
@@ -37,7 +38,7 @@ export async function decideHookCall(
   caller: Extract<Requester, { type: 'device' }>,
   context: RouteContext,
 ): Promise<Result> {
-  const { agent, session, tool, canConfirm = false } = call;
+  const { agent, session, tool, directory, repository, canConfirm = false } = call;
   const { id: device, user } = caller;
   const principal = { type: 'Agent', id: agent };
   const readings = requestsOf(principal, call);
@@ -65,6 +66,8 @@ export async function decideHookCall(
       agent,
       session,
       tool,
+      directory,
+      repository,
       canConfirm,
       ...readings,
       isPersonal: scope !== null,
@@ -90,7 +93,27 @@ export async function decideHookCall(
     ...activityOf(tool, names, result),
     ...(command && { command }),
   });
-  return result;
+  return { ...result, ...(await nextStep(decided, call, user, context)) };
+}
+
+/** Where the user can act on a call that was stopped. */
+async function nextStep(
+  { decision, ref, message = '', isConfirmable }: Decided,
+  call: Infer<typeof hookCall>,
+  user: string,
+  { ask, signIn }: RouteContext,
+): Promise<Partial<Result>> {
+  const { origin } = signIn.settings;
+  if (decision === 'needs_approval') {
+    const approvers = [...(await ask(decisions).approvers(user))];
+    return { link: origin + WAITING_PATH, approvers };
+  }
+  if (!isConfirmable) return {};
+  const link = `${origin}/console/confirm/${ref}`;
+  if (call.project !== undefined) return { link };
+  // `halod` 1.0 shows only the message, so the link gets half of its 1,000 characters.
+  const start = message.slice(0, 500).toWellFormed();
+  return { link, message: `${start} ${confirmationAdvice(link)}`.trim() };
 }
 
 /** The call record's tool and outcome. `names` are the call's programs and hosts, masked. */

@@ -18,9 +18,11 @@ import { requesterOf } from '../../identity/devices/requester.js';
 import { withKillMessage, withKillReason } from '../catalog/kill-reasons.js';
 import { decisions } from '../decisions/contract.js';
 import { WITHIN_MS_MAX } from '../decisions/hooks/presence.js';
+import { decisionProblems } from '../decisions/problems.js';
 import { commandRoutes } from './command-routes.js';
 import { decideHookCall } from './decide-call.js';
 import { client, hookCall, hookResult, onOutage, session } from './schemas.js';
+import { userRoutes } from './user-routes.js';
 
 const decideCall = defineRoute({
   operationId: 'decideHookCall',
@@ -57,6 +59,27 @@ const decideCall = defineRoute({
     if (device.type !== 'device') throw new Error('only a device can run a hook');
     const result = await decideHookCall(body, device, context);
     return { status: 200, body: await withKillMessage(result, ask) };
+  },
+});
+
+const cancelCall = defineRoute({
+  operationId: 'cancelHookCall',
+  summary: 'Withdraw the device’s own approval, because the client has canceled its call',
+  method: 'POST',
+  path: '/api/v1/hooks/calls/{ref}/cancel',
+  callers: ['device'],
+  pathParameters: fields({ ref: name('The approval’s ref.') }),
+  answers: [
+    {
+      status: 200,
+      description: 'The result. An identical call requests a new approval.',
+      body: fields({ withdrawn: yesOrNo('False if the approval had already ended.') }),
+    },
+  ],
+  problems: [...DEVICE_PROBLEMS, decisionProblems.approval_unknown],
+  handle: async ({ path, caller }, { ask }) => {
+    const { id: device } = await requesterOf(caller, ask);
+    return { status: 200, body: { withdrawn: await ask(decisions).cancel({ ...path, device }) } };
   },
 });
 
@@ -115,7 +138,9 @@ const checkSession = defineRoute({
 
 export const hookRoutes: readonly Route[] = [
   decideCall,
+  cancelCall,
   getSettings,
   checkSession,
   ...commandRoutes,
+  ...userRoutes,
 ];

@@ -18,9 +18,11 @@ import {
   name,
   opaque,
   textLike,
+  time,
   word,
   yesOrNo,
 } from '../../../http/schema/schema.js';
+import { APPROVERS_MAX } from '../decisions/hooks/approvers.js';
 import { madeDecision } from '../decisions/schemas.js';
 import { actionFacts, project } from './facts.js';
 
@@ -48,11 +50,18 @@ export const hookCall = fields({
   tool: name('The client’s name for the tool.'),
   directory: opaque(PATH_LENGTH_MAX, 'The working directory.'),
   project,
+  repository: optional(name('The directory’s repository, such as `github.com/acme/shop`.')),
   arguments: jsonObject('What an approval is bound to, such as the whole command.'),
   /** Empty for a tool whose calls a gateway authorizes instead. */
   actions: listOf(action, 0, ACTIONS_MAX),
   canConfirm: optional(yesOrNo('Whether the client can ask its user.')),
 });
+
+export const approvers = listOf(
+  opaque(EVENT_BYTES_MAX, 'A user, or `group NAME`, that `roles.yaml` lets approve the call.'),
+  0,
+  APPROVERS_MAX,
+);
 
 const { ref, approval, mandate, message } = madeDecision.schema;
 
@@ -67,6 +76,22 @@ export const hookResult = fields({
   resource: optional(fields({ type: name('The entity type.'), id: name('The entity ID.') })),
   observed: optional(word(RESULTS, 'In observe mode: the result that would have applied.')),
   onOutage: optional(onOutage),
+  link: optional(
+    opaque(EVENT_BYTES_MAX, 'Where the user confirms a denied call, or sees one that waits.'),
+  ),
+  approvers: optional(approvers),
+});
+
+export const confirmation = fields({
+  status: word(['pending', 'confirmed', 'used'], 'With `confirmed`, the call can run once.'),
+  agent: client,
+  device: name('The device ID.'),
+  tool: hookCall.schema.tool,
+  directory: hookCall.schema.directory,
+  repository: hookCall.schema.repository,
+  arguments: jsonObject('Such as the whole command.'),
+  message,
+  expiresAt: time('The deadline to confirm and repeat the call.'),
 });
 
 export const verifiedCommand = fields({

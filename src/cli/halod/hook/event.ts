@@ -7,8 +7,10 @@ import { type HookClient, type LocalCall, UnusableCall } from '../../../hooks/ac
 import { localCall, toolId } from '../../../hooks/tool-calls.js';
 import { isRecord, parseObject } from '../../../runtime/json.js';
 import { readCapped } from '../../../runtime/read-capped.js';
+import { claudeCodeAsks } from './asking.js';
 import { isCursorEvent, translateCursorEvent } from './cursor.js';
 import { type EventSource, goesToGateway } from './gateway-route.js';
+import { repositoryName } from './remote.js';
 import { workspaceOf } from './workspace.js';
 
 /** Large, because the event for a file write includes the file's whole content. */
@@ -17,8 +19,6 @@ const EVENT_BYTES_MAX = 16 * 1024 * 1024;
 const CALL_BYTES_MAX = 1024 * 1024;
 /** As many links as Linux follows. */
 const LINKS_MAX = 40;
-/** In this permission mode, some versions of Claude Code confirm a call without asking. */
-const BYPASS_MODE = 'bypassPermissions';
 
 export interface HookBody extends LocalCall {
   readonly agent: HookClient;
@@ -26,6 +26,7 @@ export interface HookBody extends LocalCall {
   readonly tool: string;
   readonly directory: string;
   readonly project: string;
+  readonly repository?: string;
   readonly canConfirm: boolean;
 }
 
@@ -54,10 +55,12 @@ export async function bodyOf(text: string, source: EventSource): Promise<HookBod
   if (sent === undefined) throw new UnusableCall('the event has no tool_input');
   // Codex's free-form tools have text as their input, instead of an object.
   const input = (isRecord(sent) ? sent : { input: sent }) as JsonObject;
-  const environment = isCursor
-    ? { ...source.environment, CLAUDE_PROJECT_DIR: field('project') }
-    : source.environment;
-  const workspace = workspaceOf(directory, input, { ...source, environment }, realPath);
+  const { environment, home } = source;
+  // Codex reports a command's `workdir` as `cwd`, and runs the hook in the session's directory.
+  const ofCodex = 'turn_id' in event ? attempt(() => source.directory?.()) : undefined;
+  const ofOthers = isCursor ? field('project') : environment['CLAUDE_PROJECT_DIR'];
+  const start = client === 'codex' ? ofCodex : ofOthers;
+  const workspace = workspaceOf({ cwd: directory, start }, input, source, realPath);
   const mcpCall = { tool, directory, server: event['mcp_server'] };
   // Cursor has MCP servers of its own.
   const call =
@@ -68,8 +71,14 @@ export async function bodyOf(text: string, source: EventSource): Promise<HookBod
     throw new UnusableCall('its arguments are larger than 1 MiB');
   }
   // Codex ignores an `ask` decision and runs the tool, and Cursor is not known to enforce one.
-  const canConfirm = client !== 'codex' && !isCursor && event['permission_mode'] !== BYPASS_MODE;
-  const located = { directory: workspace.directory, project: workspace.projects[0] ?? directory };
+  const canConfirm =
+    client !== 'codex' && !isCursor && claudeCodeAsks(event['permission_mode'], environment);
+  const repository = repositoryName(workspace.directory, home);
+  const located = {
+    directory: workspace.directory,
+    project: workspace.projects[0] ?? directory,
+    ...(repository && { repository }),
+  };
   return { ...call, agent: client, session, tool, ...located, canConfirm };
 }
 
@@ -98,7 +107,7 @@ function realPath(path: string, links = 0): string {
   return target === undefined ? own : realPath(resolve(parent, target), links + 1);
 }
 
-function attempt(work: () => string): string | undefined {
+function attempt(work: () => string | undefined): string | undefined {
   try {
     return work();
   } catch {

@@ -16,6 +16,8 @@ export interface EventSource {
   readonly client: HookClient;
   readonly home: string;
   readonly environment: NodeJS.ProcessEnv;
+  /** The directory in which the client started the hook. */
+  readonly directory?: () => string;
   /** The MCP servers that the client reaches through a gateway, which decides their calls. */
   readonly gatewayServers: readonly string[];
 }

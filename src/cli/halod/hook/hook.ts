@@ -6,13 +6,13 @@
 import { homedir } from 'node:os';
 import { type Console, printable } from '../../../command-line/console.js';
 import { type HookClient, UnusableCall } from '../../../hooks/actions.js';
-import { delay } from '../../../runtime/time/clock.js';
 import type { Device } from '../device.js';
 import type { Host } from '../host.js';
-import { CallError, isRejected } from '../server-client.js';
+import { CallError, isOutage, isRejected } from '../server-client.js';
 import { decideOnce } from '../shared-decision.js';
 import type { StateDirectory } from '../state.js';
 import { startUpkeep } from '../upkeep.js';
+import { ApprovalWait } from './approval-wait.js';
 import { bodyOf, type HookBody, readEvent, unreadableCall } from './event.js';
 import type { EventSource } from './gateway-route.js';
 import { withFallback } from './older-servers.js';
@@ -25,7 +25,6 @@ const INPUT_MS_MAX = 10_000;
 const CALL_MS_MAX = 5_000;
 /** If an outage allows the call anyway, each tool call waits for one quick retry at most. */
 const ALLOWED_OUTAGE_MS = 200;
-const POLL_MS = 1_000;
 const DECISIONS: readonly unknown[] = ['allow', 'confirm', 'needs_approval', 'deny'];
 
 export interface HookOptions {
@@ -41,7 +40,8 @@ export interface HookOptions {
 export async function runHook(options: HookOptions, console: Console, host: Host): Promise<number> {
   try {
     const { environment } = console;
-    const source = { ...options, home: environment['HOME'] ?? homedir(), environment };
+    const home = environment['HOME'] ?? homedir();
+    const source = { ...options, home, environment, directory: host.directory };
     const result = await decideEvent(source, host).catch((error: unknown) => {
       const isUnusable = error instanceof UnusableCall || isRejected(error, 'validation_failed');
       if (!isUnusable) throw error;
@@ -66,7 +66,7 @@ async function decideEvent(
   startUpkeep(device, source.state, host);
   const hook = new Hook(body, device, source.state, host);
   const call = { event, body, command: host.args };
-  return decideOnce(call, source.state, host, () => hook.decide(source.waitMs));
+  return decideOnce(call, source.state, host, () => hook.decide(source.waitMs, event));
 }
 
 /**
@@ -130,9 +130,11 @@ class Hook {
     private readonly host: Host,
   ) {}
 
-  async decide(waitMs: number): Promise<Partial<HookResult>> {
+  async decide(waitMs: number, event = ''): Promise<Partial<HookResult>> {
     const startMs = this.host.clock.monotonicMs();
     const deadlineMs = startMs + waitMs;
+    // Before the first call, so that a signal during it cannot leave a request behind.
+    const stop = waitMs > 0 ? this.host.stopSignal() : undefined;
     const allowsOutage = this.state.allowsDuringOutage;
     let result: Partial<HookResult>;
     try {
@@ -142,11 +144,10 @@ class Hook {
       if (isDown && allowsOutage) return { decision: 'allow' };
       throw error;
     }
+    if (result.decision !== 'needs_approval' || stop === undefined) return result;
     // From here on an outage blocks the call, which is known to need approval.
-    while (result.decision === 'needs_approval' && (await this.isSettled(result, deadlineMs))) {
-      result = await this.send();
-    }
-    return result;
+    const wait = new ApprovalWait({ event, stop, deadlineMs }, this.device, this.state, this.host);
+    return wait.run(result, () => this.send());
   }
 
   /** An outage is retried until `retryUntilMs`, on the monotonic clock. */
@@ -170,30 +171,4 @@ class Hook {
       throw error;
     }
   }
-
-  /** False if the approval is still pending at the deadline. Polling leaves no audit records. */
-  private async isSettled({ approval }: Partial<HookResult>, deadlineMs: number): Promise<boolean> {
-    const { clock } = this.host;
-    const call = { path: `/decisions/${encodeURIComponent(approval ?? '')}` };
-    while (clock.monotonicMs() < deadlineMs) {
-      await delay(clock, POLL_MS);
-      try {
-        const found = await this.device.call<{ approval: { status: string } }>(call, CALL_MS_MAX);
-        if (found.approval?.status !== 'pending') return true;
-      } catch (error) {
-        if (!isOutage(error)) throw error;
-      }
-    }
-    return false;
-  }
-}
-
-/**
- * True if no server responded or it is unavailable. A 500 is not an outage, because the call itself
- * may have caused it.
- */
-function isOutage(error: unknown): boolean {
-  return (
-    error instanceof CallError && error.isTransient && [0, 502, 503, 504].includes(error.status)
-  );
 }

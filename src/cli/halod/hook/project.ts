@@ -2,17 +2,19 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
 import { isWithin } from '../../../hooks/places.js';
-import type { EventSource } from './gateway-route.js';
 
 /** `HEAD`, `commondir` and a worktree's `.git` each hold one path. */
 const FILE_BYTES_MAX = 8 * 1024;
 
-/**
- * The project, followed by the worktree of it that `cwd` is in, if that is another one. Claude
- * Code's `cwd` follows `cd`, while Codex's is always that of the session.
- */
-export function projectsOf(cwd: string, { client, home, environment }: EventSource): string[] {
-  const given = client === 'codex' ? undefined : environment['CLAUDE_PROJECT_DIR'];
+export interface Position {
+  /** It follows Claude Code's `cd` and Codex's `workdir`. */
+  readonly cwd: string;
+  /** Where the session began, if the client reveals that. */
+  readonly start: string | undefined;
+}
+
+/** The project, followed by the worktree of it that `cwd` is in, if that is another one. */
+export function projectsOf({ cwd, start: given }: Position, home: string): string[] {
   const start = resolve(given && isAbsolute(given) ? given : cwd);
   const repository = repositoryOf(start);
   // A repository of dotfiles does not turn the home directory into the project.

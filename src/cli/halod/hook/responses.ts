@@ -1,5 +1,6 @@
 /** Formats the hook's standard output. Claude Code and Codex read the same format. */
 import { printable } from '../../../command-line/console.js';
+import { confirmationAdvice } from '../../../hooks/links.js';
 import type { LocalResult } from '../../../hooks/requests.js';
 
 /** The server's response to a hook call. */
@@ -13,7 +14,12 @@ export interface HookResult {
   readonly resource: { readonly type: string; readonly id: string };
   readonly observed: LocalResult;
   readonly onOutage: 'deny' | 'allow';
+  readonly link: string;
+  readonly approvers: readonly string[];
 }
+
+/** The result of a call whose client no longer waits for it. */
+export const CANCELED = { decision: 'deny', reasons: ['call_canceled'] } as const;
 
 const EXPLANATIONS: Readonly<Record<string, string>> = {
   confirmation_required:
@@ -36,14 +42,41 @@ export function responseOf(result: Partial<HookResult>): string {
 }
 
 function sentencesOf(result: Partial<HookResult>): (string | undefined)[] {
-  const { decision, reasons = [], action, resource, message, ref, approval } = result;
+  const {
+    decision,
+    reasons = [],
+    action,
+    resource,
+    message,
+    ref,
+    approval,
+    link,
+    approvers = [],
+  } = result;
   const what = resource ? `${action} on ${resource.type}::${JSON.stringify(resource.id)}` : 'it';
   if (decision === 'confirm') return ['Halos asks you to confirm this call.', message];
   if (decision === 'needs_approval') {
-    const next = 'Tell the user, and repeat the identical call once it is approved.';
-    return [`Halos: ${what} needs approval ${approval}, which is still pending.`, message, next];
+    return [
+      `Halos: ${what} needs approval ${approval}, which is still pending.`,
+      message,
+      approvers.length > 0 ? `It can be approved by ${approvers.join(', ')}.` : undefined,
+      link && `See ${link} for its status.`,
+      'Tell the user, and repeat the identical call once it is approved.',
+    ];
   }
   const [first = ''] = reasons;
+  if (first === CANCELED.reasons[0]) return ['Halos did not allow this call: it was canceled.'];
+  if (link !== undefined) {
+    return [
+      `Halos: ${what} needs the user’s confirmation, and this client cannot ask for one.`,
+      message,
+      // The server adds it to the message of a call without facts.
+      message?.includes(link) ? undefined : confirmationAdvice(link),
+      'Show the user this link, and do not open it yourself.',
+      'Once they have confirmed, repeat the identical call in the same directory.',
+      'Do not try to achieve the same in another way.',
+    ];
+  }
   return [
     `Halos denied ${what}: ${reasons.join(', ')} (decision ${ref}).`,
     message,

@@ -26,6 +26,8 @@ export interface Target {
    * would deny every call.
    */
   readonly hookMode: string | undefined;
+  /** For the link that clients show while the hook waits. */
+  readonly serverUrl?: string;
   readonly mcp: readonly { readonly name: string; readonly url: string }[];
 }
 
@@ -96,12 +98,13 @@ function tokenCommand(target: Target, audience: string, ...more: string[]): stri
   return halod('token', ...workload, '--audience', audience, ...more);
 }
 
-function hookSettings({ halod, agent, mcp, hookMode, workload }: Target, file: string): Setting[] {
+function hookSettings(target: Target, file: string): Setting[] {
+  const { halod, agent, mcp, hookMode, workload, serverUrl } = target;
   if (workload !== undefined) return [];
   const servers = mcp.map(({ name }) => clientName(name)).join();
   const words = halod('hook', agent, ...(servers === '' ? [] : ['--gateway-mcp', servers]));
   const prompt = promptHookSetting(file, halod('prompt', agent));
-  return hookMode === undefined ? [prompt] : [hookSetting(file, words), prompt];
+  return hookMode === undefined ? [prompt] : [hookSetting(file, words, serverUrl), prompt];
 }
 
 function claudeCode(target: Target): Setting[] {

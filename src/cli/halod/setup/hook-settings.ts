@@ -5,6 +5,7 @@ import { realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { shellWord } from '../../../command-line/shell-word.js';
+import { WAITING_PATH } from '../../../hooks/links.js';
 import type { Clock } from '../../../runtime/time/clock.js';
 import { eventOf, HOOKS, PROMPT_HOOKS, TRUST } from './codex-trust.js';
 import { readTable, type Setting } from './settings.js';
@@ -12,8 +13,6 @@ import { isSame, isTable, type Table, valueAt } from './table.js';
 
 /** Longer than a hook waits for an approver. */
 const TIMEOUT_SECONDS = 600;
-/** Clients show it while the hook runs, which is noticeable only during an approval. */
-const STATUS_MESSAGE = 'Checking with Halos (may wait for an approver)';
 /** Only a backstop: `halod prompt` waits for less than a second. */
 const PROMPT_TIMEOUT_SECONDS = 5;
 const HALOD_HOOK = /halod\S* hook (claude-code|codex)\b/;
@@ -41,12 +40,12 @@ interface Checked {
  * Both clients use this format. Without `onFailure`, every tool call is allowed if the hook cannot
  * start.
  */
-export function hookSetting(file: string, words: readonly string[]): Setting {
+export function hookSetting(file: string, words: readonly string[], serverUrl?: string): Setting {
   const command = words.map(shellWord).join(' ');
   const handler = {
     command,
     onFailure: 'block',
-    statusMessage: STATUS_MESSAGE,
+    statusMessage: statusMessage(serverUrl),
     timeout: TIMEOUT_SECONDS,
     type: 'command',
   };
@@ -62,6 +61,15 @@ export function promptHookSetting(file: string, words: readonly string[]): Setti
 
 export function isToolHook({ path }: Setting): boolean {
   return isSame(path, HOOKS);
+}
+
+/**
+ * The only text that clients show while a hook runs, so it links to the details. Codex cuts it off
+ * at the terminal's width, and Claude Code appends an ellipsis, which must not join the URL.
+ */
+function statusMessage(serverUrl: string | undefined): string {
+  const link = serverUrl === undefined ? '' : ` (${serverUrl}${WAITING_PATH})`;
+  return `Halos may wait for an approver${link}`;
 }
 
 /** The handlers in a client's settings that run `halod hook`, from any installation. */

@@ -18,7 +18,10 @@ export const INITIALIZE = {
   },
 };
 
-export type Offer = Pick<Target, 'gatewayUrl' | 'hookMode' | 'allowsWebSearch' | 'mcp'>;
+export type Offer = Pick<
+  Target,
+  'gatewayUrl' | 'hookMode' | 'serverUrl' | 'allowsWebSearch' | 'mcp'
+>;
 
 export interface Choice {
   readonly name: ClientName;
@@ -34,12 +37,13 @@ export async function offerOf(choice: Choice, device: Device): Promise<Offer> {
   );
   // An outage can come before the hook's first call.
   choice.state.allowsDuringOutage = onOutage === 'allow';
-  if (!choice.isHooksOnly) return { ...(await gatewayOf(choice, device)), hookMode };
+  const serverUrl = device.identity.url;
+  if (!choice.isHooksOnly) return { ...(await gatewayOf(choice, device)), hookMode, serverUrl };
   if (hookMode === undefined) {
     const advice = 'ask an administrator to declare shell:run in its schema';
     throw new UsageError(`the policy does not cover tool calls: ${advice}`);
   }
-  return { gatewayUrl: undefined, hookMode, allowsWebSearch: true, mcp: [] };
+  return { gatewayUrl: undefined, hookMode, serverUrl, allowsWebSearch: true, mcp: [] };
 }
 
 async function gatewayOf(choice: Choice, device: Device): Promise<Omit<Offer, 'hookMode'>> {

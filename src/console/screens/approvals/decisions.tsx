@@ -21,7 +21,8 @@ const DONE = { approve: 'Approved', deny: 'Denied', withdraw: 'Withdrew the appr
 
 type Details = Pick<PendingDecision, 'context' | 'resourceAttributes' | 'arguments'>;
 type ApprovalRequest = Details &
-  Pick<PendingDecision, 'ref' | 'principal' | 'action' | 'resource' | 'masked' | 'caller'>;
+  Pick<PendingDecision, 'ref' | 'principal' | 'action' | 'resource' | 'masked' | 'caller'> &
+  Pick<PendingDecision, 'directory' | 'repository'>;
 
 const isEmpty = (value: object | undefined): boolean => Object.keys(value ?? {}).length === 0;
 
@@ -38,9 +39,12 @@ function Preview({ approvalRequest }: { readonly approvalRequest: ApprovalReques
     );
   };
   const { arguments: all, context, resourceAttributes } = exact ?? approvalRequest;
+  const { caller, repository, directory } = approvalRequest;
   return (
     <>
-      {approvalRequest.caller && <Facts of={callerFacts(approvalRequest.caller)} />}
+      {caller && (
+        <Facts of={{ ...callerFacts(caller), Repository: repository, Directory: directory }} />
+      )}
       {approvalRequest.masked && exact === undefined && (
         <Notice tone="warning" title="Part of this request is hidden">
           <p>
@@ -93,8 +97,8 @@ function Buttons({ approvalRequest }: { readonly approvalRequest: ApprovalReques
   );
 }
 
-function Request({ decision }: { readonly decision: PendingDecision }): VNode {
-  const { ref, action, resource, context, resourceAttributes } = decision;
+export function Request({ decision }: { readonly decision: PendingDecision }): VNode {
+  const { ref, action, resource, context, resourceAttributes, repository, directory } = decision;
   const title = `${action} on ${resource.id}`;
   // `context.arguments` only repeats some of a tool call's arguments.
   const shown = Object.entries({ ...resourceAttributes, ...context }).filter(
@@ -105,14 +109,20 @@ function Request({ decision }: { readonly decision: PendingDecision }): VNode {
   );
   // A whole HMAC would fill the two lines and hide the rest of a command.
   const summary = details.join(' · ').replace(/\[hmac-sha256:[0-9a-f:]+\]/g, '[masked]');
+  const sub = (
+    <>
+      <span class="clamped">{summary}</span>
+      {directory && <div>In {[repository, directory].filter(Boolean).join(', ')}</div>}
+    </>
+  );
   return (
-    <Named sub={summary && <span class="clamped">{summary}</span>}>
+    <Named sub={summary && sub}>
       {useSession().may('auditor') ? <a href={recordHref(ref)}>{title}</a> : title}
     </Named>
   );
 }
 
-function Requester({ decision }: { readonly decision: PendingDecision }): VNode {
+export function Requester({ decision }: { readonly decision: PendingDecision }): VNode {
   const { principal, caller, reasons } = decision;
   const sub = (
     <>
@@ -152,10 +162,13 @@ export function ApprovalStatus({ record }: { readonly record: AuditRecord }): VN
   if (approval === undefined) return null;
   const data = record.data as unknown as ApprovalRequest & {
     resource: Entity & { attrs?: ApprovalRequest['context'] };
+    hook?: { directory?: string; repository?: string | null } | null;
   };
   const masked = /\[hmac|"omitted":true/.test(JSON.stringify(data));
   const approvalRequest = {
     ...data,
+    ...(data.hook?.directory && { directory: data.hook.directory }),
+    ...(data.hook?.repository && { repository: data.hook.repository }),
     ref: record.ref,
     masked,
     resourceAttributes: data.resource.attrs ?? {},

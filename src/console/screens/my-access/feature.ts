@@ -12,5 +12,7 @@ export const myAccess: Feature = {
     '/console/me/activity': screen('OwnCalls'),
     '/console/me/budgets': screen('BudgetsScreen'),
     '/console/me/teams/:team': screen('LedTeamScreen'),
+    '/console/waiting': screen('WaitingCalls'),
+    '/console/confirm/:id': screen('ConfirmCall'),
   },
 };

@@ -204,4 +204,5 @@ export function OwnCalls(): VNode {
 }
 
 export { BudgetsScreen } from './budgets.js';
+export { ConfirmCall, WaitingCalls } from './stopped-calls.js';
 export { LedTeamScreen } from './team.js';

@@ -59,6 +59,14 @@ t.test('each event that needs attention links to its console page', async (t) =>
   );
 });
 
+t.test('an approval shows its repository and directory, even with a long command', async (t) => {
+  const hook = { directory: '/shop/<!channel>', repository: 'git.example/acme/shop' };
+  const long = { ...APPROVAL, hook, arguments: { command: 'x'.repeat(9_000) } };
+  matches(t, message([['decision.made', long]]).blocks[1].fields, [
+    { type: 'plain_text', text: 'In git.example/acme/shop, /shop/&lt;!channel&gt;' },
+  ]);
+});
+
 t.test('routine, repeated, expired and old events cause no message', async (t) => {
   const events: [string, object, string?][] = [
     ['device.enrolled', {}],

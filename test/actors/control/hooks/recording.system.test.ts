@@ -11,7 +11,7 @@ import { systemClock } from '../../../../src/runtime/time/clock.js';
 import { WITH_SECRET } from '../../../fixtures/hooks/secret-commands.js';
 import { STARTER } from '../../../fixtures/hooks/starter.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
-import { matches } from '../../../fixtures/match.js';
+import { matches, rejectsWith } from '../../../fixtures/match.js';
 import { type BackendReplica, onEachBackend } from '../../../fixtures/replicas/each-backend.js';
 import {
   BY_ROOT,
@@ -39,7 +39,11 @@ const MASK = /\[hmac-sha256:\w+:\w+\]/g;
 const directory = '/Users/ann/shop';
 const workspace = { home: '/Users/ann', directory, realPath: String, exists: () => false };
 
-async function hookOn(replica: BackendReplica, files: Record<string, string> = {}) {
+async function hookOn(
+  replica: BackendReplica,
+  files: Record<string, string> = {},
+  canConfirm = true,
+) {
   const schema = { 'schema.cedarschema': STARTER['schema.cedarschema']! };
   const { ask } = await replicaWith(
     replica,
@@ -58,7 +62,7 @@ async function hookOn(replica: BackendReplica, files: Record<string, string> = {
         agent: { user: 'ann', actor: 'codex', actors: ['codex'], depth: 0, scope: [] },
       },
       arguments: call.arguments,
-      hook: { ...session, tool, canConfirm: true, isPersonal: true, requests },
+      hook: { ...session, tool, directory, canConfirm, isPersonal: true, requests },
     });
   };
   const throughGateway = (input: JsonObject) =>
@@ -227,3 +231,24 @@ onEachBackend('erasing removes only the text', { actors: ['calls'] }, async (one
     t.same(await ask(calls).list({ filter: {}, limit: 10 }), expected.toReversed());
   }
 });
+
+onEachBackend(
+  'a confirmation lasts ten minutes, and keeps its text',
+  WANTED,
+  async (one, two, t) => {
+    const { bash } = await hookOn(one, PROGRAMS, false);
+    const confirm = async ({ ref }: { ref: string }): Promise<void> => {
+      const { call } = await two.ask(decisions).confirmation({ ref, user: 'ann' });
+      await two.ask(decisions).confirm({ ref, call, by: { type: 'user', id: 'ann' } });
+    };
+    const unconfirmed = await bash('helm late');
+    await confirm(await bash('helm early'));
+    await confirm(await bash('helm unused'));
+    await one.pass(540_000);
+    matches(t, await bash('helm early'), { decision: 'allow' });
+    matches(t, (await eventsOf(one)).at(-1).data, { arguments: { command: 'helm early' } });
+    await one.pass(60_000);
+    matches(t, await bash('helm unused'), { decision: 'deny', isConfirmable: true });
+    await rejectsWith(t, confirm(unconfirmed), { code: 'confirmation_unknown' });
+  },
+);

@@ -1,9 +1,11 @@
 /** The decisions actor's calls and types for the hooks of coding agents. */
+import type { JsonObject } from '../../../../audit-format/canonical-json.js';
 import type { Party } from '../../../../audit-format/event.js';
 import type { LocalResult } from '../../../../hooks/requests.js';
 import type { HookSettings } from '../../../../policy/files/halos-file.js';
 import type { CanonicalRequest } from '../../../../policy/request/request.js';
 import { read, write } from '../../../../runtime/actors/contract.js';
+import type { ByAdmin } from '../../../../writes/idempotency.js';
 
 /** One conversation of a client on a device. */
 export interface HookSession {
@@ -16,6 +18,8 @@ export interface HookSession {
 /** A tool call on a device. The strictest result of its requests applies. */
 export interface HookCall extends HookSession {
   readonly tool: string;
+  readonly directory: string;
+  readonly repository?: string | undefined;
   /** Whether the agent's `personal` entry covers the user. */
   readonly isPersonal: boolean;
   /** Whether the client can ask its user. */
@@ -35,6 +39,10 @@ export interface HookOutcome {
   readonly team: string | undefined;
   /** The client must ask its user before it runs an allowed call. */
   readonly confirm: boolean;
+  /** The client cannot ask, so the user may confirm the denied call in the console. */
+  readonly isUnconfirmed?: true;
+  /** The ref of the denial at which the user confirmed the call. */
+  readonly confirmation?: string;
   /** In observe mode: the result that would have applied. */
   readonly observed: LocalResult | null;
   readonly onOutage: HookSettings['onOutage'];
@@ -77,7 +85,49 @@ export interface FindMandates {
   readonly resource: Party;
 }
 
+/** A denied call, as its user sees it before confirming it. */
+export interface CallToConfirm {
+  readonly agent: string;
+  readonly device: string;
+  readonly tool: string;
+  readonly directory: string;
+  readonly repository: string | undefined;
+  readonly message: string | undefined;
+  readonly arguments: JsonObject;
+}
+
+export interface Confirmation extends CallToConfirm {
+  /** The call's HMAC. */
+  readonly call: string;
+  readonly status: 'pending' | 'confirmed' | 'used';
+  readonly expiresAtMs: number;
+}
+
+export interface OwnRef {
+  readonly ref: string;
+  readonly user: string;
+}
+
+export interface Confirm extends ByAdmin {
+  readonly ref: string;
+  /** As `confirmation` returned it, so that its document can be locked. */
+  readonly call: string;
+}
+
+export interface Cancel {
+  readonly ref: string;
+  readonly device: string;
+}
+
 export const hookCalls = {
+  /** Fails with `confirmation_unknown`, also for another user's call. */
+  confirmation: read<OwnRef, Confirmation>(),
+  /** Returns the audit record's ref, or null if the call was already confirmed. */
+  confirm: write<Confirm, string | null>(),
+  /** Who may approve a call of this user. */
+  approvers: read<string, readonly string[]>(),
+  /** Withdraws the device's own approval. Returns false if it had already ended. */
+  cancel: write<Cancel, boolean>(),
   /** Null if the policy does not declare `shell:run`. */
   hookSettings: read<void, HookSettings | null>(),
   missingHooks: read<void, readonly MissingHook[]>(),

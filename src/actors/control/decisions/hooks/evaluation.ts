@@ -4,9 +4,10 @@ import { withoutFacts } from '../../../../hooks/facts.js';
 import { resultOf, strictest } from '../../../../hooks/requests.js';
 import type { Policy } from '../../../../policy/policy.js';
 import type { CanonicalRequest } from '../../../../policy/request/request.js';
-import type { MissingInputs, NormalizedDecide } from '../contract.js';
+import type { DecisionOutcome, MissingInputs, NormalizedDecide } from '../contract.js';
 import { denied, type Evaluation, type Final, type Held } from '../evaluation.js';
 import { agentOf } from '../owners.js';
+import type { ConfirmationsDraft } from './confirmations.js';
 import type { HookCall, HookOutcome } from './contract.js';
 import { eitherReading } from './readings.js';
 
@@ -15,6 +16,7 @@ const ALWAYS_ENFORCED = /^(?:killed|deprovisioned):/;
 export interface Evaluator {
   readonly policy: Policy;
   readonly evaluation: Evaluation;
+  readonly confirmations: ConfirmationsDraft;
   /** Whether the request's `mandate` would allow it. */
   isMandated(held: Held): boolean;
 }
@@ -29,7 +31,7 @@ export function evaluateHook(
   call: HookCall,
   evaluator: Evaluator,
 ): Evaluated | { readonly missing: MissingInputs } {
-  const { policy, evaluation } = evaluator;
+  const { policy, evaluation, confirmations } = evaluator;
   const evaluate = (whole: CanonicalRequest): Evaluated => {
     const request = policy.normalize(whole, agentOf(first), first.arguments);
     // An approval is bound to `sent`, on which replicas of release 1.0 must agree.
@@ -41,7 +43,7 @@ export function evaluateHook(
     const worst = call.worstCases?.[at];
     const best = evaluate(request);
     const { input, verdict } = worst ? eitherReading(best, evaluate(worst)) : best;
-    const result = 'policy' in verdict ? 'needs_approval' : resultOf(verdict, call.canConfirm);
+    const result = 'policy' in verdict ? 'needs_approval' : resultOf(verdict, true);
     return { input, verdict, result } as const;
   });
   const stopped = all.find(({ verdict }) => ALWAYS_ENFORCED.test(verdict.reasons[0] ?? ''));
@@ -52,16 +54,29 @@ export function evaluateHook(
       : ({ input: first, verdict: denied('agent_not_personal'), result: 'deny' } as const));
   const { verdict, result } = lead;
   const isObserved = policy.hooks.mode === 'observe' && stopped === undefined;
-  const { action, resource } = lead.input.request;
-  const hookOutcome: HookOutcome = {
+  // An approval or a mandate does not replace a confirmation.
+  const toConfirm =
+    isObserved || result === 'deny' ? undefined : all.find((one) => one.result === 'confirm');
+  const outcomeOf = ({ request: { action, resource } }: NormalizedDecide): HookOutcome => ({
     action,
     resource: { type: resource.type, id: resource.id },
     team: evaluation.callerOf(first)?.teams[0],
-    // An approval or a mandate does not replace a confirmation.
-    confirm: !isObserved && result !== 'deny' && all.some((one) => one.result === 'confirm'),
+    confirm: toConfirm !== undefined && call.canConfirm,
     observed: isObserved ? result : null,
     onOutage: stopped === undefined ? policy.hooks.onOutage : 'deny',
-  };
+  });
+  let hookOutcome = outcomeOf(lead.input);
+  if (toConfirm !== undefined && !call.canConfirm) {
+    const locks = confirmations.missingLocks(first, call);
+    if (locks.length > 0) return { missing: { locks } };
+    const confirmation = confirmations.find(first, call);
+    if (confirmation === undefined) {
+      const unconfirmed = { ...outcomeOf(toConfirm.input), isUnconfirmed: true } as const;
+      const input = { ...toConfirm.input, hookOutcome: unconfirmed };
+      return { input, verdict: toConfirm.verdict };
+    }
+    hookOutcome = { ...hookOutcome, confirmation };
+  }
   const input = { ...lead.input, hookOutcome };
   if (isObserved || result === 'confirm') {
     const reasons = verdict.reasons.slice(result === 'confirm' ? 1 : 0);
@@ -84,9 +99,20 @@ export function hookSettingsOf(policy: Policy | undefined): Policy['hooks'] | nu
   return policy?.actionKey('shell:run') === undefined ? null : policy.hooks;
 }
 
-/** The `hook` field of a decision's audit record. */
-export function recordedHook({ hook, hookOutcome }: NormalizedDecide): JsonObject | null {
+/** The `hook` field of a decision's audit record. Approvers also need to know where a call runs. */
+export function recordedHook(
+  { hook, hookOutcome }: NormalizedDecide,
+  decision: DecisionOutcome,
+): JsonObject | null {
   if (hook === undefined) return null;
-  const { confirm = false, observed = null } = hookOutcome ?? {};
-  return { session: hook.session, tool: hook.tool, confirm, observed };
+  const { session, tool, directory, repository = null } = hook;
+  const { confirm = false, observed = null, confirmation } = hookOutcome ?? {};
+  return {
+    session,
+    tool,
+    confirm,
+    observed,
+    ...(decision === 'needs_approval' && { directory, repository }),
+    ...(decision === 'allow' && confirmation && { confirmation }),
+  };
 }

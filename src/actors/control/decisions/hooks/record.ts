@@ -37,8 +37,8 @@ export function hookRecord(
 ): HookRecord {
   const call = new RecordedHookCall(input, recorder);
   const names = call.names('Program', 'Host');
-  const { confirm = false, observed = null } = input.hookOutcome ?? {};
-  const isPlain = !confirm && (observed === null || observed === 'allow');
+  const { confirm = false, observed = null, confirmation } = input.hookOutcome ?? {};
+  const isPlain = !confirm && !confirmation && (observed === null || observed === 'allow');
   if (omitsText && isPlain && call.command !== undefined) {
     // PostgreSQL can store neither of these.
     const command = call.command

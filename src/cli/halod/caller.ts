@@ -1,0 +1,25 @@
+/** Whether the process that started this one still waits for its output. */
+import { writeSync } from 'node:fs';
+
+const PARENT = process.ppid;
+
+export function isAlive(pid: number): boolean {
+  try {
+    return process.kill(pid, 0);
+  } catch {
+    return false;
+  }
+}
+
+export function isCallerGone(): boolean {
+  // Windows keeps reporting a parent that has exited.
+  if (process.platform === 'win32') return !isAlive(PARENT);
+  if (process.ppid !== PARENT) return true;
+  try {
+    // A shell can outlive the client. Even an empty write to a closed socket fails.
+    writeSync(1, '');
+    return false;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EPIPE';
+  }
+}

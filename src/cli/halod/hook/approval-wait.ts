@@ -1,0 +1,105 @@
+/** Waits for an approver, for as long as the client waits for the hook. */
+import type { Device } from '../device.js';
+import type { Host } from '../host.js';
+import { isOutage } from '../server-client.js';
+import type { StateDirectory } from '../state.js';
+import { type TurnState, turnState } from './codex-turn.js';
+import { CANCELED, type HookResult } from './responses.js';
+import { withdraw, withdrawOnExit } from './withdrawal.js';
+
+const POLL_MS = 1_000;
+const POLL_CALL_MS_MAX = 5_000;
+
+type Result = Partial<HookResult>;
+/** With `late`, the request stays pending, so that the identical call can use it. */
+type End = 'settled' | 'late' | 'canceled';
+
+export interface WaitingCall {
+  /** The client's event, as text. */
+  readonly event: string;
+  readonly stop: AbortSignal;
+  /** On the monotonic clock. */
+  readonly deadlineMs: number;
+}
+
+export class ApprovalWait {
+  private readonly turn: () => TurnState;
+
+  constructor(
+    private readonly call: WaitingCall,
+    private readonly device: Device,
+    private readonly state: StateDirectory,
+    private readonly host: Host,
+  ) {
+    this.turn = turnState(call.event);
+  }
+
+  /** `decide` repeats the call once its approval is settled, which can open another one. */
+  async run(first: Result, decide: () => Promise<Result>): Promise<Result> {
+    let result = first;
+    while (result.decision === 'needs_approval') {
+      const end = await this.waitFor(result.approval ?? '');
+      if (end === 'canceled') return CANCELED;
+      if (end === 'late') return result;
+      result = await decide();
+    }
+    return this.interruption() === undefined ? result : CANCELED;
+  }
+
+  private async waitFor(ref: string): Promise<End> {
+    const keepRequest = withdrawOnExit(ref, this.device, this.state, this.host);
+    const end = await this.poll(ref).catch((error: unknown) => {
+      keepRequest();
+      throw error;
+    });
+    if (end !== 'canceled' || (await withdraw(ref, this.device))) keepRequest();
+    return end;
+  }
+
+  /** Polling leaves no audit records. */
+  private async poll(ref: string): Promise<End> {
+    let isSettled = false;
+    for (;;) {
+      const interruption = this.interruption();
+      if (interruption !== undefined) return interruption;
+      if (isSettled) return 'settled';
+      if (this.host.clock.monotonicMs() >= this.call.deadlineMs) return 'late';
+      await this.pause();
+      isSettled = !this.call.stop.aborted && (await this.isSettled(ref));
+    }
+  }
+
+  private interruption(): End | undefined {
+    const turn = this.turn();
+    if (this.call.stop.aborted || turn === 'aborted' || this.host.isCallerGone()) return 'canceled';
+    return turn === 'completed' ? 'late' : undefined;
+  }
+
+  /** A signal ends it early, because the client kills the hook soon after. */
+  private pause(): Promise<void> {
+    const { stop } = this.call;
+    return new Promise((resolve) => {
+      const end = (): void => {
+        timer.cancel();
+        stop.removeEventListener('abort', end);
+        resolve();
+      };
+      const timer = this.host.clock.schedule(end, POLL_MS);
+      stop.addEventListener('abort', end);
+    });
+  }
+
+  private async isSettled(ref: string): Promise<boolean> {
+    const call = { path: `/decisions/${encodeURIComponent(ref)}` };
+    try {
+      const found = await this.device.call<{ approval: { status: string } }>(
+        call,
+        POLL_CALL_MS_MAX,
+      );
+      return found.approval?.status !== 'pending';
+    } catch (error) {
+      if (isOutage(error)) return false;
+      throw error;
+    }
+  }
+}

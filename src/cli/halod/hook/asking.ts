@@ -1,0 +1,15 @@
+/** Whether Claude Code shows a hook's question. Seen in every permission mode of a terminal. */
+const BYPASS_MODE = 'bypassPermissions';
+/** Before this version, the bypass mode could confirm a call without asking. */
+const BYPASS_ASKS_SINCE = '2.1.233';
+
+export function claudeCodeAsks(permissionMode: unknown, environment: NodeJS.ProcessEnv): boolean {
+  // `claude -p` turns a question into a denial. A program that embeds the SDK can show it.
+  const isUnattended = environment['CLAUDE_CODE_SESSION_ATTENDED'] !== '1';
+  if (isUnattended && environment['CLAUDE_CODE_ENTRYPOINT'] === 'sdk-cli') return false;
+  if (permissionMode !== BYPASS_MODE) return true;
+  const version = /^claude-code_(\d+)-(\d+)-(\d+)/.exec(environment['AI_AGENT'] ?? '')?.slice(1);
+  const since = BYPASS_ASKS_SINCE.split('.');
+  const differences = version?.map((part, at) => Number(part) - Number(since[at]));
+  return differences !== undefined && (differences.find((one) => one !== 0) ?? 0) >= 0;
+}

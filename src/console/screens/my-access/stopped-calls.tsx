@@ -1,0 +1,139 @@
+/** The pages that the hook of a coding agent links to when it stops a call. */
+import type { VNode } from 'preact';
+import { path } from '../../api/client.js';
+import { useResource } from '../../api/resource.js';
+import { useSession } from '../../api/session.js';
+import type { Confirmation, PendingDecision } from '../../api/types.js';
+import { type Action, ActionButton } from '../../components/action.js';
+import { Card, Code, Empty, Facts, Json, Notice, Page, Tags } from '../../components/layout.js';
+import { type Column, Table, usePage } from '../../components/table.js';
+import { Time } from '../../components/time.js';
+import { View } from '../../components/view.js';
+import type { Params } from '../../feature.js';
+import { Request, Requester } from '../approvals/decisions.js';
+
+const BACK = ['My access', '/console/me'] as const;
+
+/** Any other command is shown as JSON, which reveals invisible characters. */
+const PLAIN_TEXT = /^[\n -~]*$/;
+
+const COLUMNS: readonly Column<PendingDecision>[] = [
+  ['Action', (decision) => <Request decision={decision} />],
+  ['Requested for', (decision) => <Requester decision={decision} />],
+  ['Expires', ({ expiresAt }) => <Time at={expiresAt} />],
+];
+
+function NeedsUser(): VNode {
+  return (
+    <Card>
+      <Empty icon="key" title="An admin token has no coding agent">
+        Sign in as the user of the device.
+      </Empty>
+    </Card>
+  );
+}
+
+function Waiting(): VNode {
+  const page = usePage<PendingDecision, { approvers: readonly string[] }>('/me/approvals');
+  const approvers = page.data?.approvers;
+  return (
+    <>
+      <Card title="My waiting calls" note="Canceling a call in your agent withdraws its request.">
+        <Table
+          of={page}
+          label="My waiting calls"
+          columns={COLUMNS}
+          keyOf={({ ref }) => ref}
+          empty={<Empty icon="ok" title="None of your calls is waiting for approval" />}
+        />
+      </Card>
+      {approvers && (
+        <Card title="Who can approve">
+          <div class="pad">
+            {approvers.length > 0 ? (
+              <Tags names={approvers} />
+            ) : (
+              <p>No other user has the approver role. Ask an administrator.</p>
+            )}
+          </div>
+        </Card>
+      )}
+    </>
+  );
+}
+
+export function WaitingCalls(): VNode {
+  const { user, may } = useSession();
+  return (
+    <Page
+      title="Waiting for approval"
+      back={BACK}
+      actions={may('approver') && <a href="/console/approvals">Approve the calls of others</a>}
+    >
+      {user === undefined ? <NeedsUser /> : <Waiting />}
+    </Page>
+  );
+}
+
+function confirm(ref: string, { agent, tool, directory }: Confirmation): Action {
+  return {
+    title: 'Allow this call once',
+    verb: 'Allow once',
+    target: [`${tool} call of ${agent}`, directory],
+    effect: 'The agent can make exactly this call, once, on this device and in this directory.',
+    request: () => ({ method: 'POST', url: path`/me/confirmations/${ref}/confirm` }),
+    done: 'Allowed once',
+    result: () => <p>Tell the agent to repeat the call.</p>,
+  };
+}
+
+function Call({ id, call }: { readonly id: string; readonly call: Confirmation }): VNode {
+  const { command, ...others } = call.arguments;
+  const isPlain = typeof command === 'string' && PLAIN_TEXT.test(command);
+  const isCommand = isPlain && Object.keys(others).length === 0;
+  return (
+    <div class="pad stack">
+      {call.status === 'pending' && call.message && <Notice tone="warning" title={call.message} />}
+      {call.status === 'confirmed' && (
+        <Notice tone="ok" title="Allowed once. Tell the agent to repeat the call." />
+      )}
+      {call.status === 'used' && <Notice tone="info" title="The agent has made this call." />}
+      {isCommand ? (
+        <Code label="Command" text={command} />
+      ) : (
+        <Json label="Arguments" value={call.arguments} />
+      )}
+      <Facts
+        of={{
+          Directory: call.directory,
+          Repository: call.repository,
+          Agent: call.agent,
+          Tool: call.tool,
+          Device: call.device,
+          Expires: <Time at={call.expiresAt} />,
+        }}
+      />
+      {call.status === 'pending' && (
+        <div class="row">
+          <ActionButton look="primary" action={confirm(id, call)} />
+        </div>
+      )}
+    </div>
+  );
+}
+
+export function ConfirmCall({ params: { id = '' } }: { readonly params: Params }): VNode {
+  const { user } = useSession();
+  const resource = useResource<Confirmation>(user && path`/me/confirmations/${id}`);
+  return (
+    <Page title="Confirm a call" lead="Your coding agent could not ask you itself." back={BACK}>
+      {user === undefined ? (
+        <NeedsUser />
+      ) : (
+        <Card>
+          <View of={resource}>{(call) => <Call id={id} call={call} />}</View>
+        </Card>
+      )}
+    </Page>
+  );
+}
