@@ -1,6 +1,6 @@
 import { likeAny, strings } from './cedar-text.js';
 
-export const DATA = `// Databases and volumes.
+export const DATA = `// Databases, volumes and data sets.
 
 @id("confirm-destructive-sql")
 @confirm
@@ -44,5 +44,17 @@ when {
     podman compose down, podman-compose down, sail down`)}) &&
   ${likeAny('command', '* -v, * -v *, * --volumes*')}) ||
   (context.subcommands.contains("supabase stop") && context.args.contains("--no-backup")))
+};
+
+@id("confirm-download-data-set")
+@confirm
+@message("This downloads a whole model or data set, which can fill the disk.")
+permit (principal is Agent, action == Action::"shell:run", resource)
+when {
+  context has subcommands && context has dryRun && !context.dryRun &&
+  (context.subcommands.containsAny(["hf download", "huggingface-cli download",
+    "kaggle datasets download", "kaggle competitions download"]) ||
+  (context.command like "python*" &&
+    ${likeAny('command', '*snapshot_download(*, *load_dataset(*')}))
 };
 `;

@@ -22,7 +22,7 @@ tests:
   - {shell: "git reset --hard", uncommitted: false, expect: allow}
   - {shell: "git clean -fd --dry-run", expect: allow}
   - {shell: "git push --force", expect: confirm, policy: confirm-force-push}
-  - {shell: "git push --force", agent: codex, expect: deny} # Codex cannot ask its user
+  - {shell: "git push --force", agent: codex, expect: deny} # Until confirmed in the console
   - {shell: "git push --force-with-lease", branch: fix-login, expect: allow}
   - {shell: "git push --force-with-lease", branch: main, expect: confirm}
   # hooks-data.cedar
@@ -30,6 +30,7 @@ tests:
   - {shell: "docker exec db psql -c 'DROP TABLE orders'", expect: confirm}
   - {shell: "psql -c 'SELECT count(*) FROM orders'", expect: allow}
   - {shell: "docker compose down -v", expect: confirm, policy: confirm-delete-volumes}
+  - {shell: "hf download acme/corpus", expect: confirm, policy: confirm-download-data-set}
   # hooks-cloud.cedar
   - {shell: "cd infra && terraform apply", expect: needs_approval}
   - {shell: "sudo kubectl -n shop delete pod web", expect: needs_approval}
@@ -40,6 +41,10 @@ tests:
   - {shell: "cp .env.example .env && source .env", expect: allow}
   - {shell: "gh auth token", expect: confirm, policy: confirm-print-secret}
   - {shell: "GH_TOKEN=$(gh auth token) npm run release", expect: allow}
+  - {shell: "echo ghcr.io | docker-credential-desktop get", expect: confirm}
+  - {shell: "claude mcp list", expect: confirm} # It shows tokens in the servers' arguments
+  - {shell: "KEY=$(grep API_KEY .env | cut -d= -f2) ./deploy", expect: confirm}
+  - {shell: "grep -q API_KEY .env", expect: allow}
   # gateway.cedar
   - {action: "model:call", resource: "Model::claude-opus-4-1", expect: allow}
 `;

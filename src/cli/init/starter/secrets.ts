@@ -1,7 +1,7 @@
 import { likeAny, strings } from './cedar-text.js';
 
 export const SECRETS = `// Secrets that would end up in the conversation.
-// Using one without printing it is fine.
+// Loading a file of them, as with source .env, or passing on a command's token is fine.
 
 @id("confirm-print-secret-file")
 @confirm
@@ -43,7 +43,7 @@ when {
     kubectl create token, vault read, vault kv get, vault print token, op read, op item get,
     pass show, gopass show, bw get, secret-tool lookup, doppler secrets, infisical secrets,
     heroku auth:token, heroku config, fly auth token, flyctl auth token, railway variables,
-    netlify env:list, security dump-keychain, sops decrypt`)}) ||
+    netlify env:list, security dump-keychain, sops decrypt, claude mcp list, claude mcp get`)}) ||
   (context.subcommands.containsAny(["kubectl get secret", "kubectl get secrets"]) &&
     ${likeAny('command', '* -o*, * --output*')}) ||
   (context.subcommands.containsAny(["security find-generic-password",
@@ -54,7 +54,23 @@ when {
   ${likeAny(
     'command',
     `gh auth status *-t*, kubectl config view *--raw*,
-    aws * --with-decryption*, aws configure get *secret*, sops -d *, sops --decrypt *`,
+    aws * --with-decryption*, aws configure get *secret*, sops -d *, sops --decrypt *,
+    docker-credential-* get*, git-credential-* get*, git credential-* get*`,
   )})
+};
+
+// Such as: KEY=$(grep API_KEY .env | cut -d= -f2)
+@id("confirm-extract-secret")
+@confirm
+@message("This takes a secret out of a .env file, to use it with the user's authority.")
+permit (principal is Agent, action == Action::"shell:run", resource)
+when {
+  [Program::"grep", Program::"rg", Program::"awk", Program::"sed"].contains(resource) &&
+  context has printed && !context.printed &&
+  ${likeAny('command', '*SECRET*.env*, *TOKEN*.env*, *PASSWORD*.env*, *_KEY*.env*')}
+}
+unless {
+  context.args.containsAny(["-q", "-c", "-l", "-i", "-v"]) ||
+  ${likeAny('command', '*example*, *sample*, *template*, *process.env*')}
 };
 `;
