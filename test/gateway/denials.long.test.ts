@@ -8,36 +8,18 @@ import type { ProviderCall } from '../fixtures/gateway/stand-in.js';
 import { ScriptedModel, type Step } from '../fixtures/hooks/scripted-model.js';
 import { matches } from '../fixtures/match.js';
 import { eventually, pause } from '../fixtures/programs/halo-server.js';
-import { type Client, isIsolated, runIsolated, Workstation } from './fixtures/workstation.js';
+import {
+  CLIENTS,
+  type Client,
+  isIsolated,
+  runIsolated,
+  Workstation,
+} from './fixtures/workstation.js';
 
 const SHOWN_WITHIN_MS = 5_000;
 /** What the clients show instead if a status misleads them. */
 const MISLEADING = /Authentication failed|\/login|check your plan|high demand|\{"error"/i;
 const BUSY = /esc to interrupt|retrying in/i;
-
-const CLIENTS: readonly Client[] = [
-  {
-    name: 'claude-code',
-    provider: 'anthropic',
-    program: process.env['CLAUDE_CODE_PROGRAM'] ?? '',
-    args: ['--permission-mode', 'default', '--allowedTools', 'Bash', 'WebSearch'],
-    ready: /Claude Code v.*❯/,
-    path: '/v1/messages',
-    shell: (command) => ({ name: 'Bash', input: { command } }),
-  },
-  {
-    name: 'codex',
-    provider: 'openai',
-    program: process.env['CODEX_PROGRAM'] ?? '',
-    args: ['--no-daemon', '--sandbox', 'danger-full-access'],
-    ready: /Ask Codex.* default · /,
-    path: '/v1/responses',
-    shell: (cmd) => ({
-      name: 'exec',
-      input: `text(await tools.exec_command(${JSON.stringify({ cmd })}))`,
-    }),
-  },
-];
 
 interface Row {
   readonly name: string;

@@ -1,22 +1,21 @@
-/**
- * Confirmations and approvals in the real Claude Code and Codex. The file runs itself in a network
- * namespace that has only loopback. `git` and `terraform` are scripts that create a file.
- */
-import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import t, { type Test } from 'tap';
 import { TEXT } from '../../fixtures/gateway/replies.js';
 import { WITHIN_MS } from '../../fixtures/gateway/site.js';
 import { ScriptedModel, type Step } from '../../fixtures/hooks/scripted-model.js';
 import { startChromium } from '../../fixtures/http/chromium.js';
 import { ConsoleTab } from '../../fixtures/http/console-tab.js';
-import { requireInstalled, requirePrograms } from '../../fixtures/installed.js';
 import { containing, matches } from '../../fixtures/match.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
-import { CLIENTS, type Client, OFFLINE, Workstation } from '../../gateway/fixtures/workstation.js';
+import {
+  CLIENTS,
+  type Client,
+  isIsolated,
+  OFFLINE,
+  runIsolated,
+  Workstation,
+} from '../../gateway/fixtures/workstation.js';
 
 const MODES = ['default', 'acceptEdits', 'plan', 'auto', 'dontAsk', 'bypassPermissions'];
 const PUSH = './git push --force';
@@ -171,8 +170,7 @@ async function testApprovals(t: Test, { station, tab, send, hasRun }: Scene): Pr
   await eventually(hasRun, WITHIN_MS, 'the approved command');
 }
 
-const isInstalled = CLIENTS.every(({ program }) => program !== '');
-if (Object.keys(networkInterfaces()).join() === 'lo' && process.argv[2] === 'isolated') {
+if (isIsolated()) {
   for (const client of CLIENTS.filter(({ name }) => name === (process.argv[3] ?? name))) {
     await t.test(client.name, async (t) => {
       const scene = await prepare(t, client);
@@ -181,16 +179,4 @@ if (Object.keys(networkInterfaces()).join() === 'lo' && process.argv[2] === 'iso
       await (client.name === 'codex' ? testCodexLink : testClaudeCodeModes)(t, scene);
     });
   }
-} else if (
-  requirePrograms(t, 'unshare', 'ip', 'tmux', 'caddy', 'chromium') &&
-  requireInstalled(t, 'Claude Code and Codex', isInstalled)
-) {
-  const script = 'ip link set lo up && exec "$0" "$1" isolated';
-  const namespace = process.getuid?.() === 0 ? ['--net'] : ['--net', '--map-root-user'];
-  const args = [...namespace, 'sh', '-c', script, process.execPath, fileURLToPath(import.meta.url)];
-  const { status, stdout, stderr } = spawnSync('unshare', args, { encoding: 'utf8' });
-  t.test('both clients pass in a network namespace', async (t) => {
-    t.comment(stdout + stderr);
-    t.equal(status, 0);
-  });
-}
+} else runIsolated(t, import.meta.url, 'both clients pass', 'tmux', 'caddy', 'chromium');

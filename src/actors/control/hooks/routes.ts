@@ -76,7 +76,7 @@ const cancelCall = defineRoute({
       body: fields({ withdrawn: yesOrNo('False if the approval had already ended.') }),
     },
   ],
-  problems: [...DEVICE_PROBLEMS, decisionProblems.approval_unknown],
+  problems: [...DEVICE_REJECTIONS, decisionProblems.approval_unknown],
   handle: async ({ path, caller }, { ask }) => {
     const { id: device } = await requesterOf(caller, ask);
     return { status: 200, body: { withdrawn: await ask(decisions).cancel({ ...path, device }) } };
