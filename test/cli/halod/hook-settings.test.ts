@@ -50,7 +50,7 @@ t.test(
           path: ['hooks', 'state', `${file}:pre_tool_use:1:0`],
           // From `hooks/list` of Codex 0.177.3.
           value: {
-            trusted_hash: 'sha256:f3d814f14890db615d3dbe7e9f0e9b21c4018dd4775227aedb79bd3b405d2783',
+            trusted_hash: 'sha256:646874d3db40caa0339809bc3547c913273329f66cd917008cdd6996de45fa6f',
           },
         },
       ],
