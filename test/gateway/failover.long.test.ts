@@ -99,7 +99,7 @@ async function testFaults(t: Test): Promise<void> {
         const from = new Date().toISOString();
         const before = { spent: await spent(), bill: first.bill + second.bill };
         const { code, out, err } = await setup.spawn(program, args);
-        matches(t, { code, out }, { code: 0, out: containing(FINAL_TEXT) }, err);
+        matches(t, { code, out, err }, { code: 0, out: containing(FINAL_TEXT) });
         t.notMatch(err, /failed to (refresh|decode|load).* models/i, 'the model list is readable');
         const calls = async (): Promise<any[]> =>
           (await setup.admin('GET', `/calls?since=${from}`)).items.filter(

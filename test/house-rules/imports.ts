@@ -194,6 +194,7 @@ const OWNERS: ReadonlyArray<readonly [library: RegExp, owners: readonly string[]
       // Usage that a gateway has not sent yet.
       'src/client/usage/spool-folder.ts',
       'src/client/usage/usage-spool.ts',
+      'src/client/usage/running-calls.ts',
     ],
   ],
 ];

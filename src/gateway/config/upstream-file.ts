@@ -121,7 +121,8 @@ function providerConflict(written: WrittenProvider): string | undefined {
   const entries = tableEntries(cloud);
   const unknown = written.keep?.find((entry) => !entries.includes(entry));
   if (unknown !== undefined) {
-    return `keep cannot include ${unknown}: this provider’s defaults are ${entries.join(', ') || 'empty'}`;
+    const known = entries.join(', ') || 'empty';
+    return `keep cannot include ${unknown}: this provider’s defaults are ${known}`;
   }
   const dropped = written.dropHeaders?.map((header) => header.toLowerCase()) ?? [];
   const header = [...NEEDED_HEADERS, written.keyHeader?.toLowerCase()].find(
