@@ -20,6 +20,7 @@ import { NewSetup, programPath } from '../../fixtures/programs/new-setup.js';
 import { runInProcess } from '../../fixtures/programs/run-in-process.js';
 import { avoidMidnight } from '../fixtures/midnight.js';
 import { startGitHub } from './fixtures/github.js';
+import { Network } from './fixtures/machine.js';
 
 const CLAUDE = '.claude/settings.json';
 const CODEX = '.codex/config.toml';
@@ -212,6 +213,24 @@ t.test('edited or unrecorded settings are repaired and undone, not duplicated', 
       t.strictSame(laptop.read(path), original);
     }
   }
+});
+
+t.test('two first setups at the same time enroll one device', async (t) => {
+  const laptop = new Laptop();
+  laptop.environment['HALO_DIR'] = join(site.home, 'halos');
+  const both = await Promise.all(['claude-code', 'codex'].map((one) => laptop.halod(`setup ${one}`)));
+  matches(t, both, [{ exitCode: 0 }, { exitCode: 0 }]);
+  t.equal(both.filter(({ err }) => err.includes('Enrolled as')).length, 1);
+});
+
+t.test('status says what an outage means for the clients', async (t) => {
+  const laptop = await Laptop.enrolled();
+  await laptop.halod('setup claude-code --hooks-only');
+  const network = await Network.start(t, url);
+  network.canned = () => ({ status: 503, body: '{"code": "server_unreachable"}' });
+  laptop.edit('.halod/device.json', (old) => old.replace(url, network.url));
+  const out = /cannot reach the server\nproblem .*tool calls are blocked[^$]*settings ok/;
+  matches(t, await laptop.halod('status'), { exitCode: 1, out });
 });
 
 t.test('--if-installed skips a missing client', async (t) => {

@@ -48,18 +48,20 @@ export async function enrollIfLocal(
       throw new UsageError(`already enrolled at ${identity.url} for ${identity.user}: ${advice}`);
     }
   }
-  if (local !== undefined) await enrollWith(local, user, client, setup);
+  if (local !== undefined) await enrollWith(local, { user, replaces: identity?.id }, client, setup);
 }
 
 async function enrollWith(
   { url, adminTokenFile, user: administrator = systemUser() }: LocalServer,
-  user: string | undefined,
+  { user, replaces }: { readonly user: string | undefined; readonly replaces: string | undefined },
   client: ServerClient,
   { state, console, host }: Setup,
 ): Promise<void> {
   const credential = firstToken(await readText(adminTokenFile));
   const call = { path: '/enrollment-tokens', credential, body: { user: user ?? administrator } };
   await state.locked(async () => {
+    // Another setup may have enrolled while this one waited for the lock.
+    if (state.identity()?.id !== replaces) return;
     const { token = '' } = await client.retrying(() => client.call<{ token: string }>(call));
     const enrollment = { url, ca: undefined, token, name: hostname(), isForced: true };
     const device = await enroll(enrollment, client, state, host);
