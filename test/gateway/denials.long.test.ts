@@ -285,7 +285,7 @@ const ROWS: readonly Row[] = [
       t.teardown(() => pause(2_000));
       await station.restart();
     },
-    shows: /Halos denied \S+ agent\/\S+ is on the kill list. Reason: Incident 7.*Ask your/,
+    shows: /Halos denied \S+ agent\/\S+ is on the kill list.[ │]+Reason: Incident 7.*Ask your/,
   },
 ];
 

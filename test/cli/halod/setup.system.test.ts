@@ -218,7 +218,9 @@ t.test('edited or unrecorded settings are repaired and undone, not duplicated', 
 t.test('two first setups at the same time enroll one device', async (t) => {
   const laptop = new Laptop();
   laptop.environment['HALO_DIR'] = join(site.home, 'halos');
-  const both = await Promise.all(['claude-code', 'codex'].map((one) => laptop.halod(`setup ${one}`)));
+  const both = await Promise.all(
+    ['claude-code', 'codex'].map((one) => laptop.halod(`setup ${one}`)),
+  );
   matches(t, both, [{ exitCode: 0 }, { exitCode: 0 }]);
   t.equal(both.filter(({ err }) => err.includes('Enrolled as')).length, 1);
 });
