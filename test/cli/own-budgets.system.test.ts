@@ -20,7 +20,6 @@ setup.edit(
   - {name: shop, users: [ann], leads: [lea]}
   - {name: other, users: [bob], leads: [max]}`,
 );
-setup.edit('halos/policy/roles.yaml', () => 'admin: {users: [root]}');
 setup.edit(
   'halos/policy/budgets.yaml',
   () => `budgets:
@@ -146,13 +145,13 @@ t.test('a full budget names the way to ask for more', async (t) => {
 });
 
 t.test('a lead sees the own team’s spend, and no other', async (t) => {
-  const [lea, max, ann] = await Promise.all(['lea', 'max', 'ann'].map(sessionOf));
+  const [lea, max, bob] = await Promise.all(['lea', 'max', 'bob'].map(sessionOf));
   const isReported = async () =>
     (await lea!('/me/team/spend?team=shop')).json.total.microusd === 5e6;
   await eventually(isReported, WITHIN_MS, 'the report');
   t.equal((await max!('/me/team/spend?team=other&user=ann')).json.total.microusd, 0);
   for (const path of ['/me/team/spend?team=shop', '/me/team/spend', '/me/teams/shop', '/spend']) {
-    for (const user of [max!, ann!]) matches(t, await user(path), { status: 403 }, path);
+    for (const user of [max!, bob!]) matches(t, await user(path), { status: 403 }, path);
   }
   matches(t, (await max!('/me/teams/other')).json, {
     requests: [],
