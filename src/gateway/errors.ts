@@ -43,6 +43,9 @@ export const ERROR_STATUS = {
 /** Stable, and safe as a metric label. */
 export type ErrorCode = keyof typeof ERROR_STATUS;
 
+/** Part of a budget's message. A coding agent's user gets a link instead. */
+export const SEE_MY_ACCESS = ' See My access in the Halos console.';
+
 /** A retry may succeed, so the client's own retry policy applies. */
 const TRANSIENT: ReadonlySet<ErrorCode> = new Set([
   'rate_limit_exceeded',

@@ -8,8 +8,13 @@ import { WITHIN_MS } from '../fixtures/gateway/site.js';
 import { ScriptedModel, type Step } from '../fixtures/hooks/scripted-model.js';
 import { matches } from '../fixtures/match.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
-import { CLIENTS } from './fixtures/interactive-clients.js';
-import { type Client, isIsolated, runIsolated, Workstation } from './fixtures/workstation.js';
+import {
+  CLIENTS,
+  type Client,
+  isIsolated,
+  runIsolated,
+  Workstation,
+} from './fixtures/workstation.js';
 
 const BUSY = /esc to interrupt|retrying in/i;
 /** The cap allows 8 calls of the scripted model, and the loop would make this many. */
@@ -96,7 +101,8 @@ async function testClient(t: Test, client: Client): Promise<void> {
   t.notMatch(setup.provider.last.body.toString(), /82% used/, 'the model does not read it');
 
   const loop = model.task(Array(LOOP_STEPS).fill(client.shell('true')));
-  const capped = /Halos stopped this prompt: .* Send a new message to continue/;
+  // Below a sub-agent's failure, the main agent must be stopped too.
+  const capped = /[■∷●⎿] (API Error: [^·]*· )?Halos stopped this prompt: .* Send a new message/;
   matches(t, await send(DELEGATE[client.name](loop.prompt), capped, 4 * WITHIN_MS), capped);
   const steps = loop.results.length;
   t.ok(steps >= 4 && steps < LOOP_STEPS / 4, `the sub-agent made ${steps} steps`);

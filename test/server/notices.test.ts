@@ -25,11 +25,12 @@ t.test('a budget warns once per threshold, limit and period', async (t) => {
     text: 'Your budget “spend” is 82% used: $82.50 of $100.00. It resets in 5 hours. Ask for more:',
     expiresAtMs: 5 * HOUR_MS,
   });
-  const ids = [80, 94, 95, 99, 100, 130].map((dollars) => noticeAt(dollars)?.id);
+  const ids = [80, 94, 95, 99].map((dollars) => noticeAt(dollars)?.id);
   t.same(
     ids.map((id) => ids.indexOf(id)),
-    [0, 0, 2, 2, 4, 4],
+    [0, 0, 2, 2],
   );
+  t.equal(noticeAt(100), undefined, 'a full budget has its denial');
   t.not(noticeAt(100, { limit: 1.2e8 })?.id, ids[0]);
 });
 
@@ -37,12 +38,12 @@ t.test(
   'a shared budget is named with its subject, and a cap or a rate limit never warns',
   async (t) => {
     const team = { ...DAILY, per: 'team', subjects: 'any', period: '7d' } as const;
-    matches(t, noticeAt(100, { budget: team, subject: 'shop' }), {
-      text: /^The budget “spend” of the team shop is used up: .* oldest usage expires in 5 hours/,
+    matches(t, noticeAt(90, { budget: team, subject: 'shop' }), {
+      text: /^The budget “spend” of the team shop is 90% used: .* oldest usage expires in 5 hours/,
       expiresAtMs: 7 * 24 * HOUR_MS,
     });
-    t.equal(noticeAt(100, { budget: { ...DAILY, per: 'prompt' } }), undefined);
-    t.equal(noticeAt(100, { budget: { ...DAILY, period: '1m' } }), undefined);
+    t.equal(noticeAt(90, { budget: { ...DAILY, per: 'prompt' } }), undefined);
+    t.equal(noticeAt(90, { budget: { ...DAILY, period: '1m' } }), undefined);
   },
 );
 

@@ -7,7 +7,7 @@ import { HOOK_CLIENTS } from '../../hooks/actions.js';
 import { parseObject } from '../../runtime/json.js';
 import type { Device } from './device.js';
 import type { Host } from './host.js';
-import { CallError } from './server-client.js';
+import { CallError, SIGN_IN_REQUIRED } from './server-client.js';
 import type { StateDirectory } from './state.js';
 
 const MODEL_AUDIENCE = 'halo:gateway';
@@ -54,11 +54,8 @@ export async function agentToken(
     // A caller that has been denied must not regain access by going offline.
     state.saveToken(agent, undefined);
     if (status !== 403) throw error;
-    throw new CallError(
-      `Halos denied ${agent}: ${message}. Ask your Halos administrator.`,
-      status,
-      code,
-    );
+    const advice = code === SIGN_IN_REQUIRED ? '' : ' Ask your Halos administrator.';
+    throw new CallError(`Halos denied ${agent}: ${message}.${advice}`, status, code);
   }
 }
 

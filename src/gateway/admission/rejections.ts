@@ -6,7 +6,7 @@ import type {
 } from '../../client/admissions/admission-types.js';
 import { isBlockedByHolds } from '../../client/admissions/hold-plan.js';
 import type { FullBudget, HoldItem } from '../../client/budgets/hold-types.js';
-import { type ErrorCode, Rejection } from '../errors.js';
+import { type ErrorCode, Rejection, SEE_MY_ACCESS } from '../errors.js';
 
 /** Carries the ref of an approval, in both directions. */
 export const APPROVAL_HEADER = 'x-halo-approval';
@@ -158,12 +158,13 @@ export function budgetExhausted(
     const text = unit === 'microusd' ? dollars : String;
     return (
       `The budget ${budget} of ${subject} is full: ${text(used - held)} of ${text(limit)}` +
-      `${unit === 'microusd' ? '' : ` ${unit}`} are spent, and running calls hold ${text(held)}.` +
+      `${unit === 'microusd' ? '' : ` ${unit}`} are spent` +
+      (held > 0 ? `, and running calls hold ${text(held)}.` : '.') +
       (isExact ? ` This call needs up to ${text(amount)}.` : '') +
       (canFit ? ` Usage next expires at ${resetAt}.` : '')
     );
   });
-  const message = `${causes.join(' ')} See My access in the Halos console.`;
+  const message = causes.join(' ') + SEE_MY_ACCESS;
   if (busy[0] !== undefined && busy.length === causes.length) {
     return new BudgetBusy(`${message} Retry when other calls have finished.`, busy[0]);
   }

@@ -3,7 +3,7 @@
  * usual statuses; `docs/internals/adr/0034-errors-for-coding-agents.md` has what each one does.
  */
 import type { IncomingMessage } from 'node:http';
-import { type ErrorCode, FOREIGN_KEY, type Rejection } from '../errors.js';
+import { type ErrorCode, FOREIGN_KEY, type Rejection, SEE_MY_ACCESS } from '../errors.js';
 
 export type CodingAgent = 'claude-code' | 'codex';
 
@@ -91,7 +91,8 @@ export function explanation(
   requestId: string,
   serverUrl: string,
 ): string {
-  const { code, message, status, isTransient } = rejection;
+  const { code, status, isTransient } = rejection;
+  const message = rejection.message.replace(SEE_MY_ACCESS, '');
   const verb = status < 500 ? 'denied' : 'could not complete';
   const sentences = [
     message.startsWith('Halos ') ? '' : `Halos ${verb} this call.`,

@@ -66,6 +66,8 @@ class Call implements Allocation {
   grant: Grant | undefined;
   /** Identifies the caller, the model and the client's session. */
   session = '';
+  /** The user's prompt that caused the call, if the client identifies it. */
+  prompt: string | undefined;
   charge: Charge = NO_CHARGE;
   result: RelayResult | undefined;
   isRecorded = false;
@@ -139,6 +141,8 @@ export class ModelRoutes {
     const session = clientSession(call.request);
     this.options.hooks.observe(pass.caller, session, parsed);
     call.session = `${pass.identified.identity}\n${model.name}\n${session ?? ''}`;
+    const id = promptIdOf(call.request.headers);
+    call.prompt = id && state.prompts.rootOf(`${pass.identified.identity}\n${session}`, id, parsed);
     const sticky = session && model.candidates && call.session;
     const caller = pass.caller.user ?? pass.identified.identity;
     const host = { state, admission, clock: this.options.clock, caller };
@@ -170,7 +174,7 @@ export class ModelRoutes {
     const isMetered = config.holds === 'metered';
     const { held, hold } = firstHold(request, call.model?.candidates, isMetered);
     const resource = this.resourceOf(call.model ?? request.model);
-    const prompt = promptIdOf(call.request.headers);
+    const { prompt } = call;
     const withUsage = codingAgentOf(call.request) === 'codex' || undefined;
     const needs = {
       decision: config.decide ? { action: MODEL_ACTION, resource, approval } : undefined,

@@ -3,6 +3,7 @@ import { RecentMap } from '../../runtime/collections/recent-map.js';
 import type { Clock } from '../../runtime/time/clock.js';
 import type { LastCall } from './charge.js';
 import type { Meter } from './meter.js';
+import { PromptChains } from './prompt-chains.js';
 import { ProviderHealth } from './provider-health.js';
 import { StoredContext } from './stored-context.js';
 
@@ -18,6 +19,7 @@ interface LastProvider {
 export class ModelState {
   readonly stored = new StoredContext();
   readonly lastCalls = new RecentMap<string, LastCall>(SESSIONS_KEPT);
+  readonly prompts = new PromptChains();
   readonly meters = new Set<Meter>();
   readonly health: ProviderHealth;
   /** Prompt caches are per provider, so a session stays with the one that last served it. */

@@ -59,12 +59,14 @@ export function budgetNotice(usage: OwnBudget, nowMs: number): Notice | undefine
   // Neither a cap per prompt nor a rate limit is an allowance that runs out.
   if (budget.per === 'prompt' || budget.period === '1m' || limit === 0) return undefined;
   const settled = used - held;
-  const thresholds = [1, Math.max(LAST_WARNING_AT, budget.alertAt), budget.alertAt];
+  // The denial explains a full budget. A late notice of it could follow an approved raise.
+  if (settled >= limit) return undefined;
+  const thresholds = [Math.max(LAST_WARNING_AT, budget.alertAt), budget.alertAt];
   const threshold = thresholds.find((share) => settled > 0 && settled >= limit * share);
   if (threshold === undefined) return undefined;
   const lengthMs = rollingMs(budget);
   const [spent, most] = [settled, limit].map((amount) => roundedText(amount, budget.unit));
-  const state = threshold === 1 ? 'used up' : `${Math.floor((100 * settled) / limit)}% used`;
+  const state = `${Math.floor((100 * settled) / limit)}% used`;
   const verb = lengthMs === undefined ? 'It resets' : 'Its oldest usage expires';
   const reset = resetAtMs === undefined ? '' : ` ${verb} in ${durationText(resetAtMs - nowMs)}.`;
   return {

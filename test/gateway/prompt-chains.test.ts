@@ -1,0 +1,43 @@
+import t from 'tap';
+import { JsonObject } from '../../src/gateway/http/json-object.js';
+import { promptIdOf } from '../../src/gateway/http/prompt-id.js';
+import { PromptChains } from '../../src/gateway/models/prompt-chains.js';
+
+const WAKE_UP = '<system-reminder>\n[SYSTEM NOTIFICATION - NOT USER INPUT]\n<task-notification>';
+
+function turn(...texts: string[]): JsonObject {
+  const content = texts.map((text) => ({ type: 'text', text }));
+  const messages = [null, { role: 'user', content }, { role: 'system', content: 'A reminder' }];
+  return new JsonObject(Buffer.from(JSON.stringify({ messages })));
+}
+
+t.test('a wake-up and its sub-agents count toward the session’s last real prompt', async (t) => {
+  const chains = new PromptChains();
+  const calls = [
+    ['ann', 'first', turn('Fix the tests'), 'first'],
+    ['bob', 'other', turn(WAKE_UP), 'other'],
+    ['ann', 'wake-1', turn('A reminder', WAKE_UP), 'first'],
+    ['ann', 'wake-1', turn('A sub-agent’s task'), 'first'],
+    ['ann', 'wake-2', turn(WAKE_UP), 'first'],
+    ['ann', 'second', turn(WAKE_UP, 'Continue'), 'second'],
+    ['ann', 'first', turn('An older sub-agent'), 'first'],
+    ['ann', 'wake-3', turn(WAKE_UP), 'second'],
+    ['ann', 'third', turn(`What does this mean? ${WAKE_UP}`), 'third'],
+  ] as const;
+  for (const [session, id, body, root] of calls)
+    t.equal(chains.rootOf(session, id, body), root, id);
+});
+
+t.test(
+  'a prompt ID is read from each client’s header, and an unusable one is ignored',
+  async (t) => {
+    const ofCodex = (text: string) => promptIdOf({ 'x-codex-turn-metadata': text });
+    t.equal(promptIdOf({ 'x-claude-code-prompt-id': 'a' }), 'a');
+    t.equal(promptIdOf({ 'x-halo-prompt': 'x'.repeat(129) }), undefined);
+    t.equal(ofCodex('{"turn_id":"sub","root_turn_id":"root"}'), 'root');
+    t.same(
+      ['{', '[]', '{"turn_id":7}', '{"turn_id":"a b"}'].map(ofCodex),
+      Array(4).fill(undefined),
+    );
+  },
+);
