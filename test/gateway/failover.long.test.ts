@@ -30,6 +30,7 @@ const CLIENTS = {
     args: ['exec', '--skip-git-repo-check', 'Do the steps.'],
   },
 };
+const FIRST_PROVIDER = /((?:name|provider): (?:anthropic|openai))[\w-]*/g;
 const OVERLOADED = { type: 'overloaded_error', code: 'server_error', message: 'Overloaded' };
 const NO_CREDIT = { type: 'invalid_request_error', message: 'Your credit balance is too low.' };
 
@@ -115,9 +116,11 @@ async function testFaults(t: Test): Promise<void> {
         t.ok(Math.abs(ratio - 1) <= 0.1, `charged ${ratio.toFixed(3)} of the bill`);
       });
     }
-    // A new process has forgotten the failure.
-    await setup.stop();
-    await setup.up([]);
+    // Under a new name, the first provider has no record of failures.
+    const suffix = `-${faultName.replaceAll(' ', '-')}`;
+    setup.edit('halos/gateway.yaml', (text) => text.replace(FIRST_PROVIDER, `$1${suffix}`));
+    const catalog = async () => JSON.stringify(await setup.admin('GET', '/catalog'));
+    await eventually(async () => (await catalog()).includes(suffix), WITHIN_MS, 'the reload');
   }
   const sent = cloud.calls.map(({ headers, json }) => [
     headers['anthropic-beta'],
