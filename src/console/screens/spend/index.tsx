@@ -44,9 +44,14 @@ const DRILL_DOWN: Readonly<Record<Dimension, Dimension>> = {
   model: 'user',
   provider: 'model',
   repository: 'user',
-  client: 'model',
+  client: 'user',
 };
 
+const TOKEN_COLUMNS: readonly Column<SpendItem>[] = [
+  ['Input tokens', ({ inputTokens }) => shortCount(inputTokens), 'number'],
+  ['Cached', cacheHitRate, 'number'],
+  ['Output tokens', ({ outputTokens }) => shortCount(outputTokens), 'number'],
+];
 const PROMPT_COLUMNS: readonly Column<SpendItem>[] = [
   ['Prompts', ({ prompts = 0 }) => prompts.toLocaleString('en-US'), 'number'],
   [
@@ -55,6 +60,7 @@ const PROMPT_COLUMNS: readonly Column<SpendItem>[] = [
       microusd === undefined ? '—' : markedDollars({ microusd, estimatedMicrousd }),
     'number',
   ],
+  ['Cached', cacheHitRate, 'number'],
 ];
 
 function Totals({ total }: Pick<SpendReport, 'total'>): VNode {
@@ -108,15 +114,14 @@ function Ranking({ report, by }: { readonly report: SpendReport; readonly by: Di
       )}
     </Named>
   );
+  // A prompt can use several models, and counts only for the first.
+  const hasPrompts = total.prompts !== undefined && by !== 'model' && by !== 'provider';
   const columns: Column<SpendItem>[] = [
     [sentenceCase(by), nameCell],
     ['Spend', markedDollars, 'number'],
     ['Share', (item) => `${percent(item).toFixed(1)}%`, 'number'],
-    ...(total.prompts === undefined ? [] : PROMPT_COLUMNS),
     ['Calls', ({ calls }) => calls.toLocaleString('en-US'), 'number'],
-    ['Input tokens', ({ inputTokens }) => shortCount(inputTokens), 'number'],
-    ['Cached', cacheHitRate, 'number'],
-    ['Output tokens', ({ outputTokens }) => shortCount(outputTokens), 'number'],
+    ...(hasPrompts ? PROMPT_COLUMNS : TOKEN_COLUMNS),
   ];
   const keyOf = (item: SpendItem): string => `${item.other} ${item[by]}`;
   return (
