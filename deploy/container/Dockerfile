@@ -1,6 +1,7 @@
 # syntax=docker/dockerfile:1
 # The Halos server image. Build it from the repository root:
 #   docker build --file deploy/container/Dockerfile --tag halos .
+# Run a setup from `halo init --domain` with the compose.yaml that it writes.
 # Run a single server with the file backend:
 #   docker run --read-only --volume halos:/var/lib/halos --publish 127.0.0.1:8080:8080 \
 #     halos serve --data-dir /var/lib/halos
@@ -32,6 +33,7 @@ RUN npm run build -- --noCheck && deploy/container/prepare /opt/halos
 
 FROM node:24-trixie-slim
 ENV NODE_ENV=production \
+    PATH=/opt/halos/bin:$PATH \
     HALO_LISTEN=0.0.0.0:8080 \
     HALO_METRICS_LISTEN=0.0.0.0:9464
 # Owned by root and read-only. The server writes only to its data directory, so the image supports a

@@ -288,6 +288,7 @@ export class FrontServer {
         verifyProof: (key, message, signature) => services.verifyProof(key, message, signature),
         status: () => services.status(),
         publicUrl: options.signIn.publicUrl ?? undefined,
+        policyDir: options.policyDir,
         clock: services.clock,
         random: services.random,
         log: services.log,

@@ -184,6 +184,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
       host: options.listen.host,
       ...found,
       trustedProxies: options.trustedProxies,
+      policyDir,
       replica,
       version,
       backend: options.backend.kind,

@@ -21,6 +21,7 @@ export interface FrontOptions extends KnownTokens {
   readonly trustedProxies: readonly string[];
   /** Key of the HMAC over idempotent bodies; the same on every replica. */
   readonly hmacKey: Uint8Array;
+  readonly policyDir?: string | null;
   readonly signIn: SignInSettings;
   readonly agents: AgentSettings;
   readonly replica: string;

@@ -58,6 +58,8 @@ t.test('every documented command exists, with options that its help lists', asyn
         'user',
         'audit',
         'budget',
+        'session',
+        'policy',
         'command',
         'fleet',
         'key',

@@ -1,19 +1,16 @@
 /**
- * `halo policy check` and `test`, which need no server and suit a policy repository's CI, and
- * `show`, which retrieves the policy behind a decision in the audit log.
+ * `halo policy check` and `test`, which need no server and suit a policy repository's CI, `sync`,
+ * and `show`, which retrieves the policy behind a decision in the audit log.
  */
 
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { policyFiles } from '../../actors/control/decisions/schemas.js';
 import type { CommandGroup } from '../../command-line/command.js';
-import { type CommandOutput, type CommandSpec, Offline } from '../../command-line/command.js';
+import { type CommandSpec, Offline } from '../../command-line/command.js';
 import { printable } from '../../command-line/console.js';
+import { UsageError } from '../../command-line/exit-codes.js';
 import { parsePath } from '../../command-line/option-values.js';
 import { readAs } from '../../command-line/read-response.js';
-import type { ObservedNames } from '../../policy/names/name-check.js';
-import type { Policy } from '../../policy/policy.js';
-import type { PolicyIssue } from '../../policy/validation/issue.js';
-import { CodedError } from '../../runtime/failure.js';
 
 const CHECK: CommandSpec = {
   usage: 'check <DIR>',
@@ -21,6 +18,7 @@ const CHECK: CommandSpec = {
   prepare: ({ words: [path = ''] }) => {
     const directory = parsePath('DIR', path);
     return new Offline(async (output, _, openApi) => {
+      const { checkPolicy } = await import('./policy-check.js');
       const { fetchObservedNames } = await import('./policy-names.js');
       return (await checkPolicy(directory, () => fetchObservedNames(openApi, output))).output;
     });
@@ -34,6 +32,7 @@ const TEST: CommandSpec = {
     const directory = parsePath('DIR', path);
     const tests = file === undefined ? join(directory, 'tests.yaml') : parsePath('FILE', file);
     return new Offline(async () => {
+      const { checkPolicy } = await import('./policy-check.js');
       const { policy, output } = await checkPolicy(directory);
       const { testPolicy } = await import('./policy-tests.js');
       return policy === undefined ? output : testPolicy(policy, tests);
@@ -47,6 +46,33 @@ const STARTER: CommandSpec = {
   prepare: ({ words: [path = ''] }) => {
     const directory = parsePath('DIR', path);
     return new Offline(async () => (await import('./policy-starter.js')).writeStarter(directory));
+  },
+};
+
+const SYNC: CommandSpec = {
+  usage: 'sync <DIR>',
+  description: 'Fetch a Git branch, and link DIR/current to its policy if check and test pass',
+  options: [
+    { name: 'repository', value: 'URL', help: 'The Git repository (required)' },
+    { name: 'branch', value: 'NAME', help: 'The branch to deploy (default main)' },
+    {
+      name: 'folder',
+      value: 'PATH',
+      help: 'The policy directory in it (default policy; . for its root)',
+    },
+  ],
+  prepare: ({ words: [path = ''], given }) => {
+    const directory = resolve(parsePath('DIR', path));
+    const repository = given.text('repository');
+    if (!repository) throw new UsageError('--repository is required');
+    const branch = given.text('branch') ?? 'main';
+    if (!/^[^\s:*]+$/.test(branch)) throw new UsageError('--branch must be the name of a branch');
+    const parts = (given.text('folder') ?? 'policy').split('/');
+    const folder = parts.filter((part) => part !== '' && part !== '.').join('/');
+    return new Offline(async () => {
+      const { syncPolicy } = await import('./policy-sync.js');
+      return syncPolicy(directory, { repository, branch, folder });
+    });
   },
 };
 
@@ -66,42 +92,11 @@ const SHOW: CommandSpec = {
 export const POLICY_COMMANDS: CommandGroup = {
   name: 'policy',
   description: 'Validate policies before deployment, and show accepted policies',
-  commands: [CHECK, TEST, STARTER, SHOW],
+  commands: [CHECK, TEST, STARTER, SYNC, SHOW],
 };
 
 function fileText({ name, text }: { readonly name: string; readonly text: string }): string {
   const lines = text.trimEnd().split(/\r?\n/);
   const shown = lines.map((line) => printable(line.replaceAll('\t', '  ')));
   return `--- ${printable(name)}\n${shown.join('\n')}\n`;
-}
-
-async function checkPolicy(
-  directory: string,
-  observe: () => Promise<ObservedNames | undefined> = async () => undefined,
-): Promise<{ policy: Policy | undefined; output: CommandOutput }> {
-  const { readPolicyDirectory } = await import('../../server/policy/policy-directory.js');
-  const { SETTINGS_FILES, SETTINGS_NAMES } = await import('../../server/modules.js');
-  const { acceptPolicy } = await import('../../policy/policy.js');
-  const files = await readPolicyDirectory(directory).catch((error: Error) => {
-    throw new CodedError('policy_unreadable', error.message);
-  });
-  const { withNameIssues } = await import('./policy-names.js');
-  const { policy, digest, issues: found } = acceptPolicy(files, SETTINGS_FILES);
-  const issues = policy ? withNameIssues(found, policy.names, await observe()) : found;
-  const accepted = policy !== undefined;
-  const lines = issues.map(
-    ({ severity, code, file, line, column, message }: PolicyIssue) =>
-      `${file}:${line}:${column}: ${severity}: ${message} (${code})`,
-  );
-  const settings = files.filter(({ name }) => SETTINGS_NAMES.includes(name));
-  const settingsText = settings.map(({ name }) => `, ${name}`).join('');
-  const verdict = accepted
-    ? `accepted: ${policy.policies} policies${settingsText}, digest ${digest}`
-    : `rejected: ${issues.filter(({ severity }) => severity === 'error').length} errors`;
-  const output = {
-    value: { accepted, digest, policies: policy?.policies ?? 0, issues },
-    text: [...lines, verdict, ''].join('\n'),
-    hasFailed: !accepted,
-  };
-  return { policy, output };
 }

@@ -25,7 +25,11 @@ const OPTIONS = [
     repeats: true,
   },
   ...CLOUD_OPTIONS,
-  { name: 'domain', value: 'HOST', help: 'Public host name; adds a Caddy configuration for TLS' },
+  {
+    name: 'domain',
+    value: 'HOST',
+    help: 'Public host name; adds a Caddyfile for TLS, systemd units and a Compose file',
+  },
   { name: 'user', value: 'USER', help: 'The first administrator (default: your login name)' },
 ] as const;
 

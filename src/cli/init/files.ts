@@ -6,6 +6,7 @@ import type { Cloud } from '../../gateway/clouds/cloud.js';
 import type { Random } from '../../runtime/random.js';
 import { cloudLines } from './clouds.js';
 import { policyFiles } from './policy-files.js';
+import { type Installation, SHUTDOWN_GRACE, serviceFiles } from './services.js';
 
 export const PROVIDERS = {
   anthropic: { url: 'https://api.anthropic.com', patterns: ['claude-*'], client: 'claude-code' },
@@ -33,6 +34,7 @@ export interface Choices {
   /** The first administrator. */
   readonly user: string;
   readonly domain: string | undefined;
+  readonly installation: Installation;
 }
 
 /** A path relative to the setup's directory, and its content. Files in `secrets/` are private. */
@@ -46,7 +48,9 @@ export function starterFiles(choices: Choices, random: Random): StarterFile[] {
     ['server.env', serverEnvironment(choices)],
     ['gateway.yaml', gatewayConfig(choices)],
     ['prices.yaml', PRICES],
-    ...(domain === undefined ? [] : [['Caddyfile', caddyfile(domain)] as const]),
+    ...(domain === undefined
+      ? []
+      : [['Caddyfile', caddyfile(domain)] as const, ...serviceFiles(choices.installation, domain)]),
     ...policyFiles(choices.user, gatewayUrl(choices)),
     ['secrets/admin-token', `${mintSecret('admin', random)}\n`],
     ['secrets/signing-key.pem', privateKey.export({ type: 'pkcs8', format: 'pem' }).toString()],
@@ -77,6 +81,9 @@ HALO_TOKEN_KEY_FILE=secrets/token-key.pem
 # Behind a proxy that terminates TLS:
 ${prefix}HALO_PUBLIC_URL=https://${domain ?? 'halo.example.com'}
 ${prefix}HALO_TRUSTED_PROXIES=127.0.0.1/32
+
+# How long running responses get to finish at shutdown. New calls are rejected meanwhile.
+${prefix}HALO_SHUTDOWN_GRACE=${SHUTDOWN_GRACE}
 
 # Slack notifications and audit export:
 # HALO_AUDIT_SINKS_FILE=secrets/sinks.yaml

@@ -1,8 +1,9 @@
 /** `halo init`: validates the choices, then writes every file or none. */
 import { lstatSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
+import { fileURLToPath } from 'node:url';
 import type { Console } from '../../command-line/console.js';
 import { UsageError } from '../../command-line/exit-codes.js';
 import { DEFAULT_SETUP_DIR } from '../../command-line/local-server.js';
@@ -14,6 +15,7 @@ import { systemUser } from '../../command-line/system-user.js';
 import { CLOUD_TYPES } from '../../gateway/clouds/cloud.js';
 import { upstreamUrl } from '../../gateway/config/upstream-file.js';
 import { userName } from '../../http/schema/schema.js';
+import { programFile } from '../../runtime/program-file.js';
 import { systemRandom } from '../../runtime/random.js';
 import { onlySecret } from '../../runtime/text/secret-lines.js';
 import { readCloud } from './clouds.js';
@@ -25,6 +27,7 @@ import {
   type StarterFile,
   starterFiles,
 } from './files.js';
+import type { Installation } from './services.js';
 
 const HOST_NAME = /^(?=.{1,253}$)[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$/;
 
@@ -43,8 +46,9 @@ export async function init(directory: string, given: Given, console: Console): P
   const user = given.text('user') ?? systemUser();
   if (!userName().is(user)) throw new UsageError('--user must be a user name');
   const providers = await readProviders(given);
+  const installation = installationIn(directory);
   // Checked before the prompt, so that the user does not enter a key for nothing.
-  const existing = starterFiles({ providers, user, domain }, systemRandom)
+  const existing = starterFiles({ providers, user, domain, installation }, systemRandom)
     .map(([path]) => join(directory, path))
     .find(exists);
   if (existing !== undefined) throw new Error(`${existing} already exists; nothing was written`);
@@ -53,7 +57,7 @@ export async function init(directory: string, given: Given, console: Console): P
     if (key !== '' || console.confirm === undefined) continue;
     providers[at] = { ...provider, key: checkedKey(await promptSecret(`API key of ${name}: `)) };
   }
-  writeAll(directory, starterFiles({ providers, user, domain }, systemRandom));
+  writeAll(directory, starterFiles({ providers, user, domain, installation }, systemRandom));
 
   const where = directory === DEFAULT_SETUP_DIR ? '' : ` ${shellWord(directory)}`;
   const check = `${programName('halo-gateway', console.environment)} check --connect`;
@@ -70,6 +74,19 @@ export async function init(directory: string, given: Given, console: Console): P
 
 Next:
 ${steps.map((step) => `  ${step}\n`).join('')}`);
+  if (domain) console.out('\nTo run it as a service, use systemd/halos.service or compose.yaml.\n');
+}
+
+/** A service must not run as root, so root's setup gets an account that the manual has it create. */
+function installationIn(directory: string): Installation {
+  const uid = process.getuid?.() ?? 0;
+  const isNamed = uid !== 0 && /^[\w.-]+$/.test(systemUser());
+  return {
+    directory: resolve(directory),
+    program: [process.execPath, fileURLToPath(programFile('cli/halo.js'))],
+    user: isNamed ? systemUser() : 'halos',
+    owner: uid === 0 ? '1000:1000' : `${uid}:${process.getgid?.()}`,
+  };
 }
 
 async function readProviders(given: Given): Promise<Provider[]> {

@@ -12,9 +12,9 @@ import { decodeText, TextError } from '../../runtime/text/decode-text.js';
 import { SETTINGS_NAMES } from '../modules.js';
 
 /** A policy beyond these limits is too large to review, so it is probably a mistake. */
-const FILES_MAX = 1_000;
+export const FILES_MAX = 1_000;
 const FILE_BYTES_MAX = 1_048_576;
-const POLICY_BYTES_MAX = 4 * FILE_BYTES_MAX;
+export const POLICY_BYTES_MAX = 4 * FILE_BYTES_MAX;
 /** Does not follow symbolic links, or block on a FIFO. */
 const OPEN_FLAGS = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
 
@@ -76,6 +76,13 @@ export async function readPolicyDirectory(path: string): Promise<readonly Policy
     files.push(decodeFile(name, bytes));
   }
   return files;
+}
+
+export function isInIgnoredFolder(path: string): boolean {
+  return path
+    .split('/')
+    .slice(0, -1)
+    .some((folder) => IGNORED_FOLDER.test(folder));
 }
 
 function isWatched(name: string): boolean {

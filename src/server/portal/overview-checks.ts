@@ -18,6 +18,7 @@ import { checkFleet } from './fleet-check.js';
 import { type GatewayState, gatewayStates } from './gateway-states.js';
 import { checkHooks } from './hooks-check.js';
 import { checkNames } from './names-check.js';
+import { checkPolicyOrigin } from './policy-origin-check.js';
 import type { overview, overviewProblem } from './schemas.js';
 
 type Problem = View<typeof overviewProblem>;
@@ -230,6 +231,7 @@ async function countApprovals({ ask }: RouteContext): Promise<Findings> {
 /** Problems of equal severity appear in this order. */
 export const OVERVIEW_CHECKS: readonly OverviewCheck[] = [
   { name: 'replicas', role: 'viewer', run: checkReplicas },
+  { name: 'the policy’s origin', role: 'viewer', run: checkPolicyOrigin },
   { name: 'gateways', role: 'viewer', run: checkGateways },
   { name: 'names', role: 'viewer', run: checkNames },
   { name: 'models', role: 'viewer', run: checkCatalogs },

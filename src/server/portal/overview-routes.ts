@@ -76,6 +76,7 @@ const getOverview = defineRoute({
       ),
       counts: Object.assign({}, ...visible.map((found) => found.counts)),
       replicas: visible.flatMap((found) => found.replicas ?? []),
+      policyCommit: visible.find((found) => found.policyCommit)?.policyCommit,
       spend: visible.flatMap((found) => found.spend ?? []),
     };
     return { status: 200, view };

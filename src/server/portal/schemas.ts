@@ -70,6 +70,13 @@ export const overview = fields({
     pendingApprovals: optional(count('Pending decisions, counted up to 100. Requires `approver`.')),
   }),
   replicas: array(fields({ ...replicaStatus.schema, current: boolean() })),
+  policyCommit: optional(
+    fields({
+      branch: name('The branch that `halo policy sync` deploys.'),
+      commit: name('The commit of this replica’s active policy.'),
+      checkedAt: time('When the branch was last fetched.'),
+    }),
+  ),
   spend: array(budgetSpend),
 });
 

@@ -166,9 +166,16 @@ export function System(): VNode {
       <div class="columns">
         <Card title="Policy">
           <View of={overview}>
-            {({ replicas }) => (
+            {({ replicas, policyCommit }) => (
               <div class="pad">
                 <PolicyStatus replicas={replicas} />
+                {policyCommit && (
+                  <p>
+                    Commit <code>{policyCommit.commit.slice(0, DIGEST_SHOWN)}</code> of{' '}
+                    {policyCommit.branch} is in effect. The branch was fetched{' '}
+                    <Time at={policyCommit.checkedAt} />.
+                  </p>
+                )}
               </div>
             )}
           </View>

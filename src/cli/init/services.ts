@@ -1,0 +1,174 @@
+/** The files that run a setup unattended: systemd units, and a Compose file with Caddy. */
+import { join } from 'node:path';
+
+/** Where and as whom the setup runs. Paths are absolute. */
+export interface Installation {
+  readonly directory: string;
+  /** Node and the script of `halo`. */
+  readonly program: readonly [node: string, script: string];
+  readonly user: string;
+  /** The numeric user and group that own the files, such as `1000:1000`. */
+  readonly owner: string;
+}
+
+/** A response with long thinking takes minutes. It is also the server's maximum. */
+export const SHUTDOWN_GRACE = '5m';
+/** The grace period, and time to deliver the last usage and close storage. */
+const STOP_TIMEOUT_SECONDS = 330;
+
+/** systemd expands `%` everywhere, and `$` in commands. */
+function unitWord(text: string, isInCommand = true): string {
+  const escaped = text.replaceAll('%', '%%').replaceAll('$', isInCommand ? '$$$$' : '$$');
+  return /^[\w./@:+-]+$/.test(escaped) ? escaped : JSON.stringify(escaped);
+}
+
+function command(...words: string[]): string {
+  return words.map((word) => unitWord(word)).join(' ');
+}
+
+/** The service can write only to these folders of the setup. */
+function hardening({ directory, user }: Installation, ...folders: string[]): string {
+  const paths = folders.map((folder) => unitWord(join(directory, folder), false));
+  const data = join(directory, 'data');
+  return `User=${user}
+UMask=0077
+# With +, this command runs outside the sandbox, which needs the folder to exist.
+ExecStartPre=+${command('/usr/bin/install', '-d', '-o', user, '-m', '0700', data)}
+ReadWritePaths=${paths.join(' ')}
+ProtectSystem=strict
+ProtectHome=read-only
+NoNewPrivileges=yes
+PrivateTmp=yes
+PrivateDevices=yes
+ProtectClock=yes
+ProtectControlGroups=yes
+ProtectHostname=yes
+ProtectKernelLogs=yes
+ProtectKernelModules=yes
+ProtectKernelTunables=yes
+ProtectProc=invisible
+CapabilityBoundingSet=
+LockPersonality=yes
+RestrictAddressFamilies=AF_INET AF_INET6 AF_UNIX
+RestrictNamespaces=yes
+RestrictRealtime=yes
+RestrictSUIDSGID=yes
+SystemCallArchitectures=native
+SystemCallFilter=@system-service @pkey
+SystemCallErrorNumber=EPERM`;
+}
+
+function serverUnit(installation: Installation): string {
+  const { program, directory } = installation;
+  return `# Runs \`halo up\`. Copy it to /etc/systemd/system, then: systemctl enable --now halos
+# It names Node and Halos by their paths. Update them if either moves.
+
+[Unit]
+Description=Halos server and gateway
+After=network-online.target
+Wants=network-online.target
+StartLimitIntervalSec=0
+
+[Service]
+Type=exec
+ExecStart=${command(...program, 'up', directory)}
+Environment=NODE_ENV=production
+# Exit codes 2 (usage error) and 3 (stopped to protect data) need an operator.
+Restart=on-failure
+RestartSec=2s
+RestartPreventExitStatus=2 3
+# Running responses get HALO_SHUTDOWN_GRACE of server.env to finish. The timeout must be longer.
+KillMode=mixed
+TimeoutStopSec=${STOP_TIMEOUT_SECONDS}s
+LimitNOFILE=65536
+
+${hardening(installation, 'data', 'secrets')}
+
+[Install]
+WantedBy=multi-user.target
+`;
+}
+
+function policyUnit(installation: Installation): string {
+  const { program, directory } = installation;
+  const sync = command(...program, 'policy', 'sync', join(directory, 'data/policy'));
+  return `# Deploys the policy from a Git branch. halos-policy.timer runs it.
+# Everyone who can write to that branch is an administrator of Halos.
+
+[Unit]
+Description=Deploy the Halos policy from Git
+After=network-online.target
+
+[Service]
+Type=oneshot
+# Set the repository. FOLDER is the policy directory in it.
+Environment=REPOSITORY= BRANCH=main FOLDER=policy
+ExecStart=${sync} \\
+    --repository \${REPOSITORY} --branch \${BRANCH} --folder \${FOLDER}
+TimeoutStartSec=5min
+
+${hardening(installation, 'data')}
+`;
+}
+
+const POLICY_TIMER = `# Copy it to /etc/systemd/system with its service, then: systemctl enable --now halos-policy.timer
+
+[Unit]
+Description=Deploy the Halos policy from Git every minute
+
+[Timer]
+OnActiveSec=1s
+OnUnitInactiveSec=1min
+AccuracySec=5s
+
+[Install]
+WantedBy=timers.target
+`;
+
+function composeFile({ owner }: Installation, domain: string): string {
+  const port = /:(\d+)$/.exec(domain)?.[1] ?? '443';
+  const ports = [...new Set(['80', port])].map((one) => `"${one}:${one}"`).join(', ');
+  return `# Runs this setup with TLS: docker compose up --detach
+# First build the image, in a Halos checkout: docker build -f deploy/container/Dockerfile -t halos .
+services:
+  caddy:
+    image: caddy:2
+    restart: unless-stopped
+    ports: [${ports}]
+    volumes:
+      - ./Caddyfile:/etc/caddy/Caddyfile:ro
+      - certificates:/data
+
+  halos:
+    image: halos
+    # The image is built locally. One of this name in a registry is not ours.
+    pull_policy: never
+    command: [halo, up]
+    restart: unless-stopped
+    # Sharing Caddy's loopback keeps Halos private, and Caddy explains an outage while it restarts.
+    network_mode: service:caddy
+    environment:
+      HALO_LISTEN: 127.0.0.1:8080
+    user: "${owner}" # the owner of this directory
+    working_dir: /srv
+    volumes:
+      - .:/srv/halos
+    read_only: true
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+    # Running responses get HALO_SHUTDOWN_GRACE of server.env to finish. This must be longer.
+    stop_grace_period: ${STOP_TIMEOUT_SECONDS}s
+
+volumes:
+  certificates:
+`;
+}
+
+export function serviceFiles(installation: Installation, domain: string): [string, string][] {
+  return [
+    ['systemd/halos.service', serverUnit(installation)],
+    ['systemd/halos-policy.service', policyUnit(installation)],
+    ['systemd/halos-policy.timer', POLICY_TIMER],
+    ['compose.yaml', composeFile(installation, domain)],
+  ];
+}

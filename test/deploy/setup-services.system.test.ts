@@ -1,0 +1,103 @@
+/** The units and the Compose file of `halo init --domain`. No service manager or engine runs them. */
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { readdirSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { serviceFiles } from '../../src/cli/init/services.js';
+import { open, requestFor } from '../fixtures/gateway/client.js';
+import { WITHIN_MS } from '../fixtures/gateway/site.js';
+import { requirePrograms } from '../fixtures/installed.js';
+import { containing, matches } from '../fixtures/match.js';
+import { eventually } from '../fixtures/programs/halo-server.js';
+import { NewSetup } from '../fixtures/programs/new-setup.js';
+
+/** On systemd's scale from 0 (safe) to 10. An unhardened network service scores 9.6. */
+const EXPOSURE_MAX = 2;
+
+// Its directory has a space in its path.
+const setup = await NewSetup.init(t, ['anthropic'], '--domain', 'halo.example.com:8443');
+const directory = join(setup.home, 'halos');
+const unit = setup.read('halos/systemd/halos.service');
+
+function wordsOf(key: string): string[] {
+  const line = new RegExp(`^${key}=(.*)$`, 'm').exec(unit)![1]!;
+  return line.match(/"[^"]*"|\S+/g)!.map((word) => word.replaceAll('"', ''));
+}
+
+if (requirePrograms(t, 'systemd-analyze')) {
+  t.test('systemd accepts the units, and rates them as hardened', async (t) => {
+    const paths = readdirSync(join(directory, 'systemd')).map((name) =>
+      join(directory, 'systemd', name),
+    );
+    const analyze = (...args: string[]) => spawnSync('systemd-analyze', args, { encoding: 'utf8' });
+    matches(t, analyze('verify', ...paths), { status: 0, stderr: '' });
+    for (const path of paths.filter((one) => one.endsWith('.service'))) {
+      const { stdout } = analyze('security', '--offline=true', '--no-pager', path);
+      const exposure = Number(/exposure level for \S+ ([\d.]+)/.exec(stdout)?.[1]);
+      t.ok(exposure <= EXPOSURE_MAX, `${path} scores ${exposure}`);
+    }
+  });
+}
+
+t.test('a path stays one word, and systemd expands nothing in it', async (t) => {
+  const program = ['/node', '/halo.js'] as const;
+  const files = serviceFiles(
+    { directory: '/a "b" 5%h $HOME', program, user: 'u', owner: '1:1' },
+    'a',
+  );
+  matches(t, files[0]![1], containing('ExecStart=/node /halo.js up "/a \\"b\\" 5%%h $$HOME"\n'));
+  matches(t, files[0]![1], containing('ReadWritePaths="/a \\"b\\" 5%%h $HOME/data" '));
+});
+
+if (requirePrograms(t, 'docker-compose')) {
+  t.test('Compose accepts the file, which publishes only Caddy', async (t) => {
+    const options = { cwd: directory, encoding: 'utf8' } as const;
+    const { stdout, stderr } = spawnSync('docker-compose', ['config', '--format', 'json'], options);
+    t.equal(stderr, '');
+    matches(t, JSON.parse(stdout).services, {
+      caddy: { ports: [{ published: '80' }, { published: '8443' }] },
+      halos: { command: ['halo', 'up'], ports: undefined, stop_grace_period: '5m30s' },
+    });
+  });
+}
+
+t.test('the unit’s command writes only where it may, and lets a stream finish', async (t) => {
+  const changeTimes = () =>
+    readdirSync(directory, { recursive: true, encoding: 'utf8' })
+      .filter(
+        (name) => !wordsOf('ReadWritePaths').some((path) => join(directory, name).startsWith(path)),
+      )
+      .map((name) => [name, statSync(join(directory, name)).ctimeMs]);
+  const before = changeTimes();
+  const [node, ...args] = wordsOf('ExecStart');
+  const env = { ...setup.environment, HALO_LISTEN: '127.0.0.1:0' };
+  const child = spawn(node!, args, { cwd: '/', env, stdio: ['ignore', 'pipe', 'ignore'] });
+  t.teardown(() => void child.kill('SIGKILL'));
+  let output = '';
+  child.stdout.on('data', (chunk) => {
+    output += chunk;
+  });
+  await eventually(() => output.includes('Halos is ready.'), 2 * WITHIN_MS, 'halo up');
+  setup.ready = JSON.parse(setup.read('halos/data/up.json'));
+  const { key } = await setup.admin('POST', '/api-keys', { user: 'ann', name: 'a test' });
+  const arriving = setup.provider.next();
+  const body = requestFor('messages', { model: 'claude-opus-4-1', stream: true });
+  const opening = open(setup.ready.gatewayUrl, key, { path: '/v1/messages', body });
+  const upstream = await arriving;
+  upstream.send(upstream.events.slice(0, 3).join(''));
+  const reply = await opening;
+  child.kill('SIGTERM');
+  const isDraining = () =>
+    fetch(setup.ready.gatewayUrl).then(
+      () => false,
+      () => true,
+    );
+  await eventually(isDraining, WITHIN_MS, 'the shutdown');
+  upstream.finish(3);
+  matches(t, (await reply.ended).text, containing('message_stop'));
+  t.same(await once(child, 'exit'), [0, null]);
+  t.same(changeTimes(), before);
+  matches(t, setup.read('halos/server.env'), /^HALO_SHUTDOWN_GRACE=5m$/m);
+  t.same(wordsOf('TimeoutStopSec'), ['330s']);
+});
