@@ -78,7 +78,8 @@ t.test('the console connects a laptop, creates a key, and flags the fallback', a
   await tab.sees(/halod setup claude-code$/, tab.dialog);
   const command = (await tab.dialog.locator('pre').first().textContent()) ?? '';
   const HOME = join(setup.home, 'laptop');
-  mkdirSync(HOME);
+  // The command skips a client that is not installed.
+  mkdirSync(join(HOME, '.claude'), { recursive: true });
   matches(t, await setup.spawn('sh', ['-c', command], { HOME }), {
     code: 0,
     out: /claude-code of bob/,
