@@ -12,6 +12,7 @@ const ON_PATH = [
   'git',
   'haproxy',
   'helm',
+  'docker-compose',
   'openssl',
   'promtool',
   'python3',
