@@ -36,14 +36,17 @@ const audience = ['--audience', 'halo:gateway'];
 const token = (await setup.must('halod', 'token', '--agent', 'claude-code', ...audience)).trim();
 
 /** Resolves when the call is settled. */
-async function callModel(headers: Record<string, string>) {
-  const body = requestFor('messages', { model: 'claude-test' });
+async function callModel(headers: Record<string, string>, more: object = {}) {
+  const body = requestFor('messages', { model: 'claude-test', ...more });
   const reply = await call(gatewayUrl, token, { path: '/v1/messages', body, headers });
   await setup.spent();
   return reply;
 }
-const inPrompt = (id: string) =>
-  callModel({ 'user-agent': 'claude-cli/2.1.358 (external, cli)', 'x-claude-code-prompt-id': id });
+const inPrompt = (id: string, more?: object) =>
+  callModel(
+    { 'user-agent': 'claude-cli/2.1.358 (external, cli)', 'x-claude-code-prompt-id': id },
+    more,
+  );
 
 async function noticesOf(token: string): Promise<string[]> {
   const response = await fetch(`${url}/api/v1/hooks/prompts`, {
@@ -68,7 +71,9 @@ async function sessionOf(user: string) {
 }
 
 t.test('the cap stops a prompt, until the next one or a higher cap', async (t) => {
-  for (const _ of [1, 2]) t.equal((await inPrompt('first')).outcome, '200');
+  t.equal((await inPrompt('first')).outcome, '200');
+  const messages = [{ role: 'user', content: '<task-notification>' }];
+  t.equal((await inPrompt('wake-up', { messages })).outcome, '200');
   const stopped = await inPrompt('first');
   t.equal(stopped.outcome, '429 prompt_cap_reached');
   t.equal(stopped.headers['x-should-retry'], 'false');
@@ -149,6 +154,8 @@ t.test('a lead sees the own team’s spend, and no other', async (t) => {
   const isReported = async () =>
     (await lea!('/me/team/spend?team=shop')).json.total.microusd === 5e6;
   await eventually(isReported, WITHIN_MS, 'the report');
+  const { total } = (await lea!('/me/team/spend?team=shop&by=client')).json;
+  t.equal(total.prompts, 3, 'as for the cap, a wake-up is no prompt of its own');
   t.equal((await max!('/me/team/spend?team=other&user=ann')).json.total.microusd, 0);
   for (const path of ['/me/team/spend?team=shop', '/me/team/spend', '/me/teams/shop', '/spend']) {
     for (const user of [max!, bob!]) matches(t, await user(path), { status: 403 }, path);
@@ -188,3 +195,28 @@ if (requireInstalled(t, 'Chromium', hasChromium())) {
     t.same([...lea.faults, ...ann.faults], []);
   });
 }
+
+t.test('when a sign-in is due, every client shows how to renew it', async (t) => {
+  setup.edit('halos/policy/teams.yaml', (text) => `signInGroups: true\nsignInMaxAge: 1d\n${text}`);
+  const isWarned = async () => (await noticesOf(credential)).join().includes('sign in again');
+  await eventually(isWarned, WITHIN_MS, 'the warning');
+  await setup.admin('POST', '/sessions/extend', { seconds: 0, reason: 'Ends the grace period' });
+  const advice = /last sign-in is too old.* Open http\S+\/auth\/login/;
+  const [{ hooks }] = JSON.parse(setup.read('.claude/settings.json')).hooks.PreToolUse;
+  const event = JSON.stringify({
+    hook_event_name: 'PreToolUse',
+    cwd: setup.home,
+    tool_name: 'Bash',
+    tool_input: { command: 'ls' },
+  });
+  const [status, issued, hook, reply] = await Promise.all([
+    setup.run('halod', 'status'),
+    setup.run('halod', 'token', '--agent', 'claude-code', ...audience),
+    setup.spawn('sh', ['-c', `echo "$EVENT" | { ${hooks[0].command}; }`], { EVENT: event }),
+    inPrompt('fourth'),
+  ]);
+  matches(t, status, { code: 1, out: advice });
+  matches(t, issued.err, advice);
+  matches(t, hook, { code: 2, err: /Halos denied this call: .*auth\/login.* Show the user/ });
+  matches(t, reply.json.error.message, /last sign-in is too old.*console\/me/);
+});

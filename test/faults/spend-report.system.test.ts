@@ -4,7 +4,7 @@
  */
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { call, streamOf } from '../fixtures/gateway/client.js';
 import { COST } from '../fixtures/gateway/replies.js';
 import { spawnGateway, writeGatewayFiles } from '../fixtures/gateway/site.js';
@@ -24,15 +24,20 @@ const ROUNDS = Number(process.env['ROUNDS'] ?? 3);
 const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
 const CLIENTS = 6;
 const WITHIN_MS = 60_000;
-const BUDGETS = 'budgets: [{name: spend, unit: microusd, period: total, limit: 900000000000}]';
+const BUDGETS = `budgets:
+  - {name: spend, unit: microusd, period: total, limit: 900000000000}`;
+const CAP = `
+  - {name: prompt, per: prompt, unit: microusd, limit: ${5 * COST}}`;
 
-testWithRelease(t, RELEASE_1_0, 'the report equals the settled charges', async (t, released) => {
+/** Without the program of the last release, which knows no caps, the other replica is a new one. */
+async function testReport(t: Test, released?: string): Promise<void> {
+  const rounds = released ? ROUNDS : ROUNDS - 1;
   t.comment(`SEED=${SEED}`);
   const dice = new Dice(SEED);
   const { directory } = newInstallation();
   const options = ['--policy-dir', join(directory, 'policy')];
   mkdirSync(options[1]!);
-  writeFileSync(join(directory, 'policy/budgets.yaml'), BUDGETS);
+  writeFileSync(join(directory, 'policy/budgets.yaml'), released ? BUDGETS : BUDGETS + CAP);
   writeFileSync(join(directory, 'policy/repositories.yaml'), 'organizations: [example.com/acme]');
   const halo = await startHaloCluster(1, {}, options);
   const provider = await StandIn.start();
@@ -42,8 +47,8 @@ testWithRelease(t, RELEASE_1_0, 'the report equals the settled charges', async (
     provider.close();
     await halo.stop();
   });
-  const old = await HaloServer.start(halo.installation, halo.storage(), options, released);
-  processes.push(old);
+  const other = await HaloServer.start(halo.installation, halo.storage(), options, released);
+  processes.push(other);
   let replica = halo.servers[0]!;
   const { credential } = await replica.enroll('ann');
   const files = writeGatewayFiles(directory, provider.url);
@@ -56,21 +61,23 @@ testWithRelease(t, RELEASE_1_0, 'the report equals the settled charges', async (
     return gateway;
   };
   let complete = 0;
+  let capped = 0;
   const load = async ({ url }: HaloServer): Promise<void> => {
     for (;;) {
       const headers = {
         'user-agent': 'claude-cli/2.1.358 (external, cli)',
         'x-halo-repository': `example.com/acme/${complete % 3}`,
-        'x-halo-prompt': String(Math.floor(complete / 10)),
+        'x-halo-prompt': String(Math.floor((complete + capped) / 30)),
       };
       const sent = { ...streamOf('messages'), headers };
       const reply = await call(url, credential, sent).catch(() => undefined);
       if (reply === undefined) return;
       if (reply.text.includes('message_stop')) complete += 1;
+      if (reply.outcome === '429 prompt_cap_reached') capped += 1;
     }
   };
-  for (let round = 0; round < ROUNDS; round += 1) {
-    const gateway = await (round % 2 ? startGateway(replica, old) : startGateway(old, replica));
+  for (let round = 0; round < rounds; round += 1) {
+    const gateway = await (round % 2 ? startGateway(replica, other) : startGateway(other, replica));
     const before = complete;
     const clients = Array.from({ length: CLIENTS }, () => load(gateway));
     await eventually(() => complete > before + 20, WITHIN_MS, 'calls');
@@ -90,13 +97,13 @@ testWithRelease(t, RELEASE_1_0, 'the report equals the settled charges', async (
   // The listing throws if the gateway removes an adopted folder meanwhile.
   await until('delivery', isDelivered, WITHIN_MS);
   await last.stop();
-  const { used, held } = (await old.admin('GET', '/api/v1/budgets/spend?explain=ann')).json;
+  const { used, held } = (await other.admin('GET', '/api/v1/budgets/spend?explain=ann')).json;
   const { total } = (await replica.admin('GET', '/api/v1/spend')).json;
   t.equal(total.microusd, used - held, `${total.calls} calls, ${held} held`);
   t.ok(total.microusd >= complete * COST, `all ${complete} complete calls are settled`);
   const [row] = await halo.database.sql('SELECT sum(microusd)::float8 AS sum FROM halo_calls');
   t.equal(row?.['sum'], total.microusd, 'and each has one record');
-  t.same((await old.admin('GET', '/api/v1/spend')).json.total, total, 'the last release agrees');
+  t.same((await other.admin('GET', '/api/v1/spend')).json.total, total, 'the other replica agrees');
   const byOrigin = (await replica.admin('GET', '/api/v1/spend?by=repository,client')).json;
   t.equal(byOrigin.total.microusd, total.microusd);
   t.ok(byOrigin.items.some(({ repository }: any) => repository === 'example.com/acme/last'));
@@ -105,4 +112,8 @@ testWithRelease(t, RELEASE_1_0, 'the report equals the settled charges', async (
      WHERE microusd > 0`,
   );
   t.equal(byOrigin.total.prompts, prompts?.['count'], 'each prompt counts once');
-});
+  t.equal(capped > 0, released === undefined, `the cap stopped ${capped} calls`);
+}
+
+testWithRelease(t, RELEASE_1_0, 'the report equals the settled charges', testReport);
+t.test('it also does while a cap stops prompts', (t) => testReport(t));

@@ -68,7 +68,6 @@ async function requestMore(
 ): Promise<string> {
   const reason = given.text('reason');
   if (!reason?.trim()) throw new UsageError('--reason is required');
-  const share = ({ used, limit }: OwnBudget): number => (limit === 0 ? 1 : used / limit);
   const fullest = own
     .filter(({ budget }) => budget.per !== 'prompt')
     .sort((one, other) => share(other) - share(one));
@@ -82,6 +81,12 @@ async function requestMore(
     `Requested ${roundedText(amount, budget.unit)} more in ${budget.name} for ${subject}. ` +
     `${who} can approve it in the console (${id}).`
   );
+}
+
+/** A rate limit is often full, but a raise of it would last only a minute. */
+function share({ budget, used, limit }: OwnBudget): number {
+  if (budget.period === '1m') return -1;
+  return limit === 0 ? 1 : used / limit;
 }
 
 async function setCap(

@@ -21,6 +21,8 @@ export interface ModelCall {
   readonly pass: Pass | undefined;
   readonly model: Model | undefined;
   readonly grant: Grant | undefined;
+  /** The prompt that the cap counts it toward, which a report must use too. */
+  readonly prompt: string | undefined;
   readonly charge: Charge;
   isRecorded: boolean;
 }
@@ -69,6 +71,7 @@ function describe(
     provider: model?.provider.name,
     status: status || undefined,
     ...originOf(request),
+    ...(call.prompt !== undefined && { promptId: call.prompt }),
     decision: call.grant?.decision?.ref,
     inputTokens: charge.inputTokens,
     cachedTokens: charge.cachedTokens,

@@ -36,10 +36,17 @@ export function afterSignIn(
   return { ...claim, unconfirmed: earlier.slice(0, UNCONFIRMED_MAX) };
 }
 
+/** Postpones sign-ins that would be due. */
+export interface Extension {
+  readonly untilMs: number;
+  /** It does not cover a user whose last sign-in was before this time. 0 covers everyone. */
+  readonly coversSinceMs: number;
+}
+
 export class SignIns {
   readonly byUser = new Map<string, LastSignIn>();
-  /** No sign-in is due before this time. Undefined until a maximum age has first been set. */
-  notDueBeforeMs: number | undefined;
+  /** Undefined until a maximum age has first been set. */
+  extension: Extension | undefined;
   /** One copy of every name that a sign-in has claimed, which its records share. */
   private readonly names = new Map<string, string>();
 
@@ -53,9 +60,11 @@ export class SignIns {
 
   /** When a user with these linked names must sign in again. Infinity without a maximum age. */
   dueAtMs(users: readonly string[], maxAgeMs: number | undefined): number {
-    if (maxAgeMs === undefined || this.notDueBeforeMs === undefined) return Infinity;
-    const last = this.latest(users);
-    return Math.max(this.notDueBeforeMs, last === undefined ? 0 : last.signedInAtMs + maxAgeMs);
+    if (maxAgeMs === undefined || this.extension === undefined) return Infinity;
+    const { untilMs, coversSinceMs } = this.extension;
+    const lastMs = this.latest(users)?.signedInAtMs;
+    const ownMs = lastMs === undefined ? coversSinceMs : lastMs + maxAgeMs;
+    return (lastMs ?? 0) >= coversSinceMs ? Math.max(untilMs, ownMs) : ownMs;
   }
 
   latest(users: readonly string[]): LastSignIn | undefined {
@@ -66,7 +75,9 @@ export class SignIns {
   apply({ body }: StoredRecord): void {
     const envelope = decodeEnvelope(body);
     if (envelope.type === 'extension') {
-      [this.notDueBeforeMs] = decodedFields(envelope, ['untilMs']) as [number];
+      const times = decodedFields(envelope, ['untilMs', 'coversSinceMs']);
+      const [untilMs, coversSinceMs] = times as [number, number];
+      this.extension = { untilMs, coversSinceMs };
       return;
     }
     if (envelope.type !== 'sign-in') {
@@ -99,7 +110,7 @@ export function signInRecord(last: LastSignIn, format: Format): Append {
   return { stream: SIGN_INS_STREAM, key: `user/${user}`, body };
 }
 
-export function extensionRecord(untilMs: number, format: Format): Append {
-  const body = encodeFields(format, 'extension', { untilMs });
+export function extensionRecord({ untilMs, coversSinceMs }: Extension, format: Format): Append {
+  const body = encodeFields(format, 'extension', { untilMs, coversSinceMs });
   return { stream: SIGN_INS_STREAM, key: 'extension', body };
 }

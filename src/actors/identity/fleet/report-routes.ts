@@ -4,7 +4,7 @@ import { defineRoute, type Route, type RouteCaller } from '../../../http/routes/
 import { fields, instant, instantMs, jsonObject, name } from '../../../http/schema/schema.js';
 import { fieldProblem } from '../../../http/schema/validation.js';
 import type { Ask } from '../../../runtime/actors/contract.js';
-import { deviceProblems } from '../devices/problems.js';
+import { DEVICE_REJECTIONS } from '../devices/problems.js';
 import { requesterOf } from '../devices/requester.js';
 import { DEVICE_REPORTER, fleet, REPORTS_AUDIENCE, reportKey } from './contract.js';
 import { fleetProblems } from './problems.js';
@@ -60,9 +60,7 @@ const putReport = defineRoute({
     },
   ],
   problems: [
-    deviceProblems.device_unknown,
-    deviceProblems.device_revoked,
-    deviceProblems.device_killed,
+    ...DEVICE_REJECTIONS,
     fleetProblems.report_kinds_exceeded,
     fleetProblems.report_rate_exceeded,
   ],

@@ -95,7 +95,7 @@ export function requestsActor(
         const isDecidable = (request: AccessRequest): boolean =>
           request.decision === undefined &&
           !state.links.namesOf(lead).includes(request.user) &&
-          isForLead(teamBudgets, request, lead, teams);
+          isForLead(teamBudgets, request, lead, teams, storeTimeMs);
         const page = { limit: LEAD_REQUESTS_MAX, after: '', status: 'pending' } as const;
         return listRequests(state, page, storeTimeMs, isDecidable);
       },

@@ -143,7 +143,7 @@ function requireRequest(draft: RequestsDraft, id: string, ofUser?: string): Acce
 /** A lead finds only the budget requests of the team's members. */
 function requireDecidable(draft: RequestsDraft, { id, by, team }: DecideRequest): AccessRequest {
   const request = requireRequest(draft, id);
-  if (team !== undefined && !isForLead(draft.teamBudgets, request, by.id, [team])) {
+  if (team !== undefined && !isForLead(draft.teamBudgets, request, by.id, [team], draft.nowMs)) {
     throw problemError(requestProblems.request_unknown);
   }
   requireOther(draft, request, by);

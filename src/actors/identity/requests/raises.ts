@@ -8,7 +8,7 @@ import { httpProblems } from '../../../http/problems/problems.js';
 import { problemError } from '../../../runtime/problem.js';
 import type { RowKey } from '../../../storage/store.js';
 import { GatewaysState } from '../../control/gateways/state.js';
-import { setLimit } from '../../spending/budgets/admin/limits.js';
+import { removeLimit, setLimit } from '../../spending/budgets/admin/limits.js';
 import { roundedText } from '../../spending/budgets/dollars.js';
 import { BudgetsDraft } from '../../spending/budgets/draft.js';
 import { slotsAt } from '../../spending/budgets/periods.js';
@@ -77,7 +77,14 @@ export function revertRaise(
   const budgets = lockedBudgets(draft, request, input);
   const own = budgets.row(budget.name, subject).ownLimit(budget);
   if (own === undefined || own.untilMs !== request.endsAtMs || own.limit < amount) return;
-  changeLimit(budgets, request, own.limit - amount, own.untilMs, input.by);
+  const limit = own.limit - amount;
+  if (own.revertsTo !== undefined || limit !== defaultLimit(budget, subject, draft.nowMs)) {
+    changeLimit(budgets, request, limit, own.untilMs, input.by);
+    return;
+  }
+  // An override that repeats the default would hide later changes of the file or the user's team.
+  removeLimit(budgets, { budget: budget.name, subject, by: input.by });
+  budgets.putChanged();
 }
 
 /** Whether the request is for the own limit of a member of one of the lead's teams. */
@@ -86,9 +93,10 @@ export function isForLead(
   request: AccessRequest,
   lead: string,
   teams: readonly string[],
+  nowMs: number,
 ): boolean {
   if (!isRaise(request) || !isPersonal(request, teamBudgets.known.get(request.item))) return false;
-  return teams.some((team) => teamBudgets.leads(lead, team, request.user));
+  return teams.some((team) => teamBudgets.leads(lead, team, request.user, nowMs));
 }
 
 function isPersonal({ user, raise }: RaiseRequest, budget: Budget | undefined): boolean {

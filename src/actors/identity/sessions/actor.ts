@@ -2,10 +2,9 @@
  * The sessions actor.
  *
  * Owns the `sessions` and `sign-ins` streams, the KV rows for sign-ins, provider logouts and
- * last-use times, and the encrypted ID tokens.
- * Also binds user names to OIDC identities. Follows the kill list, the
- * user directory, which ends all of a deprovisioned user's sessions, and access requests, which
- * grant temporary roles. Calls: `contract.ts`. Logic: `decide.ts`.
+ * last-use times, and the encrypted ID tokens. Also binds user names to OIDC identities. Follows
+ * the kill list, the user directory, which ends all of a deprovisioned user's sessions, and access
+ * requests, which grant temporary roles. Calls: `contract.ts`. Logic: `decide.ts`.
  *
  * After a crash the view is replayed; only unwritten last-use times are lost.
  *
@@ -14,6 +13,7 @@
  */
 
 import { type ForgetCredentials, stillAllowed } from '../../../credentials/auth-cache.js';
+import { teamsFile } from '../../../policy/files/teams-file.js';
 import type { ActorDefinition, WriteAsk } from '../../../runtime/actors/actor.js';
 import type { Failure } from '../../../runtime/failure.js';
 import { problemFailure } from '../../../runtime/problem.js';
@@ -149,7 +149,8 @@ class SessionsParts implements StreamParts<typeof sessions, SessionsState, Sessi
   }
 
   draft(state: SessionsState, unit: OpenUnitOfWork): SessionsDraft {
-    return new SessionsDraft(state, unit, this.environment.random);
+    const { random, settings } = this.environment;
+    return new SessionsDraft(state, unit, random, settings.of(teamsFile).signInGroups?.maxAgeMs);
   }
 
   due(state: SessionsState, storeTimeMs: number): readonly WriteAsk[] {

@@ -59,7 +59,7 @@ export const SESSION_COMMANDS: CommandGroup = {
     },
     {
       usage: 'extend',
-      description: 'Let all devices work without the new sign-in that signInMaxAge requires',
+      description: 'Let devices work without the new sign-in that signInMaxAge requires',
       options: [
         {
           name: 'for',
@@ -74,7 +74,10 @@ export const SESSION_COMMANDS: CommandGroup = {
         const body = { seconds: Math.floor(ms / 1_000), reason: reasonOf(given) };
         return async (api) => {
           const value = readAs(extendedSignIns, await api.post('/api/v1/sessions/extend', body));
-          return { value, text: `No sign-in is due before ${value.until}.\n` };
+          return {
+            value,
+            text: `Sign-ins are extended until ${value.until}, except those over a week overdue.\n`,
+          };
         };
       },
     },

@@ -26,6 +26,7 @@ export class SessionsDraft {
     readonly state: SessionsState,
     readonly unit: OpenUnitOfWork,
     readonly random: Random,
+    readonly signInMaxAgeMs: number | undefined,
   ) {
     this.bindings = new BindingsDraft(state.bindings, unit);
     this.slots = new Slots(state.byAge.values(), (slot) => this.isFree(slot), state.nextSlot);

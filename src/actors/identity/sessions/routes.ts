@@ -94,8 +94,7 @@ const revokeSessions = defineRoute({
 
 const extendSignIns = defineRoute({
   operationId: 'extendSignIns',
-  summary:
-    'Let all devices work without a new sign-in, such as while the identity provider is down',
+  summary: 'Let devices work without a new sign-in, such as while the identity provider is down',
   method: 'POST',
   path: '/api/v1/sessions/extend',
   callers: ['admin'],

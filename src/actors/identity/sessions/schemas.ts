@@ -31,4 +31,4 @@ export const revokedSessions = fields({
 /** 30 days. A longer extension would defeat the maximum age. */
 export const EXTENSION_SECONDS_MAX = 30 * 86_400;
 
-export const extendedSignIns = fields({ until: time('No sign-in is due before this time.') });
+export const extendedSignIns = fields({ until: time('The end of the extension.') });

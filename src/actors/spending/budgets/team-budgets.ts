@@ -5,6 +5,7 @@
 import { teamsFile } from '../../../policy/files/teams-file.js';
 import type { AcceptedSettings } from '../../../writes/accepted-settings.js';
 import {
+  confirmedTeamsOf,
   type TeamViews,
   teamsLedBy,
   teamsOf,
@@ -23,12 +24,12 @@ export class TeamBudgets {
     this.views = views;
   }
 
-  /** Whether `lead` leads that team, and the user is in it. */
-  leads(lead: string, team: string, user: string): boolean {
+  /** Whether `lead` leads that team, and the user is a confirmed member of it. */
+  leads(lead: string, team: string, user: string, nowMs: number): boolean {
     const teams = this.settings.of(teamsFile);
     if (this.views === undefined || !teamsLedBy(teams, this.views, lead).includes(team))
       return false;
-    return teamsOf(teams, this.views, user).includes(team);
+    return confirmedTeamsOf(teams, this.views, user, nowMs).includes(team);
   }
 
   get known(): KnownBudgets {

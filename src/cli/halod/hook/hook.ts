@@ -8,7 +8,7 @@ import { type Console, printable } from '../../../command-line/console.js';
 import { type HookClient, UnusableCall } from '../../../hooks/actions.js';
 import type { Device } from '../device.js';
 import type { Host } from '../host.js';
-import { CallError, isOutage, isRejected } from '../server-client.js';
+import { CallError, isOutage, isRejected, SIGN_IN_REQUIRED } from '../server-client.js';
 import { decideOnce } from '../shared-decision.js';
 import type { StateDirectory } from '../state.js';
 import { startUpkeep } from '../upkeep.js';
@@ -107,6 +107,9 @@ function explanationOf(error: Error): string {
   }
   if (isRejected(error, 'device_killed', 'device_revoked')) {
     return `Halos denied this call: ${error.message}. Tell the user to run \`halod status\`.`;
+  }
+  if (isRejected(error, SIGN_IN_REQUIRED)) {
+    return `Halos denied this call: ${error.message}. Show the user this link, and do not open it yourself.`;
   }
   const why = error instanceof UnusableCall ? 'cannot evaluate' : 'could not check';
   return `Halos blocked this call, which it ${why}: ${error.message}`;

@@ -148,3 +148,11 @@ onEachBackend(
     t.equal(await limitOf(one), 100);
   },
 );
+
+onEachBackend('after an ended raise, the file’s limit applies again', WANTED, async (one, _, t) => {
+  const id = await askFor(one, 10);
+  await approve(one, id, LEAD);
+  await end(one, id);
+  const higher = WANTED.policy['budgets.yaml'].replace('limit: 100,', 'limit: 200,');
+  t.equal(await limitOf(await one.another({ ...WANTED.policy, 'budgets.yaml': higher })), 200);
+});

@@ -5,12 +5,14 @@ import { decide } from '../../../../src/actors/control/decisions/decision-flow.j
 import { killList } from '../../../../src/actors/control/kill-list/contract.js';
 import { agents } from '../../../../src/actors/identity/agents/contract.js';
 import { devices } from '../../../../src/actors/identity/devices/contract.js';
+import { requests } from '../../../../src/actors/identity/requests/contract.js';
 import { sessions } from '../../../../src/actors/identity/sessions/contract.js';
 import { budgets } from '../../../../src/actors/spending/budgets/contract.js';
 import { digestOf } from '../../../../src/credentials/secrets.js';
 import { acceptPolicy } from '../../../../src/policy/policy.js';
 import { canonicalRequest } from '../../../../src/policy/request/request.js';
 import { SETTINGS_FILES } from '../../../../src/server/modules.js';
+import { userParty } from '../../../../src/writes/audit-event-kinds.js';
 import type { StreamEnvironment } from '../../../../src/writes/stream.js';
 import { keepAlive } from '../../../fixtures/keep-alive.js';
 import { until } from '../../../fixtures/postgres/stores.js';
@@ -21,7 +23,7 @@ keepAlive(t);
 
 const DAY_MS = 86_400_000;
 const TEAMS = `teams:
-  - {name: research, groups: [research]}
+  - {name: research, groups: [research], leads: [lea]}
   - {name: contractors, groups: [external]}
   - {name: trusted, groups: [trusted]}`;
 const SETTINGS = {
@@ -51,7 +53,16 @@ function deciding(environment: StreamEnvironment): ReturnType<typeof decisionsAc
 }
 
 const WANTED = {
-  actors: ['sessions', 'directory', 'devices', 'agents', 'kill-list', 'budgets', deciding],
+  actors: [
+    'sessions',
+    'directory',
+    'devices',
+    'agents',
+    'kill-list',
+    'budgets',
+    'requests',
+    deciding,
+  ],
   policy: SETTINGS,
 } as const;
 
@@ -149,6 +160,39 @@ onEachBackend(
     t.same(await states(), ['ok', 'ok', 'ok']);
   },
 );
+
+onEachBackend(
+  'an extension does not revive a long overdue sign-in',
+  WANTED,
+  async (one, two, t) => {
+    const extend = (days: number) =>
+      one.ask(sessions).extendSignIns({ ms: days * DAY_MS, ...ROOT });
+    await untilAgeApplies(one);
+    await signIn(one, ALL_GROUPS);
+    await one.pass(36 * DAY_MS);
+    await extend(10);
+    await one.pass(11 * DAY_MS);
+    await extend(1);
+    t.equal(await identify(two, 'dev_1'), 'ok', 'a long outage keeps its users');
+    await one.pass(9 * DAY_MS);
+    await extend(1);
+    t.equal(await identify(two, 'dev_1'), 'device_sign_in_required');
+    t.same(await rightsOf(two), ONLY_RESTRICTED);
+  },
+);
+
+onEachBackend('an unconfirmed team’s lead decides nothing', WANTED, async (one, two, t) => {
+  const raise = { subject: 'ann', amount: 1 };
+  const wanted = { user: 'ann', kind: 'budget', item: 'more', raise, ...ROOT };
+  const { id } = (await one.ask(requests).create(wanted)).request;
+  const pending = () => two.ask(requests).pendingForLead({ lead: 'lea', teams: ['research'] });
+  await signIn(one, ALL_GROUPS);
+  t.equal((await pending()).length, 1);
+  await signIn(one, [], true);
+  t.same(await pending(), []);
+  const decision = { id, by: userParty('lea'), team: 'research', roles: [], reason: 'Planned' };
+  t.equal(await outcome(two.ask(requests).approve(decision)), 'request_unknown');
+});
 
 onEachBackend('a new maximum age gives users a week, once', WANTED, async (one, two, t) => {
   await Promise.all([one, two].map(untilAgeApplies));

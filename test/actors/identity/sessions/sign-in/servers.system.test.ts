@@ -20,6 +20,11 @@ import { openLink } from '../../../../server/fixtures/portal.js';
 const HOME = 'https://halo.example.com';
 /** Far longer than a server needs to notice a database outage or recovery. */
 const SOON_MS = 30_000;
+const TEAMS_POLICY = {
+  'teams.yaml': 'signInGroups: true\nsignInMaxAge: 30d\nteams: [{name: shop, groups: [dev]}]',
+  'budgets.yaml': `budgets:
+    - {name: spend, per: user, unit: tokens, period: 1d, limit: 10, teamLimits: {shop: 20}}`,
+};
 
 /** The signed-in users, from the admin API. */
 async function signedIn(server: HaloServer | undefined): Promise<string[]> {
@@ -40,9 +45,17 @@ async function responseToHalves(port: number): Promise<string> {
 }
 
 t.test('a sign-in can span replicas, and a sign-out applies on all of them', async (t) => {
-  const provider = await IdentityProvider.start({ origin: HOME });
+  let groups: string[] | undefined = ['ops', 'dev'];
+  const claims = (account: string) => ({
+    email: `${account}@Example.com`,
+    email_verified: true,
+    groups,
+  });
+  const provider = await IdentityProvider.start({ origin: HOME, claims });
   t.teardown(() => provider.stop());
-  const cluster = await startHaloCluster(2, {}, provider.serverOptions(t.testdir()));
+  const folder = t.testdir({ policy: TEAMS_POLICY });
+  const options = [...provider.serverOptions(folder), '--policy-dir', join(folder, 'policy')];
+  const cluster = await startHaloCluster(2, {}, options);
   t.teardown(() => cluster.stop());
   const [one, two] = cluster.servers;
   let at = one;
@@ -72,6 +85,27 @@ t.test('a sign-in can span replicas, and a sign-out applies on all of them', asy
   t.equal(sent.trail[1], `${HOME}/auth/login?return=%2Fhealthz%3Fa%3Db%26c`);
   t.equal((await ann.open(sent.trail[1] ?? '')).url, `${HOME}/healthz?a=b&c`);
   t.notMatch(one?.output, CLIENT_SECRET);
+
+  await t.test('its groups decide teams, and it renews devices', async (t) => {
+    const get = async (path: string) => (await two!.admin('GET', `/api/v1${path}`)).json;
+    const signIn = async (claimed: string[] | undefined) => {
+      groups = claimed;
+      await ann.open(`${HOME}/auth/login?return=/healthz`);
+      const { items } = await get('/teams?user=ann@example.com');
+      const { limit } = await get('/budgets/spend?explain=ann@example.com');
+      return { teams: items.map(({ name }: { name: string }) => name), limit };
+    };
+    t.same(await signIn(['dev']), { teams: ['shop'], limit: 20 });
+    t.same(await signIn(undefined), { teams: ['shop'], limit: 10 }, 'no claim: unconfirmed');
+    t.same(await signIn([]), { teams: [], limit: 10 });
+
+    const { credential } = await two!.enroll('bob@example.com');
+    await one!.admin('POST', '/api/v1/sessions/extend', { seconds: 0, reason: 'No grace period' });
+    t.equal(await two!.authenticate(credential), 'device_sign_in_required');
+    provider.account = 'bob';
+    await new Browser({ [HOME]: () => one!.url }).open(`${HOME}/auth/login?return=/healthz`);
+    t.equal(await two!.authenticate(credential), 'in');
+  });
 });
 
 t.test('a stopped database signs no user out', async (t) => {
