@@ -83,7 +83,7 @@ async function testFaults(t: Test): Promise<void> {
     AWS_EC2_METADATA_DISABLED: 'true',
   });
   setup.edit('halos/gateway.yaml', (text) =>
-    text.replaceAll('    keyFile:', '    stallTimeout: 4s\n$&'),
+    text.replaceAll(/(keyFile: .*\n +stallTimeout: )1m/g, '$14s'),
   );
   const prices = { 'claude-*': RATES, 'gpt-*': { ...RATES, cacheWrite: undefined } };
   writeFileSync(join(setup.home, 'halos/prices.yaml'), JSON.stringify({ prices }));

@@ -26,13 +26,13 @@ const SIZES = { maxInputTokens: 10_000, maxOutputTokens: 1_000 };
 const SECOND_COST = { chat: 2 * COST, responses: 2 * COST, messages: 1.5 * COST };
 const finish = (call: ProviderCall): void => call.finish();
 
-async function setUp(t: Test, firstUrl = first.url) {
+async function setUp(t: Test, firstUrl = first.url, settings: object = { stallTimeout: '1m' }) {
   const providers = [
     { name: 'openai', dialect: 'openai', url: `${firstUrl}/v1`, keyFile: 'key' },
     { name: 'anthropic', dialect: 'anthropic', url: firstUrl, keyFile: 'key' },
     { name: 'second-openai', dialect: 'openai', url: `${second.url}/v1` },
     { name: 'second-anthropic', dialect: 'anthropic', url: second.url, priceFactor: 1.5 },
-  ];
+  ].map((provider) => ({ ...provider, ...settings }));
   const models = Object.entries({ mini: 'openai', claude: 'anthropic' }).map(([name, dialect]) => ({
     name,
     ...SIZES,
@@ -68,7 +68,7 @@ const FAULTS: Readonly<Record<string, ((call: ProviderCall) => void) | undefined
   'a closed port': undefined,
   'a reset connection': (call) => begun(call, () => call.response.destroy()),
   ...Object.fromEntries(
-    [401, 403, 429, 500, 529].map((status) => [
+    [401, 403, 408, 429, 500, 529].map((status) => [
       `status ${status}`,
       (call: ProviderCall) => call.reply(status, { error: OVERLOADED }),
     ]),
@@ -318,6 +318,38 @@ t.test('a stalled call moves, is charged once, and later calls avoid the stall',
   }
 });
 
+t.test('a slow call is not repeated without stallTimeout, or in the flex tier', async (t) => {
+  for (const [settings, fields] of [
+    [{}, {}],
+    [undefined, { service_tier: 'flex' }],
+  ] as const) {
+    const { gateway, credential, skip } = await setUp(t, first.url, settings);
+    let arriving = first.next();
+    const body = { ...requestFor('responses'), ...fields };
+    const calling = gateway.call(credential, { path: PATHS.responses, body });
+    const unstreamed = await arriving;
+    arriving = first.next();
+    const opening = open(gateway.url, credential, streamOf('responses', fields));
+    const streamed = await arriving;
+    streamed.send(streamed.events[0]!);
+    skip(2_000);
+    const reply = await opening;
+    skip(600_000);
+    await eventually(() => reply.text.includes('response.created'), WITHIN_MS, 'the events');
+    unstreamed.finish();
+    streamed.finish(1);
+    t.same([(await calling).outcome, (await reply.ended).outcome], ['200', '200']);
+    t.same([second.calls.length, gateway.inner.failing], [0, []]);
+  }
+});
+
+t.test('a lack of flex capacity moves only that call', async (t) => {
+  const { gateway, credential } = await setUp(t);
+  first.onCall = (call) => call.reply(429, { error: { message: 'Resource unavailable.' } });
+  const { outcome } = await gateway.call(credential, streamOf('chat', { service_tier: 'flex' }));
+  t.same([outcome, gateway.inner.failing], ['200', []]);
+});
+
 t.test('a model may think silently for three minutes, and longer with keep-alives', async (t) => {
   for (const api of ['messages', 'responses'] as const) {
     for (const isAlive of [true, false]) {
@@ -434,6 +466,7 @@ t.test('one caller’s requests never pause a provider for the others', async (t
   for (const [status, error] of [
     [400, { ...NO_CREDIT, message: echo }],
     [429, { code: 'rate_limit_exceeded', message: 'Request too large for mini on tokens per min' }],
+    [402, { message: 'This request requires more credits, or fewer max_tokens.' }],
     [200, { code: 'image_parse_error', message: 'Unreadable.' }],
     [403, { message: 'Blocked.' }],
     [500, { message: 'Internal error.' }],

@@ -102,7 +102,7 @@ async function readProvider(
 ): Promise<StarterProvider> {
   const { upstreamUrl } = await import('../../gateway/config/upstream-file.js');
   const { CLOUD_TYPES } = await import('../../gateway/clouds/cloud.js');
-  const { cloudLines, readCloud } = await import('../init/clouds.js');
+  const { cloudLines, readCloud, STALL_LINE } = await import('../init/clouds.js');
   const choices = [...Object.keys(PROVIDERS), ...CLOUD_TYPES];
   const name = parseChoice(given.origin('provider'), chosen, choices);
   const cloud = readCloud(name, given);
@@ -115,7 +115,7 @@ async function readProvider(
     const keyLines =
       name === 'local'
         ? '    outputLimit: max_tokens # the field that outputCap inserts\n    # keyFile: local.key'
-        : `    keyFile: ${name}.key`;
+        : `${STALL_LINE}    keyFile: ${name}.key`;
     return { name, dialect: usual.dialect, cloud, lines: `${urlLine}${keyLines}\n` };
   }
   const claude = models.filter((model) => /claude/i.test(model));
@@ -123,7 +123,7 @@ async function readProvider(
     throw new UsageError('list either Claude models or others, and add a second provider later');
   }
   const dialect = claude.length > 0 ? 'anthropic' : 'openai';
-  return { name, dialect, cloud, lines: urlLine + cloudLines(cloud) };
+  return { name, dialect, cloud, lines: urlLine + cloudLines(cloud) + STALL_LINE };
 }
 
 async function writePolicy(directory: string, models: readonly string[], console: Console) {

@@ -5,6 +5,9 @@ import { CLOUD_TYPES, type Cloud, cloudSettings, isRegional } from '../../gatewa
 
 const GEOGRAPHY = /^(us-gov|us|eu)-/;
 
+/** A line of each `providers` entry. */
+export const STALL_LINE = '    stallTimeout: 1m # a stream that has not begun by then has failed\n';
+
 /** Undefined if the provider is not a cloud. Throws `UsageError`. */
 export function readCloud(provider: string, given: GivenOptions<string>): Cloud | undefined {
   const type = CLOUD_TYPES.find((one) => one === provider);
@@ -31,5 +34,6 @@ export function readCloud(provider: string, given: GivenOptions<string>): Cloud 
 export function cloudLines(cloud: Cloud): string {
   const fields = Object.entries(cloud).map(([key, value]) => `${key}: ${JSON.stringify(value)}`);
   const surcharge = '    priceFactor: 1.1 # regional endpoints cost more than global ones\n';
-  return `    cloud: {${fields.join(', ')}}\n${isRegional(cloud) ? surcharge : ''}`;
+  const adapt = '    adapt: true # omit the flags, fields and headers that this cloud rejects\n';
+  return `    cloud: {${fields.join(', ')}}\n${adapt}${isRegional(cloud) ? surcharge : ''}`;
 }

@@ -4,7 +4,7 @@ import { newTokenKeyPem } from '../../actors/identity/agents/options.js';
 import { mintSecret } from '../../credentials/secrets.js';
 import type { Cloud } from '../../gateway/clouds/cloud.js';
 import type { Random } from '../../runtime/random.js';
-import { cloudLines } from './clouds.js';
+import { cloudLines, STALL_LINE } from './clouds.js';
 import { policyFiles } from './policy-files.js';
 import { type Installation, SHUTDOWN_GRACE, serviceFiles } from './services.js';
 
@@ -106,6 +106,7 @@ function gatewayConfig(choices: Choices): string {
       `  - name: ${name}\n    dialect: ${dialect}\n`,
       url === undefined ? '' : `    url: ${JSON.stringify(url)}\n`,
       cloud === undefined ? `    keyFile: ${keyPath(name)}\n` : cloudLines(cloud),
+      STALL_LINE,
     ].join(''),
   );
   const dialects = [...new Set(choices.providers.map(({ dialect }) => dialect))];

@@ -18,6 +18,8 @@ export interface Rewrites {
 
 export interface Adaptation extends Rewrites {
   readonly cloud?: Cloud | undefined;
+  /** True applies the cloud's whole table, and false none of it. See `Row.isHarmless`. */
+  readonly adapt?: boolean | undefined;
   /** Entries of the cloud's table that do not apply to this provider. */
   readonly keep?: readonly string[] | undefined;
 }
@@ -31,13 +33,24 @@ export interface RequestKind {
 interface Row extends Rewrites {
   readonly clouds: readonly Cloud['type'][];
   readonly applies: (request: RequestKind) => boolean;
+  /** It cannot break a request that the cloud accepts, so it applies if `adapt` is not set. */
+  readonly isHarmless?: true;
 }
+
+const TOOL_SEARCH = { 'advanced-tool-use-2025-11-20': 'tool-search-tool-2025-10-19' };
 
 const TABLE: readonly Row[] = [
   {
+    // Claude Code uses the flag only for tool search, and sends these clouds the other one itself.
+    clouds: ['bedrock', 'vertex'],
+    applies: ({ isClaudeCode }) => isClaudeCode,
+    isHarmless: true,
+    renameBetas: TOOL_SEARCH,
+  },
+  {
     clouds: ['bedrock', 'vertex'],
     applies: ({ path }) => path.startsWith('/messages'),
-    renameBetas: { 'advanced-tool-use-2025-11-20': 'tool-search-tool-2025-10-19' },
+    renameBetas: TOOL_SEARCH,
     dropBetas: ['mid-conversation-tool-changes-*', 'prompt-caching-scope-*', 'redact-thinking-*'],
     dropFields: ['system.cache_control.scope', 'tools.cache_control.scope'],
   },
@@ -70,8 +83,8 @@ export type AllRewrites = { readonly [Key in keyof Rewrites]-?: NonNullable<Rewr
 
 /** The provider's own settings, and the rows for its cloud without what it keeps. */
 export function rewritesFor(settings: Adaptation, request: RequestKind): AllRewrites {
-  const { cloud, keep = [], renameBetas: renamed = {} } = settings;
-  const rows = rowsOf(cloud).filter(({ applies }) => applies(request));
+  const { cloud, adapt, keep = [], renameBetas: renamed = {} } = settings;
+  const rows = rowsOf(cloud).filter((row) => (adapt ?? row.isHarmless) && row.applies(request));
   const isUsed = (entry: string): boolean => !keep.includes(entry);
   const list = (key: Exclude<keyof Rewrites, 'renameBetas'>): string[] => [
     ...rows.flatMap((row) => row[key] ?? []).filter(isUsed),
@@ -88,12 +101,13 @@ export function rewritesFor(settings: Adaptation, request: RequestKind): AllRewr
 
 /** What `keep` can name. */
 export function tableEntries(cloud: Cloud | undefined): string[] {
-  return rowsOf(cloud).flatMap((row) => [
+  const entries = rowsOf(cloud).flatMap((row) => [
     ...Object.keys(row.renameBetas ?? {}),
     ...(row.dropBetas ?? []),
     ...(row.dropFields ?? []),
     ...(row.dropHeaders ?? []),
   ]);
+  return [...new Set(entries)];
 }
 
 export function isListed(entries: readonly string[], name: string): boolean {

@@ -11,8 +11,8 @@ export interface Provider extends UpstreamSettings {
   readonly dialect: Dialect;
   /** The chat completion field that `outputCap` inserts. */
   readonly outputLimit: string;
-  /** How long a small streamed call may take to begin. `stallOf` derives the other deadlines. */
-  readonly stallTimeoutMs: number;
+  /** How long a small streamed call may take to begin. Undefined if calls have no deadlines. */
+  readonly stallTimeoutMs: number | undefined;
   /** Multiplies the prices of tokens. */
   readonly priceFactor?: number | undefined;
 }

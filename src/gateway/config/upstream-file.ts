@@ -76,8 +76,9 @@ export const provider = object({
   renameBetas: optional(record(betaFlag, betaFlag)),
   dropFields: optional(array(fieldPath)),
   dropHeaders: optional(array(matching(/^[\w-]{1,64}\*?$/, 'a header name, or a prefix and *'))),
+  adapt: optional(flag),
   keep: optional(array(name)),
-  stallTimeout: defaulted(stallTimeout, '1m'),
+  stallTimeout: optional(stallTimeout),
   priceFactor: optional(priceFactor),
   outputLimit: defaulted(word('max_completion_tokens', 'max_tokens'), 'max_completion_tokens'),
 });

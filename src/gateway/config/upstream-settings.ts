@@ -26,9 +26,9 @@ export interface SecretFiles {
 /** By each SDK's convention, an OpenAI base URL includes `/v1` and an Anthropic one does not. */
 export async function providerOf(written: WrittenProvider, files: SecretFiles): Promise<Provider> {
   const { name, dialect, outputLimit, priceFactor, keyFile } = written;
-  const { renameBetas, dropBetas, dropFields, keep } = written;
+  const { renameBetas, dropBetas, dropFields, adapt, keep, stallTimeout } = written;
   const dropHeaders = written.dropHeaders?.map((header) => header.toLowerCase());
-  const rewrites = { renameBetas, dropBetas, dropFields, dropHeaders, keep };
+  const rewrites = { renameBetas, dropBetas, dropFields, dropHeaders, adapt, keep };
   let { cloud } = written;
   if (cloud?.type === 'vertex' && cloud.credentialsFile !== undefined) {
     cloud = { ...cloud, credentialsFile: resolve(files.directory, cloud.credentialsFile) };
@@ -40,7 +40,7 @@ export async function providerOf(written: WrittenProvider, files: SecretFiles): 
   const keyHeader = written.keyHeader?.toLowerCase() ?? usualHeader;
   const own = { name, dialect, outputLimit, priceFactor, cloud, ...rewrites };
   const key = keyFile === undefined ? null : await files.key(keyFile);
-  const stallTimeoutMs = configMs(written.stallTimeout);
+  const stallTimeoutMs = stallTimeout === undefined ? undefined : configMs(stallTimeout);
   const proxy = await proxyOf(written, files);
   return withKey({ ...own, url: url.href, keyHeader, stallTimeoutMs, proxy }, key);
 }

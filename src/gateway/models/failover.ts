@@ -3,7 +3,7 @@ import type { KillList, KillTarget } from '../../client/gateway.js';
 import type { Clock } from '../../runtime/time/clock.js';
 import type { Model } from '../config/config.js';
 import { Rejection } from '../errors.js';
-import type { ModelRequest } from './model-request.js';
+import { isQueued, type ModelRequest } from './model-request.js';
 import type { ModelState } from './model-state.js';
 import { CONTEXT_UNKNOWN, type ProviderFailure } from './provider-errors.js';
 import type { Attempt } from './provider-health.js';
@@ -88,9 +88,11 @@ export class Failover {
     const { health } = this.host.state;
     this.cause = failure.cause;
     const isContextUnknown = failure === CONTEXT_UNKNOWN;
-    if (attempt && isContextUnknown) health.succeeded(attempt, false);
-    else if (attempt) health.failed(attempt, failure);
-    if (failure.scope !== 'request') this.noteInSession(true);
+    const isOwn =
+      failure.scope === 'request' || (failure.cause === '429' && isQueued(this.request));
+    if (attempt && isContextUnknown) health.responded(attempt, 'rejection');
+    else if (attempt && !isOwn) health.failed(attempt, failure);
+    if (!isOwn) this.noteInSession(true);
     if (isWanted && this.next()) {
       this.hasFailed ||= !isContextUnknown;
       return true;
@@ -106,14 +108,15 @@ export class Failover {
    * example if this one lacks the model or a beta flag.
    */
   responded(isServed: boolean): void {
-    if (this.attempt) this.host.state.health.succeeded(this.attempt, false);
+    const { health } = this.host.state;
+    if (this.attempt) health.responded(this.attempt, isServed ? 'output' : 'rejection');
     if (isServed) this.noteInSession(false);
     else this.stopAvoiding();
   }
 
   /** Call when the provider has sent a whole response without an error. */
   completed(): void {
-    if (this.attempt) this.host.state.health.succeeded(this.attempt, true);
+    if (this.attempt) this.host.state.health.responded(this.attempt, 'completion');
   }
 
   private stopAvoiding(): void {

@@ -218,3 +218,8 @@ function tierOf(body: JsonObject, price: Price): string | undefined {
 function unpriced(what: string): Rejection {
   return new Rejection('price_missing', `${what} has no price at this gateway.`);
 }
+
+/** The request asks for spare capacity, so it can wait or be rejected at a healthy provider. */
+export function isQueued({ bounds }: ModelRequest): boolean {
+  return bounds.tier === 'flex';
+}

@@ -41,6 +41,11 @@ const CREDIT_MESSAGES = [
   /^You have reached your (?:specified )?(?:workspace )?API usage limits/,
   /^This organization has been disabled/,
 ];
+/** This request alone exceeds the account's tokens per minute, or what its credit can pay for. */
+const TOO_LARGE =
+  /^(?:Request too large for |This request requires more credits|Prompt tokens limit exceeded)/;
+/** A request can provoke these, but so can an expired cloud credential (403) or an overload. */
+const AMBIGUOUS_STATUSES = [403, 408, 500];
 /** Errors in a successful response that the request itself caused. */
 const REQUEST_ERROR =
   /invalid|bad_?request|context_length|too_large|not_found|filter|policy|image|unsupported/i;
@@ -84,18 +89,18 @@ export function failureOf(
   nowMs: number,
 ): ProviderFailure | undefined {
   const { type, code, message } = error;
+  // Another account may allow more.
+  if (TOO_LARGE.test(message)) return { cause: status === 402 ? '402' : '429', scope: 'request' };
   if (isOutOfCredit(status, error)) return OUT_OF_CREDIT;
   if (CONTEXT_ERRORS.some((one) => one.test(`${code} ${message}`))) return CONTEXT_UNKNOWN;
-  // This request alone exceeds the account's tokens per minute. Another account may allow more.
-  if (message.startsWith('Request too large for ')) return { cause: '429', scope: 'request' };
   if (status < 300) {
     if (CAPACITY_ERROR.test(code || type)) return { cause: 'error_event', scope: 'model' };
     if (REQUEST_ERROR.test(`${code} ${type}`)) return undefined;
     return { cause: 'error_event', scope: 'caller' };
   }
-  // Clouds return 403 for a credential that has expired or lacks a permission.
-  if (status < 500 && status !== 429 && status !== 403) return undefined;
-  const scope = status === 403 || status === 500 ? 'caller' : 'model';
+  const isAmbiguous = AMBIGUOUS_STATUSES.includes(status);
+  if (status < 500 && status !== 429 && !isAmbiguous) return undefined;
+  const scope = isAmbiguous ? 'caller' : 'model';
   return { cause: String(status), scope, retryAfterMs: retryAfterMs(headers, nowMs) };
 }
 

@@ -6,7 +6,7 @@ import { BoundedCache } from '../../runtime/collections/bounded-cache.js';
 import { backoffMs } from '../../runtime/time/backoff.js';
 import type { Clock } from '../../runtime/time/clock.js';
 import type { Model } from '../config/config.js';
-import { type ProviderFailure, STREAM_BROKEN } from './provider-errors.js';
+import { type ProviderFailure, STALLED, STREAM_BROKEN } from './provider-errors.js';
 
 const PAUSE = { backoffMinMs: 2_000, backoffMaxMs: 60_000 };
 const COSTLY_PAUSE = { backoffMinMs: 60_000, backoffMaxMs: 300_000 };
@@ -37,6 +37,9 @@ export interface Attempt {
   readonly startMs: number;
 }
 
+/** How far a response got: the request was rejected as invalid, or had output, or completed. */
+export type Evidence = 'rejection' | 'output' | 'completion';
+
 interface Pause extends FailingProvider {
   readonly scope: ProviderFailure['scope'];
   readonly failures: number;
@@ -62,20 +65,21 @@ export class ProviderHealth {
   begin(model: Model, caller: string): Attempt {
     const startMs = this.clock.monotonicMs();
     const pause = this.pauseOf(model);
-    if (pause !== undefined && pause.untilMs <= startMs) pause.untilMs = startMs + PROBE_MS;
+    if (pause !== undefined && pause.untilMs <= startMs) {
+      // Another stall shows only at its deadline.
+      const stallMs = pause.cause === STALLED.cause ? model.provider.stallTimeoutMs : undefined;
+      pause.untilMs = startMs + PROBE_MS + (stallMs ?? 0);
+    }
     return { model, caller, startMs };
   }
 
-  /**
-   * Ends the pause, unless the attempt began before the failure that caused it. After broken
-   * streams, only a complete response does.
-   */
-  succeeded({ model, startMs }: Attempt, isComplete: boolean): void {
+  /** Ends a pause that the response disproves, unless the attempt began before its failure. */
+  responded({ model, startMs }: Attempt, evidence: Evidence): void {
     if (this.pauses.size === 0) return;
     for (const key of [model.provider.name, keyOf(model)]) {
       const pause = this.pauses.get(key);
       if (pause === undefined || startMs < pause.sinceMs) continue;
-      if (isComplete || pause.cause !== STREAM_BROKEN.cause) this.pauses.delete(key);
+      if (disproves(evidence, pause)) this.pauses.delete(key);
     }
   }
 
@@ -113,6 +117,12 @@ export class ProviderHealth {
 function applies({ scope, callers }: Pause, caller: string, isCached: boolean): boolean {
   if (scope === 'account' || callers.size >= OUTAGE_CALLERS) return true;
   return !isCached && (scope === 'model' || callers.size > 1 || callers.has(caller));
+}
+
+/** A provider that stalls or has no credit can still reject an invalid request. */
+function disproves(evidence: Evidence, { cause, scope }: Pause): boolean {
+  if (cause === STREAM_BROKEN.cause) return evidence === 'completion';
+  return evidence !== 'rejection' || (scope !== 'account' && cause !== STALLED.cause);
 }
 
 function pauseMs({ scope, isCostly, retryAfterMs }: ProviderFailure, failures: number): number {

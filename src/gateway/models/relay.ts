@@ -33,7 +33,7 @@ import {
   STREAM_BROKEN,
 } from './provider-errors.js';
 import { ResponseReader } from './response-reader.js';
-import { stallOf } from './stall.js';
+import { stallOf, stallTimeoutMs } from './stall.js';
 
 /** An intermediate proxy gave up on the provider, which may still have billed a response. */
 const MAYBE_BILLED = new Set([502, 504, 524]);
@@ -247,6 +247,9 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
     if (this.isFinished) return;
     this.checkDeadline();
     if (this.isFinished) return;
+    // Without a deadline, keep-alives would hide a stall from the client's own timeout.
+    const isOverdue = this.splitter !== undefined && this.elapsedMs >= WITHHELD_MAX_MS;
+    if (isOverdue && stallTimeoutMs(this.request) === undefined) this.client.release();
     this.client.keepAlive(this.elapsedMs);
     this.proceed();
   }

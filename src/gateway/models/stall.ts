@@ -1,5 +1,5 @@
 /** When a provider that has accepted a call counts as stalled. Pure. */
-import type { ModelRequest } from './model-request.js';
+import { isQueued, type ModelRequest } from './model-request.js';
 import { MAYBE_STALLED, type ProviderFailure, STALLED } from './provider-errors.js';
 
 /** Reading this much input may take one more `stallTimeout`. */
@@ -21,10 +21,16 @@ export interface Waiting {
   readonly isClientGone: boolean;
 }
 
+/** Undefined if the call has no deadlines. */
+export function stallTimeoutMs(request: ModelRequest): number | undefined {
+  return isQueued(request) ? undefined : request.model.provider.stallTimeoutMs;
+}
+
 /** Undefined while the provider is on time. */
 export function stallOf(request: ModelRequest, waiting: Waiting): ProviderFailure | undefined {
-  const { model, endpoint, isStream, likelyInputTokens, bounds } = request;
-  const timeoutMs = model.provider.stallTimeoutMs;
+  const { endpoint, isStream, likelyInputTokens, bounds } = request;
+  const timeoutMs = stallTimeoutMs(request);
+  if (timeoutMs === undefined) return undefined;
   const elapsed = waiting.elapsedMs / timeoutMs;
   const silent = waiting.silentMs / timeoutMs;
   const reading = 1 + likelyInputTokens / INPUT_TOKENS_PER_TIMEOUT;

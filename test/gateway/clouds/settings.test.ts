@@ -66,7 +66,7 @@ t.test('init lists the providers of one dialect for failover, each at its price'
   const { models } = await readGatewayConfig(join(whole, 'gateway.yaml'));
   matches(t, models.get('claude-sonnet-4-6')?.candidates, [
     { provider: { name: 'bedrock', key: null, priceFactor: 1.1 } },
-    { provider: { name: 'anthropic', key: 'a-direct-key' } },
+    { provider: { name: 'anthropic', key: 'a-direct-key', stallTimeoutMs: 60_000 } },
   ]);
   const providers = [{ name: 'p', model: 'eu.anthropic.*' }];
   const config = await read({ cloud: BEDROCK }, { provider: undefined, providers });
@@ -125,7 +125,8 @@ t.test(
     const body = Buffer.from(JSON.stringify({ model: 'm', system, context_management: {} }));
     const sent = async (provider: object, userAgent = 'claude-cli/2', path = '/messages') => {
       const headers = ['anthropic-beta', flags, 'user-agent', userAgent];
-      const result = adapted({ path, headers, body }, (await read(provider)).providers[0]!);
+      const { providers } = await read({ adapt: true, ...provider });
+      const result = adapted({ path, headers, body }, providers[0]!);
       const fields = String(result.body).match(/scope|context_management/g) ?? [];
       return [result.headers.slice(0, -2).join(' '), ...fields];
     };
@@ -136,8 +137,15 @@ t.test(
       t.same(await sent({ cloud }, 'an-sdk'), managed, 'other programs keep context management');
       t.same(await sent({ cloud, keep: ['context-management-*', 'context_management'] }), managed);
     }
+    const unchanged = [`anthropic-beta ${flags}`, 'scope', 'context_management'];
     for (const provider of [{ cloud: AZURE }, { url: 'https://example.com' }]) {
-      t.same(await sent(provider), [`anthropic-beta ${flags}`, 'scope', 'context_management']);
+      t.same(await sent(provider), unchanged);
+    }
+    for (const cloud of [BEDROCK, VERTEX]) {
+      const renamed = unchanged.map((one) => one.replace(/advanced-.*/, search));
+      t.same(await sent({ cloud, adapt: undefined }, 'an-sdk'), unchanged, 'without adapt');
+      t.same(await sent({ cloud, adapt: undefined }), renamed, 'Claude Code without adapt');
+      t.same(await sent({ cloud, adapt: false }), unchanged);
     }
     t.same(await sent({ cloud: VERTEX }, undefined, '/messages/count_tokens'), ['']);
     t.same(await sent({ cloud: BEDROCK, dropBetas: ['advanced-*'] }), ['']);
@@ -192,7 +200,8 @@ t.test('both init commands write a valid setup for each cloud, without a key', a
     for (const path of [join(whole, 'gateway.yaml'), file]) {
       const { models, warnings } = await readGatewayConfig(path);
       t.same(warnings, []);
-      matches(t, models.get('claude-sonnet-4-6'), { provider: { cloud }, rates: { input: 3 } });
+      const provider = { cloud, adapt: true, stallTimeoutMs: 60_000 };
+      matches(t, models.get('claude-sonnet-4-6'), { provider, rates: { input: 3 } });
     }
   }
 });
