@@ -1,4 +1,4 @@
-/** The units and the Compose file of `halo init --domain`. No service manager or engine runs them. */
+/** The units and the Compose file of `halo init --domain`. Neither systemd nor Docker runs. */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, statSync } from 'node:fs';

@@ -188,3 +188,28 @@ t.test('an actor cannot share two views of one stream, which have only one curso
   const opening = openActor(new Journal(), [usersView, { ...usersView }]);
   await rejectsWith(t, opening, { message: 'An actor follows users twice.' });
 });
+
+t.test('inspecting an actor during its replay leaves it the real views', async (t) => {
+  const journal = new Journal();
+  journal.append('ann');
+  let kept = new Set<string>();
+  const behavior: any = {
+    follows: [],
+    writes: [],
+    shares: [usersView],
+    inspect: () => ({}),
+    emptyState: (views: any) => {
+      kept = views.use(usersView);
+      return {};
+    },
+  };
+  const context = { clock: systemClock, publish: () => undefined } as unknown as ActorContext;
+  const actor = new StreamActor<object, any>('test', behavior, journal, silentLog, context);
+  const replay = journal.replay.bind(journal);
+  journal.replay = (...args) => {
+    actor.inspect();
+    return replay(...args);
+  };
+  await actor.open();
+  t.same([...kept], ['ann']);
+});

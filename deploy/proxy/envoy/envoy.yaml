@@ -118,7 +118,12 @@ static_resources:
                               "@type": type.googleapis.com/envoy.extensions.filters.http.ext_authz.v3.ExtAuthzPerRoute
                               disabled: true
                         - match:
-                            { safe_regex: { regex: "/api/v1/(hooks|hooks/(calls|calls/[^/]+/cancel|prompts)|me/budgets(/[^/]+/(requests|cap))?|decisions/[^/]+)" } }
+                            {
+                              safe_regex:
+                                {
+                                  regex: "/api/v1/(hooks|hooks/(calls|calls/[^/]+/cancel|prompts)|me/budgets(/[^/]+/(requests|cap))?|decisions/[^/]+)",
+                                },
+                            }
                           route: { cluster: halos }
                           typed_per_filter_config:
                             envoy.filters.http.ext_authz:

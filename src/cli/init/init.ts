@@ -74,7 +74,7 @@ export async function init(directory: string, given: Given, console: Console): P
 
 Next:
 ${steps.map((step) => `  ${step}\n`).join('')}`);
-  if (domain) console.out('\nTo run it as a service, use systemd/halos.service or compose.yaml.\n');
+  if (domain) console.out('\nFor a service, use systemd/halos.service or compose.yaml.\n');
 }
 
 /** A service must not run as root, so root's setup gets an account that the manual has it create. */

@@ -111,7 +111,8 @@ ${hardening(installation, 'data')}
 `;
 }
 
-const POLICY_TIMER = `# Copy it to /etc/systemd/system with its service, then: systemctl enable --now halos-policy.timer
+const POLICY_TIMER = `# Copy it to /etc/systemd/system with its service, then:
+# systemctl enable --now halos-policy.timer
 
 [Unit]
 Description=Deploy the Halos policy from Git every minute

@@ -59,6 +59,7 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
   private prefetched: T['documents'] | undefined;
   /** The number of scheduled writes that are queued or running. */
   private dueOffered = 0;
+  private placeholder: State | undefined;
   /** Settles when a multi-page catch-up read has been applied or has failed. */
   private paging: Promise<void> | undefined;
   /** When the first catch-up read after the last successful one began. */
@@ -74,6 +75,7 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
   ) {}
 
   async open(): Promise<void> {
+    this.stateBeforeReplay();
     const { behavior, store, log } = this;
     let applied = 0;
     const followed = await FollowedStreams.replay(behavior, store, (count) => {
@@ -225,8 +227,17 @@ export class StreamActor<State, T extends StoreTypes> implements ActorHandlers {
       epoch: followed?.position.epoch ?? '',
       cursors: Object.fromEntries(cursors.map(([stream, cursor]) => [stream, cursor.id])),
       replayedRecords: this.replayedRecords,
-      ...behavior.inspect(followed?.state ?? behavior.emptyState(EMPTY_VIEWS)),
+      ...behavior.inspect(followed?.state ?? this.stateBeforeReplay()),
     };
+  }
+
+  /**
+   * Created once, before the first replay. An actor may keep the views that `emptyState` gets, so a
+   * later call would replace its real ones with empty ones.
+   */
+  private stateBeforeReplay(): State {
+    this.placeholder ??= this.behavior.emptyState(EMPTY_VIEWS);
+    return this.placeholder;
   }
 
   private async commit(batch: readonly WriteAsk[]): Promise<unknown[]> {

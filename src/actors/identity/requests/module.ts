@@ -15,7 +15,7 @@ export const requestsModule = defineModule({
     create: ['access-request.made'],
     approve: ['access-request.approved', 'budget.limit-set'],
     deny: ['access-request.denied'],
-    end: ['access-request.ended', 'budget.limit-set'],
+    end: ['access-request.ended', 'budget.limit-set', 'budget.limit-removed'],
     endOver: ['access-request.ended'],
   },
 });

@@ -52,7 +52,7 @@ export const budgetAuditEvents = {
   },
   'budget.limit-removed': {
     when: 'A subject’s limit override was removed.',
-    by: ['admin', 'user'],
+    by: ['admin', 'user', 'device'],
     data: {
       budget: BUDGET,
       subject: SUBJECT,

@@ -109,7 +109,7 @@ function explanationOf(error: Error): string {
     return `Halos denied this call: ${error.message}. Tell the user to run \`halod status\`.`;
   }
   if (isRejected(error, SIGN_IN_REQUIRED)) {
-    return `Halos denied this call: ${error.message}. Show the user this link, and do not open it yourself.`;
+    return `Halos denied this call: ${error.message}. Show the user this link; do not open it.`;
   }
   const why = error instanceof UnusableCall ? 'cannot evaluate' : 'could not check';
   return `Halos blocked this call, which it ${why}: ${error.message}`;

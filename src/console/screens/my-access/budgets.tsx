@@ -75,12 +75,14 @@ function changeCap(usage: Usage): Action {
 
 function Cap({ usage }: { readonly usage: Usage }): VNode {
   return (
-    <div class="pad spread">
-      <p>
-        <strong>{amount(usage.limit, usage.budget.unit)}</strong>{' '}
-        <span class="muted">per prompt; your next message continues a stopped one</span>
-      </p>
-      <ActionButton action={changeCap(usage)} />
+    <div class="pad">
+      <div class="spread">
+        <p>
+          <strong>{amount(usage.limit, usage.budget.unit)}</strong>{' '}
+          <span class="muted">per prompt; your next message continues a stopped one</span>
+        </p>
+        <ActionButton action={changeCap(usage)} />
+      </div>
     </div>
   );
 }
