@@ -29,16 +29,29 @@ const BUDGETS = `budgets:
 const CAP = `
   - {name: prompt, per: prompt, unit: microusd, limit: ${5 * COST}}`;
 
+function policyOptions(directory: string, budgets: string): string[] {
+  const policy = join(directory, 'policy');
+  mkdirSync(policy);
+  writeFileSync(join(policy, 'budgets.yaml'), budgets);
+  writeFileSync(join(policy, 'repositories.yaml'), 'organizations: [example.com/acme]');
+  return ['--policy-dir', policy];
+}
+
+/** Returns the directory of the gateway's files. */
+async function registeredGateway(server: HaloServer, parent: string, providerUrl: string) {
+  const files = writeGatewayFiles(parent, providerUrl);
+  const { token } = (await server.admin('POST', '/api/v1/gateways', { name: 'faults' })).json;
+  writeFileSync(join(files, 'token'), token);
+  return files;
+}
+
 /** Without the program of the last release, which knows no caps, the other replica is a new one. */
 async function testReport(t: Test, released?: string): Promise<void> {
   const rounds = released ? ROUNDS : ROUNDS - 1;
   t.comment(`SEED=${SEED}`);
   const dice = new Dice(SEED);
   const { directory } = newInstallation();
-  const options = ['--policy-dir', join(directory, 'policy')];
-  mkdirSync(options[1]!);
-  writeFileSync(join(directory, 'policy/budgets.yaml'), released ? BUDGETS : BUDGETS + CAP);
-  writeFileSync(join(directory, 'policy/repositories.yaml'), 'organizations: [example.com/acme]');
+  const options = policyOptions(directory, released ? BUDGETS : BUDGETS + CAP);
   const halo = await startHaloCluster(1, {}, options);
   const provider = await StandIn.start();
   const processes: HaloServer[] = [];
@@ -51,9 +64,7 @@ async function testReport(t: Test, released?: string): Promise<void> {
   processes.push(other);
   let replica = halo.servers[0]!;
   const { credential } = await replica.enroll('ann');
-  const files = writeGatewayFiles(directory, provider.url);
-  const { token } = (await replica.admin('POST', '/api/v1/gateways', { name: 'faults' })).json;
-  writeFileSync(join(files, 'token'), token);
+  const files = await registeredGateway(replica, directory, provider.url);
   const startGateway = async (...servers: HaloServer[]): Promise<HaloServer> => {
     const gateway = spawnGateway(files, servers.map(({ url }) => url).join());
     processes.push(gateway);

@@ -212,7 +212,7 @@ t.test('each iteration, search and region is charged at its own price', async (t
 
 t.test('unpriced tiers and audio are rejected', async (t) => {
   for (const body of [
-    { service_tier: 'flex' },
+    { service_tier: 'scale' },
     { speed: 'fast' },
     { modalities: ['text', 'audio'] },
     { messages: user({ type: 'input_audio' }) },

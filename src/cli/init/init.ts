@@ -77,7 +77,7 @@ ${steps.map((step) => `  ${step}\n`).join('')}`);
   if (domain) console.out('\nFor a service, use systemd/halos.service or compose.yaml.\n');
 }
 
-/** A service must not run as root, so root's setup gets an account that the manual has it create. */
+/** A service must not run as root, so root's setup names an account that is created later. */
 function installationIn(directory: string): Installation {
   const uid = process.getuid?.() ?? 0;
   const isNamed = uid !== 0 && /^[\w.-]+$/.test(systemUser());
