@@ -8,6 +8,7 @@ import { parse } from 'yaml';
 import { runHalo } from '../../src/cli/halo/program.js';
 import { IMPORT_OPTIONS } from '../../src/cli/import/options.js';
 import { MIGRATE_OPTIONS } from '../../src/cli/migrate-options.js';
+import { GATEWAY_OPTIONS } from '../../src/gateway/options.js';
 import { SERVE_OPTIONS } from '../../src/server/options.js';
 import { allProblems } from '../../src/server/routes.js';
 import { containing, matches } from '../fixtures/match.js';
@@ -147,7 +148,8 @@ t.test('every documented option, file and example address exists', async (t) => 
   const helmFlags = ['set', 'set-string', 'reuse-values', 'reset-then-reuse-values'];
   // Options of the container engine, `halo-verify`, `halo-shadow` and Helm.
   const elsewhere = ['read-only', 'init', 'key', 'checkpoint', 'pair-key-file', ...helmFlags];
-  const known = new Set([...options, ...haloFlags, ...elsewhere]);
+  const gatewayFlags = GATEWAY_OPTIONS.map(({ name }) => name);
+  const known = new Set([...options, ...haloFlags, ...gatewayFlags, ...elsewhere]);
   for (const name of inline) t.ok(known.has(name), `--${name}`);
   for (const [, path = ''] of PAGE.matchAll(/`((?:deploy|docs|test|src)\/[\w./-]+)`/g)) {
     t.ok(existsSync(join(ROOT, path)), path);
