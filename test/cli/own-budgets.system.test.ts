@@ -187,7 +187,7 @@ if (requireInstalled(t, 'Chromium', hasChromium())) {
     t.same(await noticesOf(credential), ['lea approved your request for $10.00 more in “spend”:']);
 
     const ann = await tabOf('ann', '/me/budgets');
-    await ann.sees('left in team of the team shop');
+    await ann.sees('left for team shop in budget “team”');
     await ann.act('Ask for more', { 'Amount to add': '2.5', Reason: 'The team needs it' });
     await ann.sees('$2.50 more in team for shop');
     await ann.act('Change cap', { 'Cap per prompt': '75' });

@@ -97,16 +97,14 @@ export function Allowance({
 }): VNode {
   const { budget, subject, remaining, resetAt } = usage;
   const isPersonal = budget.subjects === 'user';
-  const whose =
-    budget.per === 'all' ? ', shared by all callers' : ` of the ${budget.per} ${subject}`;
+  const owner = budget.per === 'all' ? 'all callers' : `${budget.per} ${subject}`;
   return (
     <div class="pad">
       <div class="spread">
         <p>
           <strong class="figure">{amount(remaining, budget.unit)}</strong>{' '}
           <span class="muted">
-            left in {budget.name}
-            {!isPersonal && whose}
+            left {!isPersonal && `for ${owner} `}in budget “{budget.name}”
             {budget.models && `, on ${budget.models.join(', ')}`}
           </span>
         </p>

@@ -57,7 +57,7 @@ function Catalog({ me: { requestable, grants } }: { readonly me: Me }): VNode {
   return (
     <Card title="Request access" note="Temporary, and approved by someone else.">
       {requestable.length === 0 && (
-        <Empty title="Nothing can be requested">
+        <Empty title="No temporary access is offered">
           An administrator lists what is available in <code>requests.yaml</code>.
         </Empty>
       )}
