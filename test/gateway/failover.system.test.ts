@@ -217,10 +217,36 @@ t.test('a session does not stay with a provider that rejected its call', async (
   const { gateway, credential, skip } = await setUp(t);
   const sent = { headers: { 'session-id': 'a' } };
   void first.next().then((call) => call.reply(529, {}));
-  second.onCall = (call) => call.reply(404, { error: { code: 'DeploymentNotFound' } });
-  t.equal((await gateway.call(credential, sent)).outcome, '404 DeploymentNotFound');
+  second.onCall = (call) => call.reply(400, { error: { code: 'unknown_parameter' } });
+  t.equal((await gateway.call(credential, sent)).outcome, '400 unknown_parameter');
   skip(60_000);
   t.equal((await gateway.call(credential, sent)).outcome, '200');
+});
+
+t.test('a fallback that cannot serve a call does not make an overload final', async (t) => {
+  for (const [status, error] of [
+    [404, { message: 'Not found.' }],
+    [400, { message: 'The provided model identifier is invalid.' }],
+    [400, NO_CREDIT],
+    [401, {}],
+    [403, { message: 'You do not have access to the model.' }],
+  ] as const) {
+    const { gateway, credential } = await setUp(t);
+    const sent = { ...streamOf('messages'), headers: { 'session-id': 'a' } };
+    void first.next().then((call) => call.reply(529, {}, { 'retry-after': '1' }));
+    second.onCall = (call) => call.reply(status, { error });
+    const { outcome, text } = await gateway.call(credential, sent);
+    t.equal(outcome, '502 provider_unreachable', `after ${status}`);
+    t.match(text, /anthropic failed \(529\), and then second-anthropic failed/);
+    t.equal((await gateway.call(credential, sent)).outcome, '200', 'an immediate retry succeeds');
+  }
+});
+
+t.test('a model that the first provider lacks is reported, not moved', async (t) => {
+  const { gateway, credential } = await setUp(t);
+  first.onCall = (call) => call.reply(404, { error: { code: 'model_not_found' } });
+  const { outcome } = await gateway.call(credential);
+  t.same([outcome, second.calls.length, gateway.inner.failing], ['404 model_not_found', 0, []]);
 });
 
 t.test('counting tokens neither pauses nor probes a provider, and moves no session', async (t) => {

@@ -6,7 +6,7 @@ import type { Caller, Releases } from '../../src/client/gateway.js';
 import type { Model } from '../../src/gateway/config/config.js';
 import { type ErrorCode, Rejection } from '../../src/gateway/errors.js';
 import type { Endpoint } from '../../src/gateway/models/endpoints.js';
-import type { RelayResult } from '../../src/gateway/models/relay.js';
+import type { RelayResult } from '../../src/gateway/models/relay-contract.js';
 import { ReleaseCall } from '../../src/gateway/models/releases.js';
 import type { Clock } from '../../src/runtime/time/clock.js';
 

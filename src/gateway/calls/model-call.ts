@@ -9,7 +9,7 @@ import { presentedBy } from '../http/headers.js';
 import { requestIdOf } from '../http/request-id.js';
 import type { Charge } from '../models/charge.js';
 import type { Endpoint } from '../models/endpoints.js';
-import type { RelayResult } from '../models/relay.js';
+import type { RelayResult } from '../models/relay-contract.js';
 import { originOf } from './call-origin.js';
 import type { CallRecorder } from './call-recorder.js';
 

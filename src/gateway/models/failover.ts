@@ -5,7 +5,7 @@ import type { Model } from '../config/config.js';
 import { Rejection } from '../errors.js';
 import { isQueued, type ModelRequest } from './model-request.js';
 import type { ModelState } from './model-state.js';
-import { CONTEXT_UNKNOWN, type ProviderFailure } from './provider-errors.js';
+import { CONTEXT_UNKNOWN, MODEL_UNKNOWN, type ProviderFailure } from './provider-errors.js';
 import type { Attempt } from './provider-health.js';
 
 /** A prompt cache lasts at most an hour, so a session that is idle for longer can move freely. */
@@ -18,6 +18,12 @@ export interface FailoverHost {
   /** The user, or else the workload. One caller's failures alone do not show an outage. */
   readonly caller: string;
 }
+
+/**
+ * After a failure: true if the call moves to another provider, false to pass the failure on to the
+ * client, or a `Rejection` to send instead.
+ */
+export type NextStep = boolean | Rejection;
 
 export class Failover {
   /** For the provider of the current or next attempt. */
@@ -34,6 +40,10 @@ export class Failover {
   private attempt: Attempt | undefined;
   private hasTriedPaused = false;
   private hasFailed = false;
+  /** Describes an earlier attempt's failure that a retry may not meet. */
+  private passingFailure: string | undefined;
+  /** The provider that the configuration lists first. */
+  private readonly primary: Model | undefined;
 
   /**
    * `session` is undefined unless the client sent one and the model has several providers. Throws
@@ -46,6 +56,7 @@ export class Failover {
     private readonly prepare: (candidate: Model) => ModelRequest,
   ) {
     this.untried = [...(model.candidates ?? [model])];
+    this.primary = this.untried[0];
     const last = session === undefined ? undefined : host.state.sessionProviders.get(session);
     if (last && host.clock.monotonicMs() - last.atMs < STICKY_MS) {
       if (last.hasFailed) this.avoided = last.provider;
@@ -79,27 +90,32 @@ export class Failover {
     if (!this.next()) this.begin(this.request.model);
   }
 
-  /**
-   * Records a failed attempt. Returns true if `request` is now for another provider, false to pass
-   * the failure on to the client, or a `Rejection` to send instead.
-   */
-  failed(failure: ProviderFailure, isWanted: boolean): boolean | Rejection {
-    const { attempt } = this;
+  /** Records a failed attempt. If the call moves, `request` is then for the next provider. */
+  failed(failure: ProviderFailure, isWanted: boolean): NextStep {
+    const { attempt, request } = this;
     const { health } = this.host.state;
+    const isUnknown = failure === CONTEXT_UNKNOWN || failure === MODEL_UNKNOWN;
+    const isOwn = failure.scope === 'request' || (failure.cause === '429' && isQueued(request));
     this.cause = failure.cause;
-    const isContextUnknown = failure === CONTEXT_UNKNOWN;
-    const isOwn =
-      failure.scope === 'request' || (failure.cause === '429' && isQueued(this.request));
-    if (attempt && isContextUnknown) health.responded(attempt, 'rejection');
+    if (isUnknown) this.responded(false);
     else if (attempt && !isOwn) health.failed(attempt, failure);
     if (!isOwn) this.noteInSession(true);
-    if (isWanted && this.next()) {
-      this.hasFailed ||= !isContextUnknown;
+    // Moving would hide a wrong model name or URL of the provider that should serve most calls.
+    const isMistake = failure === MODEL_UNKNOWN && request.model === this.primary;
+    const described = `${request.model.provider.name} failed (${failure.cause})`;
+    if (isWanted && !isMistake && this.next()) {
+      this.hasFailed ||= !isUnknown;
+      if (!failure.isLasting) this.passingFailure ??= described;
       return true;
     }
-    if (!isContextUnknown || !this.hasFailed) return false;
-    // The provider's own error would tell the client that its conversation is lost.
-    return new Rejection('provider_unreachable', 'The provider of this conversation is failing.');
+    if (failure === CONTEXT_UNKNOWN && this.hasFailed) {
+      // The provider's own error would tell the client that its conversation is lost.
+      return new Rejection('provider_unreachable', 'The provider of this conversation is failing.');
+    }
+    if (!failure.isLasting || this.passingFailure === undefined) return false;
+    // This provider's error would stop the client, although the earlier one may recover.
+    const message = `The provider ${this.passingFailure}, and then ${described}.`;
+    return new Rejection('provider_unreachable', message);
   }
 
   /**

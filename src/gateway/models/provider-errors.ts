@@ -12,11 +12,19 @@ export interface ProviderFailure {
   readonly scope: 'request' | 'caller' | 'model' | 'account';
   /** A call that meets it loses a minute or its partial response, so probes must be rare. */
   readonly isCostly?: boolean;
+  /** It will not pass soon, so clients do not retry after it. */
+  readonly isLasting?: boolean;
   readonly retryAfterMs?: number | undefined;
 }
 
 /** The provider is healthy, but another one created the request's stored or encrypted context. */
-export const CONTEXT_UNKNOWN: ProviderFailure = { cause: 'context_unknown', scope: 'request' };
+export const CONTEXT_UNKNOWN: ProviderFailure = {
+  cause: 'context_unknown',
+  scope: 'request',
+  isLasting: true,
+};
+/** A cloud often gets a model later than its vendor, or needs a deployment for it. */
+export const MODEL_UNKNOWN: ProviderFailure = { ...CONTEXT_UNKNOWN, cause: 'model_unknown' };
 export const STALLED: ProviderFailure = { cause: 'stalled', scope: 'model', isCostly: true };
 /** Silence that may also be one request's hidden reasoning. */
 export const MAYBE_STALLED: ProviderFailure = { ...STALLED, scope: 'caller' };
@@ -25,13 +33,22 @@ export const STREAM_BROKEN: ProviderFailure = {
   scope: 'model',
   isCostly: true,
 };
-const OUT_OF_CREDIT: ProviderFailure = { cause: 'out_of_credit', scope: 'account' };
+const OUT_OF_CREDIT: ProviderFailure = {
+  cause: 'out_of_credit',
+  scope: 'account',
+  isLasting: true,
+};
 
 /** Azure, and proxies in between, can send the message without its code. */
 const CONTEXT_ERRORS = [
   /previous_response_not_found|invalid_encrypted_content/,
   /(?:Item|Conversation|Previous response) with id .{1,200} not found/,
   /encrypted content .{0,200}could not be (?:verified|decrypted)/i,
+];
+/** Bedrock and Azure can also report this with status 400. */
+const MODEL_ERRORS = [
+  /^(?:model_not_found|DeploymentNotFound|unknown_model|unavailable_model) /,
+  /The provided model identifier is invalid|with on-demand throughput isn.t supported/,
 ];
 const CREDIT_CODE =
   /^(?:billing_|insufficient_quota$|credit_balance_)|(?:spend|usage)_limit_(?:exceeded|reached)$/;
@@ -90,9 +107,13 @@ export function failureOf(
 ): ProviderFailure | undefined {
   const { type, code, message } = error;
   // Another account may allow more.
-  if (TOO_LARGE.test(message)) return { cause: status === 402 ? '402' : '429', scope: 'request' };
+  if (TOO_LARGE.test(message)) {
+    return { cause: status === 402 ? '402' : '429', scope: 'request', isLasting: true };
+  }
   if (isOutOfCredit(status, error)) return OUT_OF_CREDIT;
   if (CONTEXT_ERRORS.some((one) => one.test(`${code} ${message}`))) return CONTEXT_UNKNOWN;
+  const lacksModel = status === 404 || MODEL_ERRORS.some((one) => one.test(`${code} ${message}`));
+  if (lacksModel && status < 500) return MODEL_UNKNOWN;
   if (status < 300) {
     if (CAPACITY_ERROR.test(code || type)) return { cause: 'error_event', scope: 'model' };
     if (REQUEST_ERROR.test(`${code} ${type}`)) return undefined;
@@ -101,7 +122,13 @@ export function failureOf(
   const isAmbiguous = AMBIGUOUS_STATUSES.includes(status);
   if (status < 500 && status !== 429 && !isAmbiguous) return undefined;
   const scope = isAmbiguous ? 'caller' : 'model';
-  return { cause: String(status), scope, retryAfterMs: retryAfterMs(headers, nowMs) };
+  const isLasting = status === 403;
+  return { cause: String(status), scope, isLasting, retryAfterMs: retryAfterMs(headers, nowMs) };
+}
+
+/** For a failure that the gateway found itself, such as a broken connection. */
+export function failureAfter({ code, isTransient }: Rejection): ProviderFailure {
+  return { cause: code, scope: 'model', isLasting: !isTransient };
 }
 
 /** Names only the error's code, because its message could have an internal address. */

@@ -5,89 +5,45 @@
  * While another provider could still take over, none of this one's events reach the client.
  */
 
-import type { ServerResponse } from 'node:http';
 import type { Dispatcher } from 'undici';
 import { parseJson } from '../../runtime/json.js';
-import type { Clock, Timer } from '../../runtime/time/clock.js';
-import type { Pass } from '../admission/pass.js';
+import type { Timer } from '../../runtime/time/clock.js';
 import { Rejection } from '../errors.js';
 import { codingAgentOf } from '../http/coding-agents.js';
 import { EventSplitter } from '../http/event-splitter.js';
 import { responseHead } from '../http/headers.js';
-import type { KeyMask } from '../http/key-mask.js';
-import { type Allocation, type Buffers, joined } from '../http/request-body.js';
+import { joined } from '../http/request-body.js';
 import { streamError } from '../http/respond.js';
-import type { Limits } from '../limits.js';
-import { type Charge, continuedUsage, NO_CHARGE, type Progress } from './charge.js';
+import { AttemptProgress } from './attempt-progress.js';
+import { AttemptReport, type Delivery } from './attempt-report.js';
+import type { Charge, Progress } from './charge.js';
 import { ClientStream } from './client-stream.js';
-import type { Failover } from './failover.js';
-import type { Meter, Metered } from './meter.js';
+import type { NextStep } from './failover.js';
+import type { Metered } from './meter.js';
 import type { ModelRequest } from './model-request.js';
 import {
   connectionError,
   errorIn,
+  failureAfter,
   failureOf,
   invalidResponse,
   type ProviderError,
-  type ProviderFailure,
-  STREAM_BROKEN,
 } from './provider-errors.js';
-import { ResponseReader } from './response-reader.js';
-import { stallOf, stallTimeoutMs } from './stall.js';
+import type { RelayHost, RelayOptions, RelayResult } from './relay-contract.js';
+import type { ResponseReader } from './response-reader.js';
+import { stallTimeoutMs } from './stall.js';
 
-/** An intermediate proxy gave up on the provider, which may still have billed a response. */
-const MAYBE_BILLED = new Set([502, 504, 524]);
-/** Such a status within this time is taken to mean that the proxy did not reach the provider. */
-const MAYBE_BILLED_AFTER_MS = 5_000;
 /** A model that is still working by then, and shows it, keeps the call and is passed on. */
 const WITHHELD_MAX_MS = 60_000;
 /** The first character of a comment, or of a `data`, `event`, `id` or `retry` field. */
 const EVENT_START = /^[:deir]/;
 
-export interface RelayHost {
-  readonly buffers: Buffers;
-  readonly limits: Limits;
-  readonly drainMs: number;
-  readonly clock: Clock;
-}
-
-export interface RelayOptions {
-  readonly request: ModelRequest;
-  readonly response: ServerResponse;
-  readonly pass: Pass;
-  readonly mask: KeyMask;
-  readonly meter: Meter;
-  readonly failover: Failover;
-  readonly allocation: Allocation;
-  /** Receives the successful response as it passes, in Latin-1. */
-  readonly onText: ((text: string) => void) | undefined;
-  /** Called when the call's cost may have changed, before the client receives more. */
-  readonly onProgress: () => void;
-  readonly onCharge: (charge: Charge, reader: ResponseReader) => void;
-  /** Undefined if the call moves to another provider. It has then not been charged. */
-  readonly onEnd: (result: RelayResult | undefined) => void;
-}
-
-export interface RelayResult {
-  /** The provider's HTTP status; 0 if it did not respond. */
-  readonly status: number;
-  /** Why the gateway ended the call. If no response has begun, the caller must send it. */
-  readonly rejection: Rejection | undefined;
-  /** The provider sent an error status, an error event, or a body that is not a JSON object. */
-  readonly hasFailed: boolean;
-  readonly isClientGone: boolean;
-  /** From sending the request until the provider's headers. */
-  readonly firstByteMs: number | undefined;
-}
-
 export class Relay implements Dispatcher.DispatchHandlers, Metered {
+  private readonly attempt: AttemptProgress;
+  private readonly report: AttemptReport;
   private readonly reader: ResponseReader;
   private abort: (() => void) | undefined;
   private resume: (() => void) | undefined;
-  /** Undefined until the request is written to a connection. */
-  private sentAtMs: number | undefined;
-  private firstByteMs: number | undefined;
-  private status = 0;
   private headers: string[] = [];
   /** Defined if the response is streamed. */
   private splitter: EventSplitter | undefined;
@@ -96,16 +52,6 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
   /** Streaming was requested, but the content type is not SSE. The body's first bytes decide. */
   private mayBeStream = false;
   private readonly client: ClientStream;
-  /** What the `Failover` has been told about this attempt. */
-  private reported: 'nothing' | 'output' | 'end' = 'nothing';
-  /** When the provider last sent anything. */
-  private heardAtMs: number | undefined;
-  /** When the gateway was last not reading. The provider's silence until then does not count. */
-  private blockedAtMs = -Infinity;
-  /** The provider has missed its deadline, and has not resumed. */
-  private isStalled = false;
-  /** The provider failed after its first output. */
-  private isBroken = false;
   private readonly onClose = (): void => this.onClientClosed();
   private isFlushDue = false;
   /** The call has used up its holds, and waits for another. */
@@ -120,8 +66,10 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
     private readonly host: RelayHost,
     private readonly call: RelayOptions,
   ) {
-    const { endpoint, hidesUsage, choices } = call.request;
-    this.reader = new ResponseReader(endpoint, hidesUsage, choices);
+    const { endpoint } = call.request;
+    this.attempt = new AttemptProgress(call.request, call.meter, host.clock);
+    this.report = new AttemptReport(call.failover);
+    this.reader = this.attempt.reader;
     this.client = new ClientStream(call.response, endpoint, call.onText, call.failover.hasOthers);
     call.pass.onEnd = (reason) => this.cut(reason);
     call.pass.onSweep = () => this.sweep();
@@ -134,34 +82,12 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
   }
 
   progress(): Progress {
-    const { usage, generatedBytes } = this.reader;
-    const { elapsedMs } = this;
-    return { usage: usage.usage, isFinal: usage.isFinal, generatedBytes, elapsedMs };
+    return this.attempt.current();
   }
 
   /** What the call costs if it ends now, with up to `aheadTokens` more output. */
   cost(aheadTokens = 0): Charge {
-    if (!this.isBilled()) return NO_CHARGE;
-    const progress = this.progress();
-    const workedMs = (this.heardAtMs ?? 0) - (this.sentAtMs ?? 0);
-    const elapsedMs = this.isIdle ? workedMs : progress.elapsedMs;
-    const { meter } = this.call;
-    const assumed = this.isBroken ? continuedUsage(this.request, meter.continued) : undefined;
-    return meter.charge({ ...progress, usage: progress.usage ?? assumed, elapsedMs }, aheadTokens);
-  }
-
-  /**
-   * The call has stalled, and its response would show it if the model were working. A call that a
-   * budget has ended is charged as it was metered, or its retry would find room again.
-   */
-  private get isIdle(): boolean {
-    const { isStream, endpoint } = this.request;
-    if (!this.isStalled || this.reader.isComplete || this.rejection?.facts.refusedBy) return false;
-    return this.reader.hasBegun || (isStream && endpoint.name !== 'chat');
-  }
-
-  private get elapsedMs(): number {
-    return this.sentAtMs === undefined ? 0 : this.host.clock.monotonicMs() - this.sentAtMs;
+    return this.attempt.cost(aheadTokens, this.rejection?.facts.refusedBy !== undefined);
   }
 
   /** Pauses or resumes reading from the provider, as the meter requires. */
@@ -175,7 +101,7 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
   onConnect(abort: () => void): void {
     this.abort = abort;
     if (this.isFinished) abort();
-    else this.sentAtMs = this.host.clock.monotonicMs();
+    else this.attempt.onSent();
     this.call.onProgress();
   }
 
@@ -183,8 +109,7 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
     if (status < 200 || this.isFinished) return true;
     const { request, pass, mask } = this.call;
     const { headers, isEventStream, isCompressed } = responseHead(raw, mask);
-    this.firstByteMs = this.host.clock.monotonicMs() - (this.sentAtMs ?? 0);
-    this.status = status;
+    this.attempt.onStatus(status);
     this.headers = headers;
     this.resume = resume;
     pass.hasMoved = true;
@@ -207,7 +132,7 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
     if (this.isFinished) return true;
     const { response, pass, allocation } = this.call;
     pass.hasMoved = true;
-    this.heardAtMs = this.host.clock.monotonicMs();
+    this.attempt.onData();
     this.chunks.push(chunk);
     if (this.mayBeStream) {
       const start = chunk.toString('latin1').trimStart();
@@ -233,12 +158,12 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
   onError(error: Error): void {
     if (this.isFinished) return;
     this.flush();
-    this.fail(connectionError(error, this.sentAtMs !== undefined));
+    this.fail(connectionError(error, this.attempt.isSent));
   }
 
   private beginStream(): void {
     this.splitter = new EventSplitter();
-    this.client.begin(this.status, this.headers);
+    this.client.begin(this.attempt.status, this.headers);
     if (this.resume !== undefined) this.call.response.on('drain', this.resume);
     this.flushSoon();
   }
@@ -248,24 +173,19 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
     this.checkDeadline();
     if (this.isFinished) return;
     // Without a deadline, keep-alives would hide a stall from the client's own timeout.
-    const isOverdue = this.splitter !== undefined && this.elapsedMs >= WITHHELD_MAX_MS;
+    const isOverdue = this.splitter !== undefined && this.attempt.elapsedMs >= WITHHELD_MAX_MS;
     if (isOverdue && stallTimeoutMs(this.request) === undefined) this.client.release();
-    this.client.keepAlive(this.elapsedMs);
+    this.client.keepAlive(this.attempt.elapsedMs);
     this.proceed();
   }
 
   private checkDeadline(): void {
     const { response, failover } = this.call;
-    const { sentAtMs, elapsedMs, isClientGone, reader } = this;
-    if (sentAtMs === undefined || reader.isComplete) return;
-    const nowMs = sentAtMs + elapsedMs;
-    if (this.isPaused || response.writableNeedDrain) this.blockedAtMs = nowMs;
-    const silentMs = nowMs - Math.max(this.heardAtMs ?? sentAtMs, this.blockedAtMs);
-    const { hasBegun } = reader;
-    const stall = stallOf(this.request, { elapsedMs, silentMs, hasBegun, isClientGone });
-    const isNew = stall !== undefined && !this.isStalled;
-    this.isStalled = stall !== undefined;
-    if (!isNew || this.reported === 'end' || this.movesAfter(stall, 'output')) return;
+    const { isClientGone } = this;
+    const { hasBegun } = this.reader;
+    const stall = this.attempt.newStall(this.isPaused || response.writableNeedDrain, isClientGone);
+    if (stall === undefined || this.report.hasEnded) return;
+    if (this.follows(this.report.stalled(stall, this.delivery))) return;
     if (!isClientGone) this.client.release();
     // These clients would give up a little later. Others may be waiting for a slow response.
     if (hasBegun && codingAgentOf(response.req) !== undefined && failover.hasAlternative) {
@@ -313,48 +233,32 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
     const events = this.call.mask.text(unmasked);
     const shown = reader.takeEvents(events);
     const isDecided = reader.generatedBytes > 0 || reader.isComplete;
-    if (reader.generatedBytes > 0) this.reportOutput();
+    if (reader.generatedBytes > 0) this.report.output();
     if (reader.isComplete && this.moves(reader.error)) return '';
-    const isWorking = this.client.canMove && reader.hasBegun && this.elapsedMs >= WITHHELD_MAX_MS;
+    const isWorking =
+      this.client.canMove && reader.hasBegun && this.attempt.elapsedMs >= WITHHELD_MAX_MS;
     return this.client.pass(events, shown, isDecided || isWorking);
   }
 
-  private reportOutput(): void {
-    if (this.reported !== 'nothing') return;
-    this.reported = 'output';
-    this.call.failover.responded(true);
-  }
-
-  /** Reports the response's end to the `Failover`. Returns whether the relay finished. */
+  /** Reports the response's end. Returns whether the relay finished. */
   private moves(error: ProviderError | undefined): boolean {
-    if (this.reported === 'end') return false;
-    const failure = error && failureOf(this.status, error, this.headers, this.host.clock.wallMs());
-    if (failure !== undefined) return this.movesAfter(this.afterOutput(failure));
-    if (error === undefined) {
-      this.reportOutput();
-      this.call.failover.completed();
-    } else {
-      this.call.failover.responded(false);
-    }
-    this.reported = 'end';
+    const { report, attempt, headers } = this;
+    if (report.hasEnded) return false;
+    const failure = error && failureOf(attempt.status, error, headers, this.host.clock.wallMs());
+    if (failure !== undefined) return this.follows(report.failed(failure, this.delivery));
+    if (error === undefined) report.completed();
+    else report.rejected();
     return false;
   }
 
-  /** Once the client has output, a failure costs it a retry. */
-  private afterOutput(failure: ProviderFailure): ProviderFailure {
-    const { scope } = failure;
-    return this.hasOutput && scope !== 'account' ? { ...STREAM_BROKEN, scope } : failure;
+  private get delivery(): Delivery {
+    const hasOutput = this.splitter !== undefined && this.reader.generatedBytes > 0;
+    return { hasOutput, canMove: this.client.canMove && !hasOutput && !this.isClientGone };
   }
 
-  private get hasOutput(): boolean {
-    return this.splitter !== undefined && this.reader.generatedBytes > 0;
-  }
-
-  private movesAfter(failure: ProviderFailure, reported: 'output' | 'end' = 'end'): boolean {
-    this.reported = reported;
-    this.isBroken = this.hasOutput;
-    const canMove = this.client.canMove && !this.hasOutput && !this.isClientGone;
-    const next = this.call.failover.failed(failure, canMove);
+  /** Takes the step that follows a failure. Returns whether the relay finished. */
+  private follows(next: NextStep): boolean {
+    this.attempt.isBroken = this.delivery.hasOutput;
     if (next === false) return false;
     if (next === true) {
       this.stop();
@@ -369,8 +273,8 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
 
   private fail(reason: Rejection): void {
     if (this.isFinished) return;
-    const failure: ProviderFailure = { cause: reason.code, scope: 'model' };
-    if (this.reported !== 'end' && this.movesAfter(this.afterOutput(failure))) return;
+    const failure = failureAfter(reason);
+    if (!this.report.hasEnded && this.follows(this.report.failed(failure, this.delivery))) return;
     this.cut(reason);
   }
 
@@ -396,7 +300,7 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
     const { response, mask, onText } = this.call;
     const text = mask.text(joined(this.chunks).toString('latin1'));
     this.chunks = [];
-    const { status, reader } = this;
+    const { status, reader } = this.attempt;
     if (status < 300) reader.takeBody(text);
     const error =
       status < 300 ? reader.error : errorIn(parseJson(Buffer.from(text, 'latin1').toString()));
@@ -439,7 +343,7 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
   private onClientClosed(): void {
     if (this.isFinished) return;
     this.isClientGone = true;
-    if (this.sentAtMs === undefined) {
+    if (!this.attempt.isSent) {
       this.cut(undefined);
     } else if (this.call.request.isStream) {
       this.draining = this.host.clock.schedule(() => this.cut(undefined), this.host.drainMs);
@@ -451,15 +355,6 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
     if (this.isCharged) return;
     this.isCharged = true;
     this.call.onCharge(this.cost(), this.reader);
-  }
-
-  private isBilled(): boolean {
-    const { sentAtMs, status, reader } = this;
-    if (sentAtMs === undefined || this.request.endpoint.isFree) return false;
-    const { usage, generatedBytes, elapsedMs } = this.progress();
-    if (this.isIdle && !reader.hasBegun) return false;
-    if (status >= 300) return MAYBE_BILLED.has(status) && elapsedMs >= MAYBE_BILLED_AFTER_MS;
-    return reader.error === undefined || usage !== undefined || generatedBytes > 0;
   }
 
   private end(rejection: Rejection | undefined): void {
@@ -478,7 +373,8 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
 
   /** Complete as soon as the call is charged. */
   get result(): RelayResult {
-    const { status, rejection, isClientGone, firstByteMs } = this;
+    const { rejection, isClientGone } = this;
+    const { status, firstByteMs } = this.attempt;
     const hasFailed = status >= 300 || this.reader.hasFailed;
     return { status, rejection, hasFailed, isClientGone, firstByteMs };
   }

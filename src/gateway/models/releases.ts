@@ -6,7 +6,7 @@ import type { Model } from '../config/config.js';
 import { Rejection } from '../errors.js';
 import { clientSession } from '../http/client-session.js';
 import type { Endpoint } from './endpoints.js';
-import type { RelayResult } from './relay.js';
+import type { RelayResult } from './relay-contract.js';
 
 /** A client that disconnects sooner is taken to have canceled, which is not the model's fault. */
 const ABANDONED_MS = 2_000;

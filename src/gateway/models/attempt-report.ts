@@ -1,0 +1,53 @@
+/** Reports one attempt's output and end to its `Failover`, each at most once. */
+import type { Failover, NextStep } from './failover.js';
+import { type ProviderFailure, STREAM_BROKEN } from './provider-errors.js';
+
+/** The relay's state when the provider fails. */
+export interface Delivery {
+  /** The provider has begun to stream its output. */
+  readonly hasOutput: boolean;
+  /** The client is waiting, and has received nothing of this provider's response. */
+  readonly canMove: boolean;
+}
+
+export class AttemptReport {
+  private reported: 'nothing' | 'output' | 'end' = 'nothing';
+
+  constructor(private readonly failover: Failover) {}
+
+  get hasEnded(): boolean {
+    return this.reported === 'end';
+  }
+
+  output(): void {
+    if (this.reported !== 'nothing') return;
+    this.reported = 'output';
+    this.failover.responded(true);
+  }
+
+  completed(): void {
+    this.output();
+    this.failover.completed();
+    this.reported = 'end';
+  }
+
+  /** The provider found the request invalid. */
+  rejected(): void {
+    this.failover.responded(false);
+    this.reported = 'end';
+  }
+
+  /** A stalled provider that keeps the call can still complete it. */
+  stalled(stall: ProviderFailure, { canMove }: Delivery): NextStep {
+    this.reported = 'output';
+    return this.failover.failed(stall, canMove);
+  }
+
+  /** Once the client has output, a failure costs it a retry. */
+  failed(failure: ProviderFailure, { hasOutput, canMove }: Delivery): NextStep {
+    const { scope } = failure;
+    this.reported = 'end';
+    const isBroken = hasOutput && scope !== 'account';
+    return this.failover.failed(isBroken ? { ...STREAM_BROKEN, scope } : failure, canMove);
+  }
+}
