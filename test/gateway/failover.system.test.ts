@@ -278,6 +278,50 @@ t.test('unknown context causes a failover even without an error code', async (t)
   }
 });
 
+const CODEX = { originator: 'codex_exec', 'session-id': 'a' };
+
+t.test('Codex moves without the reasoning that only the failing provider can read', async (t) => {
+  const { gateway, credential } = await setUp(t);
+  const turn = (sealed: string) => [
+    { type: 'reasoning', id: `rs_${sealed}`, encrypted_content: sealed },
+    { type: 'function_call', id: `fc_${sealed}`, call_id: sealed, arguments: '"wörld"' },
+  ];
+  const send = async (input: object[], headers: Record<string, string> = CODEX) =>
+    (await gateway.call(credential, { ...streamOf('responses', { input }), headers })).outcome;
+  second.onCall = (call) =>
+    call.body.includes('"encrypted_content":"first')
+      ? call.reply(400, { error: { code: 'invalid_encrypted_content' } })
+      : call.finish();
+  first.onCall = (call) => call.reply(529, {});
+  const kept = { type: 'function_call', call_id: 'first', arguments: '"wörld"' };
+  t.same([await send(turn('first')), second.last.json.input], ['200', [kept]]);
+  t.equal(await send([...turn('first'), ...turn('second')]), '200');
+  t.same(second.last.json.input, [kept, ...turn('second')], 'its own reasoning stays');
+  t.same([first.calls.length, second.calls.length], [1, 3], 'only one call is rejected');
+  t.equal(await send(turn('first-2')), '200');
+  t.equal(first.calls.length, 1, 'another conversation does not wait for the paused provider');
+  t.not(await send(turn('first-3'), {}), '200', 'other programs may depend on their reasoning');
+});
+
+t.test('reasoning is kept while a healthy provider can read it', async (t) => {
+  const { gateway, credential } = await setUp(t);
+  const input = [{ type: 'reasoning', encrypted_content: 'second' }];
+  first.onCall = (call) => call.reply(400, { error: { code: 'invalid_encrypted_content' } });
+  await gateway.call(credential, { ...streamOf('responses', { input }), headers: CODEX });
+  t.same([first.calls.length, second.last.json.input], [1, input]);
+});
+
+t.test('Codex, which does not retry status 429, can retry after two rate limits', async (t) => {
+  for (const [headers, status] of [
+    [CODEX, 502],
+    [{}, 429],
+  ] as const) {
+    const { gateway, credential } = await setUp(t);
+    for (const provider of [first, second]) provider.onCall = (call) => call.reply(429, {});
+    t.equal((await gateway.call(credential, { ...streamOf('responses'), headers })).status, status);
+  }
+});
+
 t.test('stored context goes to the provider that has it', async (t) => {
   const { gateway, credential, skip } = await setUp(t);
   const unknown = (call: ProviderCall): void =>

@@ -12,11 +12,13 @@ import type { Attempt } from './provider-health.js';
 const STICKY_MS = 60 * 60_000;
 
 export interface FailoverHost {
-  readonly state: Pick<ModelState, 'health' | 'sessionProviders'>;
+  readonly state: Pick<ModelState, 'health' | 'sessionProviders' | 'reasoning'>;
   readonly admission: { readonly kills: Pick<KillList, 'find'> };
   readonly clock: Clock;
   /** The user, or else the workload. One caller's failures alone do not show an outage. */
   readonly caller: string;
+  /** It does not retry status 429. */
+  readonly isCodex: boolean;
 }
 
 /**
@@ -42,6 +44,8 @@ export class Failover {
   private hasFailed = false;
   /** Describes an earlier attempt's failure that a retry may not meet. */
   private passingFailure: string | undefined;
+  /** A provider that could serve the call without the reasoning up to this mark. */
+  private unreadable: { readonly model: Model; readonly mark: string } | undefined;
   /** The provider that the configuration lists first. */
   private readonly primary: Model | undefined;
 
@@ -67,8 +71,10 @@ export class Failover {
     this.preferred = this.request.storedAt ?? this.preferred;
   }
 
+  /** Whether another attempt could follow the current one. */
   get hasOthers(): boolean {
-    return this.untried.length > 0;
+    const mayOmit = this.request.reasoningMark !== undefined || this.unreadable !== undefined;
+    return this.untried.length > 0 || mayOmit;
   }
 
   /** Whether a retry by the client could go to a provider that this call has not tried. */
@@ -100,10 +106,14 @@ export class Failover {
     if (isUnknown) this.responded(false);
     else if (attempt && !isOwn) health.failed(attempt, failure);
     if (!isOwn) this.noteInSession(true);
+    if (failure === CONTEXT_UNKNOWN && request.reasoningMark !== undefined) {
+      this.unreadable ??= { model: request.model, mark: request.reasoningMark };
+    }
     // Moving would hide a wrong model name or URL of the provider that should serve most calls.
     const isMistake = failure === MODEL_UNKNOWN && request.model === this.primary;
     const described = `${request.model.provider.name} failed (${failure.cause})`;
-    if (isWanted && !isMistake && this.next()) {
+    const isLasting = failure.isLasting || (this.host.isCodex && failure.cause === '429');
+    if (isWanted && !isMistake && (this.omitsReasoning() || this.next())) {
       this.hasFailed ||= !isUnknown;
       if (!failure.isLasting) this.passingFailure ??= described;
       return true;
@@ -112,7 +122,7 @@ export class Failover {
       // The provider's own error would tell the client that its conversation is lost.
       return new Rejection('provider_unreachable', 'The provider of this conversation is failing.');
     }
-    if (!failure.isLasting || this.passingFailure === undefined) return false;
+    if (!isLasting || this.passingFailure === undefined) return false;
     // This provider's error would stop the client, although the earlier one may recover.
     const message = `The provider ${this.passingFailure}, and then ${described}.`;
     return new Rejection('provider_unreachable', message);
@@ -153,6 +163,26 @@ export class Failover {
     state.sessionProviders.set(this.session, { provider, hasFailed, atMs: clock.monotonicMs() });
   }
 
+  /** Repeats the call without unreadable reasoning, unless a healthy provider may still read it. */
+  private omitsReasoning(): boolean {
+    if (this.unreadable === undefined) return false;
+    const { model, mark } = this.unreadable;
+    const other = this.best();
+    if (other && this.pausedForMs(other) === 0 && other.provider.name !== this.avoided)
+      return false;
+    this.unreadable = undefined;
+    if (this.isKilled(model, this.request.providerTools)) return false;
+    this.host.state.reasoning.add(mark);
+    this.request = this.prepare(model);
+    this.begin(model);
+    return true;
+  }
+
+  private isKilled(model: Model, tools: Iterable<string>): boolean {
+    const { kills } = this.host.admission;
+    return providerTargets(model, tools).some(({ kind, id }) => kills.find(kind, id));
+  }
+
   private next(): boolean {
     for (let model = this.best(); model !== undefined; model = this.best()) {
       this.hasTriedPaused ||= this.pausedForMs(model) > 0;
@@ -183,12 +213,10 @@ export class Failover {
 
   /** Of the paused providers, a call tries only the one whose pause ends first. */
   private best(tools: Iterable<string> = this.request.providerTools): Model | undefined {
-    const { admission } = this.host;
     let best: Model | undefined;
     let bestRank: number = Infinity;
     for (const model of this.untried) {
-      const targets = providerTargets(model, tools);
-      if (targets.some(({ kind, id }) => admission.kills.find(kind, id))) continue;
+      if (this.isKilled(model, tools)) continue;
       const pausedMs = this.pausedForMs(model);
       if (pausedMs > 0 && this.hasTriedPaused) continue;
       const { name } = model.provider;

@@ -42,6 +42,8 @@ export interface ModelRequest {
   readonly isStored: boolean;
   /** The provider that has the stored context to which the request refers. */
   readonly storedAt: string | undefined;
+  /** Set if it has encrypted reasoning that `ForeignReasoning` could omit. */
+  readonly reasoningMark?: string | undefined;
   readonly providerTools: ReadonlySet<string>;
   /** Fees that the response does not report. */
   readonly impliedTools: Usage['tools'];

@@ -146,12 +146,16 @@ export class ModelRoutes {
     call.prompt = id && state.prompts.rootOf(`${pass.identified.identity}\n${session}`, id, parsed);
     const sticky = session && model.candidates && call.session;
     const caller = pass.caller.user ?? pass.identified.identity;
-    const host = { state, admission, clock: this.options.clock, caller };
+    const isCodex = codingAgentOf(call.request) === 'codex';
+    const host = { state, admission, clock: this.options.clock, caller, isCodex };
     const failover = new Failover(host, model, sticky, (candidate) => {
       const body = parsed ?? new JsonObject(bytes);
       parsed = undefined;
       if (model.name !== requested.name && !candidate.providerModel) body.set('model', model.name);
-      return prepareRequest(body, endpoint, candidate, { stored: state.stored, modelNamed });
+      const reader = `${caller}\n${candidate.provider.name}`;
+      const reasoningMark = isCodex && model.candidates && state.reasoning.omit(body, reader);
+      const ready = prepareRequest(body, endpoint, candidate, { stored: state.stored, modelNamed });
+      return reasoningMark ? { ...ready, reasoningMark } : ready;
     });
     for (const id of failover.request.otherModels) {
       const other = config.models.get(id);

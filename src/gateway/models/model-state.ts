@@ -2,6 +2,7 @@
 import { RecentMap } from '../../runtime/collections/recent-map.js';
 import type { Clock } from '../../runtime/time/clock.js';
 import type { LastCall } from './charge.js';
+import { ForeignReasoning } from './foreign-reasoning.js';
 import type { Meter } from './meter.js';
 import { PromptChains } from './prompt-chains.js';
 import { ProviderHealth } from './provider-health.js';
@@ -20,6 +21,7 @@ export class ModelState {
   readonly stored = new StoredContext();
   readonly lastCalls = new RecentMap<string, LastCall>(SESSIONS_KEPT);
   readonly prompts = new PromptChains();
+  readonly reasoning = new ForeignReasoning();
   readonly meters = new Set<Meter>();
   readonly health: ProviderHealth;
   /** Prompt caches are per provider, so a session stays with the one that last served it. */
