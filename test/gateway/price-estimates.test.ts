@@ -77,6 +77,7 @@ t.test('an unknown model takes the price of its family’s newest, and is marked
     ['claude-opus-9-20300101', 'claude-opus-5-5'],
     ['claude-opus-4-19', 'claude-opus-5-5'],
     ['gpt-9.9-sol', 'gpt-6.1-sol'],
+    ['gpt-4o-2099-01-01', 'gpt-4o'],
     ['gpt-9-pro', 'gpt-5.5-pro'],
   ] as const) {
     const { rates } = models.get(estimatedFrom)!;
@@ -84,7 +85,7 @@ t.test('an unknown model takes the price of its family’s newest, and is marked
   }
   t.strictSame(charge('claude-opus-5-19'), [4000, true]);
   t.strictSame(charge('claude-opus-5-5'), [4000, false]);
-  t.strictSame(charge('claude-novel-1'), [15_000, false], 'an unknown family gets the fallback');
+  t.strictSame(charge('claude-novel-1'), [15_000, true], 'an unknown family gets the fallback');
   const { models: exact } = await open(t, FALLBACK);
   for (const name of exact.keys()) {
     t.strictSame(models.get(name)?.rates, exact.get(name)?.rates, `${name} keeps its price`);

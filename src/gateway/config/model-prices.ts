@@ -73,7 +73,9 @@ export class ModelPrices {
     const families = this.familiesOf(model.provider.dialect);
     const template = model.template?.includes('*') ? model.template : undefined;
     const names = [ownName(model) ?? model.providerModel, model.providerModel];
-    for (const name of names.flatMap((one) => families.relativesOf(one))) {
+    // A new snapshot most likely costs as much as its own model.
+    const undated = model.isAlias ? [model.name] : [];
+    for (const name of [...undated, ...names.flatMap((one) => families.relativesOf(one))]) {
       const { rates, priceSource } = this.listed({ ...model, template, name, providerModel: name });
       if (rates !== undefined) return { rates, priceSource, estimatedFrom: name };
     }

@@ -154,7 +154,8 @@ export class ModelTable extends Map<string, Model> {
       isAutomatic: pattern !== undefined || isPattern(name) || !entry.maxInputTokens,
     });
     const gaps = this.prices?.estimates ? 'gaps' : 'none';
-    const estimates = estimatedFrom === undefined ? gaps : 'all';
+    const isGuess = estimatedFrom !== undefined || (priceSource === 'fallback' && gaps !== 'none');
+    const estimates = isGuess ? 'all' : gaps;
     return {
       ...entry,
       ...(own !== undefined && { providerModel: own }),
