@@ -107,6 +107,15 @@ async function testClient(t: Test, client: Client): Promise<void> {
   const steps = loop.results.length;
   t.ok(steps >= 4 && steps < LOOP_STEPS / 4, `the sub-agent made ${steps} steps`);
   matches(t, await send([], WORKS), WORKS, 'the next message continues');
+  if (client.name === 'codex') {
+    const before = setup.provider.calls.length;
+    await terminal.paste('/goal Keep going');
+    await terminal.press('Enter');
+    const stopped = await terminal.waitFor((text) => capped.test(text), WITHIN_MS, 'Keep going');
+    matches(t, stopped, capped, 'a goal is capped too');
+    t.ok(setup.provider.calls.length - before < LOOP_STEPS / 4);
+    await station.restart();
+  }
 
   await spend(20);
   const full = /The budget spend of ann is full.*halod budget request.*console\/me\/budgets/;

@@ -28,6 +28,20 @@ t.test('a wake-up and its sub-agents count toward the session’s last real prom
     t.equal(chains.rootOf(session, id, body), root, id);
 });
 
+t.test('the turns in which Codex pursues a goal count toward one prompt', async (t) => {
+  const chains = new PromptChains();
+  for (const [id, trigger, source, root] of [
+    ['goal-1', 'goal', 'user', 'goal-1'],
+    ['title', 'user', 'system', 'title'],
+    ['goal-2', 'goal', 'user', 'goal-1'],
+    ['message', 'user', 'user', 'message'],
+    ['goal-3', 'goal', 'user', 'message'],
+  ] as const) {
+    const metadata = JSON.stringify({ turn_trigger: trigger, thread_source: source });
+    t.equal(chains.rootOf('ann', id, turn(), { 'x-codex-turn-metadata': metadata }), root, id);
+  }
+});
+
 t.test(
   'a prompt ID is read from each client’s header, and an unusable one is ignored',
   async (t) => {

@@ -11,9 +11,15 @@ export function promptIdOf(headers: IncomingHttpHeaders): string | undefined {
   return typeof id === 'string' && PROMPT_ID.test(id) ? id : undefined;
 }
 
+export function codexTurnOf(
+  headers: IncomingHttpHeaders,
+): Readonly<Record<string, unknown>> | undefined {
+  const text = headers['x-codex-turn-metadata'];
+  return typeof text === 'string' ? parseObject(text) : undefined;
+}
+
 /** A sub-agent has turns of its own, whose root is the turn of the user's message. */
 function codexPromptId(headers: IncomingHttpHeaders): unknown {
-  const text = headers['x-codex-turn-metadata'];
-  const turn = typeof text === 'string' ? parseObject(text) : undefined;
+  const turn = codexTurnOf(headers);
   return turn?.['root_turn_id'] ?? turn?.['turn_id'];
 }

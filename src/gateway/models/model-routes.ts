@@ -142,8 +142,10 @@ export class ModelRoutes {
     const session = clientSession(call.request);
     this.options.hooks.observe(pass.caller, session, parsed);
     call.session = `${pass.identified.identity}\n${model.name}\n${session ?? ''}`;
-    const id = promptIdOf(call.request.headers);
-    call.prompt = id && state.prompts.rootOf(`${pass.identified.identity}\n${session}`, id, parsed);
+    const { headers } = call.request;
+    const id = promptIdOf(headers);
+    const ownSession = `${pass.identified.identity}\n${session}`;
+    call.prompt = id && state.prompts.rootOf(ownSession, id, parsed, headers);
     const sticky = session && model.candidates && call.session;
     const caller = pass.caller.user ?? pass.identified.identity;
     const isCodex = codingAgentOf(call.request) === 'codex';

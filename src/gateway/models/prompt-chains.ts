@@ -1,11 +1,13 @@
 /**
- * Claude Code wakes its main agent with a new prompt ID whenever a background task ends, and runs
- * sub-agents in the background by default. A loop that starts one after another would never reach a
- * cap, so such a turn counts toward the session's last real prompt.
+ * Both clients start turns without a message of the user, each with a new prompt ID: Claude Code
+ * when a background task or sub-agent ends, and Codex while it pursues a goal. A loop of these would
+ * never reach a cap, so such a turn counts toward the session's last real prompt.
  */
+import type { IncomingHttpHeaders } from 'node:http';
 import { RecentMap } from '../../runtime/collections/recent-map.js';
 import { isRecord } from '../../runtime/json.js';
 import type { JsonObject } from '../http/json-object.js';
+import { codexTurnOf } from '../http/prompt-id.js';
 
 /** About 5 MB each. Only running prompts and their sessions need an entry. */
 const ENTRIES_MAX = 20_000;
@@ -17,12 +19,15 @@ export class PromptChains {
   private readonly lastBySession = new RecentMap<string, string>(ENTRIES_MAX);
 
   /** `session` must include the caller. Only the first call with an ID reads `body`. */
-  rootOf(session: string, id: string, body: JsonObject): string {
+  rootOf(session: string, id: string, body: JsonObject, headers: IncomingHttpHeaders = {}): string {
     const key = `${session}\n${id}`;
     let root = this.roots.get(key);
     if (root === undefined) {
-      root = (isWakeUp(body) ? this.lastBySession.get(session) : undefined) ?? id;
-      this.lastBySession.set(session, root);
+      const { turn_trigger: trigger, thread_source: source = 'user' } = codexTurnOf(headers) ?? {};
+      const isAutomatic = trigger === 'goal' || isWakeUp(body);
+      root = (isAutomatic ? this.lastBySession.get(session) : undefined) ?? id;
+      // Codex's own threads, such as the one that names a session, are no message of the user.
+      if (isAutomatic || source === 'user') this.lastBySession.set(session, root);
     }
     this.roots.set(key, root);
     return root;
