@@ -45,6 +45,10 @@ async function isIssued(agent: string, audience = 'halo:gateway'): Promise<boole
   return (await response.text()).includes('"access_token"');
 }
 
+t.test('halo-gateway check finds the setup without an option', async (t) => {
+  t.match(await setup.must('halo-gateway', 'check'), /^halos\/gateway\.yaml is valid/);
+});
+
 t.test('the settings let an SDK call a model, which is charged to the user', async (t) => {
   t.match(setup.output, /halo login-link ann/);
   t.notMatch(setup.output, /halo_[a-z]+_\w{49}/, 'without a terminal, no secret is printed');

@@ -1,5 +1,8 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { Command } from 'commander';
 import { applyConsole, type Console } from '../../command-line/console.js';
+import { DEFAULT_SETUP_DIR } from '../../command-line/local-server.js';
 import {
   declareOptions,
   type GivenOptions,
@@ -72,9 +75,17 @@ async function serve(given: GivenOptions<string>): Promise<number> {
   return runService({ ...options, shutdownGraceMs }, (log) => new GatewayService(options, log));
 }
 
+/** As `halo` commands do, it also finds the setup that `halo init` has written here. */
+function fileToCheck(given: GivenOptions<string>): string {
+  const path = readConfigPath(given);
+  if (given.text(CONFIG_OPTION.name) !== undefined || existsSync(path)) return path;
+  const inSetup = join(DEFAULT_SETUP_DIR, path);
+  return existsSync(inSetup) ? inSetup : path;
+}
+
 async function check(given: GivenOptions<string>, console: Console): Promise<void> {
   const { readGatewayConfig } = await import('../../gateway/config/config.js');
-  const path = readConfigPath(given);
+  const path = fileToCheck(given);
   const config = await readGatewayConfig(path);
   const { models, mcp, budgets, warnings } = config;
   for (const warning of warnings) console.err(`warning: ${warning}\n`);
