@@ -123,7 +123,7 @@ t.test('a full budget names the way to ask for more', async (t) => {
   matches(
     t,
     message,
-    /budget spend of ann is full.*expires at 20.*halod budget request.*me\/budgets/,
+    /budget spend of ann is full: \$\d+\.\d\d of .*expires at 20.* UTC, in \d+ .*halod budget request.*me\/budgets/,
   );
   matches(t, await setup.run('halod', 'budget', 'request', '0', '--reason', 'x'), {
     code: 2,
@@ -138,6 +138,10 @@ t.test('a full budget names the way to ask for more', async (t) => {
     '<b>A migration</b>',
   );
   matches(t, asked, containing('Requested $10.00 more in spend for ann. A lead of your team'));
+  matches(t, await setup.run('halod', 'budget', 'request', '5', '--reason', 'Less'), {
+    code: 1,
+    err: /still pending.*withdraw it in My access/,
+  });
   const lead = await setup.admin('POST', '/enrollment-tokens', { user: 'lea' });
   const enrolled = await fetch(`${url}/api/v1/enroll`, {
     method: 'POST',

@@ -122,5 +122,6 @@ function amountOf(text: string, unit: string): number {
   const amount = isMoney ? parseDollars(text.startsWith('$') ? text : `$${text}`) : count;
   if (amount !== undefined && amount > 0) return amount;
   const form = isMoney ? 'dollars without a $ sign, such as 50' : `a whole number of ${unit}`;
-  throw new UsageError(`the amount must be above 0: write ${form}`);
+  const range = amount === undefined ? 'is not a usable number' : 'must be above 0';
+  throw new UsageError(`the amount ${range}: write ${form}`);
 }

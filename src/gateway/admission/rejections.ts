@@ -6,6 +6,7 @@ import type {
 } from '../../client/admissions/admission-types.js';
 import { isBlockedByHolds } from '../../client/admissions/hold-plan.js';
 import type { FullBudget, HoldItem } from '../../client/budgets/hold-types.js';
+import { durationText } from '../../runtime/text/duration-text.js';
 import { type ErrorCode, Rejection, SEE_MY_ACCESS } from '../errors.js';
 
 /** Carries the ref of an approval, in both directions. */
@@ -161,7 +162,7 @@ export function budgetExhausted(
       `${unit === 'microusd' ? '' : ` ${unit}`} are spent` +
       (held > 0 ? `, and running calls hold ${text(held)}.` : '.') +
       (isExact ? ` This call needs up to ${text(amount)}.` : '') +
-      (canFit ? ` Usage next expires at ${resetAt}.` : '')
+      (canFit ? ` Usage next expires at ${timeText(resetAt, nowMs)}.` : '')
     );
   });
   const message = causes.join(' ') + SEE_MY_ACCESS;
@@ -174,7 +175,13 @@ export function budgetExhausted(
   return new Rejection('rate_limit_exceeded', message, { 'retry-after': `${seconds}` });
 }
 
-/** Such as `$50.00` or `$0.012345`. */
+/** Such as `2027-01-15 00:00 UTC, in 5 hours`. */
+function timeText(time: string, nowMs: number): string {
+  return `${time.slice(0, 16).replace('T', ' ')} UTC, in ${durationText(Date.parse(time) - nowMs)}`;
+}
+
+/** Such as `$50.00` or, below a dollar, `$0.012345`. */
 function dollars(microusd: number): string {
+  if (microusd >= 1e6) return `$${(microusd / 1e6).toFixed(2)}`;
   return `$${(microusd / 1e6).toFixed(6).replace(/0{1,4}$/, '')}`;
 }

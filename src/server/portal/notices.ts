@@ -9,6 +9,7 @@ import { roundedText } from '../../actors/spending/budgets/dollars.js';
 import { rollingMs } from '../../actors/spending/budgets/periods.js';
 import type { View } from '../../http/schema/view.js';
 import type { Ask } from '../../runtime/actors/contract.js';
+import { durationText } from '../../runtime/text/duration-text.js';
 import { type OwnBudget, ownBudgets, type Spender } from './own-budgets.js';
 import type { notice } from './schemas.js';
 
@@ -108,14 +109,4 @@ async function waitingFor(ask: Ask, lead: string): Promise<Notice[]> {
     }));
   });
   return (await Promise.all(each)).flat();
-}
-
-/** Such as `40 minutes`, `5 hours` or `12 days`. The server does not know the user's time zone. */
-export function durationText(ms: number): string {
-  const counted = (unitMs: number, unit: string): string => {
-    const count = Math.max(1, Math.round(ms / unitMs));
-    return `${count} ${unit}${count === 1 ? '' : 's'}`;
-  };
-  if (ms >= 2 * DAY_MS) return counted(DAY_MS, 'day');
-  return ms >= 2 * HOUR_MS ? counted(HOUR_MS, 'hour') : counted(60_000, 'minute');
 }

@@ -13,7 +13,7 @@ const COLUMNS: ReadonlyArray<Column<Request>> = [
   { heading: 'STATUS', value: ({ status }) => status },
   { heading: 'USER', value: ({ user }) => user },
   { heading: 'WHAT', value: whatOf },
-  { heading: 'FOR', value: ({ seconds }) => timeOf(seconds) },
+  { heading: 'FOR', value: timeOf },
   timeColumn('CREATED', ({ askedAt }) => askedAt),
   timeColumn('UNTIL', untilOf),
   { heading: 'REASON', value: ({ reason }) => reason },
@@ -27,14 +27,14 @@ export function requestListOutput(value: unknown, requests: readonly Request[]):
 
 export function requestOutput(response: unknown): CommandOutput {
   const value = readAs(accessRequest, response);
-  const { id, status, user, reason, seconds, askedBy, askedAt } = value;
+  const { id, status, user, reason, askedBy, askedAt } = value;
   const { decision, expiresAt, endedAt, endedBy, endReason } = value;
   const facts: [string, string][] = [
     ['id', id],
     ['status', status],
     ['user', user],
     ['what', whatOf(value)],
-    ['for', timeOf(seconds)],
+    ['for', timeOf(value)],
     ['reason', reason],
     ['created', eventText(askedAt, askedBy)],
   ];
@@ -59,8 +59,8 @@ function whatOf({ kind, item, raise }: Request): string {
   return `${kind} ${item}${more ?? ''}`;
 }
 
-function timeOf(seconds: number): string {
-  return formatDuration(seconds * 1_000);
+function timeOf({ seconds, raise }: Request): string {
+  return raise === undefined ? formatDuration(seconds * 1_000) : 'this period';
 }
 
 /** When the request ended, or will next end or expire. */

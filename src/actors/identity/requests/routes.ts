@@ -106,7 +106,8 @@ export function creationResponse({ isNew, request }: CreatedRequest): {
 } {
   if (isNew) return { status: 201, view: request };
   const { id } = request;
-  const detail = `A request for the same item is still pending: ${id}.`;
+  const advice = request.raise === undefined ? '' : ' To change it, withdraw it in My access.';
+  const detail = `A request for the same item is still pending: ${id}.${advice}`;
   throw new HttpProblem(requestProblems.request_pending, { detail, id });
 }
 

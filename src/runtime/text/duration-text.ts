@@ -1,0 +1,12 @@
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
+
+/** Such as `40 minutes`, `5 hours` or `12 days`. For a reader whose time zone is unknown. */
+export function durationText(ms: number): string {
+  const counted = (unitMs: number, unit: string): string => {
+    const count = Math.max(1, Math.round(ms / unitMs));
+    return `${count} ${unit}${count === 1 ? '' : 's'}`;
+  };
+  if (ms >= 2 * DAY_MS) return counted(DAY_MS, 'day');
+  return ms >= 2 * HOUR_MS ? counted(HOUR_MS, 'hour') : counted(60_000, 'minute');
+}
