@@ -1,7 +1,7 @@
 /**
  * Both clients start turns without a message of the user, each with a new prompt ID: Claude Code
- * when a background task or sub-agent ends, and Codex while it pursues a goal. A loop of these would
- * never reach a cap, so such a turn counts toward the session's last real prompt.
+ * when a background task or sub-agent ends, and Codex while it pursues a goal. A loop of these
+ * would never reach a cap, so such a turn counts toward the session's last real prompt.
  */
 import type { IncomingHttpHeaders } from 'node:http';
 import { RecentMap } from '../../runtime/collections/recent-map.js';
