@@ -83,3 +83,11 @@ export const CHECKPOINT_AGE_MAX_MS = 3_600_000;
 
 /** A segment file is named after the `seq` of its first record. */
 export const SEGMENT_NAME_PATTERN = /^\d{16}\.jsonl$/;
+/** A segment that is compressed with gzip. */
+export const ARCHIVE_NAME_PATTERN = /^\d{16}\.jsonl\.gz$/;
+/** Where a data directory keeps its archives, unless another folder is configured. */
+export const ARCHIVE_FOLDER = 'archive';
+
+/** Ordinary events that name a range of records, which left the live log or the archive. */
+export const KIND_ARCHIVED = 'audit.archived';
+export const KIND_ARCHIVE_DELETED = 'audit.archive_deleted';

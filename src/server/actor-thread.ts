@@ -2,6 +2,7 @@
 
 import type { SinkSettings } from '../actors/audit/export/sink-settings.js';
 import { openSink } from '../actors/audit/export/sinks.js';
+import type { AuditRetention } from '../actors/audit/retention/options.js';
 import type { ControllerTiming } from '../actors/control/releases/options.js';
 import type { CallRetention } from '../actors/spending/calls/options.js';
 import type { ForgeSettings } from '../effects/forge/forge.js';
@@ -44,6 +45,7 @@ export interface ActorThreadData {
   readonly forge?: ForgeSettings | undefined;
   readonly controller?: ControllerTiming | undefined;
   readonly callRetention?: CallRetention | undefined;
+  readonly auditRetention?: AuditRetention | undefined;
   readonly policyDir: string | null;
 }
 
@@ -97,6 +99,7 @@ const environment = {
   forge: data.forge,
   controller: data.controller,
   callRetention: data.callRetention,
+  auditRetention: data.auditRetention,
   sinks: data.auditSinks.map((settings) => openSink(settings, { clock, hosts })),
 };
 const host: ActorHost = new ActorHost(

@@ -5,6 +5,7 @@
 
 import { auditChainerActor } from '../actors/audit/chain/actor.js';
 import { auditExportActor } from '../actors/audit/export/actor.js';
+import { retentionActor } from '../actors/audit/retention/actor.js';
 import { catalogActor } from '../actors/control/catalog/actor.js';
 import { decisionsActor } from '../actors/control/decisions/actor.js';
 import { gatewaysActor } from '../actors/control/gateways/actor.js';
@@ -39,6 +40,7 @@ const DEFINITIONS = {
   limiter: limiterActor,
   leader: leaderActor,
   'audit-export': auditExportActor,
+  retention: retentionActor,
   budgets: budgetsActor,
   agents: agentsActor,
   releases: releasesActor,

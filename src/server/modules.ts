@@ -5,6 +5,7 @@
 
 import { auditChainerModule } from '../actors/audit/chain/module.js';
 import { auditExportModule } from '../actors/audit/export/module.js';
+import { retentionModule } from '../actors/audit/retention/module.js';
 import { catalogModule } from '../actors/control/catalog/module.js';
 import { decisionsModule } from '../actors/control/decisions/module.js';
 import { gatewaysModule } from '../actors/control/gateways/module.js';
@@ -38,6 +39,7 @@ export const MODULES = [
   limiterModule,
   leaderModule,
   auditExportModule,
+  retentionModule,
   budgetsModule,
   agentsModule,
   releasesModule,

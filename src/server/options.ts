@@ -5,6 +5,11 @@
 
 import { join } from 'node:path';
 import {
+  type AuditRetention,
+  RETENTION_OPTIONS,
+  readAuditRetention,
+} from '../actors/audit/retention/options.js';
+import {
   type ControllerTiming,
   RELEASE_OPTIONS,
   readControllerTiming,
@@ -71,6 +76,8 @@ export interface ServeOptions {
   readonly forgeFile: string | null;
   readonly controller: ControllerTiming;
   readonly callRetention: CallRetention;
+  /** Undefined: the audit log keeps all records. */
+  readonly auditRetention: AuditRetention | undefined;
   readonly signIn: SignInOptions;
   readonly agents: AgentOptions;
   /** If null, derived from the number of cores. */
@@ -182,6 +189,7 @@ export const SERVE_OPTIONS = [
   ...AGENT_OPTIONS,
   ...RELEASE_OPTIONS,
   ...CALL_OPTIONS,
+  ...RETENTION_OPTIONS,
   {
     name: 'front-threads',
     value: 'N',
@@ -254,6 +262,10 @@ export function readServeOptions(given: Given): ServeOptions {
     forgeFile: readPath(given, 'forge-file') ?? null,
     controller: readControllerTiming(given),
     callRetention: readCallRetention(given),
+    auditRetention: readAuditRetention(
+      given,
+      backend.kind === 'file' ? backend.dataDir : undefined,
+    ),
     signIn: readSignInOptions(given, { dev: given.on('dev'), listen }),
     agents: readAgents(given, backend),
     frontThreads: readThreads(given, 'front-threads'),

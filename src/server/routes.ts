@@ -5,6 +5,7 @@
 
 import { auditRoutes } from '../actors/audit/chain/routes.js';
 import { auditSinkRoutes } from '../actors/audit/export/routes.js';
+import { locateArchived, retentionRoutes } from '../actors/audit/retention/routes.js';
 import { catalogRoutes } from '../actors/control/catalog/routes.js';
 import { mandateRoutes } from '../actors/control/decisions/mandates/routes.js';
 import { policyRoutes } from '../actors/control/decisions/policy-routes.js';
@@ -104,7 +105,8 @@ const MODULE_APIS: Readonly<Record<Exclude<ModuleName, 'directory'>, ModuleApi>>
   },
   decisions: { routes: [...decisionRoutes, ...mandateRoutes, ...policyRoutes] },
   budgets: { routes: [...budgetRoutes, ...budgetLimitRoutes, ...budgetCleanupRoutes] },
-  'audit-chainer': { routes: auditRoutes },
+  'audit-chainer': { routes: auditRoutes(locateArchived) },
+  retention: { routes: retentionRoutes },
   'audit-export': { routes: auditSinkRoutes },
   leader: { routes: leaseRoutes },
   agents: { routes: agentRoutes },

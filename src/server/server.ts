@@ -44,7 +44,7 @@ import { threadHeapMaxMib, usableMemoryBytes } from '../service/heap.js';
 import type { ReadyFacts } from '../service/ready-file.js';
 import type { ServerStorage } from '../service/storage.js';
 import { type ReadinessHooks, ThreadedService } from '../service/threaded-service.js';
-import { auditExportLease, CONTROLLER_LEASE } from '../writes/lease-names.js';
+import { AUDIT_ARCHIVE_LEASE, auditExportLease, CONTROLLER_LEASE } from '../writes/lease-names.js';
 import { AdminTokenAuditor } from './audit/admin-token-events.js';
 import { openServerEvidence } from './audit/startup.js';
 import type { ThreadEvidenceData } from './audit/thread-recorder.js';
@@ -142,7 +142,11 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
     });
     this.storage = storage;
     const leadership = new Leadership({
-      leases: [CONTROLLER_LEASE, ...this.auditSinks.map(({ name }) => auditExportLease(name))],
+      leases: [
+        CONTROLLER_LEASE,
+        ...this.auditSinks.map(({ name }) => auditExportLease(name)),
+        ...(options.auditRetention?.directory === undefined ? [] : [AUDIT_ARCHIVE_LEASE]),
+      ],
       replica: this.replica,
       ttlMs: options.leaseTtlMs,
       store: storage.leases,
@@ -202,6 +206,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
         forge: this.forge,
         controller: options.controller,
         callRetention: options.callRetention,
+        auditRetention: options.auditRetention,
         terms: leadership.terms,
       }),
       frontThreadSpecs(counts.front, front, () => this.tokens.known, settings),

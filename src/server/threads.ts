@@ -49,7 +49,7 @@ export interface ThreadSettings {
 
 export interface ActorThreadSettings
   extends ThreadSettings,
-    Pick<ActorThreadData, 'forge' | 'controller' | 'callRetention'> {
+    Pick<ActorThreadData, 'forge' | 'controller' | 'callRetention' | 'auditRetention'> {
   readonly policyDir?: string | null;
   readonly auditSinks?: readonly SinkSettings[];
   /** The process's leases. Default: none. */
@@ -67,7 +67,7 @@ export function actorThreadSpecs(
   settings: ActorThreadSettings,
 ): ActorThreadSpec[] {
   const { logLevel, heapMaxMib, policyDir = null, auditSinks = [] } = settings;
-  const { terms = termBoardData([]), forge, controller, callRetention } = settings;
+  const { terms = termBoardData([]), forge, controller, callRetention, auditRetention } = settings;
   return placeActors(threads).map((actors, index) => ({
     name: `actors-${index}`,
     actors,
@@ -87,6 +87,7 @@ export function actorThreadSpecs(
         forge,
         controller,
         callRetention,
+        auditRetention,
       };
       const data: ActorThreadData = { actors, store: source, ...common };
       return { data, transferList };

@@ -39,7 +39,7 @@ export interface CopySource {
   readonly writeFormat: number;
   /** The latest time on its storage clock. */
   readonly newestTimeMs: number;
-  readonly head: StoredHead;
+  readonly head: StoredHead & { readonly chainId?: string };
   /** The approximate number of bytes to read. */
   readonly bytes: number;
   /** All unexpired rows except the audit log. */

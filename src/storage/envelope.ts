@@ -12,6 +12,11 @@ import { StoreError } from './store-error.js';
 export const FORMAT_NEWEST = 2;
 /** The oldest format that this release reads: the one that the previous release writes. */
 export const FORMAT_OLDEST = FORMAT_NEWEST - 1;
+/**
+ * The newest format of a database. Format 3 has the envelopes of format 2, and an audit log whose
+ * first records may be removed, which older releases take for damage.
+ */
+export const DATABASE_FORMAT_NEWEST = FORMAT_NEWEST + 1;
 
 export type Format = 1 | 2;
 
@@ -20,6 +25,11 @@ export interface Envelope {
   readonly type: string;
   /** Format 1: an object. Format 2: the array of fields. */
   readonly data: unknown;
+}
+
+/** The envelope format that a database in this format is written in. */
+export function envelopeFormatOf(databaseFormat: number): number {
+  return Math.min(databaseFormat, FORMAT_NEWEST);
 }
 
 /** `data` must have the shape of the envelope's format. */

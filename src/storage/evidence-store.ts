@@ -99,6 +99,29 @@ export interface EvidencePage {
   readonly next?: number;
 }
 
+/** Consecutive records, including both ends. */
+export interface RecordRange {
+  readonly from: number;
+  readonly to: number;
+  /** The hash of record `to`. */
+  readonly lastHash: string;
+}
+
+/** Removes the oldest records, for retention. */
+export interface ChainRemoval {
+  /** `format`: an older release may still use the database. `privilege`: the role lacks DELETE. */
+  obstacle(): Promise<'format' | 'privilege' | undefined>;
+  /** Atomic. Fails with `write_refused` unless the log starts with this range and continues. */
+  remove(range: RecordRange): Promise<void>;
+  /** Present if only whole segments can be removed. */
+  readonly segments?: {
+    /** The first `seq` of each, ascending. */
+    starts(): readonly number[];
+    /** Makes the next record start a new segment. */
+    closeNewest(): Promise<void>;
+  };
+}
+
 /** One thread's access to the audit log. Rejects with a `StoreError` or the linker's error. */
 export interface EvidenceStore {
   /** `direct`: each commit appends its own records, so there is no outbox. Single process only. */
@@ -128,6 +151,7 @@ export interface EvidenceStore {
   head(): Promise<StoredHead>;
   /** The number of events in the outbox, reported as `chain_lag_records`. */
   pending(): Promise<number>;
+  readonly removal?: ChainRemoval;
 }
 
 /** A page ends with the record that reaches this size. Reading it takes about 20 ms. */

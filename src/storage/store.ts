@@ -266,6 +266,8 @@ export interface Store {
   readonly evidence: EvidenceStore;
   /** Only with PostgreSQL. */
   readonly sql?: Sql;
+  /** Only with the file backend. A module may keep files in a folder of its own there. */
+  readonly dataDir?: string;
   /** All leases, including expired ones, sorted by name. */
   leases(): Promise<LeaseRow[]>;
   documents(keys: readonly DocumentKey[]): Promise<StoredDocument[]>;

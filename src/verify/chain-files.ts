@@ -1,15 +1,22 @@
-/** Reads an audit log from files: one export, or a directory of segments. */
+/** Reads an audit log from files: one export, or a directory of segments or of archives. */
 import { isUtf8 } from 'node:buffer';
 import { createReadStream } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { RECORD_BYTES_MAX, SEGMENT_NAME_PATTERN } from '../audit-format/format.js';
+import { pipeline } from 'node:stream';
+import { createGunzip } from 'node:zlib';
+import {
+  ARCHIVE_NAME_PATTERN,
+  RECORD_BYTES_MAX,
+  SEGMENT_NAME_PATTERN,
+} from '../audit-format/format.js';
 import type { LineChunk } from './verify-lines.js';
 
 export interface ChainFile {
   readonly path: string;
   /** For a segment, the sequence number in its file name. */
   readonly segmentSeq?: number;
+  readonly isCompressed?: boolean;
 }
 
 export interface ChainFiles {
@@ -22,6 +29,8 @@ export interface ChainFiles {
 
 /** A few thousand records per read. */
 const READ_BYTES = 1_048_576;
+/** About 50 records, so that a server which rereads an archive is never held up for long. */
+const UNPACKED_BYTES = 65_536;
 const LINE_END = 0x0a;
 
 /**
@@ -31,17 +40,33 @@ const LINE_END = 0x0a;
 export async function findChainFiles(path: string): Promise<ChainFiles> {
   const found = await stat(path);
   if (!found.isDirectory()) return { files: [{ path }], bytes: found.size, endsAtHead: false };
-  const names = (await readdir(path)).filter((name) => SEGMENT_NAME_PATTERN.test(name)).sort();
-  if (names.length === 0) throw new Error('the directory contains no audit log segments');
-  const segments = await Promise.all(
+  const segments = await listFiles(path, SEGMENT_NAME_PATTERN);
+  const all = segments.length > 0 ? segments : await listFiles(path, ARCHIVE_NAME_PATTERN);
+  if (all.length === 0) throw new Error('the directory contains no audit log segments');
+  const files = all.filter(({ size, isCompressed }) => size > 0 || isCompressed);
+  return { files, bytes: files.reduce((sum, { size }) => sum + size, 0), endsAtHead: true };
+}
+
+export type SegmentFile = Required<ChainFile> & { readonly size: number };
+
+/** The archives in a directory, in log order. One that was decompressed there counts too. */
+export async function findArchives(directory: string): Promise<SegmentFile[]> {
+  const plain = await listFiles(directory, SEGMENT_NAME_PATTERN);
+  const compressed = await listFiles(directory, ARCHIVE_NAME_PATTERN);
+  const bySeq = new Map([...plain, ...compressed].map((file) => [file.segmentSeq, file]));
+  return [...bySeq.values()].sort((one, other) => one.segmentSeq - other.segmentSeq);
+}
+
+async function listFiles(directory: string, pattern: RegExp): Promise<SegmentFile[]> {
+  const names = (await readdir(directory)).filter((name) => pattern.test(name)).sort();
+  return Promise.all(
     names.map(async (name) => {
-      const segmentPath = join(path, name);
-      const { size } = await stat(segmentPath);
-      return { path: segmentPath, segmentSeq: Number.parseInt(name, 10), size };
+      const path = join(directory, name);
+      const { size } = await stat(path);
+      const isCompressed = pattern === ARCHIVE_NAME_PATTERN;
+      return { path, segmentSeq: Number.parseInt(name, 10), size, isCompressed };
     }),
   );
-  const files = segments.filter(({ size }) => size > 0);
-  return { files, bytes: files.reduce((sum, { size }) => sum + size, 0), endsAtHead: true };
 }
 
 /**
@@ -53,12 +78,17 @@ export async function* readLines(
   isBeingWritten = false,
 ): AsyncGenerator<LineChunk> {
   let bytesRead = 0;
-  for (const [index, { path, segmentSeq }] of files.entries()) {
+  for (const [index, file] of files.entries()) {
+    const { segmentSeq, isCompressed = false } = file;
+    const bytesBefore = bytesRead;
     let rest: Buffer = Buffer.alloc(0);
     let beginning = segmentSeq === undefined ? {} : { segmentSeq };
-    for await (const chunk of createReadStream(path, { highWaterMark: READ_BYTES })) {
-      const read = chunk as Buffer;
-      bytesRead += read.length;
+    for await (const { read, position } of readChunks(file)) {
+      bytesRead = bytesBefore + position;
+      if (read === undefined) {
+        yield { lines: [undefined], bytesRead, isTorn: false };
+        return;
+      }
       const split = splitLines(rest.length === 0 ? read : Buffer.concat([rest, read]));
       rest = split.rest;
       // An overlong line is invalid and may never end, so reading stops here.
@@ -69,8 +99,26 @@ export async function* readLines(
       if (lines.length > 0) beginning = {};
     }
     if (rest.length === 0) continue;
-    const isLast = index === files.length - 1;
+    const isLast = index === files.length - 1 && !isCompressed;
     yield { lines: isLast ? [] : [undefined], bytesRead, isTorn: isLast && !isBeingWritten };
+  }
+}
+
+/** `position` counts the bytes on disk. `read` is undefined where an archive is damaged. */
+async function* readChunks({
+  path,
+  isCompressed,
+}: ChainFile): AsyncGenerator<{ read: Buffer | undefined; position: number }> {
+  const file = createReadStream(path, { highWaterMark: READ_BYTES });
+  // The loop below receives the error of either stream.
+  const text = isCompressed
+    ? pipeline(file, createGunzip({ chunkSize: UNPACKED_BYTES }), () => undefined)
+    : file;
+  try {
+    for await (const read of text) yield { read: read as Buffer, position: file.bytesRead };
+  } catch (error) {
+    if (!(error as NodeJS.ErrnoException).code?.startsWith('Z_')) throw error;
+    yield { read: undefined, position: file.bytesRead };
   }
 }
 

@@ -56,6 +56,8 @@ export interface RecordColumns {
 /** Do not call `accept` again after it has returned a finding. */
 export class ChainVerifier {
   private firstSeq: number | undefined;
+  private firstPrevHash: string | undefined;
+  private isRemovalSeen = false;
   private last: ReadRecord | undefined;
   private records = 0;
   private chain: string | undefined;
@@ -70,7 +72,11 @@ export class ChainVerifier {
   private finding: Finding | undefined;
   private readonly witness: CheckpointWitness | undefined;
 
-  constructor(private readonly pins: Pins) {
+  /** `removalKind`: the event that may account for a missing beginning, if the pins are met. */
+  constructor(
+    private readonly pins: Pins,
+    private readonly removalKind?: string,
+  ) {
     this.witness = pins.checkpoint && new CheckpointWitness(pins.checkpoint);
   }
 
@@ -100,6 +106,8 @@ export class ChainVerifier {
     if (isRestore) this.witness?.acceptRestore(read.seq, read.data);
     const pinned = this.pinFault(read);
     this.firstSeq ??= read.seq;
+    this.firstPrevHash ??= read.prevHash;
+    this.isRemovalSeen ||= this.namesRemoval(read);
     if (pinned !== undefined) return this.recordFinding(read.seq, pinned);
     this.last = read;
     this.records += 1;
@@ -119,7 +127,8 @@ export class ChainVerifier {
   finish(end: InputEnd, badSignatureSeq?: number): VerificationResult {
     const finding = this.lastFinding(end, badSignatureSeq);
     const isGood = finding === undefined || finding.status === 'incomplete';
-    const before = isGood ? this.records : finding.seq - (this.firstSeq ?? 0);
+    const { firstSeq = 0 } = this;
+    const before = isGood ? this.records : finding.seq - firstSeq;
     const head = isGood ? this.last : undefined;
     const unchecked = this.unchecked();
     const endFinding = finding?.check === 'beginning' ? this.endFinding(end) : undefined;
@@ -133,6 +142,7 @@ export class ChainVerifier {
       ...(finding === undefined ? {} : { finding }),
       ...(endFinding === undefined ? {} : { endFinding }),
       ...(unchecked === undefined ? {} : { unchecked }),
+      ...(isGood && this.isBeginningRemoved() && { removed: { from: 0, to: firstSeq - 1 } }),
       restores: isGood ? this.restores : 0,
       ...(unmetCheckpoint === undefined ? {} : { unmetCheckpoint }),
     };
@@ -173,9 +183,20 @@ export class ChainVerifier {
   }
 
   private beginningFinding(): Finding | undefined {
-    if (this.firstSeq === 0) return undefined;
+    if (this.firstSeq === 0 || this.isBeginningRemoved()) return undefined;
     const found = this.firstSeq === undefined ? 'no record' : `record ${this.firstSeq}`;
     return incomplete(0, 'beginning', 'record 0', found);
+  }
+
+  /** Whether the record names a removal that ends exactly where the input starts. */
+  private namesRemoval({ kind, data }: ReadRecord): boolean {
+    if (kind !== this.removalKind) return false;
+    return data['to'] === (this.firstSeq ?? 0) - 1 && data['lastHash'] === this.firstPrevHash;
+  }
+
+  /** Without a pin, anyone could have signed the event. */
+  private isBeginningRemoved(): boolean {
+    return this.isRemovalSeen && this.isPinned();
   }
 
   private endFinding({ isTorn, endsAtHead }: InputEnd): Finding | undefined {

@@ -69,6 +69,8 @@ export interface VerificationResult {
    * beginning. Later records are checked with the keys that these records introduce.
    */
   readonly unchecked?: { readonly from: number; readonly to: number };
+  /** The records before the input, which a signed event removed. They were not checked. */
+  readonly removed?: { readonly from: number; readonly to: number };
   /** The number of accepted restores, each of which lost published records. */
   readonly restores: number;
   readonly unmetCheckpoint?: UnmetCheckpoint;

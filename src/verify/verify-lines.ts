@@ -27,6 +27,8 @@ export interface LineChunk {
 
 export interface VerifyOptions {
   readonly pins: Pins;
+  /** The kind of event that may account for a missing beginning. */
+  readonly removalKind?: string | undefined;
   readonly endsAtHead: boolean;
   readonly head?: InputEnd['head'];
   /** Returns the index of the batch's first invalid signature, or −1. Called concurrently. */
@@ -46,7 +48,7 @@ export async function verifyLines(
   chunks: AsyncIterable<LineChunk>,
   options: VerifyOptions,
 ): Promise<VerificationResult> {
-  const verifier = new ChainVerifier(options.pins);
+  const verifier = new ChainVerifier(options.pins, options.removalKind);
   const claims = new ClaimBatches(options.checkSignatures, options.batchesMax);
   const { endsAtHead, head } = options;
   const known = { endsAtHead, ...(head === undefined ? {} : { head }) };

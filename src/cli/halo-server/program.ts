@@ -8,6 +8,7 @@ import { readServeOptions, SERVE_OPTIONS } from '../../server/options.js';
 import { declareDemo } from '../demo/command.js';
 import { declareImport } from '../import/command.js';
 import { MIGRATE_OPTIONS, readMigrateOptions } from '../migrate-options.js';
+import { declareTrimAudit } from '../trim-audit/command.js';
 
 const EPILOGUE = `
 Every option can also be set in the environment, such as HALO_LISTEN for --listen. URLs and secrets
@@ -59,6 +60,7 @@ function buildProgram(console: Console, setExitCode: (exitCode: number) => void)
     const { runMigrate } = await import('../migrate.js');
     setExitCode(await runMigrate(options, console));
   });
+  declareTrimAudit(program, console);
   declareDemo(program, console, setExitCode);
   declareImport(program, true, console, setExitCode);
   return program;

@@ -28,7 +28,7 @@ const RECOPY_ADVICE = [
  */
 export async function detectFormatProblem(path: string): Promise<FileFormatProblem | undefined> {
   const [first] = (await findChainFiles(path)).files;
-  if (first === undefined) return undefined;
+  if (first === undefined || first.isCompressed) return undefined;
   const head = await readHead(first);
   const change = detectEncodingChange(head);
   if (change !== undefined) return { verdict: `${first.path} ${change}`, note: RECOPY_ADVICE };

@@ -1,11 +1,18 @@
 /** Explains possible causes, other than tampering, when an audit log does not match a pin. */
 import type { VerificationResult } from '../../verify/findings.js';
 
-export function notesOn({ finding, unmetCheckpoint }: VerificationResult): readonly string[] {
+export function notesOn(result: VerificationResult): readonly string[] {
+  const { finding, records, unmetCheckpoint } = result;
   if (finding?.check === 'pinned_key') {
     return [
       'The log may have been re-signed with another key. A mistyped --key gives the same result,',
       'as does a key that is newer than the last record here: pin the log’s first signing key.',
+    ];
+  }
+  if (finding?.check === 'beginning' && records > 0 && unmetCheckpoint === undefined) {
+    return [
+      'If retention archived the first records, name their directory with --audit-archive-dir. To',
+      'verify only what remains, use --skip-removed with the key that signed its first record.',
     ];
   }
   if (unmetCheckpoint === undefined) return [];

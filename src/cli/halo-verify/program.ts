@@ -2,7 +2,10 @@
  * The command line of `halo-verify` and its exit codes (`docs/reference/audit-format.md`, "The
  * halo-verify program").
  */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { Command, CommanderError } from 'commander';
+import { ARCHIVE_FOLDER } from '../../audit-format/format.js';
 import { applyConsole, type Console, printable } from '../../command-line/console.js';
 import { EXIT_USAGE, UsageError } from '../../command-line/exit-codes.js';
 import {
@@ -21,6 +24,7 @@ import { type ChainLocation, chainPath } from './chain-location.js';
 import type { FileFormatProblem } from './file-format.js';
 import { notesOn } from './notes.js';
 import { readPinnedCheckpoint, readPinnedKey } from './pins.js';
+import type { Removed } from './verify-chain.js';
 
 const EXIT_VERIFIED = 0;
 /** A record was modified, removed, inserted or reordered. */
@@ -47,6 +51,15 @@ const OPTIONS = [
   { name: 'data-dir', value: 'DIR', help: 'Verify the audit log in a server’s data directory' },
   { name: 'database-url-file', value: 'FILE', help: 'Verify the audit log in a database' },
   { name: 'database-insecure-tls', help: 'Allow a remote database without sslmode=verify-full' },
+  {
+    name: 'audit-archive-dir',
+    value: 'DIR',
+    help: 'Archives that precede the audit log (default with --data-dir: its archive folder)',
+  },
+  {
+    name: 'skip-removed',
+    help: 'Accept that retention removed the first records, and report their range; needs --key',
+  },
   { name: 'json', help: 'Print JSON output' },
 ] as const satisfies ReadonlyArray<OptionSpec<string>>;
 type Name = (typeof OPTIONS)[number]['name'];
@@ -148,12 +161,13 @@ async function verify(
   { isTerminal }: TerminalEnvironment,
 ): Promise<number> {
   const pins = await readPins(given);
+  const removed = readRemoved(location, given);
   // Loaded lazily, so that other `halo` commands do not pay for it.
   const { verifyChain } = await import('./verify-chain.js');
   const bar = isTerminal && !given.on('json') ? new ProgressLine(console) : undefined;
   let result: VerificationResult;
   try {
-    result = await verifyChain(location, pins, bar && ((progress) => bar.show(progress)));
+    result = await verifyChain(location, pins, bar && ((progress) => bar.show(progress)), removed);
   } finally {
     bar?.clear();
   }
@@ -163,6 +177,22 @@ async function verify(
     console.out(textOf(result, await findFormatProblem(location, result)));
   }
   return EXIT_CODES[result.status];
+}
+
+function readRemoved(location: ChainLocation, given: GivenOptions<Name>): Removed {
+  const isSkipped = given.on('skip-removed');
+  if (isSkipped && given.text('key') === undefined) {
+    throw new UsageError('--skip-removed needs --key, because anyone can sign a removal');
+  }
+  const named = given.text('audit-archive-dir');
+  if (named !== undefined) {
+    const archiveDir = parsePath(given.origin('audit-archive-dir'), named);
+    if (existsSync(archiveDir)) return { archiveDir, isSkipped };
+    throw new UsageError(`the archive directory ${archiveDir} does not exist`);
+  }
+  if (isSkipped || location.kind !== 'data-dir') return { isSkipped };
+  const archiveDir = join(location.dataDir, ARCHIVE_FOLDER);
+  return existsSync(archiveDir) ? { archiveDir } : {};
 }
 
 async function findFormatProblem(
@@ -187,7 +217,7 @@ async function readPins(given: GivenOptions<Name>): Promise<Pins> {
 
 function jsonOf(result: VerificationResult): object {
   const { status, isPinned, records, chain, head, pending, finding, endFinding } = result;
-  const { unchecked, restores } = result;
+  const { unchecked, removed, restores } = result;
   return {
     ok: status === 'verified',
     status,
@@ -197,6 +227,7 @@ function jsonOf(result: VerificationResult): object {
     ...(head === undefined ? {} : { head }),
     ...(pending === undefined ? {} : { pending }),
     ...(unchecked === undefined ? {} : { unchecked }),
+    ...(removed === undefined ? {} : { removed }),
     ...(restores === 0 ? {} : { restores }),
     ...(finding === undefined ? {} : { firstBad: findingOf(finding) }),
     ...(endFinding === undefined ? {} : { endBad: findingOf(endFinding) }),
@@ -225,6 +256,10 @@ function textOf(result: VerificationResult, formatProblem: FileFormatProblem | u
     lines.push(
       `pending   ${numberText(pending)}: not verified, because they are not in the log yet`,
     );
+  }
+  if (result.removed !== undefined) {
+    const { from, to } = result.removed;
+    lines.push(`removed   ${from} to ${to}: not checked, and a signed event names their removal`);
   }
   if (restores > 0) {
     const which = 'see the chain.restore_accepted records';

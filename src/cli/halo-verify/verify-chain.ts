@@ -3,14 +3,17 @@
  * loaded on demand, because most are short files.
  */
 
+import { stat } from 'node:fs/promises';
+import { KIND_ARCHIVE_DELETED, KIND_ARCHIVED } from '../../audit-format/format.js';
 import { programFile } from '../../runtime/program-file.js';
 import type { CpuPool } from '../../runtime/threads/cpu-pool.js';
 import { usableCores } from '../../service/cores.js';
 import type { ChainRow } from '../../storage/postgres/audit/auditor-reader.js';
-import { findChainFiles, readLines } from '../../verify/chain-files.js';
+import { type ChainFile, findChainFiles, readLines } from '../../verify/chain-files.js';
 import type { Pins } from '../../verify/chain-verifier.js';
 import type { VerificationResult } from '../../verify/findings.js';
 import { OutboxVerifier } from '../../verify/outbox-rules.js';
+import { isFault, readRecordLine } from '../../verify/record-line.js';
 import { firstBadSignature } from '../../verify/signatures.js';
 import {
   BATCH_CLAIMS,
@@ -18,6 +21,7 @@ import {
   type VerifyOptions,
   verifyLines,
 } from '../../verify/verify-lines.js';
+import { type LiveLog, withArchives } from '../../verify/with-archives.js';
 import { type ChainLocation, chainPath } from './chain-location.js';
 
 export interface Progress {
@@ -31,31 +35,83 @@ type OnProgress = ((progress: Progress) => void) | undefined;
 /** One batch in progress and a few queued per worker, so that none idles. */
 const BATCHES_PER_WORKER = 4;
 
+/** How to treat the records that retention has taken out of the live log. */
+export interface Removed {
+  readonly archiveDir?: string | undefined;
+  /** Accepts a log that starts later, after a removal that a signed event names. */
+  readonly isSkipped?: boolean;
+}
+
+/** A live log, with the facts that verifying it needs. */
+interface Source extends LiveLog, Pick<VerifyOptions, 'endsAtHead' | 'head'> {
+  /** The final value of `bytesRead`. */
+  readonly total: number;
+}
+
 /** Rejects only if the log cannot be read. Verification failures are in the result. */
-export function verifyChain(
+export async function verifyChain(
   location: ChainLocation,
   pins: Pins,
   onProgress?: (progress: Progress) => void,
+  removed: Removed = {},
 ): Promise<VerificationResult> {
-  if (location.kind === 'database') return verifyDatabase(location, pins, onProgress);
-  return verifyFiles(chainPath(location), location.kind === 'data-dir', pins, onProgress);
+  const verify = (source: Source) => verifySource(source, pins, removed, onProgress);
+  if (location.kind === 'database') return verifyDatabase(location, verify);
+  return verify(await fileSource(chainPath(location), location.kind === 'data-dir'));
 }
 
-async function verifyFiles(
-  path: string,
-  isBeingWritten: boolean,
+async function verifySource(
+  source: Source,
   pins: Pins,
+  { archiveDir, isSkipped }: Removed,
   onProgress: OnProgress,
 ): Promise<VerificationResult> {
-  const { files, bytes, endsAtHead } = await findChainFiles(path);
-  const options = { pins, endsAtHead };
-  return withWorkers(readLines(files, isBeingWritten), options, onProgress, bytes);
+  let liveFrom: number | undefined;
+  async function* lines(): AsyncGenerator<LineChunk> {
+    liveFrom = await source.firstSeq();
+    yield* source.lines();
+  }
+  const all = archiveDir === undefined ? lines() : withArchives(archiveDir, { ...source, lines });
+  // With archives, a missing one must have been deleted, not just archived.
+  const removalKind = archiveDir === undefined ? KIND_ARCHIVED : KIND_ARCHIVE_DELETED;
+  const options = { ...source, pins, removalKind: isSkipped ? removalKind : undefined };
+  const result = await withWorkers(all, options, onProgress, source.total);
+  const isGap = result.finding?.check === 'seq' || result.finding?.check === 'head';
+  if (isGap && liveFrom !== undefined && liveFrom !== (await source.firstSeq())) {
+    throw new Error('records were archived while they were being read: try again');
+  }
+  return result;
+}
+
+export async function fileSource(path: string, isBeingWritten: boolean): Promise<Source> {
+  const { bytes, endsAtHead } = await findChainFiles(path);
+  return {
+    total: bytes,
+    endsAtHead,
+    firstSeq: async () => firstSeqOf((await findChainFiles(path)).files),
+    async *lines() {
+      yield* readLines((await findChainFiles(path)).files, isBeingWritten);
+    },
+  };
+}
+
+/** 0 if the first line is not a record, which the verifier then reports. */
+async function firstSeqOf([first]: readonly ChainFile[]): Promise<number> {
+  if (first === undefined) return 0;
+  if (first.segmentSeq !== undefined) return first.segmentSeq;
+  // A pipe can be read only once.
+  if (!(await stat(first.path)).isFile()) return 0;
+  for await (const { lines } of readLines([first])) {
+    if (lines.length === 0) continue;
+    const read = readRecordLine(lines[0]);
+    return isFault(read) ? 0 : read.seq;
+  }
+  return 0;
 }
 
 async function verifyDatabase(
   { url, insecureTls }: { readonly url: string; readonly insecureTls: boolean },
-  pins: Pins,
-  onProgress: OnProgress,
+  verify: (source: Source) => Promise<VerificationResult>,
 ): Promise<VerificationResult> {
   const { EvidenceReader } = await import('../../storage/postgres/audit/auditor-reader.js');
   const reader = await EvidenceReader.open({ url, insecureTls });
@@ -64,9 +120,13 @@ async function verifyDatabase(
     const { head, lastSeq } = await reader.table((rows) => {
       for (const row of rows) outbox.accept(row);
     });
-    const lines = tableLines(reader.rows(lastSeq));
-    const options = { pins, endsAtHead: true, head };
-    const result = await withWorkers(lines, options, onProgress, lastSeq + 1);
+    const result = await verify({
+      total: lastSeq + 1 - (await reader.firstSeq()),
+      endsAtHead: true,
+      head,
+      firstSeq: () => reader.firstSeq(),
+      lines: () => tableLines(reader.rows(lastSeq)),
+    });
     return { ...withOutbox(result, outbox), pending: outbox.pending };
   } finally {
     await reader.close();
@@ -94,7 +154,7 @@ async function* tableLines(pages: AsyncGenerator<readonly ChainRow[]>): AsyncGen
 /** Verifies lines from any source. `total` is the final value of `bytesRead`. */
 export async function withWorkers(
   chunks: AsyncIterable<LineChunk>,
-  options: Pick<VerifyOptions, 'pins' | 'endsAtHead' | 'head'>,
+  options: Pick<VerifyOptions, 'pins' | 'endsAtHead' | 'head' | 'removalKind'>,
   onProgress: OnProgress,
   total: number,
 ): Promise<VerificationResult> {

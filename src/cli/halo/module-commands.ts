@@ -1,5 +1,6 @@
 /** The `halo` commands of each module. */
 import { auditCommands, type WithChain } from '../../actors/audit/chain/commands.js';
+import { ARCHIVES_COMMAND } from '../../actors/audit/retention/commands.js';
 import { decisionCommands, type WithDecisions } from '../../actors/control/decisions/commands.js';
 import { mandateCommands } from '../../actors/control/decisions/mandates/commands.js';
 import { GATEWAY_COMMANDS } from '../../actors/control/gateways/commands.js';
@@ -52,9 +53,10 @@ export const MODULE_COMMANDS: Readonly<
   budgets: [BUDGET_COMMANDS],
   leader: [LEADER_COMMANDS],
   releases: [EXP_COMMANDS],
-  'audit-chainer': [auditCommands(withChain, loadEventKinds)],
-  // `halo audit sinks` is in the audit group.
+  'audit-chainer': [auditCommands(withChain, loadEventKinds, [ARCHIVES_COMMAND])],
+  // `halo audit sinks` and `halo audit archives` are in the audit group.
   'audit-export': [],
+  retention: [],
   catalog: [],
   limiter: [],
   reports: [],

@@ -3,7 +3,9 @@
  * depends on are complete.
  */
 import { rewound } from '../../actors/audit/chain/published.js';
-import { parseKeyring } from '../../audit-format/keyring.js';
+import { ownPins } from '../../actors/audit/chain/verified-prefix.js';
+import { KIND_ARCHIVED } from '../../audit-format/format.js';
+import { type Keyring, parseKeyring } from '../../audit-format/keyring.js';
 import { hasCode, readText } from '../../command-line/private-file.js';
 import { CodedError } from '../../runtime/failure.js';
 import { keyAfter } from '../../storage/chain-linker.js';
@@ -11,6 +13,7 @@ import type { ChainedRecord } from '../../storage/evidence-store.js';
 import { checkpointFile } from '../../storage/file/chain/checkpoint-file.js';
 import type { StoppedStore } from '../../storage/file/directory/stopped-store.js';
 import type { PublishedCheckpoints } from '../../storage/published-checkpoints.js';
+import type { Pins } from '../../verify/chain-verifier.js';
 import type { VerificationResult } from '../../verify/findings.js';
 import type { LineChunk } from '../../verify/verify-lines.js';
 import { type Progress, withWorkers } from '../halo-verify/verify-chain.js';
@@ -23,23 +26,34 @@ export async function requireWholeChain(
 ): Promise<void> {
   const { head } = source;
   if (head.seq < 0) return;
-  await requireSigningKey(source, options.signingKeyFile);
+  const keyring = await requireSigningKey(source, options.signingKeyFile);
   const published = checkpointFile(options.checkpointFile);
   const chain = new ChainReader(source, await published.read());
-  const verified = { pins: {}, endsAtHead: true, head };
+  const pins = livePins(source, keyring);
+  const verified = { pins, endsAtHead: true, head, removalKind: KIND_ARCHIVED };
   const result = await withWorkers(chain.lines(), verified, onProgress, head.seq + 1);
   requireVerified(result, chain.missing);
   await requireCheckpoints(chain, published);
 }
 
-async function requireSigningKey({ head }: StoppedStore, path: string): Promise<void> {
+/** If the first records are archived, the key file must vouch for the event that says so. */
+function livePins(source: StoppedStore, keyring: Keyring): Pins {
+  for (const { texts, firstSeq } of source.chain()) {
+    return firstSeq === 0 ? {} : ownPins(keyring, texts[0] ?? '');
+  }
+  return {};
+}
+
+async function requireSigningKey({ head }: StoppedStore, path: string): Promise<Keyring> {
   const pem = await readText(path).catch((error: unknown) => {
     if (!hasCode(error, 'ENOENT')) throw error;
     const message = `No signing key found at ${path}: specify the file with --signing-key-file.`;
     throw new CodedError('signing_key_missing', message);
   });
   try {
-    keyAfter(parseKeyring(pem), head);
+    const keyring = parseKeyring(pem);
+    keyAfter(keyring, head);
+    return keyring;
   } catch (error) {
     if (!(error instanceof CodedError) || error.code !== 'signing_key_missing') throw error;
     const message =

@@ -85,6 +85,12 @@ ${prefix}HALO_TRUSTED_PROXIES=127.0.0.1/32
 # How long running responses get to finish at shutdown. New calls are rejected meanwhile.
 ${prefix}HALO_SHUTDOWN_GRACE=${SHUTDOWN_GRACE}
 
+# Older audit records move to compressed files in data/server/archive. PostgreSQL needs a directory
+# of your choice for them. They are kept permanently, unless you set an age to delete them at.
+HALO_AUDIT_ARCHIVE_AFTER=7d
+# HALO_AUDIT_ARCHIVE_DIR=/mnt/archive/halos
+# HALO_AUDIT_DELETE_AFTER=400d
+
 # Slack notifications and audit export:
 # HALO_AUDIT_SINKS_FILE=secrets/sinks.yaml
 

@@ -19,6 +19,7 @@ import { type GatewayState, gatewayStates } from './gateway-states.js';
 import { checkHooks } from './hooks-check.js';
 import { checkNames } from './names-check.js';
 import { checkPolicyOrigin } from './policy-origin-check.js';
+import { checkRetention } from './retention-check.js';
 import type { overview, overviewProblem } from './schemas.js';
 
 type Problem = View<typeof overviewProblem>;
@@ -240,6 +241,7 @@ export const OVERVIEW_CHECKS: readonly OverviewCheck[] = [
   { name: 'the fleet', role: 'viewer', run: checkFleet },
   { name: 'hooks', role: 'viewer', run: checkHooks },
   { name: 'audit sinks', role: 'auditor', run: checkSinks },
+  { name: 'retention and disks', role: 'viewer', run: checkRetention },
   { name: 'webhooks', role: 'viewer', run: checkDeliveries },
   { name: 'pending approvals', role: 'approver', run: countApprovals },
   {

@@ -128,6 +128,8 @@ export interface Calls {
     request: { readonly statement: ChainStatement };
     answer: readonly ChainedRecord[];
   };
+  /** Makes the next audit record start a new segment. */
+  closeSegment: { request: object; answer: undefined };
   chainHead: { request: object; answer: StoredHead };
   /** Returns once an empty commit is durable, which shows that storage is writable. */
   probe: { request: object; answer: undefined };

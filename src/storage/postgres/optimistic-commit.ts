@@ -5,7 +5,9 @@
  * checks that both still hold and, only if so, enqueues the events. Otherwise nothing is written,
  * and the caller falls back to a locking commit.
  */
+
 import type { Clock } from '../../runtime/time/clock.js';
+import { envelopeFormatOf } from '../envelope.js';
 import { flag, integer, type Row } from '../sql.js';
 import type { Changes, Committed, Locked, Position, UnitOfWork } from '../store.js';
 import {
@@ -98,7 +100,8 @@ export class OptimisticCommitter {
     // Counted from the arrival of the response, so that the estimate is not ahead of the database's
     // clock.
     const storeTimeMs = observedMs + Math.floor(this.clock.monotonicMs() - atMs);
-    const changes = decide({ ...NOTHING_READ, position, storeTimeMs, writeFormat });
+    const known = { position, storeTimeMs, writeFormat: envelopeFormatOf(writeFormat) };
+    const changes = decide({ ...NOTHING_READ, ...known });
     if (!onlyRecords(changes)) return undefined;
     const outbox = this.outbox.begin(changes.evidence ?? [], position.epoch);
     const values = [

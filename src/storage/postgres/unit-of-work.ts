@@ -9,6 +9,7 @@
 import { createHash } from 'node:crypto';
 import type { Fence } from '../../runtime/leases/lease.js';
 import type { Random } from '../../runtime/random.js';
+import { envelopeFormatOf } from '../envelope.js';
 import { advancePosition, lastOfEachKey } from '../journal-changes.js';
 import type { Row } from '../sql.js';
 import {
@@ -207,7 +208,8 @@ async function lockAndRead(
     caught = parseCatchUp(next, page);
     records.push(...caught.records);
   }
-  const { position, storeTimeMs, writeFormat } = caught;
+  const { position, storeTimeMs } = caught;
+  const writeFormat = envelopeFormatOf(caught.writeFormat);
   const kv: ReadonlyMap<string, KvEntry> = readEntries(values);
   return { records, position, storeTimeMs, writeFormat, kv, documents: byName(documents) };
 }

@@ -208,7 +208,12 @@ const ROTATE: CommandSpec = {
   },
 };
 
-export function auditCommands(withChain: WithChain, loadKinds: LoadEventKinds): CommandGroup {
+/** `others` are the commands that modules which depend on this one add to the group. */
+export function auditCommands(
+  withChain: WithChain,
+  loadKinds: LoadEventKinds,
+  others: readonly CommandSpec[],
+): CommandGroup {
   return {
     name: 'audit',
     description: 'Read, export and verify the audit log; manage its checkpoints and keys',
@@ -216,6 +221,7 @@ export function auditCommands(withChain: WithChain, loadKinds: LoadEventKinds): 
       tailCommand(withChain),
       exportCommand(withChain),
       SINKS_COMMAND,
+      ...others,
       CHECKPOINT,
       ROTATE_KEY,
       ACCEPT_RESTORE,

@@ -7,6 +7,12 @@ export const auditProblems = problems({
     meaning: 'The ref is neither in the audit log nor waiting to be chained.',
     usualCause: 'The ref was truncated when it was copied, or comes from another server.',
   },
+  evidence_archived: {
+    status: 410,
+    title: 'Audit record is archived',
+    meaning: 'Retention has moved the records of that time or number. The detail names the file.',
+    usualCause: 'The record is older than `--audit-archive-after`.',
+  },
   chain_rewound: {
     status: 409,
     title: 'Audit log is missing published records',

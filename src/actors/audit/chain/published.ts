@@ -82,7 +82,11 @@ async function has(
   store: ReadableChain,
   checkpoint: PublishedCheckpoint | undefined,
 ): Promise<boolean> {
-  return checkpoint !== undefined && (await hashAt(store, checkpoint.seq)) === checkpoint.hash;
+  if (checkpoint === undefined) return false;
+  if ((await hashAt(store, checkpoint.seq)) === checkpoint.hash) return true;
+  // A replica that was stopped for long can find its newest checkpoint archived.
+  const [oldest] = await store.page(-1, 1);
+  return oldest !== undefined && oldest.seq > checkpoint.seq;
 }
 
 /** A missing record does not count as replaced, because it may have been archived. */

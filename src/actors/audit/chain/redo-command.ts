@@ -75,6 +75,7 @@ async function isKnown(api: Api, ref: string): Promise<boolean> {
     return true;
   } catch (error) {
     if (error instanceof ApiError && error.problem.status === 404) return false;
+    if (error instanceof ApiError && error.problem.code === 'evidence_archived') return true;
     throw error;
   }
 }

@@ -18,7 +18,7 @@ import {
 } from '../../../http/schema/schema.js';
 import { ENTITY_NAME, entityNamed } from '../../../policy/request/entity-name.js';
 import { canonicalEntity } from '../../../policy/request/user-name.js';
-import type { Client } from '../../../runtime/actors/contract.js';
+import type { Ask, Client } from '../../../runtime/actors/contract.js';
 import { parseJson } from '../../../runtime/json.js';
 import type { Problem } from '../../../runtime/problem.js';
 import type { ChainedRecord, FoundEvidence } from '../../../storage/evidence-store.js';
@@ -35,7 +35,10 @@ const PAGE_BYTES_MAX = 1024 * 1024;
 const EXPORTS_MAX = 2;
 const ALL_DIGITS = /^\d{1,16}$/;
 
-function byRef(path: string, operationId: string): Route {
+/** Explains where retention has put a record; null if it has not moved it. */
+export type LocateArchived = (ask: Ask, name: EvidenceName) => Promise<string | null>;
+
+function byRef(path: string, operationId: string, locate: LocateArchived): Route {
   return defineRoute({
     operationId,
     summary: 'Get an audit record by ref or sequence number',
@@ -61,11 +64,13 @@ function byRef(path: string, operationId: string): Route {
         }),
       },
     ],
-    problems: [auditProblems.evidence_unknown],
+    problems: [auditProblems.evidence_unknown, auditProblems.evidence_archived],
     handle: async ({ path: { ref } }, { ask }) => {
       const found = await ask(auditChainer).find(nameOf(ref));
-      if (found === null) throw new HttpProblem(auditProblems.evidence_unknown);
-      return { status: 200, body: foundBody(found) };
+      if (found !== null) return { status: 200, body: foundBody(found) };
+      const detail = await locate(ask, nameOf(ref));
+      if (detail === null) throw new HttpProblem(auditProblems.evidence_unknown);
+      throw new HttpProblem(auditProblems.evidence_archived, { detail });
     },
   });
 }
@@ -331,9 +336,9 @@ function statementResponse({ seq, ref, hash, text }: ChainedRecord): Answer {
   return { status: 200, body: { seq, hash, at: record.at, record }, ref };
 }
 
-export const auditRoutes: readonly Route[] = [
-  byRef('/v1/evidence/by-ref/{ref}', 'evidenceByRef'),
-  byRef('/api/v1/evidence/by-ref/{ref}', 'evidenceByRefUnderApi'),
+export const auditRoutes = (locate: LocateArchived): readonly Route[] => [
+  byRef('/v1/evidence/by-ref/{ref}', 'evidenceByRef', locate),
+  byRef('/api/v1/evidence/by-ref/{ref}', 'evidenceByRefUnderApi', locate),
   readAudit,
   exportAudit,
   checkpoint,

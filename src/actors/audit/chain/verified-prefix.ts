@@ -79,7 +79,7 @@ export class VerifiedPrefix {
     const page = await this.store.page(upTo - 1, STEP_RECORDS + 1);
     const [own] = page;
     if (own?.seq === upTo && own.hash === this.hash) return this.verify(page.slice(1));
-    if (own !== undefined && own.seq > upTo && this.store.mode === 'direct') {
+    if (own !== undefined && own.seq > upTo && (await this.startsAt(own))) {
       this.log.info(
         { upTo },
         'Verified audit records were archived; verifying the remaining records.',
@@ -92,6 +92,10 @@ export class VerifiedPrefix {
     this.verifier = undefined;
     this.taken = undefined;
     return this.verifyNext();
+  }
+
+  private async startsAt({ seq }: ChainedRecord): Promise<boolean> {
+    return this.store.mode === 'direct' || (await this.store.page(-1, 1))[0]?.seq === seq;
   }
 
   private async verify(records: readonly ChainedRecord[]): Promise<number> {
@@ -116,24 +120,13 @@ export class VerifiedPrefix {
     if (this.isBroken || last === undefined) return undefined;
     const claims: SignatureClaim[] = [];
     for (const { text } of records) {
-      this.verifier ??= new ChainVerifier(this.pinsFor(text));
+      this.verifier ??= new ChainVerifier(ownPins(this.keyring, text));
       const step = this.verifier.accept(text);
       if (step === undefined) return this.unknownKey();
       if ('status' in step) return this.reportFailure(step.seq, step.check);
       claims.push(step);
     }
     return { claims, last };
-  }
-
-  /**
-   * The key to start verifying with. Normally the genesis record names it, but that may have been
-   * archived, so the key of the first available record is looked up in the local keyring.
-   */
-  private pinsFor(firstLine: string): Pins {
-    const read = readRecordLine(firstLine);
-    const key = isFault(read) ? undefined : this.keyring.find(read.keyId);
-    if (key === undefined) return {};
-    return { key: { id: key.id, publicKey: Buffer.from(key.publicKey).toString('hex') } };
   }
 
   private unknownKey(): undefined {
@@ -159,6 +152,17 @@ export class VerifiedPrefix {
     }
     return undefined;
   }
+}
+
+/**
+ * The key to start verifying with. Normally the genesis record names it, but that may have been
+ * archived, so the key of the first available record is looked up in the local keyring.
+ */
+export function ownPins(keyring: Keyring, firstLine: string): Pins {
+  const read = readRecordLine(firstLine);
+  const key = isFault(read) ? undefined : keyring.find(read.keyId);
+  if (key === undefined) return {};
+  return { key: { id: key.id, publicKey: Buffer.from(key.publicKey).toString('hex') } };
 }
 
 function groupByKey(claims: readonly SignatureClaim[]): SignatureClaim[][] {

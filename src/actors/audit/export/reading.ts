@@ -55,7 +55,7 @@ async function first(chain: EvidenceStore, limit: number): Promise<NextRecords> 
   const [oldest] = page;
   if (oldest === undefined) return { kind: 'records', records: [] };
   const before = { seq: oldest.seq - 1, hash: oldest.prevHash };
-  return contiguous(chain.mode === 'direct' ? before : BEGINNING, page);
+  return contiguous(before, page);
 }
 
 function contiguous(before: ChainMark, page: readonly ChainedRecord[]): NextRecords {

@@ -44,6 +44,17 @@ export function listSegments(fileSystem: FileSystem, dataDir: string): number[] 
     .sort((one, other) => one - other);
 }
 
+/** Durable when it returns, so that segments disappear in order even after a power loss. */
+export function removeSegment(fileSystem: FileSystem, dataDir: string, firstSeq: number): void {
+  fileSystem.unlink(segmentPath(dataDir, firstSeq));
+  fileSystem.syncDirectory(chainDirectory(dataDir));
+  try {
+    fileSystem.unlink(indexPath(dataDir, firstSeq));
+  } catch {
+    // There may be no index, and `tidyChain` removes one that remains.
+  }
+}
+
 /** Removes temporary files left by a crash, and indexes without a segment. */
 export function tidyChain(
   fileSystem: FileSystem,

@@ -37,6 +37,7 @@ interface OpenSegment {
   readonly descriptor: number;
   bytes: number;
   records: number;
+  isClosed?: boolean;
 }
 
 export interface ChainSegmentsOptions {
@@ -110,6 +111,11 @@ export class ChainSegments {
     }
   }
 
+  /** Makes the next record start a new segment. */
+  closeSegment(): void {
+    if (this.open !== undefined) this.open.isClosed = true;
+  }
+
   close(): void {
     if (this.open !== undefined) this.release(this.open.descriptor);
     this.open = undefined;
@@ -160,7 +166,7 @@ export class ChainSegments {
     if (open !== undefined) {
       const hasRoom = open.records < this.recordsMax && open.bytes < SEGMENT_BYTES_MAX;
       const isOwn = !fileSystem.isShared(segmentPath(dataDir, open.firstSeq));
-      if ((hasRoom && isOwn) || open.records === 0) return open;
+      if ((hasRoom && isOwn && !open.isClosed) || open.records === 0) return open;
       this.seal(open);
     }
     const path = segmentPath(dataDir, nextSeq);

@@ -8,6 +8,7 @@ import { isWanted, type Marks, marksWanted } from '../../../audit-format/lookup.
 import type { Clock } from '../../../runtime/time/clock.js';
 import {
   type ChainedRecord,
+  type ChainRemoval,
   type ChainStatement,
   type DrainResult,
   type EvidencePage,
@@ -15,9 +16,11 @@ import {
   type EvidenceStore,
   type FoundEvidence,
   PAGE_BYTES_MAX,
+  type RecordRange,
   type StoredHead,
 } from '../../evidence-store.js';
-import { listSegments } from '../chain/chain-files.js';
+import { StoreError } from '../../store-error.js';
+import { listSegments, removeSegment } from '../chain/chain-files.js';
 import { SegmentFile } from '../chain/segment-file.js';
 import { refSeconds, type Seconds, type SegmentIndex, secondsOf } from '../chain/segment-index.js';
 import type { FileSystem } from '../directory/file-system.js';
@@ -41,6 +44,14 @@ type Bounds = Pick<SegmentIndex, 'count' | 'times' | 'refTimes'>;
 
 export class FileEvidence implements EvidenceStore {
   readonly mode = 'direct';
+  readonly removal: ChainRemoval = {
+    obstacle: () => Promise.resolve(undefined),
+    remove: (range) => this.remove(range),
+    segments: {
+      starts: () => listSegments(this.options.fileSystem, this.options.dataDir),
+      closeNewest: () => this.options.calls.call('closeSegment', {}),
+    },
+  };
   /** The first `seq` of each segment, ascending. Refreshed when a lookup misses. */
   private firsts: readonly number[] = [];
   private cached: readonly SegmentFile[] = [];
@@ -132,6 +143,20 @@ export class FileEvidence implements EvidenceStore {
       await this.marked(this.segment(first), head.seq);
       return true;
     });
+  }
+
+  private async remove({ from, to, lastHash }: RecordRange): Promise<void> {
+    const { fileSystem, dataDir } = this.options;
+    const [last] = await this.page(to - 1, 1);
+    const [oldest, next] = listSegments(fileSystem, dataDir);
+    if (oldest !== from || next !== to + 1 || last?.hash !== lastHash) {
+      const message = `Records ${from} to ${to} are not the oldest segment of this audit log.`;
+      throw new StoreError('write_refused', message);
+    }
+    removeSegment(fileSystem, dataDir, from);
+    this.bounds.delete(from);
+    this.firsts = [];
+    this.cached = [];
   }
 
   private async walkIn(first: number, walk: Walk): Promise<void> {

@@ -60,6 +60,7 @@ export class FileStore implements Store {
   readonly isShared = false;
   readonly kv: KeyValue;
   readonly evidence: EvidenceStore;
+  readonly dataDir: string;
   private readonly calls: StorageCalls;
   private readonly heads: HeadsReader;
   private backlog: Backlog | undefined;
@@ -70,6 +71,7 @@ export class FileStore implements Store {
     private readonly fileSystem: FileSystem = systemFileSystem,
   ) {
     const { port, dataDir } = connection;
+    this.dataDir = dataDir;
     this.calls = new StorageCalls(port, clock);
     this.heads = new HeadsReader(connection.heads);
     this.kv = { get: async (keys) => this.calls.call('values', { keys }) };

@@ -95,7 +95,7 @@ async function writeAndRename(path: string, mode: number): Promise<AtomicFile> {
 }
 
 /** Makes the rename durable. Some file systems do not support this, and return `EINVAL`. */
-async function syncFolder(path: string): Promise<void> {
+export async function syncFolder(path: string): Promise<void> {
   const folder = await open(path, 'r');
   try {
     await fsyncHandle(folder);

@@ -101,6 +101,10 @@ export class FileDatabase {
     this.group.add(write);
   }
 
+  closeSegment(): void {
+    this.state.chain.closeSegment();
+  }
+
   sweep(limit: number): number {
     const swept = this.tables.sweep(limit, this.nowMs);
     this.state.heads.setDocumentBytes(this.tables.bytes);

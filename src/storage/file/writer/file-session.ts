@@ -117,6 +117,9 @@ export class FileSession {
         return database.leases.list(database.nowMs);
       case 'chainHead':
         return database.head;
+      case 'closeSegment':
+        database.closeSegment();
+        return undefined;
       case 'sweep':
         return database.sweep(request.limit);
     }

@@ -48,6 +48,7 @@ const SNAPSHOT = 'BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY';
 /** Index: the primary key of `halo_audit`. */
 const TABLE = `
   SELECT h.seq, h.hash, coalesce((SELECT max(seq) FROM halo_audit), -1) FROM halo_audit_head AS h`;
+const FIRST = 'SELECT coalesce(min(seq), 0) FROM halo_audit';
 /** Index: the unique one on (writer, writer_count). */
 const OUTBOX = `
   SELECT o.id, o.ref, o.record, o.writer, o.writer_count, coalesce(w.last, 0),
@@ -106,6 +107,12 @@ export class EvidenceReader {
     // A missing head row yields a head that no records can match.
     if (row === undefined) return { head: { seq: -1, hash: 'no row' }, lastSeq: -1 };
     return { head: { seq: integer(row, 0), hash: text(row, 1) }, lastSeq: integer(row, 2) };
+  }
+
+  /** The lowest `seq` in the table; 0 if it is empty. */
+  async firstSeq(): Promise<number> {
+    const [row = []] = await this.query(FIRST);
+    return integer(row, 0);
   }
 
   /** Yields the records up to `lastSeq` in pages, prefetching one page. */

@@ -29,6 +29,7 @@ import {
 import { lines, linesOf } from '../lines.js';
 import { evidencePages, headOf } from './pages.js';
 import { PrelinkedBatch } from './prelinked-batch.js';
+import { chainRemoval } from './removal.js';
 import { evidenceIndex } from './search-index.js';
 
 /** "haloaudi" in ASCII. A collision with another advisory lock would only delay a drain. */
@@ -53,11 +54,11 @@ const LOCK_HEAD: Statement = {
  * snapshot from before the wait.
  */
 const TAIL: Statement = {
-  name: 'halo_audit_tail',
+  name: 'halo_audit_tail_and_id',
   text: `
     SELECT h.seq, h.hash,
       coalesce((SELECT record FROM halo_audit a WHERE a.seq = h.seq AND a.hash = h.hash), ''),
-      coalesce((SELECT hash FROM halo_audit a WHERE a.seq = 0), '')
+      coalesce((SELECT hash FROM halo_audit a WHERE a.seq = 0), h.chain)
     FROM halo_audit_head AS h`,
 };
 
@@ -154,6 +155,7 @@ export function evidenceStore(
     append: (statement) => connections.use((session) => append(session, statement, linker)),
     ...evidencePages(connections),
     ...evidenceIndex(connections),
+    removal: chainRemoval(connections),
     pending: async () => integer((await connections.read(PENDING, []))[0] ?? [], 0),
   };
 }

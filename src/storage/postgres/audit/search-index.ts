@@ -23,7 +23,7 @@ import type { Connections, Statement } from '../connection/pool.js';
 import { lines, linesOf } from '../lines.js';
 import { type Order, paged, readHead, readRecords } from './pages.js';
 
-const BLOCK_RECORDS = 1_000;
+export const BLOCK_RECORDS = 1_000;
 /** Records indexed per step: about a millisecond of a shared thread. */
 const STEP_RECORDS = 64;
 /** The step limit of one search. Each step takes a few milliseconds. */
@@ -49,6 +49,12 @@ const NEWEST: Statement = {
     SELECT block, hash = coalesce(
       (SELECT hash FROM halo_audit WHERE seq = (block + 1) * ${BLOCK_RECORDS} - 1), '')
     FROM halo_audit_blocks ORDER BY block DESC LIMIT 1`,
+};
+
+/** Retention may have removed the earlier blocks. */
+const OLDEST_BLOCK: Statement = {
+  name: 'halo_audit_index_oldest',
+  text: `SELECT coalesce(min(seq), 0) / ${BLOCK_RECORDS} FROM halo_audit`,
 };
 
 /** Leftover marks cause only false positives, which are filtered out when records are read. */
@@ -160,7 +166,10 @@ class EvidenceIndex {
       await connections.write(FORGET, []);
       return true;
     }
-    const block = newest === undefined ? 0 : integer(newest, 0) + 1;
+    const block =
+      newest === undefined
+        ? integer((await connections.read(OLDEST_BLOCK, []))[0] ?? [], 0)
+        : integer(newest, 0) + 1;
     const last = (block + 1) * BLOCK_RECORDS - 1;
     if ((await readHead(connections)).seq < last) return false;
     const marks = new BlockMarks();

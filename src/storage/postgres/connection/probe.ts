@@ -7,7 +7,7 @@
  * with one per ping, two replicas used a fifteenth of a core.
  */
 import type { Clock } from '../../../runtime/time/clock.js';
-import { FORMAT_NEWEST } from '../../envelope.js';
+import { DATABASE_FORMAT_NEWEST } from '../../envelope.js';
 import type { Row } from '../../sql.js';
 import { StoreError } from '../../store-error.js';
 import { DatabaseError, serverError, toStoreError } from '../database-error.js';
@@ -116,7 +116,7 @@ export class PostgresProbe {
    */
   async ping(): Promise<number> {
     if (this.isRemoved) throw new StoreError('store_unavailable', 'This replica has deregistered.');
-    const renewed = this.run(RENEW, [this.options.replica, FORMAT_NEWEST]);
+    const renewed = this.run(RENEW, [this.options.replica, DATABASE_FORMAT_NEWEST]);
     this.pinging = renewed.catch(() => undefined);
     const [row] = await renewed;
     if (row?.[0] !== 'off') return Number(row?.[1]);

@@ -2,6 +2,7 @@
  * Imports another installation's data into an empty database, atomically in one transaction. For
  * the handling of each table, see `copied-tables.ts`.
  */
+
 import type pg from 'pg';
 import { CodedError } from '../../../runtime/failure.js';
 import { type Random, systemRandom } from '../../../runtime/random.js';
@@ -14,6 +15,7 @@ import {
 } from '../../copied-rows.js';
 import type { StoredHead } from '../../evidence-store.js';
 import { StoreError } from '../../store-error.js';
+import { TRIMMED_FORMAT } from '../audit/removal.js';
 import type { DatabaseAccess } from '../connection/client-config.js';
 import { DatabaseError, provesRollback } from '../database-error.js';
 import { check, connected, locked } from '../migration/migrate.js';
@@ -107,6 +109,11 @@ const BY_INDEX = `
 const WHOLE_TABLES = 'SET LOCAL enable_seqscan = on';
 const WRITE_FORMAT = 'UPDATE halo_store SET write_format = $1';
 const MOVE_HEAD = 'UPDATE halo_audit_head SET seq = $1, hash = $2';
+/** For an audit log whose first records are archived. */
+const KEEP_CHAIN_ID = `
+  WITH named AS (
+    UPDATE halo_audit_head SET chain = $1 WHERE (SELECT min(seq) FROM halo_audit) > 0 RETURNING 1)
+  UPDATE halo_store SET write_format = ${TRIMMED_FORMAT} FROM named`;
 const LAST_RECORD = 'SELECT seq::float8 AS seq, hash FROM halo_audit ORDER BY seq DESC LIMIT 1';
 
 async function tables(client: pg.Client): Promise<string[]> {
@@ -173,6 +180,7 @@ async function copyAll(
   await copyRows(copies, source, nowMs, { ...options, epoch });
   await client.query(WRITE_FORMAT, [source.writeFormat]);
   await client.query(MOVE_HEAD, [source.head.seq, source.head.hash]);
+  await client.query(KEEP_CHAIN_ID, [source.head.chainId ?? '']);
   await client.query(WHOLE_TABLES);
   const counts: Partial<Record<CopiedTable, number>> = {};
   for (const [name, { count }] of copies) {

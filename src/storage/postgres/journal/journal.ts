@@ -1,4 +1,4 @@
-import { FORMAT_NEWEST, FORMAT_OLDEST } from '../../envelope.js';
+import { DATABASE_FORMAT_NEWEST, FORMAT_OLDEST } from '../../envelope.js';
 import { flag, integer, type Row, text } from '../../sql.js';
 import {
   type Append,
@@ -156,11 +156,11 @@ function checkStore(row: Row, { epoch }: Position): void {
     throw new StoreError('store_unavailable', 'The database is a standby or still in recovery.');
   }
   const writeFormat = integer(row, WRITE_FORMAT);
-  if (writeFormat > FORMAT_NEWEST || writeFormat < FORMAT_OLDEST) {
+  if (writeFormat > DATABASE_FORMAT_NEWEST || writeFormat < FORMAT_OLDEST) {
     throw new StoreError(
       'incompatible',
       `Storage uses envelope format ${writeFormat}; this release supports formats ` +
-        `${FORMAT_OLDEST} to ${FORMAT_NEWEST}.`,
+        `${FORMAT_OLDEST} to ${DATABASE_FORMAT_NEWEST}.`,
     );
   }
   if (epoch !== '' && epoch !== row[EPOCH]) throw historyChanged('its epoch changed');

@@ -5,7 +5,7 @@
  */
 import type pg from 'pg';
 import { CodedError } from '../../../runtime/failure.js';
-import { FORMAT_NEWEST } from '../../envelope.js';
+import { DATABASE_FORMAT_NEWEST } from '../../envelope.js';
 import { clientConfig, type DatabaseAccess, SET_FOR_NETWORK } from '../connection/client-config.js';
 import { GuardedClient } from '../connection/guarded-client.js';
 import {
@@ -99,7 +99,7 @@ export function migrate(options: MigrationOptions): Promise<MigrationResult> {
       for (const migration of pending) await apply(client, migration);
       await client.query(REPAIR_SEQUENCE);
       // No older release can be running on a database that was empty.
-      if (from === 0) await client.query(RAISE_WRITE_FORMAT, [FORMAT_NEWEST]);
+      if (from === 0) await client.query(RAISE_WRITE_FORMAT, [DATABASE_FORMAT_NEWEST]);
       return { from, to: Math.max(from, migrations.length), applied: pending.map(summary) };
     });
   });
@@ -145,27 +145,27 @@ export function finish(options: MigrationOptions): Promise<FinishResult> {
   return connected(options, (client) =>
     locked(client, WAIT_MAX_MS, async () => {
       const old = await client.query<{ replica: string; reads_format: number }>(OLD_REPLICAS, [
-        FORMAT_NEWEST,
+        DATABASE_FORMAT_NEWEST,
       ]);
       const [replica] = old.rows;
       if (replica !== undefined) {
         throw new DatabaseError(
           'replica_too_old',
           `Replica ${replica.replica} reads envelope formats only up to ` +
-            `${replica.reads_format}: upgrade it before switching to format ${FORMAT_NEWEST}.`,
+            `${replica.reads_format}: upgrade it before switching to format ${DATABASE_FORMAT_NEWEST}.`,
         );
       }
       const before = await client.query<{ write_format: number }>(WRITE_FORMAT);
       const from = before.rows[0]?.write_format ?? 0;
-      if (from > FORMAT_NEWEST) {
+      if (from > DATABASE_FORMAT_NEWEST) {
         throw new DatabaseError(
           'schema_ahead',
           `The database uses envelope format ${from}; this release supports up to ` +
-            `${FORMAT_NEWEST}.`,
+            `${DATABASE_FORMAT_NEWEST}.`,
         );
       }
-      await client.query(RAISE_WRITE_FORMAT, [FORMAT_NEWEST]);
-      return { from, to: FORMAT_NEWEST };
+      await client.query(RAISE_WRITE_FORMAT, [DATABASE_FORMAT_NEWEST]);
+      return { from, to: DATABASE_FORMAT_NEWEST };
     }),
   );
 }

@@ -1,0 +1,31 @@
+import type { KeyPage } from '../../../http/routes/paging.js';
+import type { View } from '../../../http/schema/view.js';
+import { actor, read } from '../../../runtime/actors/contract.js';
+import type { EvidenceName } from '../chain/contract.js';
+import type { archive, obstacle } from './schemas.js';
+
+export type Archive = View<typeof archive>;
+export type Obstacle = View<typeof obstacle>;
+
+export interface DiskSpace {
+  /** What the disk holds, such as `the data directory`. */
+  readonly name: string;
+  readonly freeBytes: number;
+  /** At the recent rate. Absent if free space is not shrinking, or was watched too briefly. */
+  readonly daysLeft?: number;
+}
+
+/** There are no write calls: the holder of the lease writes directly to storage. */
+export const retention = actor(
+  'retention',
+  { threadIndex: 4 },
+  {
+    /** Oldest first. The key is the file name. */
+    archives: read<KeyPage, readonly Archive[]>(),
+    obstacle: read<void, Obstacle | null>(),
+    /** Explains where a record is that the live log lacks; null if no archive can have it. */
+    locate: read<EvidenceName, string | null>(),
+    /** This replica's disks that are nearly full. */
+    fullDisks: read<void, readonly DiskSpace[]>(),
+  },
+);
