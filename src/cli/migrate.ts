@@ -5,7 +5,7 @@ import { readDatabaseUrl } from '../command-line/private-file.js';
 import { CodedError } from '../runtime/failure.js';
 import { systemRandom } from '../runtime/random.js';
 import { FORMAT_NEWEST } from '../storage/envelope.js';
-import { finishUpgrade } from '../storage/file/directory/finish-upgrade.js';
+import { finishUpgrade } from '../storage/file/directory/stopped-changes.js';
 import { compactStream } from '../storage/postgres/journal/compact.js';
 import { replaceEpoch } from '../storage/postgres/journal/replace-epoch.js';
 import {

@@ -5,6 +5,8 @@ import { dependencyVersion } from '../command-line/version.js';
 import { parseObject } from '../runtime/json.js';
 import { type CatalogData, parseCatalogData } from './catalog-data.js';
 
+export const CATALOG_FILE = 'price-catalog.json';
+
 export const CATALOG_PACKAGE = '@pydantic/genai-prices';
 const FORMAT = 1;
 
@@ -15,7 +17,7 @@ export interface CatalogFile {
 }
 
 export function catalogPath(pricesPath: string): string {
-  return join(dirname(pricesPath), 'price-catalog.json');
+  return join(dirname(pricesPath), CATALOG_FILE);
 }
 
 export function catalogText(providers: CatalogData, updatedAt: string): string {

@@ -6,7 +6,7 @@ import { FORMAT_NEWEST, FORMAT_OLDEST } from '../../src/storage/envelope.js';
 import { FileStore } from '../../src/storage/file/client/file-store.js';
 import { startStorageThread } from '../../src/storage/file/client/storage-thread.js';
 import type { FileSystem } from '../../src/storage/file/directory/file-system.js';
-import { finishUpgrade } from '../../src/storage/file/directory/finish-upgrade.js';
+import { finishUpgrade } from '../../src/storage/file/directory/stopped-changes.js';
 import { encodeLine } from '../../src/storage/file/log/line-format.js';
 import { storeTime } from '../../src/storage/file/writer/store-clock.js';
 import { containing, matches, rejectsWith } from '../fixtures/match.js';

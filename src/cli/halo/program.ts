@@ -33,6 +33,7 @@ import { unmatchedNamesText } from '../../command-line/unknown-name.js';
 import { packageVersion } from '../../command-line/version.js';
 import { unusedProxy } from '../../runtime/proxy-environment.js';
 import { keepProcessAlive } from '../../runtime/time/keep-alive.js';
+import { declareBackup } from '../backup/command.js';
 import { declareVerify } from '../halo-verify/program.js';
 import { declareInit } from '../init/command.js';
 import { declareUp } from '../up/command.js';
@@ -118,6 +119,7 @@ function buildProgram(console: Console, end: ExitStatus): Command {
   };
   declareInit(program, console);
   declareUp(program, console, setExitCode);
+  declareBackup(program, console, setExitCode);
   const commands = [
     STATUS,
     ...Object.values(MODULE_COMMANDS).flat(),

@@ -5,6 +5,7 @@
 import { accessSync, constants, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { alteredHistories } from '../../actors/control/releases/history.js';
+import { withBlockRecords } from '../../actors/spending/calls/block-import.js';
 import { MOVE_CALL_DOCUMENTS } from '../../actors/spending/calls/call-tables.js';
 import type { Console } from '../../command-line/console.js';
 import { EXIT_DONE, EXIT_REJECTED, exitCodeOf } from '../../command-line/exit-codes.js';
@@ -100,7 +101,8 @@ async function importAll(
     throw new CodedError('history_invalid', message);
   }
   return withProgress('Copying: ', (onProgress) => {
-    const fit = (row: CopiedRow, epoch: string): CopiedRow => adaptRow(row, source.epoch, epoch);
+    const fit = (row: CopiedRow, epoch: string): CopiedRow =>
+      withBlockRecords(adaptRow(row, source.epoch, epoch), dataDir);
     const steps = { fit, afterCopy: MOVE_CALL_DOCUMENTS, ...(onProgress && { onProgress }) };
     return importStore({ ...access, ...steps }, source);
   });

@@ -1,7 +1,6 @@
 /** Declares `halo up`. */
 import type { Command } from 'commander';
 import type { Console } from '../../command-line/console.js';
-import { DEFAULT_SETUP_DIR } from '../../command-line/local-server.js';
 import { declareOptions, gatherOptions } from '../../command-line/option-table.js';
 
 const OPTIONS = [
@@ -45,8 +44,6 @@ export function declareUp(
   command.action(async (directory?: string) => {
     const { runUp } = await import('./up.js');
     const given = gatherOptions(command, OPTIONS, console.environment);
-    setExitCode(
-      await runUp(directory ?? DEFAULT_SETUP_DIR, directory === undefined, given, console),
-    );
+    setExitCode(await runUp(directory, given, console));
   });
 }

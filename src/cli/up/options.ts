@@ -5,6 +5,7 @@ import { isatty } from 'node:tty';
 import { Command } from 'commander';
 import type { Console } from '../../command-line/console.js';
 import { UsageError } from '../../command-line/exit-codes.js';
+import { DEFAULT_SETUP_DIR } from '../../command-line/local-server.js';
 import {
   declareOptions,
   environmentName,
@@ -33,6 +34,12 @@ export interface UpOptions {
   readonly readyFile: string | null;
   /** Whether the setup has run before, and `--new-storage` is not given. */
   readonly needsData: boolean;
+}
+
+/** The directory that the user named, or else `./halos`, or else a setup in the working one. */
+export function setupPath(named: string | undefined): string {
+  const isHere = !existsSync(DEFAULT_SETUP_DIR) && existsSync(ENVIRONMENT_FILE);
+  return named ?? (isHere ? '.' : DEFAULT_SETUP_DIR);
 }
 
 export async function readUpOptions(

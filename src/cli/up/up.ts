@@ -29,19 +29,17 @@ import { runService } from '../../service/run-service.js';
 import { chainDirectory } from '../../storage/file/chain/chain-files.js';
 import { bannerText } from './banner.js';
 import type { GatewayControl } from './gateway-thread.js';
-import { ENVIRONMENT_FILE, readUpOptions, type UpOptions } from './options.js';
+import { ENVIRONMENT_FILE, readUpOptions, setupPath, type UpOptions } from './options.js';
 
 const GATEWAY_NAME = 'local';
 
 /** Runs until a signal or a fatal fault; resolves with the exit code. */
 export async function runUp(
-  path: string,
-  isDefault: boolean,
+  directory: string | undefined,
   flags: GivenOptions<string>,
   console: Console,
 ): Promise<number> {
-  const isHere = isDefault && !existsSync(path) && existsSync(ENVIRONMENT_FILE);
-  const up = await readUpOptions(isHere ? '.' : path, flags, console);
+  const up = await readUpOptions(setupPath(directory), flags, console);
   if (up.needsData) requireStorage(up);
   // Read here too, so that a mistake ends the command before anything starts.
   const config = await readGatewayConfig(up.gateway.configFile);

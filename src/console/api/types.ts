@@ -31,7 +31,12 @@ import type {
   explainedSubject,
   openHold,
 } from '../../actors/spending/budgets/schemas.js';
-import type { call, callSession, spendReport } from '../../actors/spending/calls/schemas.js';
+import type {
+  call,
+  callReach,
+  callSession,
+  spendReport,
+} from '../../actors/spending/calls/schemas.js';
 import type { listedUser, me, overview, searchResult } from '../../server/portal/schemas.js';
 
 export type AccessRequest = typeof accessRequest.TYPE;
@@ -42,6 +47,7 @@ export type ApiKey = typeof apiKey.TYPE;
 export type Catalog = typeof catalog.TYPE;
 export type Budget = typeof budget.TYPE;
 export type ActivityCall = typeof call.TYPE;
+export type CallReach = typeof callReach.TYPE;
 export type CallSession = typeof callSession.TYPE;
 export type SpendReport = typeof spendReport.TYPE;
 export type Caller = typeof caller.TYPE;

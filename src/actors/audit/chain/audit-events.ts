@@ -29,14 +29,14 @@ export const replicaAuditEvents = {
     restore: CHANGES_NOTHING,
   },
   'store.restored': {
-    when: 'A running replica detected that storage was restored to an earlier state.',
-    by: ['replica'],
+    when: 'A running replica detected that storage was restored, or `halo restore` did that.',
+    by: ['replica', 'admin'],
     data: {
-      replica: 'replica ID',
+      replica: 'replica ID, or `halo restore`',
       before: 'previous epoch',
       epoch: 'new epoch',
     },
-    sentence: 'Replica {replica} detected restored storage',
+    sentence: 'Storage was restored, as {replica} reported',
     restore: CHANGES_NOTHING,
   },
 } as const satisfies AuditEventTable;

@@ -86,17 +86,34 @@ async function redoAll(
   isDry: boolean,
   output: Output,
 ): Promise<CommandOutput | undefined> {
-  const done: { what: string; outcome: string }[] = [];
-  for (const { what, call, advice = '' } of redos) {
-    const outcome =
-      call === undefined ? advice : isDry ? 'would be done' : await perform(api, call);
-    done.push({ what, outcome });
-    if (!output.isJson) await output.write(`${printable(what)}: ${printable(outcome)}\n`);
+  const done: RedoOutcome[] = [];
+  for (const redo of redos) {
+    const outcome = await redoOne(redo, isDry ? undefined : api);
+    done.push(outcome);
+    if (!output.isJson) await output.write(`${printable(redoLine(outcome))}\n`);
   }
-  const hasFailed = done.some(({ outcome }) => outcome.startsWith('failed'));
   const text =
     redos.length === 0 ? 'The audit log already contains every change. Nothing to redo.\n' : '';
-  return { value: done, text, hasFailed };
+  return { value: done, text, hasFailed: done.some(hasFailed) };
+}
+
+export interface RedoOutcome {
+  readonly what: string;
+  readonly outcome: string;
+}
+
+/** Without `api`, it only reports what would be done. */
+export async function redoOne({ what, call, advice = '' }: Redo, api?: Api): Promise<RedoOutcome> {
+  if (call === undefined) return { what, outcome: advice };
+  return { what, outcome: api === undefined ? 'would be done' : await perform(api, call) };
+}
+
+export function redoLine({ what, outcome }: RedoOutcome): string {
+  return `${what}: ${outcome}`;
+}
+
+export function hasFailed({ outcome }: RedoOutcome): boolean {
+  return outcome.startsWith('failed');
 }
 
 /** Returns an error response as the outcome, so that the remaining changes still run. */

@@ -4,7 +4,7 @@ import { count, fields, name, textLike, time } from '../../../http/schema/schema
 export const leaseName = textLike(
   /^[a-z][a-z0-9-]{0,127}$/,
   'a lowercase name of up to 128 letters, digits and hyphens',
-  '`controller`, or `audit-export-` followed by a sink name.',
+  '`controller`, `audit-archive`, or `audit-export-` followed by a sink name.',
 );
 const term = {
   holder: name('The holder: its replica ID, a period, and an identifier of its candidacy.'),

@@ -23,7 +23,14 @@ import type { AcceptedSettings } from '../../../writes/accepted-settings.js';
 import type { EvidenceRecorder } from '../../../writes/audit-recorder.js';
 import { CallDocuments } from './call-documents.js';
 import { CallOrigins } from './call-origins.js';
-import { type CallFilter, type CallStore, DAY_MS } from './call-store.js';
+import {
+  BLOCK_WEIGHT,
+  type CallFilter,
+  type CallStore,
+  DAY_MS,
+  type Reach,
+  weightOf,
+} from './call-store.js';
 import { CallTables } from './call-tables.js';
 import {
   type AddCalls,
@@ -40,15 +47,13 @@ import { recordedRepository, repositoriesFile } from './settings.js';
 import { dailyTotals, firstKeptDay, spendReport } from './state.js';
 
 const DAYS_DEFAULT = 7;
-/** The file backend keeps records in memory, at about 1 KB each. */
-const RECORDS_MAX_DEFAULT = { tables: 1_000_000, documents: 100_000 };
+/** A hundred engineers make about 1,100,000 model and hook calls in seven days. */
+const RECORDS_MAX_DEFAULT = 2_000_000;
 /** Queued storage operations. Reads beyond this would not finish before their deadline. */
 const WAITING_MAX = 256;
 const PRUNE_PERIOD_MS = 600_000;
 /** Pruning is also due when this share of the allowed records has been added. */
 const PRUNE_SHARE = 0.02;
-/** A typical record's size. A long command counts as several records, so that pruning keeps up. */
-const RECORD_BYTES = 1_000;
 /** Each batch has up to 500 records. */
 const BOUNDS = { writeBatchMax: 64, writeLane: { depthMax: 1_024, operatorReserve: 0 } };
 
@@ -77,6 +82,8 @@ class CallsActor implements ActorHandlers {
   private readonly sessions: SessionRepositories;
   private readonly origins: CallOrigins;
   private readonly recordsMax: number;
+  /** Pruning is due when records of this weight have been added. */
+  private readonly pruneWeight: number;
   private knownDays: Days | undefined;
   private last: Promise<unknown> = Promise.resolve();
   private waiting = 0;
@@ -91,8 +98,8 @@ class CallsActor implements ActorHandlers {
     this.store = openCallStore(store, clock);
     this.sessions = new SessionRepositories(store);
     this.origins = new CallOrigins(this.store, this.sessions);
-    this.recordsMax =
-      callRetention?.recordsMax ?? RECORDS_MAX_DEFAULT[store.sql ? 'tables' : 'documents'];
+    this.recordsMax = callRetention?.recordsMax ?? RECORDS_MAX_DEFAULT;
+    this.pruneWeight = Math.min(this.recordsMax * PRUNE_SHARE, store.sql ? Infinity : BLOCK_WEIGHT);
     this.pruneAtMs = clock.monotonicMs() + PRUNE_PERIOD_MS;
   }
 
@@ -114,6 +121,7 @@ class CallsActor implements ActorHandlers {
         const report = await spendReport(this.store, payload as ReportRequest, today);
         return { ...report, zone: this.days.zone };
       }
+      if (kind === 'reach') return this.reach();
       const query = payload as ListCalls;
       const kept = { ...query, sinceMs: Math.max(query.sinceMs ?? 0, this.keptSinceMs) };
       return kind === 'list' ? this.store.calls(kept) : this.store.sessions(kept);
@@ -142,7 +150,7 @@ class CallsActor implements ActorHandlers {
   async background(): Promise<void> {
     const { clock, recordsMax } = this;
     const isDue = clock.monotonicMs() >= this.pruneAtMs;
-    if (!isDue && this.addedSincePrune <= recordsMax * PRUNE_SHARE) return;
+    if (!isDue && this.addedSincePrune <= this.pruneWeight) return;
     this.addedSincePrune = 0;
     this.pruneAtMs = clock.monotonicMs() + PRUNE_PERIOD_MS;
     const firstDay = firstKeptDay(this.days.at(clock.wallMs()));
@@ -158,6 +166,13 @@ class CallsActor implements ActorHandlers {
     return {};
   }
 
+  /** Records that have expired may not be pruned yet. */
+  private async reach(): Promise<Reach> {
+    const { okSinceMs, failedSinceMs } = await this.store.reach();
+    const kept = (atMs: number | undefined) => atMs && Math.max(atMs, Math.floor(this.keptSinceMs));
+    return { okSinceMs: kept(okSinceMs), failedSinceMs: kept(failedSinceMs) };
+  }
+
   /** A record from a clock that is ahead counts at the current time. */
   private add({ batchId, records: given }: AddCalls): Promise<boolean> {
     return this.enqueue(async () => {
@@ -169,9 +184,7 @@ class CallsActor implements ActorHandlers {
       const records = all
         .filter(({ kind, atMs }) => kind !== 'total' && atMs >= sinceMs)
         .map((call) => this.withMaskedReason(call));
-      for (const { command = '' } of records) {
-        this.addedSincePrune += 1 + Math.floor(command.length / RECORD_BYTES);
-      }
+      for (const record of records) this.addedSincePrune += weightOf(record);
       return this.store.add({ batchId, records, totals: dailyTotals(all, this.days) });
     });
   }

@@ -1,6 +1,7 @@
 /**
  * Call records and daily totals as documents, for a backend with a single process. Queries run on a
- * copy in memory, which is loaded on first use, so that it does not delay startup.
+ * copy in memory, which is loaded on first use, so that it does not delay startup. With a data
+ * directory, all but the newest records move on to `call-blocks.ts`.
  */
 import { CodedError } from '../../../runtime/failure.js';
 import { problemError } from '../../../runtime/problem.js';
@@ -12,10 +13,13 @@ import {
   type StoredDocument,
 } from '../../../storage/store.js';
 import { budgetProblems } from '../budgets/problems.js';
-import { CallIndex, withoutCommand } from './call-index.js';
+import { activityFolder, BLOCK_KIND, type BlockSummary } from './block-summary.js';
+import { CallBlocks } from './call-blocks.js';
+import { CallIndex, sessionsOf, withoutCommand } from './call-index.js';
 import {
   addMeasures,
   BATCH_KEPT_MS,
+  BLOCK_WEIGHT,
   batchBit,
   bitsText,
   type CallFilter,
@@ -24,10 +28,13 @@ import {
   DAY_MS,
   type DailyTotal,
   digestOf,
+  earliest,
   type NewCalls,
   type NewTotal,
   namesOf,
+  type Reach,
   type Retention,
+  SESSION_CALLS_MAX,
   type SessionRow,
   type SpendQuery,
   type SpendRow,
@@ -47,17 +54,12 @@ const ORIGIN_TOTALS_MAX = 150_000;
 /** What the totals of release 1.0.0 lack. */
 const NO_ORIGIN = { repository: '', client: '' };
 const NO_PROMPTS = { prompts: 0, promptMicrousd: 0 };
-/**
- * Above this `Locked.fill`, pruning drops the oldest quarter of the call records, well before
- * storage is full and rejects budget holds.
- */
-const FILL_MAX = 0.8;
 const CHUNK_ID_DIGITS = 12;
 
 export class CallDocuments implements CallStore {
   private index: CallIndex | undefined;
+  private blocks: CallBlocks | undefined;
   private lastChunk = 0;
-  private fill = 0;
 
   constructor(
     private readonly store: Store,
@@ -67,7 +69,8 @@ export class CallDocuments implements CallStore {
 
   async add({ batchId, records, totals }: NewCalls): Promise<boolean> {
     const index = await this.loaded();
-    const sums = sumsWith(totals, index, index.totalCount < this.originTotalsMax);
+    const isCounted = (key: string) => index.prompts.has(key) || !!this.blocks?.hasPrompt(key);
+    const sums = sumsWith(totals, index, index.totalCount < this.originTotalsMax, isCounted);
     const isFull = index.totalCount >= TOTALS_MAX && sums.some((one) => !index.total(one));
     this.lastChunk += 1;
     const chunk = String(this.lastChunk).padStart(CHUNK_ID_DIGITS, '0');
@@ -78,7 +81,6 @@ export class CallDocuments implements CallStore {
     let isNew = true;
     const work = { streams: [], position: await this.store.position(), rows: bit ? [row] : [] };
     const committed = this.store.commit(work, ({ documents: found, storeTimeMs, fill = 0 }) => {
-      this.fill = fill;
       const counted = BigInt(`0x${JSON.parse(found.get(documentName(row))?.body ?? '"0"')}`);
       isNew = (counted & bit) === 0n;
       if (!isNew) return {};
@@ -97,7 +99,7 @@ export class CallDocuments implements CallStore {
   async eraseCommands(filter: CallFilter): Promise<number> {
     const index = await this.loaded();
     const ids = index.chunksWithCommands(filter, ERASED_MAX);
-    if (ids.length === 0) return 0;
+    if (ids.length === 0) return (await this.blocks?.eraseCommands(filter)) ?? 0;
     const stored = await this.store.documents(ids.map((id) => ({ kind: KINDS.records, id })));
     let count = 0;
     const documents = stored.map(({ id, body }) => {
@@ -106,10 +108,7 @@ export class CallDocuments implements CallStore {
       count += after.filter((call, at) => call !== before[at]).length;
       return put(KINDS.records, id, after, null);
     });
-    const position = await this.store.position();
-    await this.reloadingIfUnknown(
-      this.store.commit({ streams: [], position }, () => ({ documents })),
-    );
+    await this.commit(documents);
     index.eraseCommands(filter, new Set(ids));
     return count;
   }
@@ -120,26 +119,51 @@ export class CallDocuments implements CallStore {
   }
 
   async calls(query: CallQuery): Promise<StoredCall[]> {
-    return (await this.loaded()).calls(query);
+    const recent = (await this.loaded()).calls(query);
+    return (await this.blocks?.calls(query, recent)) ?? recent;
   }
 
-  async sessions(query: CallQuery): Promise<SessionRow[]> {
-    return (await this.loaded()).sessions(query);
+  async sessions({ filter, sinceMs, limit }: CallQuery): Promise<SessionRow[]> {
+    const rows = sessionsOf(await this.calls({ filter, sinceMs, limit: SESSION_CALLS_MAX }), limit);
+    (await this.loaded()).sumSessions(rows, sinceMs);
+    await this.blocks?.sumSessions(rows, sinceMs);
+    return rows.sort((one, other) => other.lastAtMs - one.lastAtMs);
+  }
+
+  async reach(): Promise<Reach> {
+    const parts = [(await this.loaded()).reach(), this.blocks?.reach()];
+    return {
+      okSinceMs: earliest(parts.map((part) => part?.okSinceMs)),
+      failedSinceMs: earliest(parts.map((part) => part?.failedSinceMs)),
+    };
   }
 
   /** Deletes only the documents of call records. Those of totals expire automatically. */
   async prune(retention: Retention): Promise<boolean> {
     const index = await this.loaded();
-    const fitting = this.fill > FILL_MAX ? Math.floor(index.recordCount * 0.75) : Infinity;
-    this.fill = 0;
-    index.drop({ ...retention, recordsMax: Math.min(retention.recordsMax, fitting) });
-    const ids = index.emptyChunks.slice(0, PAGE_MAX);
-    if (ids.length === 0) return false;
-    const documents = ids.map((id): DocumentChange => ({ op: 'delete', kind: KINDS.records, id }));
-    const position = await this.store.position();
-    await this.store.commit({ streams: [], position }, () => ({ documents }));
-    index.emptyChunks.splice(0, ids.length);
-    return index.emptyChunks.length > 0;
+    const { blocks } = this;
+    // Only blocks choose which records give way.
+    index.drop(blocks === undefined ? retention : { ...retention, recordsMax: Infinity });
+    const empty = index.emptyChunks.slice(0, PAGE_MAX);
+    if (empty.length > 0) {
+      await this.commit(empty.map(deleteChunk));
+      index.emptyChunks.splice(0, empty.length);
+      return true;
+    }
+    if (blocks === undefined) return false;
+    const isOver = index.recordCount + blocks.recordCount > retention.recordsMax;
+    // A hundredth of the limit may stay in memory, or each new record would become a block.
+    const weightMin = Math.min(isOver ? retention.recordsMax / 100 : Infinity, BLOCK_WEIGHT);
+    if (index.weight < weightMin) return blocks.prune(retention);
+    const { ids, calls } = index.oldestChunks(BLOCK_WEIGHT);
+    await blocks.add(calls, [...ids].map(deleteChunk));
+    index.removeChunks(ids);
+    return true;
+  }
+
+  private async commit(documents: readonly DocumentChange[]): Promise<void> {
+    const work = { streams: [], position: await this.store.position() };
+    await this.reloadingIfUnknown(this.store.commit(work, () => ({ documents })));
   }
 
   private async reloadingIfUnknown(commit: Promise<unknown>): Promise<void> {
@@ -162,8 +186,17 @@ export class CallDocuments implements CallStore {
       index.addRecords(id, JSON.parse(body));
       this.lastChunk = Number(id);
     }
+    this.blocks = await this.openBlocks();
     this.index = index;
     return index;
+  }
+
+  private async openBlocks(): Promise<CallBlocks | undefined> {
+    const { dataDir } = this.store;
+    if (dataDir === undefined) return undefined;
+    const summaries: BlockSummary[] = [];
+    for await (const { body } of this.all(BLOCK_KIND)) summaries.push(JSON.parse(body));
+    return CallBlocks.open(activityFolder(dataDir), summaries, (changes) => this.commit(changes));
   }
 
   private async *all(kind: string): AsyncGenerator<StoredDocument> {
@@ -176,10 +209,15 @@ export class CallDocuments implements CallStore {
 }
 
 /** The stored totals after these are added. */
-function sumsWith(totals: readonly NewTotal[], index: CallIndex, hasRoom: boolean): DailyTotal[] {
+function sumsWith(
+  totals: readonly NewTotal[],
+  index: CallIndex,
+  hasRoom: boolean,
+  isCounted: (promptKey: string) => boolean,
+): DailyTotal[] {
   const sums = new Map<string, DailyTotal>();
   for (const { promptKeys = [], ...sum } of totals) {
-    sum.prompts += promptKeys.filter((prompt) => !index.prompts.has(prompt)).length;
+    sum.prompts += promptKeys.filter((prompt) => !isCounted(prompt)).length;
     if (!hasRoom && !index.total(sum)) {
       Object.assign(sum, NO_ORIGIN);
       sum.key = digestOf(namesOf(sum));
@@ -189,6 +227,10 @@ function sumsWith(totals: readonly NewTotal[], index: CallIndex, hasRoom: boolea
     sums.set(sum.day + sum.key, sum);
   }
   return [...sums.values()];
+}
+
+function deleteChunk(id: string): DocumentChange {
+  return { op: 'delete', kind: KINDS.records, id };
 }
 
 function putTotal(total: DailyTotal): DocumentChange {

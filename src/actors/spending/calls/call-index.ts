@@ -10,12 +10,13 @@ import {
   FAILED,
   noMeasures,
   promptKeyOf,
+  type Reach,
   type Retention,
-  SESSION_CALLS_MAX,
   type SessionRow,
   type SpendQuery,
   type SpendRow,
   type StoredCall,
+  weightOf,
 } from './call-store.js';
 
 /** Rows between pauses: about a millisecond of work. */
@@ -30,13 +31,17 @@ interface Chunk {
 export class CallIndex {
   readonly emptyChunks: string[] = [];
   private readonly days = new Map<string, Map<string, DailyTotal>>();
-  private readonly entries: { call: StoredCall; readonly chunk: Chunk }[] = [];
+  private entries: { call: StoredCall; readonly chunk: Chunk }[] = [];
   /** The `promptKeyOf` of the records. */
   readonly prompts = new Set<string>();
   private isSorted = true;
 
   get recordCount(): number {
     return this.entries.length;
+  }
+
+  get weight(): number {
+    return this.entries.reduce((sum, { call }) => sum + weightOf(call), 0);
   }
 
   get totalCount(): number {
@@ -60,8 +65,7 @@ export class CallIndex {
       const last = this.entries.at(-1);
       if (last !== undefined && compare(last.call, call) > 0) this.isSorted = false;
       this.entries.push({ call, chunk });
-      const prompt = promptKeyOf(call);
-      if (prompt !== undefined) this.prompts.add(prompt);
+      this.notePrompt(call);
     }
   }
 
@@ -127,29 +131,48 @@ export class CallIndex {
     return found;
   }
 
-  sessions({ filter, sinceMs, limit }: CallQuery): SessionRow[] {
-    const rows = new Map<string, { -readonly [Name in keyof SessionRow]: SessionRow[Name] }>();
-    const keyOf = ({ session, user, agent }: StoredCall) => `${session}\n${user}\n${agent}`;
-    const ids = new Set<string | undefined>();
-    for (const call of this.calls({ filter, sinceMs, limit: SESSION_CALLS_MAX })) {
-      const { session, user, agent, atMs } = call;
-      if (session === undefined || rows.size === limit || rows.has(keyOf(call))) continue;
-      const times = { firstAtMs: atMs, lastAtMs: atMs };
-      rows.set(keyOf(call), { session, user, agent, ...times, calls: 0, failed: 0, microusd: 0 });
-      ids.add(session);
-    }
+  sumSessions(rows: readonly SessionSums[], sinceMs: number): void {
+    const byKey = new Map(rows.map((row) => [sessionKeyOf(row), row]));
+    const ids = new Set<string | undefined>(rows.map(({ session }) => session));
     for (const { call } of this.entries) {
-      const row = ids.has(call.session) && call.atMs >= sinceMs && rows.get(keyOf(call));
-      if (!row) continue;
-      row.firstAtMs = Math.min(row.firstAtMs, call.atMs);
-      row.lastAtMs = Math.max(row.lastAtMs, call.atMs);
-      row.calls += 1;
-      row.failed += Number(call.outcome !== 'ok');
-      const { microusd = 0, estimated } = call;
-      row.microusd += microusd;
-      if (estimated) row.estimatedMicrousd = (row.estimatedMicrousd ?? 0) + microusd;
+      const row = ids.has(call.session) && call.atMs >= sinceMs && byKey.get(sessionKeyOf(call));
+      if (row) addToSession(row, call);
     }
-    return [...rows.values()].sort((one, other) => other.lastAtMs - one.lastAtMs);
+  }
+
+  reach(): Reach {
+    const oldest = (isOk: boolean) =>
+      this.sorted().find(({ call }) => (call.outcome === 'ok') === isOk)?.call.atMs;
+    return { okSinceMs: oldest(true), failedSinceMs: oldest(false) };
+  }
+
+  /** The oldest documents that together reach this weight, and their records. */
+  oldestChunks(weight: number): { ids: Set<string>; calls: StoredCall[] } {
+    const weights = new Map<string, number>();
+    for (const { call, chunk } of this.entries) {
+      weights.set(chunk.id, (weights.get(chunk.id) ?? 0) + weightOf(call));
+    }
+    const ids = new Set<string>();
+    let taken = 0;
+    for (const id of [...weights.keys()].sort()) {
+      if (taken >= weight) break;
+      ids.add(id);
+      taken += weights.get(id) ?? 0;
+    }
+    const calls = this.entries.filter(({ chunk }) => ids.has(chunk.id)).map(({ call }) => call);
+    return { ids, calls };
+  }
+
+  /** Forgets the records of documents that have been deleted. */
+  removeChunks(ids: ReadonlySet<string>): void {
+    this.entries = this.entries.filter(({ chunk }) => !ids.has(chunk.id));
+    this.prompts.clear();
+    for (const { call } of this.entries) this.notePrompt(call);
+  }
+
+  private notePrompt(call: StoredCall): void {
+    const prompt = promptKeyOf(call);
+    if (prompt !== undefined) this.prompts.add(prompt);
   }
 
   /** Records arrive almost in order, so sorting takes nearly linear time. */
@@ -160,18 +183,46 @@ export class CallIndex {
   }
 }
 
+export type SessionSums = { -readonly [Name in keyof SessionRow]: SessionRow[Name] };
+
+function sessionKeyOf({ session, user, agent }: CallFilter): string {
+  return `${session}\n${user}\n${agent}`;
+}
+
+/** The first `limit` sessions of these calls, without their sums. */
+export function sessionsOf(calls: readonly StoredCall[], limit: number): SessionSums[] {
+  const rows = new Map<string, SessionSums>();
+  for (const call of calls) {
+    const { session, user, agent, atMs } = call;
+    if (session === undefined || rows.size === limit || rows.has(sessionKeyOf(call))) continue;
+    const sums = { firstAtMs: atMs, lastAtMs: atMs, calls: 0, failed: 0, microusd: 0 };
+    rows.set(sessionKeyOf(call), { session, user, agent, ...sums });
+  }
+  return [...rows.values()];
+}
+
+export function addToSession(row: SessionSums, call: Omit<StoredCall, 'requestId'>): void {
+  const { atMs, outcome, microusd = 0, estimated } = call;
+  row.firstAtMs = Math.min(row.firstAtMs, atMs);
+  row.lastAtMs = Math.max(row.lastAtMs, atMs);
+  row.calls += 1;
+  row.failed += Number(outcome !== 'ok');
+  row.microusd += microusd;
+  if (estimated) row.estimatedMicrousd = (row.estimatedMicrousd ?? 0) + microusd;
+}
+
 /** The same object if it has no command or does not match. */
 export function withoutCommand(call: StoredCall, filter: CallFilter): StoredCall {
   const { command, ...others } = call;
   return command !== undefined && matcherOf(filter)(call) ? others : call;
 }
 
-function compare(one: CallPosition, other: CallPosition): number {
+export function compare(one: CallPosition, other: CallPosition): number {
   if (one.atMs !== other.atMs) return one.atMs - other.atMs;
   return Number(one.requestId > other.requestId) - Number(one.requestId < other.requestId);
 }
 
-function matcherOf(filter: CallFilter): (call: StoredCall) => boolean {
+export function matcherOf(filter: CallFilter): (call: StoredCall) => boolean {
   const names = CALL_FILTERS.filter((name) => filter[name] !== undefined);
   return (call) =>
     names.every((name) =>

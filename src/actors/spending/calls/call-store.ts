@@ -1,6 +1,6 @@
 /**
  * Storage for call records and daily totals. PostgreSQL has tables for them, and the other backends
- * use documents. Only the calls actor uses it, and never concurrently.
+ * use documents and files. Only the calls actor uses it, and never concurrently.
  */
 import { hash } from 'node:crypto';
 import { isBilled } from '../../../client/calls/call-record.js';
@@ -111,6 +111,12 @@ export interface Retention {
   readonly firstDay: string;
 }
 
+/** The times of the oldest records, which differ once successful calls have given way. */
+export interface Reach {
+  readonly okSinceMs?: number | undefined;
+  readonly failedSinceMs?: number | undefined;
+}
+
 /** Methods reject with a `CodedError`. */
 export interface CallStore {
   /** Atomic. Returns false if the batch was added before. */
@@ -123,6 +129,7 @@ export interface CallStore {
   calls(query: CallQuery): Promise<StoredCall[]>;
   /** The sessions of the newest `SESSION_CALLS_MAX` matching calls, most recently active first. */
   sessions(query: Omit<CallQuery, 'before'>): Promise<SessionRow[]>;
+  reach(): Promise<Reach>;
   /**
    * Deletes a bounded batch of rows that exceed the retention limits. Returns true if more may be
    * left.
@@ -134,8 +141,13 @@ export interface CallStore {
 export const SESSION_CALLS_MAX = 5_000;
 export const DAY_MS = 86_400_000;
 export const TOTALS_DAYS = 400;
+/** A prompt that runs for longer than this counts again. */
+export const PROMPT_KEPT_MS = 2 * DAY_MS;
 /** How long a batch ID is kept for deduplication: a day longer than gateways retry a batch. */
 export const BATCH_KEPT_MS = 8 * DAY_MS;
+/** The file backend moves records from memory to disk in blocks of about this weight. */
+export const BLOCK_WEIGHT = 5_000;
+const RECORD_BYTES = 1_000;
 const SERIES_HEX_DIGITS = 256;
 /** 132 bits of a digest. */
 const KEY_LENGTH = 22;
@@ -168,6 +180,16 @@ export function batchBit(batchId: string): { readonly series: string; readonly b
 
 export function bitsText(bits: bigint): string {
   return bits.toString(16).padStart(SERIES_HEX_DIGITS, '0');
+}
+
+/** A record's size in typical records, of which a long command makes several. */
+export function weightOf({ command = '' }: Pick<StoredCall, 'command'>): number {
+  return 1 + Math.floor(command.length / RECORD_BYTES);
+}
+
+export function earliest(times: readonly (number | undefined)[]): number | undefined {
+  const known = times.filter((atMs) => atMs !== undefined);
+  return known.length === 0 ? undefined : Math.min(...known);
 }
 
 export function noMeasures(): Measures {

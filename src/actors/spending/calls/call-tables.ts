@@ -3,7 +3,14 @@
  * from user input.
  */
 
-import { integer, type Row, type Sql, type Statement, text } from '../../../storage/sql.js';
+import {
+  integer,
+  integerOrNull,
+  type Row,
+  type Sql,
+  type Statement,
+  text,
+} from '../../../storage/sql.js';
 import {
   BATCH_KEPT_MS,
   batchBit,
@@ -12,13 +19,14 @@ import {
   type CallFilter,
   type CallQuery,
   type CallStore,
-  DAY_MS,
   DIMENSIONS,
   digestOf,
   FAILED,
   MEASURES,
   type Measures,
   type NewCalls,
+  PROMPT_KEPT_MS,
+  type Reach,
   type Retention,
   SESSION_CALLS_MAX,
   type SessionRow,
@@ -26,11 +34,10 @@ import {
   type SpendRow,
   type StoredCall,
 } from './call-store.js';
+import { TableEviction } from './eviction-tables.js';
 
 /** Rows per table in one deletion: tens of milliseconds. */
 const PRUNE_MAX = 5_000;
-/** A prompt that runs for longer than this counts again. */
-const PROMPT_KEPT_MS = 2 * DAY_MS;
 
 const columnOf = (name: string): string =>
   `"${name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)}"`;
@@ -103,32 +110,34 @@ const bodies = (kind: string): string =>
 /** After an import, moves what the file backend kept as documents into the tables. */
 export const MOVE_CALL_DOCUMENTS = `
   ${insertCalls(`${bodies('call-records')} AS d (list), json_array_elements(list) AS r`)};
+  ${insertCalls(`${bodies('call-block')} AS d (list), json_array_elements(list) AS r`)};
   ${addTotals(`${bodies('call-total')} AS d (r)`)};
   INSERT INTO halo_call_batches (series, counted, expires_at)
   SELECT id, ('x' || btrim(body, '"'))::bit(1024), expires_at FROM halo_documents
   WHERE kind = 'call-batches';
-  DELETE FROM halo_documents WHERE kind IN ('call-records', 'call-total', 'call-batches');
+  DELETE FROM halo_documents
+  WHERE kind IN ('call-records', 'call-block', 'call-total', 'call-batches');
   ANALYZE halo_calls, halo_spend`;
 
-/** Finds the oldest record that the record count limit keeps. Index: the primary key. */
-const OLDEST_KEPT: Statement = {
-  name: 'halo_calls_oldest_kept',
+/** Indexes: the primary key, and that of failed calls. */
+const REACH: Statement = {
+  name: 'halo_calls_reach',
   text: `
-    SELECT at_ms, request_id FROM halo_calls
-    ORDER BY at_ms DESC, request_id DESC OFFSET $1::bigint - 1 LIMIT 1`,
+    SELECT (SELECT min(at_ms) FROM halo_calls WHERE outcome = 'ok'),
+      (SELECT min(at_ms) FROM halo_calls WHERE outcome <> 'ok')`,
 };
 
 const PRUNE: Statement = {
-  name: 'halo_calls_prune',
+  name: 'halo_calls_prune_by_age',
   text: `
     WITH records AS (
       DELETE FROM halo_calls WHERE ctid = ANY(ARRAY(
-        SELECT ctid FROM halo_calls WHERE (at_ms, request_id) < ($1, $2)
+        SELECT ctid FROM halo_calls WHERE at_ms < $1
         ORDER BY at_ms LIMIT ${PRUNE_MAX} FOR UPDATE SKIP LOCKED))
       RETURNING 1
     ), totals AS (
       DELETE FROM halo_spend WHERE ctid = ANY(ARRAY(
-        SELECT ctid FROM halo_spend WHERE day < $3
+        SELECT ctid FROM halo_spend WHERE day < $2
         ORDER BY day LIMIT ${PRUNE_MAX} FOR UPDATE SKIP LOCKED))
       RETURNING 1
     ), batches AS (
@@ -156,12 +165,11 @@ class Values {
 }
 
 export class CallTables implements CallStore {
-  /**
-   * The cutoff of an unfinished pruning. Kept between batches, because finding it scans the index.
-   */
-  private pruneBefore: readonly [atMs: number, requestId: string] | undefined;
+  private readonly eviction: TableEviction;
 
-  constructor(private readonly sql: Sql) {}
+  constructor(private readonly sql: Sql) {
+    this.eviction = new TableEviction(sql);
+  }
 
   async add({ batchId, records, totals }: NewCalls): Promise<boolean> {
     const { series = '', bit = 0n } = batchId === undefined ? {} : batchBit(batchId);
@@ -242,15 +250,17 @@ export class CallTables implements CallStore {
     }));
   }
 
+  async reach(): Promise<Reach> {
+    const [row = []] = await this.sql.read(REACH, []);
+    return {
+      okSinceMs: integerOrNull(row, 0) ?? undefined,
+      failedSinceMs: integerOrNull(row, 1) ?? undefined,
+    };
+  }
+
   async prune({ sinceMs, recordsMax, firstDay }: Retention): Promise<boolean> {
-    if (this.pruneBefore === undefined) {
-      const [kept] = await this.sql.read(OLDEST_KEPT, [recordsMax]);
-      const isByCount = kept !== undefined && integer(kept, 0) >= sinceMs;
-      this.pruneBefore = isByCount ? [integer(kept, 0), text(kept, 1)] : [sinceMs, ''];
-    }
-    const [row = []] = await this.sql.write(PRUNE, [...this.pruneBefore, firstDay]);
-    if (integer(row, 0) < PRUNE_MAX) this.pruneBefore = undefined;
-    return this.pruneBefore !== undefined;
+    const [row = []] = await this.sql.write(PRUNE, [sinceMs, firstDay]);
+    return integer(row, 0) >= PRUNE_MAX || this.eviction.step(recordsMax);
   }
 
   /** Not prepared, because the text varies with the query. */

@@ -5,7 +5,7 @@ import type { Received } from '../../../command-line/read-response.js';
 import { csvLine } from '../../../runtime/text/csv.js';
 import { dollarsText } from '../budgets/dollars.js';
 import { CALL_MEASURES, ORIGINS } from './call-store.js';
-import { call, type spendReport } from './schemas.js';
+import { call, type callReach, type spendReport } from './schemas.js';
 
 export type ShownCall = Received<typeof call>;
 type Report = Received<typeof spendReport>;
@@ -78,8 +78,10 @@ export function spendText({ from, to, zone, items, total }: Report, by: readonly
   return `${tableText(columns, items)}${lines.filter(Boolean).join(' ')}\n`;
 }
 
+const timeText = (at: string): string => at.slice(0, 19).replace('T', ' ');
+
 const CALL_COLUMNS: readonly Column<ShownCall>[] = [
-  { heading: 'TIME (UTC)', value: ({ at }) => at.slice(0, 19).replace('T', ' ') },
+  { heading: 'TIME (UTC)', value: ({ at }) => timeText(at) },
   {
     heading: 'CALLER',
     value: ({ agent, user }) => [agent, user].filter(Boolean).join(' for ') || '-',
@@ -100,6 +102,14 @@ export function callsText(items: readonly ShownCall[], requestId: string | undef
   const factsOf = (one: ShownCall) =>
     Object.entries(one).map(([name, value]) => [name, String(value)] as const);
   return items.map((one) => factsText(factsOf(one))).join('\n');
+}
+
+export function reachText({ okSince, failedSince }: Received<typeof callReach>): string {
+  const since = okSince ?? failedSince;
+  if (since === undefined) return '';
+  const isLonger = failedSince !== undefined && failedSince < since;
+  const others = isLonger ? `, and denied or failed calls to ${timeText(failedSince)}` : '';
+  return `The records reach back to ${timeText(since)}${others} (UTC).\n`;
 }
 
 export function callsCsv(items: readonly ShownCall[]): string {

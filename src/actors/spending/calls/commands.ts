@@ -13,12 +13,13 @@ import {
   callLine,
   callsCsv,
   callsText,
+  reachText,
   type ShownCall,
   spendCsv,
   spendText,
 } from './cli-output.js';
 import { isDay } from './days.js';
-import { call, spendReport } from './schemas.js';
+import { call, callReach, spendReport } from './schemas.js';
 
 type Query = Readonly<Record<string, string | undefined>>;
 
@@ -120,7 +121,12 @@ const CALLS: CommandSpec = {
         return follow({ api, query, output, forMs, lineOf }, value);
       }
       if (isCsv) output.err(moreText(more, limit));
-      const text = isCsv ? callsCsv(items) : callsText(items, requestId) + moreText(more, limit);
+      const isForUsers =
+        !isCsv && !output.isJson && (requestId === undefined || items.length === 0);
+      const reach = isForUsers ? await fetchReach(api) : '';
+      const text = isCsv
+        ? callsCsv(items)
+        : callsText(items, requestId) + moreText(more, limit) + reach;
       return { value, text, hasFailed: requestId !== undefined && items.length === 0 };
     };
   },
@@ -128,6 +134,16 @@ const CALLS: CommandSpec = {
 
 function fetchCalls(api: Api, query: Query, limit: number) {
   return fetchItems(api, '/api/v1/calls', call, { ...query, limit }, PAGE_MAX);
+}
+
+/** Empty for a server that does not report it. */
+async function fetchReach(api: Api): Promise<string> {
+  try {
+    return reachText(readAs(callReach, await api.get('/api/v1/calls/reach')));
+  } catch (error) {
+    if (error instanceof ApiError && error.problem.status === 404) return '';
+    throw error;
+  }
 }
 
 interface Following {

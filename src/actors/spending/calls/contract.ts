@@ -1,6 +1,6 @@
 import type { View } from '../../../http/schema/view.js';
 import { actor, read, write } from '../../../runtime/actors/contract.js';
-import type { CallFilter, CallPosition, SessionRow, SpendQuery } from './call-store.js';
+import type { CallFilter, CallPosition, Reach, SessionRow, SpendQuery } from './call-store.js';
 import type { call, spendReport } from './schemas.js';
 
 export type RecordedCall = View<typeof call>;
@@ -52,6 +52,7 @@ export const calls = actor(
     spend: read<ReportRequest, SpendReport>(),
     /** Newest first. */
     list: read<ListCalls, readonly RecordedCall[]>(),
+    reach: read<void, Reach>(),
     sessions: read<ListCalls, readonly SessionRow[]>(),
   },
 );

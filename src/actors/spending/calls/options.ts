@@ -15,7 +15,7 @@ export const CALL_OPTIONS = [
     name: 'call-records-max',
     value: 'N',
     group,
-    help: 'Most call records to keep (default 1000000, or 100000 with the file backend)',
+    help: 'Most call records to keep (default 2000000); successful calls are dropped first',
   },
 ] as const satisfies readonly OptionSpec<string>[];
 

@@ -25,6 +25,7 @@ import { calls, type RecordedCall } from './contract.js';
 import { callProblems } from './problems.js';
 import {
   call,
+  callReach,
   callSession,
   date,
   dimensions,
@@ -246,11 +247,24 @@ const listSessions = (scope: Scope): Route =>
     },
   });
 
+const getReach = (scope: Scope): Route =>
+  defineRoute({
+    operationId: `get${scope.id}CallReach`,
+    summary: 'Get how far back the call records of all users reach',
+    method: 'GET',
+    path: `${scope.path}/calls/reach`,
+    callers: scope.callers('auditor'),
+    answers: [{ status: 200, description: 'Empty if there are no records.', body: callReach }],
+    problems: [httpProblems.stale],
+    handle: async (_call, { ask }) => ({ status: 200, view: await ask(calls).reach() }),
+  });
+
 export const callRoutes: readonly Route[] = [
   addCalls,
   ...[scopeOf(false), scopeOf(true)].flatMap((scope) => [
     getSpend(scope),
     listCalls(scope),
     listSessions(scope),
+    getReach(scope),
   ]),
 ];

@@ -88,6 +88,11 @@ export const callSession = fields({
   estimatedMicrousd: optional(count('The part of the cost that is estimated, if any.')),
 });
 
+export const callReach = fields({
+  okSince: optional(time('The oldest successful call that is kept.')),
+  failedSince: optional(time('The oldest other call. At the limit, these are kept for longer.')),
+});
+
 const measures = {
   calls: count('Model calls that used tokens.'),
   inputTokens: count('Input tokens, including cached ones.'),

@@ -5,7 +5,7 @@ import { useLocation } from 'preact-iso/router';
 import { path, type Query, withQuery } from '../../api/client.js';
 import { mapped, useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
-import type { ActivityCall, CallSession } from '../../api/types.js';
+import type { ActivityCall, CallReach, CallSession } from '../../api/types.js';
 import { type Choices, SelectFilter, TextFilter } from '../../components/filters.js';
 import { Card, Code, Empty, Facts, Named, Notice, Page } from '../../components/layout.js';
 import { type Column, type Listed, Table, usePage } from '../../components/table.js';
@@ -161,6 +161,24 @@ function SessionSummary({ url, filter }: { readonly url: string; readonly filter
   );
 }
 
+/** Tells how far back a search can find anything. */
+function Reach({ url }: { readonly url: string }): VNode | null {
+  const { okSince, failedSince } = useResource<CallReach>(url).data ?? {};
+  const since = okSince ?? failedSince;
+  if (since === undefined) return null;
+  return (
+    <p class="muted">
+      The oldest record is from <Time at={since} />
+      {failedSince !== undefined && failedSince < since && (
+        <>
+          , or from <Time at={failedSince} /> for denied and failed calls
+        </>
+      )}
+      .
+    </p>
+  );
+}
+
 export function Calls({ isOwn }: { readonly isOwn: boolean }): VNode {
   const { query } = useLocation();
   const texts = TEXT_FILTERS.filter(([name]) => !isOwn || (name !== 'user' && name !== 'team'));
@@ -205,6 +223,7 @@ export function Calls({ isOwn }: { readonly isOwn: boolean }): VNode {
           empty={empty}
         />
       </Card>
+      <Reach url={`${url}/reach`} />
     </Page>
   );
 }

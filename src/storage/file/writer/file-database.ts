@@ -177,6 +177,12 @@ export class FileDatabase {
     );
   }
 
+  /** Starts a new epoch unconditionally. Call it before any client connects. */
+  startEpoch(onDone: () => void, onFailed: (error: CodedError) => void): void {
+    const fresh = randomEpoch(this.options.random);
+    this.writeStoreLine((draft) => ['store', fresh, draft.writeFormat], onDone, onFailed);
+  }
+
   /** Switches new records to this release's newest envelope format. */
   raiseWriteFormat(onDone: () => void, onFailed: (error: CodedError) => void): void {
     this.writeStoreLine((draft) => ['store', draft.epoch, FORMAT_NEWEST], onDone, onFailed);

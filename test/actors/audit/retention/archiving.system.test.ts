@@ -64,7 +64,10 @@ for (const backend of ['file', 'postgres']) {
       runInProcess(runHalo, ['audit', 'verify', exported, '--key', site.keyFile, ...more]);
     matches(t, await verify(), { exitCode: 11, out: /--audit-archive-dir/ });
     matches(t, await verify('--audit-archive-dir', site.archiveDir), { exitCode: 0 });
-    matches(t, await verify('--skip-removed'), { exitCode: 0, out: /removed +0 to \d+: not checked/ });
+    matches(t, await verify('--skip-removed'), {
+      exitCode: 0,
+      out: /removed +0 to \d+: not checked/,
+    });
     writeFileSync(exported, readFileSync(exported, 'utf8').replace(/.*\n/, ''));
     matches(t, await verify('--skip-removed'), { exitCode: 11 }, 'one more record is missing');
   });
@@ -189,15 +192,20 @@ t.test('a data directory with archives is imported into PostgreSQL', async (t) =
   matches(t, await runInProcess(runHalo, args), { exitCode: 0 });
 });
 
-testWithRelease(t, RELEASE_1_0, 'the last release opens a directory with archives', async (t, old) => {
-  const site = await RetentionSite.open(t, 'file');
-  const server = await site.start();
-  const { credential } = await server.enroll();
-  await site.untilArchived(server, (await site.act(server)).ref);
-  await site.stop();
-  const returned = await site.start([], old);
-  t.equal(await returned.authenticate(credential), '200');
-  t.equal((await returned.admin('POST', '/api/v1/audit/checkpoint')).status, 200);
-  await site.stop();
-  matches(t, await site.verify(), { status: 'verified' });
-});
+testWithRelease(
+  t,
+  RELEASE_1_0,
+  'the last release opens a directory with archives',
+  async (t, old) => {
+    const site = await RetentionSite.open(t, 'file');
+    const server = await site.start();
+    const { credential } = await server.enroll();
+    await site.untilArchived(server, (await site.act(server)).ref);
+    await site.stop();
+    const returned = await site.start([], old);
+    t.equal(await returned.authenticate(credential), 'in');
+    t.equal((await returned.admin('POST', '/api/v1/audit/checkpoint')).status, 200);
+    await site.stop();
+    matches(t, await site.verify(), { status: 'verified' });
+  },
+);

@@ -31,13 +31,16 @@ for (const [backend, steps] of Object.entries(STEPS)) {
     for (const { ref } of acts) await site.untilArchived(servers[0] ?? first, ref);
     if (other) {
       const { json } = await other.admin('GET', '/api/v1/leases');
-      t.equal(json.items.filter((one: any) => one.name === 'audit-archive').length, 1);
+      t.equal(json.items.filter((one: any) => one.lease === 'audit-archive').length, 1);
     }
     await site.stop();
     const lines = site.archives().flatMap((name) => site.archivedText(name).split('\n'));
     const counts = acts.map(({ mark }) => lines.filter((line) => line.includes(mark)).length);
     t.same(counts, Array(acts.length).fill(1), 'each event is archived exactly once');
-    t.same(readdirSync(site.archiveDir).filter((name) => name.includes('replaced')), []);
+    t.same(
+      readdirSync(site.archiveDir).filter((name) => name.includes('replaced')),
+      [],
+    );
     matches(t, await site.verify(), { status: 'verified' });
 
     const deleting = [...site.archiving, '--audit-delete-after', '1s'];

@@ -32,8 +32,15 @@ t.test('a disk that lasts less than two weeks is reported with its days', async 
 });
 
 t.test('a few busy hours are no trend, but little space is always reported', async (t) => {
-  t.equal(problemAfter(3, (hour) => (50 - 5 * hour) * GB), undefined);
-  matches(t, problemAfter(0, () => 0.5 * GB), { detail: '500 MB are free.' });
+  t.equal(
+    problemAfter(3, (hour) => (50 - 5 * hour) * GB),
+    undefined,
+  );
+  matches(
+    t,
+    problemAfter(0, () => 0.5 * GB),
+    { detail: '500 MB are free.' },
+  );
 });
 
 t.test('growth is noticed soon after a disk is enlarged', async (t) => {

@@ -13,7 +13,7 @@ import { systemClock } from '../../../../src/runtime/time/clock.js';
 import { FORMAT_NEWEST } from '../../../../src/storage/envelope.js';
 import { FileStore } from '../../../../src/storage/file/client/file-store.js';
 import { startStorageThread } from '../../../../src/storage/file/client/storage-thread.js';
-import { finishUpgrade } from '../../../../src/storage/file/directory/finish-upgrade.js';
+import { finishUpgrade } from '../../../../src/storage/file/directory/stopped-changes.js';
 import { compactStream } from '../../../../src/storage/postgres/journal/compact.js';
 import type { Append, StoredRecord } from '../../../../src/storage/store.js';
 import { startCluster } from '../../../fixtures/postgres/database.js';

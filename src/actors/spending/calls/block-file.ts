@@ -1,0 +1,122 @@
+/**
+ * A block: an immutable file of call records, oldest first. It starts with one column of numbers
+ * for each field that queries filter or sum by, so a search reads a few bytes per record. The
+ * records follow as gzip pages of JSON. Texts are indexed by checksum, so a match is a candidate.
+ */
+import { type FileHandle, open } from 'node:fs/promises';
+import { promisify } from 'node:util';
+import { crc32, gunzip, gunzipSync, gzip } from 'node:zlib';
+import { CALL_FILTERS, type StoredCall } from './call-store.js';
+
+const AMOUNTS = ['atMs', 'microusd', 'estimated'] as const;
+export type Amount = (typeof AMOUNTS)[number];
+export type TextField = (typeof CALL_FILTERS)[number];
+
+/** Unpacking a page takes about half a millisecond. */
+const PAGE_RECORDS = 100;
+const AMOUNT_BYTES = Float64Array.BYTES_PER_ELEMENT;
+const WORD_BYTES = Uint32Array.BYTES_PER_ELEMENT;
+
+const pack = promisify(gzip);
+const unpack = promisify(gunzip);
+
+export function checksumOf(text: string | undefined): number {
+  return text === undefined ? 0 : crc32(text, 1);
+}
+
+/** Where each part of a block of `count` records starts. */
+function layoutOf(count: number): { texts: number; ends: number; pages: number } {
+  const texts = AMOUNTS.length * count * AMOUNT_BYTES;
+  const ends = texts + CALL_FILTERS.length * count * WORD_BYTES;
+  return { texts, ends, pages: ends + Math.ceil(count / PAGE_RECORDS) * WORD_BYTES };
+}
+
+export async function encodeBlock(calls: readonly StoredCall[]): Promise<Buffer> {
+  const pages: Buffer[] = [];
+  const ends: number[] = [];
+  for (let from = 0; from < calls.length; from += PAGE_RECORDS) {
+    const page = await pack(JSON.stringify(calls.slice(from, from + PAGE_RECORDS)));
+    pages.push(page);
+    ends.push((ends.at(-1) ?? 0) + page.length);
+  }
+  const columns = [
+    ...AMOUNTS.map((name) => Float64Array.from(calls, (call) => Number(call[name] ?? 0))),
+    ...CALL_FILTERS.map((name) => Uint32Array.from(calls, (call) => checksumOf(call[name]))),
+    Uint32Array.from(ends),
+  ];
+  return Buffer.concat([...columns.map(({ buffer }) => Buffer.from(buffer)), ...pages]);
+}
+
+/** All records as one JSON array. It blocks, so it is for an import. */
+export function blockJson(bytes: Buffer, count: number): string {
+  const { ends, pages } = layoutOf(count);
+  const texts: string[] = [];
+  for (let at = ends, start = 0; at < pages; at += WORD_BYTES) {
+    const end = bytes.readUInt32LE(at);
+    texts.push(
+      gunzipSync(bytes.subarray(pages + start, pages + end))
+        .toString()
+        .slice(1, -1),
+    );
+    start = end;
+  }
+  return `[${texts.join(',')}]`;
+}
+
+/** An open block. Methods reject with system call errors, or with any error if it is damaged. */
+export class BlockFile {
+  private constructor(
+    private readonly file: FileHandle,
+    readonly count: number,
+  ) {}
+
+  static async use<Result>(
+    path: string,
+    count: number,
+    work: (block: BlockFile) => Promise<Result>,
+  ): Promise<Result> {
+    const file = await open(path, 'r');
+    return work(new BlockFile(file, count)).finally(() => file.close());
+  }
+
+  async amounts(name: Amount): Promise<Float64Array> {
+    const bytes = this.count * AMOUNT_BYTES;
+    return new Float64Array(await this.read(AMOUNTS.indexOf(name) * bytes, bytes));
+  }
+
+  async checksums(name: TextField): Promise<Uint32Array> {
+    const bytes = this.count * WORD_BYTES;
+    const start = layoutOf(this.count).texts + CALL_FILTERS.indexOf(name) * bytes;
+    return new Uint32Array(await this.read(start, bytes));
+  }
+
+  /** The records at these positions, which must be in ascending or descending order. */
+  async *records(positions: Iterable<number>): AsyncGenerator<StoredCall> {
+    const layout = layoutOf(this.count);
+    let ends: Uint32Array | undefined;
+    let page = { number: -1, calls: [] as StoredCall[] };
+    for (const position of positions) {
+      ends ??= new Uint32Array(await this.read(layout.ends, layout.pages - layout.ends));
+      const number = Math.floor(position / PAGE_RECORDS);
+      if (number !== page.number) {
+        const start = ends[number - 1] ?? 0;
+        const packed = await this.read(layout.pages + start, (ends[number] ?? 0) - start);
+        page = { number, calls: JSON.parse((await unpack(packed)).toString()) };
+      }
+      yield page.calls[position % PAGE_RECORDS] as StoredCall;
+    }
+  }
+
+  async all(): Promise<StoredCall[]> {
+    const calls: StoredCall[] = [];
+    for await (const call of this.records(Array(this.count).keys())) calls.push(call);
+    return calls;
+  }
+
+  private async read(position: number, length: number): Promise<ArrayBuffer> {
+    const bytes = new Uint8Array(length);
+    const { bytesRead } = await this.file.read(bytes, 0, length, position);
+    if (bytesRead < length) throw new RangeError('The block is truncated.');
+    return bytes.buffer;
+  }
+}

@@ -1,0 +1,89 @@
+/** The queries of `CallStore`, on one block. */
+import { type BlockFile, checksumOf } from './block-file.js';
+import { addToSession, compare, matcherOf, type SessionSums } from './call-index.js';
+import {
+  CALL_FILTERS,
+  type CallFilter,
+  type CallQuery,
+  FAILED,
+  type StoredCall,
+} from './call-store.js';
+
+const OK = checksumOf('ok');
+
+/** The positions of the records that may match, newest first. */
+async function candidates(block: BlockFile, filter: CallFilter): Promise<number[]> {
+  let positions: number[] | undefined;
+  for (const name of CALL_FILTERS) {
+    const wanted = filter[name];
+    if (wanted === undefined || positions?.length === 0) continue;
+    const column = await block.checksums(name);
+    const isFailed = name === 'outcome' && wanted === FAILED;
+    const checksum = checksumOf(wanted);
+    const isMatch = (at: number) => (isFailed ? column[at] !== OK : column[at] === checksum);
+    positions = positions?.filter(isMatch) ?? positionsWhere(block.count, isMatch);
+  }
+  return positions ?? positionsWhere(block.count, () => true);
+}
+
+function positionsWhere(count: number, isWanted: (position: number) => boolean): number[] {
+  const positions: number[] = [];
+  for (let at = count - 1; at >= 0; at -= 1) if (isWanted(at)) positions.push(at);
+  return positions;
+}
+
+/** Newest first. */
+export async function callsIn(block: BlockFile, query: CallQuery): Promise<StoredCall[]> {
+  const { filter, sinceMs, before, limit } = query;
+  const positions = await candidates(block, filter);
+  if (positions.length === 0) return [];
+  const times = await block.amounts('atMs');
+  const untilMs = before?.atMs ?? Infinity;
+  const inRange = positions.filter(
+    (at) => (times[at] ?? 0) >= sinceMs && (times[at] ?? 0) <= untilMs,
+  );
+  const matches = matcherOf(filter);
+  const found: StoredCall[] = [];
+  for await (const call of block.records(inRange)) {
+    if (matches(call) && (before === undefined || compare(call, before) < 0)) found.push(call);
+    if (found.length === limit) break;
+  }
+  return found;
+}
+
+/** Whether a matching record has a command. */
+export async function hasCommand(block: BlockFile, filter: CallFilter): Promise<boolean> {
+  const matches = matcherOf(filter);
+  for await (const call of block.records(await candidates(block, filter))) {
+    if (call.command !== undefined && matches(call)) return true;
+  }
+  return false;
+}
+
+/** Adds the block's calls to their sessions. It reads only columns, however many calls there are. */
+export async function sumSessions(
+  block: BlockFile,
+  rows: readonly SessionSums[],
+  sinceMs: number,
+): Promise<void> {
+  const sessions = await block.checksums('session');
+  const wanted = new Set(rows.map(({ session }) => checksumOf(session)));
+  const positions = positionsWhere(block.count, (at) => wanted.has(sessions[at] ?? 0));
+  if (positions.length === 0) return;
+  const byKey = new Map(
+    rows.map((row) => [[row.session, row.user, row.agent].map(checksumOf).join(), row]),
+  );
+  const users = await block.checksums('user');
+  const agents = await block.checksums('agent');
+  const outcomes = await block.checksums('outcome');
+  const times = await block.amounts('atMs');
+  const costs = await block.amounts('microusd');
+  const estimates = await block.amounts('estimated');
+  for (const at of positions) {
+    const row = byKey.get(`${sessions[at]},${users[at]},${agents[at]}`);
+    const atMs = times[at] ?? 0;
+    if (row === undefined || atMs < sinceMs) continue;
+    const outcome = outcomes[at] === OK ? 'ok' : FAILED;
+    addToSession(row, { atMs, outcome, microusd: costs[at], estimated: estimates[at] === 1 });
+  }
+}

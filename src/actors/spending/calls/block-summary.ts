@@ -1,0 +1,48 @@
+/** What memory holds about a block, and its document stores. */
+import { join } from 'node:path';
+import { digestOf, promptKeyOf, type StoredCall } from './call-store.js';
+
+export const BLOCK_KIND = 'call-block';
+const FOLDER = 'activity';
+
+export interface BlockSummary {
+  /** The name of its file. */
+  readonly id: string;
+  readonly count: number;
+  readonly ok: number;
+  /** The other calls, by `callerOf`. */
+  readonly failed: Readonly<Record<string, number>>;
+  readonly firstAtMs: number;
+  readonly lastAtMs: number;
+  readonly firstOkAtMs: number | undefined;
+  readonly firstFailedAtMs: number | undefined;
+  /** The digests of the prompts that have been counted. */
+  readonly prompts: readonly string[];
+}
+
+export function activityFolder(dataDir: string): string {
+  return join(dataDir, FOLDER);
+}
+
+export function callerOf({ user = '', agent = '' }: StoredCall): string {
+  return digestOf(`${user}\n${agent}`);
+}
+
+/** `calls` are sorted, oldest first. */
+export function summaryOf(id: string, calls: readonly StoredCall[]): BlockSummary {
+  const others = calls.filter(({ outcome }) => outcome !== 'ok');
+  const failed: Record<string, number> = {};
+  for (const caller of others.map(callerOf)) failed[caller] = (failed[caller] ?? 0) + 1;
+  const prompts = new Set(calls.flatMap((call) => promptKeyOf(call) ?? []));
+  return {
+    id,
+    count: calls.length,
+    ok: calls.length - others.length,
+    failed,
+    firstAtMs: calls[0]?.atMs ?? 0,
+    lastAtMs: calls.at(-1)?.atMs ?? 0,
+    firstOkAtMs: calls.find(({ outcome }) => outcome === 'ok')?.atMs,
+    firstFailedAtMs: others[0]?.atMs,
+    prompts: [...prompts].map(digestOf),
+  };
+}

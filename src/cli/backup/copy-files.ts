@@ -1,0 +1,74 @@
+/** File copies for backups. They are private, and belong to the owner of their folder. */
+import { constants } from 'node:fs';
+import { chmod, copyFile, open, readdir, rm, stat } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { hasCode } from '../../command-line/private-file.js';
+import { fsyncHandle } from '../../runtime/fsync.js';
+import { syncFolder } from '../../storage/file/directory/atomic-file.js';
+import { giveToFolderOwner } from '../../storage/file/directory/folder-owner.js';
+import { makeFolder } from '../../storage/file/directory/make-folder.js';
+
+/** Empty if the folder does not exist. */
+export async function namesIn(folder: string): Promise<string[]> {
+  return readdir(folder).catch((error: unknown) => {
+    if (hasCode(error, 'ENOENT')) return [];
+    throw error;
+  });
+}
+
+/** Returns false if the source does not exist, which a running server can cause at any time. */
+export async function copyOne(from: string, to: string): Promise<boolean> {
+  makeFolder(dirname(to));
+  try {
+    await rm(to, { force: true });
+    await copyFile(from, to, constants.COPYFILE_FICLONE);
+  } catch (error) {
+    if (hasCode(error, 'ENOENT')) return false;
+    throw error;
+  }
+  await chmod(to, 0o600);
+  giveToFolderOwner(to);
+  return true;
+}
+
+/** Copies a file, or a folder's files. Follows links, and skips sockets and the like. */
+export async function copyTree(from: string, to: string): Promise<void> {
+  const found = await stat(from).catch((error: unknown) => {
+    if (!hasCode(error, 'ENOENT')) throw error;
+  });
+  if (found?.isFile()) await copyOne(from, to);
+  if (!found?.isDirectory()) return;
+  makeFolder(to);
+  for (const name of await namesIn(from)) {
+    if (name !== '.git') await copyTree(join(from, name), join(to, name));
+  }
+}
+
+/** Copies the matching files that `to` lacks. For files that never change. */
+export async function copyNew(from: string, to: string, pattern: RegExp): Promise<void> {
+  const present = new Set(await namesIn(to));
+  for (const name of await namesIn(from)) {
+    if (pattern.test(name) && !present.has(name)) await copyOne(join(from, name), join(to, name));
+  }
+}
+
+/** The relative paths of all files below a folder, sorted. */
+export async function filesBelow(folder: string, prefix = ''): Promise<string[]> {
+  const paths: string[] = [];
+  for (const entry of await readdir(join(folder, prefix), { withFileTypes: true })) {
+    const path = join(prefix, entry.name);
+    if (entry.isDirectory()) paths.push(...(await filesBelow(folder, path)));
+    else if (entry.isFile()) paths.push(path);
+  }
+  return paths.sort();
+}
+
+/** Makes everything below a folder durable. */
+export async function syncTree(folder: string): Promise<void> {
+  const paths = (await filesBelow(folder)).map((path) => join(folder, path));
+  for (const path of paths) {
+    const file = await open(path, 'r');
+    await fsyncHandle(file).finally(() => file.close());
+  }
+  for (const one of new Set([folder, ...paths.map(dirname)])) await syncFolder(one);
+}

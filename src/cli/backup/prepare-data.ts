@@ -1,0 +1,106 @@
+/** Makes restored data safe to serve, before any client can reach it. */
+import { basename, dirname, join, resolve } from 'node:path';
+import { rewound } from '../../actors/audit/chain/published.js';
+import { type RedoOutcome, redoOne } from '../../actors/audit/chain/redo-command.js';
+import { Api } from '../../command-line/api.js';
+import { systemUser } from '../../command-line/system-user.js';
+import { CodedError } from '../../runtime/failure.js';
+import { silentLog } from '../../runtime/log/log.js';
+import { delay, systemClock } from '../../runtime/time/clock.js';
+import type { ServeOptions } from '../../server/options.js';
+import { Server } from '../../server/server.js';
+import { openData } from '../../service/open-data.js';
+import type { ReadyFacts } from '../../service/ready-file.js';
+import { startNewEpoch } from '../../storage/file/directory/stopped-changes.js';
+import { adminParty } from '../../writes/audit-event-kinds.js';
+import type { Redo } from '../../writes/redo.js';
+import { commandEvidence } from '../halo/one-shot.js';
+import type { Setup } from './setup.js';
+
+/** Loading a million devices takes about ten seconds. */
+const READY_WITHIN_MS = 120_000;
+const LOOPBACK = { host: '127.0.0.1', port: 0 };
+
+/** The setup's server on `dataDir`, on a port that no client knows, and exporting nothing. */
+export function privateOptions(setup: Setup, dataDir: string, policyDir: string): ServeOptions {
+  const { server } = setup;
+  const moved = (path: string): string =>
+    dirname(resolve(path)) === setup.dataDir ? join(dataDir, basename(path)) : path;
+  const { scimTokenFile, agents } = server;
+  return {
+    ...server,
+    listen: LOOPBACK,
+    metricsListen: LOOPBACK,
+    backend: { kind: 'file', dataDir },
+    signingKeyFile: moved(server.signingKeyFile),
+    adminTokenFile: moved(server.adminTokenFile),
+    checkpointFile: moved(server.checkpointFile),
+    scimTokenFile: scimTokenFile && moved(scimTokenFile),
+    agents: { ...agents, keyFile: agents.keyFile && moved(agents.keyFile) },
+    policyDir,
+    auditSinksFile: null,
+    auditRetention: undefined,
+    forgeFile: null,
+    logLevel: 'silent',
+  };
+}
+
+/** Starts a new epoch, and records the restore and any published records that it lost. */
+export async function recordRestore(dataDir: string, options: ServeOptions): Promise<void> {
+  const { before, epoch } = await startNewEpoch({ dataDir });
+  const evidence = await commandEvidence(options.signingKeyFile, options.checkpointFile);
+  const { store, close } = await openData({ dataDir }, evidence);
+  try {
+    const by = adminParty(systemUser());
+    const { published } = evidence.chaining;
+    const lost = await rewound(store.evidence, published);
+    if (lost !== undefined) {
+      await store.evidence.append({ kind: 'restore', by, lost: lost.range });
+      await published.forget(lost.checkpoints);
+    }
+    evidence.chaining.allow(true);
+    const data = { replica: 'halo restore', before, epoch };
+    await store.commit({ streams: [], position: await store.position() }, ({ storeTimeMs }) => ({
+      evidence: [evidence.recorder.event({ kind: 'store.restored', by, atMs: storeTimeMs, data })],
+    }));
+  } finally {
+    await close();
+    await evidence.close();
+  }
+}
+
+/** Reapplies the changes through the API, as `halo audit redo` does. */
+export async function reapply(
+  options: ServeOptions,
+  redos: readonly Redo[],
+): Promise<RedoOutcome[]> {
+  const outcomes: RedoOutcome[] = [];
+  const server = new PrivateServer(options, silentLog);
+  await server.start();
+  try {
+    const api = await Api.open({ url: await server.url(), tokenFile: options.adminTokenFile });
+    for (const redo of redos) outcomes.push(await redoOne(redo, api));
+  } finally {
+    await server.stop();
+  }
+  return outcomes;
+}
+
+class PrivateServer extends Server {
+  private announceUrl: (url: string) => void = () => undefined;
+  private readonly ready = new Promise<string>((resolve) => {
+    this.announceUrl = resolve;
+  });
+
+  async url(): Promise<string> {
+    const failed = Promise.race([this.fatal, delay(systemClock, READY_WITHIN_MS)]);
+    const url = await Promise.race([this.ready, failed.then(() => undefined)]);
+    if (url !== undefined) return url;
+    const message = 'the restored server did not become ready: run `halo policy check`';
+    throw new CodedError('store_unavailable', message);
+  }
+
+  protected override onReady({ url }: ReadyFacts): void {
+    this.announceUrl(url);
+  }
+}

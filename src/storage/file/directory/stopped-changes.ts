@@ -1,0 +1,60 @@
+/**
+ * Changes to a data directory whose server is stopped. They reject with a `StoreError`:
+ * `directory_held`, `damaged`, `incompatible` or `store_unavailable`.
+ */
+
+import { type Log, silentLog } from '../../../runtime/log/log.js';
+import { type Random, systemRandom } from '../../../runtime/random.js';
+import { type Clock, systemClock } from '../../../runtime/time/clock.js';
+import type { SupersededRecords } from '../../superseded.js';
+import { FileDatabase } from '../writer/file-database.js';
+import { lockDirectory } from './directory-lock.js';
+import { type FileSystem, systemFileSystem } from './file-system.js';
+
+export interface StoppedOptions {
+  readonly dataDir: string;
+  readonly fileSystem?: FileSystem;
+  readonly clock?: Clock;
+  readonly random?: Random;
+  readonly log?: Log;
+  readonly superseded?: SupersededRecords;
+}
+
+/**
+ * The last step of an upgrade, the counterpart of `halo-server migrate --finish` on a database.
+ *
+ * New storage uses this release's newest envelope format immediately. Existing storage keeps its
+ * format, even under a newer release. Raising it on open would be safe for a single process, but a
+ * rollback an hour later would find unreadable records. So it is raised only when the operator
+ * confirms that there will be no rollback.
+ */
+export function finishUpgrade(options: StoppedOptions): Promise<void> {
+  return withDatabase(options, async (database) => {
+    await new Promise<void>((resolve, reject) => database.raiseWriteFormat(resolve, reject));
+    if (options.superseded !== undefined) await database.removeSuperseded(options.superseded);
+  });
+}
+
+/** After a restore, so that no client takes the restored history for the one that it knows. */
+export function startNewEpoch(options: StoppedOptions): Promise<{ before: string; epoch: string }> {
+  return withDatabase(options, async (database) => {
+    const before = database.tables.epoch;
+    await new Promise<void>((resolve, reject) => database.startEpoch(resolve, reject));
+    return { before, epoch: database.tables.epoch };
+  });
+}
+
+async function withDatabase<Result>(
+  options: StoppedOptions,
+  work: (database: FileDatabase) => Promise<Result>,
+): Promise<Result> {
+  const { fileSystem = systemFileSystem, clock = systemClock, random = systemRandom } = options;
+  const { dataDir, log = silentLog } = options;
+  const lock = await lockDirectory({ dataDir, fileSystem, random });
+  try {
+    const database = FileDatabase.open({ dataDir, fileSystem, clock, random, log });
+    return await work(database).finally(() => database.close());
+  } finally {
+    lock.release();
+  }
+}
