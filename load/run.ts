@@ -11,6 +11,7 @@ import { type RunContext, withRunContext } from './harness/run-context.js';
 import { runAgentAuth } from './profiles/agent-auth.js';
 import { runBudgetCheck } from './profiles/budget-check.js';
 import { runChainDrain } from './profiles/chain-drain.js';
+import { runCompany } from './profiles/company.js';
 import { runConsole } from './profiles/console.js';
 import { runDecisions } from './profiles/decisions.js';
 import { runDeviceAuth } from './profiles/device-auth.js';
@@ -82,6 +83,7 @@ const RUNS: Readonly<Record<Profile, RunProfile>> = {
   hook: runHook,
   console: runConsole,
   soak: runSoak,
+  company: runCompany,
 };
 
 async function main(argv: readonly string[]): Promise<number> {

@@ -341,6 +341,16 @@ export const PROFILES = [
     durationSeconds: 27,
     devices: 100_000,
   },
+  {
+    ...SERVERS_IN_TURN,
+    name: 'company',
+    title: 'A company’s month',
+    summary: 'disk, memory, restart time and the console after each working day of 100 engineers',
+    rate: 2_000,
+    rounds: 1,
+    durationSeconds: 1_800,
+    devices: 100,
+  },
 ] as const satisfies readonly ProfileEntry[];
 
 export type Profile = (typeof PROFILES)[number]['name'];

@@ -259,6 +259,15 @@ export const RECORD_COLUMNS: Readonly<Record<Profile, readonly RecordColumn[]>> 
     ['Decision (ms)', fact('decisionMs')],
     ['Hook / (empty Node + decision)', fact('ofBaseline')],
   ],
+  company: [
+    ['Days', fact('days')],
+    ['Data (MB)', fact('dataMb')],
+    ['Archives (MB)', fact('archiveMb')],
+    ['Memory (MB)', fact('memoryMb')],
+    ['Memory, last day / first', fact('ofFirstDay')],
+    ['Restart (ms)', fact('restartMs')],
+    ['Slowest console request (ms)', fact('slowestMs')],
+  ],
   verify: [
     ['Records/s', fact('verifiedPerSecond')],
     ['Raw Ed25519 verifications/s', fact('rawPerSecond')],

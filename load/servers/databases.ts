@@ -47,6 +47,12 @@ export class LoadDatabases {
     return Number(rows[0]?.['ended']);
   }
 
+  /** The size of a database's tables and indexes, without the write-ahead log. */
+  async bytes(database: string): Promise<number> {
+    const rows = await this.server.sql(`SELECT pg_database_size('${database}') AS bytes`);
+    return Number(rows[0]?.['bytes']);
+  }
+
   /** Does now what autovacuum would do soon after a bulk load. */
   async analyze(database: string): Promise<void> {
     await this.server.sql('VACUUM ANALYZE', database);

@@ -6,6 +6,10 @@
 
 import type { EvidenceFilter } from '../audit-format/lookup.js';
 
+/** Small enough to read a segment into memory, and large enough to keep the file count low. */
+export const SEGMENT_RECORDS_MAX = 10_000;
+export const SEGMENT_BYTES_MAX = 16 * 1024 * 1024;
+
 /** An encoded event. It is committed together with the change that it records. */
 export interface EvidenceEvent {
   readonly ref: string;

@@ -65,7 +65,7 @@ t.test('a restore keeps later kills and revocations, and the data that it replac
   const check = async (what: string) => {
     await setup.up();
     const statuses = [kept, stolen, later].map((device) => statusOf(setup, device));
-    t.same(await Promise.all(statuses), [200, 401, 401], what);
+    t.same(await Promise.all(statuses), [200, 403, 401], what);
     const list = await setup.admin('GET', '/kill-list');
     t.match(JSON.stringify(list), /runaway/);
     t.not(list.epoch, epoch, 'a new epoch');

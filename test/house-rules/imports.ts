@@ -195,6 +195,13 @@ const OWNERS: ReadonlyArray<readonly [library: RegExp, owners: readonly string[]
       'src/client/usage/spool-folder.ts',
       'src/client/usage/usage-spool.ts',
       'src/client/usage/running-calls.ts',
+      // Audit archives and old call records, which are too large for documents.
+      'src/actors/audit/retention/archive-files.ts',
+      'src/actors/audit/retention/archiver.ts',
+      'src/actors/audit/retention/disk-watch.ts',
+      'src/actors/spending/calls/block-file.ts',
+      'src/actors/spending/calls/block-import.ts',
+      'src/actors/spending/calls/call-blocks.ts',
     ],
   ],
 ];

@@ -9,7 +9,7 @@ import { CodedError } from '../../../runtime/failure.js';
 import { fsyncHandle } from '../../../runtime/fsync.js';
 import { parseObject } from '../../../runtime/json.js';
 import type { ChainedRecord } from '../../../storage/evidence-store.js';
-import { syncFolder } from '../../../storage/file/directory/atomic-file.js';
+import { syncFolder } from '../../../storage/module-files.js';
 import { readLines } from '../../../verify/chain-files.js';
 import { ChainVerifier } from '../../../verify/chain-verifier.js';
 import { archiveName, type WrittenArchive } from './state.js';

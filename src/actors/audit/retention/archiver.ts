@@ -22,7 +22,7 @@ import type { ActiveTerm } from '../../../runtime/leases/thread-terms.js';
 import type { Random } from '../../../runtime/random.js';
 import type { Clock } from '../../../runtime/time/clock.js';
 import type { ChainRemoval } from '../../../storage/evidence-store.js';
-import { makeFolder } from '../../../storage/file/directory/make-folder.js';
+import { makeFolder } from '../../../storage/module-files.js';
 import type { Store } from '../../../storage/store.js';
 import { SERVER } from '../../../writes/audit-event-kinds.js';
 import type { EvidenceRecorder } from '../../../writes/audit-recorder.js';

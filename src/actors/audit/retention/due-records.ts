@@ -1,6 +1,6 @@
 /** Chooses the records that the next archive gets. */
 import type { ChainedRecord, EvidenceStore } from '../../../storage/evidence-store.js';
-import { SEGMENT_BYTES_MAX, SEGMENT_RECORDS_MAX } from '../../../storage/file/chain/chain-files.js';
+import { SEGMENT_BYTES_MAX, SEGMENT_RECORDS_MAX } from '../../../storage/evidence-store.js';
 import { chainedAtMs } from './archive-files.js';
 
 /** About 100 KB, which takes a millisecond to handle. */

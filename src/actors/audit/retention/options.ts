@@ -27,7 +27,7 @@ export const RETENTION_OPTIONS = [
     name: 'audit-archive-dir',
     value: 'DIR',
     group,
-    help: `Durable directory for those files; required with a database (default DIR/${ARCHIVE_FOLDER})`,
+    help: `Directory for those files; required with a database (default DIR/${ARCHIVE_FOLDER})`,
   },
   {
     name: 'audit-delete-after',

@@ -60,7 +60,7 @@ export async function hasCommand(block: BlockFile, filter: CallFilter): Promise<
   return false;
 }
 
-/** Adds the block's calls to their sessions. It reads only columns, however many calls there are. */
+/** Adds the block's calls to their sessions. It reads only columns, never whole records. */
 export async function sumSessions(
   block: BlockFile,
   rows: readonly SessionSums[],

@@ -8,8 +8,7 @@
 import { hash } from 'node:crypto';
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { replaceFile } from '../../../storage/file/directory/atomic-file.js';
-import { makeFolder } from '../../../storage/file/directory/make-folder.js';
+import { writeWhole } from '../../../storage/module-files.js';
 import type { DocumentChange } from '../../../storage/store.js';
 import { StoreError } from '../../../storage/store-error.js';
 import { BlockFile, encodeBlock } from './block-file.js';
@@ -181,12 +180,7 @@ export class CallBlocks {
       ID_DIGITS,
     );
     try {
-      makeFolder(this.folder);
-      const file = await replaceFile(join(this.folder, id), 0o600);
-      await file.write(bytes).then(file.keep, async (error: unknown) => {
-        await file.drop();
-        throw error;
-      });
+      await writeWhole(join(this.folder, id), bytes);
     } catch (cause) {
       throw new StoreError('store_unavailable', `${this.folder} is not writable.`, { cause });
     }

@@ -7,9 +7,6 @@ import { SEGMENT_NAME_PATTERN } from '../../../audit-format/format.js';
 import type { FileSystem } from '../directory/file-system.js';
 import { damaged } from '../log/line-format.js';
 
-/** Small enough to read a segment into memory, and large enough to keep the file count low. */
-export const SEGMENT_RECORDS_MAX = 10_000;
-export const SEGMENT_BYTES_MAX = 16 * 1024 * 1024;
 const SEQ_DIGITS = 16;
 const UNFINISHED_NAME = /^\d{16}\..+\.tmp$/;
 const LINE_FEED = 0x0a;

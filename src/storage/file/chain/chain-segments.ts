@@ -7,7 +7,7 @@
 
 import type { Log } from '../../../runtime/log/log.js';
 import type { ChainedRecord, ChainTail, StoredHead } from '../../evidence-store.js';
-import { tailAfter } from '../../evidence-store.js';
+import { SEGMENT_BYTES_MAX, SEGMENT_RECORDS_MAX, tailAfter } from '../../evidence-store.js';
 import { StoreError } from '../../store-error.js';
 import { type FileSystem, writeAll } from '../directory/file-system.js';
 import { unshareFile } from '../directory/unshare-file.js';
@@ -18,15 +18,7 @@ import {
   isTorn,
   type SnapshotTrailer,
 } from '../log/line-format.js';
-import {
-  chainDirectory,
-  listSegments,
-  SEGMENT_BYTES_MAX,
-  SEGMENT_RECORDS_MAX,
-  Segment,
-  segmentPath,
-  tidyChain,
-} from './chain-files.js';
+import { chainDirectory, listSegments, Segment, segmentPath, tidyChain } from './chain-files.js';
 
 export const NO_TAIL: ChainTail = { seq: -1, hash: '', record: '', chainId: '' };
 /** When this many records are waiting for a writable segment, new audit events are rejected. */

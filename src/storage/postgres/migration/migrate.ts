@@ -152,7 +152,8 @@ export function finish(options: MigrationOptions): Promise<FinishResult> {
         throw new DatabaseError(
           'replica_too_old',
           `Replica ${replica.replica} reads envelope formats only up to ` +
-            `${replica.reads_format}: upgrade it before switching to format ${DATABASE_FORMAT_NEWEST}.`,
+            `${replica.reads_format}: upgrade it before switching to ` +
+            `format ${DATABASE_FORMAT_NEWEST}.`,
         );
       }
       const before = await client.query<{ write_format: number }>(WRITE_FORMAT);

@@ -1,0 +1,196 @@
+/**
+ * Replays the working days of a company on one server with the starter policy, and measures disk,
+ * memory, restart time and the console after each.
+ *
+ * A database's clock cannot be accelerated, so the retention ages shrink instead: a day lasts as
+ * long as its calls take at `--rate`. The server is never restarted, which would hide a leak.
+ */
+import { execFileSync } from 'node:child_process';
+import { copyFileSync, mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as wait } from 'node:timers/promises';
+import { policyFiles } from '../../src/cli/init/policy-files.js';
+import { writeFiles } from '../../test/fixtures/hooks/starter.js';
+import { enrollDevices, postJson } from '../data/devices.js';
+import { type Company, sendTurns, TURNS_PER_BATCH } from '../data/working-day.js';
+import type { LoadOptions } from '../harness/options.js';
+import type { RunContext } from '../harness/run-context.js';
+import { figure, table } from '../report/figures.js';
+import { type LoadReport, reportOf, verdict } from '../report/report.js';
+import { LoadDatabases } from '../servers/databases.js';
+import { type HaloSpec, startHalo } from '../servers/halo-servers.js';
+import { makeHaloStorage } from '../servers/halo-store.js';
+import type { ServerProcess } from '../servers/server-process.js';
+
+const DAYS_MAX = 30;
+const KEPT_DAYS = 7;
+/** Each is a model call and a hook call. */
+const TURNS_PER_ENGINEER = 800;
+const CONCURRENT_BATCHES = 8;
+const MEGABYTE = 1_000_000;
+const CONSOLE_REQUESTS = [
+  'overview',
+  'spend?by=day,user&top=6',
+  'calls?limit=50',
+  'calls?limit=50&outcome=failed',
+  'calls?limit=50&requestId=none',
+  'calls/sessions?limit=5',
+  'evidence?limit=50',
+];
+
+interface Day {
+  readonly day: number;
+  readonly seconds: number;
+  readonly dataMb: number;
+  readonly archiveMb: number;
+  readonly memoryMb: number;
+  readonly restartMs: number;
+  readonly slowestMs: number;
+}
+
+interface Site {
+  readonly spec: HaloSpec;
+  readonly server: ServerProcess;
+  readonly adminToken: string;
+  readonly archiveDir: string;
+  readonly databases: LoadDatabases | undefined;
+}
+
+export async function runCompany(options: LoadOptions, context: RunContext): Promise<LoadReport> {
+  const turns = options.devices * TURNS_PER_ENGINEER;
+  const dayMs = (2_000 * turns) / (options.rate ?? 1);
+  const site = await startSite(options, context, { dayMs, callsPerDay: 2 * turns });
+  const { url } = site.server;
+  const gateways = `${url}/api/v1/gateways`;
+  const { token } = await postJson<{ token: string }>(gateways, { name: 'load' }, site.adminToken);
+  const devices = await enrollDevices(url, site.adminToken, options.devices);
+  const company = { url, gatewayToken: token, devices };
+  const endMs = performance.now() + options.durationSeconds * 1000;
+  const days: Day[] = [];
+  do {
+    const startMs = performance.now();
+    await replayDay(company, days.length * turns, turns, dayMs);
+    const seconds = (performance.now() - startMs) / 1000;
+    days.push({ day: days.length + 1, seconds, ...(await measure(site, days.length)) });
+    context.progress(JSON.stringify(days.at(-1)));
+  } while (days.length < DAYS_MAX && performance.now() + dayMs < endMs);
+  context.progress(`by day:\n${dayTable(days)}`);
+  const [first, last] = [days[0] as Day, days.at(-1) as Day];
+  const { day, dataMb, archiveMb, memoryMb, restartMs } = last;
+  const slowestMs = Math.max(...days.map((one) => one.slowestMs));
+  const ofFirstDay = memoryMb / first.memoryMb;
+  return reportOf(options, context, site.databases, {
+    facts: { days: day, dataMb, archiveMb, memoryMb, ofFirstDay, restartMs, slowestMs },
+    verdicts: [verdict('memory, last day / first', ofFirstDay, ['at most', 1.1, ' times'])],
+  });
+}
+
+async function startSite(
+  options: LoadOptions,
+  { directory, onEnd }: RunContext,
+  { dayMs, callsPerDay }: { dayMs: number; callsPerDay: number },
+): Promise<Site> {
+  const databases =
+    options.backend === 'postgres' ? await LoadDatabases.start(directory) : undefined;
+  if (databases !== undefined) onEnd(() => databases.stop());
+  const storage = await makeHaloStorage(options.backend, 'halos', directory, databases);
+  const files = policyFiles('ann', 'http://127.0.0.1').map(([path, text]) => [
+    path.replace('policy/', ''),
+    // All days fall into one real day, and so into one period of each budget.
+    text.replace('mode: observe', 'mode: enforce').replaceAll('limit: $100', 'limit: $3000'),
+  ]);
+  const policy = ['--policy-dir', writeFiles(join(directory, 'policy'), Object.fromEntries(files))];
+  const archiveDir = join(directory, 'archive');
+  mkdirSync(archiveDir);
+  const retention = [
+    ...['--audit-archive-dir', archiveDir],
+    ...['--audit-archive-after', `${Math.ceil((KEPT_DAYS * dayMs) / 1000)}s`],
+    ...['--call-records-max', String(KEPT_DAYS * callsPerDay)],
+  ];
+  const extraArgs = [...policy, ...options.serverArgs];
+  const spec = { name: 'halos', directory, storage, replicas: 1, extraArgs };
+  const { servers, adminToken } = await startHalo({
+    ...spec,
+    extraArgs: [...retention, ...extraArgs],
+  });
+  const server = servers[0] as ServerProcess;
+  onEnd(() => server.stop());
+  return { spec, server, adminToken, archiveDir, databases };
+}
+
+async function replayDay(company: Company, first: number, turns: number, dayMs: number) {
+  const startMs = performance.now();
+  let next = 0;
+  const work = async (): Promise<void> => {
+    while (next < turns) {
+      const at = next;
+      next += TURNS_PER_BATCH;
+      await wait(Math.max(0, startMs + (dayMs * at) / turns - performance.now()));
+      await sendTurns(company, first + at);
+    }
+  };
+  await Promise.all(Array.from({ length: CONCURRENT_BATCHES }, work));
+}
+
+async function measure(site: Site, day: number): Promise<Omit<Day, 'day' | 'seconds'>> {
+  const { spec, server, databases } = site;
+  const memoryMb = server.usage().rssBytes / MEGABYTE;
+  const dataBytes =
+    spec.storage.backend === 'file'
+      ? bytesIn(spec.storage.dataDir)
+      : ((await databases?.bytes('halos')) ?? 0);
+  return {
+    dataMb: dataBytes / MEGABYTE,
+    archiveMb: bytesIn(site.archiveDir) / MEGABYTE,
+    memoryMb,
+    slowestMs: await slowestRequestMs(site),
+    restartMs: await restartMs(site, day),
+  };
+}
+
+async function slowestRequestMs({ server, adminToken }: Site): Promise<number> {
+  let slowestMs = 0;
+  for (const path of CONSOLE_REQUESTS) {
+    const startMs = performance.now();
+    const headers = { authorization: `Bearer ${adminToken}` };
+    const response = await fetch(`${server.url}/api/v1/${path}`, { headers });
+    const text = await response.text();
+    if (!response.ok) throw new Error(`${path} returned ${text}`);
+    slowestMs = Math.max(slowestMs, performance.now() - startMs);
+  }
+  return slowestMs;
+}
+
+/** Starts a second server: another replica, or one on a copy of the data, as after a crash. */
+async function restartMs({ spec, server }: Site, day: number): Promise<number> {
+  const name = `restart-${day}`;
+  const copy = join(spec.directory, `${name}-data`);
+  let { storage } = spec;
+  if (storage.backend === 'file') {
+    // Paused, so that the copy is of one moment.
+    process.kill(server.ready.pid, 'SIGSTOP');
+    try {
+      execFileSync('cp', ['-a', storage.dataDir, copy]);
+    } finally {
+      process.kill(server.ready.pid, 'SIGCONT');
+    }
+    storage = { backend: 'file', dataDir: copy };
+  }
+  copyFileSync(join(spec.directory, 'halos.key'), join(spec.directory, `${name}.key`));
+  const second = (await startHalo({ ...spec, name, storage })).servers[0] as ServerProcess;
+  await second.stop();
+  rmSync(copy, { recursive: true, force: true });
+  return second.startMs;
+}
+
+function bytesIn(directory: string): number {
+  const entries = readdirSync(directory, { recursive: true, encoding: 'utf8' });
+  // The server removes files while they are counted.
+  const sizeOf = (name: string) => statSync(join(directory, name), { throwIfNoEntry: false })?.size;
+  return entries.reduce((sum, name) => sum + (sizeOf(name) ?? 0), 0);
+}
+
+function dayTable(days: readonly Day[]): string {
+  const rows = days.map((day) => Object.values(day).map(figure));
+  return table([Object.keys(days[0] ?? {}), ...rows]).join('\n');
+}
