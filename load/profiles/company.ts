@@ -191,6 +191,7 @@ function bytesIn(directory: string): number {
 }
 
 function dayTable(days: readonly Day[]): string {
-  const rows = days.map((day) => Object.values(day).map(figure));
-  return table([Object.keys(days[0] ?? {}), ...rows]).join('\n');
+  const names = Object.keys(days[0] ?? {}) as (keyof Day)[];
+  const columns = names.map((name) => [name, (day: Day) => figure(day[name])] as const);
+  return table(days, columns).join('\n');
 }

@@ -68,6 +68,9 @@ const PUBLIC_OPTIONS = [
   'scim-token-file',
   'token-key-file',
   'workload-files-dir',
+  'audit-archive-after',
+  'audit-archive-dir',
+  'audit-delete-after',
 ];
 
 t.test('help of serve names every option and the environment', async (t) => {

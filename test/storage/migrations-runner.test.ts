@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import pg from 'pg';
 import t from 'tap';
 import { systemClock } from '../../src/runtime/time/clock.js';
-import { FORMAT_NEWEST } from '../../src/storage/envelope.js';
+import { DATABASE_FORMAT_NEWEST } from '../../src/storage/envelope.js';
 import { PostgresProbe } from '../../src/storage/postgres/connection/probe.js';
 import {
   check,
@@ -50,7 +50,7 @@ t.test('an empty database is migrated once, and then there is nothing to do', as
   matches(
     t,
     store,
-    { epoch: /^[0-9a-f]{16}$/, write_format: FORMAT_NEWEST },
+    { epoch: /^[0-9a-f]{16}$/, write_format: DATABASE_FORMAT_NEWEST },
     'an empty database gets the newest format',
   );
   matches(t, await database.sql('SELECT seq FROM halo_audit_head'), [{ seq: '-1' }]);
@@ -147,10 +147,10 @@ t.test('finish raises the format once no live replica needs the old one', async 
   await rejectsWith(t, finish({ url }), { code: 'replica_too_old', message: /Replica old-1 / });
   matches(t, await sql('SELECT write_format FROM halo_store'), [{ write_format: 1 }]);
   await sql("DELETE FROM halo_replicas WHERE replica = 'old-1'");
-  t.same(await finish({ url }), { from: 1, to: FORMAT_NEWEST });
-  matches(t, await sql('SELECT write_format FROM halo_store'), [{ write_format: FORMAT_NEWEST }]);
-  t.same(await finish({ url }), { from: FORMAT_NEWEST, to: FORMAT_NEWEST });
-  await sql(`UPDATE halo_store SET write_format = ${FORMAT_NEWEST + 1}`);
+  t.same(await finish({ url }), { from: 1, to: DATABASE_FORMAT_NEWEST });
+  matches(t, await sql('SELECT write_format FROM halo_store'), [{ write_format: DATABASE_FORMAT_NEWEST }]);
+  t.same(await finish({ url }), { from: DATABASE_FORMAT_NEWEST, to: DATABASE_FORMAT_NEWEST });
+  await sql(`UPDATE halo_store SET write_format = ${DATABASE_FORMAT_NEWEST + 1}`);
   await rejectsWith(t, finish({ url }), { code: 'schema_ahead' });
 });
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import pg from 'pg';
 import t, { type Test } from 'tap';
 import { systemClock } from '../../src/runtime/time/clock.js';
-import { FORMAT_NEWEST } from '../../src/storage/envelope.js';
+import { DATABASE_FORMAT_NEWEST } from '../../src/storage/envelope.js';
 import { PING_MAX_MS, PostgresProbe } from '../../src/storage/postgres/connection/probe.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import { rejectsWith } from '../fixtures/match.js';
@@ -72,7 +72,7 @@ t.test('each ping renews the replica’s row, using the database clock', async (
   const { database, probe } = await open(t);
   const row = `SELECT replica, reads_format,
     (expires_at - clock_timestamp())::text > '00:00:10' AS alive FROM halo_replicas`;
-  const expected = [{ replica: 'one', reads_format: FORMAT_NEWEST, alive: true }];
+  const expected = [{ replica: 'one', reads_format: DATABASE_FORMAT_NEWEST, alive: true }];
   t.same(await database.sql(row), expected);
   await database.sql("UPDATE halo_replicas SET expires_at = 'epoch', reads_format = 1");
   await probe.ping();

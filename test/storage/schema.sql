@@ -25,6 +25,7 @@ CREATE TABLE halo_audit_head (
   singleton boolean NOT NULL DEFAULT true,
   seq bigint NOT NULL,
   hash text COLLATE "C" NOT NULL,
+  chain text COLLATE "C" NOT NULL DEFAULT ''::text,
   CONSTRAINT halo_audit_head_pkey PRIMARY KEY (singleton),
   CONSTRAINT halo_audit_head_seq_check CHECK ((seq >= '-1'::integer)),
   CONSTRAINT halo_audit_head_singleton_check CHECK (singleton)

@@ -55,7 +55,12 @@ async function first(chain: EvidenceStore, limit: number): Promise<NextRecords> 
   const [oldest] = page;
   if (oldest === undefined) return { kind: 'records', records: [] };
   const before = { seq: oldest.seq - 1, hash: oldest.prevHash };
-  return contiguous(before, page);
+  // In a database, a missing beginning is damage unless its format allows retention.
+  const mayBeArchived =
+    oldest.seq === 0 ||
+    chain.mode === 'direct' ||
+    (chain.removal !== undefined && (await chain.removal.obstacle()) !== 'format');
+  return contiguous(mayBeArchived ? before : BEGINNING, page);
 }
 
 function contiguous(before: ChainMark, page: readonly ChainedRecord[]): NextRecords {
