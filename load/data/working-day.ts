@@ -1,6 +1,7 @@
 /** The requests that engineers' coding agents cause: model calls through a gateway, and hooks. */
 import { randomUUID } from 'node:crypto';
-import { type LoadDevice, postJson } from './devices.js';
+import { setTimeout as wait } from 'node:timers/promises';
+import type { LoadDevice } from './devices.js';
 
 /** A gateway admits, settles and records concurrent calls together. */
 export const TURNS_PER_BATCH = 20;
@@ -8,12 +9,16 @@ const TURNS_PER_PROMPT = 10;
 const TURNS_PER_SESSION = 100;
 /** One command in this many needs a confirmation. */
 const RISKY_EVERY = 200;
+const ATTEMPTS_MAX = 30;
+const RETRY_AFTER_MS = 1_000;
 const MODEL = 'claude-sonnet-4-5';
 
 export interface Company {
   readonly url: string;
   readonly gatewayToken: string;
   readonly devices: readonly LoadDevice[];
+  /** Requests that the server shed, and that were sent again. */
+  retries: number;
 }
 
 /** A model call and the shell command that it returns. */
@@ -49,9 +54,26 @@ function turnOf({ devices }: Company, number: number): Turn {
   };
 }
 
-async function callModel({ url, gatewayToken }: Company, turns: readonly Turn[]): Promise<void> {
+/** Retries as gateways and `halod` do, so that a busy moment does not end a month's replay. */
+async function send<Body>(company: Company, path: string, body: unknown, token: string) {
+  for (let attempt = 1; ; attempt += 1) {
+    const response = await fetch(`${company.url}/api/v1/${path}`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json', authorization: `Bearer ${token}` },
+      body: JSON.stringify(body),
+    });
+    const text = await response.text();
+    const isShed = response.status === 503 || text.includes('"retryable":true');
+    if (response.ok && !isShed) return JSON.parse(text) as Body;
+    if (!isShed || attempt === ATTEMPTS_MAX) throw new Error(`${path} returned ${text}`);
+    company.retries += 1;
+    await wait(RETRY_AFTER_MS);
+  }
+}
+
+async function callModel(company: Company, turns: readonly Turn[]): Promise<void> {
   const post = <Body>(path: string, body: unknown): Promise<Body> =>
-    postJson<Body>(`${url}/api/v1/${path}`, body, gatewayToken);
+    send<Body>(company, path, body, company.gatewayToken);
   const { admissions } = await post<{ admissions: Admission[] }>('admissions', {
     admissions: turns.map(admissionOf),
   });
@@ -111,14 +133,15 @@ function recordOf({ number, id, device, session, promptId }: Turn, at: string) {
   };
 }
 
-async function runHook({ url }: Company, { number, id, device, session }: Turn): Promise<void> {
+async function runHook(company: Company, { number, id, device, session }: Turn): Promise<void> {
   const isRisky = number % RISKY_EVERY === 0;
   const args = isRisky ? ['reset', '--hard'] : ['diff', `src/${id}.ts`];
   const command = `git ${args.join(' ')}`;
   const directory = `/home/${device.user}/shop`;
   const facts = { subcommands: [`git ${args[0]}`], discardsWork: isRisky };
-  const { decision } = await postJson<{ decision: string }>(
-    `${url}/api/v1/hooks/calls`,
+  const { decision } = await send<{ decision: string }>(
+    company,
+    'hooks/calls',
     {
       agent: 'claude-code',
       session,

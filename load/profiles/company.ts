@@ -64,7 +64,7 @@ export async function runCompany(options: LoadOptions, context: RunContext): Pro
   const gateways = `${url}/api/v1/gateways`;
   const { token } = await postJson<{ token: string }>(gateways, { name: 'load' }, site.adminToken);
   const devices = await enrollDevices(url, site.adminToken, options.devices);
-  const company = { url, gatewayToken: token, devices };
+  const company = { url, gatewayToken: token, devices, retries: 0 };
   const endMs = performance.now() + options.durationSeconds * 1000;
   const days: Day[] = [];
   do {
@@ -81,7 +81,10 @@ export async function runCompany(options: LoadOptions, context: RunContext): Pro
   const ofFirstDay = memoryMb / first.memoryMb;
   return reportOf(options, context, site.databases, {
     facts: { days: day, dataMb, archiveMb, memoryMb, ofFirstDay, restartMs, slowestMs },
-    verdicts: [verdict('memory, last day / first', ofFirstDay, ['at most', 1.1, ' times'])],
+    verdicts: [
+      verdict('memory, last day / first', ofFirstDay, ['at most', 1.1, ' times']),
+      verdict('retried requests', company.retries, ['at most', 0, '']),
+    ],
   });
 }
 
