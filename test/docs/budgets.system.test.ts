@@ -31,7 +31,7 @@ const PAGE = ['guides/budgets.md', 'reference/budget-api.md']
 const [PROGRAM = '', COST_OF_THREE = ''] = [...PAGE.matchAll(/```js\n([\s\S]*?)```/g)].map(
   ([, block]) => block,
 );
-const BUDGETS = /```yaml\n([\s\S]*?)```/.exec(PAGE)?.[1] ?? '';
+const BUDGETS = /```yaml\n(# budgets.yaml, for a gateway[\s\S]*?)```/.exec(PAGE)?.[1] ?? '';
 const run = promisify(execFile);
 
 /** A folder with the page's program, in which `halos` can be imported. */
