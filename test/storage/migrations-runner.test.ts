@@ -148,7 +148,9 @@ t.test('finish raises the format once no live replica needs the old one', async 
   matches(t, await sql('SELECT write_format FROM halo_store'), [{ write_format: 1 }]);
   await sql("DELETE FROM halo_replicas WHERE replica = 'old-1'");
   t.same(await finish({ url }), { from: 1, to: DATABASE_FORMAT_NEWEST });
-  matches(t, await sql('SELECT write_format FROM halo_store'), [{ write_format: DATABASE_FORMAT_NEWEST }]);
+  matches(t, await sql('SELECT write_format FROM halo_store'), [
+    { write_format: DATABASE_FORMAT_NEWEST },
+  ]);
   t.same(await finish({ url }), { from: DATABASE_FORMAT_NEWEST, to: DATABASE_FORMAT_NEWEST });
   await sql(`UPDATE halo_store SET write_format = ${DATABASE_FORMAT_NEWEST + 1}`);
   await rejectsWith(t, finish({ url }), { code: 'schema_ahead' });
