@@ -137,7 +137,7 @@ async function runHook(company: Company, { number, id, device, session }: Turn):
   const isRisky = number % RISKY_EVERY === 0;
   const args = isRisky ? ['reset', '--hard'] : ['diff', `src/${id}.ts`];
   const command = `git ${args.join(' ')}`;
-  const directory = `/home/${device.user}/shop`;
+  const directory = `/srv/${device.user}/shop`;
   const facts = { subcommands: [`git ${args[0]}`], discardsWork: isRisky };
   const { decision } = await send<{ decision: string }>(
     company,

@@ -35,7 +35,7 @@ const CONSOLE_REQUESTS = [
   'calls?limit=50&outcome=failed',
   'calls?limit=50&requestId=none',
   'calls/sessions?limit=5',
-  'evidence?limit=50',
+  'audit?tail=50',
 ];
 
 interface Day {
@@ -75,7 +75,8 @@ export async function runCompany(options: LoadOptions, context: RunContext): Pro
     context.progress(JSON.stringify(days.at(-1)));
   } while (days.length < DAYS_MAX && performance.now() + dayMs < endMs);
   context.progress(`by day:\n${dayTable(days)}`);
-  const [first, last] = [days[0] as Day, days.at(-1) as Day];
+  const first = days[0] as Day;
+  const last = days.at(-1) as Day;
   const { day, dataMb, archiveMb, memoryMb, restartMs } = last;
   const slowestMs = Math.max(...days.map((one) => one.slowestMs));
   const ofFirstDay = memoryMb / first.memoryMb;
@@ -106,9 +107,9 @@ async function startSite(
   const archiveDir = join(directory, 'archive');
   mkdirSync(archiveDir);
   const retention = [
-    ...['--audit-archive-dir', archiveDir],
-    ...['--audit-archive-after', `${Math.ceil((KEPT_DAYS * dayMs) / 1000)}s`],
-    ...['--call-records-max', String(KEPT_DAYS * callsPerDay)],
+    `--audit-archive-dir=${archiveDir}`,
+    `--audit-archive-after=${Math.ceil((KEPT_DAYS * dayMs) / 1000)}s`,
+    `--call-records-max=${KEPT_DAYS * callsPerDay}`,
   ];
   const extraArgs = [...policy, ...options.serverArgs];
   const spec = { name: 'halos', directory, storage, replicas: 1, extraArgs };
