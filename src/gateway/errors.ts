@@ -10,6 +10,7 @@ export const ERROR_STATUS = {
   killed: 403,
   posture_noncompliant: 403,
   posture_unknown: 403,
+  client_version_denied: 403,
   policy_denied: 403,
   approval_pending: 403,
   provider_tool_denied: 403,

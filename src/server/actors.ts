@@ -10,13 +10,14 @@ import { catalogActor } from '../actors/control/catalog/actor.js';
 import { decisionsActor } from '../actors/control/decisions/actor.js';
 import { gatewaysActor } from '../actors/control/gateways/actor.js';
 import { killListActor } from '../actors/control/kill-list/actor.js';
-import { releasesActor } from '../actors/control/releases/actor.js';
+import { type ReleasesEnvironment, releasesActor } from '../actors/control/releases/actor.js';
 import { reportsActor } from '../actors/control/reports/actor.js';
 import { agentsActor } from '../actors/identity/agents/actor.js';
 import { apiKeysActor } from '../actors/identity/api-keys/actor.js';
 import { devicesActor } from '../actors/identity/devices/actor.js';
 import { directoryActor } from '../actors/identity/directory/actor.js';
 import { fleetActor } from '../actors/identity/fleet/actor.js';
+import { profileVerdict } from '../actors/identity/fleet/profiles/staging.js';
 import { type RequestsEnvironment, requestsActor } from '../actors/identity/requests/actor.js';
 import { sessionsActor } from '../actors/identity/sessions/actor.js';
 import { rolesFile } from '../actors/identity/sessions/settings.js';
@@ -43,7 +44,8 @@ const DEFINITIONS = {
   retention: retentionActor,
   budgets: budgetsActor,
   agents: agentsActor,
-  releases: releasesActor,
+  releases: (given: ReleasesEnvironment) =>
+    releasesActor({ ...given, verdictFor: (id, trial) => profileVerdict(given, id, trial) }),
   reports: reportsActor,
   fleet: fleetActor,
   calls: callsActor,

@@ -70,6 +70,7 @@ import { leadRoutes } from './portal/lead-routes.js';
 import { meRoutes } from './portal/me-routes.js';
 import { overviewRoutes } from './portal/overview-routes.js';
 import { ownBudgetRoutes } from './portal/own-budget-routes.js';
+import { profileRoutes } from './portal/profile-routes.js';
 import { promptRoute } from './portal/prompt-route.js';
 import { searchRoutes } from './portal/search-routes.js';
 import { userListRoutes } from './portal/user-routes.js';
@@ -152,6 +153,7 @@ export const ROUTES: readonly Route[] = [
   ...ownBudgetRoutes,
   ...leadRoutes,
   promptRoute,
+  ...profileRoutes,
   ...nameRoutes,
   ...overviewRoutes,
   ...searchRoutes,

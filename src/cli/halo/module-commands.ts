@@ -14,6 +14,7 @@ import { KEY_COMMANDS } from '../../actors/identity/api-keys/commands.js';
 import { DEVICE_COMMANDS, ENROLL_TOKEN_COMMAND } from '../../actors/identity/devices/commands.js';
 import { USER_COMMANDS } from '../../actors/identity/directory/commands.js';
 import { FLEET_COMMANDS } from '../../actors/identity/fleet/commands.js';
+import { PROFILE_COMMANDS } from '../../actors/identity/fleet/profiles/commands.js';
 import { REQUEST_COMMANDS } from '../../actors/identity/requests/commands.js';
 import { SESSION_COMMANDS } from '../../actors/identity/sessions/commands.js';
 import { LOGIN_LINK_COMMAND } from '../../actors/identity/sessions/sign-in/commands.js';
@@ -41,7 +42,7 @@ export const MODULE_COMMANDS: Readonly<
 > = {
   devices: [DEVICE_COMMANDS, ENROLL_TOKEN_COMMAND],
   'api-keys': [KEY_COMMANDS],
-  fleet: [FLEET_COMMANDS],
+  fleet: [FLEET_COMMANDS, PROFILE_COMMANDS],
   directory: [USER_COMMANDS],
   sessions: [LOGIN_LINK_COMMAND, SESSION_COMMANDS],
   agents: [TEAMS_COMMAND, TOKEN_COMMANDS],

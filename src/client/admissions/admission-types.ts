@@ -137,6 +137,13 @@ export interface Identified {
   readonly budgets: readonly CallerBudget[];
 }
 
+/** The versions of each coding agent that a device's profile allows. Both bounds are included. */
+export type ClientVersions = readonly {
+  readonly client: 'claude-code' | 'codex';
+  readonly minimum?: string | undefined;
+  readonly maximum?: string | undefined;
+}[];
+
 export interface Admitted extends Identified {
   readonly admitted: true;
   readonly decision?: Decision;
@@ -148,6 +155,8 @@ export interface Admitted extends Identified {
   readonly denied?: readonly number[];
   /** A short-lived JWT that names the caller to an upstream server. */
   readonly callerToken?: string;
+  /** For a device's model calls, if `profiles.yaml` has `enforceVersions`. */
+  readonly clientVersions?: ClientVersions;
 }
 
 /** Unless `retryable`, nothing is held and no approval or mandate is used. */

@@ -7,6 +7,7 @@ import type { Budgets, KillTarget, Releases } from '../../client/gateway.js';
 import type { RunningCalls } from '../../client/usage/running-calls.js';
 import type { Log } from '../../runtime/log/log.js';
 import type { Admission, Grant } from '../admission/admission.js';
+import { versionRejection } from '../admission/client-versions.js';
 import { GATEWAY_AUDIENCE } from '../admission/credentials.js';
 import type { Pass } from '../admission/pass.js';
 import { APPROVAL_HEADER } from '../admission/rejections.js';
@@ -189,6 +190,11 @@ export class ModelRoutes {
     };
     const grant = await admission.admitOrWait(pass, needs, () => !call.response.destroyed);
     call.grant = grant;
+    const excluded = versionRejection(call.request, grant);
+    if (excluded !== undefined) {
+      settle(this.options.budgets, grant, NO_CHARGE);
+      throw excluded;
+    }
     if (grant.usage !== undefined) setBudgetHeaders(call.response, grant.usage);
     const last = this.options.state.lastCalls.get(call.session);
     const cachedShare = last === undefined ? 0 : last.cachedTokens / last.inputTokens;

@@ -12,6 +12,7 @@ import { decide, listDenied } from '../../actors/control/decisions/decision-flow
 import { killTargetsOf } from '../../actors/control/decisions/kill-history.js';
 import type { CredentialKind } from '../../actors/identity/agents/credential-kind.js';
 import { fleet } from '../../actors/identity/fleet/contract.js';
+import { clientVersionsOf } from '../../actors/identity/fleet/profiles/staging.js';
 import { budgets } from '../../actors/spending/budgets/contract.js';
 import { release } from '../../actors/spending/budgets/release.js';
 import type { JsonObject } from '../../audit-format/canonical-json.js';
@@ -37,6 +38,7 @@ import { type Found, identify } from './identify.js';
 import type { admissionRequest } from './schemas.js';
 
 const HOLD_TTL_SECONDS = 900;
+const MODEL_AUDIENCE = 'halo:gateway';
 
 declare module '../../http/routes/route.js' {
   interface RouteContext {
@@ -110,6 +112,7 @@ class Steps {
     const { items = [], lacking } = hold ? planHold(identified.budgets, hold) : {};
     if (lacking !== undefined) throw new Denial('budget_subject_missing', lacking);
     this.items = items;
+    const clientVersions = await this.clientVersions();
     const denied = list && (await this.listDenied(list));
     const decision = intent && (await this.decide(intent));
     await this.hold().catch(async (error: unknown) => {
@@ -128,10 +131,18 @@ class Steps {
       ...(this.isHeld && { hold: { id: this.id, items } }),
       ...(this.usage && { usage: this.usage }),
       ...(denied && { denied }),
+      ...(clientVersions && { clientVersions }),
       ...(callerTokenFor && {
         callerToken: await callerToken(identified.caller, callerTokenFor, this.id, this.context),
       }),
     };
+  }
+
+  private clientVersions(): Promise<Admitted['clientVersions']> | undefined {
+    const { device, teams } = this.found.identified.caller;
+    const isModelCall = this.request.audience === MODEL_AUDIENCE && !this.request.recheck;
+    if (device === undefined || !isModelCall) return undefined;
+    return clientVersionsOf(this.context, device, teams);
   }
 
   private async requireCompliance(): Promise<void> {

@@ -23,6 +23,7 @@ import {
   word,
   yesOrNo,
 } from '../../http/schema/schema.js';
+import { PROFILE_CLIENTS } from '../../policy/profiles/client-version.js';
 import { ARGUMENTS_BYTES_MAX } from '../../policy/request/arguments.js';
 
 const LISTED_BUDGETS_MAX = 32;
@@ -114,6 +115,15 @@ export const admission = fields({
   ),
   denied: optional(array(integerBetween(0, LISTED_RESOURCES_MAX, 'An index into `resources`.'))),
   callerToken: optional(string()),
+  clientVersions: optional(
+    array(
+      fields({
+        client: word([...PROFILE_CLIENTS], 'The coding agent.'),
+        minimum: optional(name('The oldest version that the device’s profile allows.')),
+        maximum: optional(name('The newest version that it allows.')),
+      }),
+    ),
+  ),
   items: optional(array(holdItem)),
   refusedBy: madeHold.schema.refusedBy,
   reasons: optional(array(reason)),

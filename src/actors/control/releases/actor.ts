@@ -17,7 +17,7 @@ import { Controller, type ControllerEnvironment, receiversOf } from './controlle
 import { decideReleases, ReleasesDraft } from './decide.js';
 import { ReleaseEffects } from './effects.js';
 import type { ReleaseFacts } from './metrics.js';
-import { evaluate, getTrial, listTrials, sortedReleases } from './reading.js';
+import { evaluate, getTrial, listTrials, sortedReleases, stagingOf } from './reading.js';
 import { releasesFile } from './settings.js';
 import { applyRecord, RELEASES_STREAM, ReleasesState } from './state.js';
 
@@ -45,6 +45,7 @@ export function releasesActor(environment: ReleasesEnvironment): ActorDefinition
         configs: (state, _none, { storeTimeMs }) =>
           sortedReleases(state).map((release) => state.configOf(release, storeTimeMs)),
         evaluate: (state, input, { storeTimeMs }) => evaluate(state, input, storeTimeMs),
+        staging: (state, id, { storeTimeMs }) => stagingOf(state, id, storeTimeMs),
         list: (state, kind) => listTrials(store, state, kind),
         get: (state, name) => getTrial(store, state, name),
         snapshot: (state, _none, { storeTimeMs: nowMs }) => ({

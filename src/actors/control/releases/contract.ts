@@ -99,6 +99,15 @@ export interface Evaluate extends AsGateway {
   readonly unit: string;
 }
 
+/** A release's values, and the progress of its active run. The numbers are 0 without one. */
+export interface Staging {
+  readonly config: ReleaseConfig;
+  readonly step: number;
+  readonly steps: number;
+  /** When the step began, moved forward by each pause. */
+  readonly sinceMs: number;
+}
+
 /** The input of a controller tick. */
 export interface Snapshot {
   readonly nowMs: number;
@@ -117,6 +126,8 @@ export const releases = actor(
   {
     configs: read<void, readonly ReleaseConfig[]>(),
     evaluate: read<Evaluate, readonly Variant[]>(),
+    /** Null for an unknown release. */
+    staging: read<string, Staging | null>(),
     /** Sorted by name. */
     list: read<TrialKind, readonly TrialView[]>(),
     get: read<TrialName, TrialDetails>(),

@@ -6,7 +6,7 @@
 import { CodedError } from '../../../runtime/failure.js';
 import { untilAborted } from '../../../runtime/leases/term-waiting.js';
 import { type ActiveTerm, FENCED } from '../../../runtime/leases/thread-terms.js';
-import { type Release, releases, type Snapshot } from './contract.js';
+import { type Release, releases, type Snapshot, type Trial, type Verdict } from './contract.js';
 import type { EffectsEnvironment, ReleaseEffects } from './effects.js';
 import { jobsOf, type Receivers } from './jobs.js';
 import { Transition } from './lifecycle.js';
@@ -18,6 +18,8 @@ import { verdictOf } from './verdict.js';
 
 export interface ControllerEnvironment extends EffectsEnvironment {
   readonly controller?: ControllerTiming | undefined;
+  /** The verdict on a release that another module evaluates; undefined for any other. */
+  readonly verdictFor?: (release: string, trial: Trial) => Promise<Verdict | undefined>;
 }
 
 /** Reports expire after days, so looking for them once a minute is enough. */
@@ -124,7 +126,7 @@ export class Controller {
   }
 
   private async evaluate(release: Release, { nowMs, killed }: Snapshot): Promise<void> {
-    const { ask, store } = this.environment;
+    const { ask } = this.environment;
     const { id } = release.spec;
     const trial = activeTrial(release);
     if (trial === undefined) {
@@ -132,11 +134,7 @@ export class Controller {
       return;
     }
     const { run } = trial;
-    const [totals, observed] = await Promise.all([
-      readTotals(store, run),
-      readObserved(store, run),
-    ]);
-    const verdict = verdictOf(totals, trial.share, trial.metrics, observed);
+    const verdict = (await this.environment.verdictFor?.(id, trial)) ?? (await this.measure(trial));
     const preview = new Transition(release, nowMs, () => run);
     preview.conclude(verdict, killed.includes(run));
     const text = JSON.stringify([run, verdict]);
@@ -153,6 +151,15 @@ export class Controller {
       if (jobs.length > 0) await this.effects.performUnstored(jobs, this.term);
       throw failure;
     }
+  }
+
+  private async measure({ run, share, metrics }: Trial): Promise<Verdict> {
+    const { store } = this.environment;
+    const [totals, observed] = await Promise.all([
+      readTotals(store, run),
+      readObserved(store, run),
+    ]);
+    return verdictOf(totals, share, metrics, observed);
   }
 
   private async sweep(nowMs: number): Promise<void> {

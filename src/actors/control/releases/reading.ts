@@ -7,6 +7,7 @@ import type {
   Evaluate,
   HistoryEntry,
   Release,
+  Staging,
   Trial,
   TrialDetails,
   TrialKind,
@@ -17,7 +18,7 @@ import { verdictKey } from './decide.js';
 import { historyKey } from './history.js';
 import { proposalKeyOf, releaseProposals } from './jobs.js';
 import { releaseProblems } from './problems.js';
-import type { ReleasesState } from './state.js';
+import { activeTrial, type ReleasesState } from './state.js';
 
 /** Sorted by ID, so that every replica returns the same ETag. */
 export function sortedReleases(state: ReleasesState): Release[] {
@@ -29,6 +30,14 @@ export function evaluate(state: ReleasesState, input: Evaluate, nowMs: number): 
   if (gatewayToken !== undefined) requireLiveGateway(state.gateways, gateway, gatewayToken, nowMs);
   const wanted = id === undefined ? sortedReleases(state) : [state.byId.get(id)];
   return wanted.flatMap((release) => (release ? assign(state.configOf(release, nowMs), unit) : []));
+}
+
+export function stagingOf(state: ReleasesState, id: string, nowMs: number): Staging | null {
+  const release = state.byId.get(id);
+  if (release === undefined) return null;
+  const { kind, step = 0, timerFromMs: sinceMs = 0 } = activeTrial(release) ?? {};
+  const steps = kind === 'rollout' ? Math.max(step, release.spec.steps.length) : step;
+  return { config: state.configOf(release, nowMs), step, steps, sinceMs };
 }
 
 export function listTrials(

@@ -42,6 +42,8 @@ import { PointerPoller, type PollerEnvironment } from './pointer/poller.js';
 import { pointerStatusOf } from './pointer/status.js';
 import { postureOf, type Snapshot, userPostureOf } from './posture.js';
 import { fleetProblems } from './problems.js';
+import type { PROFILE_CALLS } from './profiles/contract.js';
+import { profileReads } from './profiles/reads.js';
 import { ReportRate } from './report-rate.js';
 import { postureFile } from './settings.js';
 import { applyFleetRecord, FLEET_STREAM, FLEET_VIEWS, FleetState } from './state.js';
@@ -83,6 +85,7 @@ class FleetParts implements StreamParts<typeof fleet, FleetState, FleetDraft> {
   readonly shares = FLEET_VIEWS;
   readonly appendsTo = [FLEET_STREAM];
   readonly apply = applyFleetRecord;
+  readonly reads: Reads<typeof fleet, FleetState>;
   private readonly incarnation: string;
   private readonly lastSeen: LastSeenTracker;
   private readonly rate: ReportRate;
@@ -99,28 +102,30 @@ class FleetParts implements StreamParts<typeof fleet, FleetState, FleetDraft> {
     this.lastSeen = new LastSeenTracker(environment.store, clock);
     this.rate = new ReportRate(clock);
     this.census = new Census(clock);
+    this.reads = { ...this.postureReads, ...profileReads(environment.settings, clock) };
   }
 
-  readonly reads: Reads<typeof fleet, FleetState> = {
-    authenticate: (state, digest, view) => this.authenticate(this.at(state, view), digest),
-    stillAllowed: (_state, _none, { position }) =>
-      stillAllowed(this.environment.store, this.incarnation, position),
-    devicePosture: (state, { id, ofUser }, view) => {
-      const device = state.devices.byId.get(id);
-      const isVisible = device !== undefined && (ofUser ?? device.user) === device.user;
-      if (!isVisible) return problemFailure(deviceProblems.device_not_found);
-      return this.policyAwaited() ?? postureOf(this.at(state, view), device);
-    },
-    userPosture: (state, user, view) =>
-      this.policyAwaited() ?? userPostureOf(this.at(state, view), user),
-    devices: async (state, page, view) => ({
-      ...(await listDevices(this.at(state, view), this.clock, page)),
-      epoch: view.position.epoch,
-    }),
-    reports: (state, page) => this.reports(state, page),
-    summary: (state, _none, view) => summarize(this.at(state, view), this.clock),
-    pointer: (state, _none, view) => pointerStatusOf(this.at(state, view)) ?? null,
-  };
+  private readonly postureReads: Omit<Reads<typeof fleet, FleetState>, keyof typeof PROFILE_CALLS> =
+    {
+      authenticate: (state, digest, view) => this.authenticate(this.at(state, view), digest),
+      stillAllowed: (_state, _none, { position }) =>
+        stillAllowed(this.environment.store, this.incarnation, position),
+      devicePosture: (state, { id, ofUser }, view) => {
+        const device = state.devices.byId.get(id);
+        const isVisible = device !== undefined && (ofUser ?? device.user) === device.user;
+        if (!isVisible) return problemFailure(deviceProblems.device_not_found);
+        return this.policyAwaited() ?? postureOf(this.at(state, view), device);
+      },
+      userPosture: (state, user, view) =>
+        this.policyAwaited() ?? userPostureOf(this.at(state, view), user),
+      devices: async (state, page, view) => ({
+        ...(await listDevices(this.at(state, view), this.clock, page)),
+        epoch: view.position.epoch,
+      }),
+      reports: (state, page) => this.reports(state, page),
+      summary: (state, _none, view) => summarize(this.at(state, view), this.clock),
+      pointer: (state, _none, view) => pointerStatusOf(this.at(state, view)) ?? null,
+    };
 
   readonly writes: Writes<typeof fleet, FleetDraft> = {
     putReport: (draft, report) => draft.putReport(report),

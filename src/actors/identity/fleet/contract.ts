@@ -3,6 +3,7 @@ import type { KeyPage } from '../../../http/routes/paging.js';
 import type { View } from '../../../http/schema/view.js';
 import { actor, broadcast, read, write } from '../../../runtime/actors/contract.js';
 import { POINTER_CALLS } from './pointer/contract.js';
+import { PROFILE_CALLS } from './profiles/contract.js';
 import type {
   devicePosture,
   fleetDevice,
@@ -84,5 +85,6 @@ export const fleet = actor(
     /** A report can end compliance, so the response waits for read leases. */
     putReport: write<PutReport, ReportReceipt>({ revokes: true }),
     ...POINTER_CALLS,
+    ...PROFILE_CALLS,
   },
 );

@@ -26,7 +26,7 @@ const VERSION = /^[!-~]{1,64}$/;
 const UNKNOWN = 'unknown';
 
 /** Visits the unrevoked devices after an ordinal until `visit` returns false. */
-async function scan(
+export async function scan(
   { state: { devices } }: Snapshot,
   clock: Clock,
   { after, user }: Pick<ListFleetDevices, 'after' | 'user'>,
@@ -88,11 +88,11 @@ export async function summarize(at: Snapshot, clock: Clock): Promise<FleetSummar
   };
 }
 
-function addTo(counts: Map<string, number>, name: string): void {
+export function addTo(counts: Map<string, number>, name: string): void {
   counts.set(name, (counts.get(name) ?? 0) + 1);
 }
 
-function topCounts(counts: ReadonlyMap<string, number>): FleetSummary['versions'] {
+export function topCounts(counts: ReadonlyMap<string, number>): FleetSummary['versions'] {
   const sorted = [...counts]
     .filter(([name]) => name !== 'other')
     .map(([name, devices]) => ({ name, devices }))

@@ -1,11 +1,12 @@
 import { defineModule } from '../../../writes/module.js';
 import { fleet } from './contract.js';
 import { pointerAuditEvents } from './pointer/audit-events.js';
+import { profilesFile } from './profiles/settings.js';
 import { postureFile } from './settings.js';
 
 export const fleetModule = defineModule({
   contract: fleet,
-  settings: [postureFile],
+  settings: [postureFile, profilesFile],
   stored: { journal: ['fleet'] },
   auditEvents: pointerAuditEvents,
   writes: {

@@ -18,6 +18,13 @@ export const fleetProblems = problems({
       '`posture.yaml`.',
     usualCause: 'The device has not reported lately: it is idle, and has no `halod service`.',
   },
+  profile_version_unknown: {
+    status: 404,
+    title: 'Unknown profile version',
+    detail: 'profiles.yaml has no version with this name.',
+    meaning: 'The accepted policy has no `profiles.yaml`, or none with this version.',
+    usualCause: 'A typo, or a change that the server has not accepted yet.',
+  },
   report_kinds_exceeded: {
     status: 422,
     title: 'Too many report kinds',

@@ -3,13 +3,23 @@ import { BY_KEY, paging } from '../../../http/routes/paging.js';
 import { defineRoute, type Route, type RouteCaller } from '../../../http/routes/route.js';
 import { fields, instant, instantMs, jsonObject, name } from '../../../http/schema/schema.js';
 import { fieldProblem } from '../../../http/schema/validation.js';
+import { PROFILE_REPORT_KIND } from '../../../policy/profiles/delivery.js';
 import type { Ask } from '../../../runtime/actors/contract.js';
 import { DEVICE_REJECTIONS } from '../devices/problems.js';
 import { requesterOf } from '../devices/requester.js';
-import { DEVICE_REPORTER, fleet, REPORTS_AUDIENCE, reportKey } from './contract.js';
+import {
+  DEVICE_REPORTER,
+  fleet,
+  REPORTS_AUDIENCE,
+  type ReportReceipt,
+  reportKey,
+} from './contract.js';
 import { fleetProblems } from './problems.js';
+import { profilesFile } from './profiles/settings.js';
+import { type StagingContext, stagingOf } from './profiles/staging.js';
 import { type Facts, isScalarFact } from './rules.js';
 import { report, reporter, reportKind, reportReceipt } from './schemas.js';
+import { deviceOf } from './state.js';
 
 const REPORT_BYTES_MAX = 4_096;
 const FACTS_MAX = 64;
@@ -35,6 +45,17 @@ async function reporterOf(caller: RouteCaller, ask: Ask): Promise<string> {
   return `${type}:${id}`;
 }
 
+/** Without `profile`, as from an older server, a device keeps the one that it has. */
+async function profileFields(receipt: ReportReceipt, context: StagingContext): Promise<object> {
+  const device = deviceOf(receipt);
+  if (device === undefined) return {};
+  if (receipt.kind !== PROFILE_REPORT_KIND) {
+    return context.settings.of(profilesFile) === null ? {} : { hasProfile: true };
+  }
+  const staging = await stagingOf(context);
+  return { profile: (await context.ask(fleet).profileOffer({ device, staging })) ?? undefined };
+}
+
 const putReport = defineRoute({
   operationId: 'putFleetReport',
   summary: 'Replace the caller’s latest report of a kind',
@@ -55,7 +76,7 @@ const putReport = defineRoute({
   answers: [
     {
       status: 200,
-      description: 'The report is stored. A device also receives its posture.',
+      description: 'The report is stored. A device also receives its posture, or its profile.',
       body: reportReceipt,
     },
   ],
@@ -64,11 +85,13 @@ const putReport = defineRoute({
     fleetProblems.report_kinds_exceeded,
     fleetProblems.report_rate_exceeded,
   ],
-  handle: async ({ caller, body: { kind, at, data } }, { ask, reportPacer }) => {
+  handle: async ({ caller, body: { kind, at, data } }, context) => {
+    const { ask, reportPacer } = context;
     checkFacts(data);
     await reportPacer.wait();
     const sent = { reporter: await reporterOf(caller, ask), kind, atMs: instantMs(at), data };
-    return { status: 200, view: await ask(fleet).putReport(sent) };
+    const receipt = await ask(fleet).putReport(sent);
+    return { status: 200, view: { ...receipt, ...(await profileFields(receipt, context)) } };
   },
 });
 

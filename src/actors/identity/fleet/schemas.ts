@@ -12,6 +12,7 @@ import {
   yesOrNo,
 } from '../../../http/schema/schema.js';
 import { pointerStatus } from './pointer/schemas.js';
+import { profileOffer } from './profiles/schemas.js';
 
 /** From best to worst. */
 export const POSTURES = ['compliant', 'unknown', 'noncompliant'] as const;
@@ -92,6 +93,8 @@ export const reportReceipt = fields({
   release: optional(verdict.release),
   reasons: optional(verdict.reasons),
   asOf: optional(asOf),
+  hasProfile: optional(yesOrNo('For a device: a `halod.profile` report returns its profile.')),
+  profile: optional(profileOffer),
 });
 
 export const fleetDevice = fields({

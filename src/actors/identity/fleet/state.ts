@@ -17,6 +17,7 @@ import type { Views } from '../../../writes/storage-types.js';
 import { bindingsView } from '../bindings/shared-views.js';
 import type { Bindings } from '../bindings/state.js';
 import { applyRecord, DevicesState, devicesView } from '../devices/state.js';
+import { groupsView, type UserGroups } from '../directory/scim/user-groups.js';
 import { directoryView } from '../directory/shared-view.js';
 import { DEVICE_KIND, DEVICE_REPORTER, type Report, reportKey } from './contract.js';
 import {
@@ -32,7 +33,7 @@ export const FLEET_STREAM = 'fleet';
 /** Marks records as short-lived, because reporters replace them every few minutes. */
 const IN_STREAM = { stream: FLEET_STREAM, isShortLived: true } as const;
 
-export const FLEET_VIEWS = [devicesView, directoryView, bindingsView];
+export const FLEET_VIEWS = [devicesView, directoryView, bindingsView, groupsView];
 
 const REPORT_FIELDS = ['reporter', 'kind', 'receivedAtMs', 'atMs', 'data'];
 
@@ -41,6 +42,8 @@ export class FleetState {
   /** Devices, the directory and kills. Its `outdated` collects this actor's cache evictions. */
   readonly devices: DevicesState;
   readonly bindings: Bindings;
+  /** For the teams that select a device's profile. */
+  readonly groups: UserGroups;
   /** By `reportKey`. */
   readonly reports = new Map<string, Report>();
   readonly index = new KeyIndex(this.reports);
@@ -54,6 +57,7 @@ export class FleetState {
   constructor(views: Views = EMPTY_VIEWS) {
     this.devices = new DevicesState(views);
     this.bindings = views.use(bindingsView);
+    this.groups = views.use(groupsView);
   }
 }
 

@@ -1,0 +1,124 @@
+/** The keys of Claude Code's settings that a profile can have. */
+import {
+  type KeyRules,
+  ordered,
+  restricting,
+  safe,
+  VERSION_RULES,
+  withConsent,
+} from './key-rule.js';
+import {
+  COUNT,
+  either,
+  FLAG,
+  LINE,
+  lineLike,
+  listOf,
+  mapOf,
+  oneOf,
+  TEXT,
+  WEB_ADDRESS,
+} from './value-types.js';
+
+/** Claude Code skips any other rule, so a typo would silently permit what it should deny. */
+const RULE = lineLike(
+  /^(?!WebFetch\((?!domain:))(?:mcp__[\w*-]+|mcp__[\w-]+__[\w-]+\(.+\)|[A-Z*][\w*]*(?:\(.+\))?)$/,
+  'a rule such as WebSearch, Bash(git push *), WebFetch(domain:example.com) or mcp__github',
+);
+const RULES = listOf(RULE);
+const LINES = listOf(LINE);
+const MODEL = lineLike(/^\S+$/, 'a model name');
+const SERVERS = listOf(
+  either(
+    mapOf({ serverName: lineLike(/^[\w-]+$/, 'letters, digits, hyphens and underscores') }),
+    mapOf({ serverUrl: lineLike(/^\S+$/, 'a URL pattern') }),
+    mapOf({ serverCommand: listOf(LINE, 1) }),
+  ),
+);
+const COMMAND = { type: oneOf('command'), command: LINE };
+const HOOK_GROUPS = listOf(
+  mapOf(
+    { hooks: listOf(mapOf(COMMAND, { timeout: COUNT, statusMessage: LINE }), 1) },
+    { matcher: TEXT },
+  ),
+);
+const HOOK_EVENTS = [
+  'PreToolUse',
+  'PostToolUse',
+  'PostToolUseFailure',
+  'PermissionRequest',
+  'UserPromptSubmit',
+  'Notification',
+  'Stop',
+  'SubagentStart',
+  'SubagentStop',
+  'PreCompact',
+  'SessionStart',
+  'SessionEnd',
+];
+const MARKETPLACE = mapOf({
+  source: either(
+    mapOf(
+      { source: oneOf('github'), repo: lineLike(/^[\w.-]+\/[\w.-]+$/, 'OWNER/NAME') },
+      { ref: LINE },
+    ),
+    mapOf({ source: oneOf('git'), url: WEB_ADDRESS }, { ref: LINE }),
+  ),
+});
+/** Leaves out the variables that would take calls away from the gateway. */
+const VARIABLE =
+  /^(?!ANTHROPIC_(?:BASE_URL|API_KEY|AUTH_TOKEN)$|CLAUDE_CODE_USE_|HALO_)[A-Z][A-Z\d_]*$/;
+const MANAGED_HOOKS = 'allowManagedHooksOnly';
+const PERMISSIONS = ['permissions', 'allowManagedPermissionRulesOnly'];
+const PLUGINS = [MANAGED_HOOKS, 'strictKnownMarketplaces'];
+
+export const CLAUDE_CODE_KEYS: KeyRules = {
+  'permissions.deny': safe(RULES, 'all'),
+  'permissions.ask': safe(RULES, 'all'),
+  'permissions.disableBypassPermissionsMode': ordered(['disable'], []),
+  model: safe(MODEL, 'one'),
+  effortLevel: safe(oneOf('low', 'medium', 'high'), 'one'),
+  availableModels: safe(listOf(MODEL, 1), 'models'),
+  enforceAvailableModels: restricting(true, 'availableModels'),
+  ...VERSION_RULES,
+  'sandbox.enabled': restricting(true, 'sandbox'),
+  'sandbox.allowUnsandboxedCommands': restricting(false, 'sandbox'),
+  'sandbox.autoAllowBashIfSandboxed': restricting(false, 'sandbox', ...PERMISSIONS),
+  'sandbox.filesystem.denyRead': safe(LINES, 'all'),
+  'sandbox.filesystem.denyWrite': safe(LINES, 'all'),
+  'sandbox.network.deniedDomains': safe(LINES, 'all'),
+  allowedMcpServers: safe(SERVERS, 'servers'),
+  deniedMcpServers: safe(SERVERS, 'all'),
+  allowManagedMcpServersOnly: { ...restricting(true, 'allowedMcpServers'), isManagedOnly: true },
+  companyAnnouncements: safe(listOf(TEXT), 'all'),
+
+  'permissions.allow': withConsent(RULES, 'all', ...PERMISSIONS),
+  'permissions.additionalDirectories': withConsent(LINES, 'all', ...PERMISSIONS),
+  'permissions.defaultMode': withConsent(
+    oneOf('default', 'acceptEdits', 'plan', 'dontAsk'),
+    'one',
+    ...PERMISSIONS,
+  ),
+  'sandbox.excludedCommands': withConsent(LINES, 'all', 'sandbox'),
+  'sandbox.filesystem.allowWrite': withConsent(LINES, 'all', 'sandbox'),
+  'sandbox.network.allowedDomains': withConsent(LINES, 'all', 'sandbox'),
+  // It stops the client on a machine that lacks the sandbox's programs.
+  'sandbox.failIfUnavailable': withConsent(FLAG, [true, false]),
+  'hooks.*': {
+    ...withConsent(HOOK_GROUPS, 'all', MANAGED_HOOKS),
+    names: new RegExp(`^(?:${HOOK_EVENTS.join('|')})$`),
+  },
+  'env.*': { ...withConsent(TEXT, 'one'), names: VARIABLE },
+  'enabledPlugins.*': {
+    ...withConsent(FLAG, [false, true], ...PLUGINS),
+    names: /^[\w.-]+@[\w.-]+$/,
+  },
+  'extraKnownMarketplaces.*': {
+    ...withConsent(MARKETPLACE, 'one', ...PLUGINS),
+    names: /^[a-z\d][a-z\d-]*$/,
+  },
+  statusLine: withConsent(mapOf(COMMAND), 'one', MANAGED_HOOKS),
+  claudeMd: { ...withConsent(TEXT, 'one'), isManagedOnly: true },
+  // It deletes the user's transcripts.
+  cleanupPeriodDays: withConsent(COUNT, 'one'),
+};

@@ -1,0 +1,58 @@
+/** Versions of the coding agents, and the bounds that a profile sets on them. */
+
+export const PROFILE_CLIENTS = ['claude-code', 'codex'] as const;
+export type ProfileClient = (typeof PROFILE_CLIENTS)[number];
+
+export const CLIENT_TITLES = { 'claude-code': 'Claude Code', codex: 'Codex' } as const;
+export const MINIMUM_KEY = 'requiredMinimumVersion';
+export const MAXIMUM_KEY = 'requiredMaximumVersion';
+
+/** Both are included. */
+export interface VersionBounds {
+  readonly minimum?: string | undefined;
+  readonly maximum?: string | undefined;
+}
+
+const NUMBERS = /^(?:0|[1-9]\d{0,5})(?:\.(?:0|[1-9]\d{0,5})){2}$/;
+
+export function isVersion(value: unknown): value is string {
+  return typeof value === 'string' && NUMBERS.test(value);
+}
+
+/** Negative if `one` is older. A suffix such as `-alpha.1` is ignored. */
+export function compareVersions(one: string, other: string): number {
+  const numbersOf = (text: string) => text.split('.', 3).map((part) => Number.parseInt(part, 10));
+  const others = numbersOf(other);
+  const differences = numbersOf(one).map((part, at) => part - (others[at] ?? 0));
+  return differences.find((difference) => difference !== 0) ?? 0;
+}
+
+export function boundsOf(settings: Readonly<Record<string, unknown>>): VersionBounds {
+  const { [MINIMUM_KEY]: minimum, [MAXIMUM_KEY]: maximum } = settings;
+  return { ...(isVersion(minimum) && { minimum }), ...(isVersion(maximum) && { maximum }) };
+}
+
+/** Why the bounds exclude this version. Undefined if they allow it, or if it is unknown. */
+export function exclusionOf(
+  client: ProfileClient,
+  version: string | undefined,
+  { minimum, maximum }: VersionBounds,
+): string | undefined {
+  if (version === undefined) return undefined;
+  const installed = `${CLIENT_TITLES[client]} ${version}`;
+  if (minimum !== undefined && compareVersions(version, minimum) < 0) {
+    return `${installed} is older than the minimum version, ${minimum}.`;
+  }
+  if (maximum !== undefined && compareVersions(version, maximum) > 0) {
+    return `${installed} is newer than the maximum version, ${maximum}.`;
+  }
+  return undefined;
+}
+
+/** Installs the newest version that the bounds allow. */
+export function installCommand(client: ProfileClient, { maximum }: VersionBounds): string {
+  const version = maximum ?? 'latest';
+  return client === 'codex'
+    ? `npm install -g @openai/codex@${version}`
+    : `claude install ${version}`;
+}

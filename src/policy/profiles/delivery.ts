@@ -1,0 +1,35 @@
+/** What a device and the server exchange about profiles, in a fleet report and its response. */
+import type { ClientSettings } from './user-profile.js';
+
+export const PROFILE_REPORT_KIND = 'halod.profile';
+
+/** The facts of that report. */
+export interface ProfileReport {
+  /** The version that the device uses. */
+  readonly version?: string | undefined;
+  /** Absent unless the settings were delivered to every client. */
+  readonly digest?: string | undefined;
+  /** The first reason why a key, or the candidate, does not apply. */
+  readonly problem?: string | undefined;
+  /** The run whose candidate the device has rejected. */
+  readonly rejectedRun?: string | undefined;
+  /** The versions of the clients. */
+  readonly 'claude-code'?: string | undefined;
+  readonly codex?: string | undefined;
+}
+
+export interface OfferedProfile {
+  readonly version: string;
+  readonly digest: string;
+  readonly settings: ClientSettings;
+  /** Conflicts between the user's teams. */
+  readonly problems: readonly string[];
+}
+
+/** Empty if there is no `profiles.yaml`. A device that rejects `candidate` uses `stable`. */
+export interface ProfileOffer {
+  readonly stable?: OfferedProfile;
+  readonly candidate?: OfferedProfile;
+  /** The run that tries the candidate. */
+  readonly run?: string;
+}

@@ -1,0 +1,66 @@
+/** How Halos treats one key of a client's settings. */
+import { isVersion, MAXIMUM_KEY, MINIMUM_KEY } from './client-version.js';
+import { FLAG, oneOf, type ValueType } from './value-types.js';
+
+/**
+ * How two values combine. A list of values is an order from the strictest to the loosest.
+ * - `all`: the items of both lists.
+ * - `models`, `servers`: what both lists allow.
+ * - `highest`, `lowest`: of two versions.
+ * - `one`: a team's value replaces that of the base.
+ */
+export type Merge =
+  | 'all'
+  | 'models'
+  | 'servers'
+  | 'highest'
+  | 'lowest'
+  | 'one'
+  | readonly (string | boolean)[];
+
+export interface KeyRule {
+  readonly type: ValueType;
+  readonly merge: Merge;
+  /** Whether a device accepts the value without consent. */
+  isSafe(value: unknown): boolean;
+  /** For a key that ends in `.*`: the names that a profile may use. */
+  readonly names?: RegExp;
+  /** A value that needs consent is skipped if the machine's managed settings have one of these. */
+  readonly lockedBy?: readonly string[];
+  /** The client ignores it in a user's settings, so it is not written there. */
+  readonly isManagedOnly?: boolean;
+}
+
+/** By dotted path. A final `*` stands for each entry of a map. */
+export type KeyRules = Readonly<Record<string, KeyRule>>;
+
+/** A key that runs no code, redirects no traffic and permits nothing. */
+export function safe(type: ValueType, merge: Merge): KeyRule {
+  return { type, merge, isSafe: () => true };
+}
+
+export function withConsent(type: ValueType, merge: Merge, ...lockedBy: string[]): KeyRule {
+  return { type, merge, isSafe: () => false, lockedBy };
+}
+
+/** A switch whose other position needs consent. */
+export function restricting(strict: boolean, ...lockedBy: string[]): KeyRule {
+  return { type: FLAG, merge: [strict, !strict], isSafe: (value) => value === strict, lockedBy };
+}
+
+/** Each list is ordered from the strictest to the loosest. */
+export function ordered(safeWords: readonly string[], others: readonly string[]): KeyRule {
+  const merge = [...safeWords, ...others];
+  return { type: oneOf(...merge), merge, isSafe: (value) => safeWords.includes(String(value)) };
+}
+
+const VERSION: ValueType = {
+  expected: 'a version with three numbers, such as 2.1.300',
+  kind: 'string',
+  test: isVersion,
+};
+
+export const VERSION_RULES: KeyRules = {
+  [MINIMUM_KEY]: { ...safe(VERSION, 'highest'), isManagedOnly: true },
+  [MAXIMUM_KEY]: { ...safe(VERSION, 'lowest'), isManagedOnly: true },
+};

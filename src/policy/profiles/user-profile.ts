@@ -1,0 +1,63 @@
+/** The profile that one version of `profiles.yaml` gives to a user with certain teams. */
+import { hash } from 'node:crypto';
+import { PROFILE_CLIENTS, type ProfileClient } from './client-version.js';
+import { entriesOf, problemText, type Settings, settingsOf } from './entries.js';
+import { type Layer, type MergedEntry, mergeLayers } from './merge.js';
+
+export type ClientSettings = { readonly [Client in ProfileClient]?: Settings };
+
+export interface ProfileVersion {
+  readonly base: ClientSettings;
+  readonly teams: ReadonlyMap<string, ClientSettings>;
+}
+
+export interface Membership {
+  /** In the order of `teams.yaml`. */
+  readonly teams: readonly string[];
+  /** These teams keep their restrictions, but add nothing that needs consent. */
+  readonly unconfirmed?: readonly string[];
+}
+
+export interface UserProfile {
+  /** Identifies the settings, so that a device can report which ones it has. */
+  readonly digest: string;
+  readonly settings: ClientSettings;
+  readonly entries: Readonly<Record<ProfileClient, readonly MergedEntry[]>>;
+  /** The values that were left out, because they conflict with those of another team. */
+  readonly problems: readonly string[];
+}
+
+/** Enough to tell a few versions apart, and too short to be masked as a secret. */
+const DIGEST_LENGTH = 12;
+
+export function layersOf(
+  version: ProfileVersion,
+  client: ProfileClient,
+  { teams, unconfirmed = [] }: Membership,
+): Layer[] {
+  const { entries } = entriesOf(client, version.base[client]);
+  const ofTeams = teams.map((team) => {
+    const all = entriesOf(client, version.teams.get(team)?.[client]).entries;
+    const isGranted = !unconfirmed.includes(team);
+    const own = all.filter(({ rule, value }) => isGranted || rule.isSafe(value));
+    return { name: `team ${team}`, entries: own };
+  });
+  return [{ name: 'base', entries, isDefault: true }, ...ofTeams];
+}
+
+export function userProfile(version: ProfileVersion, membership: Membership): UserProfile {
+  const merged = {
+    'claude-code': mergeLayers(layersOf(version, 'claude-code', membership)),
+    codex: mergeLayers(layersOf(version, 'codex', membership)),
+  };
+  const entries = { 'claude-code': merged['claude-code'].entries, codex: merged.codex.entries };
+  const settings = {
+    'claude-code': settingsOf(entries['claude-code']),
+    codex: settingsOf(entries.codex),
+  };
+  const problems = PROFILE_CLIENTS.flatMap((client) =>
+    merged[client].problems.map((problem) => problemText(client, problem)),
+  );
+  const digest = hash('sha256', JSON.stringify(settings)).slice(0, DIGEST_LENGTH);
+  return { digest, settings, entries, problems };
+}
