@@ -14,6 +14,8 @@ import { enroll, readable, readToken } from './enroll.js';
 import { HOOK_OPTIONS, hookCommand } from './hook/command.js';
 import { cleanUpAfter } from './hook/withdrawal.js';
 import type { Host } from './host.js';
+import { profileCommand } from './profile/command.js';
+import { printManagedOutput } from './profile/managed-output.js';
 import { PROMPT_OPTIONS, promptCommand } from './prompt/prompt.js';
 import { refreshPosture } from './refresh-posture.js';
 import { CallError, ServerClient, serverUrl } from './server-client.js';
@@ -82,6 +84,12 @@ export const COMMANDS: readonly DaemonCommand[] = [
     run: statusCommand,
   },
   {
+    name: 'profile',
+    description: 'Fetch, apply and show the settings that your organization gives to coding agents',
+    options: SHARED,
+    run: profileCommand,
+  },
+  {
     name: 'budget [action] [amount]',
     description: 'list your budgets, request an amount more, or set your cap per prompt',
     options: BUDGET_OPTIONS,
@@ -106,6 +114,14 @@ export const COMMANDS: readonly DaemonCommand[] = [
     description: 'Check the tool call on standard input, as the hook of claude-code or codex',
     options: HOOK_OPTIONS,
     run: hookCommand,
+  },
+  {
+    name: 'policy-helper',
+    description:
+      'Print the managed settings with the cached profile, as Claude Code’s policyHelper',
+    options: SHARED,
+    run: async (given, console, host) =>
+      printManagedOutput(() => stateOf(given, host), console, host),
   },
   {
     name: 'hook-cleanup <ref> <pid>',

@@ -4,11 +4,13 @@ import type { Device } from './device.js';
 import { collectFacts, type Facts } from './facts.js';
 import type { Host } from './host.js';
 import { postureSummary } from './posture.js';
+import { usesProfile } from './profile/cache.js';
+import { refreshProfile } from './profile/refresh.js';
 import { sendReport } from './report.js';
 import { type Attempt, Schedule } from './schedule.js';
 import { CallError, isRejected } from './server-client.js';
 import type { Contact, StateDirectory } from './state.js';
-import { RETRY_MS_MAX } from './upkeep.js';
+import { PROFILE_MS, RETRY_MS_MAX } from './upkeep.js';
 
 /** After a failure, the calls of clients start no background attempt for this long. */
 const RETRY_MS = 60_000;
@@ -65,7 +67,13 @@ export class Daemon {
         ? await this.attempt('rotate the credential', () => this.rotate())
         : undefined;
     this.recordFailure(rotation);
+    if (failure === undefined && usesProfile(this.device, this.state, this.contact)) {
+      const { device, state, console, host } = this;
+      const surroundings = { state, environment: console.environment, host };
+      await this.attempt('refresh the profile', () => refreshProfile(device, surroundings));
+    }
     return {
+      withinMs: this.contact.hasProfile ? PROFILE_MS : undefined,
       isFailed: failure !== undefined || rotation !== undefined,
       retryAfterMs: Math.max(failure?.retryAfterMs ?? 0, rotation?.retryAfterMs ?? 0),
     };

@@ -18,6 +18,8 @@ export interface Host {
   readonly platform: NodeJS.Platform;
   /** Precedes the paths of machine-wide files, such as a client's managed settings. */
   readonly systemRoot: string;
+  /** The user who must own the machine-wide files that permit something. */
+  readonly rootId: number;
   readonly clock: Clock;
   readonly random: Random;
   readonly fileSystem: FileSystem;
@@ -36,6 +38,7 @@ export const systemHost: Host = {
   directory: () => process.cwd(),
   platform: process.platform,
   systemRoot: '',
+  rootId: 0,
   clock: systemClock,
   random: systemRandom,
   fileSystem: systemFileSystem,

@@ -3,8 +3,9 @@ import { type Console, printable, processConsole } from '../../command-line/cons
 import { EXIT_USAGE } from '../../command-line/exit-codes.js';
 import { keepProcessAlive } from '../../runtime/time/keep-alive.js';
 import { startDetached } from './detach.js';
+import { stateOf } from './device-options.js';
 import { hookCommand, plainHookOptions } from './hook/command.js';
-import { systemHost } from './host.js';
+import { type Host, systemHost } from './host.js';
 
 /** Set by the bundler, because the bundle runs without its package. */
 declare const HALOD_VERSION: string;
@@ -14,6 +15,8 @@ const SAMPLE = `b=c; cd a && sudo git diff "$b" ~/*.c 2>&1 | head >d; echo "$(ca
 /** Returns the exit code. */
 export async function run(args: readonly string[]): Promise<number> {
   const version = HALOD_VERSION;
+  if (args.join(' ') === 'policy-helper')
+    return runForClaudeCode({ ...systemHost, version, startDetached });
   const given = plainHookOptions(args, process.env);
   if (given === undefined) {
     const { runHalod } = await import('./program.js');
@@ -43,6 +46,17 @@ export async function run(args: readonly string[]): Promise<number> {
     process.off('beforeExit', keepAlive);
     release();
   }
+}
+
+/** Claude Code waits for this when it starts, so the parser of the command line is not loaded. */
+async function runForClaudeCode(host: Host): Promise<number> {
+  const { printManagedOutput } = await import('./profile/managed-output.js');
+  const given = {
+    text: () => process.env['HALO_STATE_DIR'] || undefined,
+    origin: () => 'HALO_STATE_DIR',
+    on: () => false,
+  };
+  return printManagedOutput(() => stateOf(given, host), processConsole(), host);
 }
 
 /**

@@ -3,9 +3,10 @@ import { Daemon } from './daemon.js';
 import type { Device } from './device.js';
 import { collectFacts } from './facts.js';
 import type { Host } from './host.js';
+import { usesProfile } from './profile/cache.js';
 import { sendReport } from './report.js';
 import type { StateDirectory } from './state.js';
-import { isReportDue } from './upkeep.js';
+import { isReportDue, startProfileRefresh } from './upkeep.js';
 
 /** Agents give their API key helper only a few seconds. */
 const REPORT_MS_MAX = 3_000;
@@ -33,5 +34,9 @@ export async function refreshPosture(
       if (!hasLock) await sendReport(device, facts, host, REPORT_MS_MAX);
     })
     .catch(() => undefined);
+  // This report postpones the upkeep that would otherwise refresh the profile.
+  if (usesProfile(device, state, state.contact(device.identity))) {
+    startProfileRefresh(state, host, device);
+  }
   return true;
 }

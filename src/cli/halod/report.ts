@@ -4,11 +4,12 @@ import type { Facts } from './facts.js';
 import type { Host } from './host.js';
 import { type Posture, postureIn } from './posture.js';
 import type { Contact } from './state.js';
-import { REPORT_MS } from './upkeep.js';
+import { PROFILE_MS, REPORT_MS } from './upkeep.js';
 
 interface Verdict extends Posture {
   readonly asOf: string;
   readonly validUntil: string;
+  readonly hasProfile: boolean;
 }
 
 /** Returns the changes to the saved contact. */
@@ -23,11 +24,14 @@ export async function sendReport(
   const verdict = await device.call<Verdict>({ path: '/fleet/reports', body }, timeoutMs);
   // Both times are the server's, so this machine's clock does not matter.
   const halfLifeMs = (Date.parse(verdict.validUntil ?? '') - Date.parse(verdict.asOf ?? '')) / 2;
+  const hasProfile = verdict.hasProfile === true || undefined;
+  const usualMs = hasProfile && PROFILE_MS;
   return {
     posture: postureIn(verdict),
     reportedAtMs: nowMs,
     reportedFacts: JSON.stringify(data),
-    reportEveryMs: halfLifeMs < REPORT_MS ? halfLifeMs : undefined,
+    reportEveryMs: halfLifeMs < (usualMs ?? REPORT_MS) ? halfLifeMs : usualMs,
+    hasProfile,
     retryAtMs: undefined,
     error: undefined,
     isRevoked: false,

@@ -16,6 +16,8 @@ const RETRY_AFTER_MS_MAX = 3_600_000;
 export interface Attempt {
   readonly isFailed: boolean;
   readonly retryAfterMs: number;
+  /** Shortens the interval until the next report. */
+  readonly withinMs?: number | undefined;
 }
 
 /** Spaces out reports: regular, after failures, after waking, and after a fact has changed. */
@@ -38,7 +40,7 @@ export class Schedule {
     const earliestMs = retryAfterMs * (1 + JITTER * random.fraction());
     // The gap doubles, so that a fact that always changes cannot multiply the server's load.
     const changeMs = Math.max(earliestMs, STEP_MS * 2 ** this.changes);
-    let dueMs = Math.max(earliestMs, this.delayMs());
+    let dueMs = Math.max(earliestMs, Math.min(this.delayMs(), last.withinMs ?? Infinity));
     let waitedMs = 0;
     while (waitedMs < dueMs && !this.stop.aborted) {
       const stepMs = Math.min(STEP_MS, dueMs - waitedMs);

@@ -56,6 +56,8 @@ export interface Contact {
   readonly reportEveryMs?: number | undefined;
   /** After a failure, no background attempt starts before this time. */
   readonly retryAtMs?: number | undefined;
+  /** Whether the server has a profile for the device. */
+  readonly hasProfile?: boolean | undefined;
 }
 
 const IDENTITY = 'device.json';
@@ -68,11 +70,15 @@ const FACTS = 'facts.d';
 const SCRATCH = 'hook-scratch';
 /** Longer than any hook runs. */
 const SCRATCH_MS = 900_000;
+/** The cached profile, and what was written to the clients' files from it. */
+const PROFILE = 'profile';
+/** Long enough for two calls to the server. */
+const PROFILE_LOCK_WAIT_MS = 30_000;
 const LOCK_POLL_MS = 100;
 /** Long enough for a background report and rotation to finish. */
 const LOCK_WAIT_MS = 5_000;
 const OWN_NAMES = [
-  /^(device(\.json|-key\.pem)|status\.json|facts\.d$|bin$|lock-.*\.sock$)/,
+  /^(device(\.json|-key\.pem)|status\.json|facts\.d$|bin$|profile$|lock-.*\.sock$)/,
   /^(hook|setup|workload|token)-/,
 ];
 const IS_WINDOWS = process.platform === 'win32';
@@ -83,6 +89,7 @@ export class LockedError extends Error {}
 export class StateDirectory {
   readonly factsPath: string;
   readonly scratchPath: string;
+  readonly profilePath: string;
 
   constructor(
     readonly path: string,
@@ -90,18 +97,29 @@ export class StateDirectory {
   ) {
     this.factsPath = join(path, FACTS);
     this.scratchPath = join(path, SCRATCH);
+    this.profilePath = join(path, PROFILE);
   }
 
   /** Creates the directory if needed, and runs `work` as its only writer. */
   async locked<T>(work: () => Promise<T>, waitMs = LOCK_WAIT_MS): Promise<T> {
     this.makePrivate();
-    let lock = await this.tryLock();
+    return await this.lockedAt(this.path, work, waitMs);
+  }
+
+  /** A lock of its own, because a daemon holds the directory's for as long as it runs. */
+  async profileLocked<T>(work: () => Promise<T>): Promise<T> {
+    this.host.fileSystem.makeDirectory(this.profilePath);
+    return await this.lockedAt(this.profilePath, work, PROFILE_LOCK_WAIT_MS);
+  }
+
+  private async lockedAt<T>(path: string, work: () => Promise<T>, waitMs: number): Promise<T> {
+    let lock = await this.tryLock(path);
     for (let waitedMs = 0; lock === undefined && waitedMs < waitMs; waitedMs += LOCK_POLL_MS) {
       await delay(this.host.clock, LOCK_POLL_MS);
-      lock = await this.tryLock();
+      lock = await this.tryLock(path);
     }
     if (lock === undefined) {
-      throw new LockedError(`another halod is already running in ${this.path}`);
+      throw new LockedError(`another halod is already running in ${path}`);
     }
     try {
       return await work();
@@ -198,11 +216,11 @@ export class StateDirectory {
     return pem;
   }
 
-  private tryLock(): Promise<DirectoryLock | undefined> {
+  private tryLock(path: string): Promise<DirectoryLock | undefined> {
     const { fileSystem, random } = this.host;
     const locking = IS_WINDOWS
-      ? lockPipe(this.path)
-      : lockDirectory({ dataDir: this.path, fileSystem, random });
+      ? lockPipe(path)
+      : lockDirectory({ dataDir: path, fileSystem, random });
     return locking.catch((error: unknown) => {
       if (hasCode(error, 'directory_held') || hasCode(error, 'EADDRINUSE')) return undefined;
       throw error;

@@ -10,6 +10,8 @@ import type { Contact, StateDirectory } from './state.js';
 
 /** The daemon's default interval. */
 export const REPORT_MS = 300_000;
+/** The interval with a profile. With Claude Code's own minute, a change arrives within five. */
+export const PROFILE_MS = 180_000;
 /**
  * Parallel callers start one process per slot. Nothing has to release a slot, so a killed process
  * delays the next attempt by at most this long.
@@ -40,12 +42,28 @@ export function isUpkeepDue(device: Device, state: StateDirectory, host: Host): 
 export function startUpkeep(device: Device, state: StateDirectory, host: Host): void {
   try {
     if (!isUpkeepDue(device, state, host)) return;
-    const slot = Math.floor(host.clock.wallMs() / SLOT_MS);
-    mkdirSync(state.scratchPath, { recursive: true, mode: 0o700 });
-    writeFileSync(join(state.scratchPath, `upkeep-${slot}`), '', { flag: 'wx', mode: 0o600 });
-    const ca = device.caFile === undefined ? [] : ['--ca-file', device.caFile];
-    host.startDetached(['run', '--if-due', '--state-dir', state.path, ...ca]);
+    startOncePerSlot('upkeep', ['run', '--if-due', ...caOption(device)], state, host);
   } catch {
     // Usually another caller has taken the slot.
   }
+}
+
+/** Never throws either. */
+export function startProfileRefresh(state: StateDirectory, host: Host, device?: Device): void {
+  try {
+    startOncePerSlot('profile', ['profile', ...caOption(device)], state, host);
+  } catch {
+    // As above.
+  }
+}
+
+function caOption(device: Device | undefined): string[] {
+  return device?.caFile === undefined ? [] : ['--ca-file', device.caFile];
+}
+
+function startOncePerSlot(name: string, args: string[], state: StateDirectory, host: Host): void {
+  const slot = Math.floor(host.clock.wallMs() / SLOT_MS);
+  mkdirSync(state.scratchPath, { recursive: true, mode: 0o700 });
+  writeFileSync(join(state.scratchPath, `${name}-${slot}`), '', { flag: 'wx', mode: 0o600 });
+  host.startDetached([...args, '--state-dir', state.path]);
 }

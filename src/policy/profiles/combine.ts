@@ -15,7 +15,7 @@ export function combine(merge: Merge, earlier: unknown, later: unknown): unknown
   }
   if (merge === 'one' || !Array.isArray(earlier) || !Array.isArray(later)) return earlier;
   if (merge === 'all') return [...earlier, ...without(later, earlier)];
-  return merge === 'models' ? commonModels(earlier, later) : commonServers(earlier, later);
+  return merge === 'models' ? modelsOfBoth(earlier, later) : serversOfBoth(earlier, later);
 }
 
 /** The distinct items that `others` lacks. */
@@ -28,7 +28,7 @@ export function without(items: readonly unknown[], others: readonly unknown[]): 
 }
 
 /** As in Claude Code, `sonnet` and `claude-sonnet-5` both allow `claude-sonnet-5-5`. */
-function commonModels(one: readonly unknown[], other: readonly unknown[]): unknown[] {
+function modelsOfBoth(one: readonly unknown[], other: readonly unknown[]): unknown[] {
   const stem = (name: unknown): string => `${String(name).replace(/^claude-/, '')}-`;
   const allowedBy = (list: readonly unknown[]) => (name: unknown) =>
     list.some((entry) => stem(name).startsWith(stem(entry)));
@@ -39,7 +39,7 @@ function commonModels(one: readonly unknown[], other: readonly unknown[]): unkno
  * Claude Code matches a server by name only while the list has no entry with a URL or a command. If
  * the last of those is dropped, the names would admit more than before, so they are dropped too.
  */
-function commonServers(one: readonly unknown[], other: readonly unknown[]): unknown[] {
+function serversOfBoth(one: readonly unknown[], other: readonly unknown[]): unknown[] {
   const common = without(one, without(one, other));
   const has = (key: string) => (item: unknown) => isRecord(item) && key in item;
   const isLost = (key: string): boolean =>

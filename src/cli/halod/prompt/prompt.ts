@@ -15,6 +15,7 @@ import { delay } from '../../../runtime/time/clock.js';
 import { deviceOf, type Given, SHARED, stateOf } from '../device-options.js';
 import { repositoryName } from '../hook/remote.js';
 import type { Host } from '../host.js';
+import { startUpkeep } from '../upkeep.js';
 import { type Fetched, type Notice, NoticeFiles } from './notice-file.js';
 
 /** Enough to start a process and call a server on another continent, and hardly noticeable. */
@@ -119,6 +120,9 @@ async function fetchNotices(
   const startedAtMs = host.clock.wallMs();
   try {
     const device = await deviceOf(given, console, host);
+    // A conversation without tool calls must get a changed profile too.
+    const state = stateOf(given, host);
+    if (state.contact(device.identity).hasProfile) startUpkeep(device, state, host);
     const call = { path: '/hooks/prompts', body: parseObject(body) ?? {} };
     const { notices = [], consoleUrl = device.identity.url } = await device.call<Response>(call);
     return {

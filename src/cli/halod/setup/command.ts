@@ -4,17 +4,20 @@ import { EXIT_DONE, UsageError } from '../../../command-line/exit-codes.js';
 import { parseChoice } from '../../../command-line/option-values.js';
 import { deviceOf, type Given, SHARED, stateOf } from '../device-options.js';
 import type { Host } from '../host.js';
+import { refreshAfterSetup, withoutSection } from '../profile/command.js';
 import { serverUrl } from '../server-client.js';
 import { WORKLOAD_OPTIONS, workloadOf } from '../workload.js';
 import { CLIENTS, type ClientName } from './clients.js';
 import { enrollIfLocal } from './local-enrollment.js';
 import { isInstalled } from './machine.js';
+import { printManagedScript } from './managed-script.js';
 import { printSettings, setUp, setUpWorkload, undo } from './setup.js';
 
 export const SETUP_OPTIONS = [
   { name: 'hooks-only', help: 'Check tool calls, and leave model calls and the login alone' },
   { name: 'if-installed', help: 'Do nothing if the client is not installed' },
   { name: 'print', help: 'Print the settings for central management instead' },
+  { name: 'managed', help: 'With --print: an installation script for Jamf, Intune or Ansible' },
   { name: 'undo', help: 'Restore the settings that setup replaced' },
   { name: 'gateway', value: 'NAME', help: 'The gateway to use, if there are several' },
   { name: 'dir', value: 'DIR', help: 'Enroll with the `halo up` there (default: ./halos)' },
@@ -32,11 +35,13 @@ export async function setupCommand(
 ): Promise<number> {
   const name = parseChoice('the client', word, Object.keys(CLIENTS) as ClientName[]);
   if (given.on('print') && given.on('undo')) throw new UsageError('specify --print or --undo');
+  if (given.on('managed') && !given.on('print')) throw new UsageError('--managed needs --print');
   const state = stateOf(given, host);
+  const surroundings = { state, environment: console.environment, host };
   const isHooksOnly = given.on('hooks-only');
   const setup = { name, state, console, host, isHooksOnly, gateway: given.text('gateway') };
   if (given.on('undo')) {
-    await undo(setup);
+    await withoutSection(name, surroundings, () => undo(setup), false);
     return EXIT_DONE;
   }
   if (given.on('if-installed') && !isInstalled(name, console.environment)) {
@@ -47,7 +52,13 @@ export async function setupCommand(
   const workload = await workloadOf(given, console, host);
   if (workload === undefined) {
     await enrollIfLocal({ directory: given.text('dir'), user: given.text('user') }, setup);
-    await (given.on('print') ? printSettings : setUp)(setup, await deviceOf(given, console, host));
+    const device = await deviceOf(given, console, host);
+    if (given.on('print')) {
+      await (given.on('managed') ? printManagedScript : printSettings)(setup, device);
+    } else {
+      await withoutSection(name, surroundings, () => setUp(setup, device), true);
+      await refreshAfterSetup(device, state, console, host);
+    }
   } else if (isHooksOnly || given.on('print')) {
     throw new UsageError('--hooks-only and --print need a device, not --workload');
   } else {

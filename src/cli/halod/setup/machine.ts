@@ -3,16 +3,12 @@ import { existsSync, readdirSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import type { Host } from '../host.js';
+import { claudeManagedFiles } from '../profile/managed-settings.js';
 import { CLIENTS, type ClientName, filesOf, type Target } from './clients.js';
 import { readTable } from './settings.js';
 import type { Table } from './table.js';
 
 type Environment = Target['environment'];
-
-const CLAUDE_MANAGED: Readonly<Record<string, string>> = {
-  darwin: '/Library/Application Support/ClaudeCode',
-  win32: 'C:\\Program Files\\ClaudeCode',
-};
 
 /** `codex fork` lists only the current provider's sessions. */
 export const FORK_ADVICE =
@@ -57,15 +53,12 @@ export function hasCodexSessions(file: string): boolean {
 }
 
 /** The machine-wide settings files. The first is where the output of `--print` goes. */
-export function managedFiles(name: ClientName, { platform, systemRoot }: Host): string[] {
+export function managedFiles(name: ClientName, host: Host): string[] {
   if (name === 'codex') {
     const names = ['config.toml', 'managed_config.toml', 'requirements.toml'];
-    return names.map((one) => join(`${systemRoot}/etc/codex`, one));
+    return names.map((one) => join(`${host.systemRoot}/etc/codex`, one));
   }
-  const directory = systemRoot + (CLAUDE_MANAGED[platform] ?? '/etc/claude-code');
-  const parts = join(directory, 'managed-settings.d');
-  const names = namesIn(parts).filter((one) => one.endsWith('.json'));
-  return [join(directory, 'managed-settings.json'), ...names.map((one) => join(parts, one))];
+  return claudeManagedFiles(host);
 }
 
 export function tableOrEmpty(file: string): Promise<Table> {

@@ -58,6 +58,31 @@ export async function replaceSettings(
   return [...changed.keys()];
 }
 
+/**
+ * Like `replaceSettings`, for a second set of settings in one file. It leaves those of a setup
+ * alone. `settingsFor` gets the file's table without the earlier set.
+ */
+export async function replaceSection(
+  recordFile: string,
+  file: string,
+  settingsFor: (own: Table) => Setting[],
+  random: Random,
+): Promise<void> {
+  // A damaged record must not stop every later change. Its settings then count as the user's.
+  const earlier = await recordedSettings(recordFile).catch(() => []);
+  const { text, table, newline } = await open(file);
+  for (const one of earlier.toReversed()) revert(table, one);
+  const applied = settingsFor(table).map((one) => apply(table, one));
+  const record = (all: Applied[]) => write(recordFile, JSON.stringify({ applied: all }), random);
+  if (!isSame(table, parse(file, text))) {
+    requireWritable(file);
+    const changed = render(file, text, table, [...earlier, ...applied]);
+    await record([...earlier, ...applied]);
+    await write(file, changed.replaceAll('\n', newline), random);
+  }
+  await (applied.length > 0 ? record(applied) : rm(recordFile, { force: true }));
+}
+
 /** The settings that are applied now. The first is in the client's main file. */
 export async function recordedSettings(recordFile: string): Promise<Applied[]> {
   return ((await open(recordFile)).table as { applied?: Applied[] }).applied ?? [];

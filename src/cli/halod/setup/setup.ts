@@ -98,7 +98,8 @@ export async function printSettings(setup: Setup, device: Device): Promise<void>
     name === 'codex' ? ' In a user’s own config.toml, Codex would not trust the hook.' : '';
   console.err(
     `\nSave this as ${managedFiles(name, host)[0]} on each machine.${trust}\n` +
-      'Each machine needs `halod` and `node` on its PATH, and an enrolled device for each user.\n',
+      'Each machine needs `halod` and `node` on its PATH, and an enrolled device for each user.\n' +
+      'For settings that users cannot override, including their profiles, add --managed.\n',
   );
   for (const [file, text] of others) console.err(`\nIn addition, for ${file}:\n${text}`);
 }

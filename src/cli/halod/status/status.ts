@@ -6,6 +6,8 @@ import { collectFacts, type Facts } from '../facts.js';
 import type { Host } from '../host.js';
 import { missingProgram } from '../launcher.js';
 import { type Posture, postureIn, postureRows } from '../posture.js';
+import { readCache } from '../profile/cache.js';
+import { profileFindings } from '../profile/command.js';
 import { refreshPosture } from '../refresh-posture.js';
 import { CallError, isRejected, SIGN_IN_REQUIRED } from '../server-client.js';
 import type { StateDirectory } from '../state.js';
@@ -26,6 +28,8 @@ export interface Status {
   readonly posture: Posture | null;
   /** Empty if the server cannot be reached, or is too old to list them. */
   readonly budgets: readonly OwnBudget[];
+  /** The version of the profile that the device has. */
+  readonly profile: string | null;
   readonly errors: readonly string[];
   readonly facts: Facts;
   readonly warnings: readonly string[];
@@ -66,6 +70,7 @@ export async function readStatus(
   const errors = [error, (failure as Error | undefined)?.message].flatMap((one) => one ?? []);
   const accepted = now === 'active' ? device : undefined;
   const clients = await inspectClients({ state, environment, host, device: accepted });
+  const cache = readCache(state, id);
   return {
     device: id,
     user,
@@ -76,10 +81,12 @@ export async function readStatus(
     lastContactAt: reportedAtMs === undefined ? null : new Date(reportedAtMs).toISOString(),
     posture: blockedState(failure) === undefined ? (current ?? posture) : null,
     budgets: accepted ? await fetchBudgets(accepted).catch(() => []) : [],
+    profile: cache?.report.version ?? null,
     errors: [...new Set(errors)],
     ...collectFacts(state.factsPath, host.version),
     findings: [
       ...deviceFindings(failure, state),
+      ...profileFindings(cache),
       ...(clients.length > 0 ? accessFindings(failure, state) : []),
     ],
     clients,
@@ -144,6 +151,7 @@ export function statusText(status: Status): string {
     ['last contact', status.lastContactAt ?? 'never'],
     ...(posture === null ? [] : postureRows(posture, age)),
     ...status.budgets.map(budgetRow),
+    ...(status.profile === null ? [] : [['profile', status.profile] as const]),
     ...status.errors.map((error): Row => ['error', error]),
     ...status.warnings.map((warning): Row => ['warning', warning]),
     ...status.findings.flatMap(findingRows),

@@ -1,4 +1,4 @@
-/** Compares the profiles and client versions that devices report with those that they should have. */
+/** Compares the profiles and client versions that devices report with the assigned ones. */
 import {
   boundsOf,
   exclusionOf,

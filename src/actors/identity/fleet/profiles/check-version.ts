@@ -73,14 +73,14 @@ function checkMerges(yaml: YamlReader, root: Path, { version, client, teams }: M
     const layer = { ...all, entries };
     if (entries.length === 0 || report([base, layer], ['teams', team])) continue;
     for (const other of compared) {
-      report([other.layer, layer], ['teams', team], haveCommonMember(teams, team, other.team));
+      report([other.layer, layer], ['teams', team], overlap(teams, team, other.team));
     }
     if (compared.length < COMPARED_TEAMS_MAX) compared.push({ team, layer });
   }
 }
 
 /** As far as `teams.yaml` shows: different groups can have common members too. */
-function haveCommonMember({ all }: Teams, ...names: readonly string[]): boolean {
+function overlap({ all }: Teams, ...names: readonly string[]): boolean {
   const [one, other] = all.filter(({ name }) => names.includes(name));
   return (['users', 'groups'] as const).some((kind) => {
     const members = new Set(other?.[kind]);

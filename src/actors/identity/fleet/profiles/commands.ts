@@ -88,7 +88,6 @@ function queryOf(version: string | undefined): string {
 const STATUS: CommandSpec = {
   usage: 'status [version]',
   description: 'Show the stage, and the devices that are behind or that a version’s bounds exclude',
-  isDefault: true,
   prepare:
     ({ words: [version] }) =>
     async (api) => {

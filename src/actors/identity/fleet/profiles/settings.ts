@@ -1,24 +1,46 @@
 /** `profiles.yaml`: the settings of coding agents, per team and in named versions. */
-import { array, defaulted, define, object, optional, record, string } from 'superstruct';
+import {
+  array,
+  coerce,
+  defaulted,
+  define,
+  literal,
+  object,
+  optional,
+  record,
+  type Struct,
+  string,
+  unknown,
+} from 'superstruct';
 import type { YamlReader } from '../../../../config/yaml-reader.js';
 import { flag, name } from '../../../../config/yaml-values.js';
 import type { SettingsFile } from '../../../../policy/files/settings-file.js';
 import { type Teams, teamsFile } from '../../../../policy/files/teams-file.js';
+import type { ProfileClient } from '../../../../policy/profiles/client-version.js';
 import type { ProfileVersion } from '../../../../policy/profiles/user-profile.js';
 import { isRecord } from '../../../../runtime/json.js';
 import { type ReleaseSettings, releasesFile } from '../../../control/releases/settings.js';
 import { checkVersion } from './check-version.js';
+import { withEmptyValues } from './empty-keys.js';
 
 /** A stable version, a candidate, and some to return to. */
 const VERSIONS_MAX = 16;
 const VERSION_NAME = /^[A-Za-z0-9][\w.-]{0,63}$/;
 
 const map = define<Record<string, unknown>>('map', (one) => isRecord(one) || 'must be a map');
-const clients = object({ 'claude-code': optional(map), codex: optional(map) });
-const version = object({
-  base: defaulted(clients, {}),
-  teams: defaulted(record(string(), clients), {}),
-});
+const orEmpty = <Value, Schema>(struct: Struct<Value, Schema>) =>
+  coerce(struct, literal(null), () => ({}));
+const settingsFor = (client: ProfileClient) =>
+  optional(coerce(map, unknown(), (value) => withEmptyValues(client, value)));
+const clients = orEmpty(
+  object({ 'claude-code': settingsFor('claude-code'), codex: settingsFor('codex') }),
+);
+const version = orEmpty(
+  object({
+    base: defaulted(clients, () => ({})),
+    teams: defaulted(orEmpty(record(string(), clients)), () => ({})),
+  }),
+);
 const file = object({
   release: optional(name),
   pilot: defaulted(array(name), []),

@@ -1,0 +1,64 @@
+/** Decides which keys of a profile apply here. Neither the server nor the cache is trusted. */
+import type { ProfileClient } from '../../../policy/profiles/client-version.js';
+import {
+  type Entry,
+  entriesOf,
+  type Problem,
+  problemText,
+  type Settings,
+  valueIn,
+} from '../../../policy/profiles/entries.js';
+import { mergeLayers, tighten } from '../../../policy/profiles/merge.js';
+import type { Consent } from './consent.js';
+
+export interface Accepted {
+  readonly entries: readonly Entry[];
+  /** One for each key that was left out. */
+  readonly problems: readonly string[];
+}
+
+const AUTO_ALLOW = { sandbox: { autoAllowBashIfSandboxed: false } };
+
+/** With `managed`, the machine's own settings, the entries are those that tighten them. */
+export function acceptProfile(
+  client: ProfileClient,
+  settings: unknown,
+  consent: Consent,
+  managed?: Settings,
+): Accepted {
+  const valid = entriesOf(client, settings);
+  const problems: Problem[] = [...valid.problems];
+  const allowed = valid.entries.filter((entry) => {
+    const message = obstacleOf(client, entry, consent, managed ?? {});
+    if (message !== undefined) problems.push({ path: entry.path, message });
+    return message === undefined;
+  });
+  const merged =
+    managed === undefined
+      ? mergeLayers([{ name: 'the profile', entries: allowed }])
+      : tighten(managed, 'this machine’s managed settings', withImplied(allowed, managed));
+  return {
+    entries: merged.entries,
+    problems: [...problems, ...merged.problems].map((problem) => problemText(client, problem)),
+  };
+}
+
+function obstacleOf(
+  client: ProfileClient,
+  { path, value, rule }: Entry,
+  consent: Consent,
+  managed: Settings,
+): string | undefined {
+  if (rule.isSafe(value)) return undefined;
+  if (!consent.allows(client, path)) return consent.requirement;
+  const lock = rule.lockedBy?.find((key) => (managed[key] ?? false) !== false);
+  return lock && `would loosen ${lock} in this machine’s managed settings`;
+}
+
+/** By default, a sandboxed command runs without asking, so a new sandbox would also permit. */
+export function withImplied(entries: readonly Entry[], own: Settings): readonly Entry[] {
+  const find = (key: string) => entries.find(({ path }) => path.join('.') === `sandbox.${key}`);
+  const isNew = find('enabled')?.value === true && valueIn(own, ['sandbox', 'enabled']) !== true;
+  if (!isNew || find('autoAllowBashIfSandboxed') !== undefined) return entries;
+  return [...entries, ...entriesOf('claude-code', AUTO_ALLOW).entries];
+}

@@ -1,0 +1,56 @@
+/** Profiles with the server and the `halod` of release 1.0. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import t from 'tap';
+import { STARTER } from '../../../fixtures/hooks/starter.js';
+import { matches } from '../../../fixtures/match.js';
+import { HaloServer, newInstallation } from '../../../fixtures/programs/halo-server.js';
+import { programPath } from '../../../fixtures/programs/new-setup.js';
+import { RELEASE_1_0, testWithRelease } from '../../../server/fixtures/released-build.js';
+
+testWithRelease(t, RELEASE_1_0, 'each halod works with each server', async (t, oldServer) => {
+  const home = t.testdir({
+    policy: { ...STARTER, 'profiles.yaml': 'versions: {v1: {base: {claude-code: {model: opus}}}}' },
+  });
+  const installation = newInstallation();
+  const storage = ['--data-dir', join(installation.directory, 'data')];
+  const options = ['--policy-dir', join(home, 'policy')];
+  const [oldHalod, newHalod] = [join(dirname(oldServer), 'halod.js'), programPath('halod')];
+  const halod = async (program: string, ...args: string[]): Promise<string> => {
+    const child = spawn(process.execPath, [program, ...args], { cwd: home, env: { HOME: home } });
+    const closed = once(child, 'close');
+    const [out, err] = await Promise.all([text(child.stdout), text(child.stderr)]);
+    t.equal((await closed)[0], 0, `halod ${args.join(' ')}: ${err}`);
+    return out;
+  };
+  let server = await HaloServer.start(installation, storage, options);
+  t.teardown(() => server.stop('SIGKILL'));
+  const restart = async (program?: string): Promise<void> => {
+    await server.stop('SIGTERM');
+    server = await HaloServer.start(installation, storage, options, program);
+    const file = join(home, '.halod/device.json');
+    const identity = JSON.parse(readFileSync(file, 'utf8'));
+    writeFileSync(file, JSON.stringify({ ...identity, url: server.url }));
+  };
+  const states = async () => (await server.admin('GET', '/api/v1/fleet/profiles')).json.states;
+  const created = await server.admin('POST', '/api/v1/enrollment-tokens', { user: 'ann' });
+  writeFileSync(join(home, 'token'), created.json.token);
+
+  await halod(oldHalod, 'enroll', '--url', server.url, '--token-file', 'token');
+  await halod(oldHalod, 'run', '--once');
+  matches(t, await states(), { unreported: 1 });
+  await halod(newHalod, 'run', '--once');
+  matches(t, await states(), { current: 1 });
+
+  await restart(oldServer);
+  await halod(newHalod, 'run', '--once');
+  matches(t, await halod(newHalod, 'profile'), /model: "opus"/);
+  await halod(oldHalod, 'run', '--once');
+
+  await restart();
+  await halod(newHalod, 'run', '--once');
+  matches(t, await states(), { current: 1 });
+});
