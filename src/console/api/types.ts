@@ -16,6 +16,7 @@ import type {
 } from '../../actors/identity/agents/schemas.js';
 import type { apiKey } from '../../actors/identity/api-keys/schemas.js';
 import type { device } from '../../actors/identity/devices/schemas.js';
+import type { fleetProfiles } from '../../actors/identity/fleet/profiles/schemas.js';
 import type {
   devicePosture,
   fleetDevice,
@@ -56,6 +57,7 @@ export type Device = typeof device.TYPE;
 export type DevicePosture = typeof devicePosture.TYPE;
 export type Fleet = typeof fleetSummary.TYPE;
 export type FleetDevice = typeof fleetDevice.TYPE;
+export type FleetProfiles = typeof fleetProfiles.TYPE;
 export type FleetReport = typeof report.TYPE;
 export type Gateway = typeof gateway.TYPE;
 export type KillEntry = typeof killEntry.TYPE;

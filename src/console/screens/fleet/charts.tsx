@@ -18,7 +18,13 @@ interface Bar {
   readonly filter?: Query;
 }
 
-function Bars({ title, bars }: { readonly title: string; readonly bars: readonly Bar[] }): VNode {
+export function Bars({
+  title,
+  bars,
+}: {
+  readonly title: string;
+  readonly bars: readonly Bar[];
+}): VNode {
   const total = Math.max(
     1,
     bars.reduce((sum, { devices }) => sum + devices, 0),
@@ -54,13 +60,13 @@ function Bars({ title, bars }: { readonly title: string; readonly bars: readonly
 }
 
 /** The most common values, and one bar for the rest. */
-function tallied(tally: Fleet['versions'], parameter: string): Bar[] {
+export function tallied(tally: Fleet['versions'], parameter?: string): Bar[] {
   const shown = tally.filter(({ name }) => name !== OTHER).slice(0, BARS_MAX);
   const bars: Bar[] = shown.map(({ name, devices }) => ({
     label: name,
     devices,
     tone: name === 'unknown' ? 'neutral' : 'info',
-    filter: { [parameter]: name },
+    ...(parameter && { filter: { [parameter]: name } }),
   }));
   const rest = tally.reduce((sum, one) => sum + (shown.includes(one) ? 0 : one.devices), 0);
   return rest === 0 ? bars : [...bars, { label: OTHER, devices: rest, tone: 'neutral' }];

@@ -16,6 +16,7 @@ import { UserLink } from '../links.js';
 import { Charts } from './charts.js';
 import { HOME } from './feature.js';
 import { PostureBadge } from './posture.js';
+import { Profiles } from './profiles.js';
 
 /** Long, because a poll scans the fleet and devices report only every few minutes. */
 const POLL_MS = 8_000;
@@ -120,6 +121,7 @@ export function FleetScreen(): VNode {
                 </Empty>
               </Card>
             )}
+            {data.devices > 0 && <Profiles />}
           </>
         )}
       </View>

@@ -20,6 +20,8 @@ import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
 import type { Params } from '../../feature.js';
 import { sentenceCase } from '../../text/format.js';
+import { audienceOf, ProfileStage } from '../fleet/profile-stage.js';
+import { useProfiles } from '../fleet/profiles.js';
 import { hrefOf } from './feature.js';
 import { PullRequest } from './pull-request.js';
 
@@ -198,15 +200,44 @@ function Notices({ trial: { state, reason, verdict } }: { readonly trial: Trial 
   );
 }
 
+function Metrics({ intervals }: { readonly intervals: readonly Interval[] }): VNode {
+  return (
+    <Card
+      title="Metrics"
+      note="A bar entirely right of the dashed line, the allowed increase, causes a rollback."
+    >
+      {intervals.length === 0 ? (
+        <Empty title="Not enough data yet">
+          Intervals need 20 or more sessions or devices in each arm.
+        </Empty>
+      ) : (
+        <div class="rows">
+          <Rows
+            label="Metrics"
+            columns={INTERVALS}
+            keyOf={({ metric }) => metric}
+            rows={intervals}
+          />
+        </div>
+      )}
+    </Card>
+  );
+}
+
 function Details({ trial }: { readonly trial: TrialDetails }): VNode {
   const { verdict, pullRequest, intervals } = trial;
+  const staged = useProfiles()?.stage;
+  const stage = staged?.release === trial.release && staged.kind === trial.kind && staged;
+  const audience = stage ? `for ${audienceOf(stage)}` : `at ${percent(trial.share)}`;
   const facts = {
     Release: trial.release,
     Current: trial.current,
-    Candidate: `${trial.candidate} at ${percent(trial.share)}`,
+    Candidate: `${trial.candidate} ${audience}`,
     Step: trial.kind === 'rollout' && `${trial.step} of ${trial.steps}`,
     Requests:
-      verdict && `${verdict.requests.current} current, ${verdict.requests.candidate} candidate`,
+      !stage &&
+      verdict &&
+      `${verdict.requests.current} current, ${verdict.requests.candidate} candidate`,
     Reason: trial.state !== 'waiting' && trial.reason,
     'Pull request': pullRequest && <PullRequest of={pullRequest} />,
     Run: <code>{trial.run}</code>,
@@ -219,25 +250,7 @@ function Details({ trial }: { readonly trial: TrialDetails }): VNode {
           <Facts of={facts} />
         </div>
       </Card>
-      <Card
-        title="Metrics"
-        note="A bar entirely right of the dashed line, the allowed increase, causes a rollback."
-      >
-        {intervals.length === 0 ? (
-          <Empty title="Not enough data yet">
-            Intervals need 20 or more sessions or devices in each arm.
-          </Empty>
-        ) : (
-          <div class="rows">
-            <Rows
-              label="Metrics"
-              columns={INTERVALS}
-              keyOf={({ metric }) => metric}
-              rows={intervals}
-            />
-          </div>
-        )}
-      </Card>
+      {stage ? <ProfileStage of={stage} /> : <Metrics intervals={intervals} />}
       <Card title="History">
         <div class="rows">
           <Rows

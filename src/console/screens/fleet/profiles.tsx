@@ -1,0 +1,81 @@
+/** The profiles and client versions that devices report, and the devices that differ. */
+import type { VNode } from 'preact';
+import { useResource } from '../../api/resource.js';
+import type { FleetProfiles } from '../../api/types.js';
+import { Badge, Card, Empty, Named, Notice, type Tone } from '../../components/layout.js';
+import { type Column, Rows } from '../../components/table.js';
+import { Time } from '../../components/time.js';
+import { counted, sentenceCase } from '../../text/format.js';
+import { deviceHref } from '../devices/feature.js';
+import { UserLink } from '../links.js';
+import { Bars, tallied } from './charts.js';
+import { ProfileStage } from './profile-stage.js';
+
+type Device = FleetProfiles['items'][number];
+
+/** Long, because a poll scans the fleet and devices report only every few minutes. */
+const POLL_MS = 8_000;
+const CLIENT_TITLES = { 'claude-code': 'Claude Code', codex: 'Codex' } as const;
+const TONES: Readonly<Record<Device['state'], Tone>> = {
+  current: 'ok',
+  behind: 'warning',
+  rejected: 'danger',
+  unreported: 'neutral',
+};
+
+const COLUMNS: Column<Device>[] = [
+  ['Device', ({ id, name }) => <a href={deviceHref(id)}>{name}</a>],
+  ['User', ({ user }) => <UserLink user={user} />],
+  ['State', ({ state }) => <Badge tone={TONES[state]}>{sentenceCase(state)}</Badge>],
+  [
+    'Profile',
+    ({ version, assigned }) => (
+      <Named sub={assigned === version ? undefined : assigned && `Assigned ${assigned}`}>
+        {version ?? 'None'}
+      </Named>
+    ),
+  ],
+  [
+    'Reason',
+    ({ problem, exclusions }) => (
+      <span class="clamped">{[problem ?? [], exclusions].flat().join(' ')}</span>
+    ),
+  ],
+  ['Last report', ({ reportedAt }) => <Time at={reportedAt} />],
+];
+
+export function useProfiles(): FleetProfiles | undefined {
+  return useResource<FleetProfiles>('/fleet/profiles', POLL_MS).data;
+}
+
+/** Empty without `profiles.yaml`. */
+export function Profiles(): VNode | null {
+  const data = useProfiles();
+  if (!data?.configured) return null;
+  const { states, excluded, items, stage } = data;
+  const note =
+    `${counted(states.current, 'device')} current, ${states.behind} behind, ` +
+    `${states.rejected} rejected, ${states.unreported} unreported, ` +
+    `${excluded} outside a version bound${data.more ? `. Showing ${items.length}` : ''}`;
+  return (
+    <>
+      {data.problem && <Notice tone="warning">{data.problem}</Notice>}
+      <div class="columns thirds">
+        <Bars title="Profiles" bars={tallied(data.versions)} />
+        {data.clients.map(({ client, versions }) => (
+          <Bars key={client} title={`${CLIENT_TITLES[client]} versions`} bars={tallied(versions)} />
+        ))}
+      </div>
+      {stage && <ProfileStage of={stage} />}
+      <Card title="Devices behind" note={note}>
+        {items.length === 0 ? (
+          <Empty icon="ok" title="Every device has its profile" />
+        ) : (
+          <div class="rows">
+            <Rows label="Devices behind" columns={COLUMNS} keyOf={({ id }) => id} rows={items} />
+          </div>
+        )}
+      </Card>
+    </>
+  );
+}
