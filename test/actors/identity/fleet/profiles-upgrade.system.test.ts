@@ -18,7 +18,8 @@ testWithRelease(t, RELEASE_1_0, 'each halod works with each server', async (t, o
   const installation = newInstallation();
   const storage = ['--data-dir', join(installation.directory, 'data')];
   const options = ['--policy-dir', join(home, 'policy')];
-  const [oldHalod, newHalod] = [join(dirname(oldServer), 'halod.js'), programPath('halod')];
+  const oldHalod = join(dirname(oldServer), 'halod.js');
+  const newHalod = programPath('halod');
   const halod = async (program: string, ...args: string[]): Promise<string> => {
     const child = spawn(process.execPath, [program, ...args], { cwd: home, env: { HOME: home } });
     const closed = once(child, 'close');
