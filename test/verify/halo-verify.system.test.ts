@@ -153,7 +153,9 @@ t.test('a mismatched pinned checkpoint is reported with its origin', async (t) =
     'a retired key',
   );
   const back = new ChainBuilder().checkpoint().rotate(keyTwo).rotate(keyOne).checkpoint().lines;
-  t.equal(await noteOn(back.slice(2), '--checkpoint', back[1]!), '', 'it is older than the rest');
+  const onlyAboutArchives = /^If retention archived (?!.*pinned checkpoint)/;
+  const older = await noteOn(back.slice(2), '--checkpoint', back[1]!);
+  matches(t, older, onlyAboutArchives, 'it is older than the rest');
 });
 
 t.test('the accepted restore that lost a pinned checkpoint is named', async (t) => {
