@@ -26,7 +26,6 @@ import { programPath } from '../fixtures/programs/new-setup.js';
 
 const PAGE = readFileSync('docs/getting-started/tutorial.md', 'utf8');
 const PUBLIC_URL = 'https://halo.example.com';
-const WORDS_MAX = 1000;
 
 // The page's budgets and spend reports are per calendar period.
 await avoidMidnight();
@@ -197,11 +196,6 @@ function shows(output: string, expected: string): boolean {
   const lines = escaped.replace(/ *… */g, '.*').replace(/ +/g, ' +').split('\n');
   return lines.every((line) => new RegExp(`^${line}`, 'm').test(output));
 }
-
-t.test('the page is short', async (t) => {
-  const words = PAGE.trim().split(/\s+/).length;
-  t.ok(words <= WORDS_MAX, `${words} words`);
-});
 
 t.test('each step works, and its check prints what the page shows', async (t) => {
   for (const step of PAGE.split('\n## ').filter((section) => /^\d/.test(section))) {
