@@ -17,7 +17,7 @@ export const retentionAuditEvents = {
     sentence: 'Audit records {from} to {to} were archived in {file}',
     restore: REPEATED,
   },
-  'audit.archive_deleted': {
+  'audit.archive-deleted': {
     when: 'An archive reached the age at which it is deleted.',
     by: ['server'],
     data: range,
