@@ -43,7 +43,7 @@ import {
   type GetDecision,
   type Settle,
 } from './contract.js';
-import { type DecidingProcess, DecisionsDraft, decideRequests } from './decide.js';
+import { DecisionsDraft, decideRequests } from './decide.js';
 import { exactKey } from './exact-request.js';
 import { approversOf } from './hooks/approvers.js';
 import { PERMISSION_KIND, readConfirmation } from './hooks/confirmations.js';
@@ -58,6 +58,7 @@ import { mandateKey, type Standing } from './mandates/state.js';
 import { decisionOf, devicesOfApproval, waitingApprovals } from './pending-approvals.js';
 import { archivedPolicy, POLICY_INDEX } from './policy-history.js';
 import type { PolicySource } from './policy-source.js';
+import type { DecidingProcess } from './recording.js';
 import { SeenNames } from './seen-names.js';
 import {
   approvalKeys,
