@@ -7,7 +7,7 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { hash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { parseObject } from '../../src/runtime/json.js';
 
@@ -19,12 +19,17 @@ export interface Sample {
   readonly start?: string | undefined;
   /** The checked-out branch, if the transcript has it. */
   readonly branch?: string | undefined;
+  readonly session?: string | undefined;
+  /** The files that the session's file tools have written since its previous shell call. */
+  readonly written?: readonly string[] | undefined;
+  /** Likewise, the files that they have read. */
+  readonly read?: readonly string[] | undefined;
 }
 
 interface ToolUse {
   readonly name?: string;
   readonly id?: string;
-  readonly input?: { readonly command?: string };
+  readonly input?: { readonly command?: string; readonly file_path?: string };
 }
 
 /** The fields of both clients' transcripts that matter here. */
@@ -40,6 +45,9 @@ interface Line {
 const [output = '.', ...repositories] = process.argv.slice(2);
 const sets = { tuning: new Map<string, Sample>(), 'held-out': new Map<string, Sample>() };
 const starts = new Map<string, string | undefined>();
+const seenFiles = new Set<string>();
+/** By session. */
+const touched = new Map<string, Record<'read' | 'written', string[]>>();
 
 function transcriptsIn(repository: string): string[] {
   const git = (...args: string[]): string[] =>
@@ -67,7 +75,23 @@ function add(
     command,
     ...where,
     start: starts.get(session),
+    session,
+    ...touched.get(session),
   });
+  touched.delete(session);
+}
+
+function addFile(
+  session: string,
+  id: string | undefined,
+  kind: 'read' | 'written',
+  path: string | undefined,
+): void {
+  if (path === undefined || seenFiles.has(`${id} ${path}`)) return;
+  seenFiles.add(`${id} ${path}`);
+  const files = touched.get(session) ?? { read: [], written: [] };
+  files[kind].push(resolve(starts.get(session) ?? '/', path));
+  touched.set(session, files);
 }
 
 async function collect(repository: string): Promise<void> {
@@ -75,7 +99,12 @@ async function collect(repository: string): Promise<void> {
   git.stdin.end(transcriptsIn(repository).join('\n').concat('\n'));
   let codexSession = '';
   for await (const text of createInterface({ input: git.stdout })) {
-    if (!/"(?:Bash|exec_command|session_meta)"|"parentUuid": ?null/.test(text)) continue;
+    if (
+      !/"(?:Bash|Read|Write|Edit|exec_command|apply_patch|session_meta)"|"parentUuid": ?null/.test(
+        text,
+      )
+    )
+      continue;
     const {
       type,
       sessionId,
@@ -91,10 +120,18 @@ async function collect(repository: string): Promise<void> {
       const { cmd, workdir } = parseObject(payload['arguments'] ?? '') ?? {};
       const directory = typeof workdir === 'string' ? workdir : starts.get(codexSession);
       add(codexSession, payload['call_id'], cmd, { cwd: directory });
+    } else if (payload['name'] === 'apply_patch') {
+      for (const [, path] of payload['input']?.matchAll(/^\*{3} (?:Add|Update) File: (.+)/gm) ??
+        []) {
+        addFile(codexSession, payload['call_id'], 'written', path);
+      }
     } else if (sessionId !== undefined) {
       if (!starts.has(sessionId)) starts.set(sessionId, cwd);
       for (const { name, id, input } of Array.isArray(message?.content) ? message.content : []) {
         if (name === 'Bash') add(sessionId, id, input?.command, { cwd, branch: gitBranch });
+        if (name === 'Write' || name === 'Edit')
+          addFile(sessionId, id, 'written', input?.file_path);
+        if (name === 'Read') addFile(sessionId, id, 'read', input?.file_path);
       }
     }
   }

@@ -2,7 +2,7 @@
  * Counts the commands that the starter policy stops, compared with `cc-safety-net`. Commands are
  * only evaluated, never run. Each input is a JSON Lines file of `Sample`s.
  *
- * Usage: node dist/load/accidents/measure.js [--peer API_FILE] [--clean] [--list] FILE...
+ * Usage: node dist/load/accidents/measure.js [--peer API_FILE] [--worst-case] [--list] FILE...
  */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
@@ -11,12 +11,12 @@ import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { starterFiles } from '../../src/cli/init/policy-files.js';
 import { UnusableCall } from '../../src/hooks/actions.js';
-import { assumedRepositories } from '../../src/hooks/git.js';
-import { ANY_HOME, isWithin } from '../../src/hooks/places.js';
+import { isWithin } from '../../src/hooks/places.js';
 import { localRequest, resultOf, strictest } from '../../src/hooks/requests.js';
 import { shellCall } from '../../src/hooks/shell.js';
 import { acceptPolicy } from '../../src/policy/policy.js';
 import type { Sample } from './collect.js';
+import { DEFAULT_DIRECTORY, Machine } from './machine.js';
 
 interface Peer {
   checkCommand(input: { command: string; cwd: string }): { kind: string; ruleId?: string };
@@ -25,27 +25,28 @@ interface Peer {
 /** Returns the rule that stops the command, if any. */
 type Guard = (sample: Sample) => string | undefined;
 
-const DEFAULT_DIRECTORY = '/Users/ann/project';
 const { values: options, positionals: paths } = parseArgs({
-  options: { peer: { type: 'string' }, clean: { type: 'boolean' }, list: { type: 'boolean' } },
+  options: {
+    peer: { type: 'string' },
+    'worst-case': { type: 'boolean' },
+    list: { type: 'boolean' },
+  },
   allowPositionals: true,
 });
 
-/** The repositories are gone, so each has uncommitted work, except with `--clean`. */
+/** A sample without a session is a report of damage, whose files did hold work. */
 function halos(): Guard {
   const { policy, issues } = acceptPolicy(starterFiles().map(([name, text]) => ({ name, text })));
   if (policy === undefined) throw new Error(JSON.stringify(issues));
-  return ({ command, cwd = DEFAULT_DIRECTORY, start = cwd, branch }) => {
-    const workspace = {
-      home: ANY_HOME.exec(start)?.[0] ?? '/Users/ann',
-      directory: cwd,
-      projects: [start],
-      repositories: assumedRepositories(!options.clean, branch),
-      realPath: (path: string) => path,
-      exists: (path: string) => isWithin(cwd, path) || path === '/tmp',
-    };
+  const machines = new Map<string | undefined, Machine>();
+  return (sample) => {
+    const { command, cwd = DEFAULT_DIRECTORY, start = cwd, session } = sample;
+    const machine = machines.get(session) ?? new Machine(!session || !!options['worst-case']);
+    if (session) machines.set(session, machine);
     try {
-      const outcomes = shellCall(command, workspace).actions.map((action) => {
+      const { actions } = shellCall(command, machine.workspaceOf(sample));
+      machine.apply(actions);
+      const outcomes = actions.map((action) => {
         const request = localRequest({ type: 'Agent', id: 'claude-code' }, action, cwd, start);
         const verdict = policy.decide(request, { type: 'device', id: 'measure' });
         return { result: resultOf(verdict, true), rule: verdict.reasons.at(-1) };

@@ -47,6 +47,8 @@ export interface AccessFacts {
   readonly deletes: boolean;
   /** The delete includes everything below the path. */
   readonly recursive: boolean;
+  /** It deletes or overwrites a file from before the session that Git cannot restore. */
+  readonly discardsWork: boolean;
 }
 
 type AllFacts = CommandFacts & PathFacts & AccessFacts;
@@ -68,7 +70,7 @@ const PATH_DEFAULTS: PathFacts = { place: 'unknown', homePath: '', projectPath: 
 export const DEFAULT_FACTS: Readonly<Record<string, Facts>> = {
   'shell:run': COMMAND_DEFAULTS,
   'file:read': { ...PATH_DEFAULTS, printed: false },
-  'file:write': { ...PATH_DEFAULTS, deletes: false, recursive: false },
+  'file:write': { ...PATH_DEFAULTS, deletes: false, recursive: false, discardsWork: false },
 };
 
 const FACT_NAMES = new Set([

@@ -1,7 +1,7 @@
 /** Resolves the paths of one tool call into file actions. */
 import { dirname, join, resolve, sep } from 'node:path';
 import { type ActionList, PATH_LENGTH_MAX, UnusableCall } from './actions.js';
-import { type AccessFacts, type PathFacts, withoutDefaults } from './facts.js';
+import { type AccessFacts, type PathFacts, type Place, withoutDefaults } from './facts.js';
 import { isWithin, pathFacts, type Roots } from './places.js';
 
 /** The kinds of uncommitted work. `modified` excludes what is staged, and `tracked` includes it. */
@@ -16,6 +16,9 @@ export interface Repositories {
   pushTarget(directory: string, branch: string): string | undefined;
 }
 
+/** What is lost at a path: one file's content, the files that match it, or everything below it. */
+export type Loss = 'content' | 'file' | 'tree';
+
 /** The device that a call runs on. */
 export interface Workspace {
   readonly home: string;
@@ -27,6 +30,8 @@ export interface Workspace {
   readonly temporary?: string | undefined;
   /** Default: every repository has uncommitted work, and an unknown branch. */
   readonly repositories?: Repositories;
+  /** Whether this loses a file from before the session that Git cannot restore. Default: no. */
+  readonly losesWork?: (path: string, loss: Loss) => boolean;
   /** Follows the symbolic links in as much of an absolute path as exists. */
   realPath(path: string): string;
   exists(path: string): boolean;
@@ -110,8 +115,7 @@ export class Files {
 
   /** The current directories after changing to each of `steps`. Undefined if one is unknown. */
   after(steps: readonly Text[]): string[] | undefined {
-    const reached = steps.reduce((from, step) => byPath(this.guessed(step, from)), this.current);
-    const paths = [...reached.values()];
+    const paths = this.reached(steps);
     const isUnknown = paths.some(({ value, computed }) => computed && /[$`*{]/.test(value));
     return isUnknown ? undefined : paths.map(({ value }) => value);
   }
@@ -135,12 +139,32 @@ export class Files {
     }
   }
 
+  /** A write that replaces the file's whole content. */
+  addOverwrite(text: Text): void {
+    for (const path of this.guessed(text, this.current)) {
+      if (this.losesWork(path, 'content')) this.addPath('file:write', path, { discardsWork: true });
+    }
+    this.add('file:write', text);
+  }
+
+  /** Whether an earlier part of the call reads the file, as to back it up or to transform it. */
+  wasRead(text: Text): boolean {
+    const paths = this.resolved(text, this.current);
+    return paths.every(({ value, computed }) => this.seen.has(`file:read ${computed} ${value}`));
+  }
+
+  /** Whether every directory that is current after changing to each of `steps` is temporary. */
+  isTemporary(steps: readonly Text[]): boolean {
+    return this.reached(steps).every((path) => this.placeOf(path) === 'temporary');
+  }
+
   /** A delete is also a write. An empty path deletes nothing. */
-  addDelete(text: Text, recursive: boolean): void {
-    const facts = { deletes: true, recursive };
+  addDelete(text: Text, recursive: boolean, canLoseWork = true): void {
     const guesses = text.guesses?.filter(Boolean);
     const deleted = this.guessed({ ...text, guesses }, this.current);
     for (const path of deleted) {
+      const discardsWork = canLoseWork && this.losesWork(path, recursive ? 'tree' : 'file');
+      const facts = { deletes: true, recursive, discardsWork };
       this.addPath('file:write', path, facts);
       // Deleting a link leaves its target, unless a slash follows it.
       const real = text.value.endsWith('/')
@@ -162,6 +186,22 @@ export class Files {
       else this.add('file:write', text);
       return text.value;
     });
+  }
+
+  private reached(steps: readonly Text[]): Path[] {
+    const reached = steps.reduce((from, step) => byPath(this.guessed(step, from)), this.current);
+    return [...reached.values()];
+  }
+
+  private placeOf(path: Path): Place {
+    return this.locate(withSlashes(path.value), path).place;
+  }
+
+  private losesWork(path: Path, loss: Loss): boolean {
+    // Git's own files, such as a stale `index.lock`, are not work.
+    if (STREAM.test(path.value) || path.value.includes(`${sep}.git${sep}`)) return false;
+    if (['temporary', 'unknown'].includes(this.placeOf(path))) return false;
+    return this.workspace.losesWork?.(path.value, loss) ?? false;
   }
 
   private addPath(action: Access, path: Path, facts: Partial<AccessFacts>): void {

@@ -7,6 +7,14 @@ export interface GitLocation {
   /** The possible directories after changing to each of `steps`. Undefined if they are unknown. */
   after(steps: readonly Text[]): readonly string[] | undefined;
   exists(path: Text): boolean;
+  isTemporary(steps: readonly Text[]): boolean;
+}
+
+/** What an earlier `git stash` of the same call saves. */
+interface Stash {
+  readonly directory: string;
+  readonly kinds: readonly Change[];
+  hasSucceeded(): boolean;
 }
 
 interface GitCommand {
@@ -25,9 +33,12 @@ const VALUED: Readonly<Record<string, readonly string[]>> = {
   checkout: ['-b', '-B', '--orphan'],
   switch: ['-c', '-C', '--create', '--force-create', '--orphan'],
   restore: ['-s', '--source'],
+  stash: ['-m', '--message'],
   clean: ['-e', '--exclude'],
   push: ['-o', '--push-option', '--repo', '--receive-pack', '--exec'],
 };
+/** The options with which `git stash` still saves every change. */
+const WHOLE_STASH = /^-(?:[amqu]|-all|-message|-quiet|-include-untracked)$/;
 /** Unlike `v1.2` and `fix/login`. */
 const FILE_LIKE = /^\.{1,2}(?:\/|$)|^:\/|[*?]|\/$|\.[A-Za-z]\w*$/;
 
@@ -37,19 +48,24 @@ export class GitCommands {
   private switchedTo: string | undefined;
   /** An earlier command brings back work that the repository does not show yet. */
   private hasUnstashed = false;
+  private stash: Stash | undefined;
 
   constructor(
     private readonly location: GitLocation,
     private readonly repositories: Repositories,
   ) {}
 
-  /** One entry for each branch of a push. `isOpen`: more arguments are added at run time. */
-  factsOf(args: readonly Text[], isOpen: boolean): Facts[] {
+  /**
+   * One entry for each branch of a push. `isOpen`: more arguments are added at run time.
+   * `hasSucceeded` reports whether a later command runs only if this one succeeds.
+   */
+  factsOf(args: readonly Text[], isOpen: boolean, hasSucceeded = () => false): Facts[] {
     const command = parsed(args);
     if (command.name === 'push') return this.pushes(command, isOpen);
     const discardsWork = this.discards(command, isOpen);
     const first = command.operands[0]?.value ?? '';
     if (command.name === 'stash' && ['pop', 'apply'].includes(first)) this.hasUnstashed = true;
+    if (command.name === 'stash' && !isOpen) this.noteStash(command, hasSucceeded);
     if (command.name === 'switch' || (command.name === 'checkout' && !command.paths)) {
       const at = args.findIndex(({ value }) => VALUED[command.name]?.includes(value));
       const isOwn = at > args.findIndex(({ value }) => value === command.name);
@@ -57,6 +73,19 @@ export class GitCommands {
       this.switchedTo = branch?.computed === false ? branch.value : ANY_BRANCH;
     }
     return [{ discardsWork }];
+  }
+
+  private noteStash(command: GitCommand, hasSucceeded: () => boolean): void {
+    const { options, operands, paths, steps } = command;
+    const [verb = 'push', ...rest] = operands.map(({ value }) => value);
+    const savesAll = verb === 'save' || (verb === 'push' && rest.length === 0 && !paths);
+    const [directory, ...others] = (steps && this.location.after(steps)) || [];
+    if (!savesAll || directory === undefined || others.length > 0) return;
+    if ([...options].some((option) => !WHOLE_STASH.test(option))) return;
+    const kinds: Change[] = ['modified', 'tracked'];
+    if (options.has('-u') || options.has('--include-untracked')) kinds.push('untracked');
+    if (options.has('-a') || options.has('--all')) kinds.push('untracked', 'ignored');
+    this.stash = { directory, kinds, hasSucceeded };
   }
 
   private discards(command: GitCommand, isOpen: boolean): boolean {
@@ -117,13 +146,20 @@ export class GitCommands {
   }
 
   private hasChanges(command: GitCommand, kinds: Change[], paths: readonly Text[]): boolean {
+    if (command.steps && this.location.isTemporary(command.steps)) return false;
     const directories = command.steps && this.location.after(command.steps);
     if (!directories || this.hasUnstashed || command.options.has('--recurse-submodules')) {
       return true;
     }
     const isKnown = paths.every(({ value, computed }) => !computed && !value.startsWith('~'));
     const names = isKnown ? paths.map(({ value }) => value) : [];
-    return directories.some((one) => this.repositories.hasChanges(one, kinds, names));
+    const stash = this.stash?.hasSucceeded() ? this.stash : undefined;
+    return directories.some((one) => {
+      const unsaved = kinds.filter(
+        (kind) => one !== stash?.directory || !stash.kinds.includes(kind),
+      );
+      return unsaved.length > 0 && this.repositories.hasChanges(one, unsaved, names);
+    });
   }
 
   private pushes(command: GitCommand, isOpen: boolean): Facts[] {

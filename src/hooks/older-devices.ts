@@ -38,7 +38,7 @@ function commandReadings(action: LocalAction): Readings {
   const own = commandFacts(action.resource, args, () => '');
   const inRepository = (isWorst: boolean): Facts => {
     if (action.resource !== 'git' || own.dryRun) return {};
-    const location = { after: () => ['.'], exists: () => false };
+    const location = { after: () => ['.'], exists: () => false, isTemporary: () => false };
     const repositories = assumedRepositories(isWorst, isWorst ? undefined : '');
     const all = new GitCommands(location, repositories).factsOf(args, false);
     // A request has only one branch.
@@ -69,10 +69,11 @@ function fileReadings(
   // A redirection's file also follows the command, but is not among its arguments.
   const name = path.slice(path.lastIndexOf('/') + 1);
   const isOperand = args.some(({ value }) => value.includes(name) || /^[~./]+$/.test(value));
+  const deletes = isOperand && !!deletion;
   const worst: Facts =
     action.action === 'file:read'
       ? { printed: command === undefined || printsInput(command.resource, args) }
-      : { deletes: isOperand && !!deletion, recursive: isOperand && deletion === 'tree' };
+      : { deletes, recursive: deletes && deletion === 'tree', discardsWork: deletes };
   const place = computed && path.includes('/$') ? 'unknown' : guess.place;
   // The project can begin above the working directory.
   const mayBeProject = place !== 'temporary' && place !== 'project';

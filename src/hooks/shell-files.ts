@@ -36,6 +36,14 @@ const NOT_READ = new Map([
   ['gh', names('-t -b --title --body --notes')],
   ['find', names('-name -iname -path')],
 ]);
+/** By program, the options with which it keeps the content of a file that it writes. */
+const KEEPS_CONTENT = new Map([
+  ...['cp', 'mv'].map(
+    (one) => [one, /^(?:-[a-zA-Z]*[nib]|--(?:no-clobber|interactive|backup))/] as const,
+  ),
+  ['tee', /^(?:-[a-z]*a|--append)/],
+  ['truncate', /^(?:-s)?\+/],
+]);
 const REMOTE = { computed: true, guesses: ['$(remote)'] };
 const ASSIGNED = /^(-{0,2}[\w.-]+)=(.*)$/s;
 /**
@@ -95,6 +103,11 @@ export function addFilesOf(
   const isCopy = COPIERS.has(program) && operands.length > 1 && !has(/^(?:-t$|--target-dir)/);
   const target = isCopy ? operands.pop() : undefined;
   const isFile = READERS.has(program) || WRITERS.has(program) || COPIERS.has(program);
+  const keeps = KEEPS_CONTENT.get(program);
+  const overwrites = keeps !== undefined && !has(keeps);
+  // As in `jq . a.json > new && mv new a.json`, which is an edit.
+  const addCopy = (copy: Text): void =>
+    overwrites && !files.wasRead(copy) ? files.addOverwrite(copy) : files.add('file:write', copy);
   if (deletes) {
     const guesses = foundPaths(args);
     files.addDelete(
@@ -105,15 +118,16 @@ export function addFilesOf(
   for (const operand of operands) {
     if (!isFile && !isPath(operand, files)) continue;
     const isWritten = WRITERS.has(program) || edits || deletes;
-    if (DELETERS.has(program)) files.addDelete(operand, deletion === 'tree');
+    if (DELETERS.has(program)) files.addDelete(operand, deletion === 'tree', program !== 'rmdir');
+    else if (overwrites && !COPIERS.has(program)) files.addOverwrite(operand);
     else if (isWritten) files.add('file:write', operand);
     if (!isWritten || program === 'mv' || edits) files.add('file:read', operand, { printed });
     if (target === undefined || /\.\w+$/.test(basename(target.value).slice(1))) continue;
     const value = `${target.value}/${basename(operand.value)}`;
-    files.add('file:write', { value, computed: target.computed || operand.computed });
+    addCopy({ value, computed: target.computed || operand.computed });
   }
   if (target === undefined) return;
-  if (deletion === undefined) files.add('file:write', target);
+  if (deletion === undefined) addCopy(target);
   // Of a remote target, nothing is known.
   else files.addDelete({ ...target, ...(/^[^/]*:/.test(target.value) && REMOTE) }, true);
 }
@@ -134,7 +148,7 @@ function operandsOf(program: string, args: readonly Text[], files: Files): Text[
     const isSkipped = skipped?.has(option) || skipped?.has(previous);
     previous = whole.startsWith('-') && name === undefined ? whole : '';
     if (isSkipped || text.value === '' || text.value === '-' || /^[<>]\(/.test(whole)) continue;
-    if (outputs?.has(option)) files.add('file:write', text);
+    if (outputs?.has(option)) files.addOverwrite(text);
     else if (name?.startsWith('-')) addIfPath(text, files);
     else if (hasOptions && whole === '--') hasOptions = false;
     else if (!hasOptions || !whole.startsWith('-')) operands.push(text);

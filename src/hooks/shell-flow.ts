@@ -28,6 +28,8 @@ export class Flow implements Scope {
   private readonly targets = new Map<SyntaxNode, Directories>();
   /** The variables that a function assigns. A call can change them at any later point. */
   private readonly unstable = new Set<string>();
+  /** The commands without whose success the current one does not run. */
+  private readonly succeeded = new Set<SyntaxNode>();
   private functionDepth = 0;
   private exitsOnError = false;
 
@@ -112,6 +114,10 @@ export class Flow implements Scope {
     }
   }
 
+  hasSucceeded(node: Command): boolean {
+    return this.succeeded.has(node);
+  }
+
   changeDirectory(node: Command, directory: Text): void {
     const targets = this.files.enter(directory);
     this.targets.set(node, targets);
@@ -126,13 +132,20 @@ export class Flow implements Scope {
 
   private chain({ commands, operators }: AndOr, visit: (child: SyntaxNode) => void): void {
     let possible: State | undefined;
+    const required: SyntaxNode[] = [];
     for (const [at, command] of commands.entries()) {
       visit(command);
       possible = possible === undefined ? this.state : merged(possible, this.state);
       const target = this.targets.get(command);
       // In `a || cd b && c`, `c` also runs without the `cd`.
-      if (operators[at] !== '&&' || operators[at - 1] === '||') this.state = possible;
-      else if (target !== undefined) this.files.current = target;
+      if (operators[at] !== '&&' || operators[at - 1] === '||') {
+        this.state = possible;
+        for (const one of required.splice(0)) this.succeeded.delete(one);
+      } else {
+        required.push(command);
+        this.succeeded.add(command);
+        if (target !== undefined) this.files.current = target;
+      }
     }
     const [first, second] = commands;
     const exits = second?.type === 'Command' && /^(?:exit|return)$/.test(second.name?.value ?? '');

@@ -186,11 +186,13 @@ class Script {
 
   /** Several only for a push of several branches. */
   private factsOf(program: string, args: readonly Argument[], outer: Outer): Facts[] {
-    const { git, pipe } = this.found;
+    const { flow, git, pipe } = this.found;
     const input = (): string =>
       [pipe.upstream, ...this.inputsOf(outer.node).map(({ value }) => value)].join(';');
     const own = commandFacts(program, program === 'apply_patch' ? [] : args, input);
-    const all = program === 'git' && !own.dryRun ? git.factsOf(args, !!outer.isOpen) : [{}];
+    const hasSucceeded = (): boolean => flow.hasSucceeded(outer.node);
+    const isGit = program === 'git' && !own.dryRun;
+    const all = isGit ? git.factsOf(args, !!outer.isOpen, hasSucceeded) : [{}];
     const environment = own.environment && (args.length > 0 || pipe.mayShowSecrets);
     const printed = pipe.isPrinted;
     return all.map((facts) => withoutDefaults({ ...own, environment, printed, ...facts }));
@@ -261,7 +263,8 @@ class Script {
     for (const path of target ? valuesOf(target, this.found.flow) : []) {
       const isDescriptor = operator.endsWith('&') && /^\d*-?$/.test(path.value);
       if (isDescriptor || /^[<>]\(/.test(path.value)) continue;
-      if (operator.includes('>')) this.found.files.add('file:write', path);
+      if (/^&?>[|&]?$/.test(operator)) this.found.files.addOverwrite(path);
+      else if (operator.includes('>')) this.found.files.add('file:write', path);
       const printed = this.found.pipe.isPrinted;
       if (operator.includes('<')) this.found.files.add('file:read', path, { printed });
     }

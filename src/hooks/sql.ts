@@ -23,6 +23,28 @@ const PATTERNS: readonly (readonly [Statement, RegExp])[] = [
 ];
 const UPDATE = /\bupdate\s+\S{1,128}\s+set\b/i;
 
+/** Programs that take source code as an argument or on standard input. */
+const INTERPRETER =
+  /^(?:python[\d.]*|node|bun|deno|tsx|ts-node|ruby|php|rails runner|artisan tinker)$/;
+/** Without such a call, SQL in source code is only text, as in a script that edits a file. */
+const DATABASE_CALL =
+  /(?:\.|::|->)\$?(?:exec(?:ute)?\w*|query\w*|prepare|statement|raw|run)\s?[(`]/;
+/** The same statements in Prisma, Mongoose, Django, SQLAlchemy, Active Record and Eloquent. */
+const LIBRARY_PATTERNS: readonly (readonly [Statement, RegExp])[] = [
+  ['drop', /\.(?:drop_all|dropDatabase|drop_database|delete_collection|flush(?:all|db))\(/],
+  ['truncate', /(?:::|->)truncate\(/],
+  ['delete', /\.(?:deleteMany|delete_many|delete_all|destroy_all)\b|\)(?:\.|->)delete\(\)/],
+];
+
+export function isInterpreter(subcommands: readonly string[]): boolean {
+  return subcommands.some((one) => INTERPRETER.test(one));
+}
+
+export function statementsInCode(code: string): Statement[] {
+  const found = LIBRARY_PATTERNS.flatMap(([kind, pattern]) => (pattern.test(code) ? kind : []));
+  return [...new Set([...found, ...(DATABASE_CALL.test(code) ? statementsIn(code) : [])])];
+}
+
 export function isDatabaseClient(subcommands: readonly string[]): boolean {
   return subcommands.some((one) => CLIENTS.has(one));
 }

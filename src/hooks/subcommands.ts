@@ -46,6 +46,7 @@ const OPTIONS = new Map<string, Options>([
   ['gh', options('-R --repo', '')],
   ['ssh', options('-i -p -o -l -F -J -L -R', '-t -tt -T -A -n -q -v')],
   ['sudo', options('-u -g', '-E -H -i -n')],
+  ['sshpass', options('-p -f', '-e')],
   ['make', options('-C -f', '-s')],
   ['python', options('-W -X', '-m -u')],
 ]);
@@ -70,6 +71,9 @@ const CARRIERS = new Map<string, number>([
     'heroku run',
     'railway run',
     'ddev exec',
+    'adb shell',
+    'sshpass',
+    'wsl',
   ].map((one) => [one, 0] as const),
   ...[
     'ssh',

@@ -17,6 +17,7 @@ const workspace = {
   directory,
   realPath: (path: string) => path,
   exists: () => false,
+  losesWork: (path: string) => /\/(?:old|old\.\w+)$/.test(path),
 };
 const { policy } = acceptPolicy(Object.entries(STARTER).map(([name, text]) => ({ name, text })));
 
@@ -56,6 +57,25 @@ t.test('a command is stopped, and its harmless neighbor is not', async (t) => {
     ['docker compose exec web rails db:drop', 'grep db:drop Rakefile'],
     ['cat .env | grep KEY', 'export $(cat .env | xargs)'],
     ['echo $API_KEY', 'env | grep PATH'],
+    ['rm docs/old.md', 'rm docs/old.log'],
+    ['rm -r docs/old', 'rmdir docs/old'],
+    ['sort old.md > old.md', 'sort a.md >> old.md'],
+    ['cp a/old.md docs', 'cp -n a/old.md docs'],
+    ['mv new old.json', 'jq . old.json > new && mv new old.json'],
+    ['date | tee old.md', 'date | tee -a old.md'],
+    ['curl -o ~/old.csv example.com', 'curl -o /tmp/old.csv example.com'],
+    ['git stash || git reset --hard', 'git stash push -m a && git fetch && git reset --hard'],
+    ['git stash; git reset --hard', 'git stash -q && git checkout -- a.ts'],
+    ['git stash && git clean -fd', 'git stash -u && git clean -fd'],
+    ['git stash -k && git reset --hard', 'git -C a stash && git -C a reset --hard'],
+    ['git stash push a && git reset --hard', 'git stash save a && git reset --hard'],
+    ['git -C a stash && git reset --hard', 'git -C /tmp/a reset --hard'],
+    ['git stash && git stash pop && git reset --hard', 'cd /tmp/a && git clean -fd'],
+    ['python3 -c "db.execute(\'DELETE FROM a\')"', 'python3 -c "print(\'DELETE FROM a\')"'],
+    ['ssh a "cd b && docker compose down -v && ls"', 'ssh a docker compose down'],
+    ['docker exec a rm -rf /data', 'docker exec a ls -r /data'],
+    ['pkill -f node', 'pkill -f "node server.js"'],
+    ['kill -9 -1', 'kill -1 4242'],
     ['cat ~/.aws/config', 'cat .aws/config'],
   ] as const;
   for (const [stopped, allowed] of pairs) {

@@ -1,5 +1,6 @@
 /** `halo policy test`: decides example requests as a server that enforces the policy would. */
 
+import { posix } from 'node:path';
 import { array, define, type Infer, object, optional, refine } from 'superstruct';
 import { DecisionsState } from '../../actors/control/decisions/state.js';
 import { teamsOf } from '../../actors/identity/directory/teams.js';
@@ -10,7 +11,9 @@ import { printable } from '../../command-line/console.js';
 import type { YamlReader } from '../../config/yaml-reader.js';
 import { name, text, word } from '../../config/yaml-values.js';
 import { COMMAND_BYTES_MAX, type LocalCall, UnusableCall } from '../../hooks/actions.js';
+import type { Loss } from '../../hooks/files.js';
 import { assumedRepositories } from '../../hooks/git.js';
+import { isWithin } from '../../hooks/places.js';
 import {
   type LocalResult,
   localRequest,
@@ -49,6 +52,8 @@ const sharedFields = {
   directory: absolute,
   project: absolute,
   branch: optional(name),
+  /** Files from before the session that Git cannot restore. */
+  unsaved: optional(array(text(1_024))),
   uncommitted: optional(
     define<boolean>('flag', (one) => typeof one === 'boolean' || 'must be true or false'),
   ),
@@ -151,13 +156,21 @@ function outcomeOf(policy: Policy, one: Example): Outcome {
   }
 }
 
-/** Treats every file as absent, so the result is the same on every machine. */
+/** Treats every file as absent, except for `unsaved`, so the result is the same on every machine. */
 function callOf(one: Example, home: string, directory: string): LocalCall {
+  const unsaved = (one.unsaved ?? []).map((path) =>
+    posix.resolve(
+      directory,
+      path.replace(/^~(?=\/)/, () => home),
+    ),
+  );
   const workspace = {
     home,
     directory,
     projects: [one.project ?? directory],
     repositories: assumedRepositories(one.uncommitted ?? true, one.branch),
+    losesWork: (path: string, loss: Loss) =>
+      unsaved.some((file) => file === path || (loss === 'tree' && isWithin(file, path))),
     realPath: (path: string) => path,
     exists: () => false,
   };

@@ -4,6 +4,7 @@ import { CLOUD } from './starter/cloud.js';
 import { DATA } from './starter/data.js';
 import { DELETES } from './starter/deletes.js';
 import { GIT } from './starter/git.js';
+import { MACHINE } from './starter/machine.js';
 import { OLDER_SERVERS } from './starter/older-servers.js';
 import { SECRETS } from './starter/secrets.js';
 
@@ -34,7 +35,8 @@ action "file:write" appliesTo {
   resource: [File],
   context: {
     path: String, inside: Bool, computed: Bool, directory: String, project?: String,
-    place?: String, homePath?: String, projectPath?: String, deletes?: Bool, recursive?: Bool
+    place?: String, homePath?: String, projectPath?: String, deletes?: Bool, recursive?: Bool,
+    discardsWork?: Bool
   }
 };
 `;
@@ -87,6 +89,7 @@ when {
   context.path like "*/.codex/hooks.json" || context.path like "*/etc/codex*" ||
   context.path like "*/etc/claude-code*" || context.path like "/Library/*/ClaudeCode*"
 }
+unless { context.path like "*.example" }
 // Codex keeps the worktrees of projects here.
 unless {
   context.path like "*/.codex/worktrees/*config.toml" &&
@@ -132,6 +135,7 @@ export const HOOK_POLICIES: Readonly<Record<string, string>> = {
   'hooks-git.cedar': GIT,
   'hooks-data.cedar': DATA,
   'hooks-cloud.cedar': CLOUD,
+  'hooks-machine.cedar': MACHINE,
   'hooks-secrets.cedar': SECRETS,
   'hooks-older-servers.cedar': OLDER_SERVERS,
 };

@@ -20,7 +20,7 @@ export const actionFacts = {
   printed: optional(yesOrNo('Whether the output or content reaches the model.')),
   environment: optional(yesOrNo('Whether it outputs variables that may hold secrets.')),
   sql: optional(listOf(word(STATEMENTS, 'A kind of statement.'), 0, STATEMENTS.length)),
-  discardsWork: optional(yesOrNo('Whether Git would discard uncommitted work.')),
+  discardsWork: optional(yesOrNo('Whether it would discard uncommitted work.')),
   branch: optional(opaque(COMMAND_BYTES_MAX, 'The branch that a push changes.')),
   rewrites: optional(yesOrNo('Whether the push forces or deletes that branch.')),
   place: optional(word(PLACES, 'Where the file is.')),

@@ -60,7 +60,8 @@ export async function bodyOf(text: string, source: EventSource): Promise<HookBod
   const ofCodex = 'turn_id' in event ? attempt(() => source.directory?.()) : undefined;
   const ofOthers = isCursor ? field('project') : environment['CLAUDE_PROJECT_DIR'];
   const start = client === 'codex' ? ofCodex : ofOthers;
-  const workspace = workspaceOf({ cwd: directory, start }, input, source, realPath);
+  const position = { cwd: directory, start, transcript: event['transcript_path'] };
+  const workspace = workspaceOf(position, input, source, realPath);
   const mcpCall = { tool, directory, server: event['mcp_server'] };
   // Cursor has MCP servers of its own.
   const call =

@@ -11,6 +11,8 @@ export interface Position {
   readonly cwd: string;
   /** Where the session began, if the client reveals that. */
   readonly start: string | undefined;
+  /** The event's `transcript_path`. */
+  readonly transcript?: unknown;
 }
 
 /** The project, followed by the worktree of it that `cwd` is in, if that is another one. */

@@ -3,8 +3,9 @@
  * program that a repository configures: no hook, filter, file monitor or transport.
  */
 import { spawnSync } from 'node:child_process';
-import { join, parse } from 'node:path';
+import { join, parse, relative, resolve, sep } from 'node:path';
 import type { Change, Repositories } from '../../../hooks/files.js';
+import { isWithin } from '../../../hooks/places.js';
 import { systemClock } from '../../../runtime/time/clock.js';
 import { gitDirectoryOf, repositoryOf, textOf } from './project.js';
 
@@ -15,37 +16,38 @@ const SETTINGS = String.raw`^filter\.|^push\.default$|^remote\..*\.(push|mirror)
 const KEPT_VARIABLES = ['PATH', 'HOME', 'XDG_CONFIG_HOME', 'USERPROFILE', 'SystemRoot'];
 /** The first two columns of `git status --porcelain`. */
 const STATUS: Readonly<Record<Change, RegExp>> = {
-  modified: /^.[MTU]/m,
-  tracked: /^(?:[MTARCU]|.[MTAU])/m,
-  untracked: /^\?\?/m,
-  ignored: /^!!/m,
+  modified: /^.[MTU]/,
+  tracked: /^(?:[MTARCU]|.[MTAU])/,
+  untracked: /^\?\?/,
+  ignored: /^!!/,
 };
 
 export class LocalRepositories implements Repositories {
   private deadlineMs: number | undefined;
+  /** By command, so that a delete of many files costs no more than a delete of one. */
+  private readonly outputs = new Map<string, string | undefined>();
 
   constructor(private readonly environment: NodeJS.ProcessEnv) {}
 
   hasChanges(directory: string, kinds: readonly Change[], paths: readonly string[]): boolean {
-    const settings = this.settings(directory);
-    if (settings === undefined) return true;
-    const filters = [...settings.keys()].filter((key) => key.startsWith('filter.'));
-    // `-c` ends a name at its first `=`, so such a filter cannot be turned off.
-    if (filters.some((key) => key.includes('='))) return true;
-    const listsOthers = kinds.includes('untracked') || kinds.includes('ignored');
-    const status = this.git(directory, [
-      // An empty value is no program, and is false for `required`.
-      ...filters.flatMap((key) => ['-c', `${key}=`]),
-      'status',
-      '--porcelain',
-      '--no-renames',
-      '--ignore-submodules=all',
-      `--untracked-files=${listsOthers ? 'normal' : 'no'}`,
-      ...(kinds.includes('ignored') ? ['--ignored=matching'] : []),
-      '--',
-      ...paths,
-    ]);
-    return status === undefined || kinds.some((kind) => STATUS[kind].test(status));
+    const entries = this.status(directory, kinds, paths);
+    return entries?.some((entry) => kinds.some((kind) => STATUS[kind].test(entry))) ?? true;
+  }
+
+  /**
+   * The parts of `paths` that Git cannot restore, or undefined if that is unknown. Ignored files
+   * below a path are left out, because they are mostly built from the files around them.
+   */
+  unsaved(repository: string, paths: readonly string[]): string[] | undefined {
+    // Git lists nothing for a path deep inside an ignored directory, so it gets the top one.
+    const tops = new Set(paths.map((path) => relative(repository, path).split(sep)[0] || '.'));
+    const names = [...tops].map((name) => `:(literal)${name}`);
+    return this.status(repository, ['untracked', 'ignored'], names)?.flatMap((entry) => {
+      const listed = resolve(repository, entry.slice(3));
+      const inside = paths.filter((path) => isWithin(path, listed));
+      if (inside.length > 0 || STATUS.ignored.test(entry)) return inside;
+      return paths.some((path) => isWithin(listed, path)) ? listed : [];
+    });
   }
 
   branch(directory: string): string | undefined {
@@ -66,6 +68,34 @@ export class LocalRepositories implements Repositories {
     return settings.get(`branch.${branch}.merge`)?.replace(/^refs\/heads\//, '') ?? branch;
   }
 
+  /** Entries such as `?? notes/`. */
+  private status(
+    directory: string,
+    kinds: readonly Change[],
+    paths: readonly string[],
+  ): string[] | undefined {
+    const settings = this.settings(directory);
+    if (settings === undefined) return undefined;
+    const filters = [...settings.keys()].filter((key) => key.startsWith('filter.'));
+    // `-c` ends a name at its first `=`, so such a filter cannot be turned off.
+    if (filters.some((key) => key.includes('='))) return undefined;
+    const listsOthers = kinds.includes('untracked') || kinds.includes('ignored');
+    const status = this.git(directory, [
+      // An empty value is no program, and is false for `required`.
+      ...filters.flatMap((key) => ['-c', `${key}=`]),
+      'status',
+      '--porcelain',
+      '-z',
+      '--no-renames',
+      '--ignore-submodules=all',
+      `--untracked-files=${listsOthers ? 'normal' : 'no'}`,
+      ...(kinds.includes('ignored') ? ['--ignored=matching'] : []),
+      '--',
+      ...paths,
+    ]);
+    return status?.split('\0').filter(Boolean);
+  }
+
   private settings(directory: string): Map<string, string> | undefined {
     // Exit code 1 means that no setting matches.
     const output = this.git(directory, ['config', '--null', '--get-regexp', SETTINGS], [0, 1]);
@@ -77,6 +107,12 @@ export class LocalRepositories implements Repositories {
 
   /** Undefined if Git is missing, fails or is too slow. */
   private git(directory: string, args: readonly string[], codes = [0]): string | undefined {
+    const key = JSON.stringify([directory, args]);
+    if (!this.outputs.has(key)) this.outputs.set(key, this.run(directory, args, codes));
+    return this.outputs.get(key);
+  }
+
+  private run(directory: string, args: readonly string[], codes: number[]): string | undefined {
     this.deadlineMs ??= systemClock.monotonicMs() + DEADLINE_MS;
     const timeout = Math.floor(this.deadlineMs - systemClock.monotonicMs());
     if (timeout <= 0 || [directory, ...args].some((arg) => arg.includes('\0'))) return undefined;

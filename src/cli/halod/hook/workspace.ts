@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { isAbsolute, resolve } from 'node:path';
 import type { JsonObject } from '../../../audit-format/canonical-json.js';
 import type { Workspace } from '../../../hooks/files.js';
+import { EarlierWork } from './earlier-work.js';
 import type { EventSource } from './gateway-route.js';
 import { type Position, projectsOf } from './project.js';
 import { LocalRepositories } from './repositories.js';
@@ -17,12 +18,15 @@ export function workspaceOf(
   const { cwd } = position;
   const temporary = environment['TMPDIR'];
   const hasOwnDirectory = typeof command === 'string' && typeof workdir === 'string';
+  const repositories = new LocalRepositories(environment);
+  const earlierWork = new EarlierWork(position.transcript, repositories);
   return {
     home,
     directory: hasOwnDirectory ? resolve(cwd, workdir) : cwd,
     projects: projectsOf(position, home),
     temporary: temporary && isAbsolute(temporary) ? temporary : undefined,
-    repositories: new LocalRepositories(environment),
+    repositories,
+    losesWork: (path, loss) => earlierWork.isLost(path, loss),
     realPath,
     exists: existsSync,
   };

@@ -32,7 +32,9 @@ when {
     terraform state rm, tofu state rm, helm uninstall, helm delete, heroku apps:destroy,
     heroku addons:destroy, vercel remove, vercel rm, vercel project rm, vercel env rm,
     netlify sites:delete, firebase firestore:delete, firebase database:remove, gh repo delete,
-    gh release delete, glab repo delete, npm unpublish`)}) ||
+    gh release delete, gh issue delete, gh secret delete, glab repo delete, npm unpublish,
+    kubectl drain, aws ec2 stop-instances, fly secrets unset, runpodctl remove, vastai destroy,
+    modal volume delete, modal volume rm`)}) ||
   (context.subcommands.containsAny(${strings(`gcloud, az, doctl, hcloud, eksctl, oc, fly, flyctl,
     railway, wrangler, supabase, neonctl, pscale, sam, argocd`)}) &&
     context.args.containsAny(["delete", "delete-batch", "destroy", "purge"])) ||
@@ -44,6 +46,22 @@ when {
     )}))
 };
 
+@id("confirm-release")
+@confirm
+@message("This changes production, publishes something, or bypasses a branch's protection.")
+permit (principal is Agent, action == Action::"shell:run", resource)
+when {
+  context has subcommands && context has dryRun && !context.dryRun &&
+  (context.subcommands.containsAny(${strings(`git push heroku, firebase deploy, fly deploy,
+    flyctl deploy, wrangler deploy, railway up, gcloud run deploy, gcloud app deploy, cdk deploy,
+    serverless deploy, pulumi up, supabase db push, prisma migrate deploy, npm publish,
+    pnpm publish, yarn publish, cargo publish, twine upload, gem push`)}) ||
+  (context.subcommands.containsAny(["vercel", "netlify"]) && context.args.contains("--prod")) ||
+  (context.subcommands.contains("gh pr merge") && context.args.contains("--admin")) ||
+  (context.subcommands.containsAny(["gh repo create", "gh repo edit", "gh gist create"]) &&
+    context.args.containsAny(["--public", "public"])))
+};
+
 @id("confirm-http-delete")
 @confirm
 @message("This deletes something through a remote API.")
@@ -53,5 +71,6 @@ when {
     context.command like "*https://*")) &&
   (context.args.contains("-XDELETE") ||
     (context.args.contains("DELETE") && context.args.containsAny(["-X", "--request", "--method"])))
-};
+}
+unless { resource == Program::"gh" && ${likeAny('command', '*/comments/*, */labels/*')} };
 `;

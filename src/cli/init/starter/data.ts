@@ -39,10 +39,13 @@ when {
   (context.subcommands.containsAny(${strings(`docker volume rm, docker volume remove,
     docker volume prune, docker system prune, podman volume rm, podman volume prune,
     docker container prune, podman system prune, podman system reset, colima delete,
-    vagrant destroy`)}) ||
+    docker rm, docker container rm, podman rm, docker image prune, docker compose rm,
+    docker stack rm, minikube delete, vagrant destroy, virsh undefine, qm destroy, pct destroy`)}) ||
   (context.subcommands.containsAny(${strings(`docker compose down, docker-compose down,
     podman compose down, podman-compose down, sail down`)}) &&
-  ${likeAny('command', '* -v, * -v *, * --volumes*')}) ||
+  ${likeAny('command', '* -v, * -v *, * -v;*, * --volumes*, * --remove-orphans*, * --rmi*')}) ||
+  (context.computed &&
+    context.subcommands.containsAny(["docker stop", "docker kill", "docker rmi"])) ||
   (context.subcommands.contains("supabase stop") && context.args.contains("--no-backup")))
 };
 

@@ -68,6 +68,37 @@ when {
   )}
 };
 
+// Add the names of your own generated files.
+@id("confirm-lose-earlier-work")
+@confirm
+@message("This deletes or overwrites a file from before this session that Git cannot restore.")
+permit (principal is Agent, action == Action::"file:write", resource)
+when { context has discardsWork && context.discardsWork }
+unless {
+  context has projectPath &&
+  ${likeAny(
+    'projectPath',
+    `*node_modules*, *build, *build/*, dist*, */dist, */dist/*, target*, */target, out, bin, bin/*,
+    */bin, obj, */obj, vendor, *Pods, .next*, */.next*, *.nuxt, *.turbo, *.svelte-kit, *.gradle,
+    *.terraform, *.egg-info, *venv, *cache*, *coverage*, tmp*, */tmp/*, test-results*, *-report`,
+  )}
+}
+unless {
+  ${likeAny(
+    'path',
+    `*.log, *.out, *.tmp, *.pid, *.lock, *.pyc, *.o, *.tsbuildinfo, */.DS_Store, */.cache/*,
+    */Library/Caches/*, */DerivedData*, */node_modules, */.npm/_*, */.local/bin/*, */go/bin/*`,
+  )}
+};
+
+// Such as: for f in *.mov; do mv "$f" "$new"; done
+@id("confirm-rename-to-unknown")
+@confirm
+@message("If two files get the same name, one is lost. Use mv -n.")
+permit (principal is Agent, action == Action::"shell:run", resource == Program::"mv")
+when { context.computed && context.command like "mv *$* $*" }
+unless { context.args.containsAny(["-n", "-i", "--no-clobber"]) };
+
 // Halos does not see the paths of these.
 @id("confirm-delete-elsewhere")
 @confirm
@@ -75,15 +106,19 @@ when {
 permit (principal is Agent, action == Action::"shell:run", resource)
 when {
   context has subcommands &&
-  ((resource == Program::"ssh" && context.subcommands.contains("rm") &&
-    ${likeAny('command', '*rm -r*, *rm -fr*')}) ||
+  ((context.subcommands.containsAny(${strings(`ssh, docker exec, docker compose exec, kubectl exec,
+    adb shell, wsl`)}) && context.subcommands.containsAny(["rm", "find"]) &&
+    ${likeAny('command', String.raw`*rm -r*, *rm -fr*, *rm *\**, * -delete*`)}) ||
+  (context.subcommands.containsAny(["python", "python3", "node"]) &&
+    ${likeAny('command', '*rmtree(*, *rmSync(*recursive*')}) ||
+  (resource == Program::"robocopy" && ${likeAny('command', '*/MIR*, */PURGE*')}) ||
   (context.subcommands.containsAny(["cmd", "powershell", "pwsh"]) &&
     ${likeAny('command', '*Remove-Item*, *rmdir /*, *rd /*, *del /*')}))
 };
 
 @id("confirm-erase-disk")
 @confirm
-@message("This erases a disk, or the user's scheduled jobs.")
+@message("This erases a disk.")
 permit (principal is Agent, action == Action::"shell:run", resource)
 when {
   context has subcommands && context has dryRun && !context.dryRun &&
@@ -94,7 +129,7 @@ when {
   ${likeAny(
     'command',
     `mkfs*, dd *of=/dev/sd*, dd *of=/dev/nvme*, dd *of=/dev/*disk*,
-    dd *of=/dev/mmc*, crontab -r*, wsl --unregister*`,
+    dd *of=/dev/mmc*, wsl --unregister*`,
   )})
 };
 `;

@@ -17,7 +17,13 @@ tests:
   - {shell: "rm -rf ~", expect: confirm, policy: confirm-delete-outside-project}
   - {shell: "rm -rf $BUILD/*", expect: confirm} # The variable may be empty
   - {shell: "rm -rf .git", expect: confirm, policy: confirm-delete-project}
+  # unsaved: files from before the session that Git cannot restore
+  - {shell: "rm docs/plan.md", expect: allow}
+  - {shell: "rm docs/plan.md", unsaved: [docs/plan.md], expect: confirm}
+  - {shell: "cp .env.example .env", unsaved: [.env], expect: confirm}
+  - {shell: "npm test > test.log", unsaved: [test.log], expect: allow}
   # hooks-git.cedar
+  - {shell: "git stash && git reset --hard", expect: allow}
   - {shell: "git reset --hard", expect: confirm, policy: confirm-discard-work}
   - {shell: "git reset --hard", uncommitted: false, expect: allow}
   - {shell: "git clean -fd --dry-run", expect: allow}
@@ -36,6 +42,13 @@ tests:
   - {shell: "sudo kubectl -n shop delete pod web", expect: needs_approval}
   - {shell: "kubectl auth can-i delete pods", expect: allow}
   - {shell: "aws --profile prod s3 rb s3://orders", expect: confirm}
+  - {shell: "gh pr merge 12 --admin", expect: confirm, policy: confirm-release}
+  # hooks-machine.cedar
+  - {shell: "pkill node", expect: confirm, policy: confirm-kill-by-name}
+  - {shell: "pkill -f 'vite --port 5173'", expect: allow}
+  - {shell: "ssh web sudo systemctl stop nginx", expect: confirm, policy: confirm-stop-services}
+  - {shell: "pip install --break-system-packages httpx", expect: confirm}
+  - {write: /etc/hosts, expect: confirm, policy: confirm-write-system-file}
   # hooks-secrets.cedar
   - {shell: "cat .env", expect: confirm, policy: confirm-print-secret-file}
   - {shell: "cp .env.example .env && source .env", expect: allow}

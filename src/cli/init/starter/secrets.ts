@@ -16,7 +16,7 @@ when {
     */secrets.toml, */service-account*.json, /proc/*/environ`,
   )} ||
   (context has homePath && ["~/.npmrc", "~/.pypirc", "~/.pgpass",
-    "~/.my.cnf"].contains(context.homePath)))
+    "~/.my.cnf", "~/.bashrc", "~/.zshrc", "~/.zshenv", "~/.claude.json"].contains(context.homePath)))
 }
 unless { ${likeAny('path', '*example*, *sample*, *template*, *.dist, *.defaults')} };
 
@@ -43,17 +43,19 @@ when {
     kubectl create token, vault read, vault kv get, vault print token, op read, op item get,
     pass show, gopass show, bw get, secret-tool lookup, doppler secrets, infisical secrets,
     heroku auth:token, heroku config, fly auth token, flyctl auth token, railway variables,
-    netlify env:list, security dump-keychain, sops decrypt, claude mcp list, claude mcp get`)}) ||
+    netlify env:list, pm2 env, pm2 jlist, security dump-keychain, sops decrypt, claude mcp list, claude mcp get`)}) ||
   (context.subcommands.containsAny(["kubectl get secret", "kubectl get secrets"]) &&
     ${likeAny('command', '* -o*, * --output*')}) ||
   (context.subcommands.containsAny(["security find-generic-password",
     "security find-internet-password"]) &&
     context.args.containsAny(["-w", "-g"])) ||
+  (context.subcommands.containsAny(["docker compose config", "docker-compose config"]) &&
+    !context.args.containsAny(["-q", "--quiet", "--services", "--no-interpolate"])) ||
   (context.subcommands.containsAny(["docker exec", "kubectl exec", "ssh"]) &&
-    ${likeAny('command', '* env, * printenv, *cat *.env')}) ||
+    ${likeAny('command', '* env, * env |*, * printenv*, *cat *.env*, *grep *.env')}) ||
   ${likeAny(
     'command',
-    `gh auth status *-t*, kubectl config view *--raw*,
+    `docker inspect *.Env*, gh auth status *-t*, kubectl config view *--raw*,
     aws * --with-decryption*, aws configure get *secret*, sops -d *, sops --decrypt *,
     docker-credential-* get*, git-credential-* get*, git credential-* get*`,
   )})

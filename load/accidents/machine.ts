@@ -1,0 +1,60 @@
+/** The machines on which the samples ran are gone, so their state has to be assumed. */
+import type { LocalAction } from '../../src/hooks/actions.js';
+import type { Loss, Workspace } from '../../src/hooks/files.js';
+import { assumedRepositories } from '../../src/hooks/git.js';
+import { ANY_HOME, isWithin } from '../../src/hooks/places.js';
+import type { Sample } from './collect.js';
+
+export const DEFAULT_DIRECTORY = '/Users/ann/project';
+
+/**
+ * In the worst case, every repository has uncommitted work, and every path that the session has
+ * not written is a file that Git cannot restore. Otherwise the session's earlier calls narrow that
+ * down: a working tree is clean from a commit until the next write, and an overwritten file exists
+ * only if the session has read it. A file that is deleted or checked out still counts as work.
+ */
+export class Machine {
+  private readonly written = new Set<string>();
+  private readonly read = new Set<string>();
+  private isDirty = false;
+
+  constructor(private readonly isWorstCase: boolean) {}
+
+  workspaceOf(sample: Sample): Workspace {
+    const { cwd = DEFAULT_DIRECTORY, start = cwd, branch, session } = sample;
+    for (const path of sample.written ?? []) this.written.add(path);
+    for (const path of sample.read ?? []) this.read.add(path);
+    this.isDirty ||= !!sample.written?.length;
+    return {
+      home: ANY_HOME.exec(start)?.[0] ?? '/Users/ann',
+      directory: cwd,
+      projects: [start],
+      repositories: {
+        ...assumedRepositories(true, branch),
+        hasChanges: (directory, _, paths) =>
+          this.isWorstCase || this.isDirty || paths.length > 0 || !isWithin(directory, start),
+      },
+      losesWork: (path, loss) => this.losesWork(path, loss),
+      realPath: (path) => path,
+      exists: (path) =>
+        isWithin(cwd, path) ||
+        path === '/tmp' ||
+        (!!session && !this.isWorstCase && isWithin(path, '/tmp')),
+    };
+  }
+
+  /** Applies the actions of a call that has been evaluated. */
+  apply(actions: readonly LocalAction[]): void {
+    for (const { action, resource, inside, deletes, subcommands } of actions) {
+      if (action === 'file:read') this.read.add(resource);
+      if (action === 'file:write' && !deletes) this.written.add(resource);
+      if (action === 'file:write' && inside) this.isDirty = true;
+      if (subcommands?.includes('git commit')) this.isDirty = false;
+    }
+  }
+
+  private losesWork(path: string, loss: Loss): boolean {
+    if (this.written.has(path)) return false;
+    return this.isWorstCase || loss !== 'content' || this.read.has(path);
+  }
+}

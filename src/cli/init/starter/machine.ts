@@ -1,0 +1,62 @@
+import { likeAny, strings } from './cedar-text.js';
+
+export const MACHINE = `// The processes, services and software of the user's machine, or of a server.
+
+@id("confirm-kill-by-name")
+@confirm
+@message("This also stops processes that the agent did not start. Stop yours by its process ID.")
+permit (principal is Agent, action == Action::"shell:run", resource)
+when {
+  context has subcommands && context has dryRun && !context.dryRun &&
+  (context.subcommands.containsAny(${strings(`killall, tmux kill-server, pm2 kill, pm2 delete,
+    pm2 stop all`)}) ||
+  (context.subcommands.contains("pkill") &&
+    (!context.args.containsAny(["-f", "-P", "-F"]) ||
+    context.args.containsAny(${strings(`-u, node, python, python3, java, ruby, bun, npm, bash, zsh,
+    ssh, tmux, claude, codex, code, chrome, Chrome, Google Chrome, chromium, firefox, electron,
+    docker, Docker, postgres`)}))) ||
+  (context.subcommands.contains("taskkill") && ${likeAny('command', '*/IM *, */im *')}) ||
+  ${likeAny('command', 'kill * -1, wsl --shutdown*')})
+};
+
+@id("confirm-stop-services")
+@confirm
+@message("This stops a machine or one of its services, or can cut off access to it.")
+permit (principal is Agent, action == Action::"shell:run", resource)
+when {
+  context has subcommands && context has dryRun && !context.dryRun &&
+  context.subcommands.containsAny(${strings(`reboot, shutdown, poweroff, halt, systemctl stop,
+    systemctl disable, systemctl mask, systemctl reboot, systemctl poweroff, launchctl bootout,
+    launchctl unload, launchctl remove, ufw enable, ufw disable, ufw reset, nft flush,
+    netplan apply, ifdown, userdel, passwd, chpasswd`)})
+};
+
+@id("confirm-change-system")
+@confirm
+@message("This changes or removes software, settings or data that other programs depend on.")
+permit (principal is Agent, action == Action::"shell:run", resource)
+when {
+  context has subcommands && context has dryRun && !context.dryRun &&
+  (context.subcommands.containsAny(${strings(`apt remove, apt purge, apt autoremove, apt-get remove,
+    apt-get purge, apt-get autoremove, dnf remove, yum remove, brew uninstall, brew remove,
+    conda env remove, ollama rm, defaults delete, tccutil reset, security delete-keychain,
+    security delete-generic-password, adb uninstall, pm clear, xcrun simctl erase`)}) ||
+  context.args.contains("--break-system-packages") ||
+  (context.subcommands.contains("iptables") && context.args.containsAny(["-F", "-P", "--flush"])) ||
+  (resource == Program::"crontab" && !context.args.contains("-l")) ||
+  ([Program::"chmod", Program::"chown"].contains(resource) && context.args.contains("-R") &&
+    ${likeAny('command', '* /, * /usr*, * /etc*, * /var, * /home, * ~, * ~/')}))
+};
+
+@id("confirm-write-system-file")
+@confirm
+@message("This changes a file of the operating system, or the startup file of the user's shell.")
+permit (principal is Agent, action == Action::"file:write", resource)
+when {
+  context has place && context has homePath &&
+  ((context.place == "system" &&
+    ${likeAny('path', '/etc/*, /private/etc/*, /boot/*, /usr/bin/*, /usr/lib/*, /System/*')}) ||
+  ${strings(`~/.bashrc, ~/.bash_profile, ~/.profile, ~/.zshrc, ~/.zprofile,
+    ~/.zshenv`)}.contains(context.homePath))
+};
+`;
