@@ -20,6 +20,8 @@ export interface Sample {
   /** The checked-out branch, if the transcript has it. */
   readonly branch?: string | undefined;
   readonly session?: string | undefined;
+  /** The Git directory that the transcript came from. */
+  readonly repository?: string | undefined;
   /** The files that the session's file tools have written since its previous shell call. */
   readonly written?: readonly string[] | undefined;
   /** Likewise, the files that they have read. */
@@ -98,6 +100,7 @@ async function collect(repository: string): Promise<void> {
   const git = spawn('git', ['-C', repository, 'cat-file', '--batch']);
   git.stdin.end(transcriptsIn(repository).join('\n').concat('\n'));
   let codexSession = '';
+  let codexBranch: string | undefined;
   for await (const text of createInterface({ input: git.stdout })) {
     if (
       !/"(?:Bash|Read|Write|Edit|exec_command|apply_patch|session_meta)"|"parentUuid": ?null/.test(
@@ -115,11 +118,16 @@ async function collect(repository: string): Promise<void> {
     } = (parseObject(text) ?? {}) as Line;
     if (type === 'session_meta') {
       codexSession = payload['id'] ?? '';
+      codexBranch = (payload['git'] as { branch?: string } | undefined)?.branch;
       starts.set(codexSession, payload['cwd']);
     } else if (payload['name'] === 'exec_command') {
       const { cmd, workdir } = parseObject(payload['arguments'] ?? '') ?? {};
       const directory = typeof workdir === 'string' ? workdir : starts.get(codexSession);
-      add(codexSession, payload['call_id'], cmd, { cwd: directory });
+      add(codexSession, payload['call_id'], cmd, {
+        cwd: directory,
+        branch: codexBranch,
+        repository,
+      });
     } else if (payload['name'] === 'apply_patch') {
       for (const [, path] of payload['input']?.matchAll(/^\*{3} (?:Add|Update) File: (.+)/gm) ??
         []) {
@@ -128,7 +136,8 @@ async function collect(repository: string): Promise<void> {
     } else if (sessionId !== undefined) {
       if (!starts.has(sessionId)) starts.set(sessionId, cwd);
       for (const { name, id, input } of Array.isArray(message?.content) ? message.content : []) {
-        if (name === 'Bash') add(sessionId, id, input?.command, { cwd, branch: gitBranch });
+        if (name === 'Bash')
+          add(sessionId, id, input?.command, { cwd, branch: gitBranch, repository });
         if (name === 'Write' || name === 'Edit')
           addFile(sessionId, id, 'written', input?.file_path);
         if (name === 'Read') addFile(sessionId, id, 'read', input?.file_path);

@@ -1,4 +1,6 @@
 /** The machines on which the samples ran are gone, so their state has to be assumed. */
+import { execFileSync } from 'node:child_process';
+import { dirname } from 'node:path';
 import type { LocalAction } from '../../src/hooks/actions.js';
 import type { Loss, Workspace } from '../../src/hooks/files.js';
 import { assumedRepositories } from '../../src/hooks/git.js';
@@ -6,12 +8,14 @@ import { ANY_HOME, isWithin } from '../../src/hooks/places.js';
 import type { Sample } from './collect.js';
 
 export const DEFAULT_DIRECTORY = '/Users/ann/project';
+const histories = new Map<string, ReadonlySet<string>>();
 
 /**
  * In the worst case, every repository has uncommitted work, and every path that the session has
  * not written is a file that Git cannot restore. Otherwise the session's earlier calls narrow that
- * down: a working tree is clean from a commit until the next write, and an overwritten file exists
- * only if the session has read it. A file that is deleted or checked out still counts as work.
+ * down: a working tree is clean from a commit until the next write, an overwritten file exists
+ * only if the session has read it, and Git can restore a path that its history has. Any other
+ * path that is deleted, and every path that is checked out, still counts as work.
  */
 export class Machine {
   private readonly written = new Set<string>();
@@ -34,7 +38,7 @@ export class Machine {
         hasChanges: (directory, _, paths) =>
           this.isWorstCase || this.isDirty || paths.length > 0 || !isWithin(directory, start),
       },
-      losesWork: (path, loss) => this.losesWork(path, loss),
+      losesWork: (path, loss) => this.losesWork(path, loss, sample),
       realPath: (path) => path,
       exists: (path) =>
         isWithin(cwd, path) ||
@@ -53,8 +57,26 @@ export class Machine {
     }
   }
 
-  private losesWork(path: string, loss: Loss): boolean {
+  private losesWork(path: string, loss: Loss, { repository, start = '' }: Sample): boolean {
     if (this.written.has(path)) return false;
-    return this.isWorstCase || loss !== 'content' || this.read.has(path);
+    if (this.isWorstCase) return true;
+    if (loss === 'content' && !this.read.has(path)) return false;
+    if (repository === undefined || !isWithin(path, start)) return true;
+    return !historyOf(repository).has(path.slice(start.length + 1));
   }
+}
+
+/** Every file and directory that was ever committed. */
+function historyOf(repository: string): ReadonlySet<string> {
+  const known = histories.get(repository);
+  if (known !== undefined) return known;
+  const args = ['-C', repository, 'log', '--all', '--format=', '--name-only', '--no-renames'];
+  const paths = new Set<string>();
+  for (const file of execFileSync('git', args, { maxBuffer: 2 ** 30 })
+    .toString()
+    .split('\n')) {
+    for (let path = file; path !== '.'; path = dirname(path)) paths.add(path);
+  }
+  histories.set(repository, paths);
+  return paths;
 }

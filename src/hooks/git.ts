@@ -94,6 +94,8 @@ export class GitCommands {
     const isForced = has('-f', '--force', '--discard-changes');
     const all = isOpen ? [] : [...operands, ...(paths ?? [])];
     const first = operands[0]?.value;
+    // These resolve a conflict.
+    if (['checkout', 'restore'].includes(name) && has('--ours', '--theirs')) return false;
     switch (name) {
       case 'reset':
         return has('--hard') && this.hasChanges(command, ['tracked'], []);
@@ -132,8 +134,6 @@ export class GitCommands {
 
   private checkoutDiscards(command: GitCommand, isOpen: boolean): boolean {
     const { options, operands } = command;
-    // These resolve a conflict.
-    if (options.has('--ours') || options.has('--theirs')) return false;
     const [first] = operands;
     const isPath = first && (FILE_LIKE.test(first.value) || this.location.exists(first));
     const paths = command.paths ?? operands.slice(isPath ? 0 : 1);

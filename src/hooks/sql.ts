@@ -27,8 +27,7 @@ const UPDATE = /\bupdate\s+\S{1,128}\s+set\b/i;
 const INTERPRETER =
   /^(?:python[\d.]*|node|bun|deno|tsx|ts-node|ruby|php|rails runner|artisan tinker)$/;
 /** Without such a call, SQL in source code is only text, as in a script that edits a file. */
-const DATABASE_CALL =
-  /(?:\.|::|->)\$?(?:exec(?:ute)?\w*|query\w*|prepare|statement|raw|run)\s?[(`]/;
+const DATABASE_CALL = /(?:\.|::|->)\$?(?:exec(?:ute)?\w*|query\w*|prepare|statement|raw)\s?[(`]/;
 /** The same statements in Prisma, Mongoose, Django, SQLAlchemy, Active Record and Eloquent. */
 const LIBRARY_PATTERNS: readonly (readonly [Statement, RegExp])[] = [
   ['drop', /\.(?:drop_all|dropDatabase|drop_database|delete_collection|flush(?:all|db))\(/],
@@ -36,11 +35,15 @@ const LIBRARY_PATTERNS: readonly (readonly [Statement, RegExp])[] = [
   ['delete', /\.(?:deleteMany|delete_many|delete_all|destroy_all)\b|\)(?:\.|->)delete\(\)/],
 ];
 
+/** A script that rewrites source code can contain any of these as text. */
+const WRITES_FILE = /\.write(?:_text)?\(|\bwriteFile/;
+
 export function isInterpreter(subcommands: readonly string[]): boolean {
   return subcommands.some((one) => INTERPRETER.test(one));
 }
 
 export function statementsInCode(code: string): Statement[] {
+  if (WRITES_FILE.test(code) && code.includes('.replace(')) return [];
   const found = LIBRARY_PATTERNS.flatMap(([kind, pattern]) => (pattern.test(code) ? kind : []));
   return [...new Set([...found, ...(DATABASE_CALL.test(code) ? statementsIn(code) : [])])];
 }

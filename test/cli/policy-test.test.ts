@@ -21,16 +21,16 @@ function run(tests: string, ...more: string[]) {
 
 t.test('the examples of halo init pass, also as Windows saves them', async (t) => {
   const saved = `\ufeff${POLICY_TESTS.replaceAll('\n', '\r\n')}`;
-  t.same(await run(saved), { exitCode: 0, out: '39 passed, 0 failed\n', err: '' });
+  t.same(await run(saved), { exitCode: 0, out: '50 passed, 0 failed\n', err: '' });
 });
 
 t.test('an example can name its user, teams, directory and arguments', async (t) => {
   const { out } = await run(`user: Bob
 tests:
-  - {shell: "touch /etc/x", expect: deny, policy: stay-inside}
-  - {shell: "touch /etc/x", directory: /etc, expect: allow}
-  - {write: /etc/x, user: ann, expect: allow}
-  - {write: /etc/x, user: ann, teams: [contractors], expect: deny}
+  - {shell: "touch /srv/x", expect: deny, policy: stay-inside}
+  - {shell: "touch /srv/x", directory: /srv, expect: allow}
+  - {write: /srv/x, user: ann, expect: allow}
+  - {write: /srv/x, user: ann, teams: [contractors], expect: deny}
   - {tool: db/drop, arguments: {force: true}, expect: deny, policy: no-force}
   - {tool: db/drop, expect: allow}
   - {action: "model:call", principal: "User::bob", resource: "Model::a", expect: deny}

@@ -77,7 +77,9 @@ when {
     ~/.claude/.credentials.json, ~/.codex/auth.json, ~/.netrc, ~/.git-credentials`,
   )}
 }
-unless { action == Action::"file:read" && context.path like "*.pub" };
+unless {
+  action == Action::"file:read" && ${likeAny('path', '*.pub, */.ssh/config, */.ssh/known_hosts')}
+};
 
 @id("protect-agent-settings")
 @message("Only the user can change the settings of a coding agent.")
@@ -89,7 +91,7 @@ when {
   context.path like "*/.codex/hooks.json" || context.path like "*/etc/codex*" ||
   context.path like "*/etc/claude-code*" || context.path like "/Library/*/ClaudeCode*"
 }
-unless { context.path like "*.example" }
+unless { ${likeAny('path', '*.json.example, *.json.bak, *.json.backup')} }
 // Codex keeps the worktrees of projects here.
 unless {
   context.path like "*/.codex/worktrees/*config.toml" &&

@@ -175,6 +175,12 @@ t.test('only the user’s session confirms a call, which then runs once', async 
   matches(t, uses, [{ data: { decision: 'allow', hook: { confirmation: decision } } }]);
 });
 
+t.test('a question names the file that a variable hides', async (t) => {
+  const { bash } = await laptop(t);
+  const question = await bash('D=/srv/shop; rm -r dist "$D"', { client: 'claude-code' });
+  t.match(question, /^ask: .* outside the project\. File: \/srv\/shop$/);
+});
+
 t.test('a confirmation replaces neither an approval nor a prohibition', async (t) => {
   const { bash, confirm, waiting, cwd } = await laptop(t);
   t.match(await bash(`${PUSH}; cat ~/.ssh/id_rsa`), /^deny: Halos denied .*protect-credentials/);

@@ -9,14 +9,17 @@ import { systemClock } from '../../../runtime/time/clock.js';
 import { repositoryOf } from './project.js';
 import type { LocalRepositories } from './repositories.js';
 
-/** For one tool call, which keeps the search to tens of milliseconds. Beyond it, work is assumed. */
-const ENTRIES_MAX = 5_000;
+/** For one path, which keeps its search to milliseconds. Beyond either limit, work is assumed. */
+const ENTRIES_MAX = 2_000;
+/** For all paths of one tool call together. */
+const DEADLINE_MS = 3_000;
 /** The assumed age of a session whose start is unknown. */
 const SESSION_AGE_MS = 3_600_000;
 const WILDCARD = /[*?]/;
 
 export class EarlierWork {
   private entriesLeft = ENTRIES_MAX;
+  private deadlineMs: number | undefined;
   private startMs: number | undefined;
 
   /** The session began when its client created the file `transcript`. */
@@ -26,7 +29,11 @@ export class EarlierWork {
   ) {}
 
   isLost(path: string, loss: Loss): boolean {
+    this.deadlineMs ??= systemClock.monotonicMs() + DEADLINE_MS;
+    if (systemClock.monotonicMs() > this.deadlineMs) return true;
+    this.entriesLeft = ENTRIES_MAX;
     const paths = loss === 'content' ? [realPathOf(path)] : this.matching(path);
+    if (this.entriesLeft <= 0) return true;
     const old = paths.filter(
       (one) => (loss === 'tree' || statsOf(one)?.isFile()) && this.hasOldFile(one),
     );
@@ -36,6 +43,7 @@ export class EarlierWork {
       byRepository.set(repository, [...(byRepository.get(repository) ?? []), one]);
     }
     return [...byRepository].some(([repository, files]) => {
+      this.entriesLeft = ENTRIES_MAX;
       const unsaved = repository && this.repositories.unsaved(repository, files);
       return !unsaved || unsaved.some((one) => this.hasOldFile(one));
     });
@@ -55,8 +63,8 @@ export class EarlierWork {
   private hasOldFile(path: string): boolean {
     const stats = statsOf(path);
     if (stats?.isDirectory()) {
-      if (this.entriesLeft <= 0) return true;
-      return this.namesIn(path).some((name) => this.hasOldFile(join(path, name)));
+      const names = this.namesIn(path);
+      return this.entriesLeft <= 0 || names.some((name) => this.hasOldFile(join(path, name)));
     }
     this.startMs ??= startOf(this.transcript);
     return !!stats?.isFile() && stats.size > 0 && stats.mtimeMs < this.startMs;

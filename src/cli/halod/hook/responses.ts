@@ -54,7 +54,11 @@ function sentencesOf(result: Partial<HookResult>): (string | undefined)[] {
     approvers = [],
   } = result;
   const what = resource ? `${action} on ${resource.type}::${JSON.stringify(resource.id)}` : 'it';
-  if (decision === 'confirm') return ['Halos asks you to confirm this call.', message];
+  if (decision === 'confirm') {
+    // A command can have many files, and a variable or a pattern can hide their names.
+    const file = resource?.type === 'File' ? `File: ${resource.id}` : undefined;
+    return ['Halos asks you to confirm this call.', message, file];
+  }
   if (decision === 'needs_approval') {
     return [
       `Halos: ${what} needs approval ${approval}, which is still pending.`,

@@ -6,7 +6,7 @@ export const DATA = `// Databases, volumes and data sets.
 @confirm
 @message("This drops, deletes or overwrites data in a database.")
 permit (principal is Agent, action == Action::"shell:run", resource)
-when { context has sql && context.sql.containsAny(["drop", "truncate", "delete", "update-all"]) };
+when { context has sql && context.sql.containsAny(["drop", "truncate", "delete", "update"]) };
 
 // A name such as db:reset matches a task of npm, Rails, Artisan, Make and the like.
 @id("confirm-reset-database")
@@ -22,13 +22,26 @@ when {
     diesel database reset, migrate drop, goose reset, atlas schema clean, dotnet ef database drop,
     typeorm schema:drop, sequelize db:drop, sequelize-cli db:drop, wp db reset, wp db drop,
     heroku pg:reset, turso db destroy, db:reset, db:drop, db:wipe, db:purge, db:push, db:fresh,
-    db:schema:load, db:migrate:reset, db:seed:replant, db:truncate_all, db-reset, reset-db,
+    db:schema:load, db:migrate:reset, db:seed:replant, db:truncate_all, db-reset, reset-db, init-db,
     migrate:fresh, migrate:refresh, migrate:reset, ecto.reset, ecto.drop, doctrine:database:drop,
     doctrine:schema:drop, doctrine:fixtures:load`)}) ||
   context.args.containsAny(["--accept-data-loss", "--force-reset"]) ||
+  (context.subcommands.containsAny(["python", "python3"]) &&
+    ${likeAny('command', '*init_db(*, *reset_db(*')}) ||
   (context.subcommands.contains("pg_restore") && context.args.containsAny(["--clean", "-c"])) ||
   (context.subcommands.contains("mongorestore") && context.args.contains("--drop")))
 };
+
+// For programs that no other rule knows, such as a project's own.
+@id("confirm-forced-destruction")
+@confirm
+@message("This skips the program's own confirmation of a destructive step.")
+permit (principal is Agent, action == Action::"shell:run", resource)
+when {
+  context has dryRun && !context.dryRun && context.args.containsAny(["--force", "--yes"]) &&
+  context.args.containsAny(["delete", "destroy", "drop", "purge", "wipe", "nuke", "init-db"])
+}
+unless { [Program::"git", Program::"echo", Program::"grep", Program::"rg"].contains(resource) };
 
 @id("confirm-delete-volumes")
 @confirm
@@ -44,8 +57,9 @@ when {
   (context.subcommands.containsAny(${strings(`docker compose down, docker-compose down,
     podman compose down, podman-compose down, sail down`)}) &&
   ${likeAny('command', '* -v, * -v *, * -v;*, * --volumes*, * --remove-orphans*, * --rmi*')}) ||
-  (context.computed &&
-    context.subcommands.containsAny(["docker stop", "docker kill", "docker rmi"])) ||
+  ((context.computed || resource == Program::"ssh") &&
+    context.subcommands.containsAny(["docker stop", "docker kill", "docker rmi",
+      "docker compose down"])) ||
   (context.subcommands.contains("supabase stop") && context.args.contains("--no-backup")))
 };
 

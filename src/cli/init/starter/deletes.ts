@@ -87,7 +87,7 @@ unless {
   ${likeAny(
     'path',
     `*.log, *.out, *.tmp, *.pid, *.lock, *.pyc, *.o, *.tsbuildinfo, */.DS_Store, */.cache/*,
-    */Library/Caches/*, */DerivedData*, */node_modules, */.npm/_*, */.local/bin/*, */go/bin/*`,
+    */Library/Caches/*, */DerivedData*, */node_modules, */.npm/_*, */bin/*`,
   )}
 };
 
@@ -125,7 +125,7 @@ when {
   (context.subcommands.containsAny(${strings(`diskutil eraseDisk, diskutil eraseVolume,
     diskutil partitionDisk, diskutil zeroDisk, diskutil apfs deleteVolume,
     diskutil apfs deleteContainer, wipefs, blkdiscard, lvremove, zfs destroy, zpool destroy,
-    tmutil delete`)}) ||
+    tmutil delete, mkfs, mkfs.ext4, mkfs.xfs, mkfs.btrfs, mkfs.vfat`)}) ||
   ${likeAny(
     'command',
     `mkfs*, dd *of=/dev/sd*, dd *of=/dev/nvme*, dd *of=/dev/*disk*,

@@ -46,7 +46,7 @@ tests:
   # hooks-machine.cedar
   - {shell: "pkill node", expect: confirm, policy: confirm-kill-by-name}
   - {shell: "pkill -f 'vite --port 5173'", expect: allow}
-  - {shell: "ssh web sudo systemctl stop nginx", expect: confirm, policy: confirm-stop-services}
+  - {shell: "ssh web sudo systemctl disable nginx", expect: confirm, policy: confirm-stop-services}
   - {shell: "pip install --break-system-packages httpx", expect: confirm}
   - {write: /etc/hosts, expect: confirm, policy: confirm-write-system-file}
   # hooks-secrets.cedar

@@ -21,11 +21,11 @@ when {
 
 @id("confirm-stop-services")
 @confirm
-@message("This stops a machine or one of its services, or can cut off access to it.")
+@message("This stops a machine, disables one of its services, or can cut off access to it.")
 permit (principal is Agent, action == Action::"shell:run", resource)
 when {
   context has subcommands && context has dryRun && !context.dryRun &&
-  context.subcommands.containsAny(${strings(`reboot, shutdown, poweroff, halt, systemctl stop,
+  context.subcommands.containsAny(${strings(`reboot, shutdown, poweroff, halt,
     systemctl disable, systemctl mask, systemctl reboot, systemctl poweroff, launchctl bootout,
     launchctl unload, launchctl remove, ufw enable, ufw disable, ufw reset, nft flush,
     netplan apply, ifdown, userdel, passwd, chpasswd`)})

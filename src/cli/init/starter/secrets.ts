@@ -61,6 +61,13 @@ when {
   )})
 };
 
+@id("confirm-serve-directory")
+@confirm
+@message("This offers a directory, with any secrets in it, to the network. Add --bind 127.0.0.1.")
+permit (principal is Agent, action == Action::"shell:run", resource)
+when { context has subcommands && context.subcommands.contains("http.server") }
+unless { context.args.containsAny(["127.0.0.1", "localhost", "::1"]) };
+
 // Such as: KEY=$(grep API_KEY .env | cut -d= -f2)
 @id("confirm-extract-secret")
 @confirm
