@@ -19,6 +19,7 @@ const WRAPPERS = new Map<string, Wrapper>([
   ...['builtin', 'busybox', 'chronic', 'command', 'nohup', 'setsid', 'unbuffer'].map(plain),
   ...['bundle exec', 'pipenv run', 'poetry run', 'pnpm exec', 'pnpm dlx', 'yarn exec'].map(plain),
   ...['noglob', 'nocorrect', 'microk8s', 'asdf exec', 'pyenv exec', 'rbenv exec'].map(plain),
+  ...['rtk', 'rtk proxy', 'rtk err', 'rtk test', 'rtk summary'].map(plain),
   ...['op run', 'doppler run', 'infisical run', 'dotenv', 'dotenvx run'].map(afterDashes),
   ...['mise exec', 'mise x', 'chamber exec', 'devbox run'].map(afterDashes),
   ['nix develop', NIX],

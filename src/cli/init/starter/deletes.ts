@@ -97,7 +97,9 @@ unless {
 @message("If two files get the same name, one is lost. Use mv -n.")
 permit (principal is Agent, action == Action::"shell:run", resource == Program::"mv")
 when { context.computed && context.command like "mv *$* $*" }
-unless { context.args.containsAny(["-n", "-i", "--no-clobber"]) };
+unless { context.args.containsAny(["-n", "-i", "--no-clobber"]) }
+// Replacing a file with its temporary copy is an edit.
+unless { ${likeAny('command', 'mv *tmp $*, mv *TMP $*, mv *tmp} $*, mv $(mktemp*')} };
 
 // Halos does not see the paths of these.
 @id("confirm-delete-elsewhere")

@@ -22,7 +22,12 @@ tests:
   - {shell: "rm docs/plan.md", unsaved: [docs/plan.md], expect: confirm}
   - {shell: "cp .env.example .env", unsaved: [.env], expect: confirm}
   - {shell: "npm test > test.log", unsaved: [test.log], expect: allow}
+  - {shell: 'for f in *.mov; do mv "$f" "$new"; done', expect: confirm}
+  - {shell: 'for f in *.json; do jq . "$f" > "$f.tmp" && mv "$f.tmp" "$f"; done', expect: allow}
   # hooks-git.cedar
+  - {shell: "rtk git reset --hard", expect: confirm, policy: confirm-discard-work}
+  - {shell: "ssh web 'cd app && git reset --hard'", expect: confirm}
+  - {shell: "ssh web 'cd app && git push --force-with-lease'", expect: allow}
   - {shell: "git stash && git reset --hard", expect: allow}
   - {shell: "git reset --hard", expect: confirm, policy: confirm-discard-work}
   - {shell: "git reset --hard", uncommitted: false, expect: allow}

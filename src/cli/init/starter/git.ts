@@ -1,4 +1,4 @@
-import { strings } from './cedar-text.js';
+import { likeAny, strings } from './cedar-text.js';
 
 export const GIT = `// Uncommitted work, and history that others share.
 
@@ -27,6 +27,21 @@ when {
   (${strings(`*, main, master, trunk, develop, dev, staging,
     production`)}.contains(context.branch) ||
   context.branch like "release*")
+};
+
+// Halos cannot inspect a repository on another machine or in a container.
+@id("confirm-discard-work-elsewhere")
+@confirm
+@message("This can discard work or commits in a repository that Halos cannot inspect.")
+permit (principal is Agent, action == Action::"shell:run", resource)
+when {
+  context has subcommands && context.subcommands.contains("git") &&
+  context.subcommands.containsAny(["ssh", "docker exec", "docker compose exec", "kubectl exec"]) &&
+  ${likeAny(
+    'command',
+    `*reset --hard*, *clean -f*, *clean -df*, *clean -xf*, *clean -xdf*, *checkout -- *,
+    *checkout .*, *git restore .*, *push*--force, *push*--force *, *push -f*`,
+  )}
 };
 
 @id("confirm-rewrite-history")
