@@ -156,7 +156,7 @@ function outcomeOf(policy: Policy, one: Example): Outcome {
   }
 }
 
-/** Treats every file as absent, except for `unsaved`, so the result is the same on every machine. */
+/** Treats every file as absent, except `unsaved`, so the result is the same on every machine. */
 function callOf(one: Example, home: string, directory: string): LocalCall {
   const unsaved = (one.unsaved ?? []).map((path) =>
     posix.resolve(

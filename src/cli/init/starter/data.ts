@@ -53,7 +53,8 @@ when {
     docker volume prune, docker system prune, podman volume rm, podman volume prune,
     docker container prune, podman system prune, podman system reset, colima delete,
     docker rm, docker container rm, podman rm, docker image prune, docker compose rm,
-    docker stack rm, minikube delete, vagrant destroy, virsh undefine, qm destroy, pct destroy`)}) ||
+    docker stack rm, minikube delete, vagrant destroy, virsh undefine, qm destroy,
+    pct destroy`)}) ||
   (context.subcommands.containsAny(${strings(`docker compose down, docker-compose down,
     podman compose down, podman-compose down, sail down`)}) &&
   ${likeAny('command', '* -v, * -v *, * -v;*, * --volumes*, * --remove-orphans*, * --rmi*')}) ||

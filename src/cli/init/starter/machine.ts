@@ -1,6 +1,6 @@
 import { likeAny, strings } from './cedar-text.js';
 
-export const MACHINE = `// The processes, services and software of the user's machine, or of a server.
+export const MACHINE = `// The processes, services and software of a laptop or a server.
 
 @id("confirm-kill-by-name")
 @confirm

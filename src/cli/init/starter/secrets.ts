@@ -16,7 +16,8 @@ when {
     */secrets.toml, */service-account*.json, /proc/*/environ`,
   )} ||
   (context has homePath && ["~/.npmrc", "~/.pypirc", "~/.pgpass",
-    "~/.my.cnf", "~/.bashrc", "~/.zshrc", "~/.zshenv", "~/.claude.json"].contains(context.homePath)))
+    "~/.my.cnf", "~/.bashrc", "~/.zshrc", "~/.zshenv",
+    "~/.claude.json"].contains(context.homePath)))
 }
 unless { ${likeAny('path', '*example*, *sample*, *template*, *.dist, *.defaults')} };
 
@@ -43,7 +44,8 @@ when {
     kubectl create token, vault read, vault kv get, vault print token, op read, op item get,
     pass show, gopass show, bw get, secret-tool lookup, doppler secrets, infisical secrets,
     heroku auth:token, heroku config, fly auth token, flyctl auth token, railway variables,
-    netlify env:list, pm2 env, pm2 jlist, security dump-keychain, sops decrypt, claude mcp list, claude mcp get`)}) ||
+    netlify env:list, pm2 env, pm2 jlist, security dump-keychain, sops decrypt,
+    claude mcp list, claude mcp get`)}) ||
   (context.subcommands.containsAny(["kubectl get secret", "kubectl get secrets"]) &&
     ${likeAny('command', '* -o*, * --output*')}) ||
   (context.subcommands.containsAny(["security find-generic-password",
