@@ -76,10 +76,14 @@ t.test('every audit kind is valid and belongs to a write or a replica', (t) => {
   const kinds = new Set([
     ...named.filter((one) => typeof one !== 'string').flat(),
     ...REPLICA_KINDS,
+    // The archiver records these, which the retention tests cover.
+    'audit.archived',
+    'audit.archive-deleted',
   ]);
   t.strictSame([...kinds].sort(), Object.keys(AUDIT_EVENT_KINDS).sort());
   for (const [kind, { by }] of Object.entries(AUDIT_EVENT_KINDS)) {
-    const allowsUsers = !by.includes('admin') || by.includes('user');
+    // `halo restore` works on the files of a stopped server, where nobody can be signed in.
+    const allowsUsers = !by.includes('admin') || by.includes('user') || kind === 'store.restored';
     t.ok(allowsUsers, `${kind}: users may do what admin tokens may`);
     matches(t, kind, KIND_PATTERN);
     t.ok(kind.length <= KIND_CHARACTERS_MAX && !kind.startsWith(CHAIN_KIND_PREFIX), kind);
