@@ -255,13 +255,14 @@ t.test('each command of the incident response page works', async (t) => {
   const ids: Record<string, string> = {
     dev: device.id,
     agt: claimsOf(token).jti,
+    key: (await server.admin('POST', '/api/v1/api-keys', { user: 'bo', name: 'leaked' })).json.id,
     mdt: (await server.admin('POST', '/api/v1/mandates', { jws })).json.id,
   };
   const commands = [...page.matchAll(/(?:^|`)halo ([^`\n]+)/gm)].map(([, line]) => line!);
   t.ok(commands.length > 15);
   for (const line of commands.filter((one) => !/FILE|^gateway remove/.test(one))) {
     const words = line
-      .replace(/\b(dev|agt|mdt)_[\w-]+/, (_, kind) => ids[kind]!)
+      .replace(/\b(dev|agt|key|mdt)_[\w-]+/, (_, kind) => ids[kind]!)
       .match(/'[^']*'|\S+/g)!;
     // Earlier tests stopped gateways, which cannot acknowledge a kill.
     if (words.includes('--wait')) words.push('--connected-only');
