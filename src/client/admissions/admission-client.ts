@@ -21,6 +21,8 @@ const NEWER_FIELDS = new Set(['aliases', 'requireAgent', 'prompt', 'withUsage'])
 /** After a server rejects one of those fields, requests omit them for this long. */
 const NEWER_FIELDS_PAUSE_MS = 60_000;
 const BACKOFF = { backoffMinMs: 50, backoffMaxMs: 1_000 };
+/** The threads of a server adopt a new `budgets.yaml` a moment apart. */
+const CHANGED_BUDGETS_PAUSE_MS = 250;
 
 export interface Admissions extends Budgets {
   /**
@@ -52,7 +54,7 @@ export class AdmissionClient extends BudgetClient implements Admissions {
   private omitsNewerUntilMs = -Infinity;
 
   admit(request: AdmissionRequest, last?: Pick<Identified, 'budgets'>): Promise<Admission> {
-    return this.tracked(this.requestAdmission(request, last));
+    return this.tracked(this.admitAcrossChange(request, last));
   }
 
   record(call: CallRecord, settle?: () => void): void {
@@ -70,6 +72,19 @@ export class AdmissionClient extends BudgetClient implements Admissions {
       isValidBody: ({ covered }) => typeof covered === 'boolean',
     });
     return !outcome.isAway && outcome.body['covered'] === true;
+  }
+
+  /** Starts over once, with a new ID, if the caller's budgets changed during the admission. */
+  private async admitAcrossChange(
+    request: AdmissionRequest,
+    last: Pick<Identified, 'budgets'> | undefined,
+  ): Promise<Admission> {
+    const first = await this.requestAdmission(request, last);
+    if (!suggestsChangedBudgets(first)) return first;
+    const allowExit = keepProcessAlive();
+    await delay(this.clock, CHANGED_BUDGETS_PAUSE_MS);
+    allowExit();
+    return this.requestAdmission(request, last);
   }
 
   private async requestAdmission(
@@ -125,6 +140,15 @@ export class AdmissionClient extends BudgetClient implements Admissions {
       allowExit();
     }
   }
+}
+
+function suggestsChangedBudgets(result: Admission): boolean {
+  if (result.admitted) return false;
+  // Each admission has its own ID, so an earlier attempt of this one held other budgets.
+  if (result.code === 'hold_mismatch') return true;
+  if (result.code !== 'budget_unknown' && result.code !== 'unit_mismatch') return false;
+  // If the gateway listed every budget itself, its configuration is wrong.
+  return result.budgets?.some(({ listed }) => !listed) ?? false;
 }
 
 function rejectsNewerField(result: Admission): boolean {
