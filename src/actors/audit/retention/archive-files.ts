@@ -5,6 +5,7 @@ import { open, readdir, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
+import { ARCHIVE_NAME_PATTERN } from '../../../audit-format/format.js';
 import { CodedError } from '../../../runtime/failure.js';
 import { fsyncHandle } from '../../../runtime/fsync.js';
 import { parseObject } from '../../../runtime/json.js';
@@ -57,18 +58,22 @@ export async function removeDrafts(directory: string): Promise<void> {
 }
 
 /**
- * Gives a draft its final name, unless that is done. Another file of that name is kept under a new
- * one, because after a restore it can hold the only copy of lost records.
+ * Gives a draft its final name, unless that is done. Other archives that start in its range are
+ * from before a restore, and would fail verification. They are kept under new names, because they
+ * can hold the only copy of lost records.
  */
 export async function publishDraft(directory: string, archive: WrittenArchive): Promise<void> {
   const draft = join(directory, archive.draft);
   if (!existsSync(draft)) return;
-  const path = join(directory, archiveName(archive.from));
-  const other = existsSync(path) ? await hashFile(path) : archive.sha256;
-  if (other !== archive.sha256) {
+  for (const name of await readdir(directory)) {
+    const from = Number.parseInt(name, 10);
+    if (!ARCHIVE_NAME_PATTERN.test(name) || from < archive.from || from > archive.to) continue;
+    const path = join(directory, name);
+    const other = await hashFile(path);
+    if (other === archive.sha256) continue;
     await rename(path, `${path}.replaced-${other.slice(0, SUFFIX_DIGITS)}`);
   }
-  await rename(draft, path);
+  await rename(draft, join(directory, archiveName(archive.from)));
 }
 
 /** Whether the archive is unchanged, and durable under its final name. */
