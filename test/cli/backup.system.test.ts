@@ -1,17 +1,20 @@
 /** `halo backup` and `halo restore` with a real `halo up`. */
 import {
   appendFileSync,
+  cpSync,
   existsSync,
+  mkdirSync,
   readdirSync,
   readFileSync,
   rmSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { containing, matches } from '../fixtures/match.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
-import { NewSetup } from '../fixtures/programs/new-setup.js';
+import { NewSetup, programPath } from '../fixtures/programs/new-setup.js';
 
 async function enroll(setup: NewSetup, user: string): Promise<{ id: string; credential: string }> {
   const { token } = await setup.admin('POST', '/enrollment-tokens', { user });
@@ -124,4 +127,40 @@ t.test('backups under writes and archiving are whole, and restore on a new machi
     code: 1,
     err: /0\.jsonl\.gz is damaged/,
   });
+});
+
+t.test('a setup with its policy from Git is restored where only its keys are', async (t) => {
+  const setup = await NewSetup.init(t, ['anthropic']);
+  const at = (path: string) => join(setup.home, path);
+  const git = (...args: string[]) => setup.spawn('git', ['-C', 'halos', ...args]);
+  const commit = ['-c', 'user.name=Ann', '-c', 'user.email=ann@example.com', 'commit', '-m', 'x'];
+  await git('init', '--initial-branch', 'main');
+  await git('add', '.');
+  await git(...commit);
+  const source = ['--repository', at('halos'), '--branch', 'main'];
+  await setup.must('halo', 'policy', 'sync', 'halos/data/policy', ...source);
+  setup.edit('halos/server.env', (text) => text.replace('DIR=policy', 'DIR=data/policy/current'));
+  await setup.up();
+  await setup.stop();
+
+  mkdirSync(at('.sunday.123.part/setup'), { recursive: true });
+  t.match(await setup.must('halo', 'backup', 'monday'), /sunday.123.part is an unfinished backup/);
+  mkdirSync(at('new'));
+  symlinkSync('new', at('link'));
+  matches(t, await setup.run('halo', 'backup', 'link'), { code: 2, err: /a link or a mount/ });
+
+  cpSync(at('halos/secrets'), at('new/secrets'), { recursive: true });
+  const restore = (flag: string) =>
+    setup.spawn(
+      process.execPath,
+      [programPath('halo'), 'restore', '../monday', flag],
+      {},
+      at('new'),
+    );
+  matches(t, await restore('--dry-run'), { code: 0, out: /is intact/ });
+  t.same(readdirSync(at('new')), ['secrets'], 'a dry run changes nothing');
+  matches(t, await restore('--accept-lost-changes'), { code: 0, out: /Restored/ });
+  await setup.up(['new', '--listen', '127.0.0.1:0']);
+  await git(...commit, '--allow-empty');
+  t.match(await setup.must('halo', 'policy', 'sync', 'new/data/policy', ...source), /^deployed/);
 });

@@ -1,5 +1,5 @@
 /** `halo backup`: copies a setup and its data to a new folder, and verifies the copy. */
-import { existsSync } from 'node:fs';
+import { existsSync, lstatSync, statSync } from 'node:fs';
 import { rename, rm } from 'node:fs/promises';
 import { basename, dirname, join, resolve, sep } from 'node:path';
 import { type Console, printable } from '../../command-line/console.js';
@@ -36,6 +36,7 @@ const SETTINGS = [
   '.gitignore',
 ];
 const SECRETS = 'secrets';
+const DRAFT_NAME = /^\..+\.\d+\.part$/;
 
 /** Returns the exit code. */
 export async function runBackup(request: BackupRequest, console: Console): Promise<number> {
@@ -56,6 +57,7 @@ export async function runBackup(request: BackupRequest, console: Console): Promi
   const lines = [
     `Backed up to ${folder}, and verified through audit record ${numberText(verified.head.seq)}.`,
     ...keyNotes(setup, request.withKeys),
+    ...(await draftNotes(dirname(folder))),
   ];
   console.out(lines.map((line) => `${printable(line)}\n`).join(''));
   for (const gap of verified.gaps) console.err(`halo: ${printable(gap)}\n`);
@@ -66,6 +68,9 @@ async function requireUsable(folder: string, setup: Setup): Promise<void> {
   if (!existsSync(chainDirectory(setup.dataDir))) {
     throw new CodedError('data_missing', `${setup.dataDir} has no data: run \`halo up\` first`);
   }
+  if (!isReplaceable(folder)) {
+    throw new UsageError(`${folder} is a file, a link or a mount point: name a new folder`);
+  }
   if ((await namesIn(folder)).length > 0) {
     throw new UsageError(`${folder} is not empty: name a new folder`);
   }
@@ -74,6 +79,22 @@ async function requireUsable(folder: string, setup: Setup): Promise<void> {
     (one) => one !== null && isBelow(folder, one),
   );
   if (parent) throw new UsageError(`${folder} is inside ${parent}: name a folder outside it`);
+}
+
+/** Whether the finished backup can be renamed to this path. */
+function isReplaceable(folder: string): boolean {
+  const found = lstatSync(folder, { throwIfNoEntry: false });
+  if (found === undefined) return true;
+  return found.isDirectory() && found.dev === statSync(dirname(folder)).dev;
+}
+
+/** They are not removed, because one can belong to a backup that runs on another machine. */
+async function draftNotes(parent: string): Promise<string[]> {
+  const drafts = (await namesIn(parent)).filter((name) => DRAFT_NAME.test(name));
+  return drafts
+    .map((name) => join(parent, name))
+    .filter((path) => existsSync(join(path, SETUP)))
+    .map((path) => `${path} is an unfinished backup. Delete it, unless that is still running.`);
 }
 
 async function writeBackup(setup: Setup, folder: string, withKeys: boolean): Promise<VerifiedData> {

@@ -40,7 +40,13 @@ export async function readLaterChanges(
       : live.lines();
     const options = { pins: ownPins(keyring, backupHead.record), endsAtHead: true };
     const result = await withWorkers(reader.lines(lines), options, undefined, 0);
-    if (!reader.isContinued) return reader.changes(0, `${name} does not continue this backup`);
+    if (!reader.isContinued) {
+      const gap = (await live.firstSeq()) > backupHead.seq + 1;
+      const why = gap
+        ? `starts after the backup's end, and ${archiveDir} lacks the archives in between`
+        : 'does not continue this backup';
+      return reader.changes(0, `${name} ${why}`);
+    }
     const isSigned = result.unchecked === undefined;
     if (isSigned && result.finding?.status !== 'tampered') return reader.changes(result.records);
     const doubt = `${name} fails verification at record ${backupHead.seq + result.records}`;

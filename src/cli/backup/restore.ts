@@ -4,7 +4,7 @@
  */
 import { existsSync } from 'node:fs';
 import { rename, rm } from 'node:fs/promises';
-import { basename, dirname, join, resolve } from 'node:path';
+import { basename, dirname, join, relative, resolve } from 'node:path';
 import {
   hasFailed,
   type RedoOutcome,
@@ -15,6 +15,7 @@ import { ARCHIVE_FOLDER, ARCHIVE_NAME_PATTERN } from '../../audit-format/format.
 import { parseKeyring } from '../../audit-format/keyring.js';
 import { type Console, printable } from '../../command-line/console.js';
 import { CHECKPOINTS_NAME } from '../../command-line/data-location.js';
+import { DEFAULT_SETUP_DIR } from '../../command-line/local-server.js';
 import { readText } from '../../command-line/private-file.js';
 import { CodedError } from '../../runtime/failure.js';
 import { systemRandom } from '../../runtime/random.js';
@@ -28,6 +29,7 @@ import { ENVIRONMENT_FILE, setupPath } from '../up/options.js';
 import { copyNew, copyOne, syncTree } from './copy-files.js';
 import { type LaterChanges, readLaterChanges } from './later-changes.js';
 import { DATA, filesIn, type Manifest, readVerified, SETUP } from './manifest.js';
+import { addMissingPolicy, addMissingSettings } from './missing-settings.js';
 import { privateOptions, reapply, recordRestore } from './prepare-data.js';
 import { keyFilesOf, readSetup, type Setup } from './setup.js';
 import { verifyData } from './verify-data.js';
@@ -53,10 +55,15 @@ export async function runRestore(request: RestoreRequest, console: Console): Pro
   const print = (line: string): void => console.out(`${printable(line)}\n`);
   const folder = resolve(request.folder);
   const manifest = await readVerified(folder);
-  const path = setupPath(request.directory);
-  if (!request.isDry) await addMissingSettings(folder, manifest, path, print);
-  const hasSetup = existsSync(join(path, ENVIRONMENT_FILE));
-  const setup = await readSetup(hasSetup ? path : join(folder, SETUP), console);
+  const path = targetPath(request.directory);
+  const added = request.isDry ? [] : await addMissingSettings(folder, manifest, path);
+  if (added.length > 0) print(`Added to ${path} from the backup: ${added.join(', ')}.`);
+  const settings = existsSync(join(path, ENVIRONMENT_FILE)) ? path : join(folder, SETUP);
+  const setup = await readSetup(path, console, join(settings, ENVIRONMENT_FILE));
+  const { policyDir } = setup.server;
+  if (!request.isDry && policyDir && (await addMissingPolicy(folder, manifest, policyDir))) {
+    print(`Added the policy in ${policyDir} from the backup.`);
+  }
   const restore = { ...request, folder, manifest, setup, print };
   const allowExit = keepProcessAlive();
   const isLocked = !request.isDry && existsSync(setup.dataDir);
@@ -73,25 +80,15 @@ export async function runRestore(request: RestoreRequest, console: Console): Pro
   }
 }
 
+/** On a new machine, the keys are all that marks the working directory as the setup. */
+function targetPath(named: string | undefined): string {
+  const isHere = !existsSync(DEFAULT_SETUP_DIR) && existsSync('secrets/signing-key.pem');
+  return setupPath(named ?? (isHere ? '.' : undefined));
+}
+
 function withAdvice(error: unknown): never {
   if (!(error instanceof CodedError) || error.code !== 'directory_held') throw error;
   throw new CodedError(error.code, `${error.message} Stop \`halo up\` first.`);
-}
-
-/** A folder that exists is left alone, so that a removed policy file does not return. */
-async function addMissingSettings(
-  folder: string,
-  manifest: Manifest,
-  directory: string,
-  print: Restore['print'],
-): Promise<void> {
-  const topOf = (path: string): string => path.split('/', 1)[0] ?? '';
-  const missing = filesIn(manifest, SETUP).filter(
-    (one) => !existsSync(join(directory, topOf(one))),
-  );
-  for (const path of missing) await copyOne(join(folder, SETUP, path), join(directory, path));
-  const names = [...new Set(missing.map(topOf))];
-  if (names.length > 0) print(`Added to ${directory} from the backup: ${names.join(', ')}.`);
 }
 
 async function restoreData(restore: Restore): Promise<void> {
@@ -105,7 +102,7 @@ async function restoreData(restore: Restore): Promise<void> {
   if (later.doubt !== undefined) {
     const risk = `Kills and revocations since the backup may be undone: ${later.doubt}.`;
     if (!restore.acceptsLoss && !restore.isDry) {
-      const advice = `Name a newer export with --audit-log, or ${ACCEPT}.`;
+      const advice = `Name a log that continues the backup with --audit-log, or ${ACCEPT}.`;
       throw new CodedError('changes_unknown', `${risk} ${advice}`);
     }
     print(risk);
@@ -125,9 +122,11 @@ async function restoreData(restore: Restore): Promise<void> {
   }
 }
 
-function signingKeyOf({ folder, setup }: Restore): string {
+function signingKeyOf({ folder, setup, isDry }: Restore): string {
   const own = setup.server.signingKeyFile;
-  const found = [own, join(folder, DATA, basename(own))].find(existsSync);
+  // A dry run has not added the backup's secrets/ to the setup.
+  const notAdded = isDry ? [join(folder, SETUP, relative(setup.directory, own))] : [];
+  const found = [own, join(folder, DATA, basename(own)), ...notAdded].find(existsSync);
   if (found !== undefined) return found;
   const message = `the backup has no keys, and ${own} is missing: put back your copy of secrets/`;
   throw new CodedError('signing_key_missing', message);

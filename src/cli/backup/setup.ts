@@ -22,8 +22,8 @@ export function keyFilesOf({ server }: Setup): string[] {
   return files.flatMap((path) => (path === null ? [] : resolve(path)));
 }
 
-export async function readSetup(path: string, console: Console): Promise<Setup> {
-  const { directory, server } = await readUpOptions(path, NO_FLAGS, console);
+export async function readSetup(path: string, console: Console, file?: string): Promise<Setup> {
+  const { directory, server } = await readUpOptions(path, NO_FLAGS, console, file);
   if (server.backend.kind !== 'file') {
     throw new UsageError(
       'this setup stores its data in PostgreSQL: back up and restore the database with its own ' +

@@ -29,7 +29,12 @@ import {
   isInIgnoredFolder,
   POLICY_BYTES_MAX,
 } from '../../server/policy/policy-directory.js';
-import { ORIGIN_FILE, type PolicyOrigin, readOrigin } from '../../server/policy/policy-origin.js';
+import {
+  ORIGIN_FILE,
+  type PolicyOrigin,
+  readOrigin,
+  VERSION_PREFIX,
+} from '../../server/policy/policy-origin.js';
 import { lockDirectory } from '../../storage/file/directory/directory-lock.js';
 import { systemFileSystem } from '../../storage/file/directory/file-system.js';
 import { type Entry, PolicyBranch } from './policy-branch.js';
@@ -37,7 +42,6 @@ import { checkPolicy } from './policy-check.js';
 import { testPolicy } from './policy-tests.js';
 
 const LINK = 'current';
-const VERSION = 'version-';
 const TESTS = 'tests.yaml';
 /** Enough for the first errors, which the console shows. */
 const REASON_LENGTH_MAX = 2_000;
@@ -96,7 +100,7 @@ async function deploy(
   const entries = policyEntries(await git.list(origin.commit, origin.folder));
   // A version stays until the run after the one that replaced it, as the server may be reading it.
   await removeOldVersions(directory);
-  const version = await mkdtemp(join(directory, VERSION));
+  const version = await mkdtemp(join(directory, VERSION_PREFIX));
   for (const entry of entries) {
     await writeFile(join(version, entry.path), await git.read(entry), { flush: true });
   }
@@ -138,7 +142,7 @@ function policyEntries(all: readonly Entry[]): Entry[] {
 async function removeOldVersions(directory: string): Promise<void> {
   const current = await readlink(join(directory, LINK)).catch(() => '');
   const old = (await readdir(directory)).filter(
-    (name) => name.startsWith(VERSION) && name !== current,
+    (name) => name.startsWith(VERSION_PREFIX) && name !== current,
   );
   for (const name of old) await rm(join(directory, name), { recursive: true, force: true });
 }

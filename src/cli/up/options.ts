@@ -42,10 +42,12 @@ export function setupPath(named: string | undefined): string {
   return named ?? (isHere ? '.' : DEFAULT_SETUP_DIR);
 }
 
+/** `file` can be a backup's copy of the setup's `server.env`. */
 export async function readUpOptions(
   path: string,
   flags: GivenOptions<string>,
   { environment }: Console,
+  file = join(path, ENVIRONMENT_FILE),
 ): Promise<UpOptions> {
   const directory = resolve(path);
   const set = Object.entries(environment).filter(([, value]) => value);
@@ -53,7 +55,7 @@ export async function readUpOptions(
   declareOptions(command, SPECS);
   const others = gatherOptions(command, SPECS, {
     HALO_LOG_LEVEL: isatty(1) ? 'warn' : 'info',
-    ...(await readEnvironmentFile(path, environment)),
+    ...(await readEnvironmentFile(file, path, environment)),
     ...Object.fromEntries(set),
   });
   const text = (name: string) => flags.text(name) ?? others.text(name);
@@ -90,10 +92,10 @@ export async function readUpOptions(
 }
 
 async function readEnvironmentFile(
+  path: string,
   directory: string,
   environment: Console['environment'],
 ): Promise<Record<string, string>> {
-  const path = join(directory, ENVIRONMENT_FILE);
   const text = await readText(path).catch((error: unknown) => {
     const advice = 'run `halo init`, or name the directory that it wrote';
     throw new UsageError(`cannot read ${path} (${whyUnreadable(error)}): ${advice}`);

@@ -6,6 +6,8 @@ import { parseJson } from '../../runtime/json.js';
 
 /** In the policy directory. It is no policy file, so changing it reloads nothing. */
 export const ORIGIN_FILE = '.origin';
+/** Starts the name of each folder that the link to a deployed policy can point to. */
+export const VERSION_PREFIX = 'version-';
 
 const origin = type({
   branch: string(),
