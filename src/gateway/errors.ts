@@ -16,6 +16,8 @@ export const ERROR_STATUS = {
   provider_tool_denied: 403,
   price_missing: 403,
   budget_subject_missing: 403,
+  connection_required: 403,
+  user_required: 403,
   origin_denied: 403,
   address_denied: 403,
   route_not_found: 404,

@@ -19,6 +19,7 @@ import { Rejection } from './errors.js';
 import { type Handler, Listener } from './http/listener.js';
 import { Buffers } from './http/request-body.js';
 import type { Limits } from './limits.js';
+import { ConnectionClient } from './mcp/connection-client.js';
 import { McpRoutes } from './mcp/mcp-routes.js';
 import { GatewayMetrics } from './metrics.js';
 import { HookWatch, reporter } from './models/hook-watch.js';
@@ -172,7 +173,16 @@ export class Gateway {
     const state = this.modelState;
     const journal = client.running as RunningCalls;
     const models = new ModelRoutes({ ...shared, budgets: client, journal, shadow, state, drainMs });
-    const mcp = new McpRoutes({ ...shared, client, mcp: config.mcp, serverUrls: urls, token });
+    const { clientClock = systemClock } = this.parts;
+    const connections = new ConnectionClient({ url: urls, token }, clientClock, random);
+    const mcp = new McpRoutes({
+      ...shared,
+      client,
+      connections,
+      mcp: config.mcp,
+      serverUrls: urls,
+      token,
+    });
     return { models, mcp, shadow, running: 0 };
   }
 

@@ -4,6 +4,7 @@ import type { SinkSettings } from '../actors/audit/export/sink-settings.js';
 import { openSink } from '../actors/audit/export/sinks.js';
 import type { AuditRetention } from '../actors/audit/retention/options.js';
 import type { ControllerTiming } from '../actors/control/releases/options.js';
+import type { ConnectionSettings } from '../actors/identity/connections/options.js';
 import type { CallRetention } from '../actors/spending/calls/options.js';
 import type { ForgeSettings } from '../effects/forge/forge.js';
 import { HostLookup } from '../effects/host-lookup.js';
@@ -42,6 +43,7 @@ export interface ActorThreadData {
   readonly terms: TermBoardData;
   /** Audit export destinations, including their secrets. */
   readonly auditSinks: readonly SinkSettings[];
+  readonly connections?: ConnectionSettings | undefined;
   readonly forge?: ForgeSettings | undefined;
   readonly controller?: ControllerTiming | undefined;
   readonly callRetention?: CallRetention | undefined;
@@ -97,6 +99,7 @@ const environment = {
   settings,
   hosts,
   forge: data.forge,
+  connections: data.connections,
   controller: data.controller,
   callRetention: data.callRetention,
   auditRetention: data.auditRetention,

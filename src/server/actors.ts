@@ -14,6 +14,7 @@ import { type ReleasesEnvironment, releasesActor } from '../actors/control/relea
 import { reportsActor } from '../actors/control/reports/actor.js';
 import { agentsActor } from '../actors/identity/agents/actor.js';
 import { apiKeysActor } from '../actors/identity/api-keys/actor.js';
+import { connectionsActor } from '../actors/identity/connections/actor.js';
 import { devicesActor } from '../actors/identity/devices/actor.js';
 import { directoryActor } from '../actors/identity/directory/actor.js';
 import { fleetActor } from '../actors/identity/fleet/actor.js';
@@ -51,6 +52,7 @@ const DEFINITIONS = {
   calls: callsActor,
   catalog: catalogActor,
   'api-keys': apiKeysActor,
+  connections: connectionsActor,
 } satisfies Readonly<Record<ActorName, (given: never) => ActorDefinition>>;
 
 /** The intersection of the environments of all actors. */

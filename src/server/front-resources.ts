@@ -1,5 +1,6 @@
 /** What HTTP threads need beyond the options: a port, and keys that all replicas share. */
 import { agentSettings } from '../actors/identity/agents/options.js';
+import { connectionSettings } from '../actors/identity/connections/options.js';
 import { signInSettings } from '../actors/identity/sessions/sign-in/front-settings.js';
 import type { Keyring } from '../audit-format/keyring.js';
 import { systemRandom } from '../runtime/random.js';
@@ -11,7 +12,7 @@ import type { FrontOptions } from './services.js';
 const IDEMPOTENCY_KEY_LABEL = 'halos/idempotency-body/v1';
 
 export interface FrontResources
-  extends Pick<FrontOptions, 'port' | 'hmacKey' | 'signIn' | 'agents'> {
+  extends Pick<FrontOptions, 'port' | 'hmacKey' | 'signIn' | 'agents' | 'connections'> {
   readonly url: string;
 }
 
@@ -20,7 +21,8 @@ export async function resolveFrontResources(
     listen: { host, port: requestedPort },
     signIn,
     agents,
-  }: Pick<ServeOptions, 'listen' | 'signIn' | 'agents'>,
+    connections,
+  }: Pick<ServeOptions, 'listen' | 'signIn' | 'agents' | 'connections'>,
   keyring: Keyring,
 ): Promise<FrontResources> {
   const port = await proveFreePort(host, requestedPort);
@@ -31,5 +33,6 @@ export async function resolveFrontResources(
     hmacKey: keyring.derive(IDEMPOTENCY_KEY_LABEL).secret,
     signIn: await signInSettings(signIn, url, keyring),
     agents: await agentSettings(agents, signIn.publicUrl ?? url, systemRandom),
+    connections: await connectionSettings(connections),
   };
 }

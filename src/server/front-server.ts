@@ -13,6 +13,7 @@ import {
 } from '../actors/identity/agents/http/authentication.js';
 import { agentAuthenticator } from '../actors/identity/agents/http/bearer.js';
 import { AgentTokens } from '../actors/identity/agents/tokens/agent-tokens.js';
+import { connectionService } from '../actors/identity/connections/service.js';
 import { DeviceCredentials } from '../actors/identity/devices/authentication.js';
 import { devices } from '../actors/identity/devices/contract.js';
 import { deviceProblems } from '../actors/identity/devices/problems.js';
@@ -278,6 +279,7 @@ export class FrontServer {
       context: {
         ask: services.ask,
         signIn: new SignIn(options.signIn, services),
+        connections: connectionService(options.connections, options.signIn.origin, services),
         isAdminToken: (digest) => this.adminTokens.isAdmin(digest),
         agentTokens: this.agentTokens,
         verifyAgent: (token, audience) => this.agentTokens.credential(token, audience),

@@ -14,6 +14,7 @@ import { releasesModule } from '../actors/control/releases/module.js';
 import { reportsModule } from '../actors/control/reports/module.js';
 import { agentsModule } from '../actors/identity/agents/module.js';
 import { apiKeysModule } from '../actors/identity/api-keys/module.js';
+import { connectionsModule } from '../actors/identity/connections/module.js';
 import { devicesModule } from '../actors/identity/devices/module.js';
 import { directoryModule } from '../actors/identity/directory/module.js';
 import { fleetModule } from '../actors/identity/fleet/module.js';
@@ -48,6 +49,7 @@ export const MODULES = [
   callsModule,
   catalogModule,
   apiKeysModule,
+  connectionsModule,
 ] as const;
 
 /** A module has the name of its actor. */

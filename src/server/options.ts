@@ -20,6 +20,10 @@ import {
   TOKEN_KEY_NAME,
 } from '../actors/identity/agents/options.js';
 import {
+  CONNECTION_OPTIONS,
+  type ConnectionOptions,
+} from '../actors/identity/connections/options.js';
+import {
   readSignInOptions,
   SIGN_IN_OPTIONS,
   type SignInOptions,
@@ -80,6 +84,7 @@ export interface ServeOptions {
   readonly auditRetention: AuditRetention | undefined;
   readonly signIn: SignInOptions;
   readonly agents: AgentOptions;
+  readonly connections: ConnectionOptions;
   /** If null, derived from the number of cores. */
   readonly frontThreads: number | null;
   readonly actorThreads: number | null;
@@ -187,6 +192,7 @@ export const SERVE_OPTIONS = [
   },
   ...SIGN_IN_OPTIONS,
   ...AGENT_OPTIONS,
+  ...CONNECTION_OPTIONS,
   ...RELEASE_OPTIONS,
   ...CALL_OPTIONS,
   ...RETENTION_OPTIONS,
@@ -268,6 +274,10 @@ export function readServeOptions(given: Given): ServeOptions {
     ),
     signIn: readSignInOptions(given, { dev: given.on('dev'), listen }),
     agents: readAgents(given, backend),
+    connections: {
+      keyFile: readPath(given, 'connection-key-file') ?? null,
+      filesDir: readPath(given, 'connection-files-dir') ?? null,
+    },
     frontThreads: readThreads(given, 'front-threads'),
     actorThreads: readThreads(given, 'actor-threads'),
     front: parseChoice(given.origin('front'), given.text('front') ?? 'auto', FRONT_CHOICES),

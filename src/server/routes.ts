@@ -27,6 +27,7 @@ import {
   countEndedKeys,
   unprovisionedWithKeys,
 } from '../actors/identity/api-keys/routes.js';
+import { connectionRoutes } from '../actors/identity/connections/routes.js';
 import { deviceAuthentication } from '../actors/identity/devices/authentication-route.js';
 import { enrollmentRoutes } from '../actors/identity/devices/enrollment-routes.js';
 import {
@@ -62,6 +63,7 @@ import { callRoutes } from '../actors/spending/calls/routes.js';
 import { acceptsSessions } from '../http/callers/caller-kinds.js';
 import { type Catalog, catalogOf } from '../http/problems/catalog.js';
 import type { AuthenticationRoute, Route } from '../http/routes/route.js';
+import { connectionRoute } from './admissions/connection-route.js';
 import { admissionRoute } from './admissions/routes.js';
 import type { ModuleName } from './modules.js';
 import { nameRoutes } from './names/routes.js';
@@ -122,9 +124,11 @@ const MODULE_APIS: Readonly<Record<Exclude<ModuleName, 'directory'>, ModuleApi>>
     created: apiKeysCreatedBy,
     unprovisioned: unprovisionedWithKeys,
   },
+  connections: { routes: connectionRoutes },
   limiter: { routes: [] },
 };
 const APIS = Object.values(MODULE_APIS);
+const CREDENTIAL_KINDS = APIS.flatMap(({ credential }) => credential ?? []);
 
 /** The directory reports on a user from what the other modules have. */
 const USER_ROUTES = [
@@ -146,7 +150,8 @@ export const ROUTES: readonly Route[] = [
   ...APIS.flatMap(({ routes }) => routes),
   ...USER_ROUTES,
   ...signInRoutes,
-  admissionRoute(APIS.flatMap(({ credential }) => credential ?? [])),
+  admissionRoute(CREDENTIAL_KINDS),
+  connectionRoute(CREDENTIAL_KINDS),
   ...hookRoutes,
   ...loginLinkRoutes,
   ...meRoutes,

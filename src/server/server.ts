@@ -204,6 +204,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
         policyDir,
         auditSinks,
         forge: this.forge,
+        connections: found.connections,
         controller: options.controller,
         callRetention: options.callRetention,
         auditRetention: options.auditRetention,

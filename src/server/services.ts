@@ -1,6 +1,7 @@
 /** The services that the host process provides to the HTTP front end, and the status it reports. */
 
 import type { AgentSettings } from '../actors/identity/agents/options.js';
+import type { ConnectionSettings } from '../actors/identity/connections/options.js';
 import type { SignInSettings } from '../actors/identity/sessions/sign-in/sign-in.js';
 import type { LeaseStatus } from '../actors/replicas/leader/metrics.js';
 import type { ChosenFront } from '../http/front/choose-front.js';
@@ -24,6 +25,8 @@ export interface FrontOptions extends KnownTokens {
   readonly policyDir?: string | null;
   readonly signIn: SignInSettings;
   readonly agents: AgentSettings;
+  /** Default: users cannot connect. */
+  readonly connections?: ConnectionSettings | undefined;
   readonly replica: string;
   readonly version: string;
   readonly backend: string;

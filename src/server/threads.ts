@@ -49,7 +49,10 @@ export interface ThreadSettings {
 
 export interface ActorThreadSettings
   extends ThreadSettings,
-    Pick<ActorThreadData, 'forge' | 'controller' | 'callRetention' | 'auditRetention'> {
+    Pick<
+      ActorThreadData,
+      'connections' | 'forge' | 'controller' | 'callRetention' | 'auditRetention'
+    > {
   readonly policyDir?: string | null;
   readonly auditSinks?: readonly SinkSettings[];
   /** The process's leases. Default: none. */
@@ -85,6 +88,7 @@ export function actorThreadSpecs(
         auditSinks,
         terms,
         forge,
+        connections: settings.connections,
         controller,
         callRetention,
         auditRetention,

@@ -35,6 +35,8 @@ const PUBLIC_OPTIONS = [
   'call-records-days',
   'call-records-max',
   'checkpoint-file',
+  'connection-files-dir',
+  'connection-key-file',
   'database-direct-url-file',
   'database-pooled',
   'database-max-conns',

@@ -136,6 +136,7 @@ for (const [name, isInstalled, start] of PROXIES) {
     paths.push('devices/dev_1/rotate', 'devices/dev_1/posture');
     paths.push('catalog', 'hooks', 'hooks/calls', 'decisions/ev_1');
     paths.push('hooks/prompts', 'me/budgets', 'me/budgets/a/requests', 'me/budgets/a/cap');
+    paths.push('me/connections');
     for (const url of paths.map((path) => `/api/v1/${path}`)) {
       t.equal((await send(proxy, `POST ${url}`, [...headers, JSON_TYPE], '{}')).status, 200);
       matches(t, halos.requests.at(-1), { method: 'POST', url, bodyBytes: 2 });

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import t from 'tap';
-import { isAllowed, parseNetwork } from '../../src/gateway/egress/destination.js';
+import { isAllowed, parseNetwork } from '../../src/http/outbound/networks.js';
 import { call } from '../fixtures/gateway/client.js';
 import { GatewaySite, WITHIN_MS } from '../fixtures/gateway/site.js';
 import { openTunnel } from '../fixtures/gateway/tunnel.js';

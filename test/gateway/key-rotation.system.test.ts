@@ -2,7 +2,7 @@
 import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { readGatewayConfig } from '../../src/gateway/config/config.js';
+import { type McpServer, readGatewayConfig } from '../../src/gateway/config/config.js';
 import { call } from '../fixtures/gateway/client.js';
 import {
   GATEWAY_URL,
@@ -56,6 +56,6 @@ t.test('MCP keys and the shadow token follow their files, and the session key st
   const { keyFiles, mcp, shadow } = await readGatewayConfig(join(directory, 'gateway.yaml'));
   writeFileSync(join(directory, 'key'), NEW_KEY);
   for (const file of keyFiles) file.key = await file.read();
-  t.same([mcp.servers[0]?.key, shadow?.token], [NEW_KEY, NEW_KEY]);
+  t.same([(mcp.servers[0] as McpServer).key, shadow?.token], [NEW_KEY, NEW_KEY]);
   t.not(mcp.sessionKey, NEW_KEY);
 });

@@ -335,7 +335,7 @@ t.test('badly encoded paths and queries get 400', async (t) => {
       const response = await call(front.url, route.method, path, { ...credentialFor(route), body });
       assertDocumented(t, route, response, 'validation_failed');
       const [, parameter = 'id'] =
-        /\{(jti|key|ref|lease|digest|name|user|run|team)\}/.exec(route.path) ?? [];
+        /\{(jti|key|ref|lease|digest|name|user|run|team|server)\}/.exec(route.path) ?? [];
       const pointer = `/${parameter}`;
       matches(t, response.json.errors[0], { in: 'path', pointer });
     }

@@ -81,7 +81,7 @@ t.test('each route allows exactly its roles, by session or by token', async (t) 
         const response = await send(front, route, headers);
         const isOwn =
           route.callers.includes('session') &&
-          route.operationId !== 'revokeSessions' &&
+          !['revokeSessions', 'endConnection'].includes(route.operationId) &&
           'cookie' in headers;
         if (isOwn || (role !== 'none' && roles.includes(role))) {
           t.ok(

@@ -43,6 +43,7 @@ t.test('every problem that a module declares is listed by a route', async (t) =>
 const NEVER_RETURNED = [
   'audit_sinks_invalid',
   'client_secret_unreadable',
+  'connection_key_invalid',
   'cursor_moved',
   'forge_invalid',
   'forge_refused',

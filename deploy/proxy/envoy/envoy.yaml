@@ -121,7 +121,7 @@ static_resources:
                             {
                               safe_regex:
                                 {
-                                  regex: "/api/v1/(hooks|hooks/(calls|calls/[^/]+/cancel|prompts)|me/budgets(/[^/]+/(requests|cap))?|decisions/[^/]+)",
+                                  regex: "/api/v1/(hooks|hooks/(calls|calls/[^/]+/cancel|prompts)|me/connections|me/budgets(/[^/]+/(requests|cap))?|decisions/[^/]+)",
                                 },
                             }
                           route: { cluster: halos }

@@ -17,8 +17,14 @@ const NO_FLAGS = { text: () => undefined, origin: (name: string) => name, on: ()
 
 /** The keys that the server creates, by default in the data directory. */
 export function keyFilesOf({ server }: Setup): string[] {
-  const { signingKeyFile, adminTokenFile, scimTokenFile, agents } = server;
-  const files = [signingKeyFile, adminTokenFile, scimTokenFile, agents.keyFile];
+  const { signingKeyFile, adminTokenFile, scimTokenFile, agents, connections } = server;
+  const files = [
+    signingKeyFile,
+    adminTokenFile,
+    scimTokenFile,
+    agents.keyFile,
+    connections.keyFile,
+  ];
   return files.flatMap((path) => (path === null ? [] : resolve(path)));
 }
 

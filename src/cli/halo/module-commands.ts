@@ -59,6 +59,7 @@ export const MODULE_COMMANDS: Readonly<
   'audit-export': [],
   retention: [],
   catalog: [],
+  connections: [],
   limiter: [],
   reports: [],
 };

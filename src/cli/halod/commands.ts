@@ -7,6 +7,7 @@ import { parseChoice, parseDurationMs } from '../../command-line/option-values.j
 import { encodeNotice } from '../../runtime/text/token-notice.js';
 import { agentToken, type TokenRequest } from './agent-token.js';
 import { BUDGET_OPTIONS, budgetCommand } from './budget.js';
+import { CONNECT_OPTIONS, connectCommand } from './connect.js';
 import { Daemon } from './daemon.js';
 import type { Device } from './device.js';
 import { caOf, deviceOf, type Given, SHARED, stateOf } from './device-options.js';
@@ -94,6 +95,12 @@ export const COMMANDS: readonly DaemonCommand[] = [
     description: 'list your budgets, request an amount more, or set your cap per prompt',
     options: BUDGET_OPTIONS,
     run: budgetCommand,
+  },
+  {
+    name: 'connect [server]',
+    description: 'Open the page that connects your account at an MCP server, or list the servers',
+    options: CONNECT_OPTIONS,
+    run: connectCommand,
   },
   {
     name: 'token',

@@ -1,6 +1,7 @@
 /** The files that `halo init` writes. Their comments are a new user's first documentation. */
 import { generateKeyPairSync } from 'node:crypto';
 import { newTokenKeyPem } from '../../actors/identity/agents/options.js';
+import { newConnectionKey } from '../../actors/identity/connections/options.js';
 import { mintSecret } from '../../credentials/secrets.js';
 import type { Cloud } from '../../gateway/clouds/cloud.js';
 import type { Random } from '../../runtime/random.js';
@@ -55,6 +56,7 @@ export function starterFiles(choices: Choices, random: Random): StarterFile[] {
     ['secrets/admin-token', `${mintSecret('admin', random)}\n`],
     ['secrets/signing-key.pem', privateKey.export({ type: 'pkcs8', format: 'pem' }).toString()],
     ['secrets/token-key.pem', newTokenKeyPem()],
+    ['secrets/connection-keys', `${newConnectionKey(random)}\n`],
     ...providers.flatMap(({ name, key }): StarterFile[] =>
       key === undefined ? [] : [[keyPath(name), key && `${key}\n`]],
     ),
@@ -77,6 +79,8 @@ HALO_DATA_DIR=data/server
 HALO_ADMIN_TOKEN_FILE=secrets/admin-token
 HALO_SIGNING_KEY_FILE=secrets/signing-key.pem
 HALO_TOKEN_KEY_FILE=secrets/token-key.pem
+HALO_CONNECTION_KEY_FILE=secrets/connection-keys
+HALO_CONNECTION_FILES_DIR=secrets/connections
 
 # Behind a proxy that terminates TLS:
 ${prefix}HALO_PUBLIC_URL=https://${domain ?? 'halo.example.com'}
@@ -149,6 +153,7 @@ ${choices.domain === undefined ? '# ' : ''}publicUrl: ${gatewayUrl(choices)}
 ${choices.domain === undefined ? '' : `issuer: ${gatewayUrl(choices)} # the server's URL\n`}
 # MCP servers need publicUrl, and their URL in policy/workloads.yaml.
 # mcp: [{name: docs, url: "https://docs.example.com/mcp"}]
+# For one that acts as each user, write {name: NAME, auth: user}, and add policy/connections.yaml.
 `;
 }
 

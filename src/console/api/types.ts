@@ -15,6 +15,7 @@ import type {
   teamSummary,
 } from '../../actors/identity/agents/schemas.js';
 import type { apiKey } from '../../actors/identity/api-keys/schemas.js';
+import type { connection } from '../../actors/identity/connections/schemas.js';
 import type { device } from '../../actors/identity/devices/schemas.js';
 import type { fleetProfiles } from '../../actors/identity/fleet/profiles/schemas.js';
 import type {
@@ -41,6 +42,7 @@ import type {
 import type { listedUser, me, overview, searchResult } from '../../server/portal/schemas.js';
 
 export type AccessRequest = typeof accessRequest.TYPE;
+export type Connection = typeof connection.TYPE;
 export type Agent = typeof agentSummary.TYPE;
 export type TokenExplanation = typeof explanation.TYPE;
 export type TokenRevocation = typeof revocation.TYPE;

@@ -64,6 +64,9 @@ export type Needs = Pick<AdmissionRequest, 'decision' | 'hold' | 'list' | 'calle
 /** `unheld`: the items to charge without a hold, for a call that was allowed during an outage. */
 export type Grant = Admitted & { readonly unheld?: readonly HoldItem[] };
 
+/** Sends an admission request to a route of its own. Never rejects. */
+type Send = (request: AdmissionRequest) => Promise<Admitted | NotAdmitted>;
+
 /** Follows the kill list from construction until `close`. */
 export class Admission {
   readonly outage: OutageWatch;
@@ -131,9 +134,9 @@ export class Admission {
   }
 
   /** The caller must settle the grant's hold exactly once. Throws `Rejection`. */
-  async admit(pass: Pass, needs: Needs): Promise<Grant> {
+  async admit(pass: Pass, needs: Needs, send?: Send): Promise<Grant> {
     pass.throwIfEnded();
-    const grant = await this.request(pass.presented, pass.key, needs, pass.identified);
+    const grant = await this.request(pass.presented, pass.key, needs, pass.identified, send);
     // This also ends the pass for a kill that arrived while the request was in flight.
     pass.identify(grant);
     pass.checkedAtMs = this.options.clock.monotonicMs();
@@ -227,10 +230,11 @@ export class Admission {
     key: string,
     needs: Needs,
     last?: Identified,
+    send: Send = (request) => this.options.client.admit(request, last),
   ): Promise<Grant> {
-    const { client, config, clock } = this.options;
+    const { config, clock } = this.options;
     const request = { ...this.credentialChecks(presented), budgets: config.budgets, ...needs };
-    const result = this.outage.isUp ? await client.admit(request, last) : undefined;
+    const result = this.outage.isUp ? await send(request) : undefined;
     if (result?.admitted) {
       this.accepted.add(key, result);
       // An approval or a mandate covers only a counted number of calls.

@@ -69,7 +69,11 @@ export function checkConnections(
         : providerVerdict(provider, target, outcome, isReal);
     return { name: provider.name, ...verdict };
   };
-  const ofServer = async (server: McpServer): Promise<Finding> => {
+  const ofServer = async (server: GatewayConfig['mcp']['servers'][number]): Promise<Finding> => {
+    if ('auth' in server) {
+      const detail = `It acts as each user. To test it, run \`halod connect ${server.name}\`.`;
+      return { name: server.name, result: 'unsure', detail };
+    }
     const path = new URL(server.url).pathname.endsWith('/') ? '/' : '';
     const headers = ['accept', 'application/json, text/event-stream'];
     const body = { jsonrpc: '2.0', id: 1, method: 'ping' };

@@ -3,7 +3,7 @@
 import { array, defaulted, define, type Infer, object, optional, type Struct } from 'superstruct';
 import { SUBJECT_KINDS } from '../../client/admissions/admission-types.js';
 import { flag, fraction, name, wholeNumber, word } from '../../config/yaml-values.js';
-import { parseNetwork } from '../egress/destination.js';
+import { parseNetwork } from '../../http/outbound/networks.js';
 import { configMs, mcpServer, origin, provider, upstreamUrl } from './upstream-file.js';
 
 const TOKENS_MAX = 100_000_000;

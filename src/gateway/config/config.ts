@@ -2,11 +2,11 @@ import { dirname, resolve } from 'node:path';
 import { loadConfigFile, startupErrors } from '../../command-line/config-file.js';
 import { othersCanRead, readText, whyUnreadable } from '../../command-line/private-file.js';
 import type { YamlReader } from '../../config/yaml-reader.js';
+import { type Network, parseNetwork } from '../../http/outbound/networks.js';
 import { catalogPath, readCatalogFile } from '../../pricing/catalog-file.js';
 import { readPrices } from '../../pricing/price-file.js';
 import { CodedError } from '../../runtime/failure.js';
 import { firstToken, onlySecret } from '../../runtime/text/secret-lines.js';
-import { type Network, parseNetwork } from '../egress/destination.js';
 import { type ConfigFile, configFile } from './config-file.js';
 import type { KeyFile } from './key-file.js';
 import type { Model, Provider } from './model.js';
@@ -18,6 +18,7 @@ import {
   mcpServerOf,
   providerOf,
   type SecretFiles,
+  type UserServerSettings,
   withoutTls,
 } from './upstream-settings.js';
 
@@ -30,7 +31,7 @@ export type { McpServer, Model, Provider };
 export type Budget = ConfigFile['budgets'][number];
 
 export interface McpConfig {
-  readonly servers: readonly McpServer[];
+  readonly servers: readonly (McpServer | UserServerSettings)[];
   /** The gateway's origin, as clients see it. Empty if it is not set. */
   readonly publicUrl: string;
   readonly issuer: string | undefined;
@@ -232,7 +233,7 @@ type OpenKey = (name: string) => Promise<KeyFile>;
 
 /** The session key is not reloaded, because a new one ends every session. */
 async function mcpOf(file: ConfigFile, secret: OpenKey, files: SecretFiles) {
-  const servers: McpServer[] = [];
+  const servers: (McpServer | UserServerSettings)[] = [];
   for (const written of file.mcp) servers.push(await mcpServerOf(written, files));
   const { publicUrl, issuer, sessionKeyFile } = file;
   return {

@@ -85,7 +85,8 @@ export const provider = object({
 
 export const mcpServer = object({
   name: matching(/^\w[\w.-]{0,62}$/, 'up to 63 letters, digits, dots, hyphens and underscores'),
-  url: upstreamUrl,
+  url: optional(upstreamUrl),
+  auth: optional(word('user')),
   ...connection,
   basic: optional(
     object({ user: matching(/^[^:]{1,256}$/, 'a name without a colon'), passwordFile: name }),
@@ -109,6 +110,7 @@ export type WrittenServer = Infer<typeof mcpServer>;
 
 /** What is wrong with the combination of an entry's keys, if anything. */
 export function conflictOf(written: WrittenProvider | WrittenServer): string | undefined {
+  if ('auth' in written && written.auth === 'user') return userServerConflict(written);
   if (written.proxyKeyFile && !written.proxy) return 'proxyKeyFile needs a proxy';
   return 'dialect' in written ? providerConflict(written) : serverConflict(written);
 }
@@ -134,7 +136,14 @@ function providerConflict(written: WrittenProvider): string | undefined {
   return needed && `dropFields cannot include ${needed}`;
 }
 
+function userServerConflict(written: WrittenServer): string | undefined {
+  const { name: _, auth: __, proxyKeyFile: ___, ...others } = written;
+  const [key] = Object.entries(others).find(([, value]) => value !== undefined) ?? [];
+  return key && `auth: user takes no ${key}: the policy’s connections.yaml describes the server`;
+}
+
 function serverConflict(written: WrittenServer): string | undefined {
+  if (written.url === undefined) return 'an MCP server needs a url, or auth: user';
   const { keyFile, keyHeader = 'authorization', basic, oauth, headerFiles = {} } = written;
   if (keyFile && oauth) return 'oauth cannot be combined with keyFile: use headerFiles';
   const own = Object.keys(headerFiles).map((header) => header.toLowerCase());

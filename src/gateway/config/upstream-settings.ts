@@ -14,6 +14,13 @@ export interface McpServer extends UpstreamSettings {
   readonly callerToken: boolean;
 }
 
+/** An MCP server with `auth: user`. Halos supplies its URL and proxy with each token. */
+export interface UserServerSettings {
+  readonly name: string;
+  readonly auth: 'user';
+  readonly proxyKeyFile: KeyFile | undefined;
+}
+
 export interface SecretFiles {
   /** The configuration file's directory. */
   readonly directory: string;
@@ -45,8 +52,15 @@ export async function providerOf(written: WrittenProvider, files: SecretFiles): 
   return withKey({ ...own, url: url.href, keyHeader, stallTimeoutMs, proxy }, key);
 }
 
-export async function mcpServerOf(written: WrittenServer, files: SecretFiles): Promise<McpServer> {
+export async function mcpServerOf(
+  written: WrittenServer,
+  files: SecretFiles,
+): Promise<McpServer | UserServerSettings> {
   const { name, url, keyFile, keyHeader = 'authorization', basic, callerToken = false } = written;
+  if (url === undefined) {
+    const { proxyKeyFile: file } = written;
+    return { name, auth: 'user', proxyKeyFile: file ? await files.line(file) : undefined };
+  }
   const headers: SecretHeader[] = [];
   for (const [header, file] of Object.entries(written.headerFiles ?? {})) {
     headers.push(withKey({ name: header.toLowerCase() }, await files.line(file)) as SecretHeader);
@@ -91,8 +105,9 @@ function withKey<T extends object>(settings: T, file: KeyFile | null) {
 
 export function withoutTls(
   providers: readonly Provider[],
-  servers: readonly McpServer[],
+  mcp: readonly (McpServer | UserServerSettings)[],
 ): string[] {
+  const servers = mcp.filter((one) => 'url' in one);
   const isExposed = (url: string): boolean => {
     const { protocol, hostname } = new URL(url);
     return protocol !== 'https:' && !isLoopback(hostname);

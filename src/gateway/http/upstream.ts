@@ -1,5 +1,6 @@
 /** A server that the gateway forwards to, with its connections and its credentials. */
 import { type Dispatcher, Pool } from 'undici';
+import { type ProxySettings, proxyConnector } from '../../http/outbound/proxy-connector.js';
 import { type Clock, systemClock } from '../../runtime/time/clock.js';
 import { adapted, type Outgoing } from '../clouds/adapt.js';
 import { credentialSource, type SourceSettings } from '../clouds/credential-source.js';
@@ -8,7 +9,6 @@ import type { Adaptation } from '../clouds/rewrites.js';
 import { TokenClient } from '../clouds/token-client.js';
 import { type ClientRequest, requestHeaders } from './headers.js';
 import { KeyMask } from './key-mask.js';
-import { type ProxySettings, proxyConnector } from './proxy-connector.js';
 
 /** A header whose value is a secret, which changes with its file. */
 export interface SecretHeader {

@@ -21,6 +21,8 @@ export interface McpRelayParts {
   readonly response: ServerResponse;
   readonly pass: Pass;
   readonly mask: KeyMask;
+  /** The request has its user's own token. */
+  readonly isAsUser: boolean;
   readonly sessions: Sessions;
   readonly buffers: Buffers;
   readonly allocation: Allocation;
@@ -61,6 +63,8 @@ export class McpRelay implements Dispatcher.DispatchHandlers {
       const message = 'The MCP server rejected the gateway’s key.';
       return this.stop(new Rejection('provider_key_refused', message));
     }
+    const lacking = status === 403 && this.parts.isAsUser ? missingScope(headers) : undefined;
+    if (lacking !== undefined) return this.stop(lacking);
     if (isCompressed) return this.stop(unusable('a compressed response'));
     if (status >= 300 && status < 400) {
       return this.stop(
@@ -178,6 +182,18 @@ export class McpRelay implements Dispatcher.DispatchHandlers {
     this.parts.onEnd(rejection);
     return false;
   }
+}
+
+/** RFC 6750 §3.1. The client cannot ask for more scopes itself. */
+function missingScope(headers: readonly string[]): Rejection | undefined {
+  const challenge = headers.find((_, at) => at % 2 === 1 && headers[at - 1] === 'www-authenticate');
+  if (!challenge?.includes('insufficient_scope')) return undefined;
+  const scope = /[\s,]scope="([ !#-~]{1,200})"/.exec(challenge)?.[1];
+  return new Rejection(
+    'connection_required',
+    `The user’s connection lacks ${scope ? `the scope "${scope}"` : 'a scope'}. A Halos ` +
+      'administrator can add it in connections.yaml, after which the user must connect again.',
+  );
 }
 
 function unusable(what: string): Rejection {

@@ -21,6 +21,7 @@ import { sendJson } from '../http/respond.js';
 import { Upstream } from '../http/upstream.js';
 import type { Limits } from '../limits.js';
 import type { GatewayMetrics } from '../metrics.js';
+import type { ConnectionClient } from './connection-client.js';
 import { type Interceptor, McpRelay } from './mcp-relay.js';
 import {
   checkHeaders,
@@ -33,6 +34,7 @@ import {
   withoutTools,
 } from './message.js';
 import { checkQuery, SESSION_HEADER, Sessions } from './sessions.js';
+import { type Target, UserServer } from './user-server.js';
 
 /** RFC 9728 puts this before the resource's path. */
 const METADATA_PATH = '/.well-known/oauth-protected-resource';
@@ -49,6 +51,7 @@ export interface McpRoutesOptions {
   readonly token: () => Promise<string>;
   readonly admission: Admission;
   readonly client: Admissions;
+  readonly connections: ConnectionClient;
   readonly buffers: Buffers;
   readonly metrics: GatewayMetrics;
   readonly recorder: CallRecorder;
@@ -58,13 +61,11 @@ export interface McpRoutesOptions {
 }
 
 interface Route {
-  readonly server: McpServer;
-  readonly upstream: Upstream;
+  readonly server: McpConfig['servers'][number];
+  readonly upstream: Upstream | UserServer;
   readonly path: string;
   /** The public URL, which is also the audience. */
   readonly resource: string;
-  /** Some servers redirect unless their URL keeps its trailing slash. */
-  readonly suffix: string;
 }
 
 interface Call {
@@ -75,6 +76,14 @@ interface Call {
   pass?: Pass;
   message?: Message;
   decision?: Decision | undefined;
+}
+
+/** A message that has been read and checked. */
+interface Checked {
+  readonly pass: Pass;
+  readonly sessions: Sessions;
+  readonly session: string | undefined;
+  readonly body: Buffer | null;
 }
 
 export class McpRoutes {
@@ -89,10 +98,10 @@ export class McpRoutes {
     this.sessionKey = sessionKey;
     this.all = servers.map((server) => ({
       server,
-      upstream: new Upstream(server, options.clock),
+      upstream:
+        'auth' in server ? new UserServer(server, options) : new Upstream(server, options.clock),
       path: `/mcp/${server.name}`,
       resource: `${publicUrl}/mcp/${server.name}`,
-      suffix: new URL(server.url).pathname.endsWith('/') ? '/' : '',
     }));
   }
 
@@ -139,7 +148,9 @@ export class McpRoutes {
     } catch (error) {
       if (!(error instanceof Rejection)) throw error;
       metrics.rejected(error.code);
-      this.reject(call, forCaller(error, call.response));
+      // This one has its own advice and link.
+      const isExplained = error.code === 'connection_required';
+      this.reject(call, isExplained ? error : forCaller(error, call.response));
       this.record(call, startMs, error);
     } finally {
       if (call.pass !== undefined) {
@@ -151,7 +162,7 @@ export class McpRoutes {
   }
 
   private async forward(call: Call): Promise<void> {
-    const { admission, buffers, limits, mcp } = this.options;
+    const { admission, buffers, mcp } = this.options;
     const { route, request, response } = call;
     const { origin, [SESSION_HEADER]: sealed } = request.headers;
     if (origin !== undefined && origin !== mcp.publicUrl) {
@@ -176,25 +187,53 @@ export class McpRoutes {
       this.listening.add(pass);
       pass.silenceMs = Infinity;
     }
-    const callerTokenFor = route.server.callerToken ? route.server.url : undefined;
+    const checked = { pass, sessions, session, body };
+    const { server, upstream } = route;
+    if (upstream instanceof UserServer) {
+      const forward = async (target: Target): Promise<Rejection | undefined> => {
+        // Getting the user's token has already decided `mcp:use`.
+        if (call.message?.tool) {
+          call.decision = (await admission.admit(pass, { decision: intent })).decision;
+        }
+        return this.relay(call, checked, target);
+      };
+      return upstream.serve({ ...checked, request, response, message: call.message, forward });
+    }
+    const { url, callerToken: sendsCaller } = server as McpServer;
+    const callerTokenFor = sendsCaller ? url : undefined;
     const grant = await admission.admit(pass, { decision: intent, callerTokenFor });
-    const { decision, callerToken } = grant;
-    call.decision = decision;
+    call.decision = grant.decision;
+    const rejection = await this.relay(call, checked, { upstream, url }, grant.callerToken);
+    if (rejection !== undefined) throw rejection;
+  }
+
+  /** Sends the message once. Resolves with why its response was not relayed, or was cut. */
+  private async relay(
+    call: Call,
+    { pass, sessions, session, body }: Checked,
+    { upstream, url, accessToken }: Target,
+    callerToken?: string,
+  ): Promise<Rejection | undefined> {
+    const { buffers, limits } = this.options;
+    const { request, response } = call;
     pass.throwIfEnded();
-    const intercept = this.interceptorOf(call, pass, decision);
-    if (response.destroyed) return;
-    const { upstream, suffix: path } = route;
+    const intercept = this.interceptorOf(call, pass, call.decision);
+    if (response.destroyed) return undefined;
+    // Some servers redirect unless their URL keeps its trailing slash.
+    const path = /^[^?]*\/(?:\?|$)/.test(url) ? '/' : '';
     const replaced: [string, string][] = session === undefined ? [] : [[SESSION_HEADER, session]];
     if (callerToken !== undefined) replaced.push([CALLER_HEADER, callerToken]);
-    // Mask the caller token: if echoed, it would let the client bypass the gateway.
-    const mask = callerToken ? new KeyMask([callerToken], upstream.mask) : upstream.mask;
+    if (accessToken !== undefined) replaced.push(['authorization', `Bearer ${accessToken}`]);
+    // If either token were echoed, it would let the client bypass the gateway.
+    const token = callerToken ?? accessToken;
+    const mask = token ? new KeyMask([token], upstream.mask) : upstream.mask;
     const { credential } = pass.presented;
-    const rejection = await new Promise<Rejection | undefined>((onEnd) => {
+    return new Promise((onEnd) => {
       const parts = { response, pass, sessions, buffers, limits, intercept, onEnd };
-      const relay = new McpRelay({ ...parts, mask, allocation: call });
+      const isAsUser = accessToken !== undefined;
+      const relay = new McpRelay({ ...parts, mask, isAsUser, allocation: call });
       upstream.forward(request, { path, body, credential, replaced }, relay);
     });
-    if (rejection !== undefined) throw rejection;
   }
 
   /** Undefined for most calls, whose responses are forwarded without being parsed. */
@@ -226,12 +265,16 @@ export class McpRoutes {
   private reject(call: Call, rejection: Rejection): void {
     const { route, response, message } = call;
     const { code, headers } = rejection;
-    const status = mcpStatusFor(call.request, rejection);
+    // After a 403, a client would start a sign-in of its own.
+    const status = code === 'connection_required' ? 200 : mcpStatusFor(call.request, rejection);
     const id = message?.id;
     // A tool's error reaches the model, which can then tell its user.
     const isToolError =
       code === 'policy_denied' ||
       code === 'approval_pending' ||
+      code === 'connection_required' ||
+      code === 'user_required' ||
+      (route.upstream instanceof UserServer && code === 'provider_unreachable') ||
       (rejection.status === 403 && codingAgentOf(call.request) !== undefined);
     if (response.headersSent) {
       // What a slow client has not read yet must not be delivered after a kill.

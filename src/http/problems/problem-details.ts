@@ -124,6 +124,7 @@ const REASON_PHRASES: Readonly<Record<number, string>> = {
   413: 'Content Too Large',
   415: 'Unsupported Media Type',
   422: 'Unprocessable Content',
+  424: 'Failed Dependency',
   426: 'Upgrade Required',
   429: 'Too Many Requests',
   500: 'Internal Server Error',

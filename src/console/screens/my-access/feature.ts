@@ -11,6 +11,7 @@ export const myAccess: Feature = {
     '/console/me': screen('MyAccess'),
     '/console/me/activity': screen('OwnCalls'),
     '/console/me/budgets': screen('BudgetsScreen'),
+    '/console/me/connections': screen('ConnectionsScreen'),
     '/console/me/teams/:team': screen('LedTeamScreen'),
     '/console/waiting': screen('WaitingCalls'),
     '/console/confirm/:id': screen('ConfirmCall'),

@@ -19,6 +19,7 @@ import { ApiKeys } from '../people/api-keys.js';
 import { SESSIONS_CURSOR, SessionTable } from '../people/sessions.js';
 import { Usage } from '../spend/usage.js';
 import { OwnBudgets, OwnRequests } from './budgets.js';
+import { Connections } from './connections.js';
 import { LedTeams } from './team.js';
 
 const SIGN_IN_WARNING_MS = 5 * 86_400_000;
@@ -153,6 +154,7 @@ function Portal({ me }: { readonly me: Me }): VNode {
       <Usage scope={{ filter: {}, isOwn: true }} by="model" />
       <OwnRequests user={user} />
       {!isNew && deviceCard}
+      <Connections user={user} />
       <ApiKeys user={user} title="My API keys" />
       <Card title="My sessions">
         <SessionTable of={sessions} />
@@ -204,5 +206,6 @@ export function OwnCalls(): VNode {
 }
 
 export { BudgetsScreen } from './budgets.js';
+export { ConnectionsScreen } from './connections.js';
 export { ConfirmCall, WaitingCalls } from './stopped-calls.js';
 export { LedTeamScreen } from './team.js';

@@ -1,8 +1,9 @@
 /** A user's API keys, for administrators and for the user. */
 import type { VNode } from 'preact';
 import { path } from '../../api/client.js';
+import { useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
-import type { ApiKey } from '../../api/types.js';
+import type { ApiKey, Catalog } from '../../api/types.js';
 import { nowMs } from '../../clock.js';
 import { type Action, ActionButton, type Field } from '../../components/action.js';
 import { Badge, Card, Empty, Named, Tags } from '../../components/layout.js';
@@ -32,13 +33,25 @@ const POSTURE: Field = {
   ],
 };
 
-const create = (user: string, isAdmin: boolean): Action<{ key: string }> => ({
+/** No field if models are the only choice. */
+function audienceFields(catalogs: readonly Catalog[]): Field[] {
+  const servers = new Map(catalogs.flatMap(({ mcp }) => mcp.map(({ name, url }) => [url, name])));
+  if (servers.size === 0) return [];
+  const choices = [...servers].map(([url, name]) => [url, `The MCP server ${name}`] as const);
+  return [{ name: 'audience', label: 'For', choices: [['', 'Models'], ...choices] }];
+}
+
+const create = (
+  user: string,
+  isAdmin: boolean,
+  catalogs: readonly Catalog[],
+): Action<{ key: string }> => ({
   title: 'Create an API key',
   verb: 'Create key',
   target: [user],
-  effect: 'The key can call models through a gateway, within this user’s budgets and policies.',
-  fields: isAdmin ? [...FIELDS, POSTURE] : FIELDS,
-  request: ({ name, days, posture }) => ({
+  effect: 'The key can make calls through a gateway, within this user’s budgets and policies.',
+  fields: [...FIELDS, ...audienceFields(catalogs), ...(isAdmin ? [POSTURE] : [])],
+  request: ({ name, days, posture, audience }) => ({
     method: 'POST',
     url: '/api-keys',
     body: {
@@ -46,15 +59,22 @@ const create = (user: string, isAdmin: boolean): Action<{ key: string }> => ({
       name,
       ttlSeconds: Number(days) * DAY_SECONDS,
       postureExempt: posture === 'exempt',
+      ...(audience && { audiences: [audience] }),
     },
   }),
   done: 'Created an API key',
-  result: ({ key }) => (
+  result: ({ key }, { audience }) => (
     <>
       <Secret label="API key" text={key} />
-      <p>
-        The <a href="/console/models">Models</a> screen shows how to use it.
-      </p>
+      {audience ? (
+        <p>
+          Send it as a bearer token to <code>{audience}</code>.
+        </p>
+      ) : (
+        <p>
+          The <a href="/console/models">Models</a> screen shows how to use it.
+        </p>
+      )}
     </>
   ),
 });
@@ -100,6 +120,7 @@ function columns(isOwn: boolean): Column<ApiKey>[] {
 
 export function ApiKeys({ user, title }: { readonly user: string; readonly title: string }): VNode {
   const session = useSession();
+  const catalogs = useResource<{ items: Catalog[] }>('/catalog', 0).data?.items ?? [];
   const isOwn = session.user === user;
   const mayCreateOwn = isOwn && session.me.data?.enrollment.maxDevices !== undefined;
   return (
@@ -108,7 +129,7 @@ export function ApiKeys({ user, title }: { readonly user: string; readonly title
       actions={
         <ActionButton
           needs={mayCreateOwn ? undefined : 'admin'}
-          action={create(user, session.may('admin'))}
+          action={create(user, session.may('admin'), catalogs)}
         >
           Create an API key
         </ActionButton>

@@ -1,0 +1,177 @@
+/** Connecting and disconnecting, on behalf of a signed-in user. One per HTTP thread. */
+import type { Party } from '../../../audit-format/event.js';
+import { httpProblems } from '../../../http/problems/problems.js';
+import type { UserCaller } from '../../../http/routes/route.js';
+import type { View } from '../../../http/schema/view.js';
+import type { Ask } from '../../../runtime/actors/contract.js';
+import { CodedError } from '../../../runtime/failure.js';
+import { problemError } from '../../../runtime/problem.js';
+import { type ConnectionKey, connections } from './contract.js';
+import type { GrantServices, Grants } from './grants.js';
+import { oauthCodeOf, reasonOf } from './oauth/failure.js';
+import type { AuthorizationResponse, OAuthRequests } from './oauth/requests.js';
+import type { Authority, OAuthClient, Pending } from './oauth/types.js';
+import { connectionProblems } from './problems.js';
+import type { connection } from './schemas.js';
+import { connectionsFile, type DeclaredServer } from './settings.js';
+import { documentId } from './state.js';
+
+export const CALLBACK_PATH = '/auth/connections';
+export const PAGE_PATH = '/console/me/connections';
+/** For all requests of one step. Shorter than the console's own timeout. */
+const STEP_MS = 9_000;
+/** Bounds the sockets that a slow server can tie up. */
+const STEPS_MAX = 64;
+/** 256 bits, as RFC 7636 §7.1 recommends for the verifier. */
+const SECRET_BYTES = 32;
+
+export interface FlowServices extends GrantServices {
+  readonly ask: Ask;
+}
+
+export class ConnectFlow {
+  private steps = 0;
+
+  constructor(
+    private readonly grants: Grants,
+    /** This server's browser-facing origin. */
+    private readonly origin: string,
+    private readonly services: FlowServices,
+  ) {}
+
+  /** Where a user connects. It contains no secret, and opening it starts nothing. */
+  pageOf(server: string): string {
+    return `${this.origin}${PAGE_PATH}?server=${server}`;
+  }
+
+  /** The declared servers, then the user's connections to servers that are no longer declared. */
+  async list(user: string): Promise<View<typeof connection>[]> {
+    const declared = this.declared();
+    const { items } = await this.services.ask(connections).ofUser(user);
+    const names = new Set([...declared.keys(), ...items.map(({ server }) => server)]);
+    return [...names].map((server) => {
+      const stored = items.find((one) => one.server === server);
+      const url = declared.get(server)?.url ?? stored?.url ?? '';
+      const facts = { server, host: new URL(url).host, page: this.pageOf(server) };
+      if (stored === undefined) return { ...facts, status: 'none' };
+      const works = stored.url === url && this.grants.vault.openGrant(stored) !== undefined;
+      const status = works ? 'connected' : 'ended';
+      const { connectedAtMs } = stored;
+      return { ...facts, status: declared.has(server) ? status : 'retired', connectedAtMs };
+    });
+  }
+
+  /** Returns the authorization URL. Only this session can complete the attempt. */
+  async begin({ user, session }: UserCaller, server: string): Promise<string> {
+    const { grants } = this;
+    const declared = this.serverNamed(server);
+    // Each server has its own, so that one cannot pass off another's response as its own.
+    const redirectUri = `${this.origin}${CALLBACK_PATH}/${server}`;
+    const state = grants.newId(SECRET_BYTES);
+    const binding = documentId(session, state);
+    return this.step(declared, async (requests) => {
+      const authority = await requests.discover();
+      const client =
+        (await requests.configuredClient(authority)) ??
+        (await this.registeredClient(requests, authority, redirectUri));
+      const verifier = grants.newId(SECRET_BYTES);
+      const pending: Pending = { declared, authority, client, redirectUri, verifier };
+      const sealed = grants.vault.seal(['attempt', user, server, binding], pending);
+      await this.services.ask(connections).begin({ user, server, binding, sealed });
+      return requests.authorizationUrl(pending, state);
+    });
+  }
+
+  /** Exchanges the code, and stores the tokens. */
+  async finish(
+    { user, session }: UserCaller,
+    server: string,
+    response: AuthorizationResponse & { readonly state?: string | undefined },
+  ): Promise<void> {
+    const { grants } = this;
+    const { ask, clock } = this.services;
+    const declared = this.serverNamed(server);
+    const binding = documentId(session, response.state ?? '');
+    const attempt = await ask(connections).resume({ user, server, binding });
+    const purpose = ['attempt', user, server, binding];
+    const pending = grants.vault.open<Pending>(purpose, attempt?.sealed ?? null);
+    if (attempt === null || pending?.declared.url !== declared.url) {
+      throw problemError(connectionProblems.connection_attempt_invalid);
+    }
+    const { grant, expiresAtMs, scope } = await this.step(declared, (requests) =>
+      requests.exchange(pending, response).catch(async (error: unknown) => {
+        const { registration: id } = pending.client;
+        if (id !== undefined && oauthCodeOf(error) === 'invalid_client') {
+          await ask(connections).register({ id, sealed: null });
+        }
+        throw error;
+      }),
+    );
+    const owner = { user, server, url: declared.url, issuer: grant.authority.issuer };
+    // A replaced grant is not revoked, because many servers would end the new one with it.
+    await ask(connections).connect({
+      ...owner,
+      generation: attempt.generation,
+      revision: grants.newId(),
+      sealed: grants.vault.sealGrant(owner, grant),
+      lifetimeMs: expiresAtMs === undefined ? null : expiresAtMs - clock.monotonicMs(),
+      scope: scope ?? null,
+    });
+  }
+
+  /** Deletes the tokens. Returns whether the authorization server then revoked them. */
+  async disconnect(key: ConnectionKey, by: Party): Promise<boolean> {
+    const deleted = await this.services.ask(connections).disconnect({ ...key, by });
+    return deleted !== null && (await this.grants.revoke(deleted)) === 'revoked';
+  }
+
+  private declared(): ReadonlyMap<string, DeclaredServer> {
+    const { settings } = this.services;
+    if (settings.isAwaited) throw problemError(httpProblems.stale);
+    return settings.of(connectionsFile);
+  }
+
+  private serverNamed(name: string): DeclaredServer {
+    const found = this.declared().get(name);
+    if (found === undefined) throw problemError(connectionProblems.connection_server_unknown);
+    if (!this.grants.vault.hasKey) throw problemError(connectionProblems.connections_disabled);
+    return found;
+  }
+
+  private async registeredClient(
+    requests: OAuthRequests,
+    authority: Authority,
+    redirectUri: string,
+  ): Promise<OAuthClient> {
+    const { vault } = this.grants;
+    const store = this.services.ask(connections);
+    const id = documentId(authority.issuer, redirectUri, authority.scope ?? '');
+    const known = vault.open<OAuthClient>(['client', id], await store.registration(id));
+    if (known !== undefined) return known;
+    const client = { ...(await requests.register(authority, redirectUri)), registration: id };
+    await store.register({ id, sealed: vault.seal(['client', id], client) });
+    return client;
+  }
+
+  private async step<T>(
+    server: DeclaredServer,
+    work: (requests: OAuthRequests) => Promise<T>,
+  ): Promise<T> {
+    if (this.steps >= STEPS_MAX) throw problemError(httpProblems.overloaded);
+    this.steps += 1;
+    try {
+      return await this.grants.withRequests(server, STEP_MS, work);
+    } catch (error) {
+      if (error instanceof CodedError) throw error;
+      if (oauthCodeOf(error) === 'access_denied') {
+        throw problemError(connectionProblems.connection_declined);
+      }
+      const reason = reasonOf(error);
+      this.services.log.warn({ server: server.name, reason }, 'A user could not connect.');
+      const detail = `Halos cannot connect to ${server.name}: ${reason}.`;
+      throw problemError(connectionProblems.connection_failed, detail);
+    } finally {
+      this.steps -= 1;
+    }
+  }
+}

@@ -1,0 +1,54 @@
+/** What Halos knows about an authorization server, and what it holds for one user there. */
+import type { DeclaredServer } from '../settings.js';
+
+/** The verified result of discovery. */
+export interface Authority {
+  readonly issuer: string;
+  readonly authorizationEndpoint: string;
+  readonly tokenEndpoint: string;
+  readonly registrationEndpoint?: string | undefined;
+  readonly revocationEndpoint?: string | undefined;
+  /** Whether its authorization responses must have `iss` (RFC 9207). */
+  readonly sendsIssuer: boolean;
+  readonly authenticationMethods: readonly string[];
+  /** The MCP server's identifier, for `resource` (RFC 8707). */
+  readonly resource: string;
+  readonly scope?: string | undefined;
+}
+
+export type AuthenticationMethod = 'none' | 'client_secret_basic' | 'client_secret_post';
+
+export interface OAuthClient {
+  readonly id: string;
+  readonly method: AuthenticationMethod;
+  /** Only a registered client has these: its document's ID, and possibly a secret. */
+  readonly registration?: string | undefined;
+  readonly secret?: string | undefined;
+}
+
+/** Who Halos is at which authorization server. */
+export interface Party {
+  /** As it was when the user connected, so that a removed server's tokens can be revoked. */
+  readonly declared: DeclaredServer;
+  readonly authority: Authority;
+  readonly client: OAuthClient;
+}
+
+/** It has everything that a refresh needs, so no later registration can break it. */
+export interface Grant extends Party {
+  readonly accessToken: string;
+  readonly refreshToken?: string | undefined;
+}
+
+export interface Issued {
+  readonly grant: Grant;
+  /** On the monotonic clock; undefined if the server did not specify a lifetime. */
+  readonly expiresAtMs: number | undefined;
+  readonly scope: string | undefined;
+}
+
+/** A connection that waits for the user's consent. */
+export interface Pending extends Party {
+  readonly redirectUri: string;
+  readonly verifier: string;
+}

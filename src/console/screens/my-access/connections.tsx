@@ -1,0 +1,146 @@
+/** The user's own logins at MCP servers. */
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import { useLocation } from 'preact-iso/router';
+import { type ApiError, asApiError, mutate, path } from '../../api/client.js';
+import { useResource } from '../../api/resource.js';
+import { useSession } from '../../api/session.js';
+import type { Connection } from '../../api/types.js';
+import { randomKey } from '../../clock.js';
+import { type Action, ActionButton } from '../../components/action.js';
+import { Badge, Card, Empty, Named, Notice, Page, type Tone } from '../../components/layout.js';
+import { Time } from '../../components/time.js';
+import { ErrorDetail, View } from '../../components/view.js';
+
+const NOTE = 'Your agents use these MCP servers as you. Your tokens never reach your devices.';
+
+const STATUSES: Readonly<Record<Connection['status'], readonly [Tone, string]>> = {
+  connected: ['ok', 'Connected'],
+  none: ['neutral', 'Not connected'],
+  ended: ['warning', 'Ended'],
+  retired: ['neutral', 'No longer offered'],
+};
+
+const disconnect = (user: string, { server, host }: Connection): Action<{ revoked: boolean }> => ({
+  title: 'Disconnect this server',
+  verb: 'Disconnect',
+  isDestructive: true,
+  target: [server, host],
+  effect: 'Halos deletes your tokens, and your agents cannot use it until you connect again.',
+  request: () => ({ method: 'DELETE', url: path`/users/${user}/connections/${server}` }),
+  done: `Disconnected ${server}`,
+  result: ({ revoked }) =>
+    !revoked && <p>{host} did not confirm a revocation. You can remove Halos in its settings.</p>,
+});
+
+interface ListProps {
+  readonly user: string;
+  readonly items: readonly Connection[];
+}
+
+function List({ user, items }: ListProps): VNode {
+  const [busy, setBusy] = useState<string>();
+  const [error, setError] = useState<ApiError>();
+  const connect = async (server: string): Promise<void> => {
+    if (busy !== undefined) return;
+    setBusy(server);
+    setError(undefined);
+    try {
+      const request = { method: 'POST', url: path`/me/connections/${server}` } as const;
+      location.assign((await mutate<{ url: string }>(request, randomKey())).data.url);
+    } catch (cause) {
+      setError(asApiError(cause));
+    }
+    setBusy(undefined);
+  };
+  return (
+    <>
+      {error && (
+        <div class="pad" role="alert">
+          <Notice tone="danger" title={error.message}>
+            <ErrorDetail error={error} />
+          </Notice>
+        </div>
+      )}
+      <ul class="list">
+        {items.map((connection) => {
+          const { server, host, status, connectedAt } = connection;
+          const [tone, label] = STATUSES[status];
+          const isConnected = status === 'connected';
+          const since = isConnected && connectedAt && (
+            <>
+              , connected <Time at={connectedAt} />
+            </>
+          );
+          return (
+            <li key={server}>
+              <Named sub={[host, since]}>
+                {server} <Badge tone={tone}>{label}</Badge>
+              </Named>
+              <div class="row">
+                {status !== 'retired' && (
+                  <button
+                    type="button"
+                    class={isConnected ? undefined : 'primary'}
+                    aria-disabled={busy !== undefined}
+                    onClick={() => void connect(server)}
+                  >
+                    {busy === server ? 'Working…' : isConnected ? 'Connect again' : 'Connect'}
+                  </button>
+                )}
+                {status !== 'none' && <ActionButton action={disconnect(user, connection)} />}
+              </div>
+            </li>
+          );
+        })}
+      </ul>
+    </>
+  );
+}
+
+/** A section of My access. It is absent while no server needs a login. */
+export function Connections({ user }: { readonly user: string }): VNode | null {
+  const items = useResource<{ items: Connection[] }>('/me/connections').data?.items ?? [];
+  if (items.length === 0) return null;
+  return (
+    <Card title="Connections" note={NOTE}>
+      <List user={user} items={items} />
+    </Card>
+  );
+}
+
+/** Where links from agents and `halod connect` lead, and where a user returns after connecting. */
+export function ConnectionsScreen(): VNode {
+  const { user } = useSession();
+  const wanted = useLocation().query['server'];
+  const all = useResource<{ items: Connection[] }>(user && '/me/connections');
+  const named = all.data?.items.find(({ server }) => server === wanted);
+  return (
+    <Page title="Connections" lead={NOTE} back={['My access', '/console/me']}>
+      {named?.status === 'connected' && (
+        <Notice tone="ok" title={`${named.server} is connected`}>
+          Return to your agent. If the tools do not appear there, restart it.
+        </Notice>
+      )}
+      <Card>
+        {user === undefined ? (
+          <Empty icon="key" title="An admin token has no connections">
+            Sign in as a user to connect.
+          </Empty>
+        ) : (
+          <View of={all}>
+            {({ items }) =>
+              items.length === 0 ? (
+                <Empty title="No MCP server needs your login">
+                  An administrator lists them in <code>connections.yaml</code>.
+                </Empty>
+              ) : (
+                <List user={user} items={named ? [named] : items} />
+              )
+            }
+          </View>
+        )}
+      </Card>
+    </Page>
+  );
+}
