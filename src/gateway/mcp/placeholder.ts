@@ -11,7 +11,7 @@ import type { Message, RequestId } from './message.js';
 import { SESSION_HEADER, type Sessions } from './sessions.js';
 
 export const CONNECT_TOOL = 'halos_connect';
-/** The ID of every session that the placeholder opened. No MCP server ever receives it. */
+/** Starts the ID of every session that the placeholder opened. No MCP server ever receives one. */
 export const PLACEHOLDER_SESSION = 'halos-placeholder';
 /** The revisions that have `initialize`, newest first. */
 const REVISIONS = ['2025-11-25', '2025-06-18', '2025-03-26'];
@@ -27,7 +27,7 @@ export interface Asked {
 }
 
 /** For anything but a GET. Throws `Rejection` for what needs the real server. */
-export function respondAsPlaceholder(asked: Asked, advice: string): void {
+export function respondAsPlaceholder(asked: Asked, advice: string, session: string): void {
   const { server, response, sessions, message } = asked;
   const id = message?.id;
   const respond = (result: object, headers = {}): void =>
@@ -40,7 +40,7 @@ export function respondAsPlaceholder(asked: Asked, advice: string): void {
       capabilities: { tools: { listChanged: true } },
       serverInfo: { name: server, version: 'not connected' },
     };
-    respond(result, { [SESSION_HEADER]: sessions.seal(PLACEHOLDER_SESSION) });
+    respond(result, { [SESSION_HEADER]: sessions.seal(session) });
   } else if (message?.method === 'server/discover') {
     // The real server's revisions are unknown. Clients then fall back to `initialize`.
     const error = { code: METHOD_NOT_FOUND, message: advice };

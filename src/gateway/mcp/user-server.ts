@@ -67,12 +67,19 @@ export class UserServer {
     const { name } = this.settings;
     const connection = await this.connectionOf(call.pass);
     if (connection.token === undefined) return this.serveUnconnected(call, connection);
+    // Its client would otherwise lose the session while it is still starting.
+    if (call.session === rejectedSession(connection.token)) {
+      return this.serveRejected(call, connection.page, connection.token);
+    }
     if (message?.tool?.name === CONNECT_TOOL) return respondAsConnected(response, message.id, name);
-    if (call.session === PLACEHOLDER_SESSION) {
+    if (call.session?.startsWith(PLACEHOLDER_SESSION)) {
       throw new Rejection('session_not_found', `${name} is connected now. Start a new session.`);
     }
     if (await this.isAccepted(call, connection.token)) return;
     const renewed = await this.connectionOf(call.pass, connection.token.revision);
+    if (renewed.status === 'rejected') {
+      return this.serveRejected(call, renewed.page, connection.token);
+    }
     if (renewed.token === undefined) return this.serveUnconnected(call, renewed);
     // A server can also return 401 after a tool has begun, when one of its own requests fails.
     if (message?.tool !== undefined) {
@@ -83,7 +90,7 @@ export class UserServer {
       );
     }
     if (await this.isAccepted(call, renewed.token)) return;
-    return this.serveUnconnected(call, { status: 'rejected', page: renewed.page });
+    return this.serveRejected(call, renewed.page, renewed.token);
   }
 
   async close(): Promise<void> {
@@ -129,14 +136,22 @@ export class UserServer {
     return upstream;
   }
 
-  private async serveUnconnected(call: UserCall, connection: CallerConnection): Promise<void> {
+  private serveRejected(call: UserCall, page: string, token: UserToken): Promise<void> {
+    return this.serveUnconnected(call, { status: 'rejected', page }, rejectedSession(token));
+  }
+
+  private async serveUnconnected(
+    call: UserCall,
+    connection: CallerConnection,
+    session = PLACEHOLDER_SESSION,
+  ): Promise<void> {
     const server = this.settings.name;
     const advice = adviceFor(server, connection);
     if (call.request.method === 'GET') return this.listen(call, connection);
     if (call.message?.tool !== undefined) {
       this.linkedAtMs.set(call.pass.caller.user, this.parts.clock.monotonicMs());
     }
-    respondAsPlaceholder({ ...call, server }, advice);
+    respondAsPlaceholder({ ...call, server }, advice, session);
   }
 
   /** Holds the client's notification response open, and announces the tools once they exist. */
@@ -169,6 +184,11 @@ export class UserServer {
     polling.cancel();
     if (rejection !== undefined) throw rejection;
   }
+}
+
+/** A placeholder session that lasts until this token, which the server rejects, is replaced. */
+function rejectedSession({ revision }: UserToken): string {
+  return `${PLACEHOLDER_SESSION}-${revision}`;
 }
 
 /** What the user must do. Throws `Rejection` if connecting would not help. */

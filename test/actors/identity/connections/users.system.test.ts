@@ -167,6 +167,8 @@ t.test('a 401 renews the token, and repeats anything but a tool call', async (t)
   const refreshes = authority.refreshes;
   t.match(await call(), /^error: ops does not accept the user’s token.*select Connect/);
   t.equal(authority.refreshes, refreshes, 'a new token is not replaced again');
+  const started = await mcpClient(t, east, jon.credential);
+  t.same(await started.tools(), ['halos_connect'], 'a client still starts');
   upstream.intercept = (_request, response) => {
     const challenge = 'Bearer error="insufficient_scope", scope="admin"';
     return !!response.writeHead(403, { 'www-authenticate': challenge }).end();
@@ -328,7 +330,9 @@ t.test(
 );
 
 t.test('no token leaves the servers, and no Halos credential goes upstream', async (t) => {
-  const leaked = await (await mcpClient(t, east, ann.credential)).call('leak');
+  // Earlier tests have dropped the others' tokens, which Halos renews only once in a while.
+  const pia = await (await world.engineer('pia')).connect();
+  const leaked = await (await mcpClient(t, east, pia.credential)).call('leak');
   t.match(leaked, /^Token: \*+$/);
   const written = [
     ...site.servers.map(({ output }) => output),
