@@ -26,7 +26,7 @@ export async function addMissingSettings(
   return [...new Set(missing.map(topOf))];
 }
 
-/** For a policy outside `policy/`, without which the server never gets ready. True if it is added. */
+/** For a policy outside `policy/`, which the server needs to get ready. True if it is added. */
 export async function addMissingPolicy(
   folder: string,
   manifest: Manifest,
