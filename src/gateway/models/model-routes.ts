@@ -33,6 +33,7 @@ import { ENDPOINTS, type Endpoint } from './endpoints.js';
 import { Failover, providerTargets } from './failover.js';
 import type { HookWatch } from './hook-watch.js';
 import { Meter } from './meter.js';
+import { modelListBody } from './model-list.js';
 import { type ModelRequest, modelOf, prepareRequest } from './model-request.js';
 import type { ModelState } from './model-state.js';
 import { Relay } from './relay.js';
@@ -342,30 +343,13 @@ export class ModelRoutes {
     else log.warn({ ...fields, reason: rejection.message }, 'Call failed.');
   }
 
-  /** One body serves both dialects: it has the fields of both, which do not conflict. */
   private async list(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { models } = this.options.config;
     const [, encoded] = /^\/v1\/models\/([^?]+)/.exec(request.url ?? '') ?? [];
     const wanted = encoded === undefined ? undefined : percentDecode(encoded);
     // A pattern also serves names that are not listed.
     const known = wanted === undefined ? [...models.values()] : [models.get(wanted) ?? []].flat();
-    const data = (await this.usableModels(request, known)).map(({ name, provider }) => ({
-      id: wanted ?? name,
-      object: 'model',
-      created: 0,
-      owned_by: provider.name,
-      type: 'model',
-      display_name: name,
-      created_at: '1970-01-01T00:00:00Z',
-    }));
-    if (wanted !== undefined) {
-      const [one] = data;
-      if (one === undefined) throw new Rejection('model_not_found', 'No such model is available.');
-      return sendJson(response, 200, one);
-    }
-    const ends = { first_id: data[0]?.id ?? null, last_id: data.at(-1)?.id ?? null };
-    // Codex requires `models`. Its entries would replace the prompts and settings that it ships.
-    sendJson(response, 200, { object: 'list', data, has_more: false, ...ends, models: [] });
+    sendJson(response, 200, modelListBody(await this.usableModels(request, known), wanted));
   }
 
   /** Omits the models that are killed, or that the policy always denies to the caller. */
