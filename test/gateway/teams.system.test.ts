@@ -26,7 +26,7 @@ import { claimsOf, KEYS, MANDATE_POLICY, signed } from '../fixtures/mandates.js'
 import { containing, matches } from '../fixtures/match.js';
 import { eventually, pause } from '../fixtures/programs/halo-server.js';
 import { runInProcess } from '../fixtures/programs/run-in-process.js';
-import { LAST_RELEASE, testWithRelease } from '../server/fixtures/released-build.js';
+import { RELEASE_0_1, testWithRelease } from '../server/fixtures/released-build.js';
 
 const SCHEMA = `entity Team; entity User in [Team]; entity Agent in [User, Team];
 entity Model; entity Mcp_Server; entity Tool;
@@ -448,7 +448,7 @@ t.test('failed attempts count against the client’s address, not the gateway’
   t.equal(await server.authenticate('hdc_wrong'), 'device_unknown');
 });
 
-testWithRelease(t, LAST_RELEASE, 'a released gateway shares the budgets', async (t, program) => {
+testWithRelease(t, RELEASE_0_1, 'a released gateway shares the budgets', async (t, program) => {
   // Building the release blocks this process. Let it drop the connections that expired meanwhile.
   await pause(1);
   const files = await site.gatewayFiles({ decide: true });

@@ -6,13 +6,13 @@ import { keepAlive } from '../fixtures/keep-alive.js';
 import { matches } from '../fixtures/match.js';
 import { startReplicas } from '../fixtures/programs/halo-cluster.js';
 import { eventually, HaloServer, newInstallation } from '../fixtures/programs/halo-server.js';
-import { LAST_RELEASE, testWithRelease } from './fixtures/released-build.js';
+import { RELEASE_0_1, testWithRelease } from './fixtures/released-build.js';
 
 keepAlive(t);
 
 testWithRelease(
   t,
-  LAST_RELEASE,
+  RELEASE_0_1,
   'it approves a hook call, and chains a missing hook',
   async (t, program) => {
     const policy = writeFiles(join(newInstallation().directory, 'policy'), {

@@ -1,11 +1,13 @@
-/** A release without identity binding and agent tokens runs next to this build, and can return. */
+/** Releases before 1.0, with and without agent tokens, run next to this build, and can return. */
 import t from 'tap';
-import { RELEASE_BEFORE_BINDINGS, testWithRelease } from './fixtures/released-build.js';
+import {
+  RELEASE_0_1,
+  RELEASE_BEFORE_BINDINGS,
+  testWithRelease,
+} from './fixtures/released-build.js';
 import { upgrade } from './fixtures/rolling-upgrade.js';
 
-testWithRelease(
-  t,
-  RELEASE_BEFORE_BINDINGS,
-  'a rolling upgrade and rollback keep revocations',
-  (t, released) => upgrade(t, released, false),
-);
+const TITLE = 'a rolling upgrade and rollback keep revocations';
+
+testWithRelease(t, RELEASE_0_1, TITLE, (t, released) => upgrade(t, released, true));
+testWithRelease(t, RELEASE_BEFORE_BINDINGS, TITLE, (t, released) => upgrade(t, released, false));

@@ -16,7 +16,7 @@ import {
   pause,
 } from '../fixtures/programs/halo-server.js';
 import {
-  LAST_RELEASE,
+  RELEASE_0_1,
   RELEASE_BEFORE_MIGRATIONS,
   testWithRelease,
 } from './fixtures/released-build.js';
@@ -76,7 +76,7 @@ class Site {
   }
 }
 
-for (const commit of [LAST_RELEASE, RELEASE_BEFORE_MIGRATIONS])
+for (const commit of [RELEASE_0_1, RELEASE_BEFORE_MIGRATIONS])
   testWithRelease(t, commit, 'an upgrade, a rollback and another upgrade fail no request', upgrade);
 
 async function upgrade(t: Test, released: string): Promise<void> {

@@ -7,7 +7,7 @@ import { matches } from '../../../fixtures/match.js';
 import { startReplicas } from '../../../fixtures/programs/halo-cluster.js';
 import { eventually, HaloServer, newInstallation } from '../../../fixtures/programs/halo-server.js';
 import { startGateway } from '../../../fixtures/releases/model-gateway.js';
-import { LAST_RELEASE, testWithRelease } from '../../../server/fixtures/released-build.js';
+import { RELEASE_0_1, testWithRelease } from '../../../server/fixtures/released-build.js';
 
 const SOON_MS = 20_000;
 const RELEASES = `releases:
@@ -76,7 +76,7 @@ t.test('a model that fails for three users is rolled back, whatever the metrics'
 
 testWithRelease(
   t,
-  LAST_RELEASE,
+  RELEASE_0_1,
   'the last release accepts reported outcomes',
   async (t, program) => {
     const old = await HaloServer.start(halo.installation, halo.storage(), options, program);

@@ -14,7 +14,7 @@ import {
   HaloServer,
   newInstallation,
 } from '../../../fixtures/programs/halo-server.js';
-import { LAST_RELEASE, testWithRelease } from '../../../server/fixtures/released-build.js';
+import { RELEASE_0_1, testWithRelease } from '../../../server/fixtures/released-build.js';
 
 const PATH = '/api/v1/api-keys';
 const WHY = { reason: 'A test.' };
@@ -205,7 +205,7 @@ t.test('users manage only their own keys, and only an administrator exempts one'
   matches(t, receipt.json.created.items, [{ kind: 'api-key', id: exempt.id, user: 'ann' }]);
 });
 
-testWithRelease(t, LAST_RELEASE, 'an older replica grants a key nothing', async (t, released) => {
+testWithRelease(t, RELEASE_0_1, 'an older replica grants a key nothing', async (t, released) => {
   const { installation, servers, storage, stop } = await startReplicas(1);
   t.teardown(stop);
   const next = servers[0]!;

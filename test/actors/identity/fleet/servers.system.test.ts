@@ -24,7 +24,7 @@ import {
   newInstallation,
 } from '../../../fixtures/programs/halo-server.js';
 import { importAndRetire } from '../../../fixtures/programs/import.js';
-import { LAST_RELEASE, testWithRelease } from '../../../server/fixtures/released-build.js';
+import { RELEASE_0_1, testWithRelease } from '../../../server/fixtures/released-build.js';
 
 keepAlive(t);
 
@@ -118,22 +118,17 @@ t.test('a storage outage never yields compliant', async (t) => {
 });
 
 // Runs last: building the release blocks this thread, and with it the proxy.
-testWithRelease(
-  t,
-  LAST_RELEASE,
-  'each version enforces the other’s reports',
-  async (t, program) => {
-    const old = await start(onDatabase, program);
-    const { credential } = await old.enroll('dan');
-    for (const [reporting, enforcing] of [
-      [old, one],
-      [one, old],
-    ] as const) {
-      await sendReport(reporting, credential, GOOD);
-      t.equal(await enforced(enforcing, credential), 'admitted');
-      await sendReport(reporting, credential, BAD);
-      t.equal(await enforced(enforcing, credential), '403 posture_noncompliant');
-    }
-    t.equal((await old.call('GET', '/readyz')).status, 200);
-  },
-);
+testWithRelease(t, RELEASE_0_1, 'each version enforces the other’s reports', async (t, program) => {
+  const old = await start(onDatabase, program);
+  const { credential } = await old.enroll('dan');
+  for (const [reporting, enforcing] of [
+    [old, one],
+    [one, old],
+  ] as const) {
+    await sendReport(reporting, credential, GOOD);
+    t.equal(await enforced(enforcing, credential), 'admitted');
+    await sendReport(reporting, credential, BAD);
+    t.equal(await enforced(enforcing, credential), '403 posture_noncompliant');
+  }
+  t.equal((await old.call('GET', '/readyz')).status, 200);
+});

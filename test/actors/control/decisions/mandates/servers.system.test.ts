@@ -23,7 +23,7 @@ import { HaloServer, newInstallation } from '../../../../fixtures/programs/halo-
 import { importAndRetire } from '../../../../fixtures/programs/import.js';
 import { runInProcess } from '../../../../fixtures/programs/run-in-process.js';
 import {
-  LAST_RELEASE,
+  RELEASE_0_1,
   RELEASE_BEFORE_BINDINGS,
   testWithRelease,
 } from '../../../../server/fixtures/released-build.js';
@@ -234,19 +234,14 @@ t.test('arguments are limited, listed for approval, and redeemed by repeating th
   });
 });
 
-testWithRelease(
-  t,
-  LAST_RELEASE,
-  'both versions share the uses of a mandate',
-  async (t, program) => {
-    const both = [await start(onDatabase, program), replicas[0]!];
-    const { id: mandate } = await json(...SIGN, ...at(both[0]!));
-    const decisions: string[] = [];
-    for (let n = 0; n < 7; n += 1)
-      decisions.push((await decide(both[n % 2]!, { mandate })).json.decision);
-    t.same(decisions, [...Array(5).fill('allow'), 'needs_approval', 'needs_approval']);
-  },
-);
+testWithRelease(t, RELEASE_0_1, 'both versions share the uses of a mandate', async (t, program) => {
+  const both = [await start(onDatabase, program), replicas[0]!];
+  const { id: mandate } = await json(...SIGN, ...at(both[0]!));
+  const decisions: string[] = [];
+  for (let n = 0; n < 7; n += 1)
+    decisions.push((await decide(both[n % 2]!, { mandate })).json.decision);
+  t.same(decisions, [...Array(5).fill('allow'), 'needs_approval', 'needs_approval']);
+});
 
 testWithRelease(
   t,
