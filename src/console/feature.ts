@@ -9,11 +9,17 @@ export type Params = Readonly<Record<string, string>>;
 
 export type Screen = FunctionComponent<{ readonly params: Params }>;
 
+/** The sidebar's groups, in order. */
+export const SECTIONS = ['Identity', 'Operations', 'Advanced'] as const;
+
+export type Section = (typeof SECTIONS)[number];
+
 /** One sidebar entry with its screens, search results and overview problems. */
 export interface Feature {
   readonly label: string;
   readonly icon: IconName;
-  readonly section?: 'Control' | 'Identity' | 'Operations' | 'Personal';
+  /** The group in the sidebar. Features for daily use have none, and are listed first. */
+  readonly section?: Section;
   /** The required role. If absent, every signed-in user has access. */
   readonly needs?: Role;
   /** By path pattern. The sidebar links to the first. */

@@ -1,11 +1,12 @@
 /** Navigation, the caller and the theme. */
-import { Fragment, type VNode } from 'preact';
+import type { VNode } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
 import { useLocation } from 'preact-iso/router';
 import { adminToken } from '../api/client.js';
 import { useSession } from '../api/session.js';
 import { Icon, Logo } from '../components/icon.js';
 import { Named } from '../components/layout.js';
-import { homeOf, useFeatures } from '../feature.js';
+import { type Feature, homeOf, SECTIONS, type Section, useFeatures } from '../feature.js';
 import { ThemeSelect } from './theme.js';
 
 function Account(): VNode {
@@ -27,32 +28,62 @@ function Account(): VNode {
   );
 }
 
+function isShown(feature: Feature, path: string): boolean {
+  const home = homeOf(feature);
+  return path === home || (home !== '/console' && path.startsWith(`${home}/`));
+}
+
+function Links({ features }: { readonly features: readonly Feature[] }): VNode {
+  const { path } = useLocation();
+  const { may } = useSession();
+  return (
+    <>
+      {features.map((feature) => {
+        const { label, icon, needs, count: Count } = feature;
+        const current = isShown(feature, path) ? 'page' : undefined;
+        return (
+          <a key={label} href={homeOf(feature)} aria-current={current}>
+            <Icon name={needs === undefined || may(needs) ? icon : 'lock'} />
+            {label}
+            {Count && <Count />}
+          </a>
+        );
+      })}
+    </>
+  );
+}
+
+/** A group opens when one of its screens is shown. Only the user closes it. */
+function Group({ section }: { readonly section: Section }): VNode {
+  const { path } = useLocation();
+  const features = useFeatures().filter((feature) => feature.section === section);
+  const isCurrent = features.some((feature) => isShown(feature, path));
+  const [isOpen, setOpen] = useState(isCurrent || section === 'Identity');
+  useEffect(() => {
+    if (isCurrent) setOpen(true);
+  }, [isCurrent, path]);
+  return (
+    <details open={isOpen} onToggle={(event) => setOpen(event.currentTarget.open)}>
+      <summary>{section}</summary>
+      <Links features={features} />
+    </details>
+  );
+}
+
 /**
  * Users without a role see only the screens that need none. Others see every screen, some locked.
  */
 export function Sidebar(): VNode {
-  const { path } = useLocation();
-  const { may } = useSession();
-  const features = useFeatures().filter(({ needs }) => needs === undefined || may('viewer'));
+  const hasRole = useSession().may('viewer');
+  const ungrouped = useFeatures().filter(
+    ({ section, needs }) => (hasRole ? section : needs) === undefined,
+  );
   return (
     <div class="sidebar">
       <Logo />
       <nav aria-label="Screens">
-        {features.map((feature, at) => {
-          const { label, icon, section, needs, count: Count } = feature;
-          const home = homeOf(feature);
-          const isCurrent = path === home || (home !== '/console' && path.startsWith(`${home}/`));
-          return (
-            <Fragment key={label}>
-              {at > 0 && section !== features[at - 1]?.section && <p>{section}</p>}
-              <a href={home} aria-current={isCurrent ? 'page' : undefined}>
-                <Icon name={needs === undefined || may(needs) ? icon : 'lock'} />
-                {label}
-                {Count && <Count />}
-              </a>
-            </Fragment>
-          );
-        })}
+        <Links features={ungrouped} />
+        {hasRole && SECTIONS.map((section) => <Group key={section} section={section} />)}
       </nav>
       <Account />
     </div>

@@ -12,7 +12,6 @@ const REQUEST_SCREEN = '/console/approvals/requests/:id';
 export const approvals: Feature = {
   label: 'Approvals',
   icon: 'inbox',
-  section: 'Control',
   needs: 'viewer',
   screens: { '/console/approvals': screen('Inbox'), [REQUEST_SCREEN]: screen('RequestScreen') },
   screensForAll: [REQUEST_SCREEN],

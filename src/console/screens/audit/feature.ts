@@ -9,7 +9,6 @@ export const recordHref = (ref: string): string => path`/console/audit/${ref}`;
 export const audit: Feature = {
   label: 'Audit log',
   icon: 'log',
-  section: 'Operations',
   needs: 'auditor',
   screens: { '/console/audit': screen('AuditLog'), '/console/audit/:ref': screen('RecordScreen') },
   results: { audit: recordHref, approval: recordHref },

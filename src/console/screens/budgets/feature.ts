@@ -13,7 +13,6 @@ const open = (name: string): [string, string] => ['Open budget', budgetHref(name
 export const budgets: Feature = {
   label: 'Budgets',
   icon: 'chart',
-  section: 'Control',
   needs: 'viewer',
   screens: {
     '/console/budgets': screen('BudgetList'),

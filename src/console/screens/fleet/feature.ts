@@ -10,7 +10,7 @@ const openFleet = () => ['Open fleet', HOME] as const;
 export const fleet: Feature = {
   label: 'Fleet',
   icon: 'fleet',
-  section: 'Identity',
+  section: 'Advanced',
   needs: 'viewer',
   screens: { [HOME]: screen('FleetScreen') },
   problems: {

@@ -9,7 +9,6 @@ export const hrefOf = (kind: string, id: string): string => path`/console/kill-l
 export const killList: Feature = {
   label: 'Kill list',
   icon: 'stop',
-  section: 'Control',
   needs: 'viewer',
   screens: {
     '/console/kill-list': screen('KillListScreen'),

@@ -6,7 +6,7 @@ const screen = lazyScreens('mandates');
 export const mandates: Feature = {
   label: 'Mandates',
   icon: 'mandate',
-  section: 'Control',
+  section: 'Advanced',
   needs: 'viewer',
   screens: { '/console/mandates': screen('Mandates') },
 };

@@ -6,7 +6,6 @@ const screen = lazyScreens('my-access');
 export const myAccess: Feature = {
   label: 'My access',
   icon: 'key',
-  section: 'Personal',
   screens: {
     '/console/me': screen('MyAccess'),
     '/console/me/activity': screen('OwnCalls'),
