@@ -5,6 +5,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { pathCommands } from '../src/command-line/checkout-path.js';
 import { postJson } from './data/devices.js';
 import { LoadDatabases } from './servers/databases.js';
 import { startHalo } from './servers/halo-servers.js';
@@ -16,13 +17,14 @@ function commands([one, two]: readonly string[], files: string): string {
     '',
     'First, paste this into each additional terminal, in this directory:',
     `  ONE=${one} TWO=${two} FILES=${files}`,
+    ...pathCommands().map((command) => `  ${command}`),
     'Watch the second replica, as a gateway does:',
-    '  npx halo gateway watch --url $TWO --token-file $FILES/gateway-token',
+    '  halo gateway watch --url $TWO --token-file $FILES/gateway-token',
     'In another terminal, issue a kill on the first replica, list the gateways, and lift the kill:',
     '  export HALO_URL=$ONE HALO_TOKEN_FILE=$FILES/admin-token',
-    '  npx halo kill agent demo --reason demo',
-    '  npx halo gateway list',
-    '  npx halo lift agent demo',
+    '  halo kill agent demo --reason demo',
+    '  halo gateway list',
+    '  halo lift agent demo',
     '',
     'Press Ctrl-C to stop everything.',
     '',

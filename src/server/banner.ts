@@ -1,7 +1,8 @@
 /** The banner that `halo-server serve --dev` prints once it is ready. */
 import { resolve } from 'node:path';
+import { pathCommands } from '../command-line/checkout-path.js';
 import { DEV_TOKEN_FILE } from '../command-line/local-server.js';
-import { programName, shellWord } from '../command-line/shell-word.js';
+import { shellWord } from '../command-line/shell-word.js';
 
 export interface BannerFacts {
   readonly version: string;
@@ -20,16 +21,17 @@ const CLI_DEFAULT_URL = 'http://127.0.0.1:8080';
  */
 export function bannerText(facts: BannerFacts, environment = process.env): string {
   const adminTokenFile = resolve(facts.adminTokenFile);
-  const halo = programName('halo', environment);
   const usesDefaults = facts.url === CLI_DEFAULT_URL && adminTokenFile === resolve(DEV_TOKEN_FILE);
   const [url, tokenFile] = [facts.url, adminTokenFile].map(shellWord);
   const settings = `export HALO_URL=${url} HALO_TOKEN_FILE=${tokenFile}`;
   const commands = [
+    // After `npm start`, the user may not have set up the PATH.
+    ...(environment['npm_command'] === undefined ? [] : pathCommands()),
     ...(usesDefaults ? [] : [settings]),
-    `${halo} kill agent runaway --reason 'spends too much'`,
-    `${halo} kill list`,
-    `${halo} lift agent runaway`,
-    `${halo} audit tail`,
+    `halo kill agent runaway --reason 'spends too much'`,
+    `halo kill list`,
+    `halo lift agent runaway`,
+    `halo audit tail`,
   ];
   return `
 Halos ${facts.version} is ready.

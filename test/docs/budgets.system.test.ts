@@ -19,11 +19,11 @@ import {
   READY_WITHIN_MS,
 } from '../fixtures/programs/halo-server.js';
 import { until } from '../fixtures/replicas/toy-actor.js';
+import { CHECKOUT_PATH } from './checkout-path.js';
 
 keepAlive(t);
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
-const COMPILED = fileURLToPath(new URL('../..', import.meta.url));
 const LINES_MAX = 30;
 const PAGE = ['guides/budgets.md', 'reference/budget-api.md']
   .map((page) => readFileSync(join(ROOT, 'docs', page), 'utf8'))
@@ -190,12 +190,10 @@ t.test('the documented commands create a token and show the usage', async (t) =>
   const installation = newInstallation();
   const server = await startServer(t, installation);
   const folder = gatewayFolder(t);
-  const npx = `#!/bin/sh\nname=$1; shift\nexec node "${COMPILED}/src/cli/$name.js" "$@"\n`;
-  writeFileSync(join(folder, 'npx'), npx, { mode: 0o755 });
   const env = {
     HALO_URL: server.url,
     HALO_TOKEN_FILE: installation.tokenFile,
-    PATH: `${folder}:${process.env['PATH']}`,
+    PATH: CHECKOUT_PATH,
   };
   const blocks = [...PAGE.matchAll(/```sh\n([\s\S]*?)```/g)].map(([, block = '']) => block);
   const starting = blocks.find((block) => block.includes('node gateway.mjs')) ?? '';

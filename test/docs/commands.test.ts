@@ -1,5 +1,5 @@
 /** Every documented command and option exists. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
@@ -20,8 +20,7 @@ const PAGES = ['README.md', 'CONTRIBUTING.md']
   )
   .filter((page) => page.endsWith('.md'));
 /** A command at the start of a line or in backticks, up to the first pipe. */
-const COMMAND =
-  /(?:^ *|`)(?:npx )?(halo|halo-server|halo-gateway|halo-shadow|halod) ((?:\\\n|[^`\n|])+)/gm;
+const COMMAND = /(?:^ *|`)(halo|halo-server|halo-gateway|halo-shadow|halod) ((?:\\\n|[^`\n|])+)/gm;
 
 const RUN: Readonly<Record<string, typeof runHalo>> = {
   'halo-server': runHaloServer,
@@ -84,4 +83,30 @@ t.test('every documented command exists, with options that its help lists', asyn
     }
   }
   t.ok(tried > 40, `${tried} commands`);
+});
+
+t.test('no page, program or script can fetch a package that has the name of a program', (t) => {
+  const fetching = /\b(?:npx|bunx|dlx|npm (?:exec|install|i))(?: +-[\w-]*)* +halo[\w-]*/g;
+  const sources = ['src', 'load', 'scripts', 'deploy', '.ci', '.github'].flatMap((folder) =>
+    readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' }).map((name) =>
+      join(folder, name),
+    ),
+  );
+  const found = [...PAGES, 'CHANGELOG.md', 'SECURITY.md', ...sources]
+    .filter((path) => statSync(join(ROOT, path)).isFile())
+    .flatMap((path) => {
+      const commands = readFileSync(join(ROOT, path), 'utf8').match(fetching) ?? [];
+      return commands.map((command) => `${path}: ${command}`);
+    });
+  t.strictSame(found, []);
+  t.end();
+});
+
+t.test('a checkout has each program of the package in bin', (t) => {
+  const { bin } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+  t.strictSame(readdirSync(join(ROOT, 'bin')).sort(), Object.keys(bin).sort());
+  for (const [name, path] of Object.entries(bin)) {
+    matches(t, readFileSync(join(ROOT, 'bin', name), 'utf8'), containing(`/../${path}"`));
+  }
+  t.end();
 });

@@ -10,11 +10,11 @@ import { keepAlive } from '../fixtures/keep-alive.js';
 import { delta, snapshot, startScripted } from '../fixtures/mocks/kill-list.js';
 import { HaloServer, newInstallation, READY_WITHIN_MS } from '../fixtures/programs/halo-server.js';
 import { until } from '../fixtures/replicas/toy-actor.js';
+import { CHECKOUT_PATH } from './checkout-path.js';
 
 keepAlive(t);
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
-const COMPILED = fileURLToPath(new URL('../..', import.meta.url));
 const LINES_MAX = 22;
 const PAGE = readFileSync(join(ROOT, 'docs/reference/gateway-sdk.md'), 'utf8');
 const PROGRAM = /```js\n([\s\S]*?)```/.exec(PAGE)?.[1] ?? '';
@@ -83,12 +83,10 @@ t.test('the documented commands create a token, kill an agent and see it denied'
   const server = await HaloServer.start(installation, ['--data-dir', data]);
   t.teardown(() => server.stop());
   const folder = gatewayFolder(t);
-  const npx = `#!/bin/sh\nname=$1; shift\nexec node "${COMPILED}/src/cli/$name.js" "$@"\n`;
-  writeFileSync(join(folder, 'npx'), npx, { mode: 0o755 });
   const env = {
     HALO_URL: server.url,
     HALO_TOKEN_FILE: installation.tokenFile,
-    PATH: `${folder}:${process.env['PATH']}`,
+    PATH: CHECKOUT_PATH,
   };
   const blocks = [...PAGE.matchAll(/```sh\n([\s\S]*?)```/g)].map(([, text = '']) => text);
   const [starting = '', killing = '', rotating = ''] = blocks;

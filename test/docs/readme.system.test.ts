@@ -1,22 +1,15 @@
 /** Runs the commands from the README and the quickstart, and compares their output. */
 import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import {
-  chmodSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chmodSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
 import { containing, matches } from '../fixtures/match.js';
 import { until } from '../fixtures/replicas/toy-actor.js';
+import { CHECKOUT_PATH } from './checkout-path.js';
 import { runAcrossReload } from './token-reload.js';
 
 const run = promisify(execFile);
@@ -58,13 +51,10 @@ function normalized(text: string): string {
     .trim();
 }
 
-/** An environment where `npx` runs the programs that were compiled with this test. */
-function withNpx(): NodeJS.ProcessEnv {
-  const folder = mkdtempSync(join(tmpdir(), 'halo-readme-'));
-  const script = `#!/bin/sh\nname=$1; shift\nexec node "${COMPILED}/src/cli/$name.js" "$@"\n`;
-  writeFileSync(join(folder, 'npx'), script, { mode: 0o755 });
+/** An environment with the checkout's programs on the `PATH`. */
+function withPrograms(): NodeJS.ProcessEnv {
   const kept = Object.entries(process.env).filter(([name]) => !name.startsWith('HALO_'));
-  return { ...Object.fromEntries(kept), PATH: `${folder}:${process.env['PATH']}` };
+  return { ...Object.fromEntries(kept), PATH: CHECKOUT_PATH };
 }
 
 interface Started {
@@ -75,7 +65,11 @@ interface Started {
 /** Starts a program and waits until it prints the given text. */
 async function start(t: Test, args: string[], cwd: string, readyText: string): Promise<Started> {
   const [program = '', ...rest] = args;
-  const child = spawn(program, rest, { cwd, env: withNpx(), stdio: ['ignore', 'pipe', 'pipe'] });
+  const child = spawn(program, rest, {
+    cwd,
+    env: withPrograms(),
+    stdio: ['ignore', 'pipe', 'pipe'],
+  });
   t.teardown(() => child.kill('SIGKILL'));
   const started: Started = { child, said: '' };
   for (const stream of [child.stdout, child.stderr]) {
@@ -99,7 +93,7 @@ t.test(
   unless('openssl'),
   async (t) => {
     const cwd = t.testdir({});
-    const env = withNpx();
+    const env = withPrograms();
     const { commands, printed } = blocksOf('Authorize an agent action');
     const [policy = '', calling = '', approving = '', proving = ''] = commands;
     const checked = await run('sh', ['-ec', policy], { cwd, env });
@@ -136,7 +130,7 @@ t.test(
     const { commands, printed } = blocksOf('Enroll and revoke a device');
     t.match(commands[0], /^HALO=http:\/\/127\.0\.0\.1:8080$/m);
     const script = commands.join('').replace('http://127.0.0.1:8080', url);
-    const env = { ...withNpx(), HALO_URL: url, TMPDIR: cwd };
+    const env = { ...withPrograms(), HALO_URL: url, TMPDIR: cwd };
     const { stdout, stderr } = await run('sh', ['-c', script], { cwd, env });
     t.match(
       stderr,
@@ -160,7 +154,7 @@ t.test('the commands of the README print what it shows', async (t) => {
   const program = join(COMPILED, 'src/cli/halo-server.js');
   const args = ['node', program, 'serve', '--dev', '--listen', '127.0.0.1:0'];
   const server = await start(t, args, cwd, 'Stop with Ctrl-C');
-  const env = { ...withNpx(), HALO_URL: /address: +(\S+)/.exec(server.said)?.[1] ?? '' };
+  const env = { ...withPrograms(), HALO_URL: /address: +(\S+)/.exec(server.said)?.[1] ?? '' };
   const { commands, printed } = blocksOf('Run your own server');
   const [starting, killing = '', testing] = commands;
   t.same([starting, testing], ['npm ci && npm start\n', 'npm ci && npm test\n']);
@@ -184,10 +178,11 @@ t.test(
     const demo = await start(t, args, t.testdir({}), 'Stop with Ctrl-C');
     const { commands, printed } = blocksOf('Quickstart');
     const charged =
-      "until npx halo budget explain agent-spend | grep -q '^my-agent '; do sleep 1; done";
+      "until halo budget explain agent-spend | grep -q '^my-agent '; do sleep 1; done";
     const script = [/source '.*'/.exec(demo.said)?.[0], ...commands, charged].join('\n');
     const { stdout, stderr } = await run('bash', ['-ec', script], {
-      env: withNpx(),
+      // The demo's file alone must put the programs on the PATH.
+      env: { ...withPrograms(), PATH: process.env['PATH'] },
       timeout: 120e3,
     });
     t.equal(stderr, '');
@@ -206,9 +201,9 @@ t.test('a kill on one replica of dev:cluster reaches the other, as documented', 
   const [, watching = '', killing = ''] = commands.map((command) => `${places}\n${command}`);
   const [announced = '', killed = '', watchOutput = ''] = printed;
   matches(t, normalized(cluster.said), containing(normalized(announced)));
-  const exec = watching.replace(/^npx/m, 'exec npx');
+  const exec = watching.replace(/^halo/m, 'exec halo');
   const watch = await start(t, ['sh', '-ec', exec], t.testdir({}), 'current as of');
-  const { stdout, stderr } = await run('sh', ['-ec', killing], { env: withNpx() });
+  const { stdout, stderr } = await run('sh', ['-ec', killing], { env: withPrograms() });
   t.equal(stderr, '');
   t.equal(normalized(stdout), normalized(killed));
   const events = (text: string): string[] =>
@@ -228,7 +223,7 @@ t.test('a kill on one replica of dev:cluster reaches the other, as documented', 
 
 t.test('npx in a checkout runs its commands as they are, and does not build first', async (t) => {
   const { scripts } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
-  // npm links the checkout at the first `npx halo`, and runs this script: a build would take half a
+  // npm links the checkout at the first `npm exec`, and runs this script: a build would take half a
   // minute, replace files of a running server, and two at once would break each other.
   const prepare = async (command: string): Promise<string> => {
     const cwd = t.testdir({

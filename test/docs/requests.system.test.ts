@@ -7,12 +7,12 @@ import { acceptPolicy } from '../../src/policy/policy.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
 import { matches } from '../fixtures/match.js';
 import { HaloServer, newInstallation } from '../fixtures/programs/halo-server.js';
+import { CHECKOUT_PATH } from './checkout-path.js';
 import { runAcrossReload } from './token-reload.js';
 
 keepAlive(t);
 
 const DOCS = fileURLToPath(new URL('../../../docs/', import.meta.url));
-const COMPILED = fileURLToPath(new URL('../..', import.meta.url));
 
 function blocksOf(page: string, language: string): string[] {
   const text = readFileSync(join(DOCS, page), 'utf8');
@@ -35,9 +35,7 @@ t.test('the documented commands grant a role and revoke it', async (t) => {
   const storage = ['--data-dir', join(directory, 'data'), '--policy-dir', policies];
   const server = await HaloServer.start(installation, storage);
   t.teardown(() => server.stop('SIGKILL'));
-  const npx = `#!/bin/sh\nname=$1; shift\nexec node "${COMPILED}/src/cli/$name.js" "$@"\n`;
-  writeFileSync(join(directory, 'npx'), npx, { mode: 0o755 });
-  const env = { HALO_URL: server.url, PATH: `${directory}:${process.env['PATH']}` };
+  const env = { HALO_URL: server.url, PATH: CHECKOUT_PATH };
   const commands = blocksOf('identity/access-requests.md', 'sh').join('');
   const stdout = await runAcrossReload(commands, { cwd: directory, env }, () => server.output);
   for (const line of [

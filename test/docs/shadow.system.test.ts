@@ -20,7 +20,7 @@ const BLOCKS = [...PAGE.matchAll(/^```sh\n([\s\S]*?)^```/gm)].map(([, text = '']
 function block(text: string): string {
   const found = BLOCKS.filter((one) => one.includes(text));
   if (found.length !== 1) throw new Error(`${found.length} blocks have ${text}`);
-  return found[0]!.replaceAll('npx halo-shadow', `${process.execPath} ${PROGRAM}`);
+  return found[0]!.replaceAll(/^halo-shadow/gm, `${process.execPath} ${PROGRAM}`);
 }
 
 // The worker's budget is per calendar period.

@@ -89,10 +89,11 @@ t.test('after npm start the banner shows the commands of the README', async (t) 
     adminTokenFile: './.halos/admin-token',
   };
   const readme = readFileSync(new URL('../../../README.md', import.meta.url), 'utf8');
-  const commands = pastedBlocks(bannerText(facts, { npm_command: 'start' })).split('\n');
+  const [path, ...commands] = pastedBlocks(bannerText(facts, { npm_command: 'start' })).split('\n');
+  t.match(path, /^ +export PATH=.*\/bin'?:"\$PATH"$/);
   t.equal(commands.length, 4);
   for (const command of commands) matches(t, readme, containing(command.trim()));
-  t.notMatch(bannerText(facts, {}), 'npx', 'without npm, npx could download another package');
+  t.notMatch(bannerText(facts, {}), /PATH/, 'without npm, the programs are already on the PATH');
 });
 
 t.test('files of --dev are owner-only, and halo finds them automatically', async (t) => {

@@ -30,7 +30,7 @@ function eventOf(command: string): string {
  */
 export function hookCommand({ directory }: Demo): string {
   const [state, event] = [STATE, EVENT].map((name) => shellWord(join(directory, name)));
-  return `npx halod hook claude-code --state-dir ${state} < ${event}`;
+  return `halod hook claude-code --state-dir ${state} < ${event}`;
 }
 
 /** Must follow `agentSample`, because it appends to that sample's `personal` list. */

@@ -3,6 +3,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface, type Interface } from 'node:readline';
+import { pathCommands } from '../../command-line/checkout-path.js';
 import type { Log } from '../../runtime/log/log.js';
 import { delay, systemClock } from '../../runtime/time/clock.js';
 import type { ServeOptions } from '../../server/options.js';
@@ -88,8 +89,9 @@ class DemoServer extends Server {
     this.demo = demo;
     for (const sample of SAMPLES) await sample.seed(demo);
     const exported = { HALO_URL: demo.url, HALO_TOKEN_FILE: adminTokenFile, ...demo.environment };
-    const lines = Object.entries(exported).map(([name, value]) => `export ${name}='${value}'\n`);
-    writeFileSync(join(this.directory, 'env'), lines.join(''), { mode: 0o600 });
+    const lines = Object.entries(exported).map(([name, value]) => `export ${name}='${value}'`);
+    const script = [...lines, ...pathCommands(), ''].join('\n');
+    writeFileSync(join(this.directory, 'env'), script, { mode: 0o600 });
     if (this.demoReadyFile !== undefined) {
       const users = Object.fromEntries(SIGN_INS.map(({ role, user }) => [role, user]));
       const ready = { ...facts, adminToken: demo.tokens.admin, users, links: await linksOf(demo) };

@@ -10,7 +10,7 @@ import { DEFAULT_SETUP_DIR } from '../../command-line/local-server.js';
 import type { GivenOptions } from '../../command-line/option-table.js';
 import { parseChoice, parsePath } from '../../command-line/option-values.js';
 import { readText, whyUnreadable } from '../../command-line/private-file.js';
-import { programName, shellWord } from '../../command-line/shell-word.js';
+import { shellWord } from '../../command-line/shell-word.js';
 import { systemUser } from '../../command-line/system-user.js';
 import { CLOUD_TYPES } from '../../gateway/clouds/cloud.js';
 import { upstreamUrl } from '../../gateway/config/upstream-file.js';
@@ -60,14 +60,14 @@ export async function init(directory: string, given: Given, console: Console): P
   writeAll(directory, starterFiles({ providers, user, domain, installation }, systemRandom));
 
   const where = directory === DEFAULT_SETUP_DIR ? '' : ` ${shellWord(directory)}`;
-  const check = `${programName('halo-gateway', console.environment)} check --connect`;
+  const check = 'halo-gateway check --connect';
   const config = shellWord(join(directory, 'gateway.yaml'));
   const steps = [
     ...providers
       .filter(({ key }) => key === '')
       .map(({ name }) => `Put your API key into ${join(directory, keyPath(name))}`),
     ...(providers.some(({ cloud }) => cloud) ? [`${check} --config-file ${config}`] : []),
-    `${programName('halo', console.environment)} up${where}`,
+    `halo up${where}`,
     ...(domain ? [`caddy run --config ${shellWord(join(directory, 'Caddyfile'))}`] : []),
   ];
   console.out(`Wrote ${directory}. Everything except secrets/ and data/ belongs in git.

@@ -148,7 +148,7 @@ class UpServer extends Server {
     if (this.isStopping) return;
     await this.writeReadyFiles(ready);
     const { config, console } = this;
-    console.out(bannerText({ up, config, ready, link }, console.environment));
+    console.out(bannerText({ up, config, ready, link }));
     if (warnings !== '') console.err(warnings);
   }
 
