@@ -52,12 +52,12 @@ async function laptop(t: Test) {
       return systemClock.schedule(callback, 1);
     },
   };
-  const run = (args: readonly string[], input = '') =>
+  const run = (args: readonly string[], input = '', environment = {}) =>
     runInProcess(
       (words, console) =>
         runHalod(
           words,
-          { ...console, environment: {} },
+          { ...console, environment },
           {
             clock,
             input: () => Readable.from([input]),
@@ -73,7 +73,7 @@ async function laptop(t: Test) {
     state.waits = 0;
     return run(['prompt', 'claude-code', '--state-dir', path], input);
   };
-  return { state, prompt, path };
+  return { state, prompt, path, run };
 }
 
 const SHOWN =
@@ -134,4 +134,22 @@ t.test('no failure blocks a prompt', async (t) => {
   }
   writeFileSync(join(path, 'device.json'), '{');
   matches(t, await prompt(), { exitCode: 0, out: '', err: /damaged/ });
+});
+
+t.test('a client that would hide a notice leaves it for an interactive session', async (t) => {
+  const { state, path, run } = await laptop(t);
+  const transcript_path = join(path, 'transcript');
+  const prompt = async (client: string, environment = {}) => {
+    state.aheadMs += 1;
+    const event = JSON.stringify({ session_id: 's1', transcript_path });
+    const { out } = await run(['prompt', client, '--state-dir', path], event, environment);
+    await state.background;
+    return out;
+  };
+  t.equal(await prompt('claude-code', { CLAUDE_CODE_ENTRYPOINT: 'sdk-cli' }), '');
+  writeFileSync(transcript_path, '{"payload":{"originator":"codex_exec"}}\n');
+  t.equal(await prompt('codex'), '');
+  t.equal(state.bodies.length, 2, 'the sessions are still reported');
+  writeFileSync(transcript_path, '{"payload":{"originator":"codex-tui"}}\n');
+  matches(t, await prompt('codex'), SHOWN);
 });

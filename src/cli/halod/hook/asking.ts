@@ -3,10 +3,15 @@ const BYPASS_MODE = 'bypassPermissions';
 /** Before this version, the bypass mode could confirm a call without asking. */
 const BYPASS_ASKS_SINCE = '2.1.233';
 
+/** Whether this is `claude -p`. */
+export function isPrintMode(environment: NodeJS.ProcessEnv): boolean {
+  const isUnattended = environment['CLAUDE_CODE_SESSION_ATTENDED'] !== '1';
+  return isUnattended && environment['CLAUDE_CODE_ENTRYPOINT'] === 'sdk-cli';
+}
+
 export function claudeCodeAsks(permissionMode: unknown, environment: NodeJS.ProcessEnv): boolean {
   // `claude -p` turns a question into a denial. A program that embeds the SDK can show it.
-  const isUnattended = environment['CLAUDE_CODE_SESSION_ATTENDED'] !== '1';
-  if (isUnattended && environment['CLAUDE_CODE_ENTRYPOINT'] === 'sdk-cli') return false;
+  if (isPrintMode(environment)) return false;
   if (permissionMode !== BYPASS_MODE) return true;
   const version = /^claude-code_(\d+)-(\d+)-(\d+)/.exec(environment['AI_AGENT'] ?? '')?.slice(1);
   const since = BYPASS_ASKS_SINCE.split('.');

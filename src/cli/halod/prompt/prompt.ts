@@ -16,6 +16,7 @@ import { deviceOf, type Given, SHARED, stateOf } from '../device-options.js';
 import { repositoryName } from '../hook/remote.js';
 import type { Host } from '../host.js';
 import { startUpkeep } from '../upkeep.js';
+import { showsNotices } from './audience.js';
 import { type Fetched, type Notice, NoticeFiles } from './notice-file.js';
 
 /** Enough to start a process and call a server on another continent, and hardly noticeable. */
@@ -82,6 +83,8 @@ async function showNotices(
   let fetched = files.read();
   const before = fetched?.startedAtMs;
   host.startDetached(['prompt', client, '--fetch', body, '--state-dir', state.path, ...ca]);
+  // Each notice is shown only once, so it is kept for a session in which the user sees it.
+  if (!showsNotices(client, event['transcript_path'], console.environment)) return;
   // After a slow call, no prompt waits until one has been quick again.
   const untilMs = clock.monotonicMs() + (fetched?.isSlow ? 0 : WAIT_MS);
   while (fetched?.startedAtMs === before && clock.monotonicMs() < untilMs) {
