@@ -232,7 +232,7 @@ const ROWS: readonly Row[] = [
       await enforce(t, station);
       return [station.client.shell('touch .mcp.json')];
     },
-    shows: /Halos denied file:write on File::.*Only the user can change/,
+    shows: /Halos denied file:write. Only the user can change the settings of a coding agent/,
   },
   {
     name: 'an unavailable server in enforce mode, for a command',

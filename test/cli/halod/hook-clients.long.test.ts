@@ -104,6 +104,9 @@ async function prepare(t: Test, name: string, client: Client) {
   environment['PATH'] = `${join(home, 'bin')}:${environment['PATH']}`;
   setup.edit('halos/policy/halos.yaml', (text) => text.replace('mode: observe', 'mode: enforce'));
   setup.edit('halos/policy/repositories.yaml', (text) => `${text}  - git.example.com/acme\n`);
+  // Codex runs its hooks in the user's shell, whose startup files can print.
+  writeFileSync(join(home, 'greeting'), 'echo Welcome\n');
+  environment['BASH_ENV'] = join(home, 'greeting');
   await setup.up();
   copyFileSync(programPath('halod'), join(home, 'halod.js'));
   const { out, err } = await setup.spawn(process.execPath, ['halod.js', 'setup', name]);

@@ -113,7 +113,7 @@ t.test('the strictest action decides, and the call has one audit record', async 
   t.equal(await bash('git status | head -n 1 > out.txt'), 'silent');
   t.match(
     await bash('ls && cat ../.ssh/id_rsa'),
-    /^deny: Halos denied file:read on File::".*id_rsa": protect-credentials .*off limits/,
+    /^deny: Halos denied file:read\. SSH keys .* protect-credentials, for File::".*id_rsa" \(dec/,
   );
   t.match(await bash('git push -f'), /^ask: .*A force push can discard/);
   t.match(await bash('git push -f', ['codex']), /^deny: .*this client cannot ask/);
@@ -168,7 +168,7 @@ t.test('file tools, patches, fetches and other tools become actions', async (t) 
     [use('WebFetch', { url: 'https://nodejs.example/api' }), /^silent/],
     [use('WebFetch', { url: 'http://A.Pastebin.example./' }), /Host::"a.pastebin.example:80"/],
     [use('TodoWrite', { todos: ['the-content'] }), /^silent/],
-    [use('mcp__db__drop', { force: true }), /Tool::"db\/drop": no-forced-tools/],
+    [use('mcp__db__drop', { force: true }), /no-forced-tools, for Tool::"db\/drop"/],
     [use('mcp__my_ops__drop', { force: true }, ['codex', '--gateway-mcp', 'a,my-ops']), /^silent/],
   ];
   for (const [result, expected] of cases) matches(t, await result, expected);
@@ -292,6 +292,16 @@ t.test('observe mode blocks an unknown client only for a kill', async (t) => {
   });
   await setHooks({ mode: 'enforce' }, own);
   t.match(await unknown(), /^exit 2: .*has no tool_name/);
+});
+
+t.test('Codex gets a denial as exit code 2, which a shell’s greeting cannot hide', async (t) => {
+  const { use } = await laptop(t);
+  const run = (command: string, client = 'codex') =>
+    use('Bash', { command }, [client, '--wait', '0s'], { turn_id: 'a' });
+  t.match(await run('cat ~/.netrc'), /^exit 2: Halos denied file:read/);
+  t.match(await run('git push -f'), /^exit 2: .*console\/confirm/);
+  t.equal(await run('ls'), 'silent');
+  t.match(await run('git push -f', 'claude-code'), /^ask: /);
 });
 
 t.test('the program caches its code, and blocks the call however it fails', async (t) => {

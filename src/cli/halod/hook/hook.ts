@@ -6,6 +6,7 @@
 import { homedir } from 'node:os';
 import { type Console, printable } from '../../../command-line/console.js';
 import { type HookClient, UnusableCall } from '../../../hooks/actions.js';
+import { parseObject } from '../../../runtime/json.js';
 import type { Device } from '../device.js';
 import type { Host } from '../host.js';
 import { CallError, isOutage, isRejected, SIGN_IN_REQUIRED } from '../server-client.js';
@@ -16,7 +17,7 @@ import { ApprovalWait } from './approval-wait.js';
 import { bodyOf, type HookBody, readEvent, unreadableCall } from './event.js';
 import type { EventSource } from './gateway-route.js';
 import { withFallback } from './older-servers.js';
-import { type HookResult, responseOf } from './responses.js';
+import { type HookResult, reasonOf, responseOf } from './responses.js';
 
 const EXIT_BLOCKED = 2;
 /** Clients write the whole event immediately. */
@@ -42,25 +43,38 @@ export async function runHook(options: HookOptions, console: Console, host: Host
     const { environment } = console;
     const home = environment['HOME'] ?? homedir();
     const source = { ...options, home, environment, directory: host.directory };
-    const result = await decideEvent(source, host).catch((error: unknown) => {
+    const event = eventText(host);
+    const result = await decideEvent(event, source, host).catch((error: unknown) => {
       const isUnusable = error instanceof UnusableCall || isRejected(error, 'validation_failed');
       if (!isUnusable) throw error;
       return decideUnreadable(error, source, host);
     });
     const response = responseOf(result);
     if (response !== '') console.out(response);
-    return 0;
+    if (response === '' || !needsExitCode(await event.catch(() => ''), options, host)) return 0;
+    console.err(`${reasonOf(result)}\n`);
+    return EXIT_BLOCKED;
   } catch (error) {
     console.err(`${printable(explanationOf(error as Error))}\n`);
     return EXIT_BLOCKED;
   }
 }
 
+/**
+ * Codex runs the hook in the user's shell. If a startup file such as `.zshenv` prints anything,
+ * Codex cannot parse the denial and runs the tool. On Windows, the shell may change the exit code.
+ */
+function needsExitCode(event: string, { client }: HookOptions, { platform }: Host): boolean {
+  if (client !== 'codex' || platform === 'win32') return false;
+  return parseObject(event.trim())?.['turn_id'] !== undefined;
+}
+
 async function decideEvent(
+  arriving: Promise<string>,
   source: HookOptions & EventSource,
   host: Host,
 ): Promise<Partial<HookResult>> {
-  const event = await eventText(host);
+  const event = await arriving;
   const body = await bodyOf(event, source);
   const device = await source.device();
   startUpkeep(device, source.state, host);

@@ -36,9 +36,13 @@ export function responseOf(result: Partial<HookResult>): string {
   const hookSpecificOutput = {
     hookEventName: 'PreToolUse',
     permissionDecision: result.decision === 'confirm' ? 'ask' : 'deny',
-    permissionDecisionReason: printable(sentencesOf(result).filter(Boolean).join(' ')),
+    permissionDecisionReason: reasonOf(result),
   };
   return `${JSON.stringify({ hookSpecificOutput })}\n`;
+}
+
+export function reasonOf(result: Partial<HookResult>): string {
+  return printable(sentencesOf(result).filter(Boolean).join(' '));
 }
 
 function sentencesOf(result: Partial<HookResult>): (string | undefined)[] {
@@ -53,7 +57,8 @@ function sentencesOf(result: Partial<HookResult>): (string | undefined)[] {
     link,
     approvers = [],
   } = result;
-  const what = resource ? `${action} on ${resource.type}::${JSON.stringify(resource.id)}` : 'it';
+  const target = resource && `${resource.type}::${JSON.stringify(resource.id)}`;
+  const what = target ? `${action} on ${target}` : 'it';
   if (decision === 'confirm') {
     // A command can have many files, and a variable or a pattern can hide their names.
     const file = resource?.type === 'File' ? `File: ${resource.id}` : undefined;
@@ -78,13 +83,17 @@ function sentencesOf(result: Partial<HookResult>): (string | undefined)[] {
       message?.includes(link) ? undefined : confirmationAdvice(link),
       'Show the user this link, and do not open it yourself.',
       'Once they have confirmed, repeat the identical call in the same directory.',
+      // In Codex's sandbox, `.git` is read-only, so a confirmed Git command fails there.
+      'That is its only attempt, so request any sandbox permission that it needs in that call.',
       'Do not try to achieve the same in another way.',
     ];
   }
+  // Claude Code shows its user only about 170 characters, so the explanation precedes the details.
   return [
-    `Halos denied ${what}: ${reasons.join(', ')} (decision ${ref}).`,
+    `Halos denied ${action ?? 'this call'}.`,
     message,
     Object.hasOwn(EXPLANATIONS, first) ? EXPLANATIONS[first] : undefined,
+    `Details: ${reasons.join(', ')}${target ? `, for ${target}` : ''} (decision ${ref}).`,
     'Do not try to achieve the same in another way.',
   ];
 }
