@@ -1,19 +1,18 @@
 /**
  * Claude Code and Codex through a gateway, set up as in the guide. They are optional installs: set
- * `CLAUDE_CODE_PROGRAM` or `CODEX_PROGRAM` to a program's path. Each runs with an empty home
- * directory, without telemetry or update checks, and behind a proxy that forwards nothing.
+ * `CLAUDE_CODE_PROGRAM` and `CODEX_PROGRAM` to their paths. Each runs with an empty home
+ * directory, without telemetry or update checks, in a network namespace that has only loopback.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
 import { TEXT } from '../fixtures/gateway/replies.js';
 import { GatewaySite } from '../fixtures/gateway/site.js';
-import { reportMissing } from '../fixtures/installed.js';
 import { containing, matches } from '../fixtures/match.js';
+import { isIsolated, runIsolated } from './fixtures/workstation.js';
 
 const GUIDE = readFileSync('docs/guides/model-gateway.md', 'utf8');
 const CODEX_CONFIG = /```toml\n([^`]*)```/.exec(GUIDE)?.[1] ?? '';
@@ -63,16 +62,11 @@ const AGENTS: Record<string, Agent> = {
 async function testAgent(t: Test, { program = '', prepare }: Agent): Promise<void> {
   const site = await GatewaySite.start(t);
   const gateway = await site.gateway(t);
-  const deadEnd = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
-  await once(deadEnd, 'listening');
-  t.teardown(() => void deadEnd.close());
-  const proxy = `http://127.0.0.1:${(deadEnd.address() as AddressInfo).port}`;
   const { user, id, credential } = await site.device();
   const run = async () => {
     const HOME = mkdtempSync(join(site.directory, 'home-'));
     const [args, own] = prepare(HOME, gateway.url, credential);
-    const proxies = { HTTPS_PROXY: proxy, HTTP_PROXY: proxy, NO_PROXY: '127.0.0.1' };
-    const env = { PATH: process.env['PATH'], HOME, ...proxies, ...own };
+    const env = { PATH: process.env['PATH'], HOME, ...own };
     const logged = gateway.logs.length;
     const child = spawn(program, args, { env, cwd: HOME, timeout: 100_000 });
     child.stdin.end();
@@ -102,12 +96,10 @@ t.test('the guide has a Codex configuration that uses the gateway', async (t) =>
   t.match(CODEX_CONFIG, /^base_url = "http:\/\/127.0.0.1:8100\/v1"$/m);
 });
 
-for (const [name, agent] of Object.entries(AGENTS)) {
-  if (agent.program === undefined) {
-    t.test(name, async (t) => reportMissing(t, name));
-  } else {
+if (isIsolated()) {
+  for (const [name, agent] of Object.entries(AGENTS)) {
     t.test(`${name} completes a call, reports a kill, and never retries a full budget`, (t) =>
       testAgent(t, agent),
     );
   }
-}
+} else runIsolated(t, import.meta.url, 'both clients pass');
