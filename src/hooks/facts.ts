@@ -25,7 +25,7 @@ export interface CommandFacts {
   readonly environment: boolean;
   /** The kinds of statements that a database client gets. */
   readonly sql: readonly Statement[];
-  /** Git would discard uncommitted work, or the device could not rule that out. */
+  /** Git would discard work that exists nowhere else, or the device could not rule that out. */
   readonly discardsWork: boolean;
   /** The remote branch that a push changes. */
   readonly branch: string;
@@ -44,6 +44,8 @@ export interface PathFacts {
 export interface AccessFacts {
   /** The content of a file that is read reaches the model. */
   readonly printed: boolean;
+  /** The read only shows names and metadata to the model, as `ls` does. */
+  readonly namesOnly: boolean;
   readonly deletes: boolean;
   /** The delete includes everything below the path. */
   readonly recursive: boolean;
@@ -69,7 +71,7 @@ const PATH_DEFAULTS: PathFacts = { place: 'unknown', homePath: '', projectPath: 
 /** By action. */
 export const DEFAULT_FACTS: Readonly<Record<string, Facts>> = {
   'shell:run': COMMAND_DEFAULTS,
-  'file:read': { ...PATH_DEFAULTS, printed: false },
+  'file:read': { ...PATH_DEFAULTS, printed: false, namesOnly: false },
   'file:write': { ...PATH_DEFAULTS, deletes: false, recursive: false, discardsWork: false },
 };
 

@@ -10,6 +10,8 @@ export type Change = 'modified' | 'tracked' | 'untracked' | 'ignored';
 export interface Repositories {
   /** Whether these paths, or any if there are none, have such changes. True if in doubt. */
   hasChanges(directory: string, kinds: readonly Change[], paths: readonly string[]): boolean;
+  /** Whether deleting these branches loses commits that exist nowhere else. True if in doubt. */
+  losesCommits(directory: string, branches: readonly string[]): boolean;
   /** The checked-out branch. */
   branch(directory: string): string | undefined;
   /** The remote branch that a push without a refspec changes, when `branch` is checked out. */
@@ -210,8 +212,9 @@ export class Files {
     const given = withoutDefaults(facts);
     const key = plainKey + Object.keys(given).join();
     if (STREAM.test(value) || this.seen.has(key)) return;
-    // A delete stands for the write of the same path.
-    this.seen.add(key).add(plainKey);
+    this.seen.add(key);
+    // A delete stands for the write of the same path, but a listing does not stand for a read.
+    if (!facts.namesOnly) this.seen.add(plainKey);
     const resource = withSlashes(value);
     const inside = !computed && this.roots.projects.some((root) => isWithin(resource, root));
     const located = withoutDefaults(this.locate(resource, path));

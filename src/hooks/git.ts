@@ -34,6 +34,7 @@ const VALUED: Readonly<Record<string, readonly string[]>> = {
   switch: ['-c', '-C', '--create', '--force-create', '--orphan'],
   restore: ['-s', '--source'],
   stash: ['-m', '--message'],
+  merge: ['-m', '--message'],
   clean: ['-e', '--exclude'],
   push: ['-o', '--push-option', '--repo', '--receive-pack', '--exec'],
 };
@@ -49,6 +50,8 @@ export class GitCommands {
   /** An earlier command brings back work that the repository does not show yet. */
   private hasUnstashed = false;
   private stash: Stash | undefined;
+  /** By branch, whether an earlier `git merge` of it has succeeded. */
+  private readonly merges = new Map<string, () => boolean>();
 
   constructor(
     private readonly location: GitLocation,
@@ -66,6 +69,7 @@ export class GitCommands {
     const first = command.operands[0]?.value ?? '';
     if (command.name === 'stash' && ['pop', 'apply'].includes(first)) this.hasUnstashed = true;
     if (command.name === 'stash' && !isOpen) this.noteStash(command, hasSucceeded);
+    if (command.name === 'merge') this.merges.set(first, hasSucceeded);
     if (command.name === 'switch' || (command.name === 'checkout' && !command.paths)) {
       const at = args.findIndex(({ value }) => VALUED[command.name]?.includes(value));
       const isOwn = at > args.findIndex(({ value }) => value === command.name);
@@ -99,6 +103,10 @@ export class GitCommands {
     switch (name) {
       case 'reset':
         return has('--hard') && this.hasChanges(command, ['tracked'], []);
+      case 'read-tree':
+        return has('--reset') && has('-u') && this.hasChanges(command, ['tracked'], []);
+      case 'checkout-index':
+        return isForced && !has('--prefix') && this.hasChanges(command, ['modified'], all);
       case 'switch':
         return isForced && this.hasChanges(command, ['tracked'], []);
       case 'checkout':
@@ -119,6 +127,10 @@ export class GitCommands {
       }
       case 'stash':
         return first === 'drop' || first === 'clear';
+      case 'branch': {
+        const deletes = has('-D') || (isForced && has('-d', '--delete'));
+        return deletes && !has('-r', '--remotes') && this.losesCommits(command, isOpen);
+      }
       case 'worktree': {
         if (first !== 'remove' || !isForced) return false;
         const steps = command.steps && operands[1] && [...command.steps, operands[1]];
@@ -160,6 +172,16 @@ export class GitCommands {
       );
       return unsaved.length > 0 && this.repositories.hasChanges(one, unsaved, names);
     });
+  }
+
+  private losesCommits({ steps, operands, paths = [] }: GitCommand, isOpen: boolean): boolean {
+    if (steps && this.location.isTemporary(steps)) return false;
+    const directories = steps && this.location.after(steps);
+    const named = [...operands, ...paths];
+    if (!directories || isOpen || named.some(({ computed }) => computed)) return true;
+    const branches = named.map(({ value }) => value).filter((one) => !this.merges.get(one)?.());
+    if (branches.length === 0) return false;
+    return directories.some((one) => this.repositories.losesCommits(one, branches));
   }
 
   private pushes(command: GitCommand, isOpen: boolean): Facts[] {
@@ -230,5 +252,10 @@ function textOf(words: readonly Text[]): string {
 
 /** Stands in for repositories that cannot be inspected, as in a policy test. */
 export function assumedRepositories(hasChanges: boolean, branch?: string): Repositories {
-  return { hasChanges: () => hasChanges, branch: () => branch, pushTarget: (_, own) => own };
+  return {
+    hasChanges: () => hasChanges,
+    losesCommits: () => hasChanges,
+    branch: () => branch,
+    pushTarget: (_, own) => own,
+  };
 }

@@ -9,6 +9,8 @@ const names = (text: string): ReadonlySet<string> => new Set(text.split(' '));
 
 const NO_FILES = names('echo printf export declare local readonly unset alias cd pushd which type');
 const READERS = names('cat tac head tail less more nl od xxd strings base64 wc source .');
+/** Programs that never open their operands. */
+const LISTERS = names('ls stat test [');
 const WRITERS = names(
   'rm rmdir unlink shred trash rimraf touch mkdir tee sponge truncate chmod chown chgrp mv',
 );
@@ -82,16 +84,23 @@ function selectsAll(args: readonly Text[]): boolean {
   return !args.some(({ value }, at) => FIND_FILTER.test(value) && !isNegated(at));
 }
 
-/** `isPrinted`: whether the command's output reaches the model. */
+/** Where a command's output goes. */
+interface Output {
+  readonly isPrinted: boolean;
+  readonly isOnlyShown: boolean;
+}
+
 export function addFilesOf(
   program: string,
   args: readonly Text[],
   files: Files,
-  isPrinted: boolean,
+  { isPrinted, isOnlyShown }: Output,
 ): void {
   if (NO_FILES.has(program)) return;
   const deletion = deletionOf(program, args);
   const printed = isPrinted && printsInput(program, args);
+  // Listed names that go anywhere else may be opened there, as in `ls DIR/* | xargs cat`.
+  const read = { printed, namesOnly: isOnlyShown && LISTERS.has(program) };
   const has = (option: RegExp): boolean => args.some(({ value }) => option.test(value));
   const operands = operandsOf(program, args, files);
   if (FILTERS.has(program) && !has(/^-[ef]|^--(?:regexp|expression|files?)(?:=|$)/)) {
@@ -121,7 +130,7 @@ export function addFilesOf(
     if (DELETERS.has(program)) files.addDelete(operand, deletion === 'tree', program !== 'rmdir');
     else if (overwrites && !COPIERS.has(program)) files.addOverwrite(operand);
     else if (isWritten) files.add('file:write', operand);
-    if (!isWritten || program === 'mv' || edits) files.add('file:read', operand, { printed });
+    if (!isWritten || program === 'mv' || edits) files.add('file:read', operand, read);
     if (target === undefined || /\.\w+$/.test(basename(target.value).slice(1))) continue;
     const value = `${target.value}/${basename(operand.value)}`;
     addCopy({ value, computed: target.computed || operand.computed });

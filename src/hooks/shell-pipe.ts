@@ -14,6 +14,19 @@ export class Pipe {
   /** The source of the pipeline's earlier commands. */
   upstream = '';
   private first: CommandNode | undefined;
+  /** The number of words around the command, as in `cat $(ls)`. Their command may open a name. */
+  private wordDepth = 0;
+
+  /** Whether the model is the only consumer of the output. */
+  get isOnlyShown(): boolean {
+    return this.isPrinted && this.wordDepth === 0;
+  }
+
+  inWord(visitParts: () => void): void {
+    this.wordDepth += 1;
+    visitParts();
+    this.wordDepth -= 1;
+  }
 
   /** `visitParts` visits the command's substitutions and redirections. */
   inCommand(node: Command, run: () => void, visitParts: () => void): void {

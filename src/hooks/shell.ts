@@ -128,6 +128,7 @@ class Script {
     const visit = (child: SyntaxNode): void => this.visit(child);
     const visitAll = (): void => void forEachChild(node, visit);
     if (node.type === 'Command') pipe.inCommand(node, () => this.command(node), visitAll);
+    else if (node.type === 'Word') pipe.inWord(visitAll);
     else if (node.type === 'Redirected') pipe.inRedirected(node, visitAll);
     else if (node.type === 'Pipeline' && node.commands.length > 1) {
       pipe.inPipeline(node, this.source, (child) => flow.isolated(() => visit(child)));
@@ -200,7 +201,7 @@ class Script {
 
   private addEffects(program: string, args: readonly Argument[], { node, isOpen }: Outer): void {
     const { files, flow, pipe } = this.found;
-    addFilesOf(program, args, files, pipe.isPrinted);
+    addFilesOf(program, args, files, pipe);
     const deletion = isOpen ? deletionOf(program, args) : undefined;
     if (deletion !== undefined) files.addDelete(pipe.paths(flow), deletion === 'tree');
     if (program === 'cd' || program === 'pushd') {

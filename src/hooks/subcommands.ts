@@ -51,20 +51,23 @@ const OPTIONS = new Map<string, Options>([
   ['python', options('-W -X', '-m -u')],
 ]);
 
+/** Programs whose operand names a script, task or package of the project. */
+const TASK_RUNNERS = new Set([
+  ...names('python php ruby node tsx pnpm yarn bun make just task rake rails mix artisan console'),
+  ...['npm', 'pnpm', 'yarn', 'bun', 'mise'].map((one) => `${one} run`),
+]);
+/** Programs of the operating system whose names are also ordinary names for a project's task. */
+const SYSTEM_PROGRAMS = names('reboot shutdown poweroff halt passwd');
+
 /**
  * Programs that run a script, a task or a remote command, and how many operands precede it. A name
  * with spaces includes subcommands.
  */
 const CARRIERS = new Map<string, number>([
   ...[
-    ...names('python php ruby node tsx pnpm yarn bun npx bunx uvx make just task rake rails mix'),
-    ...names('artisan console sail symfony sudo env sh bash'),
-    'npm run',
-    'pnpm run',
-    'yarn run',
-    'bun run',
+    ...TASK_RUNNERS,
+    ...names('npx bunx uvx sail symfony sudo env sh bash'),
     'bun x',
-    'mise run',
     'bundle exec',
     'uv run',
     'poetry run',
@@ -143,7 +146,8 @@ function addSubcommands(
     let prefix = program;
     for (const [count, at] of operands.slice(0, WORDS_MAX).entries()) {
       const start = operands[count + (CARRIERS.get(prefix) ?? Number.NaN)];
-      if (start !== undefined) starts.add(start);
+      const isNamesake = TASK_RUNNERS.has(prefix) && SYSTEM_PROGRAMS.has(args[at] ?? '');
+      if (start !== undefined && !isNamesake) starts.add(start);
       if (!WORD.test(args[at] ?? '')) break;
       prefix = `${prefix} ${args[at]}`;
       found.add(prefix);

@@ -3,6 +3,7 @@ import { isAbsolute, join } from 'node:path';
 import type { JsonObject } from '../audit-format/canonical-json.js';
 import { canonicalHost } from '../policy/request/egress.js';
 import { ActionList, type HookClient, type LocalCall, summaryOf, UnusableCall } from './actions.js';
+import type { AccessFacts } from './facts.js';
 import { type Access, Files, type Workspace } from './files.js';
 import { shellCall, unparsedCall } from './shell.js';
 
@@ -15,8 +16,8 @@ const TOOLS = new Map<string, Mapping>([
   ['PowerShell', (input) => unparsedCall(textIn(input, 'command'))],
   ['Read', file('file:read', 'file_path')],
   ['view_image', file('file:read', 'path')],
-  ['Grep', search('glob', true)],
-  ['Glob', search('pattern', false)],
+  ['Grep', search('glob', { printed: true })],
+  ['Glob', search('pattern', { namesOnly: true })],
   ['Write', file('file:write', 'file_path')],
   ['Edit', file('file:write', 'file_path')],
   ['MultiEdit', file('file:write', 'file_path')],
@@ -55,7 +56,7 @@ export function localCall(
 function file(action: Access, key: string): Mapping {
   return (input, workspace) => {
     const path = textIn(input, key);
-    const actions = accessOf(action, [path], workspace, action === 'file:read');
+    const actions = accessOf(action, [path], workspace, { printed: action === 'file:read' });
     if (action === 'file:read') return { actions, arguments: { path } };
     const { content } = input;
     const change = typeof content === 'string' ? content : JSON.stringify(sorted(input));
@@ -64,13 +65,13 @@ function file(action: Access, key: string): Mapping {
 }
 
 /** The pattern under `key` selects files, and can lead into another directory. */
-function search(key: string, printed: boolean): Mapping {
+function search(key: string, facts: Partial<AccessFacts>): Mapping {
   return (input, workspace) => {
     const path = input['path'] ? textIn(input, 'path') : '.';
     const pattern = input[key] ? textIn(input, key) : '';
     const isRooted = isAbsolute(pattern) || pattern.startsWith('~');
     const matches = isRooted ? pattern : join(path, pattern.startsWith('!') ? '' : pattern);
-    const actions = accessOf('file:read', [path, matches], workspace, printed);
+    const actions = accessOf('file:read', [path, matches], workspace, facts);
     return { actions, arguments: { path, ...(pattern && { pattern }) } };
   };
 }
@@ -79,11 +80,11 @@ function accessOf(
   action: Access,
   paths: readonly string[],
   workspace: Workspace,
-  printed: boolean,
+  facts: Partial<AccessFacts>,
 ): LocalCall['actions'] {
   const actions = new ActionList();
   const files = new Files(workspace, actions);
-  for (const value of paths) files.add(action, { value, computed: false }, { printed });
+  for (const value of paths) files.add(action, { value, computed: false }, facts);
   const { all } = actions;
   // `Files` skips devices such as /dev/null, but every call needs at least one action.
   return all.length > 0 ? all : [{ action, resource: '/dev/null', inside: false, computed: false }];

@@ -27,7 +27,7 @@ action "file:read" appliesTo {
   resource: [File],
   context: {
     path: String, inside: Bool, computed: Bool, directory: String, project?: String,
-    place?: String, homePath?: String, projectPath?: String, printed?: Bool
+    place?: String, homePath?: String, projectPath?: String, printed?: Bool, namesOnly?: Bool
   }
 };
 action "file:write" appliesTo {
@@ -79,7 +79,8 @@ when {
 }
 unless {
   action == Action::"file:read" && ${likeAny('path', '*.pub, */.ssh/config, */.ssh/known_hosts')}
-};
+}
+unless { context has namesOnly && context.namesOnly };
 
 @id("protect-agent-settings")
 @message("Only the user can change the settings of a coding agent.")

@@ -50,6 +50,28 @@ export class LocalRepositories implements Repositories {
     });
   }
 
+  /**
+   * A squash merge leaves a branch's commits in no other branch. So a branch that was pushed and
+   * then deleted on the remote counts as merged.
+   */
+  losesCommits(directory: string, branches: readonly string[]): boolean {
+    // Such as `@{-1}`, which Git resolves to some branch.
+    if (branches.some((name) => name.includes('@{'))) return true;
+    const refs = branches.map((name) => `refs/heads/${name}`);
+    const format = '--format=%(refname) %(upstream:remoteref) %(upstream:track)';
+    const listed = this.git(directory, ['for-each-ref', format, ...refs]);
+    if (listed === undefined) return true;
+    const kept = listed.split('\n').flatMap((line) => {
+      const [ref = '', upstream, state] = line.split(' ');
+      const isMerged = upstream === ref && state === '[gone]';
+      return refs.includes(ref) && !isMerged ? ref : [];
+    });
+    if (kept.length === 0) return false;
+    const others = [...branches.map((name) => `--exclude=${name}`), '--branches'];
+    const elsewhere = ['--not', ...others, '--remotes', '--tags', '--'];
+    return this.git(directory, ['rev-list', '--max-count=1', ...kept, ...elsewhere]) !== '';
+  }
+
   branch(directory: string): string | undefined {
     const root = repositoryOf(directory);
     const head = root && textOf(join(gitDirectoryOf(root), 'HEAD'));

@@ -6,7 +6,17 @@ export const GIT = `// Uncommitted work, and history that others share.
 @confirm
 @message("This discards uncommitted work. Commit or stash it first, or undo only your own edits.")
 permit (principal is Agent, action == Action::"shell:run", resource == Program::"git")
-when { context has discardsWork && context.discardsWork };
+when { context has discardsWork && context.discardsWork }
+unless { context has subcommands && context.subcommands.contains("git branch") };
+
+@id("confirm-delete-unmerged-branch")
+@confirm
+@message("This deletes a branch whose commits may exist nowhere else. Merge or push it first.")
+permit (principal is Agent, action == Action::"shell:run", resource == Program::"git")
+when {
+  context has discardsWork && context.discardsWork &&
+  context has subcommands && context.subcommands.contains("git branch")
+};
 
 @id("confirm-force-push")
 @confirm
