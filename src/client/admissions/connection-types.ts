@@ -26,7 +26,7 @@ export interface ConnectionRequest
   readonly server: string;
   /** The `revision` of a token that the MCP server did not accept. */
   readonly rejected?: string | undefined;
-  /** Asks only whether the user has connected. There is no decision, and no token. */
+  /** Asks only for the status. There is no decision, and no token. */
   readonly statusOnly?: boolean | undefined;
 }
 

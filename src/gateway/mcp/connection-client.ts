@@ -19,7 +19,7 @@ import { type Clock, delay } from '../../runtime/time/clock.js';
 const ATTEMPT_MS = 12_000;
 /** In addition to one per server, which may have closed an idle connection. */
 const EXTRA_ATTEMPTS = 1;
-/** These requests are not batched, so a busy server can shed a burst of them. */
+/** For a server that responds with 503, as it does when a stall makes it miss its deadlines. */
 const BUSY_PAUSES_MS = [100, 300, 1_000, 2_000];
 
 export type ConnectionAdmission = Admission & { readonly connection?: CallerConnection };

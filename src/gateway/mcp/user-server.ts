@@ -147,6 +147,10 @@ export class UserServer {
   ): Promise<void> {
     const server = this.settings.name;
     const advice = adviceFor(server, connection);
+    // A client with a real session keeps its tools, and can simply try again.
+    if (connection.status === 'unavailable' && !needsPlaceholder(call)) {
+      throw new Rejection('provider_unreachable', advice);
+    }
     if (call.request.method === 'GET') return this.listen(call, connection);
     if (call.message?.tool !== undefined) {
       this.linkedAtMs.set(call.pass.caller.user, this.parts.clock.monotonicMs());
@@ -186,6 +190,12 @@ export class UserServer {
   }
 }
 
+/** Clients drop a server that fails while they start. */
+function needsPlaceholder({ message, session = '' }: UserCall): boolean {
+  const isStarting = message?.method === 'initialize' || message?.method === 'server/discover';
+  return isStarting || session.startsWith(PLACEHOLDER_SESSION);
+}
+
 /** A placeholder session that lasts until this token, which the server rejects, is replaced. */
 function rejectedSession({ revision }: UserToken): string {
   return `${PLACEHOLDER_SESSION}-${revision}`;
@@ -201,17 +211,19 @@ function adviceFor(server: string, { status, reason, page }: CallerConnection): 
     throw new Rejection('gateway_misconfigured', `${server} has auth: user, but ${reason}.`);
   }
   if (status === 'unavailable') {
-    throw new Rejection(
-      'provider_unreachable',
-      `The user is still connected to ${server}, but their token cannot be renewed now: ${reason}.`,
+    // Some servers report an ended grant with an error that could also be temporary.
+    return (
+      `The user is still connected to ${server}, but their token cannot be renewed now: ` +
+      `${reason}. If this lasts, ask them to open ${page} and select Connect again.`
     );
   }
   const causes: Partial<Record<CallerConnection['status'], string>> = {
     ended: `The user’s connection to ${server} has ended.`,
     rejected: `${server} does not accept the user’s token, even after Halos renewed it.`,
   };
+  const button = status === 'rejected' ? 'Connect again' : 'Connect';
   return (
     `${causes[status] ?? `The user has not connected their ${server} account yet.`} Ask them to ` +
-    `open ${page} and select Connect, or to run \`halod connect ${server}\`. Then try again.`
+    `open ${page} and select ${button}, or to run \`halod connect ${server}\`. Then try again.`
   );
 }

@@ -111,6 +111,6 @@ async function accessOf(
   }
   if (user === undefined) return { status: 'no_user' };
   if (!statusOnly) return connections.tokens.obtain(user, declared, rejected);
-  const own = (await connections.flow.list(user)).find((one) => one.server === server);
-  return { status: own?.status === 'connected' ? 'connected' : 'none' };
+  const { status } = await connections.tokens.obtain(user, declared);
+  return { status };
 }

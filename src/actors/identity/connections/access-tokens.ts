@@ -8,7 +8,7 @@ import { delay } from '../../../runtime/time/clock.js';
 import type { FlowServices } from './connect-flow.js';
 import { type ByClaim, connections, type StoredConnection } from './contract.js';
 import type { Grants } from './grants.js';
-import { oauthCodeOf, reasonOf } from './oauth/failure.js';
+import { endsGrant, oauthCodeOf, reasonOf } from './oauth/failure.js';
 import type { Grant, Issued } from './oauth/types.js';
 import type { DeclaredServer } from './settings.js';
 
@@ -24,7 +24,6 @@ const FORCED_MS = 10_000;
 /** During a storage outage, new tokens are kept in memory for about ten minutes. */
 const STORE_ATTEMPTS_MAX = 1_200;
 const STORE_RETRY_MS = 500;
-const GRANT_ERRORS = new Set(['invalid_grant', 'bad_refresh_token']);
 
 interface Refresh {
   readonly declared: DeclaredServer;
@@ -106,13 +105,13 @@ export class AccessTokens {
 
   private async refresh(refresh: Refresh): Promise<void> {
     const { ask, clock } = this.services;
-    const { declared, grant, refreshToken } = refresh;
+    const { declared, grant, refreshToken, isForced } = refresh;
     const { user, server, revision } = refresh.connection;
     const held = { user, server, revision, claim: this.grants.newId() };
     // Counted from before the claim, so that the request cannot outlast it.
     const endMs = clock.monotonicMs() + REFRESH_MS;
     const store = ask(connections);
-    const isHeld = await store.claim(held).catch(async (error: unknown) => {
+    const isHeld = await store.claim({ ...held, isForced }).catch(async (error: unknown) => {
       // The claim may have been stored nevertheless.
       await store.release({ ...held, reason: null });
       throw error;
@@ -131,12 +130,11 @@ export class AccessTokens {
     const { ask, log } = this.services;
     const { user, server, revision } = held;
     const reason = reasonOf(error);
-    const code = oauthCodeOf(error) ?? '';
     // An administrator can repair a configured client, but not a registered one.
-    const lostClient = code === 'invalid_client' ? client.registration : undefined;
+    const lostClient = oauthCodeOf(error) === 'invalid_client' ? client.registration : undefined;
     log.warn({ user, server, reason }, 'A connection could not be refreshed.');
     if (lostClient !== undefined) await ask(connections).register({ id: lostClient, sealed: null });
-    if (lostClient !== undefined || GRANT_ERRORS.has(code)) {
+    if (lostClient !== undefined || endsGrant(error)) {
       await ask(connections).end({ user, server, revision, cause: 'rejected' });
     } else {
       await ask(connections).release({ ...held, reason });

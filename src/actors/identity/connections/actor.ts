@@ -11,7 +11,7 @@ import type { OpenUnitOfWork } from '../../../writes/unit-of-work.js';
 import { directoryView } from '../directory/shared-view.js';
 import { connections } from './contract.js';
 import { type Draft, WRITES } from './decide.js';
-import { ConnectionsState, clientKey, connectionsIn, userKey } from './state.js';
+import { attemptKey, ConnectionsState, clientKey, connectionsIn, userKey } from './state.js';
 import { Upkeep, type UpkeepEnvironment } from './upkeep.js';
 
 export function connectionsActor(environment: UpkeepEnvironment): ActorDefinition {
@@ -32,6 +32,10 @@ export function connectionsActor(environment: UpkeepEnvironment): ActorDefinitio
         registration: async (_state, id) => {
           const [found] = await store.documents([clientKey(id)]);
           return JSON.parse(found?.body ?? 'null') as string | null;
+        },
+        hasOpenAttempt: async (_state, key) => {
+          const [found] = await store.documents([attemptKey(key)]);
+          return found !== undefined;
         },
       },
       draft: (state: ConnectionsState, unit: OpenUnitOfWork): Draft => ({ state, unit }),

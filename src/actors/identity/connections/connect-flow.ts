@@ -6,6 +6,7 @@ import type { View } from '../../../http/schema/view.js';
 import type { Ask } from '../../../runtime/actors/contract.js';
 import { CodedError } from '../../../runtime/failure.js';
 import { problemError } from '../../../runtime/problem.js';
+import { directoryProblems } from '../directory/problems.js';
 import { type ConnectionKey, connections } from './contract.js';
 import type { GrantServices, Grants } from './grants.js';
 import { oauthCodeOf, reasonOf } from './oauth/failure.js';
@@ -24,6 +25,8 @@ const STEP_MS = 9_000;
 const STEPS_MAX = 64;
 /** 256 bits, as RFC 7636 §7.1 recommends for the verifier. */
 const SECRET_BYTES = 32;
+/** Servers limit how often an address can register. */
+const REGISTER_AGAIN_MS = 60_000;
 
 export interface FlowServices extends GrantServices {
   readonly ask: Ask;
@@ -31,6 +34,8 @@ export interface FlowServices extends GrantServices {
 
 export class ConnectFlow {
   private steps = 0;
+  /** By declared name, on the monotonic clock. */
+  private readonly registeredAgainAtMs = new Map<string, number>();
 
   constructor(
     private readonly grants: Grants,
@@ -73,7 +78,7 @@ export class ConnectFlow {
       const authority = await requests.discover();
       const client =
         (await requests.configuredClient(authority)) ??
-        (await this.registeredClient(requests, authority, redirectUri));
+        (await this.registeredClient({ user, server }, requests, authority, redirectUri));
       const verifier = grants.newId(SECRET_BYTES);
       const pending: Pending = { declared, authority, client, redirectUri, verifier };
       const sealed = grants.vault.seal(['attempt', user, server, binding], pending);
@@ -109,13 +114,20 @@ export class ConnectFlow {
     );
     const owner = { user, server, url: declared.url, issuer: grant.authority.issuer };
     // A replaced grant is not revoked, because many servers would end the new one with it.
-    await ask(connections).connect({
+    const sealed = grants.vault.sealGrant(owner, grant);
+    const stored = ask(connections).connect({
       ...owner,
       generation: attempt.generation,
       revision: grants.newId(),
-      sealed: grants.vault.sealGrant(owner, grant),
+      sealed,
       lifetimeMs: expiresAtMs === undefined ? null : expiresAtMs - clock.monotonicMs(),
       scope: scope ?? null,
+    });
+    await stored.catch(async (error: unknown) => {
+      const isDeprovisioned =
+        error instanceof CodedError && error.code === directoryProblems.user_inactive.code;
+      if (isDeprovisioned) await grants.revoke({ ...owner, sealed });
+      throw error;
     });
   }
 
@@ -139,6 +151,7 @@ export class ConnectFlow {
   }
 
   private async registeredClient(
+    key: ConnectionKey,
     requests: OAuthRequests,
     authority: Authority,
     redirectUri: string,
@@ -147,10 +160,28 @@ export class ConnectFlow {
     const store = this.services.ask(connections);
     const id = documentId(authority.issuer, redirectUri, authority.scope ?? '');
     const known = vault.open<OAuthClient>(['client', id], await store.registration(id));
-    if (known !== undefined) return known;
-    const client = { ...(await requests.register(authority, redirectUri)), registration: id };
+    if (known !== undefined && !(await this.shouldRegisterAgain(key))) return known;
+    const registered = await requests.register(authority, redirectUri).catch((error: unknown) => {
+      if (known === undefined) throw error;
+      return known;
+    });
+    const client = { ...registered, registration: id };
     await store.register({ id, sealed: vault.seal(['client', id], client) });
     return client;
+  }
+
+  /**
+   * A server that has deleted the client shows its error only to the user. The one sign that Halos
+   * gets is a user who starts again without having returned.
+   */
+  private async shouldRegisterAgain(key: ConnectionKey): Promise<boolean> {
+    const { ask, clock } = this.services;
+    if (!(await ask(connections).hasOpenAttempt(key))) return false;
+    const nowMs = clock.monotonicMs();
+    const lastMs = this.registeredAgainAtMs.get(key.server) ?? -Infinity;
+    if (nowMs - lastMs < REGISTER_AGAIN_MS) return false;
+    this.registeredAgainAtMs.set(key.server, nowMs);
+    return true;
   }
 
   private async step<T>(

@@ -58,6 +58,11 @@ export interface ByClaim extends AtRevision {
   readonly claim: string;
 }
 
+export interface NewClaim extends ByClaim {
+  /** The MCP server has rejected the access token, which from now on counts as expired. */
+  readonly isForced: boolean;
+}
+
 export interface Refreshed extends AtRevision {
   readonly tokens: NewTokens;
   readonly isForced: boolean;
@@ -93,6 +98,8 @@ export const connections = actor(
     /** Omits those that a deprovisioning has ended. */
     ofUser: read<string, UserConnections>(),
     registration: read<string, string | null>(),
+    /** Whether the user has begun an attempt, and has not returned from it. */
+    hasOpenAttempt: read<ConnectionKey, boolean>(),
     register: write<Registration, null>(),
     /** Replaces the user's earlier attempt for that server. */
     begin: write<Attempt, null>(),
@@ -109,7 +116,7 @@ export const connections = actor(
     /** Deletes and returns the user's connections that a deprovisioning has ended. */
     purge: write<{ readonly user: string }, readonly StoredConnection[]>(),
     /** Whether the caller may now use the refresh token. */
-    claim: write<ByClaim, boolean>(),
+    claim: write<NewClaim, boolean>(),
     /** Gives up a claim. With a `reason`, no refresh begins for a few seconds. */
     release: write<ByClaim & { readonly reason: string | null }, null>(),
     /** Repeating it is safe. `deleted`: the connection is gone, so the tokens should be revoked. */

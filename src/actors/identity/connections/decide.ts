@@ -9,10 +9,10 @@ import { userIn } from '../directory/state.js';
 import type {
   AtRevision,
   Attempt,
-  ByClaim,
   Connect,
   ConnectionKey,
   connections,
+  NewClaim,
   NewTokens,
   Refreshed,
   StoredConnection,
@@ -131,7 +131,7 @@ function connect(draft: Draft, { scope, lifetimeMs, ...input }: Connect): null {
   return null;
 }
 
-function claim(draft: Draft, { claim: id, ...key }: ByClaim): boolean {
+function claim(draft: Draft, { claim: id, isForced, ...key }: NewClaim): boolean {
   const { nowMs } = draft.unit;
   const found = unchanged(draft, key);
   if (found === undefined) return false;
@@ -141,7 +141,12 @@ function claim(draft: Draft, { claim: id, ...key }: ByClaim): boolean {
     put(draft, { ...found, claim: { ...held, untilMs: nowMs + OVERDUE_MS, isOverdue: true } });
     return false;
   }
-  put(draft, { ...found, claim: { id, untilMs: nowMs + CLAIM_MS }, pause: undefined });
+  put(draft, {
+    ...found,
+    ...(isForced && expiry(0, nowMs)),
+    claim: { id, untilMs: nowMs + CLAIM_MS },
+    pause: undefined,
+  });
   return true;
 }
 

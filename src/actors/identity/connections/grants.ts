@@ -4,12 +4,11 @@ import type { Log } from '../../../runtime/log/log.js';
 import type { Random } from '../../../runtime/random.js';
 import type { Clock } from '../../../runtime/time/clock.js';
 import type { AcceptedSettings } from '../../../writes/accepted-settings.js';
-import type { StoredConnection } from './contract.js';
 import { reasonOf } from './oauth/failure.js';
 import type { OAuthRequests } from './oauth/requests.js';
 import type { ConnectionSettings } from './options.js';
 import { connectionsFile, type DeclaredServer } from './settings.js';
-import { Vault } from './vault.js';
+import { type Sealed, Vault } from './vault.js';
 
 /** A user who disconnects waits for it. */
 const REVOCATION_MS = 5_000;
@@ -60,7 +59,7 @@ export class Grants {
   }
 
   /** Never rejects. `impossible`: there are no readable tokens, or no revocation endpoint. */
-  async revoke(connection: StoredConnection): Promise<'revoked' | 'impossible' | 'failed'> {
+  async revoke(connection: Sealed): Promise<'revoked' | 'impossible' | 'failed'> {
     const { settings, log } = this.services;
     const { user, server, url } = connection;
     const grant = this.vault.openGrant(connection);

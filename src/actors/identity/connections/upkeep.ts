@@ -12,6 +12,7 @@ import type { SettingsEnvironment } from '../../../writes/stream.js';
 import { connections, type StoredConnection } from './contract.js';
 import { Grants } from './grants.js';
 import { type ConnectionSettings, NO_CONNECTIONS } from './options.js';
+import { connectionsFile } from './settings.js';
 import { type ConnectionsState, connectionsIn, USER_KIND, userKey } from './state.js';
 
 /** The documents of one background step: a few megabytes at most. */
@@ -61,7 +62,7 @@ export class Upkeep {
   }
 
   private async scanPage(state: ConnectionsState): Promise<void> {
-    const { store, clock, log } = this.environment;
+    const { store, clock, log, settings } = this.environment;
     const page = await store.listDocuments(USER_KIND, this.scan.afterId, PAGE_MAX);
     await this.check(state, page);
     const items = page.flatMap(({ body }) => connectionsIn(body));
@@ -70,7 +71,10 @@ export class Upkeep {
     if (page.length === PAGE_MAX) return;
     const { checked, resealed, unreadable } = this.scan;
     const level = unreadable > 0 ? 'warn' : 'info';
-    if (checked > 0) log[level]({ checked, resealed, unreadable }, 'Connections checked.');
+    // An administrator who rotates the key waits for this line, even if no user has connected.
+    if (checked > 0 || settings.of(connectionsFile).size > 0) {
+      log[level]({ checked, resealed, unreadable }, 'Connections checked.');
+    }
     const dueMs = clock.monotonicMs() + SCAN_PERIOD_MS;
     this.scan = { afterId: '', dueMs, checked: 0, resealed: 0, unreadable: 0 };
   }

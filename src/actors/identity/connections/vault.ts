@@ -5,7 +5,7 @@ import type { StoredConnection } from './contract.js';
 import type { Grant } from './oauth/types.js';
 
 type Owner = Pick<StoredConnection, 'user' | 'server' | 'url' | 'issuer'>;
-type Sealed = Owner & Pick<StoredConnection, 'sealed'>;
+export type Sealed = Owner & Pick<StoredConnection, 'sealed'>;
 
 export class Vault {
   private readonly all: Seal | undefined;

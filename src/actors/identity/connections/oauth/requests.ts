@@ -4,8 +4,9 @@ import { parseObject } from '../../../../runtime/json.js';
 import type { Clock } from '../../../../runtime/time/clock.js';
 import { SCOPE } from '../settings.js';
 import { discover, OFFLINE_SCOPE } from './discovery.js';
-import { oauthCodeOf, UpstreamError } from './failure.js';
+import { oauthCodeOf, statusOf, UpstreamError } from './failure.js';
 import { guardedRequest, type Reach, readNamedFile } from './guarded-request.js';
+import { asRegistration, asTokenResponse, type Fields } from './responses.js';
 import type {
   AuthenticationMethod,
   Authority,
@@ -20,6 +21,13 @@ import type {
 const ACCESS_TOKEN = /^[!-~]{1,16384}$/;
 const BASIC = 'client_secret_basic';
 const POST = 'client_secret_post';
+/**
+ * Preferred over Basic, in this order. The secrets of registered clients often expire, and servers
+ * that are built on the MCP Python SDK offer Basic, but reject it unless the body has the ID too.
+ */
+const REGISTERED_METHODS = ['none', POST];
+const GOOGLE_HOST = 'accounts.google.com';
+const TOO_MANY_REQUESTS = 429;
 
 /** The query of the callback. */
 export interface AuthorizationResponse {
@@ -46,19 +54,31 @@ export class OAuthRequests {
     if (client.secretFile === undefined) return { id: client.id, method: 'none' };
     // Fails before the user has given their consent for nothing.
     await readNamedFile(this.reach, client.secretFile);
-    return { id: client.id, method: secretMethod(authority) };
+    return { id: client.id, method: configuredMethod(authority) };
   }
 
-  /** Prefers a client without a secret, because the secrets of registered clients often expire. */
   async register(authority: Authority, redirectUri: string): Promise<OAuthClient> {
-    const { issuer, registrationEndpoint, authenticationMethods, scope } = authority;
-    if (registrationEndpoint === undefined) {
-      throw new UpstreamError(
-        `${issuer} has no dynamic registration, so connections.yaml needs a client of that ` +
-          `issuer with the redirect URI ${redirectUri}`,
+    const { issuer, registrationEndpoint } = authority;
+    const needsClient = (why: string): UpstreamError =>
+      new UpstreamError(
+        `${why}, so connections.yaml needs a client of that issuer with the redirect URI ` +
+          redirectUri,
       );
+    if (registrationEndpoint === undefined) {
+      throw needsClient(`${issuer} has no dynamic registration`);
     }
-    const wanted = authenticationMethods.includes('none') ? 'none' : secretMethod(authority);
+    return this.sendRegistration(authority, redirectUri).catch((error: unknown) => {
+      // Some servers register only the clients or redirect URIs that they know.
+      const status = statusOf(error);
+      if (status === undefined || status === TOO_MANY_REQUESTS) throw error;
+      const code = oauthCodeOf(error) ?? `status ${status}`;
+      throw needsClient(`${issuer} rejected the registration with ${code}`);
+    });
+  }
+
+  private async sendRegistration(authority: Authority, redirectUri: string): Promise<OAuthClient> {
+    const { issuer, authenticationMethods, scope } = authority;
+    const wanted = REGISTERED_METHODS.find((one) => authenticationMethods.includes(one)) ?? BASIC;
     const metadata = {
       client_name: 'Halos',
       application_type: redirectUri.startsWith('https:') ? 'web' : 'native',
@@ -97,8 +117,7 @@ export class OAuthRequests {
       code_challenge: await openid.calculatePKCECodeChallenge(pending.verifier),
       code_challenge_method: 'S256',
       ...(scope !== undefined && { scope }),
-      // OpenID providers ignore the scope without this.
-      ...(scope?.split(' ').includes(OFFLINE_SCOPE) && { prompt: 'consent' }),
+      ...offlineParameters(pending.authority),
     });
     return url.href;
   }
@@ -168,7 +187,7 @@ export class OAuthRequests {
 
   private async configurationOf(party: Party): Promise<openid.Configuration> {
     const { authority, client } = party;
-    const withSecret = client.method === POST ? openid.ClientSecretPost : openid.ClientSecretBasic;
+    const withSecret = client.method === POST ? openid.ClientSecretPost : basicAuthentication;
     const configuration = new openid.Configuration(
       serverMetadata(authority),
       client.id,
@@ -209,27 +228,28 @@ export class OAuthRequests {
   }
 }
 
-type Fields = Readonly<Record<string, unknown>>;
-
 /**
- * Halos does not use an ID token, and a fault in one must not cost a rotated refresh token. GitHub
- * reports errors with status 200.
+ * The library also encodes `-`, `_` and `.`, which fails at servers that do not decode credentials.
+ * Servers that do decode them accept both forms.
  */
-function asTokenResponse({ id_token: _, ...fields }: Fields): Response {
-  const isError = fields['error'] !== undefined && fields['access_token'] === undefined;
-  const present = Object.entries(fields).filter(([, value]) => value !== null);
-  return Response.json(Object.fromEntries(present), { status: isError ? 400 : 200 });
+function basicAuthentication(secret: string): openid.ClientAuth {
+  return (_server, { client_id: id }, _body, headers) => {
+    const credentials = [id, secret].map(encodeURIComponent).join(':');
+    headers.set('authorization', `Basic ${Buffer.from(credentials).toString('base64')}`);
+  };
 }
 
-/** The library insists on status 201 and on the secret's expiry, which servers often omit. */
-function asRegistration(fields: Fields): Response {
-  const present = Object.entries(fields).filter(([, value]) => value !== null);
-  const client = { client_secret_expires_at: 0, ...Object.fromEntries(present) };
-  return Response.json(client, { status: 201 });
-}
-
-function secretMethod({ authenticationMethods: methods }: Authority): AuthenticationMethod {
+/** A client that was registered by hand most likely has the standard's default, Basic. */
+function configuredMethod({ authenticationMethods: methods }: Authority): AuthenticationMethod {
   return methods.includes(POST) && !methods.includes(BASIC) ? POST : BASIC;
+}
+
+/** The parameters without which this server would issue no refresh token. */
+function offlineParameters({ authorizationEndpoint, scope }: Authority): Record<string, string> {
+  if (new URL(authorizationEndpoint).host === GOOGLE_HOST) {
+    return { access_type: 'offline', prompt: 'consent' };
+  }
+  return scope?.split(' ').includes(OFFLINE_SCOPE) ? { prompt: 'consent' } : {};
 }
 
 function serverMetadata(authority: Authority): openid.ServerMetadata {
