@@ -80,7 +80,7 @@ export function statusFor(request: IncomingMessage, rejection: Rejection): numbe
 }
 
 /** MCP clients respond to a 403 by asking their user to sign in. */
-export function mcpStatusFor(request: IncomingMessage, { status }: Rejection): number {
+export function mcpStatusFor(request: IncomingMessage, status: number): number {
   return status === 403 && codingAgentOf(request) !== undefined ? SHOWN_BY_CLAUDE_CODE : status;
 }
 

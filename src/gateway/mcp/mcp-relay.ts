@@ -6,6 +6,7 @@ import { parseJson } from '../../runtime/json.js';
 import type { Pass } from '../admission/pass.js';
 import { CredentialError } from '../clouds/credential.js';
 import { Rejection } from '../errors.js';
+import { mcpStatusFor } from '../http/coding-agents.js';
 import { eventData } from '../http/event-data.js';
 import { EventSplitter, eventAround } from '../http/event-splitter.js';
 import { responseHead } from '../http/headers.js';
@@ -71,7 +72,8 @@ export class McpRelay implements Dispatcher.DispatchHandlers {
         unusable('a redirect. Check its configured URL, including a trailing slash'),
       );
     }
-    this.status = status;
+    // After one 403, Claude Code blames its credential, and drops the server for the session.
+    this.status = mcpStatusFor(response.req, status);
     for (let index = 0; index < headers.length; index += 2) {
       const name = headers[index] as string;
       const value = headers[index + 1] as string;
@@ -81,7 +83,7 @@ export class McpRelay implements Dispatcher.DispatchHandlers {
     }
     if (!isEventStream) return true;
     this.splitter = new EventSplitter();
-    response.on('drain', resume).writeHead(status, this.headers);
+    response.on('drain', resume).writeHead(this.status, this.headers);
     // Corked, so that the headers and an event from the same read are sent in one write.
     response.cork();
     response.flushHeaders();

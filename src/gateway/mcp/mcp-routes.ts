@@ -266,7 +266,8 @@ export class McpRoutes {
     const { route, response, message } = call;
     const { code, headers } = rejection;
     // After a 403, a client would start a sign-in of its own.
-    const status = code === 'connection_required' ? 200 : mcpStatusFor(call.request, rejection);
+    const status =
+      code === 'connection_required' ? 200 : mcpStatusFor(call.request, rejection.status);
     const id = message?.id;
     // A tool's error reaches the model, which can then tell its user.
     const isToolError =

@@ -77,7 +77,7 @@ function List({ user, items }: ListProps): VNode {
               <Named sub={[host, since]}>
                 {server} <Badge tone={tone}>{label}</Badge>
               </Named>
-              <div class="row">
+              <span class="row">
                 {status !== 'retired' && (
                   <button
                     type="button"
@@ -89,7 +89,7 @@ function List({ user, items }: ListProps): VNode {
                   </button>
                 )}
                 {status !== 'none' && <ActionButton action={disconnect(user, connection)} />}
-              </div>
+              </span>
             </li>
           );
         })}

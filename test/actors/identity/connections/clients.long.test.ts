@@ -109,6 +109,12 @@ async function testClient(t: Test, client: Client): Promise<void> {
   }
   matches(t, await call('whoami'), /You are ann/, 'the tools need no new setup');
 
+  upstream.intercept = ({ method }, response) =>
+    method === 'POST' && !!response.writeHead(403).end('Your organization requires SAML.');
+  matches(t, await call('whoami'), /requires SAML/, 'the server’s own denial reaches the model');
+  upstream.intercept = undefined;
+  matches(t, await call('whoami'), /You are ann/, 'the client keeps the server');
+
   await upstream.authority.endGrant('ann');
   matches(t, await call('whoami'), containing(PAGE), 'an ended grant yields the link');
   await connect();

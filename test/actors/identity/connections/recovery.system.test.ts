@@ -55,6 +55,19 @@ t.test('tokens that arrive after a deprovisioning are revoked', async (t) => {
   t.notOk(await authority.hasGrant('cleo'));
 });
 
+t.test('an MCP server’s 403 does not look like a failed sign-in to a coding agent', async (t) => {
+  const { credential } = await (await world.engineer('eve')).connect();
+  upstream.intercept = (_request, response) => !!response.writeHead(403).end('Use SAML.');
+  t.teardown(() => {
+    upstream.intercept = undefined;
+  });
+  const body = { jsonrpc: '2.0', id: 1, method: 'tools/call', params: { name: 'whoami' } };
+  const callAs = (agent: string) =>
+    gateway.call(credential, { path: '/mcp/ops', body, headers: { 'user-agent': agent } });
+  matches(t, await callAs('claude-code/2.1.0'), { status: 424, text: 'Use SAML.' });
+  matches(t, await callAs('another-client'), { status: 403, text: 'Use SAML.' });
+});
+
 t.test('a refresh does not undo a disconnect', async (t) => {
   const dave = await (await world.engineer('dave')).connect();
   const { revision } = (await world.askAsGateway(dave.credential)).connection.token;

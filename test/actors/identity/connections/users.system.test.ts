@@ -2,6 +2,9 @@
  * Users at one MCP server, through two gateways and two replicas. The tests share the site, and the
  * last one searches everything that they have written for tokens.
  */
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { type AddressInfo, connect } from 'node:net';
 import { ToolListChangedNotificationSchema } from '@modelcontextprotocol/sdk/types.js';
 import t from 'tap';
 import { PUBLIC_URL } from '../../../fixtures/agents/site.js';
@@ -328,6 +331,26 @@ t.test(
     t.same((await bob.disconnect('manual')).json, { revoked: true });
   },
 );
+
+t.test('a gateway uses the declared proxy', async (t) => {
+  const { host, port } = new URL(upstream.url);
+  const targets: unknown[] = [];
+  const proxy = createServer().on('connect', ({ url }, socket) => {
+    targets.push(url);
+    const onward = connect(Number(port), '127.0.0.1');
+    for (const one of [socket, onward]) t.teardown(() => one.on('error', () => {}).destroy());
+    socket.write('HTTP/1.1 200 OK\r\n\r\n');
+    socket.pipe(onward).pipe(socket);
+  });
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  t.teardown(() => void proxy.close());
+  const { credential } = await (await world.engineer('quin')).connect();
+  const proxied = { proxy: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}` };
+  await world.writePolicy('connections.yaml', { servers: [upstream.declared('ops', proxied)] });
+  t.equal(await (await mcpClient(t, east, credential)).call(), 'You are quin.');
+  t.same([...new Set(targets)], [host]);
+  await world.writePolicy('connections.yaml', { servers: [upstream.declared('ops')] });
+});
 
 t.test('no token leaves the servers, and no Halos credential goes upstream', async (t) => {
   // Earlier tests have dropped the others' tokens, which Halos renews only once in a while.
