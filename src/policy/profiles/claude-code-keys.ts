@@ -7,6 +7,7 @@ import {
   VERSION_RULES,
   withConsent,
 } from './key-rule.js';
+import { PERMISSION_RULE } from './permission-rule.js';
 import {
   COUNT,
   either,
@@ -20,12 +21,7 @@ import {
   WEB_ADDRESS,
 } from './value-types.js';
 
-/** Claude Code skips any other rule, so a typo would silently permit what it should deny. */
-const RULE = lineLike(
-  /^(?!WebFetch\((?!domain:))(?:mcp__[\w*-]+|mcp__[\w-]+__[\w-]+\(.+\)|[A-Z*][\w*]*(?:\(.+\))?)$/,
-  'a rule such as WebSearch, Bash(git push *), WebFetch(domain:example.com) or mcp__github',
-);
-const RULES = listOf(RULE);
+const RULES = listOf(PERMISSION_RULE);
 const LINES = listOf(LINE);
 const MODEL = lineLike(/^\S+$/, 'a model name');
 const SERVERS = listOf(

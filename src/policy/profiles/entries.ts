@@ -65,7 +65,10 @@ export function entriesOf(
 
 function faultOf({ type, names }: KeyRule, path: Path, value: unknown): string | undefined {
   if (names?.test(path.at(-1) ?? '') === false) return 'is not a name that a profile can set';
-  return type.test(value) ? undefined : `must be ${type.expected}`;
+  if (type.test(value)) return undefined;
+  const { item } = type;
+  const at = item && Array.isArray(value) ? value.findIndex((one) => !item.test(one)) : -1;
+  return at < 0 ? `must be ${type.expected}` : `item ${at + 1} must be ${item?.expected}`;
 }
 
 /** Returns a copy of `base` with the entries set. */

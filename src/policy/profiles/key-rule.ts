@@ -56,7 +56,6 @@ export function ordered(safeWords: readonly string[], others: readonly string[])
 
 const VERSION: ValueType = {
   expected: 'a version with three numbers, such as 2.1.300',
-  kind: 'string',
   test: isVersion,
 };
 

@@ -7,7 +7,8 @@ import { isRecord } from '../../runtime/json.js';
 export interface ValueType {
   /** Completes "must be". */
   readonly expected: string;
-  readonly kind: 'string' | 'boolean' | 'number' | 'list' | 'map';
+  /** Set for a list. */
+  readonly item?: ValueType;
   test(value: unknown): boolean;
 }
 
@@ -16,11 +17,6 @@ const LINE_LENGTH_MAX = 2_000;
 /** Clients print these values, so none may control a terminal. */
 const UNPRINTABLE = /[\p{Cc}\p{Cs}\p{Zl}\p{Zp}]/u;
 
-export function kindOf(value: unknown): string {
-  if (Array.isArray(value)) return 'list';
-  return isRecord(value) ? 'map' : typeof value;
-}
-
 /** One line of text. */
 export function lineLike(pattern: RegExp, expected: string): ValueType {
   const test = (value: unknown): boolean =>
@@ -28,45 +24,41 @@ export function lineLike(pattern: RegExp, expected: string): ValueType {
     value.length <= LINE_LENGTH_MAX &&
     !UNPRINTABLE.test(value) &&
     pattern.test(value);
-  return { expected, kind: 'string', test };
+  return { expected, test };
 }
 
 export const LINE = lineLike(/\S/, 'one line of text');
 
 export const TEXT: ValueType = {
   expected: 'text',
-  kind: 'string',
   test: (value) => typeof value === 'string' && !UNPRINTABLE.test(value.replace(/[\n\t]/g, '')),
 };
 
 export const FLAG: ValueType = {
   expected: 'true or false',
-  kind: 'boolean',
   test: (value) => typeof value === 'boolean',
 };
 
 export const COUNT: ValueType = {
   expected: 'a whole number from 1',
-  kind: 'number',
   test: (value) => Number.isSafeInteger(value) && Number(value) > 0,
 };
 
 export const WEB_ADDRESS: ValueType = {
   expected: 'an HTTP or HTTPS URL',
-  kind: 'string',
   test: (value) => lineLike(/^https?:\/\/\S+$/, '').test(value) && URL.canParse(String(value)),
 };
 
 export function oneOf(...words: readonly string[]): ValueType {
   const test = (value: unknown): boolean => words.some((word) => word === value);
-  return { expected: words.join(' or '), kind: 'string', test };
+  return { expected: words.join(' or '), test };
 }
 
 export function listOf(item: ValueType, lengthMin = 0): ValueType {
   const list = lengthMin > 0 ? 'a list that is not empty' : 'a list';
   return {
     expected: `${list}, with each item ${item.expected}`,
-    kind: 'list',
+    item,
     test: (value) => Array.isArray(value) && value.length >= lengthMin && value.every(item.test),
   };
 }
@@ -83,14 +75,13 @@ export function mapOf(required: Fields, optional: Fields = {}): ValueType {
     isRecord(value) &&
     Object.keys(required).every((name) => Object.hasOwn(value, name)) &&
     Object.entries(value).every(([name, one]) => all.get(name)?.test(one));
-  return { expected: `{${names.join(', ')}}`, kind: 'map', test };
+  return { expected: `{${names.join(', ')}}`, test };
 }
 
 export function either(first: ValueType, ...others: readonly ValueType[]): ValueType {
   const all = [first, ...others];
   return {
     expected: all.map(({ expected }) => expected).join(' or '),
-    kind: first.kind,
     test: (value) => all.some((type) => type.test(value)),
   };
 }

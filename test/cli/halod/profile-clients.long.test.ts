@@ -21,7 +21,9 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t, { type Test } from 'tap';
+import { MACHINE_KEYS } from '../../../src/cli/halod/profile/machine-keys.js';
 import { assign } from '../../../src/client/releases/assignment.js';
+import { settingsOf } from '../../../src/policy/profiles/entries.js';
 import { ScriptedModel } from '../../fixtures/hooks/scripted-model.js';
 import { requireInstalled, requirePrograms } from '../../fixtures/installed.js';
 import { matches } from '../../fixtures/match.js';
@@ -59,7 +61,7 @@ const forbidding = (word: string) => ({
 const teams = {
   payments: forbidding('plan'),
   platform: {
-    'claude-code': { availableModels: ['haiku'], enforceAvailableModels: true },
+    'claude-code': { availableModels: ['haiku'] },
     codex: { model_reasoning_effort: 'high' },
   },
 };
@@ -268,6 +270,56 @@ async function versionBounds(t: Test, site: NewSetup): Promise<void> {
   await eventually(starts, REFRESH_MS, 'the start after the bound was lifted');
 }
 
+/** For each key that the helper repeats, every sample that its type accepts. */
+function machineSamples(): object[] {
+  const sources = [
+    { source: 'github', repo: 'a', ref: '', path: '' },
+    { source: 'git', url: 'a', ref: '', path: '' },
+    { source: 'url', url: 'http://127.0.0.1:1' },
+    { source: 'directory', path: 'a' },
+  ];
+  const shared = { timeout: 1, statusMessage: '', once: true, if: '' };
+  const hooks = [
+    { ...shared, type: 'command', command: '', async: true, shell: 'bash', onFailure: 'block' },
+    { ...shared, type: 'http', url: 'http://127.0.0.1:1', headers: { a: '' }, allowedEnvVars: [] },
+    { ...shared, type: 'agent', prompt: '', model: '' },
+  ];
+  const words = ['', 'a b', 'disable', 'plan', 'console', 'stable'];
+  const lists = [[], [''], [3], sources];
+  const maps = [
+    { a: '' },
+    { a: true },
+    { a: { source: sources[0] } },
+    { type: 'command', command: '' },
+    { Setup: [{ matcher: '', hooks }], NoSuchEvent: [] },
+  ];
+  const samples = [...words, false, 1, 100_000, ...lists, ...maps];
+  const accepted = [...MACHINE_KEYS].map(([key, type]) => ({
+    path: key.split('.'),
+    values: samples.filter(type.test),
+  }));
+  const count = Math.max(...accepted.map(({ values }) => values.length));
+  return Array.from({ length: count }, (_, at) =>
+    settingsOf(accepted.map(({ path, values }) => ({ path, value: values[at % values.length] }))),
+  );
+}
+
+async function machineFiles(t: Test, bob: Laptop): Promise<void> {
+  const file = '/etc/claude-code/managed-settings.d/60-own.json';
+  t.teardown(() => rmSync(file));
+  for (const settings of machineSamples()) {
+    writeFileSync(file, JSON.stringify(settings));
+    t.match((await bob.spawn('/opt/halod/halod-policy-helper')).out, /managedSettings/);
+    const { out, err } = await bob.spawn(CLAUDE.program, 'doctor');
+    t.notMatch(out + err, /policyHelper failed/);
+  }
+  for (const invalid of [{ includeCoAuthoredBy: 'false' }, { fastMode: 'no' }]) {
+    writeFileSync(file, JSON.stringify(invalid));
+    await bob.run(CLAUDE);
+    t.ok(bob.request, `it starts with ${JSON.stringify(invalid)}`);
+  }
+}
+
 async function faults(t: Test, site: NewSetup, bob: Laptop): Promise<void> {
   const cache = JSON.parse(bob.read(CACHE));
   const invalid = { 'claude-code': { model: 3, permissions: { deny: 'x' } }, codex: { model: 3 } };
@@ -325,6 +377,9 @@ async function everyCase(t: Test): Promise<void> {
   );
   await t.test('a version bound stops both clients, until it is lifted', (t) =>
     versionBounds(t, site),
+  );
+  await t.test('Claude Code starts whatever the machine’s own settings contain', (t) =>
+    machineFiles(t, bob),
   );
   await t.test('the clients start despite a damaged cache, a bad profile or an outage', (t) =>
     faults(t, site, bob),

@@ -35,6 +35,7 @@ class Laptop {
   readonly reports: any[] = [];
   readonly started: string[] = [];
   aheadMs = 0;
+  rootId = process.getuid?.() ?? 0;
 
   private constructor(readonly home: string) {}
 
@@ -79,7 +80,7 @@ class Laptop {
   halod(...words: string[]) {
     const host = {
       systemRoot: this.home,
-      rootId: process.getuid?.() ?? 0,
+      rootId: this.rootId,
       clock: { ...systemClock, wallMs: () => Date.now() + this.aheadMs },
       startDetached: ([command = '']: readonly string[]) => void this.started.push(command),
     };
@@ -122,7 +123,7 @@ t.test('a profile only tightens the machine’s own settings', async (t) => {
     availableModels: ['opus', 'sonnet'],
     requiredMaximumVersion: '3.0.0',
     allowedMcpServers: [{ serverName: 'a' }, { serverCommand: ['b'] }],
-    unknownToHalos: 1,
+    _comment: 1,
   };
   const laptop = await Laptop.managed(t, own);
   const settings = {
@@ -143,6 +144,7 @@ t.test('a profile only tightens the machine’s own settings', async (t) => {
     ...HALOS,
     permissions: { deny: ['Edit', 'WebSearch'], allow: ['Read'] },
     availableModels: ['sonnet'],
+    enforceAvailableModels: true,
     allowedMcpServers: [],
     sandbox: { enabled: true, autoAllowBashIfSandboxed: false },
   });
@@ -170,7 +172,8 @@ t.test('an edited cache cannot run code, loosen anything or stop the client', as
     ...cache,
     settings: { 'claude-code': one },
   }));
-  for (const content of [...edited, '{"id":', '', 'null', { ...cache, report: null }]) {
+  const foreign = { ...cache, id: 'dev_2', settings: { 'claude-code': { model: 'opus' } } };
+  for (const content of [...edited, foreign, '{"id":', '', 'null', { ...cache, report: null }]) {
     laptop.write(CACHE, content);
     t.strictSame(await laptop.managedSettings(), expected);
   }
@@ -182,7 +185,11 @@ t.test('managed settings that cannot be repeated are left to the client', async 
   const laptop = await Laptop.managed(t);
   const faults: [object | string, RegExp][] = [
     ['{"permissions":', /does not contain a JSON object/],
-    [{ cleanupPeriodDays: 'x' }, /must be a number/],
+    [{ cleanupPeriodDays: 0 }, /must be a whole number/],
+    [{ includeCoAuthoredBy: 'false' }, /includeCoAuthoredBy .* must be true or false/],
+    [{ availableModels: [3] }, /with each item text/],
+    [{ hooks: { Stop: [{ hooks: [{ type: 'cmd' }] }] } }, /valid hooks/],
+    [{ sandbox: { newKey: 1 } }, /cannot validate sandbox.newKey .* "unchecked"/],
     [{ permissions: { defaultMode: 'ask' } }, /defaultMode .* must be acceptEdits or/],
   ];
   for (const [at, [content, problem]] of faults.entries()) {
@@ -192,6 +199,9 @@ t.test('managed settings that cannot be repeated are left to the client', async 
     matches(t, await laptop.receive({ stable: offered('v1', settings) }), { problem });
     t.strictSame(JSON.parse(laptop.text(CLAUDE)), settings, 'the user’s file has the profile');
   }
+  laptop.write(CONSENT, { unchecked: ['sandbox.newKey'] });
+  laptop.write(MANAGED, { sandbox: { newKey: 1 } });
+  matches(t, await laptop.managedSettings(), { sandbox: { newKey: 1 } });
   laptop.write(MANAGED, '\ufeff{"model": "opus"}\r\n');
   matches(t, await laptop.managedSettings(), { model: 'opus' });
 });
@@ -226,6 +236,9 @@ t.test('other keys need a consent file that only root can change', async (t) => 
     hooks: { PreToolUse: [HOOK, OTHER_HOOK] },
     env: { A: 'a' },
   });
+  laptop.rootId += 1;
+  t.strictSame(await laptop.managedSettings(), { ...HALOS, sandbox: { enabled: true } });
+  laptop.rootId -= 1;
   chmodSync(join(laptop.home, CONSENT), 0o666);
   t.strictSame(await laptop.managedSettings(), { ...HALOS, sandbox: { enabled: true } });
 });
@@ -328,4 +341,44 @@ t.test('a file that cannot be edited is reported, and is not the candidate’s f
   t.match(report.problem, /not valid JSON/);
   t.strictSame([report.digest, report.rejectedRun], [undefined, undefined]);
   t.strictSame([laptop.text(CLAUDE), laptop.text(CODEX)], ['{"model":', 'model = "gpt"\n']);
+});
+
+t.test('a key that other settings make ineffective is reported', async (t) => {
+  const models = { availableModels: ['haiku'] };
+  const cases: [string, object | string, object, object, RegExp][] = [
+    [CLAUDE, { availableModels: ['opus'] }, models, {}, /availableModels .* leaves no model/],
+    [MANAGED, { model: 'opus' }, models, {}, /availableModels has no effect/],
+    [
+      MANAGED,
+      { allowManagedPermissionRulesOnly: true },
+      { permissions: { deny: ['Edit'] } },
+      {},
+      /permissions.deny has no effect/,
+    ],
+    [CODEX, 'default_permissions = "a"', {}, { sandbox_mode: 'read-only' }, /sandbox_mode has no/],
+  ];
+  const laptop = await Laptop.personal(t, {}, '');
+  for (const [path, content, claude, codex, problem] of cases) {
+    const stable = offered('v1', claude, codex);
+    t.equal((await laptop.receive({ stable })).problem, undefined);
+    await laptop.receive({});
+    laptop.write(path, content);
+    matches(t, await laptop.receive({ stable }), { problem });
+    laptop.write(path, '');
+  }
+});
+
+t.test('a profile does not loosen the machine’s defaults for Codex', async (t) => {
+  const laptop = await Laptop.personal(t, {}, '');
+  laptop.write('etc/codex/config.toml', 'sandbox_mode = "read-only"\nweb_search = "live"');
+  const codex = { sandbox_mode: 'workspace-write', web_search: 'disabled' };
+  await laptop.receive({ stable: offered('v1', {}, codex) });
+  t.equal(laptop.text(CODEX), 'web_search = "disabled"\n');
+});
+
+t.test('a profile that would exceed the client’s 1 MB is left out', async (t) => {
+  const text = 'a'.repeat(600_000);
+  const laptop = await Laptop.managed(t, { claudeMd: text });
+  await laptop.receive({ stable: offered('v1', { companyAnnouncements: [text] }) });
+  t.strictSame(Object.keys(await laptop.managedSettings()), ['claudeMd', ...Object.keys(HALOS)]);
 });

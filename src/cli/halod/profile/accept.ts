@@ -8,7 +8,7 @@ import {
   type Settings,
   valueIn,
 } from '../../../policy/profiles/entries.js';
-import { mergeLayers, tighten } from '../../../policy/profiles/merge.js';
+import { type Merged, mergeLayers, tighten } from '../../../policy/profiles/merge.js';
 import type { Consent } from './consent.js';
 
 export interface Accepted {
@@ -16,8 +16,6 @@ export interface Accepted {
   /** One for each key that was left out. */
   readonly problems: readonly string[];
 }
-
-const AUTO_ALLOW = { sandbox: { autoAllowBashIfSandboxed: false } };
 
 /** With `managed`, the machine's own settings, the entries are those that tighten them. */
 export function acceptProfile(
@@ -36,7 +34,7 @@ export function acceptProfile(
   const merged =
     managed === undefined
       ? mergeLayers([{ name: 'the profile', entries: allowed }])
-      : tighten(managed, 'this machine’s managed settings', withImplied(allowed, managed));
+      : tightenWithImplied(managed, 'this machine’s managed settings', allowed);
   return {
     entries: merged.entries,
     problems: [...problems, ...merged.problems].map((problem) => problemText(client, problem)),
@@ -55,10 +53,28 @@ function obstacleOf(
   return lock && `would loosen ${lock} in this machine’s managed settings`;
 }
 
-/** By default, a sandboxed command runs without asking, so a new sandbox would also permit. */
-export function withImplied(entries: readonly Entry[], own: Settings): readonly Entry[] {
-  const find = (key: string) => entries.find(({ path }) => path.join('.') === `sandbox.${key}`);
-  const isNew = find('enabled')?.value === true && valueIn(own, ['sandbox', 'enabled']) !== true;
-  if (!isNew || find('autoAllowBashIfSandboxed') !== undefined) return entries;
-  return [...entries, ...entriesOf('claude-code', AUTO_ALLOW).entries];
+/** Like `tighten`. A key that conflicts with `own` is left out together with what it implies. */
+export function tightenWithImplied(
+  own: Settings,
+  owner: string,
+  entries: readonly Entry[],
+): Merged {
+  const { problems } = tighten(own, owner, entries);
+  const kept = entries.filter((entry) => !problems.some(({ path }) => path === entry.path));
+  return { entries: tighten(own, owner, withImplied(kept, own)).entries, problems };
+}
+
+/** Adds the switches without which a restriction would not hold, unless the profile sets them. */
+function withImplied(entries: readonly Entry[], own: Settings): readonly Entry[] {
+  const find = (key: string) => entries.find(({ path }) => path.join('.') === key);
+  const isNewSandbox =
+    find('sandbox.enabled')?.value === true && valueIn(own, ['sandbox', 'enabled']) !== true;
+  const implied = {
+    // By default, a sandboxed command runs without asking, so a new sandbox would also permit.
+    ...(isNewSandbox && { sandbox: { autoAllowBashIfSandboxed: false } }),
+    // By default, the list does not apply to the default model, which most users keep.
+    ...(find('availableModels') && { enforceAvailableModels: true }),
+  };
+  const added = entriesOf('claude-code', implied).entries;
+  return [...entries, ...added.filter(({ path }) => find(path.join('.')) === undefined)];
 }

@@ -6,7 +6,7 @@ import type { Path } from '../../../policy/profiles/entries.js';
 import type { Host } from '../host.js';
 import { readJsonFile } from './cache.js';
 
-const CONSENT_FILE = '/etc/halod/consent.json';
+export const CONSENT_FILE = '/etc/halod/consent.json';
 const WRITABLE_BY_OTHERS = 0o022;
 
 export interface Consent {
@@ -14,11 +14,17 @@ export interface Consent {
   allows(client: ProfileClient, path: Path): boolean;
   /** What a key lacks that the file does not allow. */
   readonly requirement: string;
+  /** Keys of the machine's own managed settings that the helper repeats without validating them. */
+  readonly unchecked: readonly unknown[];
 }
 
 export function readConsent(host: Host): Consent {
   const file = host.systemRoot + CONSENT_FILE;
-  const none = (requirement: string): Consent => ({ allows: () => false, requirement });
+  const none = (requirement: string): Consent => ({
+    allows: () => false,
+    requirement,
+    unchecked: [],
+  });
   if (host.platform === 'win32') return none('needs consent, which Windows devices cannot give');
   const requirement = `needs consent in ${CONSENT_FILE}`;
   if (!existsSync(file)) return none(requirement);
@@ -34,7 +40,7 @@ export function readConsent(host: Host): Consent {
         Array.isArray(keys) && keys.includes(path.slice(0, at + 1).join('.'));
       return path.some(isListed);
     };
-    return { allows, requirement };
+    return { allows, requirement, unchecked: [listed['unchecked'] ?? []].flat() };
   } catch {
     return none(`${requirement}, which is unreadable or not a JSON object`);
   }

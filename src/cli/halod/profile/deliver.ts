@@ -13,12 +13,8 @@ import type { StateDirectory } from '../state.js';
 import { commandsIn } from '../status/installed-commands.js';
 import { type Accepted, acceptProfile } from './accept.js';
 import { type Consent, readConsent } from './consent.js';
-import {
-  delegatesToHalod,
-  POLICY_HELPER,
-  readManagedSettings,
-  requireKnownTypes,
-} from './managed-settings.js';
+import { requireRepeatable } from './machine-keys.js';
+import { delegatesToHalod, POLICY_HELPER, readManagedSettings } from './managed-settings.js';
 import { writeSection } from './user-section.js';
 
 export interface Surroundings {
@@ -41,7 +37,7 @@ export class Delivery {
   ) {
     this.consent = readConsent(surroundings.host);
     try {
-      this.managed = settingsIfDelegated(surroundings.host);
+      this.managed = settingsIfDelegated(surroundings.host, this.consent);
     } catch (error) {
       this.helperFault = (error as Error).message;
     }
@@ -64,11 +60,12 @@ export class Delivery {
   /** Needs the profile's lock. Returns why a client cannot get it, and serves the others. */
   async write(settings: ClientSettings): Promise<string[]> {
     const failures = this.helperFault === undefined ? [] : [this.helperFault];
-    const note = (error: unknown): void => void failures.push((error as Error).message);
+    const reasonOf = (error: unknown): string[] => [(error as Error).message];
     for (const client of PROFILE_CLIENTS) {
       const entries = this.isDelegated(client) ? [] : this.accept(client, settings).entries;
       for (const file of this.files[client]) {
-        await writeSection({ ...this.surroundings, client, file }, entries).catch(note);
+        const section = { ...this.surroundings, client, file };
+        failures.push(...(await writeSection(section, entries).catch(reasonOf)));
       }
     }
     return failures;
@@ -85,11 +82,11 @@ export class Delivery {
 }
 
 /** Throws if the helper is installed, but cannot repeat the machine's settings. */
-function settingsIfDelegated(host: Host): Settings | undefined {
+function settingsIfDelegated(host: Host, consent: Consent): Settings | undefined {
   if (!existsSync(host.systemRoot + POLICY_HELPER)) return undefined;
   const managed = readManagedSettings(host);
   if (!delegatesToHalod(managed)) return undefined;
-  requireKnownTypes(managed);
+  requireRepeatable(managed, consent.unchecked);
   return managed;
 }
 

@@ -16,8 +16,9 @@ import type { StateDirectory } from '../state.js';
 import { PROFILE_MS, startProfileRefresh } from '../upkeep.js';
 import { acceptProfile } from './accept.js';
 import { readCache, SETTINGS_BYTES_MAX } from './cache.js';
-import { readConsent } from './consent.js';
-import { readManagedSettings, requireKnownTypes } from './managed-settings.js';
+import { type Consent, readConsent } from './consent.js';
+import { requireRepeatable } from './machine-keys.js';
+import { readManagedSettings } from './managed-settings.js';
 
 /** A device that cannot learn of a corrected bound must not stay locked out. */
 const BOUNDS_MS = 86_400_000;
@@ -32,10 +33,11 @@ export function printManagedOutput(
   let output = NO_CHANGE;
   try {
     const { policyHelper: _, ...managed } = readManagedSettings(host);
-    requireKnownTypes(managed);
+    const consent = readConsent(host);
+    requireRepeatable(managed, consent.unchecked);
     // Each step replaces the output, so that a failure leaves the one before it.
     output = outputOf(managed);
-    output = outputOf(withProfile(managed, state(), console, host));
+    output = outputOf(withProfile(managed, consent, state(), console, host));
   } catch (error) {
     console.err(`halod: ${(error as Error).message}\n`);
   }
@@ -51,6 +53,7 @@ function outputOf(managedSettings: Settings): string {
 
 function withProfile(
   managed: Settings,
+  consent: Consent,
   state: StateDirectory,
   { environment }: Console,
   host: Host,
@@ -59,12 +62,7 @@ function withProfile(
   if (id === undefined) return managed;
   const cache = readCache(state, id);
   const ageMs = Math.abs(host.clock.wallMs() - (cache?.checkedAtMs ?? Number.POSITIVE_INFINITY));
-  const accepted = acceptProfile(
-    'claude-code',
-    cache?.settings['claude-code'],
-    readConsent(host),
-    managed,
-  );
+  const accepted = acceptProfile('claude-code', cache?.settings['claude-code'], consent, managed);
   const entries = accepted.entries.filter(
     ({ path: [key] }) => ageMs < BOUNDS_MS || (key !== MINIMUM_KEY && key !== MAXIMUM_KEY),
   );

@@ -4,8 +4,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { basename, join } from 'node:path';
 import { without } from '../../../policy/profiles/combine.js';
-import { isSection, type Path, ruleAt, type Settings } from '../../../policy/profiles/entries.js';
-import { kindOf } from '../../../policy/profiles/value-types.js';
+import type { Settings } from '../../../policy/profiles/entries.js';
 import { isRecord, parseObject } from '../../../runtime/json.js';
 import type { Host } from '../host.js';
 import { readJsonFile } from './cache.js';
@@ -13,14 +12,6 @@ import { readJsonFile } from './cache.js';
 /** The name of the script that `policyHelper` points at. */
 const POLICY_SCRIPT = 'halod-policy-helper';
 export const POLICY_HELPER = `/opt/halod/${POLICY_SCRIPT}`;
-/** What Claude Code accepts, which can be more than a profile may set. */
-const WORDS = new Map([
-  [
-    'permissions.defaultMode',
-    ['acceptEdits', 'auto', 'bypassPermissions', 'default', 'dontAsk', 'plan'],
-  ],
-  ['permissions.disableBypassPermissionsMode', ['disable']],
-]);
 const DIRECTORIES: Readonly<Record<string, string>> = {
   darwin: '/Library/Application Support/ClaudeCode',
   win32: 'C:\\Program Files\\ClaudeCode',
@@ -75,22 +66,4 @@ function mergedFiles(earlier: unknown, later: unknown): unknown {
   if (!isRecord(earlier) || !isRecord(later)) return later;
   const both = Object.entries(later).map(([key, value]) => [key, mergedFiles(earlier[key], value)]);
   return { ...earlier, ...Object.fromEntries(both) };
-}
-
-/** Claude Code ignores a wrongly typed value in a file, but stops if a helper prints it. */
-export function requireKnownTypes(value: unknown, path: Path = []): void {
-  const rule = ruleAt('claude-code', path);
-  if (rule === undefined && path.length > 0 && !isSection('claude-code', path)) return;
-  // Claude Code also accepts numbers as variables, and version lists for plugins.
-  const kind = rule?.names === undefined ? (rule?.type.kind ?? 'map') : kindOf(value);
-  const key = path.join('.');
-  const words = WORDS.get(key);
-  if (kindOf(value) !== kind || words?.includes(String(value)) === false) {
-    const expected = words?.join(' or ') ?? `a ${kind}`;
-    throw new Error(`${key} in this machine’s managed settings must be ${expected}`);
-  }
-  if (rule !== undefined) return;
-  for (const [name, inner] of Object.entries(value as Settings)) {
-    requireKnownTypes(inner, [...path, name]);
-  }
 }

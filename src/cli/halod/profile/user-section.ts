@@ -6,14 +6,22 @@ import { dirname, join } from 'node:path';
 import { replacePrivateFile } from '../../../command-line/private-file.js';
 import type { ProfileClient } from '../../../policy/profiles/client-version.js';
 import type { PrefixRule } from '../../../policy/profiles/codex-keys.js';
-import { without } from '../../../policy/profiles/combine.js';
-import { type Entry, valueIn } from '../../../policy/profiles/entries.js';
-import { tighten } from '../../../policy/profiles/merge.js';
+import { combine, without } from '../../../policy/profiles/combine.js';
+import {
+  type Entry,
+  type Problem,
+  problemText,
+  type Settings,
+  valueIn,
+} from '../../../policy/profiles/entries.js';
 import type { Host } from '../host.js';
+import { managedFiles, tableOrEmpty } from '../setup/machine.js';
 import { replaceSection, type Setting } from '../setup/settings.js';
 import type { Table } from '../setup/table.js';
 import type { StateDirectory } from '../state.js';
-import { withImplied } from './accept.js';
+import { tightenWithImplied } from './accept.js';
+import { readManagedSettings } from './managed-settings.js';
+import { overriddenKeys } from './overridden.js';
 
 /** Enough to tell one user's files apart. */
 const DIGEST_LENGTH = 12;
@@ -27,21 +35,49 @@ export interface Section {
   readonly host: Host;
 }
 
-/** Needs the profile's lock. Without entries, it restores the user's own values. */
-export async function writeSection(section: Section, entries: readonly Entry[]): Promise<void> {
+/**
+ * Needs the profile's lock. Without entries, it restores the user's own values. Returns why keys
+ * do not take effect.
+ */
+export async function writeSection(section: Section, entries: readonly Entry[]): Promise<string[]> {
   const { client, file, state, host } = section;
   const rules = entries.find(({ path }) => path[0] === 'rules');
   const others = entries.filter((entry) => entry !== rules && !entry.rule.isManagedOnly);
   if (client === 'codex') await writeRules(section, (rules?.value ?? []) as PrefixRule[]);
   const name = `section-${hash('sha256', file).slice(0, DIGEST_LENGTH)}.json`;
   const record = join(state.profilePath, name);
-  if (others.length === 0 && !existsSync(record)) return;
-  await replaceSection(record, file, (own) => settingsFor(file, own, others), host.random);
+  if (others.length === 0 && !existsSync(record)) return [];
+  const machine = await machineSettings(section);
+  const wanted = others.filter((entry) => !loosens(entry, machine));
+  const problems: Problem[] = [];
+  const settingsWith = (own: Table): Setting[] => {
+    const changes = tightenWithImplied(own, file, wanted);
+    problems.push(...changes.problems, ...overriddenKeys(client, wanted, { own, machine }));
+    return settingsFor(file, own, changes.entries);
+  };
+  await replaceSection(record, file, settingsWith, host.random);
+  return problems.map((problem) => problemText(client, problem));
+}
+
+/** For Codex, these are defaults, which a value in the user's file would replace. */
+async function machineSettings({ client, host }: Section): Promise<Settings> {
+  if (client === 'codex') return tableOrEmpty(managedFiles(client, host)[0] ?? '');
+  try {
+    return readManagedSettings(host);
+  } catch {
+    // Claude Code reports a file that it cannot read.
+    return {};
+  }
+}
+
+function loosens({ path, value, rule: { merge } }: Entry, machine: Settings): boolean {
+  const existing = valueIn(machine, path);
+  const isLevel = typeof merge !== 'string';
+  return isLevel && existing !== undefined && combine(merge, existing, value) !== value;
 }
 
 /** A list's items are recorded one by one, so that the user and the client can add their own. */
-function settingsFor(file: string, own: Table, entries: readonly Entry[]): Setting[] {
-  const changed = tighten(own, file, withImplied(entries, own)).entries;
+function settingsFor(file: string, own: Table, changed: readonly Entry[]): Setting[] {
   return changed.flatMap(({ path, value, rule }): Setting[] => {
     if (rule.merge !== 'all') return [{ file, path, value }];
     const items = without(value as unknown[], (valueIn(own, path) ?? []) as unknown[]);

@@ -40,10 +40,10 @@ t.test('a wrongly typed or unknown key is an error, at every depth', async (t) =
     [claude({ permissions: [] }), /permissions must be a map/],
     [claude({ 'permissions.deny': ['Bash'] }), /not a key/],
     [claude({ sandbox: { network: { httpProxyPort: 1 } } }), /network.httpProxyPort is not a key/],
-    [claude({ allowedMcpServers: [{ serverName: 'a', url: 'b' }] }), /must be a list/],
+    [claude({ allowedMcpServers: [{ serverName: 'a', url: 'b' }] }), /item 1 must be/],
     [claude({ availableModels: [] }), /not empty/],
     [claude({ requiredMinimumVersion: 2.1 }), /three numbers/],
-    [claude({ companyAnnouncements: ['\u001b[2J'] }), /must be a list/],
+    [claude({ companyAnnouncements: ['\u001b[2J'] }), /item 1 must be text/],
     [claude({ apiKeyHelper: 'x' }), /not a key/],
     [claude({ constructor: {} }), /not a key/],
     [claude({ env: { ANTHROPIC_BASE_URL: 'https://a' } }), /not a name/],
@@ -61,6 +61,30 @@ t.test('a wrongly typed or unknown key is an error, at every depth', async (t) =
     matches(t, issues, [/^error/]);
     matches(t, issues, [expected]);
   }
+});
+
+t.test('a rule that Claude Code would skip or never match is an error', async (t) => {
+  const issuesOf = (...deny: string[]) => version(claude({ permissions: { deny } })).issues;
+  const useless = [
+    'Bash(rm -rf /)*',
+    'Bash()',
+    'Bash(:*)',
+    'Bash(a\\)',
+    'Bash(command:rm *)',
+    'Read(.env:*)',
+    'Write(/infra/**)',
+    'WebFetch(domain:https://a.example)',
+    'WebSearch(a*)',
+    'mcp__a__b(x)',
+  ];
+  for (const rule of useless) matches(t, issuesOf('Edit', rule), [/^error.*item 2 must be a rule/]);
+  const valid = ['*', 'Write', 'Bash(a:*)', 'Bash(echo (a)', 'mcp__*', 'mcp__a__b(path:/*)'];
+  t.strictSame(issuesOf(...valid, 'Read(./.env)', 'WebFetch(domain:*.example)'), []);
+});
+
+t.test('a misspelled model alias gets a warning', async (t) => {
+  const models = claude({ model: 'sonet', availableModels: ['opus', 'claude-a-1', 'hiku'] });
+  matches(t, version(models).issues, [/^warning.*names sonet/, /^warning.*names hiku/]);
 });
 
 t.test('a key that runs code or permits something gets a warning', async (t) => {

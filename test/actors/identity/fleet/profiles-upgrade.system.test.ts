@@ -1,10 +1,12 @@
-/** Profiles with the server and the `halod` of release 1.0. */
+/** Profiles with the server, the gateway and the `halod` of release 1.0. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import t from 'tap';
+import { call } from '../../../fixtures/gateway/client.js';
+import { GatewaySite, PROGRAM, spawnProgram } from '../../../fixtures/gateway/site.js';
 import { STARTER } from '../../../fixtures/hooks/starter.js';
 import { matches } from '../../../fixtures/match.js';
 import { HaloServer, newInstallation } from '../../../fixtures/programs/halo-server.js';
@@ -54,4 +56,21 @@ testWithRelease(t, RELEASE_1_0, 'each halod works with each server', async (t, o
   await restart();
   await halod(newHalod, 'run', '--once');
   matches(t, await states(), { current: 1 });
+});
+
+testWithRelease(t, RELEASE_1_0, 'an older gateway ignores version bounds', async (t, oldServer) => {
+  const base = { 'claude-code': { requiredMinimumVersion: '2.1.6' } };
+  const profiles = { enforceVersions: true, versions: { v1: { base } } };
+  const site = await GatewaySite.start(t, { 'profiles.yaml': JSON.stringify(profiles) });
+  site.provider.onCall = (upstream) => upstream.finish();
+  const { credential } = await site.device();
+  const outcomeAt = async (program: string): Promise<string> => {
+    const gateway = spawnProgram([program], await site.gatewayFiles(), site.server.url);
+    t.teardown(() => gateway.stop('SIGKILL'));
+    await gateway.ready();
+    const headers = { 'user-agent': 'claude-cli/2.1.5 (external, cli)' };
+    return (await call(gateway.url, credential, { headers })).outcome;
+  };
+  t.match(await outcomeAt(PROGRAM), /client_version_denied/);
+  t.match(await outcomeAt(join(dirname(oldServer), 'halo-gateway.js')), /^200/);
 });

@@ -15,6 +15,7 @@ const VERSION_BYTES_MAX = 262_144;
 /** Bounds the pairs that are compared. A device still rejects a conflict among the others. */
 const COMPARED_TEAMS_MAX = 100;
 const CONFLICTING: readonly unknown[] = ['models', 'highest', 'lowest'];
+const MODEL_ALIASES = ['default', 'best', 'fable', 'opus', 'opusplan', 'sonnet', 'haiku'];
 
 type Path = readonly string[];
 
@@ -45,6 +46,18 @@ function checkKeys(yaml: YamlReader, root: Path, settings: ClientSettings): void
       yaml.warnAt([...root, client, ...path], problemText(client, { path, message }));
     }
   }
+  const { model, availableModels } = settings['claude-code'] ?? {};
+  for (const [key, value] of Object.entries({ model, availableModels })) {
+    for (const name of [value].flat().filter(isDoubtfulModel)) {
+      const message = `names ${name}, which works only if your gateway has a model of that name`;
+      yaml.warnAt([...root, 'claude-code', key], `claude-code.${key} ${message}`);
+    }
+  }
+}
+
+/** A single word that is no alias is usually a typo, with which every prompt would fail. */
+function isDoubtfulModel(name: unknown): boolean {
+  return typeof name === 'string' && /^[a-z]+$/i.test(name) && !MODEL_ALIASES.includes(name);
 }
 
 interface Merging {

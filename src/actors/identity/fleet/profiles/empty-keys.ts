@@ -6,7 +6,7 @@ import { isRecord } from '../../../../runtime/json.js';
 /** An empty list stays a list, because an empty `allowedMcpServers` allows no server. */
 export function withEmptyValues(client: ProfileClient, value: unknown, path: Path = []): unknown {
   const rule = ruleAt(client, path);
-  if (rule !== undefined) return value === null && rule.type.kind === 'list' ? [] : value;
+  if (rule !== undefined) return value === null && rule.type.item !== undefined ? [] : value;
   if (path.length > 0 && !isSection(client, path)) return value;
   if (!isRecord(value)) return value ?? {};
   const entries = Object.entries(value).map(([name, inner]) => [
