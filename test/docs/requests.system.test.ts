@@ -24,18 +24,18 @@ t.test('the documented commands grant a role and revoke it', async (t) => {
   const { directory } = newInstallation();
   const policies = join(directory, 'policy');
   mkdirSync(policies);
-  mkdirSync(join(directory, '.halos'), { mode: 0o700 });
+  mkdirSync(join(directory, 'secrets'), { mode: 0o700 });
   writeFileSync(
     join(policies, 'requests.yaml'),
     blocksOf('identity/access-requests.md', 'yaml')[0] ?? '',
   );
-  const tokenFile = join(directory, '.halos/admin-token');
+  const tokenFile = join(directory, 'secrets/admin-token');
   writeFileSync(tokenFile, `admin:halo_admin_${'0'.repeat(48)}\n`, { mode: 0o600 });
   const installation = { directory, tokenFile, keyFile: join(directory, 'key.pem') };
   const storage = ['--data-dir', join(directory, 'data'), '--policy-dir', policies];
   const server = await HaloServer.start(installation, storage);
   t.teardown(() => server.stop('SIGKILL'));
-  const env = { HALO_URL: server.url, PATH: CHECKOUT_PATH };
+  const env = { HALO_URL: server.url, HALO_TOKEN_FILE: tokenFile, PATH: CHECKOUT_PATH };
   const commands = blocksOf('identity/access-requests.md', 'sh').join('');
   const stdout = await runAcrossReload(commands, { cwd: directory, env }, () => server.output);
   for (const line of [
@@ -50,7 +50,8 @@ t.test('the documented commands grant a role and revoke it', async (t) => {
 
 t.test('the documented policy allows a user with the matching grant', (t) => {
   const [schema = ''] = blocksOf('guides/policies.md', 'cedarschema');
-  const [permit = ''] = blocksOf('guides/policies.md', 'cedar');
+  const examples = blocksOf('guides/policies.md', 'cedar');
+  const permit = examples.find((example) => example.includes('principal.grants')) ?? '';
   const files = [
     { name: 'schema.cedarschema', text: schema },
     { name: 'push.cedar', text: permit },
