@@ -8,7 +8,7 @@ import { eventually } from '../fixtures/programs/halo-server.js';
 
 const WITHIN_MS = 60_000;
 
-/** Returns the output. The script's `sleep` lasts until the server accepts `.halos/boss-token`. */
+/** Returns the output. The script's `sleep` lasts until the server accepts its `boss-token`. */
 export async function runAcrossReload(
   script: string,
   options: { readonly cwd: string; readonly env: NodeJS.ProcessEnv },
@@ -17,12 +17,13 @@ export async function runAcrossReload(
   const [sleep = '', seconds = 0] = /&& sleep (\d+)$/m.exec(script) ?? [];
   if (Number(seconds) * 1_000 <= ADMIN_TOKENS_POLL_MS)
     throw new Error('The commands do not wait long enough for the token.');
+  const [tokenFile = ''] = /\S+\/boss-token/.exec(script) ?? [];
   const waiting = script.replace(sleep, '&& read -r loaded');
   const running = promisify(execFile)('sh', ['-ec', waiting], options);
   const isAccepted = async (): Promise<boolean> => {
     // Earlier requests would count as failed authentication.
     if (!serverLog().includes('Tokens reloaded.')) return false;
-    const line = readFileSync(join(options.cwd, '.halos/boss-token'), 'utf8');
+    const line = readFileSync(join(options.cwd, tokenFile), 'utf8');
     const headers = { authorization: `Bearer ${line.trim().replace('boss:', '')}` };
     const response = await fetch(`${options.env['HALO_URL']}/api/v1/me`, { headers });
     await response.text();
