@@ -134,7 +134,7 @@ t.test(
 t.test('the third user whose device rejects a candidate rolls it back', async (t) => {
   writePolicy(site, { 'releases.yaml': releasesWith('v3') });
   await untilProfiles(site, ({ stage }) => stage?.candidate.version === 'v3');
-  for (const user of ['pat', 'pat', 'pam']) {
+  for (const user of ['pat', 'pat', 'pat', 'pam']) {
     matches(t, (await laptopOf(user)).settings().permissions.deny, ['WebSearch']);
   }
   const isHeld = async () => {
@@ -142,7 +142,7 @@ t.test('the third user whose device rejects a candidate rolls it back', async (t
     return state === 'waiting' && verdict?.explanation.startsWith('Devices of 2 users rejected');
   };
   await eventually(isHeld, WITHIN_MS, 'the verdict');
-  matches(t, await site.admin('GET', '/fleet/profiles'), { states: { rejected: 3 } });
+  matches(t, await site.admin('GET', '/fleet/profiles'), { states: { rejected: 4 } });
   await laptopOf('pia');
   const { reason } = await untilRollout(site, 'rolled_back', 1);
   t.match(reason, /3 users rejected the profile: claude-code.enabledPlugins.a@b needs consent/);
