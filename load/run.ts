@@ -13,6 +13,7 @@ import { runBudgetCheck } from './profiles/budget-check.js';
 import { runChainDrain } from './profiles/chain-drain.js';
 import { runCompany } from './profiles/company.js';
 import { runConsole } from './profiles/console.js';
+import { runConversation } from './profiles/conversation.js';
 import { runDecisions } from './profiles/decisions.js';
 import { runDeviceAuth } from './profiles/device-auth.js';
 import { runDeviceAuthChurn } from './profiles/device-auth-churn.js';
@@ -67,6 +68,7 @@ const RUNS: Readonly<Record<Profile, RunProfile>> = {
   'idle-streams': runIdleStreams,
   decisions: runDecisions,
   mandates: runMandates,
+  conversation: runConversation,
   gateway: runGateway,
   releases: runReleases,
   recording: runRecording,

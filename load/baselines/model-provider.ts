@@ -1,4 +1,4 @@
-/** The provider behind every proxy of the `gateway` profile. It is not measured itself. */
+/** The provider behind every proxy of the gateway profiles. It is not measured itself. */
 import { createServer, type ServerResponse } from 'node:http';
 import { bodyFor, eventsFor } from '../../test/fixtures/gateway/replies.js';
 import { baselineOptions, serveUntilSigterm } from './baseline-process.js';
@@ -7,26 +7,47 @@ const STREAM_EVENTS = 100;
 /** 200 tokens a second. Each event is a packet of its own, as from a real model. */
 const EVENT_MS = 5;
 const BODY = JSON.stringify(bodyFor(''));
-const words = Array.from({ length: STREAM_EVENTS - eventsFor('', []).length }, () => ' word');
-const EVENTS = eventsFor('', words);
+const CHAT_EVENTS = streamOf('/chat/completions');
+const MESSAGE_EVENTS = streamOf('/messages');
 
-/** The number of events sent so far on each streamed response. */
-const streams = new Map<ServerResponse, number>();
+function streamOf(path: string): string[] {
+  const length = STREAM_EVENTS - eventsFor(path, []).length;
+  const words = Array.from({ length }, () => ' word');
+  return eventsFor(path, words);
+}
+
+/** The events that each streamed response has yet to send. */
+const streams = new Map<ServerResponse, string[]>();
+
+function sendNext(response: ServerResponse, events: string[]): void {
+  const event = events.shift();
+  if (events.length > 0) response.write(event);
+  else if (streams.delete(response)) response.end(event);
+}
+
 setInterval(() => {
-  for (const [response, sent] of streams) {
-    streams.set(response, sent + 1);
-    if (sent + 1 < EVENTS.length) response.write(EVENTS[sent]);
-    else if (streams.delete(response)) response.end(EVENTS[sent]);
-  }
+  for (const [response, events] of streams) sendNext(response, events);
 }, EVENT_MS);
 
+/** Whether all events after the first are sent together. `PUT /hurried/true` sets it. */
+let isHurried = false;
+
 const server = createServer((request, response) => {
+  if (request.method === 'PUT') {
+    isHurried = request.url === '/hurried/true';
+    response.end();
+    return;
+  }
   request.resume().on('end', () => {
-    if (request.headers.accept === 'text/event-stream') {
-      streams.set(response.writeHead(200, { 'content-type': 'text/event-stream' }), 0);
-    } else {
+    const isMessages = request.url?.includes('/messages');
+    if (!isMessages && request.headers.accept !== 'text/event-stream') {
       response.setHeader('content-type', 'application/json').end(BODY);
+      return;
     }
+    const events = [...(isMessages ? MESSAGE_EVENTS : CHAT_EVENTS)];
+    streams.set(response.writeHead(200, { 'content-type': 'text/event-stream' }), events);
+    sendNext(response, events);
+    if (isHurried) events.push(events.splice(0).join(''));
   });
 });
 serveUntilSigterm(server, baselineOptions([])['ready-file']);

@@ -10,6 +10,8 @@ export interface Calls {
   readonly request: (connection: number) => Dispatcher.RequestOptions;
   /** Text that every correct response contains. */
   readonly expected: string;
+  /** Latency ends with the first byte of the response's body, rather than the last. */
+  readonly untilFirstByte?: boolean;
 }
 
 /** Each connection makes at least one call. */
@@ -19,10 +21,18 @@ export async function sendCalls(calls: Calls, durationMs: number): Promise<LoadR
   const startMs = performance.now();
   const cpuBefore = process.cpuUsage();
   const call = async (client: Client, connection: number): Promise<void> => {
+    const request = calls.request(connection);
     const sentMs = performance.now();
-    const { statusCode, body } = await client.request(calls.request(connection));
-    const text = await body.text();
-    latency.record((performance.now() - sentMs) * 1000);
+    const { statusCode, body } = await client.request(request);
+    let firstByteMs: number | undefined;
+    const chunks: Buffer[] = [];
+    for await (const chunk of body) {
+      firstByteMs ??= performance.now();
+      chunks.push(chunk);
+    }
+    const endMs = (calls.untilFirstByte ? firstByteMs : undefined) ?? performance.now();
+    latency.record((endMs - sentMs) * 1000);
+    const text = Buffer.concat(chunks).toString();
     counts.answered += 1;
     if (statusCode === 200 && text.includes(calls.expected)) return;
     counts.wrong += 1;

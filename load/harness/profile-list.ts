@@ -33,6 +33,15 @@ const ONE_ROUND = { connections: 64, rounds: 1, devices: 1_000, fixed: true } as
 export const PROFILES = [
   {
     ...SERVERS_IN_TURN,
+    name: 'conversation',
+    title: 'A coding agent’s model calls',
+    summary: 'conversations of 290 KB, and of 2 MB with images, through a new setup’s gateway',
+    connections: 40,
+    durationSeconds: 15,
+    devices: 0,
+  },
+  {
+    ...SERVERS_IN_TURN,
     name: 'device-auth',
     title: 'Device authentication',
     summary: 'device authentication at saturation, compared with three baselines',

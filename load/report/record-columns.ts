@@ -174,6 +174,16 @@ export const RECORD_COLUMNS: Readonly<Record<Profile, readonly RecordColumn[]>> 
     ['Uncached throughput / Cerbos', fact('eachAnotherOfCerbos')],
     ['Audit log lag (ms)', fact('chainedAfterMs')],
   ],
+  conversation: [
+    ['CPU (ms)', fact('cpuMs')],
+    ['CPU / bare proxy', fact('ofBare')],
+    ['LiteLLM CPU / Halos', fact('litellmCpu')],
+    ['First byte (ms)', fact('firstByteMs')],
+    ['Bare proxy’s first byte (ms)', fact('bareFirstByteMs')],
+    ['LiteLLM first byte / Halos', fact('litellmFirstByte')],
+    ['2 MB: CPU / bare proxy', fact('imagesOfBare')],
+    ['2 MB: LiteLLM CPU / Halos', fact('litellmImagesCpu')],
+  ],
   gateway: [
     ['1 KB call CPU (µs)', fact('smallCpuUs')],
     ['1 KB CPU / bare proxy', fact('smallOfBare')],

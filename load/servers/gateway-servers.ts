@@ -57,9 +57,10 @@ export interface GatewayExtras {
 
 export async function startGatewayServers(
   options: LoadOptions,
-  { directory, onEnd }: RunContext,
+  context: RunContext,
   extras: GatewayExtras = {},
 ): Promise<GatewayServers> {
+  const { directory, onEnd } = context;
   const databases =
     options.backend === 'postgres' ? await LoadDatabases.start(directory) : undefined;
   if (databases !== undefined) onEnd(() => databases.stop());
@@ -79,19 +80,7 @@ export async function startGatewayServers(
     if (!response.ok) throw new Error(`${path} returned ${await response.text()}`);
     return (await response.json()) as Record<string, string>;
   };
-  const start = async (name: string, script: string, ...args: string[]) => {
-    const server = await ServerProcess.start({
-      name,
-      script,
-      args,
-      directory,
-      readyWithinMs: 60e3,
-    });
-    onEnd(() => server.stop());
-    return server;
-  };
-  const baseline = (name: string, ...args: string[]) =>
-    start(name, fileURLToPath(new URL(`../baselines/${name}.js`, import.meta.url)), ...args);
+  const baseline = (name: string, ...args: string[]) => startBaseline(context, name, ...args);
 
   const users = usersOf(options);
   const credentials: string[] = [];
@@ -107,6 +96,7 @@ export async function startGatewayServers(
     const files = writeGatewayFiles(directory, provider.url, config);
     writeFileSync(join(files, 'token'), gatewayToken);
     return start(
+      context,
       name,
       PROGRAM,
       'serve',
@@ -134,6 +124,19 @@ export async function startGatewayServers(
   };
   const processes = { halos, provider, gateway, bare, portkey };
   return { databases, ...processes, gatewayToken, credentials, spent, baseline, api, addGateway };
+}
+
+/** Starts a program of `load/baselines`, which stops with the run. */
+export function startBaseline(context: RunContext, name: string, ...args: string[]) {
+  const script = fileURLToPath(new URL(`../baselines/${name}.js`, import.meta.url));
+  return start(context, name, script, ...args);
+}
+
+async function start(context: RunContext, name: string, script: string, ...args: string[]) {
+  const { directory, onEnd } = context;
+  const server = await ServerProcess.start({ name, script, args, directory, readyWithinMs: 60e3 });
+  onEnd(() => server.stop());
+  return server;
 }
 
 /** In the order of `credentials`. */

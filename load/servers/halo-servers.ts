@@ -14,6 +14,11 @@ export function useCheckout(directory: string): void {
   script = other;
 }
 
+/** The path of another program of the measured checkout. */
+export function programOf(name: string): string {
+  return resolve(script, '..', `${name}.js`);
+}
+
 /** Replicas migrate and start within seconds, also on a busy machine. */
 export const READY_WITHIN_MS = 60_000;
 

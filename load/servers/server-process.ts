@@ -27,6 +27,7 @@ interface Ready {
   readonly url: string;
   readonly metricsUrl?: string;
   readonly egressUrl?: string;
+  readonly gatewayUrl?: string;
 }
 
 /** Also the resolution of the measured startup time. */

@@ -1,0 +1,59 @@
+/** `halo up` on what `halo init` writes, with engineers who have set up Claude Code. */
+import { execFileSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { postJson } from '../data/devices.js';
+import type { LoadOptions } from '../harness/options.js';
+import type { RunContext } from '../harness/run-context.js';
+import { programOf } from './halo-servers.js';
+import { ServerProcess } from './server-process.js';
+
+export interface RunningSetup {
+  readonly server: ServerProcess;
+  readonly gatewayUrl: string;
+  /** One per connection, each for a different user. */
+  readonly agentTokens: readonly string[];
+  /** The calls that the spend report counts. */
+  recordedCalls(): Promise<number>;
+}
+
+export async function startNewSetup(
+  options: LoadOptions,
+  { directory, onEnd }: RunContext,
+  providerUrl: string,
+): Promise<RunningSetup> {
+  const script = programOf('halo');
+  const setup = join(directory, 'halos');
+  const keyFile = join(directory, 'provider-key');
+  writeFileSync(keyFile, 'sk-ant-of-a-load-run', { mode: 0o600 });
+  const provider = ['--provider-key-file', keyFile, '--provider-url', `${providerUrl}/v1`];
+  const init = ['init', setup, '--user', 'ann', '--provider', 'anthropic', ...provider];
+  execFileSync(process.execPath, [script, ...init]);
+
+  const listen = ['--listen', '127.0.0.1:0', '--metrics-listen', '127.0.0.1:0'];
+  const args = ['up', setup, ...listen, ...options.serverArgs];
+  const spec = { name: 'halo-up', script, args, directory, readyWithinMs: 60_000 };
+  const server = await ServerProcess.start(spec);
+  onEnd(() => server.stop());
+
+  const api = `${server.url}/api/v1`;
+  const adminToken = readFileSync(join(setup, 'secrets/admin-token'), 'utf8').trim();
+  const agentTokens: string[] = [];
+  for (let index = 0; index < options.connections; index += 1) {
+    agentTokens.push(await setUpEngineer(api, adminToken, `user-${index}`));
+  }
+  const recordedCalls = async (): Promise<number> => {
+    const headers = { authorization: `Bearer ${adminToken}` };
+    const response = await fetch(`${api}/spend`, { headers });
+    return ((await response.json()) as { total: { calls: number } }).total.calls;
+  };
+  return { server, gatewayUrl: server.ready.gatewayUrl ?? '', agentTokens, recordedCalls };
+}
+
+async function setUpEngineer(api: string, adminToken: string, user: string): Promise<string> {
+  const post = postJson<Record<string, string>>;
+  const { token } = await post(`${api}/enrollment-tokens`, { user }, adminToken);
+  const { credential } = await post(`${api}/enroll`, { token, name: 'laptop', platform: 'linux' });
+  const wanted = { agent: 'claude-code', audiences: ['halo:gateway'] };
+  return (await post(`${api}/agent-credentials`, wanted, credential))['access_token'] ?? '';
+}
