@@ -7,6 +7,7 @@ import { hash } from 'node:crypto';
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, relative } from 'node:path';
 import { build } from 'esbuild';
+import { writeLicenses } from './bundled-licenses.mjs';
 import { CHUNK_URL, chunkFunction, OPENING } from './chunk-function.mjs';
 
 /** Entry points: the modules that are started by file name. They import everything else. */
@@ -32,13 +33,25 @@ const ENTRIES = [
  * Not bundled: these packages load their own files or each other, and `pg-native` is not installed.
  */
 const EXTERNAL_PACKAGES = ['@cedar-policy/cedar-wasm', 'pg-native', 'piscina', 'undici'];
-/** Large, and loaded only by a gateway that uses their cloud. */
-const CLOUD_LIBRARIES = ['@aws-sdk/*', '@azure/*', '@smithy/*', 'google-auth-library'];
+/** These modules are bundled on their own, because their libraries cannot be made into chunks. */
+const CLOUDS = ['aws', 'azure', 'google'];
 
 const CHUNKS = 'dist/src/chunks';
 const LOADER = `${CHUNKS}/load-bundle.js`;
 const chunkOf = (entry) => entry.replaceAll('/', '-');
 const forNode = { bundle: true, format: 'esm', platform: 'node', target: 'node20' };
+
+const separateClouds = {
+  name: 'separate-clouds',
+  setup(bundler) {
+    const filter = new RegExp(`^\\./(${CLOUDS.join('|')})\\.js$`);
+    bundler.onResolve({ filter }, ({ path, resolveDir }) =>
+      resolveDir.endsWith('src/gateway/clouds')
+        ? { path: `../chunks/cloud-${basename(path)}`, external: true }
+        : undefined,
+    );
+  },
+};
 
 const bundles = await build({
   ...forNode,
@@ -47,7 +60,8 @@ const bundles = await build({
   splitting: true,
   sourcemap: true,
   sourcesContent: false,
-  external: [...EXTERNAL_PACKAGES, ...CLOUD_LIBRARIES],
+  external: EXTERNAL_PACKAGES,
+  plugins: [separateClouds],
   // Resolves packages as Node does. The bundler's own `module` condition picks ES modules for
   // `require`, which `chunkFunction` cannot convert.
   conditions: [],
@@ -78,6 +92,23 @@ await build({
   logLevel: 'warning',
 });
 
+const clouds = await build({
+  ...forNode,
+  entryPoints: CLOUDS.map((name) => ({
+    in: `src/gateway/clouds/${name}.ts`,
+    out: `cloud-${name}`,
+  })),
+  outdir: CHUNKS,
+  conditions: [],
+  // Their CommonJS packages require Node's own modules.
+  banner: {
+    js: `import { createRequire as requireFrom } from 'node:module';
+const require = requireFrom(import.meta.url);`,
+  },
+  metafile: true,
+  logLevel: 'warning',
+});
+
 // Each entry point's compiled module is replaced with a few lines that load its chunks.
 for (const entry of ENTRIES) {
   const file = `dist/src/${entry}.js`;
@@ -96,10 +127,11 @@ for (const entry of ENTRIES) {
 // the compiled code.
 const { version } = JSON.parse(await readFile('package.json', 'utf8'));
 const standalone = { bundle: true, format: 'iife', platform: 'node', target: 'node20' };
-const { outputFiles } = await build({
+const { outputFiles, metafile } = await build({
   ...standalone,
   entryPoints: ['src/cli/halod/main.ts'],
   write: false,
+  metafile: true,
   globalName: 'main',
   minifyWhitespace: true,
   minifySyntax: true,
@@ -119,3 +151,5 @@ await build({
   },
   logLevel: 'warning',
 });
+
+await writeLicenses([bundles.metafile, clouds.metafile, metafile]);

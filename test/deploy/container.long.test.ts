@@ -29,7 +29,7 @@ import {
   INSTALLED,
 } from './fixtures/deploy-image.js';
 
-/** A larger installation would contain files that no program needs. Cloud libraries take 12 MB. */
+/** A larger installation would contain files that no program needs. */
 const FOLDER_BYTES_MAX = 48e6;
 const { platform, arch, version, versions } = process;
 /** The native library for this Node version and platform. */
@@ -139,15 +139,16 @@ t.test('the folder has what a server needs, one native HTTP file, and no tools',
     t.ok(files.includes(name), name);
   }
   t.ok(files.includes('dist/src/native/LICENSE'), 'licenses ship with the code');
+  t.ok(files.includes('dist/src/THIRD-PARTY-LICENSES.txt'));
   t.same(
     files.filter((file) => /^dist\/(?!src\/)|^(src|test|load)\//.test(file)),
     [],
   );
 });
 
-t.test('the cloud libraries load without the files that were removed', async (t) => {
-  const names = ['@aws-sdk/credential-provider-node', '@azure/identity', 'google-auth-library'];
-  const script = names.map((name) => `await import('${name}');`).join('');
+t.test('the cloud libraries load without their packages', async (t) => {
+  const names = ['aws', 'azure', 'google'];
+  const script = names.map((name) => `await import('./dist/src/chunks/cloud-${name}.js');`).join('');
   const options = { cwd: installed, env: {} };
   t.equal(spawnSync(process.execPath, ['--input-type=module', '-e', script], options).status, 0);
 });

@@ -1,25 +1,44 @@
-/** What `npm pack` puts into the package. Even a dry run compresses all of it. */
+/** What `npm pack` puts into the package, and what installing it takes. */
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import t from 'tap';
 
-/** Six native libraries take 42 MB, so a seventh would exceed this. */
-const PACKED_BYTES_MAX = 65e6;
+const INSTALLED_MB_MAX = 120;
+
+const folder = mkdtempSync(join(tmpdir(), 'halos-package-'));
+t.teardown(() => rmSync(folder, { recursive: true }));
+
+function run(program: string, args: readonly string[], cwd = '.'): string {
+  return execFileSync(program, args, { cwd, encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] });
+}
+
+const packed = run('npm', ['pack', '--ignore-scripts', '--json', '--pack-destination', folder]);
+const [{ files, filename }] = JSON.parse(packed) as [
+  { files: { path: string }[]; filename: string },
+];
 
 t.test('the npm package contains only the native libraries that it needs', async (t) => {
-  const args = ['pack', '--dry-run', '--ignore-scripts', '--json'];
-  const output = execFileSync('npm', args, {
-    encoding: 'utf8',
-    stdio: ['ignore', 'pipe', 'ignore'],
-  });
-  const [{ files, unpackedSize }] = JSON.parse(output) as [
-    { files: { path: string }[]; unpackedSize: number },
-  ];
   const known = readFileSync('scripts/native-files.sha256', 'utf8').trim().split('\n');
   t.same(
     files.map(({ path }) => path).filter((path) => path.endsWith('.node')),
     known.map((line) => `dist/src/native/${line.split('  ')[1]}`).sort(),
   );
   t.ok(files.some(({ path }) => path === 'dist/src/native/LICENSE'));
-  t.ok(unpackedSize < PACKED_BYTES_MAX, `${Math.round(unpackedSize / 1e6)} MB`);
+});
+
+t.test('an installation is small, and has the cloud libraries and the SDK', async (t) => {
+  const quietly = ['--prefer-offline', '--no-audit', '--no-fund'];
+  run('npm', ['install', '--prefix', folder, ...quietly, join(folder, filename)]);
+  const megabytes = Number.parseInt(run('du', ['-sm', 'node_modules'], folder), 10);
+  t.ok(megabytes < INSTALLED_MB_MAX, `${megabytes} MB`);
+
+  const clouds = ['aws', 'azure', 'google'].map(
+    (name) => `./node_modules/halos/dist/src/chunks/cloud-${name}.js`,
+  );
+  const script = [...clouds, 'halos/gateway'].map((name) => `await import('${name}');`).join('');
+  t.doesNotThrow(() => run(process.execPath, ['--input-type=module', '-e', script], folder));
+  const licenses = readFileSync(join(folder, 'node_modules/halos/dist/src/THIRD-PARTY-LICENSES.txt'));
+  t.match(String(licenses), /^@azure\/identity \S+ \(MIT\)\n\nThe MIT License/m);
 });
