@@ -1,6 +1,7 @@
 /** The requests that engineers' coding agents cause: model calls through a gateway, and hooks. */
-import { randomUUID } from 'node:crypto';
 import { setTimeout as wait } from 'node:timers/promises';
+import type { NumberedIds } from '../../src/runtime/numbered-id.js';
+import type { Calendar } from '../harness/calendar.js';
 import type { LoadDevice } from './devices.js';
 
 /** A gateway admits, settles and records concurrent calls together. */
@@ -9,6 +10,8 @@ const TURNS_PER_PROMPT = 10;
 const TURNS_PER_SESSION = 100;
 /** One command in this many needs a confirmation. */
 const RISKY_EVERY = 200;
+/** A gateway acknowledges this many usage batches together. */
+const ACKNOWLEDGED_BATCHES = 32;
 const ATTEMPTS_MAX = 30;
 const RETRY_AFTER_MS = 1_000;
 const MODEL = 'claude-sonnet-4-5';
@@ -17,6 +20,10 @@ export interface Company {
   readonly url: string;
   readonly gatewayToken: string;
   readonly devices: readonly LoadDevice[];
+  readonly calendar: Calendar;
+  readonly ids: NumberedIds;
+  /** The usage batches that have yet to be acknowledged. */
+  readonly settled: string[];
   /** Requests that the server shed, and that were sent again. */
   retries: number;
 }
@@ -42,12 +49,17 @@ export async function sendTurns(company: Company, first: number): Promise<void> 
   await Promise.all(turns.map((turn) => runHook(company, turn)));
 }
 
-function turnOf({ devices }: Company, number: number): Turn {
+function nextId({ ids, calendar }: Company): string {
+  return ids.next(calendar.nowMs());
+}
+
+function turnOf(company: Company, number: number): Turn {
+  const { devices } = company;
   const engineer = number % devices.length;
   const own = Math.floor(number / devices.length);
   return {
     number,
-    id: randomUUID(),
+    id: nextId(company),
     device: devices[engineer] as LoadDevice,
     session: `session-${engineer}-${Math.floor(own / TURNS_PER_SESSION)}`,
     promptId: `prompt-${engineer}-${Math.floor(own / TURNS_PER_PROMPT)}`,
@@ -77,7 +89,7 @@ async function callModel(company: Company, turns: readonly Turn[]): Promise<void
   const { admissions } = await post<{ admissions: Admission[] }>('admissions', {
     admissions: turns.map(admissionOf),
   });
-  const at = new Date().toISOString();
+  const at = new Date(company.calendar.nowMs()).toISOString();
   const settlements = admissions.flatMap((admission) => {
     const { admitted, hold } = admission;
     if (!admitted || hold === undefined) throw new Error(JSON.stringify(admission));
@@ -89,9 +101,13 @@ async function callModel(company: Company, turns: readonly Turn[]): Promise<void
       hold: hold.id,
     }));
   });
-  await post('usage', { batchId: randomUUID(), records: settlements });
+  const batchId = nextId(company);
+  await post('usage', { batchId, records: settlements });
+  if (company.settled.push(batchId) === ACKNOWLEDGED_BATCHES) {
+    await post('usage/acknowledgments', { batchIds: company.settled.splice(0) });
+  }
   const { refused } = await post<{ refused: number }>('calls', {
-    batchId: randomUUID(),
+    batchId: nextId(company),
     hasOrigins: true,
     records: turns.map((turn) => recordOf(turn, at)),
   });

@@ -355,7 +355,6 @@ export const PROFILES = [
     name: 'company',
     title: 'A company’s month',
     summary: 'disk, memory, restart time and the console after each working day of 100 engineers',
-    rate: 2_000,
     rounds: 1,
     durationSeconds: 1_800,
     devices: 100,

@@ -2,17 +2,19 @@
  * Replays the working days of a company on one server with the starter policy, and measures disk,
  * memory, restart time and the console after each.
  *
- * A database's clock cannot be accelerated, so the retention ages shrink instead: a day lasts as
- * long as its calls take at `--rate`. The server is never restarted, which would hide a leak.
+ * Each day's calls are sent as fast as possible, and then the clock skips to the next day. The server
+ * is never restarted, which would hide a leak.
  */
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as wait } from 'node:timers/promises';
 import { policyFiles } from '../../src/cli/init/policy-files.js';
+import { NumberedIds } from '../../src/runtime/numbered-id.js';
+import { systemRandom } from '../../src/runtime/random.js';
 import { writeFiles } from '../../test/fixtures/hooks/starter.js';
 import { enrollDevices, postJson } from '../data/devices.js';
 import { type Company, sendTurns, TURNS_PER_BATCH } from '../data/working-day.js';
+import { Calendar } from '../harness/calendar.js';
 import type { LoadOptions } from '../harness/options.js';
 import type { RunContext } from '../harness/run-context.js';
 import { figure, table } from '../report/figures.js';
@@ -23,7 +25,6 @@ import { makeHaloStorage } from '../servers/halo-store.js';
 import type { ServerProcess } from '../servers/server-process.js';
 
 const DAYS_MAX = 30;
-const KEPT_DAYS = 7;
 /** Each is a model call and a hook call. */
 const TURNS_PER_ENGINEER = 800;
 const CONCURRENT_BATCHES = 8;
@@ -58,22 +59,25 @@ interface Site {
 
 export async function runCompany(options: LoadOptions, context: RunContext): Promise<LoadReport> {
   const turns = options.devices * TURNS_PER_ENGINEER;
-  const dayMs = (2_000 * turns) / (options.rate ?? 1);
-  const site = await startSite(options, context, { dayMs, callsPerDay: 2 * turns });
+  const calendar = new Calendar(context);
+  const site = await startSite(options, context, calendar);
   const { url } = site.server;
   const gateways = `${url}/api/v1/gateways`;
   const { token } = await postJson<{ token: string }>(gateways, { name: 'load' }, site.adminToken);
   const devices = await enrollDevices(url, site.adminToken, options.devices);
-  const company = { url, gatewayToken: token, devices, retries: 0 };
+  const ids = new NumberedIds(systemRandom);
+  const company = { url, gatewayToken: token, devices, calendar, ids, settled: [], retries: 0 };
   const endMs = performance.now() + options.durationSeconds * 1000;
   const days: Day[] = [];
-  do {
+  for (let dayMs = 0; days.length < DAYS_MAX && performance.now() + dayMs < endMs; ) {
     const startMs = performance.now();
-    await replayDay(company, days.length * turns, turns, dayMs);
+    await replayDay(company, days.length * turns, turns);
     const seconds = (performance.now() - startMs) / 1000;
     days.push({ day: days.length + 1, seconds, ...(await measure(site, days.length)) });
     context.progress(JSON.stringify(days.at(-1)));
-  } while (days.length < DAYS_MAX && performance.now() + dayMs < endMs);
+    await calendar.skipDay();
+    dayMs = performance.now() - startMs;
+  }
   context.progress(`by day:\n${dayTable(days)}`);
   const first = days[0] as Day;
   const last = days.at(-1) as Day;
@@ -92,27 +96,22 @@ export async function runCompany(options: LoadOptions, context: RunContext): Pro
 async function startSite(
   options: LoadOptions,
   { directory, onEnd }: RunContext,
-  { dayMs, callsPerDay }: { dayMs: number; callsPerDay: number },
+  { env }: Calendar,
 ): Promise<Site> {
   const databases =
-    options.backend === 'postgres' ? await LoadDatabases.start(directory) : undefined;
+    options.backend === 'postgres' ? await LoadDatabases.start(directory, env) : undefined;
   if (databases !== undefined) onEnd(() => databases.stop());
   const storage = await makeHaloStorage(options.backend, 'halos', directory, databases);
   const files = policyFiles('ann', 'http://127.0.0.1').map(([path, text]) => [
     path.replace('policy/', ''),
-    // All days fall into one real day, and so into one period of each budget.
-    text.replace('mode: observe', 'mode: enforce').replaceAll('limit: $100', 'limit: $3000'),
+    text.replace('mode: observe', 'mode: enforce'),
   ]);
   const policy = ['--policy-dir', writeFiles(join(directory, 'policy'), Object.fromEntries(files))];
   const archiveDir = join(directory, 'archive');
   mkdirSync(archiveDir);
-  const retention = [
-    `--audit-archive-dir=${archiveDir}`,
-    `--audit-archive-after=${Math.ceil((KEPT_DAYS * dayMs) / 1000)}s`,
-    `--call-records-max=${KEPT_DAYS * callsPerDay}`,
-  ];
+  const retention = [`--audit-archive-dir=${archiveDir}`, '--audit-archive-after=7d'];
   const extraArgs = [...policy, ...options.serverArgs];
-  const spec = { name: 'halos', directory, storage, replicas: 1, extraArgs };
+  const spec = { name: 'halos', directory, storage, replicas: 1, extraArgs, env };
   const { servers, adminToken } = await startHalo({
     ...spec,
     extraArgs: [...retention, ...extraArgs],
@@ -122,14 +121,12 @@ async function startSite(
   return { spec, server, adminToken, archiveDir, databases };
 }
 
-async function replayDay(company: Company, first: number, turns: number, dayMs: number) {
-  const startMs = performance.now();
+async function replayDay(company: Company, first: number, turns: number) {
   let next = 0;
   const work = async (): Promise<void> => {
     while (next < turns) {
       const at = next;
       next += TURNS_PER_BATCH;
-      await wait(Math.max(0, startMs + (dayMs * at) / turns - performance.now()));
       await sendTurns(company, first + at);
     }
   };

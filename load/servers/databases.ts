@@ -19,8 +19,8 @@ export class LoadDatabases {
   ) {}
 
   /** Enables fsync, as in production. */
-  static async start(directory: string): Promise<LoadDatabases> {
-    const server = await startPostgres({ fsync: true, maxConnections: CONNECTIONS_MAX });
+  static async start(directory: string, env: Record<string, string> = {}): Promise<LoadDatabases> {
+    const server = await startPostgres({ fsync: true, maxConnections: CONNECTIONS_MAX, env });
     return new LoadDatabases(server, directory);
   }
 

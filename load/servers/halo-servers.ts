@@ -36,6 +36,8 @@ export interface HaloSpec {
   readonly readyWithinMs?: number;
   /** A module that each server thread imports first. */
   readonly preload?: URL;
+  /** Further environment variables. */
+  readonly env?: Readonly<Record<string, string>>;
 }
 
 export interface HaloServers {
@@ -73,6 +75,7 @@ export async function startHalo(spec: HaloSpec): Promise<HaloServers> {
         script,
         args,
         preload: spec.preload,
+        env: spec.env,
         directory: spec.directory,
         readyWithinMs: spec.readyWithinMs ?? READY_WITHIN_MS,
       }),

@@ -19,6 +19,8 @@ export interface ServerSpec {
   readonly readyWithinMs: number;
   /** A module that each of its threads imports first. */
   readonly preload?: URL | undefined;
+  /** Further environment variables. */
+  readonly env?: Readonly<Record<string, string>> | undefined;
 }
 
 /** The contents of `--ready-file`. */
@@ -66,7 +68,7 @@ export class ServerProcess {
         '--ready-file',
         readyFile,
       ],
-      { stdio: ['ignore', log, log], env: cleanEnvironment(), cwd: spec.directory },
+      { stdio: ['ignore', log, log], env: { ...cleanEnvironment(), ...spec.env }, cwd: spec.directory },
     );
     closeSync(log);
     let ended = false;
