@@ -29,7 +29,7 @@ setInterval(() => {
   for (const [response, events] of streams) sendNext(response, events);
 }, EVENT_MS);
 
-/** Whether all events after the first are sent together. `PUT /hurried/true` sets it. */
+/** Whether all events after the first follow at once. `PUT /hurried/true` sets it. */
 let isHurried = false;
 
 const server = createServer((request, response) => {
@@ -47,7 +47,7 @@ const server = createServer((request, response) => {
     const events = [...(isMessages ? MESSAGE_EVENTS : CHAT_EVENTS)];
     streams.set(response.writeHead(200, { 'content-type': 'text/event-stream' }), events);
     sendNext(response, events);
-    if (isHurried) events.push(events.splice(0).join(''));
+    if (isHurried) setImmediate(sendNext, response, [events.splice(0).join('')]);
   });
 });
 serveUntilSigterm(server, baselineOptions([])['ready-file']);

@@ -2,8 +2,6 @@
 import { createHash, randomUUID } from 'node:crypto';
 
 export const MODEL = 'claude-sonnet-4-5';
-/** The number of messages in the middle request of a conversation. */
-const MESSAGES = 161;
 /** A conversation has this many requests here. A real one has ten times as many. */
 const REQUESTS = 9;
 const TOOLS = 20;
@@ -11,6 +9,8 @@ const SCREENSHOT_BYTES = 160_000;
 const CACHED = { cache_control: { type: 'ephemeral' } };
 
 export interface ConversationShape {
+  /** In the middle request. An odd number, and at least 11. */
+  readonly messages: number;
   readonly screenshots: number;
 }
 
@@ -62,7 +62,7 @@ const OTHER_FIELDS = JSON.stringify({
 
 /** The bytes of each request after its first message, which are the same for all conversations. */
 export function requestTails(shape: ConversationShape): Buffer[] {
-  const fewestTurns = (MESSAGES - 1) / 2 - (REQUESTS - 1) / 2;
+  const fewestTurns = (shape.messages - 1) / 2 - (REQUESTS - 1) / 2;
   return Array.from({ length: REQUESTS }, (_, index) => {
     const length = fewestTurns + index;
     const turns = Array.from({ length }, (_, turn) => turnOf(turn, shape, turn === length - 1));

@@ -3,7 +3,7 @@
  * with a bare proxy and LiteLLM: CPU time per call under load, and the first byte of a single call.
  */
 import { setTimeout as wait } from 'node:timers/promises';
-import { conversations, requestTails } from '../data/conversation.js';
+import { type ConversationShape, conversations, requestTails } from '../data/conversation.js';
 import { type Calls, sendCalls } from '../generators/model-calls.js';
 import type { LoadOptions } from '../harness/options.js';
 import {
@@ -20,35 +20,35 @@ import { type RunningSetup, startNewSetup } from '../servers/new-setup.js';
 import type { ServerProcess } from '../servers/server-process.js';
 
 /** Code that runs once per call is optimized only after some thousand calls. */
-const WARM_UP_MS = 15_000;
+const WARM_UP_MS = 40_000;
 const RECORDED_WITHIN_MS = 15_000;
 const PATH = '/v1/messages?beta=true';
+const KINDS: Record<Kind, ConversationShape & { connections?: number }> = {
+  text: { messages: 161, screenshots: 0 },
+  images: { messages: 161, screenshots: 8 },
+  alone: { messages: 161, screenshots: 0, connections: 1 },
+  short: { messages: 11, screenshots: 0, connections: 1 },
+};
+
+type Kind = 'text' | 'images' | 'alone' | 'short';
 
 interface Target extends Measurable {
   readonly calls: Calls;
 }
 
-function targetsOf(setup: RunningSetup, baselines: readonly ServerProcess[]): Target[] {
+function targetOf(setup: RunningSetup, server: ServerProcess, kind: Kind): Target {
   const { agentTokens } = setup;
-  const text = requestTails({ screenshots: 0 });
-  const kinds = [
-    { kind: 'text', tails: text, connections: agentTokens.length },
-    { kind: 'images', tails: requestTails({ screenshots: 8 }), connections: agentTokens.length },
-    { kind: 'alone', tails: text, connections: 1 },
-  ];
-  return kinds.flatMap(({ kind, tails, connections }) =>
-    [setup.server, ...baselines].map((server) => {
-      const engineers = agentTokens.map(() => conversations(tails));
-      const request: Calls['request'] = (connection) => {
-        const { headers, body } = (engineers[connection] ?? conversations(tails)).next().value;
-        const authorization = `Bearer ${agentTokens[connection]}`;
-        return { method: 'POST', path: PATH, headers: { ...headers, authorization }, body };
-      };
-      const url = server === setup.server ? setup.gatewayUrl : server.url;
-      const calls = { url, connections, request, expected: 'message_stop', untilFirstByte: true };
-      return { name: `${server.name} ${kind}`, servers: [server], calls };
-    }),
-  );
+  const { connections = agentTokens.length, ...shape } = KINDS[kind];
+  const tails = requestTails(shape);
+  const engineers = agentTokens.map(() => conversations(tails));
+  const request: Calls['request'] = (connection) => {
+    const { headers, body } = (engineers[connection] ?? conversations(tails)).next().value;
+    const authorization = `Bearer ${agentTokens[connection]}`;
+    return { method: 'POST', path: PATH, headers: { ...headers, authorization }, body };
+  };
+  const url = server === setup.server ? setup.gatewayUrl : server.url;
+  const calls = { url, connections, request, expected: 'message_stop', untilFirstByte: true };
+  return { name: `${server.name} ${kind}`, servers: [server], calls };
 }
 
 function factsOf(measured: readonly Measured[]) {
@@ -78,12 +78,15 @@ export async function runConversation(
   const provider = await startBaseline(context, 'model-provider');
   const setup = await startNewSetup(options, context, provider.url);
   const upstream = ['--provider', provider.url];
-  const baselines = [await startBaseline(context, 'bare-proxy', ...upstream)];
+  const bare = await startBaseline(context, 'bare-proxy', ...upstream);
+  const baselines = [bare];
   const program = process.env['LITELLM_PROGRAM'];
   if (program) {
     baselines.push(await startBaseline(context, 'litellm', '--program', program, ...upstream));
   }
-  const targets = targetsOf(setup, baselines);
+  const targets = (['text', 'images', 'alone'] as const).flatMap((kind) =>
+    [setup.server, ...baselines].map((server) => targetOf(setup, server, kind)),
+  );
   let answered = 0;
   const send = async ({ servers, calls }: Target, durationMs: number) => {
     // Streams of half a second would leave one connection too few first bytes for a median.
@@ -92,9 +95,9 @@ export async function runConversation(
     if (servers[0] === setup.server) answered += result.answered;
     return result;
   };
-  context.progress('warming up every proxy');
-  for (const target of targets.filter(({ name }) => /^(halo-up|bare-proxy) alone/.test(name))) {
-    await send(target, preparationMs(WARM_UP_MS, options.durationSeconds));
+  context.progress('warming up the proxies that compile their code');
+  for (const server of [setup.server, bare]) {
+    await send(targetOf(setup, server, 'short'), preparationMs(WARM_UP_MS, options.durationSeconds * 3));
   }
   const measured = await measureTurns(targets, send, {
     roundMs: (options.durationSeconds * 1000) / options.rounds,

@@ -1,8 +1,8 @@
 /** How many input tokens a request is likely to have, and how many it can have. Pure. */
-import { isAscii } from 'node:buffer';
 import type { Dialect } from '../../pricing/usage.js';
 import type { Content } from './request-content.js';
 import type { StoredContext } from './stored-context.js';
+import { wideCharacters } from './wide-characters.js';
 
 /** Source code takes about three bytes per token, and prose four. */
 export const BYTES_PER_TOKEN = 3;
@@ -55,23 +55,8 @@ export function inputSize(
   };
   addStored(content.storedContexts, UNSEEN_TOKENS.whole);
   addStored(content.storedItems, UNSEEN_TOKENS.item);
+  // Each character beyond ASCII counts as a token.
   const wide = wideCharacters(bytes);
   likely += wide.count + Math.max(0, textBytes - wide.bytes) / BYTES_PER_TOKEN;
   return { likely: Math.ceil(likely), most: most + textBytes };
-}
-
-/** The characters beyond ASCII in UTF-8, each of which counts as a token. */
-function wideCharacters(text: Buffer): { readonly count: number; readonly bytes: number } {
-  let count = 0;
-  let bytes = 0;
-  // Most blocks of a request are ASCII, which is checked natively.
-  for (let start = 0; start < text.length; start += 4_096) {
-    const block = text.length <= 4_096 ? text : text.subarray(start, start + 4_096);
-    if (isAscii(block)) continue;
-    for (const byte of block) {
-      if (byte >= 0x80) bytes += 1;
-      if (byte >= 0xc0) count += 1;
-    }
-  }
-  return { count, bytes };
 }
