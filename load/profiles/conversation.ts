@@ -97,7 +97,10 @@ export async function runConversation(
   };
   context.progress('warming up the proxies that compile their code');
   for (const server of [setup.server, bare]) {
-    await send(targetOf(setup, server, 'short'), preparationMs(WARM_UP_MS, options.durationSeconds * 3));
+    await send(
+      targetOf(setup, server, 'short'),
+      preparationMs(WARM_UP_MS, options.durationSeconds * 3),
+    );
   }
   const measured = await measureTurns(targets, send, {
     roundMs: (options.durationSeconds * 1000) / options.rounds,

@@ -68,7 +68,11 @@ export class ServerProcess {
         '--ready-file',
         readyFile,
       ],
-      { stdio: ['ignore', log, log], env: { ...cleanEnvironment(), ...spec.env }, cwd: spec.directory },
+      {
+        stdio: ['ignore', log, log],
+        env: { ...cleanEnvironment(), ...spec.env },
+        cwd: spec.directory,
+      },
     );
     closeSync(log);
     let ended = false;

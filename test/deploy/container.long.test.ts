@@ -148,7 +148,9 @@ t.test('the folder has what a server needs, one native HTTP file, and no tools',
 
 t.test('the cloud libraries load without their packages', async (t) => {
   const names = ['aws', 'azure', 'google'];
-  const script = names.map((name) => `await import('./dist/src/chunks/cloud-${name}.js');`).join('');
+  const script = names
+    .map((name) => `await import('./dist/src/chunks/cloud-${name}.js');`)
+    .join('');
   const options = { cwd: installed, env: {} };
   t.equal(spawnSync(process.execPath, ['--input-type=module', '-e', script], options).status, 0);
 });

@@ -39,6 +39,8 @@ t.test('an installation is small, and has the cloud libraries and the SDK', asyn
   );
   const script = [...clouds, 'halos/gateway'].map((name) => `await import('${name}');`).join('');
   t.doesNotThrow(() => run(process.execPath, ['--input-type=module', '-e', script], folder));
-  const licenses = readFileSync(join(folder, 'node_modules/halos/dist/src/THIRD-PARTY-LICENSES.txt'));
+  const licenses = readFileSync(
+    join(folder, 'node_modules/halos/dist/src/THIRD-PARTY-LICENSES.txt'),
+  );
   t.match(String(licenses), /^@azure\/identity \S+ \(MIT\)\n\nThe MIT License/m);
 });

@@ -203,8 +203,16 @@ async function check(providers: object[], more: object = {}) {
   const list = join(directory, 'loaded');
   writeFileSync(
     recorder,
-    `process.on('exit', () => require('node:fs').writeFileSync(${JSON.stringify(list)},
-      Object.keys(require.cache).join()));`,
+    // A debugger that attaches is told of every script that has been loaded.
+    `process.on('exit', () => {
+      const urls = [];
+      const session = new (require('node:inspector').Session)();
+      session.connect();
+      session.on('Debugger.scriptParsed', ({ params }) => urls.push(params.url));
+      session.post('Debugger.enable');
+      session.disconnect();
+      require('node:fs').writeFileSync(${JSON.stringify(list)}, urls.join());
+    });`,
   );
   const file = join(directory, 'gateway.yaml');
   const args = [
@@ -222,7 +230,7 @@ async function check(providers: object[], more: object = {}) {
       resolve([error?.code ?? 0, stdout]),
     );
   });
-  const loaded = readFileSync(list, 'utf8').match(/@aws-sdk|@azure|google-auth-library/g);
+  const loaded = readFileSync(list, 'utf8').match(/(?<=chunks\/cloud-)(?:aws|azure|google)/g);
   return { code, out, loaded: [...new Set(loaded)].sort() };
 }
 
@@ -236,7 +244,7 @@ t.test('check --connect verifies credentials, and ignores the proxy variables', 
   const proxy = site.provider.url;
   const result = await check(ALL, { HTTPS_PROXY: proxy, HTTP_PROXY: proxy });
   matches(t, result, { code: 0, out: /ok +bedrock: .*\nok +vertex: .*\nok +azure: / });
-  t.same(result.loaded, ['@aws-sdk', '@azure', 'google-auth-library']);
+  t.same(result.loaded, ['aws', 'azure', 'google']);
   t.same(site.provider.calls, []);
 });
 

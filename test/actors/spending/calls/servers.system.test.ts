@@ -1,10 +1,12 @@
 /** Who may read which calls, and that records and totals survive an import. */
+import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { BLOCK_WEIGHT } from '../../../../src/actors/spending/calls/call-store.js';
 import { runHalo } from '../../../../src/cli/halo/program.js';
 import { containing, matches } from '../../../fixtures/match.js';
 import { openDatabases } from '../../../fixtures/postgres/database.js';
-import { HaloServer, newInstallation } from '../../../fixtures/programs/halo-server.js';
+import { eventually, HaloServer, newInstallation } from '../../../fixtures/programs/halo-server.js';
 import { importAndRetire } from '../../../fixtures/programs/import.js';
 import { urlFileOf } from '../../../fixtures/programs/run-in-process.js';
 import { portalOptions, signIn } from '../../../server/fixtures/portal.js';
@@ -82,19 +84,32 @@ t.test('halo spend shows the cost per prompt by repository and client', async (t
   t.match(await spend('--csv'), /,"fallbackMicrousd"\r?\n/, 'other reports keep their columns');
 });
 
+/** Sends enough records that the earlier ones move into a block on disk. */
+async function fillBlock(): Promise<void> {
+  const records = Array.from({ length: 100 }, () => record('flo', 0));
+  for (let sent = 0; sent <= BLOCK_WEIGHT; sent += records.length) {
+    await server.call('POST', '/api/v1/calls', { token, body: { batchId: `b${sent}`, records } });
+  }
+  const folder = join(dataDir, 'activity');
+  await eventually(() => existsSync(folder) && readdirSync(folder).length > 0, 30_000, 'a block');
+}
+
 t.test('an import keeps records, totals and which batches were counted', async (t) => {
+  await fillBlock();
   // A fixed range, because the default one changes at midnight.
   const [from, to] = [-1, 1].map((days) => new Date(Date.now() + days * 86_400_000).toISOString());
   const range = `from=${from?.slice(0, 10)}&to=${to?.slice(0, 10)}`;
   const paths = [
-    '/calls',
+    '/calls?user=eve',
+    '/calls?user=bob',
     `/spend?by=day,user,repository,client&${range}`,
     '/calls/sessions?user=bob',
   ];
   const read = (one: HaloServer) =>
     Promise.all(paths.map(async (path) => (await one.admin('GET', `/api/v1${path}`)).json));
   const before = await read(server);
-  t.equal(before[1].total.microusd, 75);
+  t.equal(before[0].items.length, 1);
+  t.equal(before[2].total.microusd, 75);
   await server.stop();
   const databases = await openDatabases();
   t.teardown(() => databases.stop());
