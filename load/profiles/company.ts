@@ -2,8 +2,8 @@
  * Replays the working days of a company on one server with the starter policy, and measures disk,
  * memory, restart time and the console after each.
  *
- * Each day's calls are sent as fast as possible, and then the clock skips to the next day. The server
- * is never restarted, which would hide a leak.
+ * Each day's calls are sent as fast as possible, and then the clock skips to the next day. The
+ * server is never restarted, which would hide a leak.
  */
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';

@@ -10,8 +10,11 @@ const INSTALLED_MB_MAX = 120;
 const folder = mkdtempSync(join(tmpdir(), 'halos-package-'));
 t.teardown(() => rmSync(folder, { recursive: true }));
 
+/** The runner drops `NODE_EXTRA_CA_CERTS`, so npm reaches a registry with the system's CAs. */
+const env = { ...process.env, NODE_OPTIONS: '--use-openssl-ca' };
+
 function run(program: string, args: readonly string[], cwd = '.'): string {
-  return execFileSync(program, args, { cwd, encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] });
+  return execFileSync(program, args, { cwd, env, encoding: 'utf8', stdio: 'pipe' });
 }
 
 const packed = run('npm', ['pack', '--ignore-scripts', '--json', '--pack-destination', folder]);
