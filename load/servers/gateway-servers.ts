@@ -127,7 +127,11 @@ export async function startGatewayServers(
 }
 
 /** Starts a program of `load/baselines`, which stops with the run. */
-export function startBaseline(context: RunContext, name: string, ...args: string[]): Promise<ServerProcess> {
+export function startBaseline(
+  context: RunContext,
+  name: string,
+  ...args: string[]
+): Promise<ServerProcess> {
   const script = fileURLToPath(new URL(`../baselines/${name}.js`, import.meta.url));
   return start(context, name, script, ...args);
 }
