@@ -19,7 +19,9 @@ const SCIM_TOKEN = 'a-scim-token-for-tests-of-40-characters0';
 const REASON = { Reason: 'a test' };
 const POLICY = {
   'schema.cedarschema': `entity Team; entity User in [Team]; entity Agent in [User, Team];
-    entity Tool; action "tool:call" appliesTo { principal: [User, Agent], resource: [Tool] };`,
+    entity Tool; action "tool:call" appliesTo { principal: [User, Agent], resource: [Tool] };
+    entity Program; action "shell:run" appliesTo {
+      principal: [Agent], resource: [Program], context: { command: String, branch: String } };`,
   'main.cedar': '@id("tools") @approval("required") permit (principal is Agent, action, resource);',
   'halos.yaml': 'version: 1',
   'roles.yaml': 'admin: {groups: [ops]}\napprover: {users: [boss]}',
@@ -187,12 +189,20 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
       body: { agent: 'assistant', audiences: [TOOLS] },
     });
     await requestApproval(issued.json.access_token, 'ops/shell');
+    await server.admin('POST', '/api/v1/decisions', {
+      principal: { type: 'Agent', id: 'builder' },
+      action: 'shell:run',
+      resource: { type: 'Program', id: 'make' },
+      arguments: { command: 'make all' },
+      context: { command: 'make all', branch: '' },
+    });
     const form = delegationForm(await workloadToken(), await site.cluster.token('coder'));
     await requestApproval(await exchanged(server, form), 'ops/deploy');
 
     await tab.load('/approvals');
     await tab.sees('for ann · teams: research, payments', tab.row('ops/shell'));
     await tab.sees(/command: "?TOKEN=\\?"\[masked\]\\?" ls/, tab.row('ops/shell'));
+    t.equal(await tab.row('on make').locator('.clamped').textContent(), 'command: make all');
     await tab.sees('via planner · workload: planner-pod', tab.row('ops/deploy'));
     t.same(await layoutFindings(), []);
     await tab.press('Approve', tab.row('ops/deploy'));

@@ -97,18 +97,25 @@ function Buttons({ approvalRequest }: { readonly approvalRequest: ApprovalReques
   );
 }
 
-export function Request({ decision }: { readonly decision: PendingDecision }): VNode {
-  const { ref, action, resource, context, resourceAttributes, repository, directory } = decision;
-  const title = `${action} on ${resource.id}`;
+/** The arguments, then the facts that add to them. The dialog shows every fact. */
+function summaryOf(decision: PendingDecision): string {
+  const { action, arguments: given, context, resourceAttributes } = decision;
+  // A command's context is derived from its text and its directory, which the row already shows.
+  const isCommand = action === 'shell:run' && given !== undefined && 'command' in given;
+  const all = isCommand ? resourceAttributes : { ...resourceAttributes, ...context };
   // `context.arguments` only repeats some of a tool call's arguments.
-  const shown = Object.entries({ ...resourceAttributes, ...context }).filter(
-    ([name]) => !decision.arguments || name !== 'arguments',
-  );
-  const details = [...Object.entries(decision.arguments ?? {}), ...shown].map(
+  const facts = Object.entries(all ?? {}).filter(([name]) => !given || name !== 'arguments');
+  const details = [...Object.entries(given ?? {}), ...facts].map(
     ([name, value]) => `${name}: ${visibleJson(value).replace(/^"(.*)"$/, '$1')}`,
   );
   // A whole HMAC would fill the two lines and hide the rest of a command.
-  const summary = details.join(' · ').replace(/\[hmac-sha256:[0-9a-f:]+\]/g, '[masked]');
+  return details.join(' · ').replace(/\[hmac-sha256:[0-9a-f:]+\]/g, '[masked]');
+}
+
+export function Request({ decision }: { readonly decision: PendingDecision }): VNode {
+  const { ref, action, resource, repository, directory } = decision;
+  const title = `${action} on ${resource.id}`;
+  const summary = summaryOf(decision);
   const sub = (
     <>
       <span class="clamped">{summary}</span>
