@@ -1,9 +1,10 @@
 /** Finds the `halo up` that runs on this machine, so that commands need no URL or token file. */
-import { readFileSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { isLoopback } from './option-values.js';
 
 export const DEFAULT_SETUP_DIR = 'halos';
+export const ENVIRONMENT_FILE = 'server.env';
 /** Relative to the setup directory. It exists while `halo up` is ready. */
 export const RUNNING_FILE = 'data/up.json';
 
@@ -25,6 +26,12 @@ export interface LocalServer {
 export function findLocalServer(directory?: string): LocalServer | undefined {
   const directories = directory === undefined ? [DEFAULT_SETUP_DIR, '.'] : [directory];
   return directories.map((one) => running(join(one, RUNNING_FILE))).find(Boolean);
+}
+
+/** The setup in `./halos` or in the working directory, whether or not it runs. */
+export function findSetupDirectory(): string | undefined {
+  const found = [DEFAULT_SETUP_DIR, '.'].find((one) => existsSync(join(one, ENVIRONMENT_FILE)));
+  return found && resolve(found);
 }
 
 /** The URL of the running server that uses `DEV_TOKEN_FILE`. */

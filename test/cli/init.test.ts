@@ -117,6 +117,15 @@ t.test('only a private file with a live process and a loopback URL names a serve
   t.equal(isFound(0o600, { url: 'https://halo.example.com' }), false);
 });
 
+t.test('in a setup that is not running, `halo` names that as the cause', async (t) => {
+  const cwd = t.testdir({ halos: { 'server.env': '' } });
+  const args = [programPath('halo'), 'status'];
+  await rejectsWith(t, promisify(execFile)(process.execPath, args, { cwd }), {
+    code: 1,
+    stderr: /^halo: this account runs no `halo up` for .*halos, or it is still starting/,
+  });
+});
+
 t.test('the key can be piped in', async (t) => {
   const cwd = t.testdir();
   const script = `echo ${KEY} | "$0" "$1" init --provider openai --provider-key-file /dev/stdin`;

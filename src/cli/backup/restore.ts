@@ -15,7 +15,7 @@ import { ARCHIVE_FOLDER, ARCHIVE_NAME_PATTERN } from '../../audit-format/format.
 import { parseKeyring } from '../../audit-format/keyring.js';
 import { type Console, printable } from '../../command-line/console.js';
 import { CHECKPOINTS_NAME } from '../../command-line/data-location.js';
-import { DEFAULT_SETUP_DIR } from '../../command-line/local-server.js';
+import { DEFAULT_SETUP_DIR, ENVIRONMENT_FILE } from '../../command-line/local-server.js';
 import { readText } from '../../command-line/private-file.js';
 import { CodedError } from '../../runtime/failure.js';
 import { systemRandom } from '../../runtime/random.js';
@@ -25,7 +25,7 @@ import { checkpointFile } from '../../storage/file/chain/checkpoint-file.js';
 import { syncFolder } from '../../storage/file/directory/atomic-file.js';
 import { lockDirectory } from '../../storage/file/directory/directory-lock.js';
 import { systemFileSystem } from '../../storage/file/directory/file-system.js';
-import { ENVIRONMENT_FILE, setupPath } from '../up/options.js';
+import { setupPath } from '../up/options.js';
 import { copyNew, copyOne, syncTree } from './copy-files.js';
 import { type LaterChanges, readLaterChanges } from './later-changes.js';
 import { DATA, filesIn, type Manifest, readVerified, SETUP } from './manifest.js';

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { Command, CommanderError } from 'commander';
 import { Api, ApiError, type ApiOptions } from '../../command-line/api.js';
 import {
@@ -20,6 +21,7 @@ import {
   DEV_TOKEN_FILE,
   findDevServerUrl,
   findLocalServer,
+  findSetupDirectory,
 } from '../../command-line/local-server.js';
 import {
   declareOptions,
@@ -266,6 +268,16 @@ function readUrl(given: GivenOptions<'url' | 'token-file' | 'json'>): string {
   return url;
 }
 
+/** In a setup, an error about the development server's token would point the wrong way. */
+function rejectStoppedSetup(): void {
+  const setup = findLocalServer() === undefined ? findSetupDirectory() : undefined;
+  if (setup === undefined) return;
+  throw new ApiError(
+    `this account runs no \`halo up\` for ${setup}, or it is still starting: start it, use the ` +
+      'account that runs it, or specify --url and --token-file',
+  );
+}
+
 function readApiOptions(given: GivenOptions<'url' | 'token-file' | 'json'>): ApiOptions {
   const url = readUrl(given);
   const tokenFile = given.text('token-file') ?? defaultTokenFile(url);
@@ -274,6 +286,7 @@ function readApiOptions(given: GivenOptions<'url' | 'token-file' | 'json'>): Api
       `${given.origin('url')} names another server: specify its token with --token-file`,
     );
   }
+  if (given.text('token-file') === undefined && !existsSync(tokenFile)) rejectStoppedSetup();
   const origin = given.origin('token-file');
   return {
     url,

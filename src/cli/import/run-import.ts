@@ -118,7 +118,7 @@ function unusable(message: string, cause?: unknown): CodedError {
 async function retireDirectory(dataDir: string): Promise<string> {
   try {
     const marker = await retire(dataDir);
-    return `The import succeeded. To retire the data directory, ${marker} was added to it.`;
+    return `The import succeeded. The data directory is now retired, as ${marker} records.`;
   } catch (cause) {
     const { code = 'unknown' } = cause as NodeJS.ErrnoException;
     const message =

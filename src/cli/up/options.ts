@@ -5,7 +5,7 @@ import { isatty } from 'node:tty';
 import { Command } from 'commander';
 import type { Console } from '../../command-line/console.js';
 import { UsageError } from '../../command-line/exit-codes.js';
-import { DEFAULT_SETUP_DIR } from '../../command-line/local-server.js';
+import { DEFAULT_SETUP_DIR, ENVIRONMENT_FILE } from '../../command-line/local-server.js';
 import {
   declareOptions,
   environmentName,
@@ -17,7 +17,6 @@ import { type GatewayOptions, readGatewayOptions } from '../../gateway/options.j
 import { readServeOptions, SERVE_OPTIONS, type ServeOptions } from '../../server/options.js';
 import { EnvironmentFileError, readAssignments } from './environment-file.js';
 
-export const ENVIRONMENT_FILE = 'server.env';
 const SPECS = [
   ...SERVE_OPTIONS,
   { name: 'gateway-listen', value: 'HOST:PORT', help: '' },

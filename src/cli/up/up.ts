@@ -10,7 +10,12 @@ import nodeEndpoint from 'comlink/dist/esm/node-adapter.mjs';
 import { rolesFile } from '../../actors/identity/sessions/settings.js';
 import { Api, ApiError } from '../../command-line/api.js';
 import type { Console } from '../../command-line/console.js';
-import { type LocalServer, RUNNING_FILE, reachableUrl } from '../../command-line/local-server.js';
+import {
+  ENVIRONMENT_FILE,
+  type LocalServer,
+  RUNNING_FILE,
+  reachableUrl,
+} from '../../command-line/local-server.js';
 import type { GivenOptions } from '../../command-line/option-table.js';
 import { readText, replacePrivateFile } from '../../command-line/private-file.js';
 import { unmatchedNamesText } from '../../command-line/unknown-name.js';
@@ -29,7 +34,7 @@ import { runService } from '../../service/run-service.js';
 import { chainDirectory } from '../../storage/file/chain/chain-files.js';
 import { bannerText } from './banner.js';
 import type { GatewayControl } from './gateway-thread.js';
-import { ENVIRONMENT_FILE, readUpOptions, setupPath, type UpOptions } from './options.js';
+import { readUpOptions, setupPath, type UpOptions } from './options.js';
 
 const GATEWAY_NAME = 'local';
 
