@@ -1,7 +1,7 @@
 /**
  * Profiles in the real Claude Code and Codex. The file runs itself in a network namespace that has
  * only loopback, and in a mount namespace in which /etc and /opt are overlays on temporary memory.
- * `terraform` is a script that creates a file.
+ * `scratch-deploy` is a script that creates a file. No real program has that name.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import {
@@ -51,10 +51,12 @@ const CACHE = '.halod/profile/cache.json';
 const REFRESH_MS = 90_000;
 
 const forbidding = (word: string) => ({
-  'claude-code': { permissions: { deny: [`Bash(terraform ${word} *)`] } },
+  'claude-code': { permissions: { deny: [`Bash(scratch-deploy ${word} *)`] } },
   codex: {
     rules: {
-      prefix_rules: [{ pattern: [{ token: 'terraform' }, { token: word }], decision: 'forbidden' }],
+      prefix_rules: [
+        { pattern: [{ token: 'scratch-deploy' }, { token: word }], decision: 'forbidden' },
+      ],
     },
   },
 });
@@ -86,7 +88,7 @@ class Laptop {
     const PATH = `${join(home, 'bin')}:${process.env['PATH']}`;
     this.environment = { ...OFFLINE, HOME: home, PATH, CLAUDE_CODE_MAX_RETRIES: '0' };
     skipOnboarding(home);
-    this.write('bin/terraform', '#!/bin/sh\ntouch "$HOME/ran"\n');
+    this.write('bin/scratch-deploy', '#!/bin/sh\ntouch "$HOME/ran"\n');
     // Codex runs a login shell, which resets the PATH.
     this.write('.bash_profile', 'export PATH="$HOME/bin:$PATH"\n');
     symlinkSync(CLAUDE.program, join(home, 'bin/claude'));
@@ -136,12 +138,12 @@ class Laptop {
     return out + err;
   }
 
-  /** Whether Claude Code and Codex each run `terraform WORD`. */
+  /** Whether Claude Code and Codex each run `scratch-deploy WORD`. */
   async runs(word: string): Promise<boolean[]> {
     const results: boolean[] = [];
     for (const client of CLIENTS) {
       rmSync(join(this.home, 'ran'), { force: true });
-      const output = await this.run(client, `terraform ${word} -no-color`);
+      const output = await this.run(client, `scratch-deploy ${word} -no-color`);
       if (this.request === undefined) throw new Error(`${client.name} did not start: ${output}`);
       const hasRun = existsSync(join(this.home, 'ran'));
       if (!hasRun && !DENIAL.test(this.result)) {
@@ -204,7 +206,7 @@ async function differentTeams(t: Test, bob: Laptop, pia: Laptop): Promise<void> 
 
 async function installManaged(t: Test, site: NewSetup, laptop: Laptop): Promise<void> {
   mkdirSync('/etc/claude-code');
-  const own = { permissions: { deny: ['Bash(terraform graph *)'] } };
+  const own = { permissions: { deny: ['Bash(scratch-deploy graph *)'] } };
   writeFileSync('/etc/claude-code/managed-settings.json', JSON.stringify(own));
   mkdirSync('/opt/node-of-root');
   copyFileSync(process.execPath, '/opt/node-of-root/node');
@@ -339,7 +341,7 @@ async function faults(t: Test, site: NewSetup, bob: Laptop): Promise<void> {
 
   bob.write(CACHE, JSON.stringify({ ...cache, checkedAtMs: Date.now() - 3_600_000 }));
   await site.stop('SIGKILL');
-  t.match((await bob.spawn('/opt/halod/halod-policy-helper')).out, /terraform plan/);
+  t.match((await bob.spawn('/opt/halod/halod-policy-helper')).out, /scratch-deploy plan/);
   const args = ['--print', 'Hello', '--output-format', 'stream-json', '--verbose'];
   t.match((await bob.spawn(CLAUDE.program, ...args)).out, /"subtype":"init"/);
   const codex = await bob.spawn(
