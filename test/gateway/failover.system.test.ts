@@ -568,12 +568,24 @@ t.test('an empty balance moves every session, and the overview names the provide
   await eventually(async () => (await overview()).some(isNamed), WITHIN_MS, 'the problem');
 });
 
-t.test('the model list has the field that Codex requires', async (t) => {
-  const { gateway, credential } = await setUp(t);
-  const path = '/v1/models?client_version=0.177.3';
-  const { json } = await gateway.call(credential, { method: 'GET', path });
-  t.same([json.models, json.data.length], [[], 2]);
-});
+t.test(
+  'the model list has Codex’s field only for a client that cannot be using HTTPS',
+  async (t) => {
+    const { gateway, credential } = await setUp(t);
+    const path = '/v1/models?client_version=0.177.3';
+    const { json } = await gateway.call(credential, { method: 'GET', path });
+    t.same([json.models, json.data.length], [[], 2]);
+    for (const [name, value] of [
+      ['x-forwarded-proto', 'https'],
+      ['x-forwarded-for', '192.0.2.7'],
+      ['host', 'halos.example.com'],
+    ] as const) {
+      const headers = { [name]: value };
+      const proxied = await gateway.call(credential, { method: 'GET', path, headers });
+      t.same([proxied.json.models, proxied.json.data.length], [undefined, 2], name);
+    }
+  },
+);
 
 t.test('compaction is charged, and counting input tokens is free', async (t) => {
   const { gateway, user, credential } = await setUp(t);

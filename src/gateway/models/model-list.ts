@@ -1,12 +1,19 @@
 /** The responses of `/v1/models`. */
+import type { IncomingHttpHeaders } from 'node:http';
 import type { Model } from '../config/config.js';
 import { Rejection } from '../errors.js';
+
+const LOCAL_HOST = /^(?:localhost|127\.0\.0\.1|\[::1\])(?::\d+)?$/i;
 
 /**
  * One body serves both dialects: it has the fields of both, which do not conflict. With `wanted`,
  * it describes only that model. Throws `Rejection` if there is none.
  */
-export function modelListBody(models: readonly Model[], wanted: string | undefined): object {
+export function modelListBody(
+  models: readonly Model[],
+  wanted: string | undefined,
+  headers: IncomingHttpHeaders,
+): object {
   const data = models.map(({ name, provider }) => ({
     id: wanted ?? name,
     object: 'model',
@@ -22,6 +29,14 @@ export function modelListBody(models: readonly Model[], wanted: string | undefin
     return one;
   }
   const ends = { first_id: data[0]?.id ?? null, last_id: data.at(-1)?.id ?? null };
-  // Codex requires `models`. Its entries would replace the prompts and settings that it ships.
-  return { object: 'list', data, has_more: false, ...ends, models: [] };
+  // Over HTTP, Codex logs errors without `models`, whose entries would replace the prompts that it
+  // ships. Over HTTPS, it takes even an empty list as its whole catalog, and cannot start.
+  const catalog = isPlainHttp(headers) ? { models: [] } : {};
+  return { object: 'list', data, has_more: false, ...ends, ...catalog };
+}
+
+/** Any proxy may have terminated TLS, whatever protocol it reports. */
+function isPlainHttp(headers: IncomingHttpHeaders): boolean {
+  const hop = headers['x-forwarded-for'] ?? headers['x-forwarded-proto'] ?? headers.forwarded;
+  return hop === undefined && LOCAL_HOST.test(headers.host ?? '');
 }

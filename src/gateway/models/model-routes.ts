@@ -349,7 +349,8 @@ export class ModelRoutes {
     const wanted = encoded === undefined ? undefined : percentDecode(encoded);
     // A pattern also serves names that are not listed.
     const known = wanted === undefined ? [...models.values()] : [models.get(wanted) ?? []].flat();
-    sendJson(response, 200, modelListBody(await this.usableModels(request, known), wanted));
+    const usable = await this.usableModels(request, known);
+    sendJson(response, 200, modelListBody(usable, wanted, request.headers));
   }
 
   /** Omits the models that are killed, or that the policy always denies to the caller. */
