@@ -38,6 +38,16 @@ t.test('the files are valid, and only secrets/ has secrets', async (t) => {
   t.match(readFileSync(join(directory, '.gitignore'), 'utf8'), /^\/secrets\/\n\/data\/$/m);
 });
 
+t.test('one warning names all models that allow web search', async (t) => {
+  const parent = t.testdir({ key: KEY });
+  const directory = join(parent, 'halos');
+  await halo('init', directory, '--provider', 'openai', '--provider-key-file', join(parent, 'key'));
+  const { warnings } = await readGatewayConfig(join(directory, 'gateway.yaml'));
+  t.same(warnings, [
+    'Provider-run tools of gpt-*, codex-*, o3*, o4*, text-embedding-* bypass policy and can exceed a hold.',
+  ]);
+});
+
 t.test('one existing file prevents every write', async (t) => {
   const directory = t.testdir({ secrets: { 'token-key.pem': 'mine' } });
   const { exitCode, err } = await halo('init', directory, '--provider', 'openai');

@@ -128,7 +128,8 @@ function gatewayConfig(choices: Choices): string {
       const names = serving.map(({ name }) => name);
       const listed = names.map((name) => `{name: ${name}}`).join(', ');
       const from = names.length === 1 ? `provider: ${names[0]}` : `providers: [${listed}]`;
-      // A cloud may not offer web search at all.
+      // A cloud may not offer web search at all. Embedding models list it too, because
+      // `halod setup` disables Codex's search unless every model allows it.
       const tools = serving.some(({ cloud }) => cloud) ? '' : ', providerTools: [web_search]';
       return names.length === 0 ? '' : `  - {name: "${pattern}", ${from}${tools}}\n`;
     }),

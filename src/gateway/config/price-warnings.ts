@@ -13,6 +13,7 @@ const REGIONAL_HOST = /^[a-z]{2}\.api\.openai\.com$/;
 
 export function priceWarnings(models: readonly Model[], pricesFile = 'The catalog'): string[] {
   const warnings = new Set<string>();
+  const withTools = new Set<string>();
   for (const { name, price, provider, providerTools, estimatedFrom } of models.flatMap(
     (one) => one.candidates ?? one,
   )) {
@@ -33,9 +34,7 @@ export function priceWarnings(models: readonly Model[], pricesFile = 'The catalo
     if (provider.priceFactor === undefined && hasSurcharge) {
       warnings.add(`The provider ${provider.name} is regional. Set its priceFactor, such as 1.1.`);
     }
-    if (providerTools.length > 0) {
-      warnings.add(`Provider-run tools of ${name} bypass policy and can exceed a hold.`);
-    }
+    if (providerTools.length > 0) withTools.add(name);
     const searches = /-search-(preview|api)/.test(name) ? ['web_search'] : [];
     for (const tool of [...providerTools.map(toolName), ...searches]) {
       const priced = FEE_PER_CALL.exec(tool)?.[1];
@@ -45,6 +44,10 @@ export function priceWarnings(models: readonly Model[], pricesFile = 'The catalo
         warnings.add(`Responses do not report the fees of ${tool}, so they are not charged.`);
       }
     }
+  }
+  if (withTools.size > 0) {
+    const names = [...withTools].join(', ');
+    warnings.add(`Provider-run tools of ${names} bypass policy and can exceed a hold.`);
   }
   return [...warnings];
 }
