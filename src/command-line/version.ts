@@ -5,6 +5,8 @@ import { programFile } from '../runtime/program-file.js';
 interface Manifest {
   readonly version: string;
   readonly dependencies: Readonly<Record<string, string>>;
+  /** Includes the libraries that the build bundles. */
+  readonly devDependencies: Readonly<Record<string, string>>;
 }
 
 export function packageVersion(): string {
@@ -13,7 +15,8 @@ export function packageVersion(): string {
 
 /** Dependencies are pinned, so this is the installed version. */
 export function dependencyVersion(name: string): string | undefined {
-  return manifest().dependencies[name];
+  const { dependencies, devDependencies } = manifest();
+  return dependencies[name] ?? devDependencies[name];
 }
 
 function manifest(): Manifest {
