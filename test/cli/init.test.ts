@@ -43,9 +43,8 @@ t.test('one warning names all models that allow web search', async (t) => {
   const directory = join(parent, 'halos');
   await halo('init', directory, '--provider', 'openai', '--provider-key-file', join(parent, 'key'));
   const { warnings } = await readGatewayConfig(join(directory, 'gateway.yaml'));
-  t.same(warnings, [
-    'Provider-run tools of gpt-*, codex-*, o3*, o4*, text-embedding-* bypass policy and can exceed a hold.',
-  ]);
+  const models = 'gpt-*, codex-*, o3*, o4*, text-embedding-*';
+  t.same(warnings, [`Provider-run tools of ${models} bypass policy and can exceed a hold.`]);
 });
 
 t.test('one existing file prevents every write', async (t) => {
