@@ -56,6 +56,16 @@ t.test('the model gateway is measured, and charges exactly its calls', async (t)
   t.ok(verdicts.some(({ what, met }) => what === 'miscounted microusd' && met));
 });
 
+t.test('conversations through a new setup are measured, and each call is recorded', async (t) => {
+  const directory = folder(t);
+  const json = join(directory, 'report.json');
+  const short = ['--duration', '0.2', '--rounds', '1', '--connections', '2', '--json', json];
+  const ended = await run(directory, 'conversation', ...short);
+  const { facts, verdicts } = checkedReport(t, ended, json);
+  t.ok(facts['ofBare']! > 0 && facts['firstByteMs']! > 0);
+  t.ok(verdicts.some(({ what, met }) => what === 'miscounted calls' && met));
+});
+
 for (const [profile, fact, ...more] of [
   ['recording', 'cpuRatio', '--duration', '0.3'],
   ['gateway-soak', 'heapRatio', '--duration', '8'],
