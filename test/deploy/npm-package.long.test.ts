@@ -45,5 +45,5 @@ t.test('an installation is small, and has the cloud libraries and the SDK', asyn
   const licenses = readFileSync(
     join(folder, 'node_modules/halos/dist/src/THIRD-PARTY-LICENSES.txt'),
   );
-  t.match(String(licenses), /^@azure\/identity \S+ \(MIT\)\n\nThe MIT License/m);
+  t.match(String(licenses), /^@azure\/identity \S+ \(MIT\)\n\nCopyright \(c\) Microsoft/m);
 });
