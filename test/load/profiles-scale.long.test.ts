@@ -39,8 +39,9 @@ t.test('a soak run reports the heap of every thread', async (t) => {
 t.test('a company’s old audit records reach the archives', async (t) => {
   const directory = folder(t);
   const json = join(directory, 'report.json');
-  // Archiving begins on the ninth day, and a day takes up to 25 s beside other tests.
-  const size = ['--devices', '2', '--duration', '360'];
+  // Each skipped day ends the archiver's lease, and these days are shorter than its usual period.
+  const soon = '--server-args=--audit-archive-after=8s';
+  const size = ['--devices', '2', '--duration', '120', soon];
   const ended = await run(directory, 'company', ...size, '--json', json);
   t.ok(checkedReport(t, ended, json).facts['archiveMb']! > 0.1);
 });
