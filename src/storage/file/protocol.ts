@@ -2,6 +2,7 @@
  * The complete protocol between actor threads and the storage thread: numbered requests, responses
  * with the same number, and one-way messages. All are plain data; errors are sent as codes.
  */
+
 import type { MessagePort } from 'node:worker_threads';
 import type { ClaimedLease, Fence, LeaseClaim, LeaseRow } from '../../runtime/leases/lease.js';
 import type {
@@ -25,6 +26,7 @@ import type {
   StoredDocument,
   StoredRecord,
 } from '../store.js';
+import type { Section } from './log/line-scanner.js';
 
 /** The files to read a journal from. They are not removed until `unpin`. */
 export interface JournalFiles {
@@ -36,6 +38,8 @@ export interface JournalFiles {
     /** The durable length of the log. Readers must ignore anything beyond it. */
     readonly endOffset: number;
   }[];
+  /** By path, the only parts of a file that can have records of the streams. */
+  readonly sections?: ReadonlyMap<string, readonly Section[]>;
   readonly position: Position;
   /** The streams' slots in shared memory. */
   readonly slots: Readonly<Record<string, number>>;

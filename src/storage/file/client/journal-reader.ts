@@ -12,11 +12,13 @@ import {
   lineJson,
   type SnapshotLine,
 } from '../log/line-format.js';
-import { LineScanner, requireIntact, type ScannedLine } from '../log/line-scanner.js';
-import { beginsWith, JOURNAL_OPERATION } from '../log/snapshot-load.js';
+import { LineScanner, requireIntact, type ScannedLine, type Section } from '../log/line-scanner.js';
+import { beginsWith, JOURNAL_OPERATION, journalPrefix } from '../log/snapshot-load.js';
 import type { JournalFiles } from '../protocol.js';
 
-export type JournalSource = Pick<JournalFiles, 'snapshot' | 'logs'>;
+export type JournalSource = Pick<JournalFiles, 'snapshot' | 'logs' | 'sections'>;
+
+const WHOLE_FILE: readonly Section[] = [{ line: 1, offset: 0, endOffset: Infinity }];
 
 /** For each stream, the ID after which to read. */
 export type WantedStreams = ReadonlyMap<string, number>;
@@ -34,9 +36,7 @@ export function* readJournal(
 ): Generator<void> {
   // Lines without one of these byte sequences are skipped without parsing.
   const prefixes =
-    wanted === undefined
-      ? [JOURNAL_OPERATION]
-      : [...wanted.keys()].map((stream) => Buffer.from(`["j",${JSON.stringify(stream)},`));
+    wanted === undefined ? [JOURNAL_OPERATION] : [...wanted.keys()].map(journalPrefix);
   const onOperation = (batch: string, operation: JournalOperation): void => {
     // By index: destructuring an array costs a tenth of a replay.
     const stream = operation[1];
@@ -45,27 +45,31 @@ export function* readJournal(
     if (afterId === undefined || id <= afterId) return;
     onRecord({ stream, id, batch, key: operation[3], body: operation[4] });
   };
-  const { snapshot, logs } = source;
+  const { snapshot, logs, sections } = source;
   if (snapshot !== undefined) {
-    const { path } = snapshot;
-    yield* scan(fileSystem, path, Infinity, (line) => {
+    const onLine = (line: ScannedLine): void => {
       if (!prefixes.some((prefix) => beginsWith(line, prefix))) return;
       for (const operation of lineJson(line.bytes, line.start, line.end) as SnapshotLine) {
         if (operation[0] === 'j') onOperation(operation[5] ?? '', operation);
       }
-    });
+    };
+    yield* scan(fileSystem, snapshot.path, Infinity, onLine, sections?.get(snapshot.path));
   }
   for (const { path, generation, endOffset } of logs) {
-    yield* scan(fileSystem, path, endOffset, (line) => {
+    const onLine = (line: ScannedLine): void => {
       const bytes = line.bytes.subarray(line.start, line.end);
       if (line.number > 1 && !prefixes.some((prefix) => bytes.includes(prefix))) return;
       const value = lineJson(line.bytes, line.start, line.end);
-      if (line.number === 1) return checkHeader(value, 'commit-log', generation, path);
+      if (line.number === 1) {
+        checkHeader(value, 'commit-log', generation, path);
+        return;
+      }
       const [, batch, ...operations] = value as CommitLine;
       for (const operation of operations) {
         if (operation[0] === 'j') onOperation(batch, operation);
       }
-    });
+    };
+    yield* scan(fileSystem, path, endOffset, onLine, sections?.get(path));
   }
 }
 
@@ -90,27 +94,31 @@ export function* readLiveJournal(
 }
 
 /**
- * Verifies the checksum of every line, since a damaged one might otherwise be skipped unnoticed.
- * Yields about every millisecond.
+ * Verifies the checksum of every line in `sections`, since a damaged one might otherwise be skipped
+ * unnoticed. Yields about every millisecond.
  */
 export function* scan(
   fileSystem: FileSystem,
   path: string,
   endOffset: number,
   onLine: (line: ScannedLine) => void,
+  sections = WHOLE_FILE,
 ): Generator<void> {
   const descriptor = fileSystem.openToRead(path);
   try {
-    const end = Math.min(endOffset, fileSystem.sizeBytes(descriptor));
-    const scanner = new LineScanner(fileSystem, descriptor, path, end);
+    const fileEnd = Math.min(endOffset, fileSystem.sizeBytes(descriptor));
     const next = (line: ScannedLine): boolean => {
       requireIntact(line, path);
       onLine(line);
       return true;
     };
-    while (scanner.step(next)) yield;
-    const { line, offset } = scanner.rest;
-    if (offset < end) throw damaged(path, line, offset, 'the line is not terminated');
+    for (const section of sections) {
+      const end = section.endOffset === Infinity ? fileEnd : section.endOffset;
+      const scanner = new LineScanner(fileSystem, descriptor, path, end, section);
+      while (scanner.step(next)) yield;
+      const { line, offset } = scanner.rest;
+      if (offset < end) throw damaged(path, line, offset, 'the line is not terminated');
+    }
   } finally {
     fileSystem.close(descriptor);
   }

@@ -22,6 +22,8 @@ import {
 } from './line-format.js';
 import { LineScanner, type ScannedLine } from './line-scanner.js';
 
+export type OnCommit = (commit: CommitLine, line: ScannedLine) => void;
+
 export interface TornTail {
   readonly file: string;
   readonly line: number;
@@ -76,7 +78,7 @@ export class CommitLog {
     fileSystem: FileSystem,
     dataDir: string,
     generation: number,
-    onCommit: (commit: CommitLine) => void,
+    onCommit: OnCommit,
   ): OpenedLog {
     const path = logPath(dataDir, generation);
     const descriptor = fileSystem.openToWrite(path);
@@ -173,7 +175,7 @@ export function readClosedLog(
   fileSystem: FileSystem,
   dataDir: string,
   generation: number,
-  onCommit: (commit: CommitLine) => void,
+  onCommit: OnCommit,
 ): void {
   const path = logPath(dataDir, generation);
   const descriptor = fileSystem.openToRead(path);
@@ -192,15 +194,16 @@ function readCommits(
   descriptor: number,
   generation: number,
   path: string,
-  onCommit: (commit: CommitLine) => void,
+  onCommit: OnCommit,
   fileBytes: number,
 ): { line: number; offset: number } {
   const scanner = new LineScanner(fileSystem, descriptor, path, fileBytes);
-  const onLine = ({ bytes, start, end, number }: ScannedLine): boolean => {
+  const onLine = (line: ScannedLine): boolean => {
+    const { bytes, start, end, number } = line;
     if (!isIntact(bytes, start, end)) return false;
     const value = lineJson(bytes, start, end);
     if (number === 1) checkHeader(value, 'commit-log', generation, path);
-    else onCommit(value as CommitLine);
+    else onCommit(value as CommitLine, line);
     return true;
   };
   while (scanner.step(onLine));

@@ -10,6 +10,8 @@ import { type JournalSource, readLiveJournal } from '../client/journal-reader.js
 import { logPath, snapshotPath } from '../directory/layout.js';
 import type { CommitState, GroupCommit } from '../writer/group-commit.js';
 import { CommitLog, SyncFailure } from './commit-log.js';
+import type { JournalIndex } from './journal-index.js';
+import type { Section } from './line-scanner.js';
 import type { LoadedStore, LoadOptions } from './load-store.js';
 import { writeSnapshot } from './snapshot.js';
 
@@ -35,6 +37,8 @@ const SHORT_LIVED_PART = 0.15;
 export class Generations {
   private snapshot: number | undefined;
   private closedLogs: number[];
+  /** Kept until the next snapshot replaces the loaded files. */
+  private readonly indexes: Map<string, JournalIndex>;
   private rotateAtBytes: number;
   /** The log is also rotated after this many more bytes of short-lived records. */
   private shortLivedBytesLeft: number;
@@ -53,6 +57,7 @@ export class Generations {
   ) {
     this.snapshot = loaded.snapshot;
     this.closedLogs = loaded.closedLogs;
+    this.indexes = loaded.indexes;
     this.rotateAtBytes = this.boundFor(loaded.snapshotBytes);
     this.shortLivedBytesLeft = this.shortLivedBoundFor(loaded.snapshotBytes);
     // The process stopped after rotating the log, but before finishing the snapshot.
@@ -119,6 +124,11 @@ export class Generations {
     return { pin: this.newestPin, snapshot, logs: [...logs, open] };
   }
 
+  /** By path, the sections to read for these streams. Any other file must be read whole. */
+  sectionsOf(streams: readonly string[]): Map<string, readonly Section[]> {
+    return new Map([...this.indexes].map(([path, index]) => [path, index.sectionsOf(streams)]));
+  }
+
   unpin(pin: number): void {
     this.pins.delete(pin);
     this.removeObsolete();
@@ -176,6 +186,7 @@ export class Generations {
 
   private finished(generation: number, bytes: number, replaced: JournalSource): void {
     this.snapshot = generation;
+    this.indexes.clear();
     this.closedLogs = this.closedLogs.filter((log) => log >= generation);
     this.rotateAtBytes = this.boundFor(bytes);
     this.shortLivedBytesLeft = this.shortLivedBoundFor(bytes);

@@ -21,14 +21,23 @@ export interface ScannedLine {
   offset: number;
 }
 
+/** Whole lines of a file. */
+export interface Section {
+  /** The number of its first line. */
+  readonly line: number;
+  readonly offset: number;
+  /** Infinite if it runs to the end of the file. */
+  readonly endOffset: number;
+}
+
 /** Holds one buffer, as large as the longest line; the caller closes the descriptor. */
 export class LineScanner {
   private buffer = Buffer.allocUnsafe(STEP_BYTES);
   /** The number of buffered bytes that do not form a complete line yet. */
   private held = 0;
   /** The file offset of the next read. */
-  private position = 0;
-  private number = 0;
+  private position: number;
+  private number: number;
 
   /** `file` is the name to use in errors. Reading stops at `endOffset`. */
   constructor(
@@ -36,7 +45,11 @@ export class LineScanner {
     private readonly descriptor: number,
     private readonly file: string,
     private readonly endOffset: number,
-  ) {}
+    start: Pick<Section, 'line' | 'offset'> = { line: 1, offset: 0 },
+  ) {
+    this.position = start.offset;
+    this.number = start.line - 1;
+  }
 
   /**
    * Reads one chunk and calls `onLine` for each complete line. Returns false at the end. If

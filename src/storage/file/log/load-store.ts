@@ -7,13 +7,14 @@ import { FORMAT_NEWEST, FORMAT_OLDEST } from '../../envelope.js';
 import { StoreError } from '../../store-error.js';
 import { ChainLoad, type LoadedChain } from '../chain/chain-segments.js';
 import type { FileSystem } from '../directory/file-system.js';
-import { findDataFiles, logPath } from '../directory/layout.js';
+import { findDataFiles, logPath, snapshotPath } from '../directory/layout.js';
 import { requireInUse } from '../directory/retired.js';
 import { unshareFile } from '../directory/unshare-file.js';
 import type { HeadsWriter } from '../heads.js';
 import type { Tables } from '../tables/tables.js';
 import type { StoreClock } from '../writer/store-clock.js';
-import { CommitLog, readClosedLog } from './commit-log.js';
+import { CommitLog, type OnCommit, readClosedLog } from './commit-log.js';
+import { JournalIndex } from './journal-index.js';
 import {
   type CommitLine,
   encodeLine,
@@ -40,6 +41,8 @@ export interface LoadedStore {
   readonly closedLogs: number[];
   /** The newest log, open for appending. */
   readonly log: CommitLog;
+  /** By path. */
+  readonly indexes: Map<string, JournalIndex>;
 }
 
 export interface LoadOptions {
@@ -67,31 +70,47 @@ export function loadStore(options: LoadOptions, state: LoadState): LoadedStore {
     fileSystem.unlink(path);
   }
   const { snapshot } = files;
-  const loaded = snapshot === undefined ? undefined : applySnapshot(options, snapshot, state);
+  const indexes = new Map<string, JournalIndex>();
+  const newIndex = (path: string): JournalIndex => {
+    const index = new JournalIndex();
+    indexes.set(path, index);
+    return index;
+  };
+  const loaded =
+    snapshot === undefined
+      ? undefined
+      : applySnapshot(options, snapshot, state, newIndex(snapshotPath(dataDir, snapshot)));
   const chain = new ChainLoad(options, state.chain);
   const closedLogs = files.logs.slice(0, -1);
-  const onCommit = (commit: CommitLine): void => applyCommit(state, chain, commit);
-  for (const generation of closedLogs) readClosedLog(fileSystem, dataDir, generation, onCommit);
+  const loaderOf = (generation: number): OnCommit => {
+    const index = newIndex(logPath(dataDir, generation));
+    return (commit, line) => applyCommit(state, chain, commit, (stream) => index.add(stream, line));
+  };
+  for (const generation of closedLogs) {
+    readClosedLog(fileSystem, dataDir, generation, loaderOf(generation));
+  }
   const log =
     newest === undefined
       ? createFirstLog(options, state)
-      : openNewestLog(options, newest, onCommit);
+      : openNewestLog(options, newest, loaderOf(newest));
   chain.finish(loaded?.trailer.chain);
   checkFormat(state.tables.writeFormat);
   state.heads.setEpoch(state.tables.epoch);
-  return { snapshot, snapshotBytes: loaded?.bytes ?? 0, closedLogs, log };
+  return { snapshot, snapshotBytes: loaded?.bytes ?? 0, closedLogs, log, indexes };
 }
 
 function applySnapshot(
   options: LoadOptions,
   generation: number,
   state: LoadState,
+  index: JournalIndex,
 ): { readonly trailer: SnapshotTrailer; readonly bytes: number } {
   const { trailer, bytes } = loadSnapshot(
     options.fileSystem,
     options.dataDir,
     generation,
     (operation) => state.tables.apply(operation),
+    index,
   );
   for (const [stream, [id, batch]] of Object.entries(trailer.heads)) {
     state.heads.set(stream, { id, batch });
@@ -101,7 +120,12 @@ function applySnapshot(
   return { trailer, bytes };
 }
 
-function applyCommit(state: LoadState, chain: ChainLoad, commit: CommitLine): void {
+function applyCommit(
+  state: LoadState,
+  chain: ChainLoad,
+  commit: CommitLine,
+  onRecord: (stream: string) => void,
+): void {
   const [timeMs, batch, ...operations] = commit;
   state.storeClock.restore(timeMs);
   for (const operation of operations) {
@@ -109,6 +133,7 @@ function applyCommit(state: LoadState, chain: ChainLoad, commit: CommitLine): vo
       const [, stream, id] = operation;
       state.heads.set(stream, { id, batch });
       state.newestId = id;
+      onRecord(stream);
     } else if (operation[0] === 'e') {
       chain.accept(operation);
     } else {
@@ -120,7 +145,7 @@ function applyCommit(state: LoadState, chain: ChainLoad, commit: CommitLine): vo
 function openNewestLog(
   { dataDir, fileSystem, log: events }: LoadOptions,
   generation: number,
-  onCommit: (commit: CommitLine) => void,
+  onCommit: OnCommit,
 ): CommitLog {
   unshareFile(fileSystem, logPath(dataDir, generation), events);
   const { log, torn } = CommitLog.open(fileSystem, dataDir, generation, onCommit);

@@ -146,6 +146,7 @@ export class FileDatabase {
   readJournal(streams: readonly string[]): JournalFiles {
     return {
       ...this.generations.pin(),
+      sections: this.generations.sectionsOf(streams),
       position: this.positionOf(streams),
       slots: this.slotsOf(streams),
     };
