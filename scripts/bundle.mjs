@@ -9,6 +9,7 @@ import { basename, dirname, relative } from 'node:path';
 import { build } from 'esbuild';
 import { writeLicenses } from './bundled-licenses.mjs';
 import { CHUNK_URL, chunkFunction, OPENING } from './chunk-function.mjs';
+import { withSharedShapes } from './shared-shapes.mjs';
 
 /** Entry points: the modules that are started by file name. They import everything else. */
 const ENTRIES = [
@@ -82,8 +83,8 @@ for (const folder of [CHUNKS, 'dist/code-cache'])
 await mkdir(CHUNKS, { recursive: true });
 for (const { path, text } of bundles.outputFiles) {
   const name = `${CHUNKS}/${basename(path)}`;
-  const isMap = name.endsWith('.map');
-  await writeFile(name, isMap ? text : chunkFunction(name, text, outputs[name].imports));
+  if (name.endsWith('.map')) await writeFile(name, text);
+  else await writeFile(name, withSharedShapes(chunkFunction(name, text, outputs[name].imports)));
 }
 await build({
   ...forNode,
@@ -133,8 +134,7 @@ const { outputFiles, metafile } = await build({
   write: false,
   metafile: true,
   globalName: 'main',
-  minifyWhitespace: true,
-  minifySyntax: true,
+  minify: true,
   lineLimit: 200,
   define: { HALOD_VERSION: JSON.stringify(version) },
   logLevel: 'warning',

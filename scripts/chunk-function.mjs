@@ -11,6 +11,8 @@ export const OPENING = `export default (async function (require, $chunk, ${CHUNK
 
 const STATIC_IMPORT = /^import (?:([\w$\s{},*]+) from )?"([^"\n]+)";$/gm;
 const DYNAMIC_IMPORT = /(?<![\w$.])import(?=\("[^"\n]+"\))/g;
+/** How the chunk of a CommonJS module ends. */
+const DEFAULT_EXPORT = /^export default (require_[\w$]+\(\));$/m;
 /** The optional export list, which only comments follow. */
 const ENDING =
   /(?:^export \{([\w$\s,]*)\};\n)?(?=(?:^\/\*! Bundled[\s\S]*)?^\/\/# sourceMappingURL=)/m;
@@ -28,6 +30,7 @@ export function chunkFunction(name, text, imports) {
       found['dynamic-import'] += 1;
       return '$chunk';
     })
+    .replace(DEFAULT_EXPORT, 'return { default: $1 };')
     .replace(
       ENDING,
       (_, list = '') => `return {${list.replace(/(\S+) as ([\w$]+)/g, '$2: $1')}}; });\n`,

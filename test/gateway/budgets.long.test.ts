@@ -97,7 +97,7 @@ async function testClient(t: Test, client: Client): Promise<void> {
   const warned = (await send([], WORKS)) + (await send([], WORKS)) + (await send([], WORKS));
   const warnings = warned.match(/Halos: Your budget “spend” is 82% used: .{50,90}me\/budgets/g);
   t.equal(warnings?.length, 1, 'one warning');
-  if (client.name === 'codex') matches(t, warned, /less than 25% of your \w+ limit left/);
+  if (client.name === 'codex') matches(t, warned, /daily limit: 18% left/);
   t.notMatch(setup.provider.last.body.toString(), /82% used/, 'the model does not read it');
 
   const loop = model.task(Array(LOOP_STEPS).fill(client.shell('true')));
