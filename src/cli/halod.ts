@@ -38,7 +38,10 @@ async function start(load: Load): Promise<void> {
   const main: typeof Main = script.runInThisContext()(lazily);
   process.exitCode = await main.run(args);
   if (cacheFile === undefined || process.exitCode !== 0) return;
-  if (cachedData !== undefined && !script.cachedDataRejected) return;
+  if (cachedData !== undefined && !script.cachedDataRejected) {
+    main.exitIfSilent();
+    return;
+  }
   await main.compileHook();
   const draft = `${cacheFile}.${process.pid}`;
   attempt(() => {

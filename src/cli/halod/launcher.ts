@@ -24,6 +24,9 @@ const MANAGED_NODES = [
   '.local/share/mise/installs/node/*/bin/node',
   '.asdf/installs/nodejs/*/bin/node',
 ];
+/** By its real path in the package, the program would be an ES module, which starts more slowly. */
+const AS_COMMONJS = '--preserve-symlinks-main';
+const PACKAGE = '{ "type": "commonjs" }\n';
 /** Prints the real path, also behind a shim, unless this Node is older than 20.15. */
 const PROBE = 'require("zlib").crc32 ? process.execPath : ""';
 
@@ -53,6 +56,8 @@ export async function installLauncher(
   };
   const bundle = await readFile(program);
   await replace(PROGRAM_COPY, (path) => writeFile(path, bundle, { mode: 0o600, flush: true }));
+  // Otherwise Node would consult a `package.json` in the home directory, and fail if it is invalid.
+  await replace('package.json', (path) => writeFile(path, PACKAGE, { mode: 0o600, flush: true }));
   await replace(PROGRAM_LINK, (path) => symlink(program, path));
   await replace(NODE_LINK, (path) => symlink(node, path));
   await replace('halod', async (path) => {
@@ -107,7 +112,7 @@ esac
 
 # Once a package manager moves its link, the previous version may have lost its libraries.
 if [ -x "$node" ] && { [ "$link" -ef "$node" ] || [ ! -e "$link" ]; }; then
-  exec "$node" "$program" "$@"
+  exec "$node" ${AS_COMMONJS} "$program" "$@"
 fi
 
 for candidate in ${candidates.join(' \\\n  ')}
@@ -116,7 +121,7 @@ do
   found=$("$candidate" -p '${PROBE}' 2>/dev/null </dev/null)
   [ -x "$found" ] || continue
   { ln -s "$found" "$node.$$" && mv -f "$node.$$" "$node"; } 2>/dev/null
-  exec "$found" "$program" "$@"
+  exec "$found" ${AS_COMMONJS} "$program" "$@"
 done
 
 echo 'Halos cannot find Node.js 20.15 or newer. Install it, then run: halod status' >&2

@@ -1,5 +1,5 @@
 /** The entry of the `halod` bundle. */
-import { type Console, printable, processConsole } from '../../command-line/console.js';
+import { printable, processConsole } from '../../command-line/console.js';
 import { EXIT_USAGE } from '../../command-line/exit-codes.js';
 import { keepProcessAlive } from '../../runtime/time/keep-alive.js';
 import { startDetached } from './detach.js';
@@ -11,6 +11,9 @@ import { type Host, systemHost } from './host.js';
 declare const HALOD_VERSION: string;
 
 const SAMPLE = `b=c; cd a && sudo git diff "$b" ~/*.c 2>&1 | head >d; echo "$(cat <<'E'\nf\nE\n)"`;
+
+/** A hook has ended without any output, as it does when it allows a call. */
+let isSilent = false;
 
 /** Returns the exit code. */
 export async function run(args: readonly string[]): Promise<number> {
@@ -24,11 +27,12 @@ export async function run(args: readonly string[]): Promise<number> {
   }
   // Most hooks print nothing and never wait on a timer, so the output streams and the keep-alive
   // handle are created only when needed.
-  const console: Console = {
-    environment: process.env,
-    out: (text) => void process.stdout.write(text),
-    err: (text) => void process.stderr.write(text),
+  let hasPrinted = false;
+  const printer = (name: 'stdout' | 'stderr') => (text: string) => {
+    hasPrinted = true;
+    process[name].write(text);
   };
+  const console = { environment: process.env, out: printer('stdout'), err: printer('stderr') };
   let release = (): void => undefined;
   const keepAlive = (): void => {
     release = keepProcessAlive();
@@ -45,7 +49,13 @@ export async function run(args: readonly string[]): Promise<number> {
   } finally {
     process.off('beforeExit', keepAlive);
     release();
+    isSilent = !hasPrinted;
   }
+}
+
+/** Skips Node's orderly shutdown, for which the client would wait. Output could be cut off. */
+export function exitIfSilent(): void {
+  if (isSilent) process.exit();
 }
 
 /** Claude Code waits for this when it starts, so the parser of the command line is not loaded. */

@@ -175,11 +175,15 @@ export class ServerClient {
       ...(call.credential && { authorization: `Bearer ${call.credential}` }),
       ...(body && { 'content-type': type }),
     };
-    const options = { method: body ? 'POST' : 'GET', headers, signal };
+    const options = { method: body ? 'POST' : 'GET', headers };
     const request =
       url.protocol === 'https:'
         ? httpsRequest(url, { ...options, ...(await this.connection(url, signal)) })
         : httpRequest(url, { ...options, agent: false });
+    // Node's `signal` option does the same, but its first use would slow down every hook.
+    const abort = (): void => void request.destroy(signal.reason);
+    if (signal.aborted) abort();
+    else signal.addEventListener('abort', abort);
     // Errors after the headers also surface on the response.
     request.on('error', () => undefined).end(body);
     const [response] = await once(request, 'response');

@@ -46,7 +46,7 @@ function machine(t: Test, installation: string, platform: NodeJS.Platform = 'lin
 t.test('the launcher survives the removal of a version with its global packages', async (t) => {
   const { home, host, state, environment, write, node, run, usedNode } = machine(t, NVM);
   await installLauncher(state, environment, host);
-  matches(t, run(), { status: 0, stdout: /^ran .*halod-program a b\n$/ });
+  matches(t, run(), { status: 0, stdout: /^ran --preserve-symlinks-main .*halod-program a b\n$/ });
   t.equal(missingProgram(state), undefined);
 
   rmSync(join(home, NVM), { recursive: true });
@@ -57,6 +57,20 @@ t.test('the launcher survives the removal of a version with its global packages'
   matches(t, run(), { status: 0, stdout: /^ran .*halod.cjs a b\n$/ });
   t.equal(usedNode(), '.nvm/versions/node/v22.1.0/bin/node');
   t.equal(missingProgram(state), join(home, NVM, 'lib/halod.js'));
+});
+
+t.test('the launcher runs halod as CommonJS, whatever package.json is around it', async (t) => {
+  const { home, host, state, environment, write, run } = machine(t, NVM);
+  const program = join(home, 'halod.js');
+  writeFileSync(program, 'console.log(typeof require, process.argv[2]);');
+  await installLauncher(state, environment, {
+    ...host,
+    program: () => [process.execPath, program],
+  });
+  writeFileSync(join(home, 'package.json'), '{ "type": "module" }');
+  matches(t, run(), { status: 0, stdout: 'function a b\n' });
+  write('package.json', 'not JSON');
+  matches(t, run(), { status: 0, stdout: 'function a b\n' });
 });
 
 t.test(

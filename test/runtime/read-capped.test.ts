@@ -1,0 +1,25 @@
+import { PassThrough, Readable } from 'node:stream';
+import t from 'tap';
+import { readCapped } from '../../src/runtime/read-capped.js';
+
+const read = (stream: Readable) => readCapped(stream, 4, () => new Error('too large'));
+
+t.test('it reads up to the limit, in bytes, and destroys a longer stream', async (t) => {
+  t.equal(String(await read(Readable.from(['é', Buffer.from('ab')]))), 'éab');
+  const endless = new PassThrough();
+  endless.write('ééa');
+  await t.rejects(read(endless), { message: 'too large' });
+  t.ok(endless.destroyed);
+});
+
+t.test('it rejects a stream that does not reach its end', async (t) => {
+  for (const error of [undefined, new Error('reset')]) {
+    const stream = new PassThrough();
+    const expected = { message: error?.message ?? 'the input ended early' };
+    const reading = read(stream);
+    stream.write('a');
+    stream.destroy(error);
+    await t.rejects(reading, expected);
+    await t.rejects(read(stream), expected, 'also if it was destroyed before');
+  }
+});
