@@ -5,6 +5,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
 import t from 'tap';
+import { starterFiles } from '../../src/cli/init/policy-files.js';
+import { localRequest } from '../../src/hooks/requests.js';
+import { shellCall } from '../../src/hooks/shell.js';
 import { RequestClasses } from '../../src/policy/engine/request-classes.js';
 import { newEngine, openPolicy, type Policy, type PolicyVerdict } from '../../src/policy/policy.js';
 import type { PolicyRequest } from '../../src/policy/request/request.js';
@@ -44,6 +47,7 @@ const number = fc.constantFrom(
 const text = fc.constantFrom('context.s', 'context.u', 'context.r.s', 'resource.s', 'principal.s');
 const order = fc.constantFrom('<', '<=', '>', '>=', '==', '!=');
 const equality = fc.constantFrom('==', '!=');
+const pattern = fc.constantFrom('a*', '*b', 'a', '*', 'a*b', '*a*b*', 'a*a', '', '*1');
 const atom: fc.Arbitrary<string> = fc
   .oneof(
     fc.tuple(number, order, fc.constantFrom('-1', '0', '2', '4')).map((parts) => parts.join(' ')),
@@ -51,7 +55,7 @@ const atom: fc.Arbitrary<string> = fc
     fc.tuple(text, equality, fc.constantFrom('"a"', '"b"', '""')).map((parts) => parts.join(' ')),
     fc.tuple(number, order, number).map((parts) => parts.join(' ')),
     fc.tuple(text, equality, text).map((parts) => parts.join(' ')),
-    text.map((one) => `${one} like "a*"`),
+    fc.tuple(text, pattern).map(([one, like]) => `${one} like "${like}"`),
     text.map((one) => `["a", "c"].contains(${one})`),
     // Overflows for some values.
     number.map((one) => `${one} + 9223372036854775805 > 2`),
@@ -63,6 +67,11 @@ const atom: fc.Arbitrary<string> = fc
       'resource has to.n',
       'context.b',
       'context.l.contains("a")',
+      'context.l.contains(context.s)',
+      'context.l.containsAny(["b", "c"])',
+      '["ab", ""].containsAny(context.l)',
+      '["a", "b"].containsAll(context.l)',
+      'context.l.isEmpty()',
       'context.caller.type == "gateway"',
       'context.caller.id == "g1"',
       'context.caller.id == context.u',
@@ -272,6 +281,50 @@ t.test('a class gives each request the decision that it would get alone', async 
   t.ok(all < alone * 0.9, `${all} engine calls instead of ${alone}`);
 });
 
+t.test('a class follows the engine for every short pattern and text', async (t) => {
+  const words = (letters: readonly string[], length: number): string[] =>
+    length === 0
+      ? ['']
+      : ['', ...letters.flatMap((one) => words(letters, length - 1).map((rest) => one + rest))];
+  const all = words(['a', '😀', '*', '\\*'], 3).concat('a*a*a', '*aa*aa', '*a*😀*a*');
+  const texts = words(['a', '😀', '*'], 4);
+  const engine = newEngine();
+  for (const pattern of all) {
+    const text = `permit (principal is Agent, action, resource is Tool)
+      when { context has s && context.s like "${pattern}" };`;
+    const files = { 'schema.cedarschema': SCHEMA, 'p.cedar': text };
+    const checked = checkPolicy(Object.entries(files).map(([name, text]) => ({ name, text })));
+    const allowedBy = (one: CheckedPolicy): string[] => {
+      const { policy } = openPolicy(one, engine);
+      const request = { principal: { type: 'Agent', id: 'a' }, action: 'one' };
+      return texts.filter((s) => {
+        const whole = { ...request, resource: { type: 'Tool', id: 't' }, context: { s } };
+        return policy?.decide(whole, { type: 'gateway', id: 'g1' }).decision === 'allow';
+      });
+    };
+    const expected = allowedBy(withoutClasses(checked));
+    if (expected.length === 0 || !isDeepStrictEqual(allowedBy(checked), expected)) t.fail(pattern);
+  }
+  t.pass(`${all.length} patterns`);
+});
+
+t.test('the starter policy evaluates ordinary commands once for each class', async (t) => {
+  const { policy, asked } = opened(
+    checkPolicy(starterFiles().map(([name, text]) => ({ name, text }))),
+  );
+  const workspace = { home: '/h', directory: '/h/p', realPath: String, exists: () => false };
+  const decide = (command: string): string[] =>
+    shellCall(command, workspace).actions.map((action) => {
+      const request = localRequest({ type: 'Agent', id: 'claude-code' }, action, '/h/p');
+      return policy.decide(request, { type: 'device', id: 'd' }).decision;
+    });
+  decide('git diff src/a.ts | head -n 5');
+  const before = asked();
+  t.notOk(decide('git diff lib/b.ts | head -n 7').includes('deny'));
+  t.equal(asked(), before);
+  t.ok(decide('git diff ~/.aws/b.ts | head -n 7').includes('deny'));
+});
+
 t.test('one request’s error is not reused for another', async (t) => {
   const { policy } = opened(
     checkPolicy([
@@ -426,15 +479,15 @@ t.test('policies with too many comparisons are evaluated for each request', asyn
         },
       ]),
     );
-    for (const n of [1_000, 1_001, 1_002]) {
+    for (const n of [10_000, 10_001, 10_002]) {
       const principal = { type: 'Agent', id: 'a' };
       const resource = { type: 'Tool', id: 't' };
       policy.decide({ principal, action: 'one', resource, context: { n } }, by);
     }
     return asked();
   };
-  t.equal(engineCalls(99), 1);
-  t.equal(engineCalls(100), 3);
+  t.equal(engineCalls(1_999), 1);
+  t.equal(engineCalls(2_000), 3);
 });
 
 t.test('the time distinguishes requests only if a policy reads it', async (t) => {

@@ -2,18 +2,21 @@
  * Determines which request values a policy's conditions read. Requests that differ only in other
  * values get the same decision: see `../engine/request-classes.ts`.
  *
- * Only a few simple forms count as a partial read of a value: comparing it with a literal, or
- * testing for its presence.
+ * Only a few simple forms count as a partial read of a value: comparing it with a literal or a
+ * pattern, looking for literals in it, or testing for its presence.
  */
 import type { PolicyJson } from '@cedar-policy/cedar-wasm/nodejs';
 
 /**
- * A read of the value at `path`: of the exact value, or only of how it compares with `literal`. A
- * path is JSON and starts with `context` or an entity: `["context","amount"]`.
+ * A read of the value at `path`: of the exact value, or only of how it compares with `literal` or
+ * `pattern`. For a set, it reads whether `literal` is a member. A path is JSON and starts with
+ * `context` or an entity: `["context","amount"]`.
  */
 export interface Observation {
   readonly path: string;
   readonly literal?: string | number;
+  /** The texts before, between and after the wildcards of a `like`. */
+  readonly pattern?: readonly string[];
 }
 
 const ORDERS: readonly string[] = ['<', '<=', '>', '>='];
@@ -53,12 +56,20 @@ function* observedBy(expression: unknown): Generator<Observation> {
 interface Operands {
   readonly left?: unknown;
   readonly right?: unknown;
+  readonly pattern?: readonly ('Wildcard' | { readonly Literal: string })[];
 }
 
 /** Undefined unless the expression is one of the simple forms. */
-function plainlyObservedBy(operator: string, { left, right }: Operands): Observation[] | undefined {
+function plainlyObservedBy(operator: string, operands: Operands): Observation[] | undefined {
+  const { left, right, pattern = [] } = operands;
   if (operator === 'has') return pathOf(left) === undefined ? undefined : [];
-  if (operator === 'contains') return comparedWith(right, literalsIn(left));
+  if (operator === 'like') return matchedWith(left, pattern);
+  if (operator === 'contains') {
+    return comparedWith(right, literalsIn(left)) ?? comparedWith(left, literalsIn([right]));
+  }
+  if (operator === 'containsAny') {
+    return comparedWith(right, literalsIn(left)) ?? comparedWith(left, literalsIn(right));
+  }
   const isOrder = ORDERS.includes(operator);
   if (!isOrder && operator !== '==' && operator !== '!=') return undefined;
   return comparedWith(left, literalsIn([right])) ?? comparedWith(right, literalsIn([left]));
@@ -71,6 +82,19 @@ function comparedWith(
   const path = pathOf(value);
   if (path === undefined || literals === undefined) return undefined;
   return literals.map((literal) => ({ path: JSON.stringify(path), literal }));
+}
+
+function matchedWith(
+  value: unknown,
+  elements: NonNullable<Operands['pattern']>,
+): Observation[] | undefined {
+  const path = pathOf(value);
+  if (path === undefined) return undefined;
+  const pattern = [''];
+  for (const element of elements) {
+    pattern.push(element === 'Wildcard' ? '' : pattern.pop() + element.Literal);
+  }
+  return [{ path: JSON.stringify(path), pattern }];
 }
 
 /** Undefined unless all are string or number literals. */

@@ -3,38 +3,33 @@
  * different amounts, but policies depend on little of that, so the engine is queried once per
  * class.
  */
-import type { Json, JsonObject } from '../../audit-format/canonical-json.js';
-import type { Observation } from '../analysis/observations.js';
+import type { Json } from '../../audit-format/canonical-json.js';
 import { applicablePolicies } from '../analysis/scopes.js';
 import { type EntityUid, entityKey } from '../entity-uid.js';
 import type { PolicyQuery } from '../request/policy-query.js';
 import type { ReadyPolicy } from '../validation/check-policy.js';
-import { ResultCache } from './result-cache.js';
+import { nameOf, ResultCache } from './result-cache.js';
 import { shapeOf } from './validation-cache.js';
-
-/** How policies read one request value. */
-interface ValueRead {
-  readonly path: readonly string[];
-  /** The exact value matters, not only how it compares with literals. */
-  readonly isWhole: boolean;
-  readonly texts: ReadonlySet<string>;
-  /** Ascending. */
-  readonly numbers: readonly number[];
-}
+import { classifyValue, mergeObservations, sizeOf, type ValueRead } from './value-reads.js';
 
 /**
- * Limit on the values and literals that policies read for one kind of request. Above it, few
- * requests are equivalent, and 10,000 cached kinds would take more than 50 MB.
+ * Limit on the values, literals and patterns that policies read for one kind of request. Above it,
+ * classifying a request costs as much as evaluating it.
  */
-const READS_MAX = 100;
+const READS_MAX = 2_000;
+/** The same limit for all cached reads together: about 50 MB. */
+const CACHED_READS_MAX = 500_000;
 
 /** Matches the `Observation` path of the time or of the whole context. */
 const READS_NOW = /^\["context"(?:,"now"|\])/;
 
 export class RequestClasses {
   private readonly readsNow: boolean;
-  /** The values that applicable policies read, by kind of request; null if there are too many. */
-  private readonly reads = new ResultCache<readonly ValueRead[] | null>();
+  /** The name of the set of applicable policies, by kind of request. Many kinds share one. */
+  private readonly policySets = new ResultCache<string>();
+  /** The values that each such set reads; null if there are too many. */
+  private readonly reads = new Map<string, readonly ValueRead[] | null>();
+  private cachedSize = 0;
 
   constructor(
     private readonly ready: ReadyPolicy,
@@ -114,48 +109,22 @@ export class RequestClasses {
   }
 
   private readsFor(kind: string, query: PolicyQuery): readonly ValueRead[] | null {
-    const known = this.reads.get(kind);
+    const known = this.reads.get(this.policySets.get(kind) ?? '');
     if (known !== undefined) return known;
     const { policies, index } = this.ready;
     const applying = applicablePolicies(policies, index, this.marksOf(query));
+    const name = nameOf(applying);
+    this.policySets.set(kind, name);
+    const shared = this.reads.get(name);
+    if (shared !== undefined) return shared;
     const reads = mergeObservations(applying.flatMap((number) => policies[number]?.observed ?? []));
-    const count = reads.reduce(
-      (sum, { texts, numbers }) => sum + 1 + texts.size + numbers.length,
-      0,
-    );
-    const kept = count > READS_MAX ? null : reads;
-    this.reads.set(kind, kept);
+    const kept = sizeOf(reads) > READS_MAX ? null : reads;
+    if (this.cachedSize > CACHED_READS_MAX) {
+      this.reads.clear();
+      this.cachedSize = 0;
+    }
+    this.cachedSize += 1 + sizeOf(kept ?? []);
+    this.reads.set(name, kept);
     return kept;
   }
-}
-
-function mergeObservations(observations: readonly Observation[]): ValueRead[] {
-  const literals = new Map<string, Set<string | number | undefined>>();
-  for (const { path, literal } of observations) {
-    const known = literals.get(path);
-    if (known === undefined) literals.set(path, new Set([literal]));
-    else known.add(literal);
-  }
-  return [...literals].map(([path, all]) => ({
-    path: JSON.parse(path),
-    isWhole: all.has(undefined),
-    texts: new Set([...all].filter((literal) => typeof literal === 'string')),
-    numbers: [...all]
-      .filter((literal) => typeof literal === 'number')
-      .sort((one, other) => one - other),
-  }));
-}
-
-/** Null if the value is absent or equals no literal. The shape distinguishes the two cases. */
-function classifyValue({ path, isWhole, texts, numbers }: ValueRead, values: JsonObject): Json {
-  let value: Json = values;
-  for (const name of path) {
-    if (typeof value !== 'object' || value === null || !Object.hasOwn(value, name)) return null;
-    value = (value as JsonObject)[name] ?? null;
-  }
-  if (isWhole) return value;
-  if (typeof value === 'string') return texts.has(value) ? value : null;
-  if (typeof value !== 'number') return value;
-  const next = numbers.findIndex((number) => number >= (value as number));
-  return [next, numbers[next] === value];
 }
