@@ -354,7 +354,18 @@ t.test('similar requests that a policy distinguishes get different decisions', a
   const agent = { type: 'Agent', id: 'a' };
   const tool = { type: 'Tool', id: 't', attrs: { s: 'a' } };
   const of = { action: 'one', context: {} };
+  const ofSets = [
+    'context.l.contains("a")',
+    'context.l.containsAny(["a", "z"])',
+    '["a", "z"].containsAny(context.l)',
+    '["a", "b"].containsAll(context.l)',
+  ].map((condition): [string, PolicyRequest, PolicyRequest] => [
+    `permit (principal is Agent, action, resource) when { context has l && ${condition} };`,
+    { ...of, principal: agent, resource: tool, context: { l: ['b', 'a'] } },
+    { ...of, principal: agent, resource: tool, context: { l: ['b', 'c'] } },
+  ]);
   const pairs: readonly [string, PolicyRequest, PolicyRequest][] = [
+    ...ofSets,
     [
       `permit (principal is Agent, action, resource)
        when { resource has to && resource.to == principal };`,

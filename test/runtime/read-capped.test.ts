@@ -1,6 +1,7 @@
 import { PassThrough, Readable } from 'node:stream';
 import t from 'tap';
 import { readCapped } from '../../src/runtime/read-capped.js';
+import { rejectsWith } from '../fixtures/match.js';
 
 const read = (stream: Readable) => readCapped(stream, 4, () => new Error('too large'));
 
@@ -8,7 +9,7 @@ t.test('it reads up to the limit, in bytes, and destroys a longer stream', async
   t.equal(String(await read(Readable.from(['é', Buffer.from('ab')]))), 'éab');
   const endless = new PassThrough();
   endless.write('ééa');
-  await t.rejects(read(endless), { message: 'too large' });
+  await rejectsWith(t, read(endless), { message: 'too large' });
   t.ok(endless.destroyed);
 });
 
@@ -19,7 +20,7 @@ t.test('it rejects a stream that does not reach its end', async (t) => {
     const reading = read(stream);
     stream.write('a');
     stream.destroy(error);
-    await t.rejects(reading, expected);
-    await t.rejects(read(stream), expected, 'also if it was destroyed before');
+    await rejectsWith(t, reading, expected);
+    await rejectsWith(t, read(stream), expected, 'also if it was destroyed before');
   }
 });
