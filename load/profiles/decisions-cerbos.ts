@@ -26,12 +26,12 @@ const READY_WITHIN_MS = 20_000;
 const PACKAGE = '@cerbos/cerbos-linux-x64';
 
 /**
- * A policy that reads `env`, which differs in every request, so no decision can be cached. Without
+ * A policy that reads all of `env`, which differs in every request, so nothing is cached. Without
  * it, the policy engine evaluates only a few distinct requests.
  */
 const UNCACHEABLE_POLICY = `@id("each-is-another")
 forbid (principal, action == Action::"tool:call", resource)
-when { context has env && context.env like "never-*" };
+when { context has env && context.env == context.caller.id };
 `;
 const POLICY_POLL_MS = 100;
 const ACCEPTED = 'halo_policy_accepted_total';
