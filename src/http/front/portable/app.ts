@@ -18,6 +18,7 @@ import type {
 } from '../front-library.js';
 import { PortableRequest } from './request.js';
 import { PortableResponse, type Upgrade } from './response.js';
+import { upgradingOnly } from './upgrade-offer.js';
 import { PortableWebSocket } from './web-socket.js';
 
 /** The native library's idle timeout, for which the bundled proxy configurations are tuned. */
@@ -63,6 +64,7 @@ class PortableApp implements TemplatedApp {
       connectionsCheckingInterval: IDLE_CHECK_SECONDS * 1_000,
       maxHeaderSize: headBytesMax(),
       noDelay: true,
+      IncomingMessage: upgradingOnly((message) => this.webSocketRouteOf(message) !== undefined),
     });
     // Closes a connection that makes no progress for this long, even in mid-request.
     this.server.timeout = KEEP_ALIVE_MS;
@@ -133,9 +135,9 @@ class PortableApp implements TemplatedApp {
     };
   }
 
-  private serve(message: IncomingMessage, response: ServerResponse, upgrade?: Upgrade): void {
+  private serve(message: IncomingMessage, response: ServerResponse): void {
     const req = new PortableRequest(message);
-    const res = new PortableResponse(message, response, upgrade);
+    const res = new PortableResponse(message, response);
     const path = req.getUrl();
     const method = req.getMethod();
     const isMatch = (route: Route): boolean =>
@@ -145,21 +147,24 @@ class PortableApp implements TemplatedApp {
     else route.handler(res, req);
   }
 
-  /** Treats an upgrade that matches no WebSocket route as a plain request. */
+  private webSocketRouteOf(message: IncomingMessage): WebSocketRoute | undefined {
+    if (message.method !== 'GET') return undefined;
+    const path = new PortableRequest(message).getUrl();
+    return this.webSocketRoutes.find(({ pattern }) => matches(pattern, path));
+  }
+
   private serveUpgrade(message: IncomingMessage, socket: Duplex, head: Buffer): void {
-    socket.on('error', () => socket.destroy());
+    // Node has removed its own listeners.
+    for (const event of ['error', 'timeout']) socket.on(event, () => socket.destroy());
+    const webSocketRoute = this.webSocketRouteOf(message);
     const response = new ServerResponse(message);
-    response.shouldKeepAlive = false;
-    response.assignSocket(socket as Socket);
-    response.once('finish', () => socket.end());
-    const req = new PortableRequest(message);
-    const webSocketRoute = this.webSocketRoutes.find(({ pattern }) =>
-      matches(pattern, req.getUrl()),
-    );
-    if (webSocketRoute === undefined || req.getMethod() !== 'get') {
-      this.serve(message, response);
+    if (webSocketRoute === undefined || !assignIfFree(response, socket as Socket)) {
+      socket.destroy();
       return;
     }
+    response.shouldKeepAlive = false;
+    response.once('finish', () => socket.end());
+    const req = new PortableRequest(message);
     const upgrade: Upgrade = (data, protocol) => {
       response.detachSocket(socket as Socket);
       this.upgraded.add(socket);
@@ -183,6 +188,16 @@ class PortableApp implements TemplatedApp {
       socket.on('drain', () => behavior.drain(opened));
       behavior.open(opened);
     });
+  }
+}
+
+/** Fails if the client did not wait for its previous response, which still owns the socket. */
+function assignIfFree(response: ServerResponse, socket: Socket): boolean {
+  try {
+    response.assignSocket(socket);
+    return true;
+  } catch {
+    return false;
   }
 }
 

@@ -46,13 +46,12 @@ export class PortableResponse implements HttpResponse {
     return this;
   }
 
+  /**
+   * Node already combines the writes of one tick. Its own `cork` must not be used: on Node 24,
+   * `end` sends the final chunk ahead of the corked ones.
+   */
   cork(write: () => void): this {
-    this.response.cork();
-    try {
-      write();
-    } finally {
-      this.response.uncork();
-    }
+    write();
     return this;
   }
 
