@@ -12,6 +12,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { report } from '@tapjs/reporter';
 import t from 'tap';
+import { IS_PORTABLE } from './fixtures/http/tested-front.js';
 import { SHARED_PORT, startCluster } from './fixtures/postgres/database.js';
 import { cpuSeconds } from './runner/cpu-time.js';
 import { MORE_ROUNDS } from './runner/more-rounds.js';
@@ -94,7 +95,7 @@ const ALONE = [
     ),
   );
 
-/** These cover the behavior that the portable HTTP server emulates, so they run on both servers. */
+/** These cover what the portable front end emulates, so they run on it even beside a native one. */
 const ON_BOTH_FRONTS = [
   'http/connection-places',
   'http/early-answers',
@@ -103,6 +104,8 @@ const ON_BOTH_FRONTS = [
   'http/raw-sockets',
   'http/frequent-requests',
   'http/shutdown',
+  'http/streamed-responses',
+  'http/upgrade-offers',
   'actors/control/gateways/push/protocol',
   'actors/control/gateways/push/upgrade',
 ].map((name) => `${name}.test.js`);
@@ -128,9 +131,6 @@ const NODE_ARGUMENTS = [
   // Source maps cost a third of a second per process, so they are enabled only when files are
   // selected by name.
   ...(words.length > 0 ? ['--enable-source-maps'] : []),
-  // Delays JavaScript optimization: most test processes end before optimized code pays off.
-  '--interrupt-budget=2000000',
-  `--import=${new URL('./fixtures/without-async-hooks.js', import.meta.url).href}`,
 ];
 /** Lists the sources, because `dist` can still contain the output of a file that has moved. */
 const all = readdirSync(sources, { recursive: true, encoding: 'utf8' })
@@ -173,7 +173,7 @@ function rank(job: Job): number {
   if (job.files.some((name) => SLOWEST.includes(name))) return 0;
   return job.files.length > 1 ? 1 : 2;
 }
-const onBothFronts = names.filter((name) => ON_BOTH_FRONTS.includes(name));
+const onBothFronts = IS_PORTABLE ? [] : names.filter((name) => ON_BOTH_FRONTS.includes(name));
 const jobs = [
   ...jobsOf(names),
   ...jobsOf(onBothFronts, { HALO_TEST_FRONT: 'portable' }, ', portable'),

@@ -68,7 +68,7 @@ t.test('a record has its sequence number, predecessor, key and append time', asy
   const head = { seq: 6, hash: 'ab'.repeat(32) };
   const linked = linkEvent(head, eventOf({ a: 1 }), OPTIONS);
   const fields = JSON.parse(signRecord(linked, key).text);
-  t.same(Object.keys(fields), RECORD_FIELDS);
+  t.strictSame(Object.keys(fields), RECORD_FIELDS);
   matches(t, fields, {
     seq: 7,
     prev_hash: head.hash,
@@ -154,7 +154,7 @@ t.test('an accepted restore names the range that may have been lost', async (t) 
   const head = { seq: 9, hash: 'a'.repeat(64) };
   const event = (fromSeq: number, toSeq: number) =>
     restoreAcceptedEvent(STATEMENT, head, { fromSeq, toSeq, toHash: 'b'.repeat(64) });
-  t.same(JSON.parse(event(10, 20)).data, {
+  t.strictSame(JSON.parse(event(10, 20)).data, {
     lost_from: 10,
     lost_hash: 'b'.repeat(64),
     lost_to: 20,

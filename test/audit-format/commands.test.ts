@@ -33,7 +33,7 @@ t.test('a secret is masked, and nothing else, however the command is wrapped', a
       if (result !== command.replace('app:█@', '█@')) wrong.push(result);
     }
   }
-  t.same(wrong, []);
+  t.strictSame(wrong, []);
 });
 
 t.test('a quoted secret is masked whole, and its quotes stay', async (t) => {
@@ -56,7 +56,7 @@ t.test('a quoted secret is masked whole, and its quotes stay', async (t) => {
 });
 
 t.test('ordinary commands stay as they are', async (t) => {
-  t.same(HARMLESS.map(masked), HARMLESS);
+  t.strictSame(HARMLESS.map(masked), HARMLESS);
 });
 
 t.test('masking hides nothing that runs', async (t) => {
@@ -82,7 +82,7 @@ t.test('masking hides nothing that runs', async (t) => {
     `python -c "token=os.system('reboot')"`,
     'rm -rf sshpass -p /',
   ];
-  t.same(unchanged.map(masked), unchanged);
+  t.strictSame(unchanged.map(masked), unchanged);
   const cases = [
     ['TOKEN=prod kubectl delete namespace prod', 'TOKEN=█ kubectl delete namespace prod'],
     [`TOKEN='a1B2c3D4e5;halt'; ls a1B2c3D4e5;halt`, `TOKEN='█'; ls █;halt`],
@@ -105,7 +105,7 @@ t.test('masking hides nothing that runs', async (t) => {
 
 t.test('a list of words is masked as the command that it stands for', async (t) => {
   const words = ['ssh', 'host', 'mysql', "it's", '', '-pa; rm -rf ~'];
-  t.same(maskedWords(words, masking), words.with(-1, '-p█; rm -rf ~'));
+  t.strictSame(maskedWords(words, masking), words.with(-1, '-p█; rm -rf ~'));
 });
 
 t.test('a command’s words are searched a bounded number of times', async (t) => {
@@ -134,7 +134,7 @@ t.test('masking never changes how a command splits into commands and words', asy
   const changed = Array.from({ length: 3_000 }, () =>
     Array.from({ length: 12 }, pick).join(''),
   ).filter((command) => shapeOf(command).join() !== shapeOf(masked(command)).join());
-  t.same(changed, [], `seed ${seed}`);
+  t.strictSame(changed, [], `seed ${seed}`);
 });
 
 t.test('patterns read each character a bounded number of times', async (t) => {

@@ -85,7 +85,7 @@ t.test('a stored event round-trips to exactly the same text', async (t) => {
   t.equal(ref, refOf(1));
   t.equal(pieces.join(''), text);
   t.match(pieces[1], /^"data":\{"a":/);
-  t.same(
+  t.strictSame(
     pieces.slice(2),
     ['"kind":"device.revoked","masked":["/data/password"],', `"ref":"${refOf(1)}",`, '"v":1}'],
     'split at top-level fields, not at names in data',

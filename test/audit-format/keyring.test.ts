@@ -44,7 +44,11 @@ t.test('derived secrets are HKDF-SHA256 of the seed, one for each label', async 
     Buffer.from(keyring.derive('other').secret).toString('hex'),
     Buffer.from(secret).toString('hex'),
   );
-  t.same(parseKeyring(RFC_PEM).derive('idempotency').secret, secret, 'the same on each replica');
+  t.strictSame(
+    parseKeyring(RFC_PEM).derive('idempotency').secret,
+    secret,
+    'the same on each replica',
+  );
 });
 
 t.test('a file may hold several keys, and the chain chooses among them', async (t) => {
@@ -56,7 +60,7 @@ t.test('a file may hold several keys, and the chain chooses among them', async (
   t.equal(keyring.current.id, parseKeyring(one).current.id, 'the first key is the default');
   const selected = keyring.select(second.id);
   t.equal(selected.current.id, second.id);
-  t.same(selected.derive('x').secret, second.derive('x'));
+  t.strictSame(selected.derive('x').secret, second.derive('x'));
   t.equal(selected.find(keyring.current.id)?.id, keyring.current.id, 'the other is still held');
   t.equal(keyring.find('0'.repeat(32)), undefined);
   throwsWith(t, () => keyring.select('0'.repeat(32)), { code: 'signing_key_missing' });

@@ -80,9 +80,9 @@ t.test('the first events follow a genesis record, and later ones follow the head
   const options = optionsOf(one);
   const linker = directLinker(options);
   const first = linker.link(EMPTY, eventsOf(options, 2));
-  t.same(kinds(first), [KIND_GENESIS, 'test.happened', 'test.happened']);
+  t.strictSame(kinds(first), [KIND_GENESIS, 'test.happened', 'test.happened']);
   const next = linker.link(tailOf(first), eventsOf(options, 1));
-  t.same(kinds(next), ['test.happened']);
+  t.strictSame(kinds(next), ['test.happened']);
   const all = [...first, ...next];
   const [checkpoint] = linker.state(tailOf(all), { kind: 'checkpoint' });
   t.equal(verified([...all, checkpoint!]), 'verified');
@@ -90,7 +90,7 @@ t.test('the first events follow a genesis record, and later ones follow the head
 
 t.test('a statement before the first event also creates the genesis record', async (t) => {
   const records = directLinker(optionsOf(one)).state(EMPTY, { kind: 'checkpoint' });
-  t.same(kinds(records), [KIND_GENESIS, KIND_CHECKPOINT]);
+  t.strictSame(kinds(records), [KIND_GENESIS, KIND_CHECKPOINT]);
   t.equal(verified(records), 'verified');
 });
 
@@ -103,9 +103,9 @@ t.test('an external signer produces the same records, with one request per batch
     requests.push([keyId, hashes.length]);
     return hashes.map((hash) => one.select(keyId).current.sign(Buffer.from(hash, 'hex')));
   });
-  t.same(await linker.link(EMPTY, events), wanted);
-  t.same(requests, [[one.current.id, 6]]);
-  t.same(await linker.link(tailOf(wanted), []), [], 'an empty batch signs nothing');
+  t.strictSame(await linker.link(EMPTY, events), wanted);
+  t.strictSame(requests, [[one.current.id, 6]]);
+  t.strictSame(await linker.link(tailOf(wanted), []), [], 'an empty batch signs nothing');
   t.equal(requests.length, 1);
   const failing = pooledLinker(here, () => Promise.reject(new Error('the pool is closed')));
   await rejectsWith(t, async () => failing.link(EMPTY, events), { message: 'the pool is closed' });
@@ -124,7 +124,10 @@ t.test('a server signs a small batch without a worker, and a large one on worker
   await close();
   const events = queued(one, eventsOf(optionsOf(one, 3), 50));
   const few = events.slice(0, 5);
-  t.same(await store.linker?.link(EMPTY, few), directLinker(optionsOf(one, 7)).link(EMPTY, few));
+  t.strictSame(
+    await store.linker?.link(EMPTY, few),
+    directLinker(optionsOf(one, 7)).link(EMPTY, few),
+  );
   await rejectsWith(t, async () => store.linker?.link(EMPTY, events), { code: 'actor_restarted' });
 });
 

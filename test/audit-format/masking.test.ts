@@ -69,7 +69,7 @@ t.test('pattern matches are masked in values, in keys and in the by field', asyn
   t.match(stored.note, /^key \[hmac-sha256:[0-9a-f]{32}:[0-9a-f]{32}\]!$/);
   t.equal(by.id, stored.note.slice(4, -1), 'equal values mask identically');
   const name = Object.keys(stored).find((key) => key.startsWith('['));
-  t.same(masked, ['/by/id', '/data/note', `/data/${name}`, `/data/${name}/list/0`]);
+  t.strictSame(masked, ['/by/id', '/data/note', `/data/${name}`, `/data/${name}/list/0`]);
 });
 
 /** A secret with no recognizable format. */
@@ -161,7 +161,7 @@ t.test('a secret with no known format is recognized by the text before it', asyn
     const end = text.includes('telegram') ? VALUE.slice(0, 33) : VALUE;
     return eventOf({ note: `${text}${end}@x.test` }).includes(end.slice(8, 24));
   });
-  t.same(left, []);
+  t.strictSame(left, []);
   const data = {
     env: [{ name: 'DB_PASSWORD', value: VALUE }],
     tags: [{ key: 'api-keys', value: [VALUE] }],
@@ -199,7 +199,7 @@ t.test('secret field names are recognized in any spelling and in the plural', as
     'creds',
   ];
   for (const name of names) {
-    t.same(JSON.parse(eventOf({ [name]: VALUE })).data, { [name]: '[masked]' }, name);
+    t.strictSame(JSON.parse(eventOf({ [name]: VALUE })).data, { [name]: '[masked]' }, name);
   }
 });
 
@@ -247,7 +247,7 @@ t.test('ordinary text is not masked', async (t) => {
     'sk-learn',
     'risk-of-the-next-quarter',
   ];
-  t.same(
+  t.strictSame(
     texts.filter((text) => JSON.parse(eventOf({ note: text })).data.note !== text),
     [],
   );
@@ -269,8 +269,8 @@ t.test('values that match no rule are unchanged', async (t) => {
     nested: [{ a: [1, 'two', null, false] }],
   };
   const { data: stored, masked } = JSON.parse(eventOf(data));
-  t.same(stored, data);
-  t.same(masked, []);
+  t.strictSame(stored, data);
+  t.strictSame(masked, []);
 });
 
 t.test('a request cannot hide its action by repeating it as a password', async (t) => {
@@ -306,9 +306,9 @@ t.test('fields can be selected by name, suffix or path', async (t) => {
   t.equal(data.SSN, '[masked]');
   t.equal(data.card_pin, '[masked]');
   t.match(data.context.user.email, /^\[hmac-sha256:a{32}:[0-9a-f]{32}\]$/);
-  t.same(data.list, [{ iban: '[masked]' }, { iban: '[masked]', other: 'kept' }]);
-  t.same([data.spinning, data.context.email, data.iban], ['kept', 'kept', 'kept']);
-  t.same(masked, [
+  t.strictSame(data.list, [{ iban: '[masked]' }, { iban: '[masked]', other: 'kept' }]);
+  t.strictSame([data.spinning, data.context.email, data.iban], ['kept', 'kept', 'kept']);
+  t.strictSame(masked, [
     '/data/SSN',
     '/data/card_pin',
     '/data/context/user/email',
@@ -327,7 +327,7 @@ t.test('patterns with backreferences work when combined with other patterns', as
       { name: 'named alike', pattern: '(?<n>r)\\k<n>', treatment: 'remove' },
     ],
   });
-  t.same(JSON.parse(eventOf({ note: 'cab, yy, yx, rr' }, mask)).data, {
+  t.strictSame(JSON.parse(eventOf({ note: 'cab, yy, yx, rr' }, mask)).data, {
     note: 'c[masked], [masked], yx, [masked]',
   });
 });
@@ -335,8 +335,8 @@ t.test('patterns with backreferences work when combined with other patterns', as
 t.test('two keys that mask to the same text are both kept', async (t) => {
   const mask = masking({ patterns: [{ name: 'n', pattern: 'x\\d', treatment: 'remove' }] });
   const { data, masked } = JSON.parse(eventOf({ x1: 1, x2: 2, '[masked]': 3 }, mask));
-  t.same(data, { '[masked]': 1, '[masked] 2': 2, '[masked] 3': 3 });
-  t.same(masked, ['/data/[masked]', '/data/[masked] 2', '/data/[masked] 3']);
+  t.strictSame(data, { '[masked]': 1, '[masked] 2': 2, '[masked] 3': 3 });
+  t.strictSame(masked, ['/data/[masked]', '/data/[masked] 2', '/data/[masked] 3']);
 });
 
 t.test('a value is still masked when its key is masked too', async (t) => {
@@ -344,7 +344,9 @@ t.test('a value is still masked when its key is masked too', async (t) => {
     fields: [{ field: 'password', treatment: 'remove' }],
     patterns: [{ name: 'word', pattern: 'pass', treatment: 'remove' }],
   });
-  t.same(JSON.parse(eventOf({ password: 'hunter2' }, mask)).data, { '[masked]word': '[masked]' });
+  t.strictSame(JSON.parse(eventOf({ password: 'hunter2' }, mask)).data, {
+    '[masked]word': '[masked]',
+  });
 });
 
 t.test('equal values get equal markers across fields, but not across secrets', async (t) => {
@@ -365,8 +367,8 @@ t.test('equal values get equal markers across fields, but not across secrets', a
 
 t.test('lone surrogates and __proto__ keys do not prevent recording an event', async (t) => {
   const { data, masked } = JSON.parse(eventOf({ note: 'a\ud800b', ['\udc00']: 1 }));
-  t.same(data, { note: 'a\ufffdb', '\ufffd': 1 });
-  t.same(masked, ['/data/note', '/data/\ufffd']);
+  t.strictSame(data, { note: 'a\ufffdb', '\ufffd': 1 });
+  t.strictSame(masked, ['/data/note', '/data/\ufffd']);
   const proto = JSON.parse('{"__proto__":{"x":1},"constructor":{"y":2}}');
   matches(t, eventOf(proto), containing('"__proto__":{"x":1}'));
   t.equal(({} as any).x, undefined);

@@ -68,7 +68,7 @@ t.test('halo-verify returns the expected result for every vector', async (t) => 
     if (checkpoint !== undefined) args.push('--checkpoint', join(folder, checkpoint));
     const { exitCode, result } = await runVerify(...args);
     t.equal(exitCode, exitCodes[wanted.status], `exit code of ${name}`);
-    t.same(result === undefined ? USAGE_ERROR : expectedOf(result), wanted, name);
+    t.strictSame(result === undefined ? USAGE_ERROR : expectedOf(result), wanted, name);
   }
 });
 

@@ -28,7 +28,7 @@ t.test('the exit code is 0 only if every guarantee was tested and held', async (
   broken.broken('fencing tokens increase', 'round 1', 'token 1 after 2');
   const verdicts = broken.results();
   t.equal(exitCodeOf(verdicts), 1);
-  t.same(
+  t.strictSame(
     verdicts.filter(({ verdict }) => verdict !== 'held').map(({ guarantee }) => guarantee),
     ['fencing tokens increase'],
   );
@@ -62,10 +62,10 @@ t.test('a time limit missed during a machine stall is inconclusive', async (t) =
     const [verdicts] = findings.results(['audit appends resume']);
     return [verdicts?.verdict, ...(verdicts?.reasons ?? []), findings.doubt !== undefined];
   };
-  t.same(evaluate(2_999, 0), ['held', false]);
-  t.same(evaluate(3_500, 400), ['broken', 'x: a record: 3500 ms', false]);
+  t.strictSame(evaluate(2_999, 0), ['held', false]);
+  t.strictSame(evaluate(3_500, 400), ['broken', 'x: a record: 3500 ms', false]);
   const why = 'x: a record: 3500 ms, including a machine stall of 600 ms';
-  t.same(evaluate(3_500, 600), ['inconclusive', why, true]);
+  t.strictSame(evaluate(3_500, 600), ['inconclusive', why, true]);
 });
 
 t.test('a scenario that found a violation is not rerun', async (t) => {
@@ -127,18 +127,22 @@ t.test("a deposed leader's deliveries are detected, except one in flight", async
   });
   const evaluate = (deliveries: Delivery[], continued: { replica: string; atMs: number }[] = []) =>
     deposedDeliveries(deliveries, samples, 'l', replicaOf, continued);
-  t.same(evaluate([by('r1', 900), by('r2', 1_900)]), [], 'each in its term');
-  t.same(evaluate([by('r1', 1_100)]), [], 'just after the term');
-  t.same(evaluate([by('r2', 999.5)]), [], 'before the first sample');
-  t.same(evaluate([by('r1', 1_900)]), ['r1 delivered 1 to 2 while r2 led']);
-  t.same(evaluate([by('r1', 1_900)], [{ replica: 'r1', atMs: 1_890 }]), [], 'already in flight');
+  t.strictSame(evaluate([by('r1', 900), by('r2', 1_900)]), [], 'each in its term');
+  t.strictSame(evaluate([by('r1', 1_100)]), [], 'just after the term');
+  t.strictSame(evaluate([by('r2', 999.5)]), [], 'before the first sample');
+  t.strictSame(evaluate([by('r1', 1_900)]), ['r1 delivered 1 to 2 while r2 led']);
+  t.strictSame(
+    evaluate([by('r1', 1_900)], [{ replica: 'r1', atMs: 1_890 }]),
+    [],
+    'already in flight',
+  );
   t.equal(
     evaluate([by('r1', 1_900), by('r1', 1_910)], [{ replica: 'r1', atMs: 1_890 }]).length,
     1,
     'only one was in flight',
   );
   t.equal(evaluate([by('r1', 1_900)], [{ replica: 'r1', atMs: 1_200 }]).length, 1, 'long after');
-  t.same(
+  t.strictSame(
     deposedDeliveries(
       [by('r1', 1_900)],
       samples.map((one) => ({ ...one, leases: new Map() })),

@@ -68,7 +68,7 @@ t.test('a restore keeps later kills and revocations, and the data that it replac
   const check = async (what: string) => {
     await setup.up();
     const statuses = [kept, stolen, later].map((device) => statusOf(setup, device));
-    t.same(await Promise.all(statuses), [200, 403, 401], what);
+    t.strictSame(await Promise.all(statuses), [200, 403, 401], what);
     const list = await setup.admin('GET', '/kill-list');
     t.match(JSON.stringify(list), /runaway/);
     t.not(list.epoch, epoch, 'a new epoch');
@@ -158,7 +158,7 @@ t.test('a setup with its policy from Git is restored where only its keys are', a
       at('new'),
     );
   matches(t, await restore('--dry-run'), { code: 0, out: /is intact/ });
-  t.same(readdirSync(at('new')), ['secrets'], 'a dry run changes nothing');
+  t.strictSame(readdirSync(at('new')), ['secrets'], 'a dry run changes nothing');
   matches(t, await restore('--accept-lost-changes'), { code: 0, out: /Restored/ });
   await setup.up(['new', '--listen', '127.0.0.1:0']);
   await git(...commit, '--allow-empty');

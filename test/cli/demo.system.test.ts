@@ -23,7 +23,7 @@ t.test('the demo has its sample data, and the overspending agent stops when kill
   const { links } = JSON.parse(readFileSync(file, 'utf8'));
   for (const role of ['approver', 'auditor', 'viewer', 'employee']) {
     const { json } = await (await openLink(demo, links[role]))('GET', '/me');
-    t.same([json.roles, json.demo], [role === 'employee' ? [] : [role], true]);
+    t.strictSame([json.roles, json.demo], [role === 'employee' ? [] : [role], true]);
   }
   const admin = await openLink(demo, links.admin);
   const get = async (path: string): Promise<any> => (await admin('GET', path)).json;
@@ -44,7 +44,7 @@ t.test('the demo has its sample data, and the overspending agent stops when kill
     ({ resource }: any) => resource.id === 'terraform',
   );
   await admin('POST', `/decisions/${ref}/approve`, { reason: 'planned' });
-  t.same(await hook, { exitCode: 0, out: '', err: '' }, 'terraform apply is approved');
+  t.strictSame(await hook, { exitCode: 0, out: '', err: '' }, 'terraform apply is approved');
   t.equal((await get('/users')).items.length, 40);
   t.equal((await get('/devices?limit=500')).items.length, 120);
   await eventually(async () => (await get('/fleet')).pointer.state === 'valid', 70_000);
@@ -73,7 +73,7 @@ t.test('the demo has its sample data, and the overspending agent stops when kill
   const directory = dirname(/source '(.+)'/.exec(demo.output)?.[1] ?? '');
   t.ok(existsSync(join(directory, 'policy')));
   t.equal(await demo.stop('SIGINT'), 0);
-  t.same([existsSync(directory), existsSync(file)], [false, false]);
+  t.strictSame([existsSync(directory), existsSync(file)], [false, false]);
 });
 
 t.test('the demo rejects existing storage and addresses other than loopback', async (t) => {

@@ -23,7 +23,7 @@ t.test('pausing the leader past its lease reports each invariant as held', async
   const verdicts = Object.fromEntries(
     judged.map(({ guarantee, verdict }: Record<string, string>) => [guarantee, verdict]),
   );
-  t.same(verdicts, {
+  t.strictSame(verdicts, {
     'one leader acts': 'held',
     'a lease has one holder': 'held',
     'a deposed leader writes nothing': 'held',
@@ -39,7 +39,7 @@ t.test('pausing the leader past its lease reports each invariant as held', async
   });
   t.equal(exitCode, 0);
   const left = readdirSync(temporary).filter((name) => name.startsWith('halo-'));
-  t.same(left, [], 'no keys, tokens and database URLs are left');
+  t.strictSame(left, [], 'no keys, tokens and database URLs are left');
 });
 
 t.test('a rollback survives the loss of its leader', async (t) => {

@@ -83,13 +83,13 @@ t.test('help of serve names every option and the environment', async (t) => {
   t.match(out, /HALO_LISTEN for --listen/);
   t.match(out, /port\s+0\s+if\s+--listen\s+uses\s+port\s+0/);
   t.match(out, /Exit codes: 0 success, 1 failure, 2 usage error, 3 rejected/);
-  t.same(SERVE_OPTIONS.map(({ name }) => name).sort(), [...PUBLIC_OPTIONS].sort());
+  t.strictSame(SERVE_OPTIONS.map(({ name }) => name).sort(), [...PUBLIC_OPTIONS].sort());
   t.equal(environmentName('database-max-conns'), 'HALO_DATABASE_MAX_CONNS');
 });
 
 t.test('the version is that of the package', async (t) => {
   const { version } = JSON.parse(readFileSync('package.json', 'utf8')) as { version: string };
-  t.same(await run(['--version']), { exitCode: 0, out: `${version}\n`, err: '' });
+  t.strictSame(await run(['--version']), { exitCode: 0, out: `${version}\n`, err: '' });
 });
 
 t.test('invalid usage of halo-server exits with code 2 and the reason', async (t) => {

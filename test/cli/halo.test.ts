@@ -99,7 +99,7 @@ t.test('devices are listed as a table, over pages, up to the limit', async (t) =
       '',
     ].join('\n'),
   );
-  t.same(
+  t.strictSame(
     calls.map((call) => call.path),
     [
       '/api/v1/devices?limit=500&user=Ann+B',
@@ -115,7 +115,7 @@ t.test('columns stay aligned with wide and combining characters', async (t) => {
   const items = names.map((name, index) => device(index, { name }));
   const { halo } = await mockServer(t, [[200, { items }]]);
   const lines = (await halo('devices')).out.split('\n').slice(1, 4);
-  t.same(
+  t.strictSame(
     lines.map((line) => line.slice(0, line.indexOf('linux'))),
     ['dev_0  ann   笔记本  ', 'dev_1  ann   cafe\u0301    ', 'dev_2  ann   🦊      '],
   );
@@ -130,7 +130,7 @@ t.test('an unknown command is reported with the available ones', async (t) => {
   }
   matches(t, (await halo('devices', 'list', 'x')).err, containing('unexpected argument x'));
   matches(t, await halo('request', 'show', ' '), { exitCode: 2, err: 'halo: <id> is empty\n' });
-  t.same(calls, []);
+  t.strictSame(calls, []);
 });
 
 t.test('truncated and empty lists are reported as such', async (t) => {
@@ -145,7 +145,7 @@ t.test('truncated and empty lists are reported as such', async (t) => {
   );
   t.equal((await halo('devices')).out, 'No devices.\n');
   const { out } = await halo('devices', '--limit', '1', '--json');
-  t.same(JSON.parse(out), { items: [device(1)], more: true });
+  t.strictSame(JSON.parse(out), { items: [device(1)], more: true });
 });
 
 t.test('a device is shown, revoked and rotated by its id', async (t) => {
@@ -159,7 +159,7 @@ t.test('a device is shown, revoked and rotated by its id', async (t) => {
   const { out } = await halo('devices', 'revoke', 'dev/1', '--reason', 'lost');
   t.match(out, /revoked {4}2026-10-22T00:00:00.000Z\nreason {5}lost\n$/);
   t.equal((await halo('devices', 'rotate', 'dev_1', '--overlap', '2m')).out, 'halo_device_new\n');
-  t.same(
+  t.strictSame(
     calls.map(({ method, path, body }) => [method, path, body]),
     [
       ['GET', '/api/v1/devices/dev_1', ''],
@@ -180,7 +180,7 @@ t.test('an enrollment token is created for a user with a TTL', async (t) => {
   const { out } = await halo('enroll-token', 'ann', '--ttl', '1h');
   t.equal(out, 'token    halo_enroll_x\nexpires  2026-10-21T15:00:00.000Z\n');
   t.equal(calls[0]?.body, '{"user":"ann","ttlSeconds":3600}');
-  t.same(JSON.parse((await halo('enroll-token', 'ann', '--json')).out), minted);
+  t.strictSame(JSON.parse((await halo('enroll-token', 'ann', '--json')).out), minted);
 });
 
 t.test('status shows every field that the server reports', async (t) => {
@@ -231,7 +231,7 @@ t.test('status shows every field that the server reports', async (t) => {
     'actor-specific and unknown fields are shown on the actor’s line',
   );
   t.equal(calls[0]?.path, '/v1/status');
-  t.same(JSON.parse((await halo('status', '--json')).out), status);
+  t.strictSame(JSON.parse((await halo('status', '--json')).out), status);
 });
 
 t.test('status shows unreadiness first, and marks unknown values', async (t) => {
@@ -280,7 +280,7 @@ t.test('an error response prints its code and request ID, and exits with code 1'
     [200, '<html>'],
     [200, { items: [{ id: 7 }] }],
   ]);
-  t.same(await halo('devices', 'show', 'dev_1'), {
+  t.strictSame(await halo('devices', 'show', 'dev_1'), {
     exitCode: 1,
     out: '',
     err: 'halo: The replica is tired. (replica_tired, request r-17)\n',
@@ -373,7 +373,7 @@ t.test('a token file that others can read causes a warning but is used', async (
   t.equal((await halo('devices')).err, '');
   chmodSync(tokenFile, 0o604);
   const expected = `halo: ${tokenFile} is readable by other users: run chmod 600 on it\n`;
-  t.same(await halo('devices'), { exitCode: 0, out: 'No devices.\n', err: expected });
+  t.strictSame(await halo('devices'), { exitCode: 0, out: 'No devices.\n', err: expected });
 });
 
 t.test('a token is never sent to a redirect target', async (t) => {

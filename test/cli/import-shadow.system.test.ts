@@ -42,7 +42,7 @@ t.test('pairs, comparison and budget are the same in a database', async (t) => {
   };
   const commands = await seen('--data-dir', dataDir);
   matches(t, commands, [{ out: /^(.+\n){3}$/ }, { out: /"pairs":3/ }, { out: /"used":45/ }]);
-  t.same(await unlistedNames(dataDir), [], 'src/cli/import/stored-names.ts has every name');
+  t.strictSame(await unlistedNames(dataDir), [], 'src/cli/import/stored-names.ts has every name');
   const into = ['--database-url-file', urlFile];
   const other = t.testdir();
   await makeStoppedDirectory(other, { seed: 1, commits: 1 });
@@ -50,5 +50,5 @@ t.test('pairs, comparison and budget are the same in a database', async (t) => {
   matches(t, wrong, { exitCode: 3, err: /.* halo-server import/ });
   const args = ['import', '--from-data-dir', dataDir, ...into];
   matches(t, await runInProcess(runHaloShadow, args), { exitCode: 0, err: '' });
-  t.same(await seen(...into), commands);
+  t.strictSame(await seen(...into), commands);
 });

@@ -77,7 +77,7 @@ t.test('all data from files reads the same after an import into a database', asy
   ];
   matches(t, await runInProcess(runHaloServer, args), { exitCode: 3, err: /\(directory_held\)/ });
   await before.stop();
-  t.same(await unlistedNames(dataDir), [], 'src/cli/import/stored-names.ts has every name');
+  t.strictSame(await unlistedNames(dataDir), [], 'src/cli/import/stored-names.ts has every name');
 
   const imported = await runInProcess(runHaloServer, args);
   matches(t, imported, { exitCode: 0, out: /--signing-key-file .*key\.pem\n/ }, imported.err);
@@ -92,7 +92,7 @@ t.test('all data from files reads the same after an import into a database', asy
   for (const [path, answer] of await readEverything(after, made)) {
     const expected = answers.get(path);
     t.equal(answer.status, 200, path);
-    t.same(stablePart(answer, lastSeq), expected && stablePart(expected, lastSeq), path);
+    t.strictSame(stablePart(answer, lastSeq), expected && stablePart(expected, lastSeq), path);
   }
   t.equal(await after.authenticate(made.credential), 'in');
   const { cookie } = made;

@@ -44,14 +44,14 @@ t.test('one warning names all models that allow web search', async (t) => {
   await halo('init', directory, '--provider', 'openai', '--provider-key-file', join(parent, 'key'));
   const { warnings } = await readGatewayConfig(join(directory, 'gateway.yaml'));
   const models = 'gpt-*, codex-*, o3*, o4*, text-embedding-*';
-  t.same(warnings, [`Provider-run tools of ${models} bypass policy and can exceed a hold.`]);
+  t.strictSame(warnings, [`Provider-run tools of ${models} bypass policy and can exceed a hold.`]);
 });
 
 t.test('one existing file prevents every write', async (t) => {
   const directory = t.testdir({ secrets: { 'token-key.pem': 'mine' } });
   const { exitCode, err } = await halo('init', directory, '--provider', 'openai');
   matches(t, [exitCode, err], [1, /token-key.pem already exists; nothing was written/]);
-  t.same(readdirSync(directory, { recursive: true }), ['secrets', 'secrets/token-key.pem']);
+  t.strictSame(readdirSync(directory, { recursive: true }), ['secrets', 'secrets/token-key.pem']);
 });
 
 t.test('a wrong option is named, and never quotes a key', async (t) => {
@@ -68,7 +68,7 @@ t.test('a wrong option is named, and never quotes a key', async (t) => {
     const { exitCode, err } = await halo('init', directory, ...args);
     matches(t, [exitCode, err, err.includes(KEY)], [2, message, false]);
   }
-  t.same(readdirSync(directory), []);
+  t.strictSame(readdirSync(directory), []);
 });
 
 t.test('halo up names a missing setup, a missing key and a mistyped option', async (t) => {

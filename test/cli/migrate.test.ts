@@ -122,7 +122,7 @@ t.test('with --json, both a result and an error are one JSON object', async (t) 
   const done = await run('--database-url-file', file, '--json');
   const result = JSON.parse(done.out);
   matches(t, result, { ok: true, from: 0 });
-  t.same(result.applied[0], { version: 1, name: 'init' });
+  t.strictSame(result.applied[0], { version: 1, name: 'init' });
 });
 
 t.test('no part of a database URL is printed', async (t) => {

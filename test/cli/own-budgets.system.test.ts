@@ -92,7 +92,7 @@ t.test(
   async (t) => {
     const { out } = await setup.run('halod', 'status');
     const rows = [...out.matchAll(/^budget +(.*?)(, resets .*)?$/gm)].map((match) => match[1]);
-    t.same(rows, [
+    t.strictSame(rows, [
       'spend: $4.00 of $5.00 used',
       'prompt: at most $50.00 per prompt',
       'team (shop): $4.00 of $8.00 used',
@@ -145,7 +145,7 @@ t.test('a full budget names the way to ask for more', async (t) => {
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify({ token: lead.token, name: 'laptop', platform: 'linux' }),
   });
-  t.same(await noticesOf(((await enrolled.json()) as any).credential), [
+  t.strictSame(await noticesOf(((await enrolled.json()) as any).credential), [
     'ann asks you for $10.00 more in “spend”:',
   ]);
 });
@@ -185,7 +185,9 @@ if (requireInstalled(t, 'Chromium', hasChromium())) {
     await lea.act('Approve', { Reason: 'Planned work' });
     await lea.sees('No request is waiting');
     t.equal((await inPrompt('third')).outcome, '200');
-    t.same(await noticesOf(credential), ['lea approved your request for $10.00 more in “spend”:']);
+    t.strictSame(await noticesOf(credential), [
+      'lea approved your request for $10.00 more in “spend”:',
+    ]);
 
     const ann = await tabOf('ann', '/me/budgets');
     await ann.sees('left for team shop in budget “team”');
@@ -193,7 +195,7 @@ if (requireInstalled(t, 'Chromium', hasChromium())) {
     await ann.sees('$2.50 more in team for shop');
     await ann.act('Change cap', { 'Cap per prompt': '75' });
     await ann.sees('$75.00');
-    t.same([...lea.faults, ...ann.faults], []);
+    t.strictSame([...lea.faults, ...ann.faults], []);
   });
 }
 

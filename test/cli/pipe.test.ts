@@ -24,20 +24,20 @@ async function unread(output: 'stdout' | 'stderr', name: string, ...args: readon
 t.test('a closed output pipe does not change the exit code', async (t) => {
   const forged = join(VECTORS, 'flipped-data.jsonl');
   const noPolicy = t.testdir();
-  t.same(await unread('stdout', 'halo', '--help'), [0, ''], 'quietly');
-  t.same(await unread('stdout', 'halo-verify', forged), [10, '']);
-  t.same(await unread('stdout', 'halo', 'audit', 'verify', forged), [10, '']);
-  t.same(await unread('stdout', 'halo', 'policy', 'check', noPolicy), [1, '']);
-  t.same(await unread('stderr', 'halo', 'kill'), [2, '']);
-  t.same(await unread('stderr', 'halo-verify', 'none.jsonl'), [12, '']);
-  t.same(await unread('stderr', 'halo-server', 'serve', '--nonsense'), [2, '']);
+  t.strictSame(await unread('stdout', 'halo', '--help'), [0, ''], 'quietly');
+  t.strictSame(await unread('stdout', 'halo-verify', forged), [10, '']);
+  t.strictSame(await unread('stdout', 'halo', 'audit', 'verify', forged), [10, '']);
+  t.strictSame(await unread('stdout', 'halo', 'policy', 'check', noPolicy), [1, '']);
+  t.strictSame(await unread('stderr', 'halo', 'kill'), [2, '']);
+  t.strictSame(await unread('stderr', 'halo-verify', 'none.jsonl'), [12, '']);
+  t.strictSame(await unread('stderr', 'halo-server', 'serve', '--nonsense'), [2, '']);
 });
 
 t.test('a command fails if its output hits a full disk', async (t) => {
   const stdio = ['ignore', openSync('/dev/full', 'w'), 'pipe'] as const;
   const child = spawn(process.execPath, [program('halo'), '--help'], { stdio: [...stdio] });
   const output = text(child.stderr as NonNullable<typeof child.stderr>);
-  t.same(await once(child, 'close'), [1, null]);
+  t.strictSame(await once(child, 'close'), [1, null]);
   t.equal(await output, 'Cannot write the output: ENOSPC.\n');
 });
 
@@ -54,5 +54,5 @@ t.test('a command with endless output exits when its reader does', async (t) => 
   await once(child.stdout, 'data');
   child.stdout.destroy();
   stream.send(heartbeat(1));
-  t.same(await once(child, 'close'), [0, null]);
+  t.strictSame(await once(child, 'close'), [0, null]);
 });

@@ -101,6 +101,6 @@ if (requirePrograms(t, 'git')) {
   t.test('files that were edited on the server are not shown as that commit', async (t) => {
     setup.edit('halos/data/policy/current/budgets.yaml', (text) => text.replace('$7', '$8'));
     const { problems } = await untilOverview(({ policyCommit }) => policyCommit === undefined);
-    t.same(problems, []);
+    t.strictSame(problems, []);
   });
 }

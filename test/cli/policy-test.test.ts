@@ -21,7 +21,7 @@ function run(tests: string, ...more: string[]) {
 
 t.test('the examples of halo init pass, also as Windows saves them', async (t) => {
   const saved = `\ufeff${POLICY_TESTS.replaceAll('\n', '\r\n')}`;
-  t.same(await run(saved), { exitCode: 0, out: '58 passed, 0 failed\n', err: '' });
+  t.strictSame(await run(saved), { exitCode: 0, out: '58 passed, 0 failed\n', err: '' });
 });
 
 t.test('an example can name its user, teams, directory and arguments', async (t) => {
@@ -45,7 +45,7 @@ t.test('a failure names the action and policy that decided, and exits with code 
 `;
   const { exitCode, out } = await run(tests);
   t.equal(exitCode, 1);
-  t.same(out.split('\n').slice(0, 2), [
+  t.strictSame(out.split('\n').slice(0, 2), [
     'test 1: ls; cat ~/.netrc',
     '  expected allow, got deny (protect-credentials) for file:read on File::/Users/ann/.netrc',
   ]);

@@ -60,7 +60,7 @@ t.test('on a terminal, the key is not shown, and a sign-in link is', async (t) =
   const link = await up.prints(/(http:\S+auth\/link\S+)\s/);
   t.equal((await fetch(link, { method: 'POST', redirect: 'manual' })).status, 303);
   up.child.stdin.write('\x03');
-  t.same(await up.closed, [0, null]);
+  t.strictSame(await up.closed, [0, null]);
 });
 
 t.test('the console connects a laptop, creates a key, and flags the fallback', async (t) => {
@@ -90,7 +90,7 @@ t.test('the console connects a laptop, creates a key, and flags the fallback', a
   const [own = ''] =
     /halo_key_\w+/.exec(await tab.act('Create an API key', { Name: 'mine' })) ?? [];
   t.equal(await outcome(setup.ready.gatewayUrl, own), '200');
-  t.same(await tab.accessibilityFindings(), []);
+  t.strictSame(await tab.accessibilityFindings(), []);
   await tab.act('Revoke', {}, tab.row('mine'));
   t.equal(await outcome(setup.ready.gatewayUrl, own), '401 credential_invalid');
 
@@ -99,10 +99,10 @@ t.test('the console connects a laptop, creates a key, and flags the fallback', a
   await tab.sees('Charged at the fallback price: claude-next-9');
   await tab.sees('$1.00', tab.row('claude-haiku-4-5'));
   await tab.sees(`ANTHROPIC_BASE_URL='${setup.ready.gatewayUrl}'`);
-  t.same(await tab.accessibilityFindings(), []);
+  t.strictSame(await tab.accessibilityFindings(), []);
   await tab.page.setViewportSize({ width: 320, height: 640 });
   await tab.page.waitForFunction('document.documentElement.scrollWidth <= 320');
-  t.same(tab.faults, []);
+  t.strictSame(tab.faults, []);
 });
 
 t.test('the Caddyfile serves the gateway and the server under one name', async (t) => {

@@ -101,7 +101,7 @@ async function testAgent(t: Test, name: string, agent: Agent): Promise<void> {
     if (toolResults(call) === '') await pause(11_000);
   };
   matches(t, await run(agent.echo, outlastTokens), { code: 0, output: containing(TEXT) });
-  t.same(tools.called, ['echo'], toolResults(provider.last).slice(-400));
+  t.strictSame(tools.called, ['echo'], toolResults(provider.last).slice(-400));
 
   const arriving = provider.next();
   const running = run(agent.shell);

@@ -105,7 +105,7 @@ t.test('a forbid on a dated name applies, and a permit on one is reported', asyn
 @id("useless") permit (principal, action, resource == Model::"claude-e-20300101");`;
   setup.edit('halos/policy/own.cedar', (text) => text + rules);
   await until('the report', async () => (await reported()).length > 0);
-  t.same(await reported(), ['A permit names claude-e-20300101, which never matches']);
+  t.strictSame(await reported(), ['A permit names claude-e-20300101, which never matches']);
   t.equal(await outcome('claude-d-20300101'), '403 policy_denied');
   const entry = 'models:\n  - {name: claude-e-20300101, provider: anthropic}';
   setup.edit('halos/gateway.yaml', (text) => text.replace(/^models:/m, entry));

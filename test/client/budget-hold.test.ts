@@ -42,7 +42,7 @@ t.test('a hold whose response was lost is retried and created once', async (t) =
   server.fault = (_, attempt) => (attempt < 3 ? 'lost' : undefined);
   const hold = await budgets.hold(ITEMS, { ttlSeconds: 60 });
   matches(t, hold, { allowed: true, isAway: false, expiresAt: /Z$/, items: ITEMS });
-  t.same([server.requests.length, [...server.holds.keys()]], [3, [hold.id]]);
+  t.strictSame([server.requests.length, [...server.holds.keys()]], [3, [hold.id]]);
   t.equal(server.requests[0]!.body.ttlSeconds, 60);
   const other = { ...ITEMS[0]!, amount: 6 };
   server.fault = (_, attempt) => (attempt < 5 ? 'cut' : undefined);
@@ -69,14 +69,14 @@ t.test('without a response, whenAway decides within the timeout', async (t) => {
     { status: 404 },
   ] as const) {
     server.fault = () => fault;
-    t.same(await hold(), [false, true], 'fails closed by default');
-    t.same(await hold('refuse'), [false, true]);
-    t.same(await hold('allow'), [true, true]);
+    t.strictSame(await hold(), [false, true], 'fails closed by default');
+    t.strictSame(await hold('refuse'), [false, true]);
+    t.strictSame(await hold('allow'), [true, true]);
   }
   await server.close();
   const { waiting } = budgets.counts;
-  t.same(await hold('allow'), [true, true]);
-  t.same(await hold(), [false, true]);
+  t.strictSame(await hold('allow'), [true, true]);
+  t.strictSame(await hold(), [false, true]);
   t.equal(budgets.counts.waiting, waiting, 'an unsent hold needs no release');
 });
 
@@ -141,7 +141,7 @@ t.test('holds in one event-loop iteration share a request, with separate results
   matches(t, await mixedUp, { allowed: false, isAway: false, problem: 'hold_mismatch' });
   t.ok((await Promise.all(many)).every(({ allowed, expiresAt }) => allowed && expiresAt));
   const sent = server.requests.slice(1).map(({ body }) => body.holds.length);
-  t.same([sent, server.holds.size], [[100, 50], 150]);
+  t.strictSame([sent, server.holds.size], [[100, 50], 150]);
 });
 
 t.test('an unserializable hold does not affect others in its batch', async (t) => {
@@ -161,10 +161,10 @@ t.test('holds are sent singly if the server lacks or rejects batches', async (t)
     const refused = { status, body: { code: 'refused' } };
     server.fault = (path) => (path.endsWith('/hold-batches') ? refused : undefined);
     t.ok((await three()).every(({ allowed }) => allowed));
-    t.same(paths(), ['hold-batches', 'holds', 'holds', 'holds']);
+    t.strictSame(paths(), ['hold-batches', 'holds', 'holds', 'holds']);
   }
   t.ok((await three()).every(({ allowed }) => allowed));
-  t.same(paths(), ['holds', 'holds', 'holds'], 'no more batches go to an older server');
+  t.strictSame(paths(), ['holds', 'holds', 'holds'], 'no more batches go to an older server');
 });
 
 t.test('a rate-limited batch is not retried hold by hold', async (t) => {
@@ -226,7 +226,7 @@ t.test('close releases a hold in flight and prevents new ones', async (t) => {
   matches(t, [...server.batches.values()].flat(), [{ hold: id, amount: 0 }]);
   server.fault = () => undefined;
   const after = await budgets.hold(ITEMS);
-  t.same([after.allowed, after.isAway, server.holds.has(after.id)], [false, true, false]);
+  t.strictSame([after.allowed, after.isAway, server.holds.has(after.id)], [false, true, false]);
 });
 
 t.test('a token that cannot be sent is read again', async (t) => {

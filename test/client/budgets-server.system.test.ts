@@ -99,5 +99,5 @@ t.test('every hold is settled or released, and counts once', async (t) => {
     (await server.admin('GET', '/api/v1/budgets/spend?explain=ann')).json;
   await eventually(async () => (await budgetState()).held === 0, 30_000, 'nothing is held');
   t.equal((await budgetState()).used, used);
-  t.same(events, []);
+  t.strictSame(events, []);
 });

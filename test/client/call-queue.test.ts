@@ -63,12 +63,12 @@ t.test('a 404 delays no settlement, and the records wait on disk', async (t) => 
   recordAndSettle(client, 5);
   client.record({ ...callOf(0), outcome: 'killed' });
   t.equal(await client.close(), 0);
-  t.same(Object.keys(all('usage')[0]), ['budget', 'subject', 'amount', 'at', 'hold']);
+  t.strictSame(Object.keys(all('usage')[0]), ['budget', 'subject', 'amount', 'at', 'hold']);
   matches(t, client.callCounts, { waiting: 2, lost: 0 });
   state.hasRoute = true;
   await open(folder).close();
-  t.same([all('usage').length, all('calls').length], [2, 2]);
-  t.same(readdirSync(folder), []);
+  t.strictSame([all('usage').length, all('calls').length], [2, 2]);
+  t.strictSame(readdirSync(folder), []);
 });
 
 t.test('a crash keeps a call and its settlements, or neither', async (t) => {
@@ -91,12 +91,12 @@ t.test('a crash keeps a call and its settlements, or neither', async (t) => {
     await open(copy).close();
     const settled = all('usage').filter(({ budget }) => budget === 'spend');
     const expected = moment === 'while settling' ? [1] : [1, 2];
-    t.same(
+    t.strictSame(
       settled.map(({ amount }) => amount),
       expected,
       moment,
     );
-    t.same(
+    t.strictSame(
       all('calls').flatMap(({ microusd }) => microusd || []),
       expected,
       moment,
@@ -115,7 +115,7 @@ t.test('earlier releases find only settlements in a spool file', async (t) => {
     .trim()
     .split('\n')
     .map((line) => JSON.parse(line));
-  t.same(
+  t.strictSame(
     lines.filter((line) => 'at' in line).map(({ budget }) => budget),
     ['spend', 'team'],
   );

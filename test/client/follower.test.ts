@@ -55,8 +55,8 @@ t.test('it sends the protocol and its token, and acknowledges each version', asy
   first.send(heartbeat(2));
   await until(() => types().length >= 5);
   await until(() => first.acked.length >= 2);
-  t.same(first.acked, [1, 2], 'once per complete version');
-  t.same(types(), ['connected', 'list', 'change', 'heartbeat', 'heartbeat']);
+  t.strictSame(first.acked, [1, 2], 'once per complete version');
+  t.strictSame(types(), ['connected', 'list', 'change', 'heartbeat', 'heartbeat']);
   t.equal(follower.copy.version, 2);
 });
 
@@ -71,7 +71,7 @@ t.test('it resumes from its version, and acknowledges it on the new connection',
   t.ok(follower.copy.find('agent', 'a', 0, 0), 'the list stays through the outage');
   second.send(heartbeat(7));
   await until(() => second.acked.length > 0);
-  t.same(second.acked, [7]);
+  t.strictSame(second.acked, [7]);
   matches(t, last('disconnected'), { code: 1006 });
 });
 
@@ -108,7 +108,7 @@ t.test('a new epoch replaces the list', async (t) => {
   const second = await server.connection(1);
   second.send(snapshot(2, ['b'], false, 'fedcba9876543210'));
   await until(() => second.acked.length > 0);
-  t.same([follower.copy.epoch, follower.copy.version], ['fedcba9876543210', 2]);
+  t.strictSame([follower.copy.epoch, follower.copy.version], ['fedcba9876543210', 2]);
   t.notOk(follower.copy.find('agent', 'a', 0, 0));
 });
 
@@ -376,8 +376,8 @@ t.test('it continues after a listener throws, and rethrows the exception', async
   first.send(delta(1, 2, ['b']));
   first.send(heartbeat(2));
   await until(() => first.acked.length > 0);
-  t.same(first.acked, [2], 'a frame whose listener threw is not acknowledged');
+  t.strictSame(first.acked, [2], 'a frame whose listener threw is not acknowledged');
   first.socket.terminate();
   await server.connection(1);
-  t.same(thrown.slice(0, 4), ['connected', 'list', 'change', 'disconnected']);
+  t.strictSame(thrown.slice(0, 4), ['connected', 'list', 'change', 'disconnected']);
 });

@@ -24,11 +24,11 @@ t.test('a snapshot applies with its last page, and deltas build on it', async (t
   const copy = new KillListCopy();
   t.equal(copy.since, undefined);
   t.equal(take(copy, snapshot(7, ['a'], true)), 'part');
-  t.same(ids(copy), [], 'a partial list is not applied');
+  t.strictSame(ids(copy), [], 'a partial list is not applied');
   t.equal(take(copy, snapshot(7, ['b'])), 'changed');
   t.equal(copy.since, '0123456789abcdef.7');
   t.equal(take(copy, delta(7, 9, ['c'], ['a', 'never there'])), 'changed');
-  t.same(ids(copy), ['b', 'c']);
+  t.strictSame(ids(copy), ['b', 'c']);
   t.equal(copy.version, 9);
   t.equal(take(copy, heartbeat(9)), 'current');
   t.ok(copy.find('agent', 'b', NOW, WALL));
@@ -49,7 +49,7 @@ t.test('an out-of-sequence frame is a gap and changes nothing', async (t) => {
   copy.disconnected();
   take(copy, snapshot(9, ['b'], true));
   t.equal(take(copy, delta(7, 8, ['x'])), 'gap', 'a delta between pages');
-  t.same([ids(copy), copy.version], [['a'], 7]);
+  t.strictSame([ids(copy), copy.version], [['a'], 7]);
 });
 
 t.test('the version never decreases within an epoch, and resets with a new one', async (t) => {
@@ -58,10 +58,10 @@ t.test('the version never decreases within an epoch, and resets with a new one',
   t.equal(take(copy, snapshot(6, ['old'])), 'gap');
   t.equal(take(copy, delta(6, 7, ['old'])), 'known', 'a duplicate delta');
   t.equal(take(copy, delta(3, 5, [], ['a'])), 'known');
-  t.same([ids(copy), copy.version], [['a'], 7]);
+  t.strictSame([ids(copy), copy.version], [['a'], 7]);
   t.equal(take(copy, snapshot(7, ['a'])), 'current');
   t.equal(take(copy, snapshot(2, ['new'], false, 'fedcba9876543210')), 'changed');
-  t.same([ids(copy), copy.since], [['new'], 'fedcba9876543210.2']);
+  t.strictSame([ids(copy), copy.since], [['new'], 'fedcba9876543210.2']);
 });
 
 t.test('entries expire by the server’s clock, even without a frame', async (t) => {
@@ -69,11 +69,11 @@ t.test('entries expire by the server’s clock, even without a frame', async (t)
   const endMs = WALL + 60_000;
   const end = new Date(endMs).toISOString();
   take(copy, { ...snapshot(1, []), entries: [entry('a', end), entry('b')] });
-  t.same(ids(copy, NOW, endMs - 1), ['a', 'b'], 'local clock until the first heartbeat');
-  t.same(ids(copy, NOW, endMs), ['b']);
+  t.strictSame(ids(copy, NOW, endMs - 1), ['a', 'b'], 'local clock until the first heartbeat');
+  t.strictSame(ids(copy, NOW, endMs), ['b']);
   take(copy, heartbeat(1, new Date(WALL).toISOString()));
-  t.same(ids(copy, NOW + 59_999, endMs + 1e9), ['a', 'b'], 'local clock ahead');
-  t.same(ids(copy, NOW + 60_000, 0), ['b'], 'local clock behind');
+  t.strictSame(ids(copy, NOW + 59_999, endMs + 1e9), ['a', 'b'], 'local clock ahead');
+  t.strictSame(ids(copy, NOW + 60_000, 0), ['b'], 'local clock behind');
   t.equal(copy.find('agent', 'a', NOW + 60_000, 0), undefined);
 });
 

@@ -40,7 +40,7 @@ t.test('its types are found with every module resolution mode', async (t) => {
 t.test('a project with default settings and no Node types compiles', async (t) => {
   const program = ts.createProgram([join(project(t), 'gateway.ts')], { noEmit: true });
   const errors = ts.getPreEmitDiagnostics(program).map(({ messageText }) => messageText);
-  t.same(errors, []);
+  t.strictSame(errors, []);
 });
 
 t.test('it runs bundled as CommonJS and as an ES module', async (t) => {

@@ -40,7 +40,7 @@ t.test('a call that ends quickly writes nothing', async (t) => {
   journal.update(call);
   journal.end(call);
   runTimer();
-  t.same(readdirSync(directory), []);
+  t.strictSame(readdirSync(directory), []);
 });
 
 t.test('only unfinished calls remain, with their last whole snapshot, and only once', async (t) => {
@@ -52,8 +52,8 @@ t.test('only unfinished calls remain, with their last whole snapshot, and only o
   running.microusd = 7;
   journal.update(running);
   appendFileSync(path(), '\n{"id":2,"call":{"requ');
-  t.same(orphans(), [['b', 7]]);
-  t.same(readdirSync(directory), []);
+  t.strictSame(orphans(), [['b', 7]]);
+  t.strictSame(readdirSync(directory), []);
 });
 
 t.test('the file stays small, and is deleted when no call is left', async (t) => {
@@ -65,7 +65,7 @@ t.test('the file stays small, and is deleted when no call is left', async (t) =>
   t.equal(orphans()[0]?.[1], 4_999);
   journal.end(call);
   journal.close();
-  t.same(readdirSync(directory), []);
+  t.strictSame(readdirSync(directory), []);
 });
 
 t.test('after a failed write, the calls that still run are saved again', async (t) => {
@@ -77,5 +77,5 @@ t.test('after a failed write, the calls that still run are saved again', async (
   journal.end(ended);
   mkdirSync(directory);
   runTimer();
-  t.same(orphans(), [['b', 1]]);
+  t.strictSame(orphans(), [['b', 1]]);
 });

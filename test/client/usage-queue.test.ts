@@ -63,7 +63,7 @@ t.test('usage batches are retried under the same ID until counted', async (t) =>
   const sent = server.requests.map(({ body }) => JSON.stringify(body));
   t.ok(sent.length >= faults.length, `${sent.length} requests`);
   t.equal(new Set(sent).size, 1, 'retries are identical');
-  t.same(budgets.counts, { waiting: 0, counted: 100, refused: 0, lost: 0 });
+  t.strictSame(budgets.counts, { waiting: 0, counted: 100, refused: 0, lost: 0 });
   t.ok(events.every(({ type }) => type === 'delayed'));
 });
 
@@ -75,7 +75,7 @@ t.test('a full batch is sent immediately, and the rest after a second', async (t
   server.fault = () => undefined;
   for (let count = 0; count < 2_500; count += 1) budgets.report([use(1)]);
   await until(() => budgets.counts.counted === 2_501);
-  t.same([server.used(), budgets.counts.waiting], [2_501, 0]);
+  t.strictSame([server.used(), budgets.counts.waiting], [2_501, 0]);
   const sizes = [...server.batches.values()].map(({ length }) => length);
   t.ok(sizes.length <= 4 && Math.max(...sizes) <= 1_000, sizes.join(' '));
   const long = '長'.repeat(256);
@@ -96,7 +96,7 @@ t.test('flush waits for earlier usage, but not for usage reported meanwhile', as
   const first = budgets.flush(options);
   const second = budgets.flush(options);
   budgets.report([use(4)]);
-  t.same([await first, await second].length, 2);
+  t.strictSame([await first, await second].length, 2);
   t.ok(server.used() >= 3, 'concurrent flushes wait for all');
   await until(() => server.used() === 7);
   t.equal(await budgets.flush(), 0);
@@ -113,12 +113,12 @@ t.test('usage of a budget unknown to a replica is retried for 10 minutes', async
   t.equal(server.used(), 5);
   server.known.add('new');
   await until(() => server.used() === 7);
-  t.same(events, []);
+  t.strictSame(events, []);
   clock.advance(600_000);
   await until(() => events.length > 0);
   const record = { budget: 'never', subject: 'bob', amount: 8, hold: 'h', at: /Z$/ };
   matches(t, events, [{ type: 'refused', code: 'budget_unknown', record }]);
-  t.same(budgets.counts, { waiting: 0, counted: 3, refused: 1, lost: 0 });
+  t.strictSame(budgets.counts, { waiting: 0, counted: 3, refused: 1, lost: 0 });
   t.ok([...server.batches.keys()].every((id) => id.length <= 256));
 });
 
@@ -227,7 +227,7 @@ t.test('close sends the remaining usage and reports what it could not send', asy
   budgets.report([use(1)]);
   const closing = budgets.close();
   const again = budgets.close();
-  t.same([await closing, await again], [0, 0]);
+  t.strictSame([await closing, await again], [0, 0]);
   t.equal(server.used(), 1);
   budgets.report([use(2)]);
   await until(() => events.length === 1);
@@ -237,7 +237,7 @@ t.test('close sends the remaining usage and reports what it could not send', asy
   other.budgets.report([use(4), use(8)]);
   t.equal(await other.budgets.close({ timeoutMs: 2_000 }), 2);
   matches(t, other.events, [{ reason: 'closed' }, { reason: 'closed' }]);
-  t.same(other.budgets.counts, { waiting: 0, counted: 0, refused: 0, lost: 2 });
+  t.strictSame(other.budgets.counts, { waiting: 0, counted: 0, refused: 0, lost: 2 });
 });
 
 t.test('a new token is tried as soon as the old one is rejected', async (t) => {
@@ -253,7 +253,7 @@ t.test('a new token is tried as soon as the old one is rejected', async (t) => {
   token = 'new';
   budgets.report([use(2)]);
   t.equal(await budgets.flush(), 0);
-  t.same([server.used(), events], [3, []]);
+  t.strictSame([server.used(), events], [3, []]);
   matches(t, await budgets.hold([use(1)]), { allowed: true, isAway: false });
   token = 'old';
   server.fault = () => ({ status: 401, body: { code: 'token_unknown' } });
@@ -276,7 +276,7 @@ t.test('a malformed 200 is retried', async (t) => {
   };
   budgets.report([use(1)]);
   await budgets.flush({ timeoutMs: 200_000 });
-  t.same([server.used(), budgets.counts.counted], [1, 1]);
+  t.strictSame([server.used(), budgets.counts.counted], [1, 1]);
 });
 
 t.test('a record with an object as its subject is rejected before batching', async (t) => {

@@ -68,7 +68,7 @@ t.test('unsent usage is sent by the next process that opens the spool', async (t
   server.known.add('new');
   t.equal(await open(t, server.url, folder).budgets.close(), 0);
   t.equal(server.used(), 15);
-  t.same([filesIn(folder), readdirSync(folder)], [[], []], 'nothing is left behind');
+  t.strictSame([filesIn(folder), readdirSync(folder)], [[], []], 'nothing is left behind');
 });
 
 t.test('running processes that share a spool do not take each other’s batches', async (t) => {
@@ -78,7 +78,7 @@ t.test('running processes that share a spool do not take each other’s batches'
   const clients = [1, 2, 3].map(() => open(t, server.url, folder));
   for (const { budgets } of clients) budgets.report([use(1)]);
   await until(() => server.requests.length > 6);
-  t.same(
+  t.strictSame(
     clients.map(({ budgets }) => budgets.counts.waiting),
     [1, 1, 1],
   );
@@ -111,7 +111,7 @@ t.test('a torn line, a damaged file or a newer format affects nothing else', asy
   await until(() => budgets.counts.counted === 3);
   t.equal(server.used(), 3);
   await budgets.close();
-  t.same(events, []);
+  t.strictSame(events, []);
   const left = readdirSync(folder, { recursive: true }).map(String);
   t.equal(left.filter((name) => name.endsWith('.jsonl')).length, 1, 'the newer version’s file');
   t.ok(left.some((name) => name.endsWith('notes.txt')));
@@ -148,7 +148,7 @@ t.test('a truncated copy of a counted batch is not counted again', async (t) => 
   server.fault = () => undefined;
   const second = open(t, server.url, folder);
   t.equal(await second.budgets.close(), 0);
-  t.same([server.used(), second.events], [3, []]);
+  t.strictSame([server.used(), second.events], [3, []]);
 });
 
 t.test('rejected records count once after a crash while they are requeued', async (t) => {
@@ -205,7 +205,7 @@ t.test('a gateway on a full disk continues in memory and reports that once', asy
   t.match(out, /\n300\n[\s\S]*closed with 0\n$/);
   t.equal(out.match(/"unsaved","reason":"EFBIG"/g)?.length, 1, err);
   t.equal(server.used(), 300);
-  t.same(filesIn(folder), []);
+  t.strictSame(filesIn(folder), []);
 });
 
 /** Runs the gateway on a private tmpfs with these mount options. */
@@ -257,7 +257,7 @@ t.test('a gateway that only reports exits without close, and its usage is kept',
     else { budgets.report([use]); await budgets.close(); process.disconnect(); }`;
   writeFileSync(join(folder, 'cluster.mjs'), `${begin}${primary}`);
   const cluster = spawn(process.execPath, [join(folder, 'cluster.mjs')], { stdio: 'inherit' });
-  t.same(await once(cluster, 'exit'), [0, null]);
+  t.strictSame(await once(cluster, 'exit'), [0, null]);
   t.equal(server.used(), 3, 'a cluster worker has its own spool');
 });
 
@@ -293,7 +293,7 @@ t.test('a gateway that is killed repeatedly loses nothing and counts once', asyn
   t.ok(printedCount > 500, `${printedCount} uses`);
   const counted = new Set(uses);
   const all = Array.from({ length: printedCount }, (_, index) => `use-${index + 1}`);
-  t.same(
+  t.strictSame(
     all.filter((subject) => !counted.has(subject)),
     [],
   );
@@ -328,7 +328,7 @@ t.test('usage that could not be spooled is written later or reported as lost', a
     if (!isMended) rmSync(folder);
     const lost = events.filter(({ type }) => type === 'lost').length;
     const kept = await open(t, server.url, folder).budgets.close({ timeoutMs: 0 });
-    t.same([kept, lost], isMended ? [3, 0] : [0, 3]);
+    t.strictSame([kept, lost], isMended ? [3, 0] : [0, 3]);
   }
 });
 

@@ -25,6 +25,9 @@ function syncsOf(call: string, path: string): string[] {
 t.test('the content is synced before the file appears, and the directory afterward', async (t) => {
   const folder = t.testdir();
   const expected = ['file false', 'directory true'];
-  t.same(syncsOf(`readOrCreatePrivateFile(path, () => 'a', random)`, join(folder, 'a')), expected);
-  t.same(syncsOf(`replacePrivateFile(path, 'b', random)`, join(folder, 'b')), expected);
+  t.strictSame(
+    syncsOf(`readOrCreatePrivateFile(path, () => 'a', random)`, join(folder, 'a')),
+    expected,
+  );
+  t.strictSame(syncsOf(`replacePrivateFile(path, 'b', random)`, join(folder, 'b')), expected);
 });

@@ -26,19 +26,19 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
       await page.setViewportSize({ width: 1280, height: 800 });
       await tab.load(path);
       if (!OTHER_SCREENS.includes(path)) await tab.sees('‹U+202E›');
-      t.same(await tab.accessibilityFindings(), [], `${path} is accessible`);
+      t.strictSame(await tab.accessibilityFindings(), [], `${path} is accessible`);
       await page.setViewportSize({ width: 320, height: 640 });
       await page.waitForFunction('document.documentElement.scrollWidth <= 320');
     }
     for (const button of ['Kill…', 'Menu', 'Search']) {
       await tab.press(button);
       await tab.dialog.waitFor();
-      t.same(await tab.accessibilityFindings(), [], `the dialog of ${button} is accessible`);
+      t.strictSame(await tab.accessibilityFindings(), [], `the dialog of ${button} is accessible`);
       await page.keyboard.press('Escape');
       await tab.dialog.waitFor({ state: 'hidden' });
       t.match(await page.evaluate('document.activeElement.outerHTML'), /^<button/, 'focus returns');
     }
-    t.same(tab.faults, []);
+    t.strictSame(tab.faults, []);
     await tab.close();
   });
 }

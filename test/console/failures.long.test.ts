@@ -58,7 +58,7 @@ if (requireInstalled(t, 'chromium', hasChromium()) && requireInstalled(t, 'nginx
 
   t.test('a shared link survives the sign-in, and both replicas are listed', async (t) => {
     await tab.load('/devices?status=revoked&user=a%26b');
-    t.same(await tab.accessibilityFindings(), []);
+    t.strictSame(await tab.accessibilityFindings(), []);
     await page.getByRole('link', { name: 'Sign in with SSO' }).click();
     await tab.sees('No devices match');
     t.equal(page.url(), `${HOME}/console/devices?status=revoked&user=a%26b`);
@@ -150,7 +150,7 @@ if (requireInstalled(t, 'chromium', hasChromium()) && requireInstalled(t, 'nginx
     async (t) => {
       await tab.press('Sign out');
       await page.waitForURL((url) => !url.pathname.startsWith('/console'));
-      t.same((await halo.servers.at(-1)!.admin('GET', '/api/v1/sessions')).json.items, []);
+      t.strictSame((await halo.servers.at(-1)!.admin('GET', '/api/v1/sessions')).json.items, []);
       await tab.load('/gateways');
       await page.getByLabel('Admin token').fill('x'.repeat(40));
       await tab.press('Use token');
@@ -161,7 +161,7 @@ if (requireInstalled(t, 'chromium', hasChromium()) && requireInstalled(t, 'nginx
       t.notMatch(JSON.stringify(await page.context().storageState()), ADMIN_TOKEN);
       await page.reload();
       await tab.sees('Sign in with SSO');
-      t.same(tab.faults, []);
+      t.strictSame(tab.faults, []);
     },
   );
 

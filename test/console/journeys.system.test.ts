@@ -18,7 +18,7 @@ async function screens(t: Test, chromium: Chromium, server: HaloServer): Promise
     const text = await tab.page.textContent('body');
     t.notMatch(text, '\u202e', `${path} has no bidirectional control`);
   }
-  t.same(tab.faults, []);
+  t.strictSame(tab.faults, []);
 }
 
 async function steadyRows(t: Test, chromium: Chromium, server: HaloServer): Promise<void> {
@@ -33,7 +33,7 @@ async function steadyRows(t: Test, chromium: Chromium, server: HaloServer): Prom
   const before = await lift.boundingBox();
   await server.admin('PUT', '/api/v1/kill-list/agent/newer', { reason: 'a test' });
   await tab.sees('Show updates');
-  t.same(await lift.boundingBox(), before);
+  t.strictSame(await lift.boundingBox(), before);
   await tab.page.keyboard.press('Enter');
   await tab.sees('This needs the admin role.', tab.dialog);
 }

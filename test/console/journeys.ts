@@ -67,7 +67,7 @@ async function stopAgent(t: Test, { server, admin }: Scene): Promise<void> {
   await admin.sees(/in (1 hour|5\d minutes).*\(.*\d\d:\d\d UTC\)/, admin.row('runaway'));
   await admin.act('Lift');
   await admin.sees('Nothing is killed');
-  t.same((await server.admin('GET', '/api/v1/kill-list')).json.entries, []);
+  t.strictSame((await server.admin('GET', '/api/v1/kill-list')).json.entries, []);
 }
 
 async function explainDenial(t: Test, { server, admin }: Scene): Promise<void> {
@@ -126,7 +126,7 @@ async function requestAccess(t: Test, { server, admin, employee }: Scene): Promi
   await admin.page.getByRole('link', { name: 'Active access' }).click();
   await admin.act('End access', REASON);
   const { items } = (await server.admin('GET', '/api/v1/requests?user=emma')).json;
-  t.same(items.map((one: any) => one.status).sort(), ['denied', 'ended', 'ended']);
+  t.strictSame(items.map((one: any) => one.status).sort(), ['denied', 'ended', 'ended']);
 }
 
 async function enrollDevice(t: Test, { server, admin, employee }: Scene): Promise<void> {
@@ -175,10 +175,10 @@ async function settleDecisions(t: Test, { server, admin }: Scene): Promise<void>
   await admin.navigate('Approvals');
   await admin.act('Deny', REASON, admin.row('amount: 900'));
   await admin.act('Approve', REASON, admin.row('amount: 500'));
-  t.same(await statuses(), ['approved', 'denied']);
+  t.strictSame(await statuses(), ['approved', 'denied']);
   await admin.load(`/audit/${refs[0]}`);
   await admin.act('Withdraw', REASON);
-  t.same(await statuses(), ['withdrawn', 'denied']);
+  t.strictSame(await statuses(), ['withdrawn', 'denied']);
 }
 
 async function manageBudgets(t: Test, { server, admin }: Scene): Promise<void> {
@@ -229,7 +229,7 @@ async function endSessions(t: Test, { server, admin, employee }: Scene): Promise
   await admin.press('End session');
   await admin.dialog.locator('[type=submit]').click();
   await admin.sees('Your session has ended');
-  t.same((await server.admin('GET', '/api/v1/sessions')).json.items, []);
+  t.strictSame((await server.admin('GET', '/api/v1/sessions')).json.items, []);
 }
 
 /** In order: later ones use what earlier ones created, and the last signs everyone out. */
@@ -257,6 +257,6 @@ export async function runJourneys(t: Test, server: HaloServer, signIn: SignIn): 
       await journey(t, { server, admin, employee });
     });
   }
-  t.same([...admin.faults, ...employee.faults], []);
+  t.strictSame([...admin.faults, ...employee.faults], []);
   await Promise.all([admin.close(), employee.close()]);
 }

@@ -102,14 +102,14 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
   t.test('teams are listed in file order, and a kill stops their members', async (t) => {
     await tab.navigate('Teams');
     await tab.sees('planner', tab.row('payments'));
-    t.same(await page.locator('main td a').allTextContents(), ['research', 'payments']);
+    t.strictSame(await page.locator('main td a').allTextContents(), ['research', 'payments']);
     await tab.press('Kill team', tab.row('research'));
     await tab.sees('1 group, 2 users and 0 agents', tab.dialog);
     await tab.submit(REASON);
     await tab.press('Done');
     await tab.sees('Killed', tab.row('research'));
     matches(t, await admit(device.credential), { admitted: false, code: /killed/ });
-    t.same(await layoutFindings(), []);
+    t.strictSame(await layoutFindings(), []);
     await tab.act('Lift kill');
     matches(t, await admit(device.credential), { admitted: true });
   });
@@ -119,10 +119,10 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     await tab.load('/people/ann');
     await tab.sees('payments', fact('Teams'));
     await tab.sees('$100.00', tab.row('per day'));
-    t.same(await layoutFindings(), []);
+    t.strictSame(await layoutFindings(), []);
     await fact('Paying team').getByRole('link', { name: 'research' }).click();
     await tab.sees('$150.00', tab.row('per month'));
-    t.same(await layoutFindings(), []);
+    t.strictSame(await layoutFindings(), []);
   });
 
   t.test('budgets show their kind of subject, models and team limits', async (t) => {
@@ -130,16 +130,16 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     await tab.load('/budgets');
     await tab.sees('$2,000.00 per month for each team');
     await tab.sees('$900.00 per month shared by all callers, on claude-opus-*');
-    t.same(await layoutFindings(), []);
+    t.strictSame(await layoutFindings(), []);
     await tab.load('/budgets/person');
     await tab.sees('$100.00', tab.row('research'));
-    t.same(await layoutFindings(), []);
+    t.strictSame(await layoutFindings(), []);
   });
 
   t.test('a budget’s subject is stopped according to its kind', async (t) => {
     await tab.load('/budgets/team/payments');
     await tab.act('Kill team', REASON);
-    t.same(await kills(), ['team/payments']);
+    t.strictSame(await kills(), ['team/payments']);
     await tab.act('Lift kill');
 
     const token = await workloadToken();
@@ -148,7 +148,10 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     t.equal(await authenticated(server, token), '403 agent_token_revoked');
 
     await tab.load('/budgets/large/all');
-    t.same(await page.locator('.page-head button').allTextContents(), ['Set limit', 'Adjust']);
+    t.strictSame(await page.locator('.page-head button').allTextContents(), [
+      'Set limit',
+      'Adjust',
+    ]);
   });
 
   t.test('a subject of unknown kind is killed only after a kind is selected', async (t) => {
@@ -158,9 +161,9 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     await tab.sees('ann is a user', tab.dialog);
     await tab.press('Kill', tab.dialog);
     t.equal(await tab.dialog.locator('select:invalid').count(), 1);
-    t.same(await layoutFindings(), []);
+    t.strictSame(await layoutFindings(), []);
     await tab.submit({ Kind: 'User' });
-    t.same(await kills(), ['user/ann']);
+    t.strictSame(await kills(), ['user/ann']);
     await server.admin('DELETE', '/api/v1/kill-list/user/ann');
   });
 
@@ -204,21 +207,21 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     await tab.sees(/command: "?TOKEN=\\?"\[masked\]\\?" ls/, tab.row('ops/shell'));
     t.equal(await tab.row('on make').locator('.clamped').textContent(), 'command: make all');
     await tab.sees('via planner · workload: planner-pod', tab.row('ops/deploy'));
-    t.same(await layoutFindings(), []);
+    t.strictSame(await layoutFindings(), []);
     await tab.press('Approve', tab.row('ops/deploy'));
     await tab.sees('planner → coder', fact('Delegation chain', tab.dialog));
     await tab.press('Cancel');
     await tab.press('Approve', tab.row('ops/shell'));
     await tab.sees('laptop', fact('Device', tab.dialog));
     t.notMatch(await tab.dialog.textContent(), 'secret');
-    t.same(await layoutFindings(), []);
+    t.strictSame(await layoutFindings(), []);
     await tab.press('Reveal');
     await tab.sees('secret', tab.dialog);
 
     await tab.load('/people/ann');
     await page.getByRole('link', { name: 'assistant, acting for ann, needed approval' }).click();
     await tab.sees('research', fact('Teams'));
-    t.same(await layoutFindings(), []);
+    t.strictSame(await layoutFindings(), []);
     await tab.load('/audit?kind=decision.revealed');
     await tab.sees('olga revealed the masked values of an approval request');
   });
@@ -230,7 +233,7 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     t.equal((await server.admin('POST', '/api/v1/mandates', { jws })).status, 201);
     await tab.load('/mandates');
     await tab.sees('assistant, acting for ann');
-    t.same(await layoutFindings(), []);
+    t.strictSame(await layoutFindings(), []);
   });
 
   t.test('without teams, the screen shows how to create them', async (t) => {
@@ -238,7 +241,7 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     rmSync(join(site.policyDir, 'teams.yaml'));
     await tab.load('/teams');
     await tab.sees('No teams yet');
-    t.same(await layoutFindings(), []);
-    t.same(tab.faults, []);
+    t.strictSame(await layoutFindings(), []);
+    t.strictSame(tab.faults, []);
   });
 }

@@ -52,7 +52,7 @@ t.test('any user can read the installation', async (t) => {
   const closed = listFiles(installed)
     .flatMap((file) => [file, dirname(file)])
     .filter((path) => (statSync(path).mode & 0o004) === 0);
-  t.same(closed, []);
+  t.strictSame(closed, []);
 });
 
 function instructions(name: string): string[] {
@@ -100,8 +100,8 @@ t.test('the image is based on a Node 24 tag and runs as an unprivileged user', a
   matches(t, build[0], { name: 'FROM', text: 'node:24-trixie-slim AS build' });
   matches(t, final[0], { name: 'FROM', text: 'node:24-trixie-slim' });
   matches(t, instructions('USER'), [/^[1-9]\d*:[1-9]\d*$/], 'a numeric non-root user');
-  t.same(instructions('STOPSIGNAL'), ['SIGTERM']);
-  t.same(instructions('COPY'), [`--from=build ${INSTALLED} ${INSTALLED}`]);
+  t.strictSame(instructions('STOPSIGNAL'), ['SIGTERM']);
+  t.strictSame(instructions('COPY'), [`--from=build ${INSTALLED} ${INSTALLED}`]);
   t.equal(instructions('RUN').length, 1, 'no extra install step');
   const health = /^(?:--\S+ )*CMD (\[.*\])$/.exec(instructions('HEALTHCHECK')[0] ?? '')?.[1];
   const forms = [health, ...instructions('ENTRYPOINT'), ...instructions('CMD')];
@@ -116,12 +116,12 @@ t.test('the image is based on a Node 24 tag and runs as an unprivileged user', a
 t.test('the ignore file allows exactly what the Dockerfile copies', async (t) => {
   const copies = dockerfileStages()[0]?.filter(({ name }) => name === 'COPY') ?? [];
   const sources = copies.flatMap(({ text }) => copied(text).sources);
-  t.same(sources.map((source) => source.replace(/^\.\//, '')).sort(), copyable().sort());
+  t.strictSame(sources.map((source) => source.replace(/^\.\//, '')).sort(), copyable().sort());
 });
 
 t.test('the folder has what a server needs, one native HTTP file, and no tools', async (t) => {
   const files = listFiles(installed).map((file) => file.slice(installed.length + 1));
-  t.same(
+  t.strictSame(
     files.filter((file) => /\buws_.*\.node$/.test(file)),
     [NATIVE_FILE],
   );
@@ -140,7 +140,7 @@ t.test('the folder has what a server needs, one native HTTP file, and no tools',
   }
   t.ok(files.includes('dist/src/native/LICENSE'), 'licenses ship with the code');
   t.ok(files.includes('dist/src/THIRD-PARTY-LICENSES.txt'));
-  t.same(
+  t.strictSame(
     files.filter((file) => /^dist\/(?!src\/)|^(src|test|load)\//.test(file)),
     [],
   );
@@ -157,7 +157,7 @@ t.test('the cloud libraries load without their packages', async (t) => {
 
 t.test('the commands run by name, even after the folder is moved', (t) => {
   const { bin, version } = JSON.parse(readFileSync(join(installed, 'package.json'), 'utf8'));
-  t.same(readdirSync(join(installed, 'bin')).sort(), Object.keys(bin).sort());
+  t.strictSame(readdirSync(join(installed, 'bin')).sort(), Object.keys(bin).sort());
   const moved = `${installed}-moved`;
   renameSync(installed, moved);
   try {
@@ -205,9 +205,9 @@ t.test('the installed server writes only to its data directory', async (t) => {
   t.equal((await call(url, 'GET', '/api/v1/auth/device', { bearer })).status, 200);
   const ended = once(child, 'exit');
   child.kill('SIGTERM');
-  t.same(await ended, [0, null]);
+  t.strictSame(await ended, [0, null]);
   t.notOk(isHealthy(port));
-  t.same(
+  t.strictSame(
     listFiles(installed).map((file) => [file, statSync(file).mtimeMs]),
     before,
     'the install directory is unchanged',
@@ -244,7 +244,7 @@ t.test('without the native HTTP library, a server logs that and still serves', a
   t.equal((await call(url, 'GET', '/api/v1/auth/device', { bearer })).status, 200);
   const ended = once(child, 'exit');
   child.kill('SIGTERM');
-  t.same(await ended, [0, null]);
+  t.strictSame(await ended, [0, null]);
 });
 
 t.test('--front native without that library is a one-sentence usage error', async (t) => {
@@ -257,7 +257,7 @@ t.test('--front native without that library is a one-sentence usage error', asyn
   );
   t.equal(status, 2);
   t.equal(stderr, `--front native is unavailable: ${WITHOUT_NATIVE}.\n`);
-  t.same(readdirSync(data), [], 'no data was written');
+  t.strictSame(readdirSync(data), [], 'no data was written');
 });
 
 /** Starts the image's process 1 in a PID namespace of its own, with the server as its child. */
@@ -303,7 +303,7 @@ for (const { what, signal, to, code } of [
       t.match(readFileSync(`/proc/${pid}/status`, 'utf8'), /^NSpid:\s+\d+\s+(?!1$)\d+$/m);
       const ended = once(child, 'exit');
       process.kill(started[to], signal);
-      t.same(await ended, [code, null]);
+      t.strictSame(await ended, [code, null]);
     },
   );
 }

@@ -42,7 +42,7 @@ for (const [heading, wanted] of [
 ] as const) {
   t.test(`the page lists exactly the packages under ${heading}`, async (t) => {
     const rows = rowsUnder(heading);
-    t.same(
+    t.strictSame(
       rows.map(([name]) => nameIn(name)),
       Object.keys(wanted).sort(),
       'in the same order',
@@ -65,7 +65,7 @@ t.test('versions are exact and overrides are explained', async (t) => {
   const explained = rowsUnder('Overrides').map(
     ([name = '', version = '']) => `${name.replaceAll('`', '')} ${version}`,
   );
-  t.same(explained, overridden);
+  t.strictSame(explained, overridden);
 });
 
 t.test('the native libraries ship in the build, with their license', async (t) => {
@@ -81,5 +81,5 @@ t.test('no dependency requires a newer Node than the project does', async (t) =>
   const newer = Object.entries(packages)
     .filter(([, { engines }]) => /^\s*>=?\s*(2[1-9]|[3-9]\d)(\.\S+)?\s*$/.test(engines?.node ?? ''))
     .map(([path]) => path);
-  t.same(newer, []);
+  t.strictSame(newer, []);
 });

@@ -58,7 +58,7 @@ t.test('the overview shows an outage, and only in the selected namespace', async
     encoding: 'utf8',
   });
   t.equal(status, 0, `${stdout}${stderr}`);
-  t.same(
+  t.strictSame(
     queries.filter((query) => !query.includes('namespace=~"$namespace"')),
     [],
   );

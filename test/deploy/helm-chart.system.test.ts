@@ -93,9 +93,9 @@ function testManifests(charts: ChartRenderer): void {
     const long = { fullnameOverride: 'a-name-of-forty-characters-which-is-most' };
     rendered.push(charts.render(IMAGE, { server: EXTRAS, shadow }));
     rendered.push(charts.render(join(CHART, 'ci/cluster-values.yaml'), long));
-    for (const { manifests } of rendered) t.same(brokenReferences(manifests), []);
+    for (const { manifests } of rendered) t.strictSame(brokenReferences(manifests), []);
     const all = rendered.flatMap(({ manifests }) => manifests);
-    t.same(faultsOf(all.filter(isTyped)), []);
+    t.strictSame(faultsOf(all.filter(isTyped)), []);
     t.notOk(all.some(({ kind }) => kind === 'Secret'));
     const wrong = { ...only(rendered[0]!.manifests, 'StatefulSet'), spec: { replica: 1 } };
     matches(t, faultsOf([wrong]), [/"replica"' does not exist/], 'a typo is detected');
@@ -115,7 +115,7 @@ function testManifests(charts: ChartRenderer): void {
 
     const [, command = ''] = /\n( *\{ printf [\s\S]*?\}) \| kubectl apply/.exec(PAGE) ?? [];
     const rule = spawnSync('/bin/sh', ['-c', command], { cwd: ROOT, encoding: 'utf8' });
-    t.same(parse(rule.stdout), {
+    t.strictSame(parse(rule.stdout), {
       apiVersion: 'monitoring.coreos.com/v1',
       kind: 'PrometheusRule',
       metadata: { name: 'halos', labels: { release: 'prometheus' } },
@@ -154,7 +154,7 @@ function testInvalidValues(charts: ChartRenderer): void {
     const { manifests } = charts.render(IMAGE, scaled);
     const { spec } = only(manifests, 'StatefulSet');
     t.notOk('replicas' in spec, 'the autoscaler sets replicas');
-    t.same(Object.keys(spec.template.spec.securityContext), [
+    t.strictSame(Object.keys(spec.template.spec.securityContext), [
       'fsGroupChangePolicy',
       'runAsNonRoot',
       'seccompProfile',
@@ -165,7 +165,7 @@ function testInvalidValues(charts: ChartRenderer): void {
   });
 
   t.test('invalid values are rejected by both the schema and the templates', async (t) => {
-    t.same(REFUSED.toSorted(), Object.keys(REASONS).toSorted());
+    t.strictSame(REFUSED.toSorted(), Object.keys(REASONS).toSorted());
     for (const name of REFUSED) {
       const [place, reason] = REASONS[name]!;
       const file = join(CHART, 'ci/refused', name);
@@ -262,10 +262,10 @@ function testMigrations(charts: ChartRenderer): void {
     const fields = Object.keys(servers).filter(
       (name) => ![...own, 'initContainers'].includes(name),
     );
-    t.same(Object.keys(pod.spec).sort(), [...fields, 'restartPolicy'].sort());
+    t.strictSame(Object.keys(pod.spec).sort(), [...fields, 'restartPolicy'].sort());
     const { containers, volumes, restartPolicy, ...place } = pod.spec;
     matches(t, servers, place);
-    t.same(faultsOf([only(manifests, 'Job')]), []);
+    t.strictSame(faultsOf([only(manifests, 'Job')]), []);
   });
 
   t.test('a migration connects like the servers, without their pod affinity', async (t) => {
@@ -285,16 +285,22 @@ function testMigrations(charts: ChartRenderer): void {
     const { metadata, spec } = only(manifests, 'Job').spec.template;
     const [{ args, env, envFrom, volumeMounts }] = spec.containers;
     matches(t, metadata.labels, podLabels);
-    t.same(
+    t.strictSame(
       [spec.affinity, spec.serviceAccountName, spec.initContainers],
       [{ nodeAffinity: {} }, 'cloud-sql', [sidecar]],
     );
-    t.same([args.slice(2), env, envFrom], [['--database-insecure-tls'], extraEnv, extraEnvFrom]);
-    t.same([spec.volumes.slice(-1), volumeMounts.slice(-1)], [extraVolumes, extraVolumeMounts]);
+    t.strictSame(
+      [args.slice(2), env, envFrom],
+      [['--database-insecure-tls'], extraEnv, extraEnvFrom],
+    );
+    t.strictSame(
+      [spec.volumes.slice(-1), volumeMounts.slice(-1)],
+      [extraVolumes, extraVolumeMounts],
+    );
     const policy = manifests.find(
       ({ kind, metadata }) => kind === 'NetworkPolicy' && metadata.name === 'halos-migrate',
     );
-    t.same(policy?.spec.egress.slice(-1), extraEgress);
+    t.strictSame(policy?.spec.egress.slice(-1), extraEgress);
   });
 }
 
@@ -337,8 +343,8 @@ function testUpgrades(charts: ChartRenderer): void {
     const cluster = join(CHART, 'ci/cluster-values.yaml');
     const between = charts.render(cluster, { server: { replicas: 0 } });
     const after = charts.render(cluster).manifests;
-    t.same(immutableFields(between.manifests), immutableFields(before));
-    t.same(immutableFields(after), immutableFields(before));
+    t.strictSame(immutableFields(between.manifests), immutableFields(before));
+    t.strictSame(immutableFields(after), immutableFields(before));
     t.notMatch(JSON.stringify(immutableFields(before)), parse(chartFile('Chart.yaml')).version);
     t.equal(only(between.manifests, 'StatefulSet').spec.replicas, 0);
     t.match(between.notes, /run the import/);
@@ -353,13 +359,13 @@ function testUpgrades(charts: ChartRenderer): void {
     const [values = '', text = ''] = pageBlocks();
     const cluster = charts.render(parse(values)).manifests;
     const [job] = manifestsIn(text);
-    t.same(faultsOf([...cluster.filter(isTyped), job!]), []);
+    t.strictSame(faultsOf([...cluster.filter(isTyped), job!]), []);
     const { containers, volumes } = job!.spec.template.spec;
     const claims = volumes.flatMap((volume: any) => volume.persistentVolumeClaim?.claimName ?? []);
     const before = charts.render(join(CHART, 'ci/files-values.yaml')).manifests;
     const { metadata, spec } = only(before, 'StatefulSet');
     const replicas = `${spec.volumeClaimTemplates[0].metadata.name}-${metadata.name}-0`;
-    t.same(claims, [only(before, 'PersistentVolumeClaim').metadata.name, replicas]);
+    t.strictSame(claims, [only(before, 'PersistentVolumeClaim').metadata.name, replicas]);
     const mounts = (pod: any): object =>
       Object.fromEntries(
         pod.containers[0].volumeMounts.map(({ name, mountPath }: any) => [name, mountPath]),

@@ -146,12 +146,12 @@ if (requirePrograms(t, 'helm', 'etcd', 'kube-apiserver')) {
   });
 
   t.test('a release is installed on files, upgraded to a cluster and rolled back', async (t) => {
-    t.same(await deploy('halos', 'files-values.yaml'), []);
-    t.same(await workloads(cluster), { halos: 1 });
-    t.same(await deploy('halos', 'cluster-values.yaml'), ['halos-migrate']);
-    t.same(await workloads(cluster), { halos: 3 });
+    t.strictSame(await deploy('halos', 'files-values.yaml'), []);
+    t.strictSame(await workloads(cluster), { halos: 1 });
+    t.strictSame(await deploy('halos', 'cluster-values.yaml'), ['halos-migrate']);
+    t.strictSame(await workloads(cluster), { halos: 3 });
     await helm(cluster, 'rollback', 'halos');
-    t.same(await workloads(cluster), { halos: 1 });
+    t.strictSame(await workloads(cluster), { halos: 1 });
   });
 
   t.test('shadow workers move to a database and back', async (t) => {

@@ -35,7 +35,7 @@ if (requirePrograms(t, 'helm')) {
     const pod = podOf(find(manifests, 'StatefulSet', 'halos'));
     matches(t, pod, extraPodSpec);
     matches(t, podOf(find(manifests, 'Job', 'halos-migrate')), extraPodSpec);
-    t.same(pod.containers[0].env, extraEnv);
+    t.strictSame(pod.containers[0].env, extraEnv);
     t.equal(find(manifests, 'Service', 'halos').spec.type, 'NodePort');
   });
 
@@ -52,12 +52,12 @@ if (requirePrograms(t, 'helm')) {
         used: pods.map((one) => podOf(one).serviceAccountName).sort(),
       };
     };
-    t.same(accountsWith({ create: true, annotations }), {
+    t.strictSame(accountsWith({ create: true, annotations }), {
       created: { halos: {}, 'halos-gateway': annotations },
       used: ['halos', 'halos-gateway'],
     });
-    t.same(accountsWith({ name: 'own' }), { created: { halos: {} }, used: ['halos', 'own'] });
-    t.same(accountsWith({}), { created: { halos: {} }, used: ['halos', 'halos'] });
+    t.strictSame(accountsWith({ name: 'own' }), { created: { halos: {} }, used: ['halos', 'own'] });
+    t.strictSame(accountsWith({}), { created: { halos: {} }, used: ['halos', 'halos'] });
   });
 
   t.test('the migration inherits insecure TLS from a variable', async (t) => {
@@ -71,9 +71,9 @@ if (requirePrograms(t, 'helm')) {
       });
       return podOf(find(manifests, 'Job', 'halos-migrate')).containers[0].env;
     };
-    t.same(variablesWith([]), [insecure]);
+    t.strictSame(variablesWith([]), [insecure]);
     const own = [{ ...insecure, value: 'false' }];
-    t.same(variablesWith(own), own);
+    t.strictSame(variablesWith(own), own);
   });
 
   t.test('names and addresses stay strings', async (t) => {
@@ -82,8 +82,8 @@ if (requirePrograms(t, 'helm')) {
       server: { trustedProxies: ['fd00::'], listenAddress: '::' },
     });
     const names = manifests.map(({ metadata }) => typeof metadata.name);
-    t.same([...new Set(names)], ['string']);
-    t.same(faultsOf(manifests.filter(({ kind }) => kind !== 'ServiceMonitor')), []);
+    t.strictSame([...new Set(names)], ['string']);
+    t.strictSame(faultsOf(manifests.filter(({ kind }) => kind !== 'ServiceMonitor')), []);
     const { args } = podOf(find(manifests, 'StatefulSet', 'true')).containers[0];
     t.ok(args.includes('--trusted-proxies=fd00::') && args.includes('--listen=[::]:8080'), args);
   });
@@ -113,7 +113,7 @@ if (requirePrograms(t, 'helm')) {
         'PodDisruptionBudget',
         'halos',
       ).spec.unhealthyPodEvictionPolicy;
-    t.same([policyOn('1.25.16'), policyOn('1.27.0-gke.1')], [undefined, 'AlwaysAllow']);
+    t.strictSame([policyOn('1.25.16'), policyOn('1.27.0-gke.1')], [undefined, 'AlwaysAllow']);
     throwsWith(t, () => template('halos', 'git-sync', '--kube-version=1.28.9'), {
       message: /requires Kubernetes 1\.29/,
     });
@@ -125,13 +125,13 @@ if (requirePrograms(t, 'helm')) {
     });
     const [{ args, ports }] = podOf(find(manifests, 'StatefulSet', 'halos-gateway')).containers;
     t.ok(args.includes('--egress-listen=0.0.0.0:8101'));
-    t.same(ports.at(-1), { name: 'egress', containerPort: 8101 });
+    t.strictSame(ports.at(-1), { name: 'egress', containerPort: 8101 });
     matches(t, find(manifests, 'Service', 'halos-gateway-egress').spec, {
       type: 'ClusterIP',
       ports: [{ port: 8101, targetPort: 'egress' }],
     });
     t.equal(find(manifests, 'Service', 'halos-gateway').spec.ports.length, 1);
     const [clients] = find(manifests, 'NetworkPolicy', 'halos-gateway').spec.ingress;
-    t.same(clients.ports, [{ port: 'http' }, { port: 'egress' }]);
+    t.strictSame(clients.ports, [{ port: 'http' }, { port: 'egress' }]);
   });
 }

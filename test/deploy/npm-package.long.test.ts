@@ -24,7 +24,7 @@ const [{ files, filename }] = JSON.parse(packed) as [
 
 t.test('the npm package contains only the native libraries that it needs', async (t) => {
   const known = readFileSync('scripts/native-files.sha256', 'utf8').trim().split('\n');
-  t.same(
+  t.strictSame(
     files.map(({ path }) => path).filter((path) => path.endsWith('.node')),
     known.map((line) => `dist/src/native/${line.split('  ')[1]}`).sort(),
   );

@@ -82,7 +82,7 @@ t.test('every metric is documented, and every documented metric exists', async (
   const types = new Map(
     [...scrape.matchAll(/^# TYPE (halo_\S+) (\S+)$/gm)].map(([, a, b]) => [a, b]),
   );
-  t.same(firstCells(METRICS).sort(), [...types.keys()].sort());
+  t.strictSame(firstCells(METRICS).sort(), [...types.keys()].sort());
   for (const [, name = ''] of `${PAGE}${ALERTS}`.matchAll(
     /\b(halo_(?:http|actor|db|log|limiter|push|kill_list)_\w+)/g,
   )) {
@@ -104,7 +104,7 @@ t.test('every alert links to its own runbook, and every runbook has an alert', a
   const rules: { alert: string; annotations: { runbook_url?: string } }[] =
     parse(ALERTS).groups[0].rules;
   const runbooks = [...section('Alert runbooks').matchAll(/^### (\w+)$/gm)].map(([, name]) => name);
-  t.same(runbooks.sort(), rules.map(({ alert }) => alert).sort());
+  t.strictSame(runbooks.sort(), rules.map(({ alert }) => alert).sort());
   for (const { alert, annotations } of rules) {
     t.equal(annotations.runbook_url, `docs/operations/monitoring.md#${alert.toLowerCase()}`);
   }

@@ -163,11 +163,11 @@ if (!hasChromium() || !hasNginx()) {
     const context = await chromium.fresh();
     const addresses = ['/one', '/two'].map((path) => `${APPLICATION}${path}`);
     const pages = await Promise.all(addresses.map((address) => signedIn(context, address)));
-    t.same(
+    t.strictSame(
       pages.map((page) => page.url()),
       addresses,
     );
-    t.same(await Promise.all(pages.map(userOn)), [USER, USER]);
+    t.strictSame(await Promise.all(pages.map(userOn)), [USER, USER]);
     await context.clearCookies({ domain: /example/ });
     const [page] = pages as [Page];
     // A string, because it runs in the browser, whose globals have no types here.

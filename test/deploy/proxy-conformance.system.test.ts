@@ -93,19 +93,25 @@ for (const [name, isInstalled, start] of PROXIES) {
       const headers = [...new Set(spoofed)].map((one) => `${one}: root`);
       headers.push('X-Forwarded-For: 10.9.9.9', 'Forwarded: for=10.9.9.9');
       t.equal((await send(proxy, 'GET /page', headers)).status, 200);
-      t.same(seen(application, /halo|[^a-z-]/), Object.entries(IDENTITY[site]), 'no spoofing');
-      t.same(seen(halos, /halo|[^a-z-]|^forwarded|-for$/), [['x-forwarded-for', '127.0.0.1']]);
+      t.strictSame(
+        seen(application, /halo|[^a-z-]/),
+        Object.entries(IDENTITY[site]),
+        'no spoofing',
+      );
+      t.strictSame(seen(halos, /halo|[^a-z-]|^forwarded|-for$/), [
+        ['x-forwarded-for', '127.0.0.1'],
+      ]);
 
       for (const value of ['X-Halo-User', 'keep-alive, x-halo-user']) {
         const { status } = await send(proxy, 'GET /', [`Connection: ${value}`]);
         // Traefik drops the list before the check; the others reject it.
         t.equal(status, name === 'Traefik' ? 200 : 400, `Connection: ${value}`);
-        t.same(application.last('x-halo-user'), ['ann'], 'the identity cannot be removed');
+        t.strictSame(application.last('x-halo-user'), ['ann'], 'the identity cannot be removed');
         t.notMatch(application.last('connection').join(), /halo/i);
       }
 
       t.equal((await send(proxy, 'GET /live', UPGRADE)).status, 101, 'a WebSocket passes');
-      t.same(application.last('x-halo-user'), ['ann']);
+      t.strictSame(application.last('x-halo-user'), ['ann']);
       halos.behavior = respondingWith(403);
       t.equal((await send(proxy, 'GET /live', UPGRADE)).status, 403, 'and is checked first');
 
@@ -142,7 +148,7 @@ for (const [name, isInstalled, start] of PROXIES) {
       matches(t, halos.requests.at(-1), { method: 'POST', url, bodyBytes: 2 });
       const names = ['authorization', 'idempotency-key', 'content-type', 'x-forwarded-for'];
       const passed = names.flatMap((one) => halos.last(one));
-      t.same(passed, [authorization, 'k', 'application/json', '127.0.0.1']);
+      t.strictSame(passed, [authorization, 'k', 'application/json', '127.0.0.1']);
     }
     const large = [`Authorization: ${authorization}`, 'Content-Length: 1500000', JSON_TYPE];
     await send(proxy, 'POST /api/v1/hooks/calls', large, ' '.repeat(1_500_000));
@@ -150,9 +156,9 @@ for (const [name, isInstalled, start] of PROXIES) {
     const others = ['/api/v1/decisions/ev_1/approve', '/api/v1/devices/dev_1/revoke'];
     for (const url of others) await send(proxy, `POST ${url}`, headers, '{}');
     const reached = application.requests.slice(before).map(({ url }) => url);
-    t.same(reached, others);
-    t.same(halos.last('authorization'), [authorization], 'Halos checks the credential');
-    t.same(application.last('authorization'), [], 'the application never sees it');
+    t.strictSame(reached, others);
+    t.strictSame(halos.last('authorization'), [authorization], 'Halos checks the credential');
+    t.strictSame(application.last('authorization'), [], 'the application never sees it');
   });
 }
 

@@ -75,8 +75,8 @@ if (!hasNginx()) {
       });
       t.equal(response.status, 200);
     }
-    t.same(application.last('x-halo-device'), [device.id]);
-    t.same(application.last('x-halo-user'), ['%C3%BCn%C3%AF%20%25']);
+    t.strictSame(application.last('x-halo-device'), [device.id]);
+    t.strictSame(application.last('x-halo-user'), ['%C3%BCn%C3%AF%20%25']);
     matches(t, application.requests.at(-1), { bodyBytes: 200_000 });
     matches(t, await visit(nginx, '/'), { status: 401, headers: { 'www-authenticate': 'Bearer' } });
     const unknown = device.credential.replace(/.$/, (last) => (last === 'a' ? 'b' : 'a'));
@@ -180,7 +180,7 @@ if (!hasNginx()) {
     }
     isRunning = false;
     await Promise.all(clients);
-    t.same(failed, []);
+    t.strictSame(failed, []);
     if (failed.length > 0) t.comment(traces(failed, [...ended, ...halo.servers], nginx));
   });
 }

@@ -69,7 +69,7 @@ if (!hasNginx()) {
       body: 'a body',
     });
     t.equal(response.status, 200);
-    t.same(halos[0]?.requests, [
+    t.strictSame(halos[0]?.requests, [
       {
         method: 'HEAD',
         url: '/api/v1/auth/device',
@@ -93,8 +93,8 @@ if (!hasNginx()) {
       await visit(nginx, '/', { headers: { 'x-request-id': bad, traceparent: bad } });
       const [id = ''] = halos[0]!.last('x-request-id');
       t.match(id, /^[0-9a-f]{32}$/, 'nginx generates its own id');
-      t.same(halos[0]?.last('traceparent'), []);
-      t.same(application.last('x-request-id'), [id], 'the application gets the same id');
+      t.strictSame(halos[0]?.last('traceparent'), []);
+      t.strictSame(application.last('x-request-id'), [id], 'the application gets the same id');
     }
   });
 
@@ -113,11 +113,11 @@ if (!hasNginx()) {
     await visit(nginx, '/', { bearer: 'credential', headers: spoofed });
     const identityHeaders = (): (readonly [string, string])[] =>
       application.requests.at(-1)!.headers.filter(([name]) => /halo/.test(name));
-    t.same(identityHeaders().sort(), Object.entries(IDENTITY).sort());
-    t.same(application.last('authorization'), [], 'and never sees the credential');
+    t.strictSame(identityHeaders().sort(), Object.entries(IDENTITY).sort());
+    t.strictSame(application.last('authorization'), [], 'and never sees the credential');
     halos[0]!.behavior = respondingWith(200);
     await visit(nginx, '/', { bearer: 'credential', headers: spoofed });
-    t.same(identityHeaders(), [], 'no identity header is forged');
+    t.strictSame(identityHeaders(), [], 'no identity header is forged');
     const hiding = { connection: 'keep-alive, X-Halo-User' };
     t.equal((await visit(nginx, '/', { bearer: 'credential', headers: hiding })).status, 400);
   });
@@ -133,9 +133,9 @@ if (!hasNginx()) {
     });
     const headers = { 'x-halo-user': 'root', 'X-Halo-Of-Tomorrow': '1', 'x-hal': 'stays' };
     await visit(nginx, '/', { bearer: 'credential', headers });
-    t.same(application.last('x-halo-of-tomorrow'), []);
-    t.same(application.last('x-halo-user'), ['ann']);
-    t.same(application.last('x-hal'), ['stays']);
+    t.strictSame(application.last('x-halo-of-tomorrow'), []);
+    t.strictSame(application.last('x-halo-user'), ['ann']);
+    t.strictSame(application.last('x-hal'), ['stays']);
   });
 
   t.test('a client gets Halos’ status where auth_request would return 500', async (t) => {
@@ -171,7 +171,7 @@ if (!hasNginx()) {
         t.equal(response.json.retryable, status === 429 || status === 503, label);
       }
     }
-    t.same(application.requests, [], 'the application was not called');
+    t.strictSame(application.requests, [], 'the application was not called');
   });
 
   t.test('the application’s responses pass unchanged, whatever their status', async (t) => {
@@ -209,7 +209,7 @@ if (!hasNginx()) {
     for (let index = 1; index <= 10; index += 1) {
       const response = await visit(nginx, '/', { bearer: 'credential' });
       matches(t, response, { status: 503, headers: { 'retry-after': '9' } });
-      t.same(
+      t.strictSame(
         halos.map(({ requests: noted }) => noted.length),
         [index, index],
       );
@@ -244,7 +244,7 @@ if (!hasNginx()) {
     const nginx = await startNginx({ replicas, application: application.port, http });
     t.teardown(() => nginx.stop());
     const responses = await Promise.all([visit(nginx, '/'), visit(nginx, '/')]);
-    t.same(
+    t.strictSame(
       responses.map(({ status }) => status),
       [200, 200],
     );
@@ -286,8 +286,8 @@ if (!hasNginx()) {
       t.equal(response.status, 200);
       matches(t, application.requests.at(-1), { method: 'PUT', bodyBytes: body.length });
       matches(t, halos[0]?.requests.at(-1), { method: 'HEAD', bodyBytes: 0 });
-      t.same(halos[0]?.last('content-length'), []);
-      t.same(halos[0]?.last('transfer-encoding'), []);
+      t.strictSame(halos[0]?.last('content-length'), []);
+      t.strictSame(halos[0]?.last('transfer-encoding'), []);
     }
     halos[0]!.behavior = respondingWith(401);
     const rejected = await visit(nginx, '/', { method: 'PUT', body: Buffer.alloc(200_000) });
@@ -309,13 +309,13 @@ if (!hasNginx()) {
     const { nginx, halos } = await startSite(t);
     const twice = { authorization: ['Bearer one', 'Bearer two'] };
     t.equal((await visit(nginx, '/', { headers: twice })).status, 400);
-    t.same(halos[0]?.requests, []);
+    t.strictSame(halos[0]?.requests, []);
     await visit(nginx, '/', { bearer: 'x'.repeat(6_000) });
-    t.same(halos[0]?.last('authorization'), ['Bearer too-long']);
+    t.strictSame(halos[0]?.last('authorization'), ['Bearer too-long']);
     await visit(nginx, '/', { bearer: 'x'.repeat(1_000) });
-    t.same(halos[0]?.last('authorization'), [`Bearer ${'x'.repeat(1_000)}`]);
+    t.strictSame(halos[0]?.last('authorization'), [`Bearer ${'x'.repeat(1_000)}`]);
     await visit(nginx, '/');
-    t.same(halos[0]?.last('authorization'), [], 'no header is added');
+    t.strictSame(halos[0]?.last('authorization'), [], 'no header is added');
   });
 
   t.test('the internal location and Halos’ other routes are not exposed', async (t) => {

@@ -55,7 +55,7 @@ async function checkSite(
     const identityHeaders = application.requests
       .at(-1)
       ?.headers.filter(([name]) => name.startsWith('x-halo'));
-    t.same(identityHeaders?.sort(), [
+    t.strictSame(identityHeaders?.sort(), [
       ['x-halo-groups', GROUPS.join(',')],
       ['x-halo-roles', 'viewer'],
       ['x-halo-user', 'j%C3%B6rg'],
@@ -79,7 +79,7 @@ async function checkSite(
   t.equal((await get('/page', { cookie: busy })).status, 200, 'groups exceed the header limit');
   const some = application.last('x-halo-groups')[0]?.split(',').map(decodeURIComponent) ?? [];
   t.ok(some.length > 300, `${some.length} groups`);
-  t.same(some, departments.slice(0, some.length));
+  t.strictSame(some, departments.slice(0, some.length));
   const seen = application.requests.length;
   const page = `${origin}/a%20b?c=d&e=f`;
   for (const held of ['a=1', `__Host-halo_session=${freshSecret('session')}`]) {
@@ -128,7 +128,7 @@ if (!hasNginx()) {
       const cookie = `__Host-halo_session=${site.sessions.signIn({ groups: [group] })}`;
       t.equal((await visit(nginx, '/', { headers: { cookie } })).status, status, group);
       const page = await visit(nginx, '/', { headers: { cookie, ...BROWSER } });
-      t.same([page.status, page.text.includes('Access denied')], [status, status === 403]);
+      t.strictSame([page.status, page.text.includes('Access denied')], [status, status === 403]);
     }
   });
 
@@ -164,7 +164,7 @@ if (!hasNginx()) {
           const cookie = `__Host-halo_session=${site.sessions.signIn({ groups })}`;
           return (await visit(nginx, path, { headers: { cookie } })).status;
         });
-        t.same(await Promise.all(statuses), expected, `${path}, site group before ${anchor}`);
+        t.strictSame(await Promise.all(statuses), expected, `${path}, site group before ${anchor}`);
       }
     }
   });
@@ -212,9 +212,9 @@ for (const [name, isInstalled, start] of PLAIN_PROXIES) {
     const page = await browser.open(address);
     matches(t, page, { status: 200, text: 'page', url: address });
     t.ok(page.trail.length > 3, 'via the identity provider');
-    t.same(application.last('x-halo-user'), ['ann@example.com']);
+    t.strictSame(application.last('x-halo-user'), ['ann@example.com']);
     matches(t, application.requests, [{ url: '/a%20page?of=x&and=y' }]);
-    t.same((await browser.open(address)).trail, [address], 'the next one needs no sign-in');
+    t.strictSame((await browser.open(address)).trail, [address], 'the next one needs no sign-in');
     await browser.open(`${origin}/auth/logout`, { method: 'POST', headers: { origin } });
     const untilLogin = { until: `${origin}/auth/login` };
     matches(t, (await browser.open(address, untilLogin)).trail, [address, /auth\/login/]);

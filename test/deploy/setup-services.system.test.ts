@@ -96,8 +96,8 @@ t.test('the unit’s command writes only where it may, and lets a stream finish'
   await eventually(isDraining, WITHIN_MS, 'the shutdown');
   upstream.finish(3);
   matches(t, (await reply.ended).text, containing('message_stop'));
-  t.same(await once(child, 'exit'), [0, null]);
-  t.same(changeTimes(), before);
+  t.strictSame(await once(child, 'exit'), [0, null]);
+  t.strictSame(changeTimes(), before);
   matches(t, setup.read('halos/server.env'), /^HALO_SHUTDOWN_GRACE=5m$/m);
-  t.same(wordsOf('TimeoutStopSec'), ['330s']);
+  t.strictSame(wordsOf('TimeoutStopSec'), ['330s']);
 });

@@ -78,7 +78,7 @@ t.test('systemd accepts the units, with and without PostgreSQL', async (t) => {
     installUnit(t, {}, GATEWAY_UNIT),
     installUnit(t, documentedDropIns()),
   ]) {
-    t.same(analyze('verify', unit), { status: 0, said: '' });
+    t.strictSame(analyze('verify', unit), { status: 0, said: '' });
     const report = analyze('security', '--offline=true', unit).said;
     const exposure = Number(/exposure level for \S+: ([\d.]+)/.exec(report)?.[1]);
     t.ok(exposure <= EXPOSURE_MAX, `exposure ${exposure}`);
@@ -89,8 +89,8 @@ t.test('systemd accepts the units, with and without PostgreSQL', async (t) => {
 
 t.test('the device daemon runs as its user, and stays stopped once revoked', async (t) => {
   const unit = shipped(DAEMON_UNIT);
-  t.same(values(unit, 'User'), ['%i']);
-  t.same(values(unit, 'RestartPreventExitStatus'), [`${EXIT_USAGE} ${EXIT_REVOKED}`]);
+  t.strictSame(values(unit, 'User'), ['%i']);
+  t.strictSame(values(unit, 'RestartPreventExitStatus'), [`${EXIT_USAGE} ${EXIT_REVOKED}`]);
 });
 
 t.test('the service has time to shut down, and is not restarted on exit code 2 or 3', async (t) => {
@@ -107,8 +107,8 @@ t.test('the service has time to shut down, and is not restarted on exit code 2 o
     const names: string[] = options.map(({ name }) => name);
     const given = [...command.matchAll(/--([a-z-]+)/g)].map(([, name = '']) => name);
     t.ok(given.length >= 2 && given.every((name) => names.includes(name)), given.join(', '));
-    t.same(values(unit, 'Restart'), ['on-failure']);
-    t.same(values(unit, 'RestartPreventExitStatus'), ['2 3']);
+    t.strictSame(values(unit, 'Restart'), ['on-failure']);
+    t.strictSame(values(unit, 'RestartPreventExitStatus'), ['2 3']);
   }
 });
 
@@ -126,7 +126,7 @@ t.test('the units load exactly the credentials that they use', async (t) => {
     );
     t.equal(used.length, count);
     // These two credentials are referenced by configuration files, not by the command line.
-    t.same(
+    t.strictSame(
       loaded.filter((name) => name !== 'provider.key' && name !== 'prices.yaml').sort(),
       used.sort(),
     );

@@ -21,7 +21,7 @@ function inPlace(name: string): string {
 t.test('the page shows the code that is run here', async (t) => {
   const page = readFileSync('docs/internals/adding-a-stream.md', 'utf8');
   const shown = [...page.matchAll(/^```ts\n(.*?)^```$/gms)].map(([, code]) => code);
-  t.same(shown, ['contract', 'actor'].map(inPlace));
+  t.strictSame(shown, ['contract', 'actor'].map(inPlace));
 });
 
 onEachBackend(
@@ -40,7 +40,7 @@ onEachBackend(
     const first = await two.ask(labels).set(again);
     matches(t, first, { label: 'bar', setAtMs: Number });
     await one.ask(labels).set(set);
-    t.same(await one.ask(labels).set(again), first, 'the first response is replayed');
+    t.strictSame(await one.ask(labels).set(again), first, 'the first response is replayed');
     const reserved = { ...set, label: 'halos:own' };
     t.equal(await codeOf(() => one.ask(labels).set(reserved)), 'label_reserved');
     t.equal(await labelOf(one), 'kiosk');
@@ -65,10 +65,10 @@ onEachBackend(
     matches(t, label, { device: 'dev_1', label: 'kiosk', setAt: /^20.*Z$/ });
     const list = async (query: string) =>
       (await call(front.url, 'GET', `/api/v1/labels?${query}`, { bearer: ADMIN_TOKEN })).json;
-    t.same(await list('limit=1'), { items: [label] }, 'the only page');
+    t.strictSame(await list('limit=1'), { items: [label] }, 'the only page');
     await one.ask(labels).set({ device: 'dev_2', label: 'bar', by: adminParty('root') });
     const { items, next } = await list('limit=1');
-    t.same(items, [label]);
+    t.strictSame(items, [label]);
     matches(t, await list(`cursor=${next}`), { items: [{ device: 'dev_2' }], next: undefined });
     matches(t, await list('cursor=!'), { code: 'cursor_invalid' });
     matches(t, await set('halos:own'), {
@@ -77,6 +77,6 @@ onEachBackend(
     });
     const { json } = await call(front.url, 'GET', '/openapi.json');
     const { responses } = json.paths['/api/v1/labels/{device}'].put;
-    t.same(responses[409]['x-halo-codes'], ['idempotency_in_progress', 'label_reserved']);
+    t.strictSame(responses[409]['x-halo-codes'], ['idempotency_in_progress', 'label_reserved']);
   },
 );

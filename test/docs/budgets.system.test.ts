@@ -152,7 +152,7 @@ t.test('the documented gateway stays correct during a control plane outage', asy
   const second = await start(again);
   const exited = once(second.gateway, 'exit');
   second.gateway.kill('SIGTERM');
-  t.same(await exited, [0, null]);
+  t.strictSame(await exited, [0, null]);
   t.equal(await used(again), 6_000, 'usage during the outage');
 });
 
@@ -180,7 +180,7 @@ t.test('one hold limits a user, a team and a tree, and a denial gives the reason
   gateway.kill('SIGINT');
   await model.answer(0);
   t.match(await parent, /^200 /, 'Ctrl-C lets a call finish');
-  t.same(await exited, [0, null]);
+  t.strictSame(await exited, [0, null]);
   for (const path of ['spend?explain=ann', 'team?explain=sre', 'tree?explain=run-1']) {
     t.equal((await server.admin('GET', `/api/v1/budgets/${path}`)).json.used, 3_000, path);
   }

@@ -65,7 +65,7 @@ t.test('the documented gateway denies killed agents, even without its server', a
   t.equal(await send('good'), '200 let through');
   stream.send(delta(1, 2, ['good'], ['evil']));
   await until(() => stream.acked.includes(2));
-  t.same([await send('evil'), await send('good')], ['200 let through', '403 killed: r']);
+  t.strictSame([await send('evil'), await send('good')], ['200 let through', '403 killed: r']);
   server.upgradeError = { status: 503 };
   stream.socket.terminate();
   await until(() => server.rejectedUpgrades > 0);
@@ -74,7 +74,7 @@ t.test('the documented gateway denies killed agents, even without its server', a
   t.match(err, /^connected .*\nlist [\s\S]*\nchange [\s\S]*\ndisconnected /);
   const exited = once(gateway, 'exit');
   gateway.kill('SIGTERM');
-  t.same(await exited, [0, null]);
+  t.strictSame(await exited, [0, null]);
 });
 
 t.test('the documented commands create a token, kill an agent and see it denied', async (t) => {

@@ -97,13 +97,13 @@ async function checkRights(t: Test, server: PostgresServer): Promise<void> {
     'halos',
   );
   t.ok(rights.length > 10);
-  t.same([...new Set(rights.map((row) => row['rights']))], ['DELETE,INSERT,SELECT,UPDATE']);
+  t.strictSame([...new Set(rights.map((row) => row['rights']))], ['DELETE,INSERT,SELECT,UPDATE']);
   const [may] = await server.sql(
     `SELECT has_schema_privilege('halo_serving', 'public', 'CREATE') AS make,
        has_database_privilege('halo_serving', 'halos', 'CREATE,TEMPORARY') AS more`,
     'halos',
   );
-  t.same(may, { make: false, more: false });
+  t.strictSame(may, { make: false, more: false });
 }
 
 const hasOpenssl = spawnSync('openssl', ['version']).error === undefined;
@@ -125,7 +125,7 @@ t.test('two replicas start as documented and share their state', skip, async (t)
   const [making = '', first = '', second = '', , checking = ''] = blocks('sh').map(ours);
   const made = await run('sh', ['-ec', making], { env });
   matches(t, made.stdout, containing('Migrated from schema version 0'));
-  t.same(readdirSync(secrets).sort(), [
+  t.strictSame(readdirSync(secrets).sort(), [
     'admin-tokens',
     'database-url',
     'owner-url',
@@ -143,5 +143,5 @@ t.test('two replicas start as documented and share their state', skip, async (t)
     .replaceAll('http://127.0.0.1:8081', other.url);
   const { stdout } = await run('sh', ['-ec', check], { env });
   t.match(stdout, /^killed +agent trial\n[\s\S]*\nagent +trial .* a trial\nversion +2\n$/);
-  t.same([await one.stop(), await other.stop()], [0, 0]);
+  t.strictSame([await one.stop(), await other.stop()], [0, 0]);
 });

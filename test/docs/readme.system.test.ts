@@ -157,7 +157,7 @@ t.test('the commands of the README print what it shows', async (t) => {
   const env = { ...withPrograms(), HALO_URL: /address: +(\S+)/.exec(server.said)?.[1] ?? '' };
   const { commands, printed } = blocksOf('Run your own server');
   const [starting, killing = '', testing] = commands;
-  t.same([starting, testing], ['npm ci && npm start\n', 'npm ci && npm test\n']);
+  t.strictSame([starting, testing], ['npm ci && npm start\n', 'npm ci && npm test\n']);
   const { stdout, stderr } = await run('sh', ['-ec', killing], { cwd, env });
   t.equal(stderr, '');
   t.equal(normalized(stdout), normalized(printed.join('')));
@@ -211,7 +211,7 @@ t.test('a kill on one replica of dev:cluster reaches the other, as documented', 
       .split('\n')
       .filter((line) => /connected|full list|kill|lift/.test(line));
   await until(() => watch.said.includes('lift agent'), READY_WITHIN_MS);
-  t.same(events(watch.said), events(watchOutput));
+  t.strictSame(events(watch.said), events(watchOutput));
   await stop(watch);
   // Under npm, one Ctrl-C delivers several signals.
   const again = setInterval(() => cluster.child.kill('SIGINT'), 1);

@@ -57,7 +57,7 @@ t.test('the documented policy allows a user with the matching grant', (t) => {
     { name: 'push.cedar', text: permit },
   ];
   const { policy, issues } = acceptPolicy(files);
-  t.same(issues, []);
+  t.strictSame(issues, []);
   const request = {
     principal: { type: 'User', id: 'ann' },
     action: 'push',

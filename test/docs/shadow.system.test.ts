@@ -67,7 +67,7 @@ t.test('the documented commands lead from an empty folder to a comparison', asyn
 t.test('the reference lists exactly the existing reasons', async (t) => {
   const reference = readFileSync(join(ROOT, 'docs/reference/shadow-traffic.md'), 'utf8');
   const table = reference.split('| `reason` |')[1]?.split('\n\n')[0] ?? '';
-  t.same(
+  t.strictSame(
     [...table.matchAll(/^\| `(\w+)`/gm)].map(([, name]) => name).sort(),
     [...NOT_TAKEN].sort(),
   );

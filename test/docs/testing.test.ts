@@ -22,7 +22,7 @@ t.test('the page lists each randomized test with its number of rounds', async (t
       return [`${name}: ${variable} ${rounds} ${MORE_ROUNDS[name]?.[variable]}`];
     });
   t.equal(Object.keys(MORE_ROUNDS).length, tests.length, 'the long suite names no other file');
-  t.same(page.sort(), tests.sort());
+  t.strictSame(page.sort(), tests.sort());
 });
 
 t.test('each audit log guarantee names existing tests, and CI runs one of them', async (t) => {

@@ -107,7 +107,11 @@ if (requirePrograms(t, 'gitea', 'git')) {
     await reaches(redundant, 'unnecessary');
     for (const id of [ann, withdrawn]) await reaches(id, 'closed');
     matches(t, await pullsWith(ann), [{ state: 'closed' }], 'ending a request closes it');
-    t.same(await pullsWith(withdrawn), [], 'one that ended during the outage is never opened');
+    t.strictSame(
+      await pullsWith(withdrawn),
+      [],
+      'one that ended during the outage is never opened',
+    );
     matches(t, await pullsWith(bob), [{ state: 'open' }]);
   });
 }

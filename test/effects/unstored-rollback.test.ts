@@ -86,12 +86,12 @@ onEachBackend(
 
     failure = 'fenced';
     t.equal(await codeOf(() => controller.tick()), 'fenced');
-    t.same([github.pulls, eventIds()], [[], []], 'a deposed leader does nothing');
+    t.strictSame([github.pulls, eventIds()], [[], []], 'a deposed leader does nothing');
 
     failure = 'store_unavailable';
     for (const tick of ['first', 'second']) {
       t.equal(await codeOf(() => controller.tick()), failure);
-      t.same([github.pulls.length, eventIds()], [1, [`${run}.rolled-back`]], `${tick} tick`);
+      t.strictSame([github.pulls.length, eventIds()], [1, [`${run}.rolled-back`]], `${tick} tick`);
     }
     matches(
       t,

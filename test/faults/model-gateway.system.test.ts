@@ -167,8 +167,8 @@ t.test('killing gateways and replicas in mid-stream neither loses nor doubles sp
   while ((await next()).status === 200) more += 1;
   // Stopping a gateway flushes its buffered usage, which reveals any record that is counted twice.
   for (const { process } of gateways) await process.ready().then(() => process.stop());
-  t.same(await violations(), []);
-  t.same(new Set(reached.values()), new Set([1]), 'no call reached the provider twice');
+  t.strictSame(await violations(), []);
+  t.strictSame(new Set(reached.values()), new Set([1]), 'no call reached the provider twice');
   const usedOf = async (budget: string, subject: string): Promise<number> =>
     (await admin().admin('GET', `/api/v1/budgets/${budget}?explain=${subject}`)).json.used;
   const charged = await Promise.all([...limited].map((user) => usedOf('spend', user)));
@@ -178,7 +178,7 @@ t.test('killing gateways and replicas in mid-stream neither loses nor doubles sp
   );
   // A hold that a killed gateway left behind counts as a call.
   const granted = charged.slice(0, -1).filter((one) => one > 0).length + more;
-  t.same([granted, await usedOf('calls', 'limited')], [TEAM_CALLS, TEAM_CALLS]);
+  t.strictSame([granted, await usedOf('calls', 'limited')], [TEAM_CALLS, TEAM_CALLS]);
   const cut = attempts.filter(({ user, isComplete }) => reached.has(user) && !isComplete);
   const complete = attempts.filter(({ isComplete }) => isComplete);
   t.ok(cut.length >= 2 && complete.length >= 2, `${cut.length} cut, ${complete.length} complete`);

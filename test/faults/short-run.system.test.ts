@@ -24,7 +24,7 @@ t.test(`every guarantee holds through ${ROUNDS} rounds of faults, seed ${SEED}`,
     const [first = '', ...rest] = text.split('\n');
     t.fail(first, { lastFirst: rest.reverse() });
   }
-  t.same(played.failures, []);
+  t.strictSame(played.failures, []);
   t.ok(played.calls > 100, `${played.calls} calls: ${JSON.stringify(played.answers)}`);
   for (const name of [
     'holds granted',
@@ -40,12 +40,12 @@ t.test(`every guarantee holds through ${ROUNDS} rounds of faults, seed ${SEED}`,
 t.test('the default run injects every kind of fault', async (t) => {
   const rounds = Array.from({ length: 13 }, (_, at) => roundOf(COMPLETE_SEED, at + 1, 2));
   const faults = new Set(rounds.flatMap(({ strikes }) => strikes.map(({ fault }) => fault)));
-  t.same([...faults].sort(), Object.keys(FAULTS).sort());
+  t.strictSame([...faults].sort(), Object.keys(FAULTS).sort());
 });
 
 t.test('the fault schedule is determined by the seed', async (t) => {
   const draw = (seed: number) => Array.from({ length: 50 }, (_, at) => roundOf(seed, at + 1, 3));
-  t.same(draw(5), draw(5));
+  t.strictSame(draw(5), draw(5));
   t.not(JSON.stringify(draw(5)), JSON.stringify(draw(6)));
   const faults = new Set(draw(5).flatMap(({ strikes }) => strikes.map(({ fault }) => fault)));
   t.ok(faults.size >= 8, 'most fault kinds occurred');

@@ -114,7 +114,11 @@ async function testReport(t: Test, released?: string): Promise<void> {
   t.ok(total.microusd >= complete * COST, `all ${complete} complete calls are settled`);
   const [row] = await halo.database.sql('SELECT sum(microusd)::float8 AS sum FROM halo_calls');
   t.equal(row?.['sum'], total.microusd, 'and each has one record');
-  t.same((await other.admin('GET', '/api/v1/spend')).json.total, total, 'the other replica agrees');
+  t.strictSame(
+    (await other.admin('GET', '/api/v1/spend')).json.total,
+    total,
+    'the other replica agrees',
+  );
   const byOrigin = (await replica.admin('GET', '/api/v1/spend?by=repository,client')).json;
   t.equal(byOrigin.total.microusd, total.microusd);
   t.ok(byOrigin.items.some(({ repository }: any) => repository === 'example.com/acme/last'));

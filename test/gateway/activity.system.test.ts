@@ -174,7 +174,7 @@ t.test('halo reports spend, follows calls and explains invalid input', async (t)
     await gateway.settled();
   }
   await following;
-  t.same(
+  t.strictSame(
     out
       .trim()
       .split('\n')
@@ -252,7 +252,7 @@ t.test(
       );
     const [span] = scopeSpans[0].spans;
     t.equal(valuesOf(resource)['service.name'], 'edge');
-    t.same(
+    t.strictSame(
       [span.name, span.kind, span.traceId.toString('hex'), span.parentSpanId.toString('hex')],
       ['chat claude', 3, trace, parent],
     );

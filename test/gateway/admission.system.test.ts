@@ -49,7 +49,7 @@ t.test('bad credentials get 401 with their cause, even when rate-limited', async
     [await site.agentToken('planner', { audience: TOOLS }), /needs halo:gateway/],
   ] as const) {
     const { status, headers, json } = await gateway.call(key);
-    t.same([status, headers['x-should-retry']], [401, 'false']);
+    t.strictSame([status, headers['x-should-retry']], [401, 'false']);
     matches(t, json.error, { type: 'authentication_error', message: cause });
   }
   const guess = (from: string, index: number) =>
@@ -58,7 +58,7 @@ t.test('bad credentials get 401 with their cause, even when rate-limited', async
     });
   const replies = [];
   for (let index = 0; index < 40; index += 1) replies.push(await guess('192.0.2.1', index));
-  t.same(new Set(replies.map(({ status }) => status)), new Set([401]));
+  t.strictSame(new Set(replies.map(({ status }) => status)), new Set([401]));
   matches(t, replies.at(-1)!.text, containing('too_many_failures'));
   matches(
     t,
@@ -79,7 +79,7 @@ t.test('the credential is checked before the body is read', async (t) => {
       once(sending, 'response').then(([response]) => response.statusCode),
     ]);
   };
-  t.same([await begin('halo_device_unknown'), await begin(owner.credential)], [401, 100]);
+  t.strictSame([await begin('halo_device_unknown'), await begin(owner.credential)], [401, 100]);
 });
 
 t.test('a kill cuts running calls before it is acknowledged, and rejects new ones', async (t) => {
@@ -100,7 +100,7 @@ t.test('a kill cuts running calls before it is acknowledged, and rejects new one
       t.equal((await plain).outcome, '403 killed');
       const calls = provider.calls.length;
       const rejected = await gateway.call(credential, streamOf(api));
-      t.same([rejected.outcome, rejected.headers['x-should-retry']], ['403 killed', 'false']);
+      t.strictSame([rejected.outcome, rejected.headers['x-should-retry']], ['403 killed', 'false']);
       t.equal(provider.calls.length, calls);
     });
   }
@@ -149,7 +149,7 @@ t.test('a call that awaits its hold during a kill is never forwarded', async (t)
   deliver!();
   t.equal((await calling).outcome, '403 killed');
   await delayed.settled();
-  t.same([provider.calls.length, await site.spent(user)], [calls, { used: 0, held: 0 }]);
+  t.strictSame([provider.calls.length, await site.spent(user)], [calls, { used: 0, held: 0 }]);
 });
 
 t.test('a model that only a pattern serves can be retrieved, until it is killed', async (t) => {
@@ -170,7 +170,7 @@ t.test('the model list omits killed models and needs a credential', async (t) =>
   const list = (key: string) => gateway.call(key, { method: 'GET', path: '/v1/models?limit=9' });
   await site.kill(t, 'model', 'mini');
   await site.kill(t, 'provider', 'anthropic');
-  t.same(
+  t.strictSame(
     (await list(owner.credential)).json.data.map(({ id }: any) => id),
     ['free', 'unpriced'],
   );
@@ -221,15 +221,15 @@ t.test('kills and policies apply to an advisor, and kills to provider-run tools'
     });
     return (await Promise.all(replies)).map(({ outcome }) => outcome);
   };
-  t.same(await outcomes(true, ['mini', 'free', 'other']), [
+  t.strictSame(await outcomes(true, ['mini', 'free', 'other']), [
     '200',
     '403 policy_denied',
     '404 model_not_found',
   ]);
   await site.kill(t, 'model', 'free');
-  t.same(await outcomes(false, ['mini', 'free']), ['200', '403 killed']);
+  t.strictSame(await outcomes(false, ['mini', 'free']), ['200', '403 killed']);
   await site.kill(t, 'tool', 'anthropic%2Fadvisor');
-  t.same(await outcomes(false, ['mini']), ['403 killed']);
+  t.strictSame(await outcomes(false, ['mini']), ['403 killed']);
 });
 
 t.test('with decide, the agent or else the user needs model:call', async (t) => {
@@ -249,7 +249,10 @@ t.test('with decide, the agent or else the user needs model:call', async (t) => 
     const attempt = () => deciding.call(ann.credential, streamOf('messages'));
     const first = await attempt();
     const ref = first.headers['x-halo-approval'];
-    t.same([first.outcome, first.headers['x-should-retry']], ['403 approval_pending', 'false']);
+    t.strictSame(
+      [first.outcome, first.headers['x-should-retry']],
+      ['403 approval_pending', 'false'],
+    );
     t.equal((await attempt()).headers['x-halo-approval'], ref, 'a retry requests no second one');
     await server.admin('POST', `/api/v1/decisions/${ref}/approve`, { reason: 'fine' });
     t.equal((await attempt()).outcome, '200');

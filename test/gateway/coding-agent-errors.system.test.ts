@@ -72,18 +72,21 @@ async function statuses(token: string, sent: Sent = {}): Promise<number[]> {
 
 t.test('each client gets the status that it shows, and other callers the usual one', async (t) => {
   const { token, user, id } = await agent();
-  t.same(await statuses(token, forModel('free')), [403, 424, 400]);
-  t.same(await statuses(token, forModel('unpriced')), [403, 424, 400]);
-  t.same(await statuses(token, forModel('mini', { web_search_options: {} })), [403, 424, 400]);
-  t.same(await statuses(token, forModel('unknown')), [404, 404, 400]);
-  t.same(await statuses('sk-of-a-provider'), [401, 424, 400]);
-  t.same(await statuses(''), [401, 401, 400]);
-  t.same(await statuses('eyJ.unknown.token'), [401, 401, 401], 'a new token may be accepted');
+  t.strictSame(await statuses(token, forModel('free')), [403, 424, 400]);
+  t.strictSame(await statuses(token, forModel('unpriced')), [403, 424, 400]);
+  t.strictSame(
+    await statuses(token, forModel('mini', { web_search_options: {} })),
+    [403, 424, 400],
+  );
+  t.strictSame(await statuses(token, forModel('unknown')), [404, 404, 400]);
+  t.strictSame(await statuses('sk-of-a-provider'), [401, 424, 400]);
+  t.strictSame(await statuses(''), [401, 401, 400]);
+  t.strictSame(await statuses('eyJ.unknown.token'), [401, 401, 401], 'a new token may be accepted');
   await site.setLimit(user, 0);
-  t.same(await statuses(token), [429, 429, 400]);
+  t.strictSame(await statuses(token), [429, 429, 400]);
   await server.admin('POST', `/api/v1/devices/${id}/revoke`, { reason: 'lost' });
-  t.same(await statuses(token), [401, 424, 400]);
-  t.same(
+  t.strictSame(await statuses(token), [401, 424, 400]);
+  t.strictSame(
     gateway.logs
       .slice(-3)
       .map(({ status }) => status)
@@ -147,7 +150,7 @@ t.test('showKillReasons decides whether a killed caller learns the reason', asyn
       const replies = [running.ended, own.call(killed.token), own.call(other.token, ofModel)];
       const texts = (await Promise.all(replies)).map(({ text }) => text);
       t.ok(texts.every((text) => text.includes('"killed"')));
-      t.same(
+      t.strictSame(
         texts.map((text) => text.includes('a test')),
         expected,
       );
@@ -159,7 +162,7 @@ t.test('a killed MCP server does not look like a missing sign-in', async (t) => 
   const { token } = await agent(MCP_AUDIENCE);
   await site.kill(t, 'mcp-server', 'ops');
   const ping = { path: '/mcp/ops', body: { jsonrpc: '2.0', id: 1, method: 'ping' } };
-  t.same(await statuses(token, ping), [403, 424, 424]);
+  t.strictSame(await statuses(token, ping), [403, 424, 424]);
 });
 
 async function behindProxy(t: Test, onOutage: object) {
@@ -178,7 +181,7 @@ t.test('by default, an outage blocks model calls in observe mode too', async (t)
   await own.call(token);
   proxy.refuse();
   const { outcome, headers, json } = await own.call(token, { headers: CLAUDE_CODE });
-  t.same(
+  t.strictSame(
     [outcome, headers['x-should-retry'], headers['retry-after']],
     [UNAVAILABLE, 'true', undefined],
   );
@@ -203,7 +206,7 @@ t.test('with codingAgents: auto, earlier calls repeat until the mode is enforce'
   proxy.heal();
   await eventually(() => own.inner.admission.outage.isUp, WITHIN_MS);
   await own.settled();
-  t.same(await site.spent(known.user), { used: 2 * COST, held: 0 });
+  t.strictSame(await site.spent(known.user), { used: 2 * COST, held: 0 });
 
   const enforcing = JSON.stringify({ hooks: { mode: 'enforce', onOutage: 'auto' } });
   writeFileSync(join(site.directory, 'agent-policy/halos.yaml'), enforcing);

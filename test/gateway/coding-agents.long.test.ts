@@ -89,7 +89,7 @@ async function testAgent(t: Test, { program = '', prepare }: Agent): Promise<voi
 
   await site.setLimit(user, 0);
   const { code, output, outcomes } = await run();
-  t.same([code, outcomes], [1, ['insufficient_quota']], output.slice(-300));
+  t.strictSame([code, outcomes], [1, ['insufficient_quota']], output.slice(-300));
 }
 
 t.test('the guide has a Codex configuration that uses the gateway', async (t) => {

@@ -133,5 +133,5 @@ t.test('check warns about a provider-run tool whose fee has no price', async (t)
   const models = MODELS.slice(0, 2).map((one) => ({ ...one, providerTools: ['web_search'] }));
   const directory = writeGatewayFiles(t.testdir(), 'http://127.0.0.1:1', { models });
   const { err } = await run('check', '--config-file', join(directory, 'gateway.yaml'));
-  t.same(err.match(/no web_search price for \w+/g), ['no web_search price for mini']);
+  t.strictSame(err.match(/no web_search price for \w+/g), ['no web_search price for mini']);
 });

@@ -63,7 +63,7 @@ t.test('a tunnel carries bytes both ways, also after the client has finished', a
   t.equal(outcome, '200');
   const sent = randomBytes(4_000_000);
   t.ok(sent.equals(await buffer(socket.end(sent))));
-  t.same(resolved, ['echo.test'], 'the name is normalized and resolved once');
+  t.strictSame(resolved, ['echo.test'], 'the name is normalized and resolved once');
   await eventually(() => usual.inner.admission.running === 0, WITHIN_MS);
   const { gateway } = usual;
   t.equal(gateway.metric('halo_gateway_tunnels_total', { outcome: 'ok' }), 1);
@@ -109,9 +109,13 @@ t.test('only public addresses and listed networks are allowed', async (t) => {
   denied.push('::', '::1', 'fd00::1', 'fe80::1', '::ffff:a01:203', '64:ff9b::a01:203', '::a01:203');
   const allowed = (texts: string[], ...networks: string[]) =>
     texts.filter((text) => isAllowed(text, networks.map(parseNetwork) as never));
-  t.same(allowed([...denied, '93.184.1.1', '2600::1']), ['93.184.1.1', '2600::1']);
-  t.same(allowed(denied, '10.0.0.0/8', 'fd00::/8'), ['10.1.2.3', 'fd00::1', '::ffff:a01:203']);
-  t.same(['10.0.0.0/33', '10/8', 'intranet'].filter(parseNetwork), []);
+  t.strictSame(allowed([...denied, '93.184.1.1', '2600::1']), ['93.184.1.1', '2600::1']);
+  t.strictSame(allowed(denied, '10.0.0.0/8', 'fd00::/8'), [
+    '10.1.2.3',
+    'fd00::1',
+    '::ffff:a01:203',
+  ]);
+  t.strictSame(['10.0.0.0/33', '10/8', 'intranet'].filter(parseNetwork), []);
 });
 
 t.test('tunnels are limited per caller, and a closed one no longer counts', async (t) => {
@@ -124,7 +128,7 @@ t.test('tunnels are limited per caller, and a closed one no longer counts', asyn
   first.socket.destroy();
   await eventually(() => usual.inner.admission.running === 2, WITHIN_MS);
   const third = await usual.open(ann.credential);
-  t.same([other.outcome, third.outcome], ['200', '200']);
+  t.strictSame([other.outcome, third.outcome], ['200', '200']);
   for (const { socket } of [second, other, third]) socket.destroy();
 });
 
@@ -147,7 +151,7 @@ t.test('a revocation or the idle timeout closes a tunnel', async (t) => {
   const impatient = await proxy({ privateNetworks, idle: '100ms' }, { sweepMs: 20 });
   const idle = await impatient.open(credential);
   const revoked = await usual.open(credential);
-  t.same([idle.outcome, revoked.outcome], ['200', '200']);
+  t.strictSame([idle.outcome, revoked.outcome], ['200', '200']);
   for (const { socket } of [idle, revoked]) socket.resume();
   await idle.closed;
   t.notOk(revoked.socket.destroyed);

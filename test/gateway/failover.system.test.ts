@@ -102,11 +102,14 @@ for (const [name, fault] of Object.entries(FAULTS)) {
             : text.replace(KEEP_ALIVES, '') === eventsFor(PATHS[api]).join('');
         }),
       );
-    t.same(new Set(await callAll()), new Set([true]), 'each client has one whole response');
+    t.strictSame(new Set(await callAll()), new Set([true]), 'each client has one whole response');
     await gateway.settled();
     const used = 10 * APIS.reduce((sum, api) => sum + SECOND_COST[api], 0);
-    t.same(await site.spent(user), { used, held: 0 });
-    t.same(new Set(second.calls.map(({ json }) => json.model)), new Set(['us.mini', 'us.claude']));
+    t.strictSame(await site.spent(user), { used, held: 0 });
+    t.strictSame(
+      new Set(second.calls.map(({ json }) => json.model)),
+      new Set(['us.mini', 'us.claude']),
+    );
     t.equal(gateway.metric('halo_gateway_provider_failing_models'), 2);
     t.ok(gateway.metric('halo_gateway_failovers_total', { provider: 'openai' }) > 0);
     if (fault === undefined) return;
@@ -115,7 +118,10 @@ for (const [name, fault] of Object.entries(FAULTS)) {
     skip(60_000);
     for (const api of APIS) await gateway.call(credential, streamOf(api));
     await callAll();
-    t.same([second.calls.length, gateway.metric('halo_gateway_provider_failing_models')], [30, 0]);
+    t.strictSame(
+      [second.calls.length, gateway.metric('halo_gateway_provider_failing_models')],
+      [30, 0],
+    );
   });
 }
 
@@ -131,7 +137,7 @@ t.test('a failing provider is skipped for its Retry-After, then probed by one ca
   const probe = gateway.call(credential);
   const upstream = await probing;
   await Promise.all([1, 2, 3].map(() => gateway.call(credential)));
-  t.same([first.calls.length, second.calls.length], [2, 5]);
+  t.strictSame([first.calls.length, second.calls.length], [2, 5]);
   upstream.finish();
   t.equal((await probe).outcome, '200');
 });
@@ -141,11 +147,11 @@ t.test('if all providers fail, the last error passes and later calls still try o
   first.onCall = (call) => call.reply(500, {}, { 'retry-after': '100' });
   second.onCall = (call) => call.reply(503, { error: OVERLOADED }, { 'retry-after': '200' });
   const reply = await gateway.call(credential);
-  t.same([reply.status, reply.json], [503, { error: OVERLOADED }]);
+  t.strictSame([reply.status, reply.json], [503, { error: OVERLOADED }]);
   first.onCall = finish;
   t.equal((await gateway.call(credential)).outcome, '200');
   await gateway.settled();
-  t.same(await site.spent(user), { used: COST, held: 0 });
+  t.strictSame(await site.spent(user), { used: COST, held: 0 });
 });
 
 t.test('a request error, or a failure after output, causes no failover', async (t) => {
@@ -156,7 +162,7 @@ t.test('a request error, or a failure after output, causes no failover', async (
     message: 'Long.',
   };
   void first.next().then((call) => call.reply(400, { error }));
-  t.same((await gateway.call(credential)).json, { error });
+  t.strictSame((await gateway.call(credential)).json, { error });
   void first
     .next()
     .then((call) => begun(call, () => call.response.end(event({ type: 'error', error }))));
@@ -205,12 +211,12 @@ t.test('a session stays with its provider, and a killed provider is skipped', as
   void first.next().then((call) => call.reply(500, {}));
   t.equal(await servedBy(session), 'second');
   skip(60_000);
-  t.same([await servedBy(), await servedBy(session)], ['first', 'second']);
+  t.strictSame([await servedBy(), await servedBy(session)], ['first', 'second']);
   await site.kill(t, 'provider', 'second-openai');
   t.equal(await servedBy(session), 'first');
   const [running] = await gateway.begin(credential, streamOf('chat'), 3);
   await site.kill(t, 'provider', 'openai');
-  t.same([(await running.ended).outcome, await servedBy()], ['200 killed', '403 killed']);
+  t.strictSame([(await running.ended).outcome, await servedBy()], ['200 killed', '403 killed']);
 });
 
 t.test('a session does not stay with a provider that rejected its call', async (t) => {
@@ -246,7 +252,10 @@ t.test('a model that the first provider lacks is reported, not moved', async (t)
   const { gateway, credential } = await setUp(t);
   first.onCall = (call) => call.reply(404, { error: { code: 'model_not_found' } });
   const { outcome } = await gateway.call(credential);
-  t.same([outcome, second.calls.length, gateway.inner.failing], ['404 model_not_found', 0, []]);
+  t.strictSame(
+    [outcome, second.calls.length, gateway.inner.failing],
+    ['404 model_not_found', 0, []],
+  );
 });
 
 t.test('counting tokens neither pauses nor probes a provider, and moves no session', async (t) => {
@@ -257,14 +266,14 @@ t.test('counting tokens neither pauses nor probes a provider, and moves no sessi
   void first.next().then((call) => call.reply(403, {}));
   t.equal((await gateway.call(credential, count)).outcome, '200');
   await gateway.call(credential, sent);
-  t.same([first.calls.length, second.calls.length, failing()], [2, 1, 0]);
+  t.strictSame([first.calls.length, second.calls.length, failing()], [2, 1, 0]);
   void first.next().then((call) => call.reply(529, {}));
   await gateway.call(credential, streamOf('messages'));
   skip(60_000);
   await gateway.call(credential, count);
-  t.same([first.calls.length, failing()], [4, 1]);
+  t.strictSame([first.calls.length, failing()], [4, 1]);
   await gateway.call(credential, sent);
-  t.same([first.calls.length, failing()], [5, 0]);
+  t.strictSame([first.calls.length, failing()], [5, 0]);
 });
 
 t.test('unknown context causes a failover even without an error code', async (t) => {
@@ -294,10 +303,10 @@ t.test('Codex moves without the reasoning that only the failing provider can rea
       : call.finish();
   first.onCall = (call) => call.reply(529, {});
   const kept = { type: 'function_call', call_id: 'first', arguments: '"wörld"' };
-  t.same([await send(turn('first')), second.last.json.input], ['200', [kept]]);
+  t.strictSame([await send(turn('first')), second.last.json.input], ['200', [kept]]);
   t.equal(await send([...turn('first'), ...turn('second')]), '200');
-  t.same(second.last.json.input, [kept, ...turn('second')], 'its own reasoning stays');
-  t.same([first.calls.length, second.calls.length], [1, 3], 'only one call is rejected');
+  t.strictSame(second.last.json.input, [kept, ...turn('second')], 'its own reasoning stays');
+  t.strictSame([first.calls.length, second.calls.length], [1, 3], 'only one call is rejected');
   t.equal(await send(turn('first-2')), '200');
   t.equal(first.calls.length, 1, 'another conversation does not wait for the paused provider');
   t.not(await send(turn('first-3'), {}), '200', 'other programs may depend on their reasoning');
@@ -308,7 +317,7 @@ t.test('reasoning is kept while a healthy provider can read it', async (t) => {
   const input = [{ type: 'reasoning', encrypted_content: 'second' }];
   first.onCall = (call) => call.reply(400, { error: { code: 'invalid_encrypted_content' } });
   await gateway.call(credential, { ...streamOf('responses', { input }), headers: CODEX });
-  t.same([first.calls.length, second.last.json.input], [1, input]);
+  t.strictSame([first.calls.length, second.last.json.input], [1, input]);
 });
 
 t.test('Codex, which does not retry status 429, can retry after two rate limits', async (t) => {
@@ -329,9 +338,9 @@ t.test('stored context goes to the provider that has it', async (t) => {
   const follow = (id: string) =>
     gateway.call(credential, streamOf('responses', { previous_response_id: id }));
   first.onCall = unknown;
-  t.same([(await follow('resp_0')).outcome, first.calls.length], ['200', 1]);
+  t.strictSame([(await follow('resp_0')).outcome, first.calls.length], ['200', 1]);
   t.equal(gateway.metric('halo_gateway_provider_failing_models'), 0);
-  t.same([(await follow('resp_1')).outcome, first.calls.length], ['200', 1]);
+  t.strictSame([(await follow('resp_1')).outcome, first.calls.length], ['200', 1]);
   second.onCall = (call) => call.reply(500, {});
   t.equal((await follow('resp_1')).outcome, '502 provider_unreachable');
   skip(60_000);
@@ -382,8 +391,8 @@ t.test('a stalled call moves, is charged once, and later calls avoid the stall',
       skip(30_000);
       await gateway.call(credential, sent);
       await gateway.settled();
-      t.same([first.calls.length, gateway.inner.failing[0]?.cause], [1, 'stalled']);
-      t.same(await site.spent(user), { used: 2 * SECOND_COST[api], held: 0 });
+      t.strictSame([first.calls.length, gateway.inner.failing[0]?.cause], [1, 'stalled']);
+      t.strictSame(await site.spent(user), { used: 2 * SECOND_COST[api], held: 0 });
     }
   }
 });
@@ -408,8 +417,8 @@ t.test('a slow call is not repeated without stallTimeout, or in the flex tier', 
     await eventually(() => reply.text.includes('response.created'), WITHIN_MS, 'the events');
     unstreamed.finish();
     streamed.finish(1);
-    t.same([(await calling).outcome, (await reply.ended).outcome], ['200', '200']);
-    t.same([second.calls.length, gateway.inner.failing], [0, []]);
+    t.strictSame([(await calling).outcome, (await reply.ended).outcome], ['200', '200']);
+    t.strictSame([second.calls.length, gateway.inner.failing], [0, []]);
   }
 });
 
@@ -417,7 +426,7 @@ t.test('a lack of flex capacity moves only that call', async (t) => {
   const { gateway, credential } = await setUp(t);
   first.onCall = (call) => call.reply(429, { error: { message: 'Resource unavailable.' } });
   const { outcome } = await gateway.call(credential, streamOf('chat', { service_tier: 'flex' }));
-  t.same([outcome, gateway.inner.failing], ['200', []]);
+  t.strictSame([outcome, gateway.inner.failing], ['200', []]);
 });
 
 t.test('a model may think silently for three minutes, and longer with keep-alives', async (t) => {
@@ -442,7 +451,7 @@ t.test('a model may think silently for three minutes, and longer with keep-alive
       }
       skip(isAlive ? 150_000 : 31_000);
       if (isAlive) upstream.finish(1);
-      t.same([(await reply.ended).outcome, second.calls.length], ['200', isAlive ? 0 : 1]);
+      t.strictSame([(await reply.ended).outcome, second.calls.length], ['200', isAlive ? 0 : 1]);
     }
   }
 });
@@ -463,7 +472,7 @@ t.test(
     t.equal(gateway.inner.failing[0]?.cause, 'stalled');
     reply.disconnect();
     await gateway.settled();
-    t.same(await site.spent(user), { used: 0, held: 0 });
+    t.strictSame(await site.spent(user), { used: 0, held: 0 });
   },
 );
 
@@ -488,7 +497,7 @@ t.test('after a stream breaks or stalls, the retry goes to another provider', as
     t.match((await reply.ended).text, /event: error/, name);
     t.equal(gateway.inner.failing[0]?.cause, name === 'silence' ? 'stalled' : 'stream_broken');
     skip(600_000);
-    t.same([(await gateway.call(credential, sent)).outcome, second.calls.length], ['200', 1]);
+    t.strictSame([(await gateway.call(credential, sent)).outcome, second.calls.length], ['200', 1]);
     await gateway.settled();
     if (name !== 'silence') continue;
     // Metered by time, the stalled call would cost at least 90,000.
@@ -507,7 +516,7 @@ t.test('a stream that breaks before its usage is charged as its session continue
   upstream.response.end();
   await reply.ended;
   await gateway.settled();
-  t.same(await site.spent(user), { used: COST + 100 + 10, held: 0 }, '100 cached tokens');
+  t.strictSame(await site.spent(user), { used: COST + 100 + 10, held: 0 }, '100 cached tokens');
 });
 
 t.test('sessions keep their caches until three callers have failed in a row', async (t) => {
@@ -524,7 +533,7 @@ t.test('sessions keep their caches until three callers have failed in a row', as
     return isFirst(key, SESSION);
   };
   await fail(others[0]!.credential);
-  t.same([await isFirst(credential), await isFirst(credential, SESSION)], [false, true]);
+  t.strictSame([await isFirst(credential), await isFirst(credential, SESSION)], [false, true]);
   for (const one of others.slice(1)) await fail(one.credential);
   t.equal(await isFirst(credential, SESSION), false);
 });
@@ -545,7 +554,7 @@ t.test('one caller’s requests never pause a provider for the others', async (t
     for (const id of ['a', 'b', 'c']) {
       await gateway.call(credential, { headers: { 'session-id': `${id}${status}` } });
     }
-    if (status !== 403 && status !== 500) t.same(gateway.inner.failing, [], error.message);
+    if (status !== 403 && status !== 500) t.strictSame(gateway.inner.failing, [], error.message);
     first.onCall = finish;
     const { length } = first.calls;
     await gateway.call(other.credential);
@@ -560,7 +569,7 @@ t.test('an empty balance moves every session, and the overview names the provide
   first.onCall = (call) => call.reply(429, { error: { code: 'project_spend_limit_exceeded' } });
   await gateway.call(credential);
   await gateway.call(other.credential, { headers: SESSION });
-  t.same([first.calls.length, second.calls.length], [2, 2]);
+  t.strictSame([first.calls.length, second.calls.length], [2, 2]);
   await gateway.inner.publish();
   const title = 'Provider openai is out of credit or has reached its spending limit';
   const overview = async () => (await site.server.admin('GET', '/api/v1/overview')).json.problems;
@@ -574,7 +583,7 @@ t.test(
     const { gateway, credential } = await setUp(t);
     const path = '/v1/models?client_version=0.177.3';
     const { json } = await gateway.call(credential, { method: 'GET', path });
-    t.same([json.models, json.data.length], [[], 2]);
+    t.strictSame([json.models, json.data.length], [[], 2]);
     for (const [name, value] of [
       ['x-forwarded-proto', 'https'],
       ['x-forwarded-for', '192.0.2.7'],
@@ -582,7 +591,7 @@ t.test(
     ] as const) {
       const headers = { [name]: value };
       const proxied = await gateway.call(credential, { method: 'GET', path, headers });
-      t.same([proxied.json.models, proxied.json.data.length], [undefined, 2], name);
+      t.strictSame([proxied.json.models, proxied.json.data.length], [undefined, 2], name);
     }
   },
 );
@@ -592,8 +601,11 @@ t.test('compaction is charged, and counting input tokens is free', async (t) => 
   const body = { model: 'mini', input: 'Hello' };
   first.onCall = (call) => call.reply(200, { usage: { input_tokens: 100, output_tokens: 20 } });
   for (const path of ['/v1/responses/compact', '/v1/responses/input_tokens']) {
-    t.same([(await gateway.call(credential, { path, body })).status, first.last.path], [200, path]);
+    t.strictSame(
+      [(await gateway.call(credential, { path, body })).status, first.last.path],
+      [200, path],
+    );
   }
   await gateway.settled();
-  t.same(await site.spent(user), { used: COST, held: 0 });
+  t.strictSame(await site.spent(user), { used: COST, held: 0 });
 });

@@ -62,7 +62,7 @@ t.test('an Azure provider keeps its query and gets the key in its own header', a
   const azure = await site.gateway(t, { config: { providers, models: [MODELS[0]] } });
   await azure.call(credential, { path: `${PATHS.chat}?api-version=2&b=%20` });
   t.equal(provider.last.url, '/openai/deployments/mini/chat/completions?api-version=1&b=%20');
-  t.same(
+  t.strictSame(
     [provider.last.headers['api-key'], provider.last.headers.authorization],
     [PROVIDER_KEY, undefined],
   );
@@ -85,7 +85,7 @@ t.test('bodies beyond the shared limit get 503 until a call ends', async (t) => 
   const sent = streamOf('chat', { user: 'x'.repeat(2_000) });
   const [running, upstream] = await small.begin(credential, sent);
   const rejected = await small.call(credential, sent);
-  t.same([rejected.outcome, rejected.headers['retry-after']], ['503 overloaded', '1']);
+  t.strictSame([rejected.outcome, rejected.headers['retry-after']], ['503 overloaded', '1']);
   upstream.finish(1);
   await running.ended;
   t.equal((await small.call(credential, sent)).outcome, '200');
@@ -107,7 +107,7 @@ t.test('each event arrives before the provider sends the next, including pings',
 
 t.test('a chat stream always requests usage, which only clients that asked receive', async (t) => {
   const reply = await gateway.call(credential, streamOf('chat', { stream_options: { a: 'é' } }));
-  t.same(provider.last.json.stream_options, { a: 'é', include_usage: true });
+  t.strictSame(provider.last.json.stream_options, { a: 'é', include_usage: true });
   t.equal(reply.text, eventsFor(PATHS.chat).toSpliced(-2, 1).join(''));
 });
 
@@ -121,7 +121,7 @@ t.test('a stream that the provider cuts short ends with an error event', async (
       upstream.response[how]();
       const ending = (await reply.ended).text.slice(before);
       t.equal(reply.outcome, '200 provider_disconnected', `${api} ${how}`);
-      t.same(
+      t.strictSame(
         [...ending.matchAll(/^event: (.*)/gm)].map(([, name]) => name),
         expected[api],
       );
@@ -141,13 +141,13 @@ t.test('a provider error passes with its Retry-After, and its 401 becomes 502', 
   matches(t, limited.headers, { 'retry-after': '7', 'x-new': 'b' });
   t.notOk(limited.headers['set-cookie']);
   const unauthorized = await respond(401);
-  t.same(
+  t.strictSame(
     [unauthorized.outcome, unauthorized.headers['x-should-retry']],
     ['502 provider_key_refused', 'false'],
   );
   const calls = provider.calls.length;
   const redirected = await respond(307, { location: `${provider.url}/elsewhere` });
-  t.same(
+  t.strictSame(
     [redirected.outcome, redirected.headers.location],
     ['502 provider_response_invalid', undefined],
   );
@@ -232,7 +232,7 @@ t.test('a provider that is silent for six minutes succeeds', async (t) => {
   await pause(50 + realMs);
   streaming.finish(1);
   waiting.finish();
-  t.same([(await plain).outcome, (await stream.ended).outcome], ['200', '200']);
+  t.strictSame([(await plain).outcome, (await stream.ended).outcome], ['200', '200']);
 });
 
 t.test('a call ends after 15 minutes of silence, and after an hour in any case', async (t) => {
@@ -243,7 +243,7 @@ t.test('a call ends after 15 minutes of silence, and after an hour in any case',
   await arriving;
   clock.advance(15 * 60_000);
   const timedOut = await (await silent).ended;
-  t.same([timedOut.outcome, /silent/.test(timedOut.text)], ['504 call_timeout', true]);
+  t.strictSame([timedOut.outcome, /silent/.test(timedOut.text)], ['504 call_timeout', true]);
 
   const [busy, upstream] = await timed.begin(credential, streamOf('messages'));
   let minutes = 0;

@@ -223,7 +223,12 @@ t.test('each replica of a workload has its own sessions and tunnels', async (t) 
     t.teardown(() => socket.destroy());
     outcomes.push(`${status} ${outcome}`);
   }
-  t.same(outcomes, ['200 200', '200 429 too_many_tunnels', '200 429 too_many_tunnels', '404 200']);
+  t.strictSame(outcomes, [
+    '200 200',
+    '200 429 too_many_tunnels',
+    '200 429 too_many_tunnels',
+    '404 200',
+  ]);
 });
 
 t.test('a listen request may be silent, and ends without an error at shutdown', async (t) => {

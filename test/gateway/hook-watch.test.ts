@@ -40,9 +40,9 @@ function codex(turns: number, script: string, ...texts: string[]): object {
 }
 
 t.test('three new successful results are reported, with the time since the mark', async (t) => {
-  t.same(watching().converse(claude), [3_000]);
+  t.strictSame(watching().converse(claude), [3_000]);
   const run = 'await tools.exec_command({cmd: "ls"})';
-  t.same(
+  t.strictSame(
     watching({ agent: 'codex' }).converse((n) => codex(n, run, 'Script completed')),
     [3_000],
   );
@@ -60,12 +60,13 @@ t.test('results that do not imply a hook call are not reported', async (t) => {
     'a caught denial': (n) => codex(n, run, 'Script completed', 'blocked by PreToolUse hook: no'),
     'odd bodies': (n) => ({ messages: [null, n, { content: [null, { id: 'x' }] }], input: 'text' }),
   };
-  for (const [name, body] of Object.entries(cases)) t.same(watching().converse(body), [], name);
-  t.same(watching({ agent: 'support-bot' }).converse(claude), [], 'another agent');
+  for (const [name, body] of Object.entries(cases))
+    t.strictSame(watching().converse(body), [], name);
+  t.strictSame(watching({ agent: 'support-bot' }).converse(claude), [], 'another agent');
   const { outage, request, reports } = watching();
   for (const turns of [1, 2, 3, 4, 5]) {
     outage.isUp = turns !== 3;
     request(claude(turns));
   }
-  t.same(reports, [], 'calls during an outage');
+  t.strictSame(reports, [], 'calls during an outage');
 });

@@ -56,6 +56,6 @@ t.test('MCP keys and the shadow token follow their files, and the session key st
   const { keyFiles, mcp, shadow } = await readGatewayConfig(join(directory, 'gateway.yaml'));
   writeFileSync(join(directory, 'key'), NEW_KEY);
   for (const file of keyFiles) file.key = await file.read();
-  t.same([(mcp.servers[0] as McpServer).key, shadow?.token], [NEW_KEY, NEW_KEY]);
+  t.strictSame([(mcp.servers[0] as McpServer).key, shadow?.token], [NEW_KEY, NEW_KEY]);
   t.not(mcp.sessionKey, NEW_KEY);
 });

@@ -74,7 +74,7 @@ t.test('an agent lists and calls tools, and neither side sees the other’s secr
   t.notMatch(await call('echo', { text: PROVIDER_KEY }), PROVIDER_KEY);
   await transport.terminateSession();
   const keys = new Set(upstream.requests.map(({ authorization }) => authorization));
-  t.same([...keys], [`Bearer ${PROVIDER_KEY}`]);
+  t.strictSame([...keys], [`Bearer ${PROVIDER_KEY}`]);
   t.notMatch(JSON.stringify([upstream.requests, gateway.logs]), token);
   t.notMatch(JSON.stringify(gateway.logs), 'wörld');
 });
@@ -131,7 +131,7 @@ t.test('a mandate allows calls until it is used up, and metrics count them', asy
   const own = await site.gateway(t, { config });
   const token = await site.agentToken('coder', { audience: AUDIENCE });
   const { call } = await connect(t, token, own, { 'x-halo-mandate': claims.jti });
-  t.same([await call('deploy'), await call('deploy')], ['{}', '{}']);
+  t.strictSame([await call('deploy'), await call('deploy')], ['{}', '{}']);
   t.match(await call('deploy'), /^error: .*needs approval.*mandate_/);
   const counted = () => own.metric('halo_gateway_tool_calls_total', { server: 'ops' });
   await eventually(() => counted() === 3, WITHIN_MS, 'three tool calls');
@@ -257,7 +257,7 @@ t.test('failures of the server become errors, and a disconnect cancels its reque
   ] as const) {
     const [call, opening] = await start();
     call.reply(status, {});
-    t.same([call.path, (await (await opening).ended).outcome], ['/mcp/', outcome]);
+    t.strictSame([call.path, (await (await opening).ended).outcome], ['/mcp/', outcome]);
   }
   const [broken, cut] = await start();
   broken.send(': ping\n\n');

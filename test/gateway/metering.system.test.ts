@@ -128,7 +128,7 @@ t.test('200 runaway streams through two gateways stay below 115% of the limit', 
     return play(two[index % 2]!, credential, sent, script);
   });
   const outcomes = new Set((await Promise.all(streams)).map(({ reply }) => reply.outcome));
-  t.same(outcomes, new Set(['200 insufficient_quota', '429 insufficient_quota']));
+  t.strictSame(outcomes, new Set(['200 insufficient_quota', '429 insufficient_quota']));
   t.ok(billing.bill < 1.15 * LIMIT, `the bill is ${billing.bill}`);
   const spent = await spentBy(user, two);
   t.ok(spent >= LIMIT && spent < 1.2 * LIMIT, `${spent} is charged`);
@@ -257,24 +257,27 @@ for (const holds of ['maximum', 'metered']) {
     const [first] = await wait();
     const [second] = await wait();
     const surplus = await own.call(credential);
-    t.same(
+    t.strictSame(
       [surplus.outcome, surplus.headers['x-should-retry'], surplus.headers['retry-after']],
       ['429 rate_limit_exceeded', 'true', '2'],
     );
     skippedMs += 30_000;
-    t.same([(await first).outcome, (await second).outcome], [surplus.outcome, surplus.outcome]);
+    t.strictSame(
+      [(await first).outcome, (await second).outcome],
+      [surplus.outcome, surplus.outcome],
+    );
     const [third] = await wait();
     running.finish(1);
     t.equal((await third).outcome, '200');
     await own.settled();
-    t.same(await denialsOf(user), []);
+    t.strictSame(await denialsOf(user), []);
 
     const [, blocking] = await own.begin(credential, streamOf('chat'));
     const [killed] = await wait();
     const received = site.provider.calls.length;
     await t.test('a kill ends the wait', async (t) => {
       await site.kill(t, 'user', user);
-      t.same([(await killed).outcome, site.provider.calls.length], ['403 killed', received]);
+      t.strictSame([(await killed).outcome, site.provider.calls.length], ['403 killed', received]);
       await blocking.closed;
     });
     await own.settled();

@@ -34,16 +34,20 @@ t.test('a price comes from the file, then the catalog, then the fallback', async
     const { priceSource, rates, maxInputTokens, fallback } = models.get(name)!;
     return [priceSource, rates?.input, maxInputTokens, fallback];
   };
-  t.same(priced('claude-opus-4-1-20250805'), ['file', 7, 200_000, false]);
-  t.same(priced('claude-haiku-4-5'), ['catalog', 1, 200_000, false]);
-  t.same(priced('gpt-4o-2024-05-13'), ['catalog', 5, 128_000, false], 'a snapshot’s own price');
-  t.same(priced('claude-next-9'), ['fallback', 15, 1_000_000, true]);
+  t.strictSame(priced('claude-opus-4-1-20250805'), ['file', 7, 200_000, false]);
+  t.strictSame(priced('claude-haiku-4-5'), ['catalog', 1, 200_000, false]);
+  t.strictSame(
+    priced('gpt-4o-2024-05-13'),
+    ['catalog', 5, 128_000, false],
+    'a snapshot’s own price',
+  );
+  t.strictSame(priced('claude-next-9'), ['fallback', 15, 1_000_000, true]);
   t.equal(models.get('claude-next-9')?.maxOutputTokens, 128_000);
   t.ok(
     models.has('claude-haiku-4-5') && !models.has('claude-next-9'),
     'only known ones are listed',
   );
-  t.same(warnings, []);
+  t.strictSame(warnings, []);
 });
 
 t.test('without a fallback, an unknown model has no price', async (t) => {
@@ -183,5 +187,5 @@ t.test('only a valid version that two polls have read is loaded', async (t) => {
   matches(t, errors, { length: 1, 0: { reason: /prices.yaml cannot be read/ } });
   writeFileSync(prices, 'fallback: {input: 1, output: 2}');
   await poll(2);
-  t.same([user.config.models.get('gpt-next')?.rates?.input, user.problem], [1, undefined]);
+  t.strictSame([user.config.models.get('gpt-next')?.rates?.input, user.problem], [1, undefined]);
 });

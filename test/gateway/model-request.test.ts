@@ -101,7 +101,7 @@ t.test('outputCap inserts or lowers the output limit', async (t) => {
     ['count_tokens', {}, {}, 0],
   ] as const) {
     const { body, bounds } = prepared(api, given, { outputCap: 50 });
-    t.same([JSON.parse(body.toString()), bounds.outputTokens], [sent, held], api);
+    t.strictSame([JSON.parse(body.toString()), bounds.outputTokens], [sent, held], api);
   }
 });
 
@@ -172,7 +172,7 @@ t.test('stored context counts as what the gateway saw for its ID', async (t) => 
   ] as const) {
     const { likelyInputTokens, bounds } = prepared('responses', body, LARGE, stored);
     const hundreds = [likelyInputTokens, bounds.inputTokens].map((one) => one - (one % 100));
-    t.same(hundreds, [likely, most], JSON.stringify(body));
+    t.strictSame(hundreds, [likely, most], JSON.stringify(body));
   }
 });
 

@@ -31,11 +31,11 @@ t.test('without a first kill list the gateway is alive but not ready', async (t)
   const gateway = await site.gateway(t, { serverUrls: [url], isUnready: true, isPatient: true });
   const probe = async (path: string) => (await gateway.call('', { method: 'GET', path })).status;
   const { credential } = await site.device();
-  t.same([await probe('/healthz'), await probe('/readyz')], [200, 503]);
+  t.strictSame([await probe('/healthz'), await probe('/readyz')], [200, 503]);
   t.equal((await gateway.call(credential)).outcome, '503 not_ready');
   proxy.heal();
   await gateway.inner.ready();
-  t.same([await probe('/readyz'), (await gateway.call(credential)).status], [200, 200]);
+  t.strictSame([await probe('/readyz'), (await gateway.call(credential)).status], [200, 200]);
 });
 
 t.test('by default new calls get 503, while running ones finish and count later', async (t) => {
@@ -52,14 +52,17 @@ t.test('by default new calls get 503, while running ones finish and count later'
     return 'cut';
   });
   const { outcome, headers } = await gateway.call(credential);
-  t.same([outcome, headers['retry-after'], headers['x-should-retry']], [UNAVAILABLE, '1', 'true']);
+  t.strictSame(
+    [outcome, headers['retry-after'], headers['x-should-retry']],
+    [UNAVAILABLE, '1', 'true'],
+  );
   t.equal(authentications, 0, 'only the probe goes to the server');
   t.equal((await gateway.call('', { method: 'GET', path: '/readyz' })).status, 200);
   proxy.heal();
   await eventually(() => outage.isUp, WITHIN_MS);
   t.equal((await gateway.call(credential)).outcome, '200');
   await gateway.settled();
-  t.same(await site.spent(user), { used: 2 * COST, held: 0 });
+  t.strictSame(await site.spent(user), { used: 2 * COST, held: 0 });
 });
 
 t.test('with both options, recent credentials pass and are charged later', async (t) => {
@@ -76,12 +79,12 @@ t.test('with both options, recent credentials pass and are charged later', async
   const outcomes = [known, unknown, revoked, killed].map(
     async (device) => (await gateway.call(device!.credential)).outcome,
   );
-  t.same(await Promise.all(outcomes), ['200', UNAVAILABLE, UNAVAILABLE, '403 killed']);
+  t.strictSame(await Promise.all(outcomes), ['200', UNAVAILABLE, UNAVAILABLE, '403 killed']);
   clock.advance(15 * 60_000);
   t.equal((await gateway.call(known!.credential)).outcome, UNAVAILABLE);
   proxy.heal();
   await gateway.settled();
-  t.same(await site.spent(known!.user), { used: 2 * COST, held: 0 });
+  t.strictSame(await site.spent(known!.user), { used: 2 * COST, held: 0 });
 });
 
 t.test('an expired token does not pass during an outage', async (t) => {
@@ -105,7 +108,7 @@ t.test('budgets need their own option, and decisions always fail closed', async 
     await gateway.call(credential);
     await cutOff();
     const reply = await gateway.call(credential);
-    t.same(
+    t.strictSame(
       [reply.outcome, reply.json.error.message],
       [
         UNAVAILABLE,

@@ -65,7 +65,7 @@ t.test('a device is blocked with its hints until it reports the fix', async (t) 
   t.match((await gateway.call(credential)).json.error.message, /never reported.*halod run/);
   await report(credential, false);
   t.equal(await outcomes(credential), '403 posture_noncompliant');
-  t.same(tools.requests, []);
+  t.strictSame(tools.requests, []);
   const start = `Device ${id} is not compliant. encrypted is false but must be true. Activez le`;
   for (const sent of [undefined, INITIALIZE]) {
     const { json, headers } = await gateway.call(credential, sent);

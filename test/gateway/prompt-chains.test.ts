@@ -49,7 +49,7 @@ t.test(
     t.equal(promptIdOf({ 'x-claude-code-prompt-id': 'a' }), 'a');
     t.equal(promptIdOf({ 'x-halo-prompt': 'x'.repeat(129) }), undefined);
     t.equal(ofCodex('{"turn_id":"sub","root_turn_id":"root"}'), 'root');
-    t.same(
+    t.strictSame(
       ['{', '[]', '{"turn_id":7}', '{"turn_id":"a b"}'].map(ofCodex),
       Array(4).fill(undefined),
     );

@@ -121,5 +121,5 @@ t.test('without final usage, output is estimated from bytes or time, up to the h
 t.test('an unstreamed response without usage is charged for its text', async (t) => {
   const reader = new ResponseReader(prepared('chat', {}).endpoint, false);
   reader.takeBody('{"choices":[{"message":{"content":"12345"}}]}');
-  t.same([reader.usage.isFinal, reader.generatedBytes], [false, 5]);
+  t.strictSame([reader.usage.isFinal, reader.generatedBytes], [false, 5]);
 });

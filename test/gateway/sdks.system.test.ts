@@ -71,9 +71,9 @@ const CLIENTS: Record<string, Client> = {
 for (const [name, client] of Object.entries(CLIENTS)) {
   t.test(`${name} complete, report a kill, and never retry a full budget`, async (t) => {
     const { user, id, credential } = await site.device();
-    t.same([await client.plain(credential), await client.stream(credential)], [TEXT, TEXT]);
+    t.strictSame([await client.plain(credential), await client.stream(credential)], [TEXT, TEXT]);
     await gateway.settled();
-    t.same(await site.spent(user), { used: 2 * COST, held: 0 });
+    t.strictSame(await site.spent(user), { used: 2 * COST, held: 0 });
 
     await t.test('a stream that is cut', async (t) => {
       const arriving = site.provider.next();
@@ -89,7 +89,7 @@ for (const [name, client] of Object.entries(CLIENTS)) {
     for (const call of [client.plain, client.stream]) {
       const logged = gateway.logs.length;
       await rejectsWith(t, call(credential), { message: /budget spend of .* is full/ });
-      t.same(
+      t.strictSame(
         gateway.logs.slice(logged).flatMap(({ outcome }) => outcome ?? []),
         ['insufficient_quota'],
       );
@@ -106,7 +106,7 @@ t.test('the SDKs list models, embed text and count tokens', async (t) => {
     );
   }
   const embeddings = new OpenAIEmbeddings({ model: 'mini', apiKey, configuration: { baseURL } });
-  t.same(await embeddings.embedQuery('Hi'), [0.5, 1]);
+  t.strictSame(await embeddings.embedQuery('Hi'), [0.5, 1]);
   const counted = await anthropic(apiKey).messages.countTokens({ model: 'claude', messages });
-  t.same(counted, { input_tokens: 100 });
+  t.strictSame(counted, { input_tokens: 100 });
 });

@@ -131,11 +131,14 @@ t.test('the reference lists the gateway’s metrics, errors and log fields', asy
   );
   const names = (text: string) => [...new Set(text.match(/\bhalo_gateway_\w+/g))].sort();
   const served = names(scrape.replaceAll(/^[^#].*/gm, ''));
-  t.same(names(REFERENCE), served);
+  t.strictSame(names(REFERENCE), served);
   const alerts = readFileSync('deploy/prometheus/halos-alerts.yaml', 'utf8');
   for (const name of names(alerts)) t.ok(served.includes(name), name);
   const rows = [...REFERENCE.matchAll(/^\| (\d{3}) \| `(\w+)` \|/gm)];
-  t.same(Object.fromEntries(rows.map(([, status, code]) => [code, Number(status)])), ERROR_STATUS);
+  t.strictSame(
+    Object.fromEntries(rows.map(([, status, code]) => [code, Number(status)])),
+    ERROR_STATUS,
+  );
   await eventually(() => /"outcome":"ok".*\n/.test(shared.output), WITHIN_MS);
   const { level, time, thread, msg, ...fields } = JSON.parse(
     /.*"outcome":"ok".*/.exec(shared.output)![0],
@@ -160,7 +163,7 @@ t.test('SIGTERM lets calls finish within --shutdown-grace, and cuts the rest', a
     const stopping = gateway.stop();
     await eventually(() => gateway.output.includes('Shutting down.'), WITHIN_MS);
     if (outcome === '200') upstream.finish(1);
-    t.same([(await reply.ended).outcome, await stopping], [outcome, 0], grace);
+    t.strictSame([(await reply.ended).outcome, await stopping], [outcome, 0], grace);
   }
 });
 
@@ -178,8 +181,8 @@ t.test('a shutdown settles the calls that finish and those that it cuts', async 
   clock.advance(graceMs);
   t.equal((await endless.ended).outcome, '200 shutting_down');
   await stopping;
-  t.same(await site.spent(one.user), { used: COST, held: 0 });
-  t.same(await site.spent(other.user), { used: 100 * 2 + 100 * 10, held: 0 });
+  t.strictSame(await site.spent(one.user), { used: COST, held: 0 });
+  t.strictSame(await site.spent(other.user), { used: 100 * 2 + 100 * 10, held: 0 });
 });
 
 t.test('usage from an outage counts once after a crash and a restart', async (t) => {
@@ -197,7 +200,7 @@ t.test('usage from an outage counts once after a crash and a restart', async (t)
   await isSpent(user, 2 * COST);
   await restarted.stop();
   await (await serve(t, directory)).stop();
-  t.same(await site.spent(user), { used: 2 * COST, held: 0 });
+  t.strictSame(await site.spent(user), { used: 2 * COST, held: 0 });
 });
 
 t.test(
@@ -243,8 +246,8 @@ t.test(
       inputTokens: 100,
       outputTokens: 5_250,
     });
-    t.same([items.length, crashed.microusd], [2, 100 * 2 + 5_250 * 10]);
-    t.same(await site.spent(user), { used: COST + crashed.microusd, held: 0 });
+    t.strictSame([items.length, crashed.microusd], [2, 100 * 2 + 5_250 * 10]);
+    t.strictSame(await site.spent(user), { used: COST + crashed.microusd, held: 0 });
   },
 );
 
@@ -273,7 +276,7 @@ testWithRelease(
     await (await serve(t, directory)).stop();
     const { items } = (await server.admin('GET', `/api/v1/calls?user=${user}`)).json;
     matches(t, items, [{ outcome: 'gateway_crashed' }]);
-    t.same(await site.spent(user), { used: items[0].microusd, held: 0 });
+    t.strictSame(await site.spent(user), { used: items[0].microusd, held: 0 });
   },
 );
 

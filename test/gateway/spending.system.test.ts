@@ -31,12 +31,12 @@ t.test('every route is charged its reported usage, and counting tokens is free',
   await gateway.call(credential, { path: '/v1/embeddings', body: { model: 'mini', input: 'a' } });
   await gateway.settled();
   const expected = { used: 6 * COST + 200, held: 0 };
-  t.same(await site.spent(user), expected);
+  t.strictSame(await site.spent(user), expected);
   await site.setLimit(user, 0);
   const counting = { path: '/v1/messages/count_tokens', body: requestFor('messages') };
   t.equal((await gateway.call(credential, counting)).text, '{"input_tokens":100}');
   await gateway.settled();
-  t.same(await site.spent(user), expected);
+  t.strictSame(await site.spent(user), expected);
 });
 
 t.test('with capacity for ten holds, ten of 200 calls through three gateways run', async (t) => {
@@ -54,12 +54,12 @@ t.test('with capacity for ten holds, ten of 200 calls through three gateways run
   await eventually(() => outcomes.length + running.length === 200, WITHIN_MS);
   provider.onCall = onCall;
   t.equal(running.length, 10);
-  t.same(new Set(outcomes), new Set(['429 rate_limit_exceeded']));
-  t.same(await site.spent(user), { used: 10 * HOLD, held: 10 * HOLD });
+  t.strictSame(new Set(outcomes), new Set(['429 rate_limit_exceeded']));
+  t.strictSame(await site.spent(user), { used: 10 * HOLD, held: 10 * HOLD });
   for (const call of running) call.finish();
   await Promise.all(calls);
   for (const one of gateways) await one.settled();
-  t.same(await site.spent(user), { used: 10 * COST, held: 0 });
+  t.strictSame(await site.spent(user), { used: 10 * COST, held: 0 });
 });
 
 t.test('holds of finished calls never cause a false rejection', async (t) => {
@@ -74,7 +74,7 @@ t.test('holds of finished calls never cause a false rejection', async (t) => {
     t.equal(reply.status, 200);
   }
   const full = await gateway.call(credential, sent);
-  t.same([full.outcome, full.headers['x-should-retry']], ['429 insufficient_quota', 'false']);
+  t.strictSame([full.outcome, full.headers['x-should-retry']], ['429 insufficient_quota', 'false']);
   matches(
     t,
     full.json.error.message,
@@ -101,7 +101,10 @@ t.test('a disconnect at any event is never free and strands no hold', async (t) 
     t.equal(costs.length, length + 1);
     t.ok(Math.min(...costs) >= JSON.stringify(sent.body).length / 2, `${api}: ${costs}`);
     t.equal(costs.at(-1), COST);
-    t.same(await site.spent(user), { used: costs.reduce((sum, cost) => sum + cost), held: 0 });
+    t.strictSame(await site.spent(user), {
+      used: costs.reduce((sum, cost) => sum + cost),
+      held: 0,
+    });
   }
 });
 
@@ -121,7 +124,7 @@ t.test('after a disconnect, a call that finishes in time is charged exactly', as
   streaming.finish(1);
   waiting.finish();
   await patient.settled();
-  t.same(await site.spent(user), { used: 2 * COST, held: 0 });
+  t.strictSame(await site.spent(user), { used: 2 * COST, held: 0 });
   matches(t, callLogs(patient), [{ outcome: 'client_closed' }, { outcome: 'client_closed' }]);
 });
 
@@ -158,16 +161,22 @@ t.test('errors release the hold unless the provider may have billed the call', a
   const { user, credential } = await site.device();
   t.equal((await lost.call(credential)).outcome, '502 provider_unreachable');
   await lost.settled();
-  t.same(await site.spent(user), { used: 0, held: 0 });
+  t.strictSame(await site.spent(user), { used: 0, held: 0 });
 });
 
 t.test('unpriced models are rejected, and free ones work despite a full budget', async (t) => {
   const { user, credential } = await site.device();
   const outcomeOf = async (model: string) =>
     (await gateway.call(credential, { body: requestFor('chat', { model }) })).outcome;
-  t.same([await outcomeOf('unpriced'), await outcomeOf('mini')], ['403 price_missing', '200']);
+  t.strictSame(
+    [await outcomeOf('unpriced'), await outcomeOf('mini')],
+    ['403 price_missing', '200'],
+  );
   await site.setLimit(user, 0);
-  t.same([await outcomeOf('mini'), await outcomeOf('free')], ['429 insufficient_quota', '200']);
+  t.strictSame(
+    [await outcomeOf('mini'), await outcomeOf('free')],
+    ['429 insufficient_quota', '200'],
+  );
 });
 
 t.test('each budget is charged in its unit, to its subject', async (t) => {
@@ -181,9 +190,9 @@ t.test('each budget is charged in its unit, to its subject', async (t) => {
   await several.call(token);
   await several.call(token, { body: requestFor('chat', { model: 'free' }) });
   await several.settled();
-  t.same(await site.spent('planner'), { used: COST, held: 0 });
-  t.same(await site.spent(claimsOf(token).jti, 'tokens'), { used: 240, held: 0 });
-  t.same(await site.spent('all', 'burst'), { used: 2, held: 0 });
+  t.strictSame(await site.spent('planner'), { used: COST, held: 0 });
+  t.strictSame(await site.spent(claimsOf(token).jti, 'tokens'), { used: 240, held: 0 });
+  t.strictSame(await site.spent('all', 'burst'), { used: 2, held: 0 });
   t.equal(
     (await several.call((await site.device()).credential)).outcome,
     '403 budget_subject_missing',
@@ -192,7 +201,7 @@ t.test('each budget is charged in its unit, to its subject', async (t) => {
 
   await site.setLimit('all', 2, 'burst');
   const { outcome, headers } = await several.call(token);
-  t.same([outcome, headers['x-should-retry']], ['429 rate_limit_exceeded', 'true']);
+  t.strictSame([outcome, headers['x-should-retry']], ['429 rate_limit_exceeded', 'true']);
   t.ok(Number(headers['retry-after']) >= 1 && Number(headers['retry-after']) <= 60);
   await site.setLimit('all', 0, 'burst');
   t.equal(
@@ -211,6 +220,9 @@ t.test('a budget that the server lacks, or has in another unit, rejects calls', 
     const budgets = [{ name, unit: 'microusd', per: 'device' }];
     const config = { budgets, onOutage: { budgets: 'allow' } };
     const reply = await (await site.gateway(t, { config })).call(credential);
-    t.same([reply.outcome, reply.text.includes(problem)], ['500 gateway_misconfigured', true]);
+    t.strictSame(
+      [reply.outcome, reply.text.includes(problem)],
+      ['500 gateway_misconfigured', true],
+    );
   }
 });

@@ -135,7 +135,7 @@ t.test('a group change alters the next call’s policy and paying team everywher
         await gateway.call(one);
       }
     }
-    t.same(new Set(outcomes), new Set([isExternal ? '403 policy_denied' : '200']));
+    t.strictSame(new Set(outcomes), new Set([isExternal ? '403 policy_denied' : '200']));
     await settled();
     t.equal((await used(payer, 'team')) - before, (isExternal ? 4 : 8) * COST);
   }
@@ -156,9 +156,9 @@ t.test('two gateways and two replicas grant a team budget exactly', async (t) =>
     }
   });
   await Promise.all(callers);
-  t.same(counts, { 200: 25, '429 insufficient_quota': 55 });
+  t.strictSame(counts, { 200: 25, '429 insufficient_quota': 55 });
   await settled();
-  t.same([await used('small', 'calls'), await used('small', 'team')], [25, 25 * COST]);
+  t.strictSame([await used('small', 'calls'), await used('small', 'team')], [25, 25 * COST]);
   const limit = async () =>
     (await server.admin('GET', '/api/v1/budgets/spend?explain=s3')).json.limit;
   t.equal(await limit(), 3e6, 'the paying team’s limit');
@@ -200,7 +200,7 @@ t.test('a denial holds nothing, and a full budget wastes no approval', async (t)
   const replies = await Promise.all([0, 1, 0, 1].map((at) => gateways[at]!.call(token)));
   t.equal(replies.filter(({ status }) => status === 200).length, 1);
   await settled();
-  t.same(await site.spent('dee'), { used: COST, held: 0 });
+  t.strictSame(await site.spent('dee'), { used: COST, held: 0 });
   const isFound = async () => (await decisionsOf('Dee')).includes('assistant');
   await eventually(isFound, WITHIN_MS, 'the agent’s decisions under its user');
 });
@@ -216,7 +216,7 @@ t.test('a retry after a lost response holds and redeems nothing twice', async (t
   t.equal((await gateway.call(token)).outcome, '200');
   t.equal(lost, 1);
   await gateway.settled();
-  t.same(await site.spent('eve'), { used: COST, held: 0 });
+  t.strictSame(await site.spent('eve'), { used: COST, held: 0 });
   t.equal((await gateway.call(token)).outcome, '403 approval_pending');
 });
 
@@ -241,13 +241,16 @@ t.test('lists omit what the policy always denies, and audit nothing', async (t) 
       ({ id }: any) => id,
     );
   t.ok((await models(bob.token)).includes('claude'));
-  t.same(
+  t.strictSame(
     await models(cy.token),
     (await models(bob.token)).filter((id: string) => id !== 'claude'),
   );
   const retrieve = (token: string) =>
     first.call(token, { method: 'GET', path: '/v1/models/claude' });
-  t.same([(await retrieve(bob.token)).json.id, (await retrieve(cy.token)).status], ['claude', 404]);
+  t.strictSame(
+    [(await retrieve(bob.token)).json.id, (await retrieve(cy.token)).status],
+    ['claude', 404],
+  );
   for (const id of ['json', 'events']) {
     const tools = async (token: string) => {
       const body = { jsonrpc: '2.0', id, method: 'tools/list' };
@@ -255,8 +258,8 @@ t.test('lists omit what the policy always denies, and audit nothing', async (t) 
       const { result } = JSON.parse(text.slice(text.indexOf('{')));
       return [...result.tools.map(({ name }: any) => name), result.nextCursor];
     };
-    t.same(await tools(cy.token), ['read', 'push', 'more'], id);
-    t.same(await tools(bob.token), ['read', 'drop', 'push', 'more'], id);
+    t.strictSame(await tools(cy.token), ['read', 'push', 'more'], id);
+    t.strictSame(await tools(bob.token), ['read', 'drop', 'push', 'more'], id);
   }
   await first.call(cy.token, CLAUDE);
   const records = () => decisionsOf('cy');
@@ -289,7 +292,7 @@ t.test('a team’s kill ends its members’ calls, also one that is being admitt
   t.equal((await first.call(hal.credential)).outcome, '403 killed');
   t.equal(site.provider.calls.length, calls);
   await slow.settled();
-  t.same(await site.spent('ivy'), { used: COST, held: 0 });
+  t.strictSame(await site.spent('ivy'), { used: COST, held: 0 });
 });
 
 t.test(
@@ -301,7 +304,7 @@ t.test(
     await change('add', suspects);
     const wait = ['--reason', 'a test', '--wait', '--connected-only'];
     const { exitCode, err } = await halo('kill', 'team', 'quarantine', ...wait);
-    t.same([exitCode, first.inner.admission.running], [0, 0]);
+    t.strictSame([exitCode, first.inner.admission.running], [0, 0]);
     matches(t, (await running.ended).text, containing('quarantine'));
     matches(t, err, containing('unknown group missing'));
     matches(t, (await halo('teams')).out, containing('suspects, missing (unknown)'));
@@ -330,7 +333,7 @@ t.test('a policy, a budget and a kill on a model cover its gateway aliases', asy
     return replies.map(({ outcome }) => outcome);
   };
   const contractor = await member('pia', external);
-  t.same(await outcomes(contractor.token), ['403 policy_denied', '403 policy_denied', '200']);
+  t.strictSame(await outcomes(contractor.token), ['403 policy_denied', '403 policy_denied', '200']);
   const list = await gateway.call(contractor.token, {
     method: 'GET',
     path: '/v1/models',
@@ -338,16 +341,16 @@ t.test('a policy, a budget and a kill on a model cover its gateway aliases', asy
   });
   matches(t, list.json.data, [{ id: 'opus' }]);
   const { token } = await member('nia');
-  t.same(await outcomes(token), ['200', '200', '200']);
-  t.same(await outcomes(token), ['429 insufficient_quota', '429 insufficient_quota', '200']);
+  t.strictSame(await outcomes(token), ['200', '200', '200']);
+  t.strictSame(await outcomes(token), ['429 insufficient_quota', '429 insufficient_quota', '200']);
   const statusOf = async (name: string) =>
     (await server.admin('GET', `/api/v1/names/model/${name}`)).json.status;
-  t.same([await statusOf('gpt-9.1'), await statusOf('gpt-9.2')], ['known', 'unknown']);
+  t.strictSame([await statusOf('gpt-9.1'), await statusOf('gpt-9.2')], ['known', 'unknown']);
   const other = await member('oz');
   const [reply] = await gateway.begin(other.token, streamOf('chat'));
   await site.kill(t, 'model', 'gpt-9');
   t.equal((await reply.ended).outcome, '200 killed');
-  t.same(await outcomes(other.token), ['403 killed', '403 killed', '200']);
+  t.strictSame(await outcomes(other.token), ['403 killed', '403 killed', '200']);
 });
 
 const untilReported = (text: string) =>
@@ -428,7 +431,7 @@ t.test('a model call needs one server request, which fails over after a 404', as
     return 'pass';
   });
   t.equal((await gateway.call(token)).outcome, '200');
-  t.same(paths, ['admissions']);
+  t.strictSame(paths, ['admissions']);
 });
 
 t.test('failed attempts count against the client’s address, not the gateway’s', async (t) => {

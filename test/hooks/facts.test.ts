@@ -103,19 +103,22 @@ t.test('a command is stopped, and its harmless neighbor is not', async (t) => {
   ] as const;
   for (const [stopped, allowed] of pairs) {
     t.not(reasonsFor(stopped).length, 0, stopped);
-    t.same(reasonsFor(allowed), [], allowed);
+    t.strictSame(reasonsFor(allowed), [], allowed);
   }
 });
 
 t.test('with an old halod, only a command that needs a missing fact asks', async (t) => {
   for (const command of ['git status', 'git push', 'rm -rf dist', 'kubectl auth can-i delete a']) {
-    t.same(reasonsFor(command, true), [], command);
+    t.strictSame(reasonsFor(command, true), [], command);
   }
   for (const command of ['git reset --hard', 'rm -rf ~', 'cat .env']) {
-    t.same(reasonsFor(command, true).slice(0, 2), ['confirmation_required', 'halod_outdated']);
+    t.strictSame(reasonsFor(command, true).slice(0, 2), [
+      'confirmation_required',
+      'halod_outdated',
+    ]);
   }
-  t.same(reasonsFor('cat ~/.ssh/id', true), ['protect-credentials']);
-  t.same(reasonsFor('terraform apply', true), ['approve-terraform']);
+  t.strictSame(reasonsFor('cat ~/.ssh/id', true), ['protect-credentials']);
+  t.strictSame(reasonsFor('terraform apply', true), ['approve-terraform']);
 });
 
 t.test(

@@ -44,10 +44,10 @@ t.test('deleting a branch loses only commits that exist nowhere else', async (t)
   git('branch', 'merged');
   git('switch', '-qc', 'fix/a');
   commit('second');
-  t.same([loses('merged'), loses('missing'), loses('fix')], [false, false, false]);
+  t.strictSame([loses('merged'), loses('missing'), loses('fix')], [false, false, false]);
   t.equal(loses('merged', 'fix/a'), true);
   git('branch', 'copy');
-  t.same([loses('fix/a'), loses('fix/a', 'copy')], [false, true]);
+  t.strictSame([loses('fix/a'), loses('fix/a', 'copy')], [false, true]);
 
   commit('third');
   git('update-ref', 'refs/remotes/origin/fix/a', 'HEAD');

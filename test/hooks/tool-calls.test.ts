@@ -31,11 +31,11 @@ function decide(command: string): (typeof RESULTS)[number] {
 }
 
 t.test('commands in ordinary spellings get the expected decisions', async (t) => {
-  t.same(issues, []);
+  t.strictSame(issues, []);
   t.ok(Object.values(COMMANDS).flat().length >= 100);
   for (const [expected, commands] of Object.entries(COMMANDS)) {
     const results = commands.map((command) => [command, decide(command)]);
-    t.same(
+    t.strictSame(
       results.filter(([, result]) => result !== expected),
       [],
       expected,
@@ -71,27 +71,30 @@ t.test('adding a command to a list or pipeline never weakens the result', async 
       rank(steps.toSpliced(at, 0, added)) >= Math.max(rank(steps), rank([added])),
   );
   const { failed, counterexample } = fc.check(property, { seed, numRuns: 600 });
-  t.same({ failed, counterexample }, { failed: false, counterexample: null });
+  t.strictSame({ failed, counterexample }, { failed: false, counterexample: null });
 });
 
 t.test('policies see each simple command, its arguments, and what is computed', async (t) => {
   const run = { action: 'shell:run', computed: false };
-  t.same(shellCall('sudo rm -rf "a b" --mode=x > /var/$LOG', workspace).actions.map(withoutFacts), [
-    {
-      ...run,
-      resource: 'rm',
-      command: 'rm -rf a b --mode=x',
-      args: ['-rf', '-r', '-f', 'a b', '--mode=x', '--mode', 'x'],
-    },
-    { action: 'file:write', resource: `${directory}/a b`, inside: true, computed: false },
-    {
-      ...run,
-      resource: 'sudo',
-      command: 'sudo rm -rf a b --mode=x',
-      args: ['rm', '-rf', '-r', '-f', 'a b', '--mode=x', '--mode', 'x'],
-    },
-    { action: 'file:write', resource: '/var/$LOG', inside: false, computed: true },
-  ]);
+  t.strictSame(
+    shellCall('sudo rm -rf "a b" --mode=x > /var/$LOG', workspace).actions.map(withoutFacts),
+    [
+      {
+        ...run,
+        resource: 'rm',
+        command: 'rm -rf a b --mode=x',
+        args: ['-rf', '-r', '-f', 'a b', '--mode=x', '--mode', 'x'],
+      },
+      { action: 'file:write', resource: `${directory}/a b`, inside: true, computed: false },
+      {
+        ...run,
+        resource: 'sudo',
+        command: 'sudo rm -rf a b --mode=x',
+        args: ['rm', '-rf', '-r', '-f', 'a b', '--mode=x', '--mode', 'x'],
+      },
+      { action: 'file:write', resource: '/var/$LOG', inside: false, computed: true },
+    ],
+  );
   matches(t, shellCall('git push $(flags)', workspace).actions, [
     { command: 'git push $(…)', computed: true },
     { resource: 'flags' },
@@ -126,7 +129,11 @@ t.test('file contents are replaced with their size and hash', async (t) => {
   const { command } = shellCall(`cat > a <<EOF\n${secret}EOF\nls`, workspace).arguments;
   t.equal(command, `cat > a <<EOF\n[12 bytes, sha256:${hash('sha256', secret)}]\nEOF\nls`);
   const script = 'bash <<EOF\nterraform apply\nEOF';
-  t.same(shellCall(script, workspace).arguments, { command: script }, 'commands stay visible');
+  t.strictSame(
+    shellCall(script, workspace).arguments,
+    { command: script },
+    'commands stay visible',
+  );
 });
 
 t.test('a command beyond a limit is rejected with advice', async (t) => {

@@ -296,6 +296,11 @@ const tests: RuleExamples[] = [
     ],
   },
   {
+    rule: 'strict-equality',
+    bad: [[testFile('t.same(count, 0);')], [testFile('site.t.notSame(list, []);')]],
+    good: [[testFile('t.strictSame(count, 0); t.strictNotSame(list, []);')]],
+  },
+  {
     rule: 'no-file-timeouts',
     bad: [[testFile('t.setTimeout(480_000);')]],
     good: [[testFile('function call() { socket.setTimeout(1_000); }')]],

@@ -42,7 +42,7 @@ function checkOf(rule: UnitRule | TreeRule | TextRule): (files: readonly Example
 const allRules = [...unitRules, ...treeRules, ...textRules];
 
 t.test('every house rule rejects its bad examples and accepts near misses', async (t) => {
-  t.same(
+  t.strictSame(
     allRules.map((rule) => rule.name).sort(),
     ruleExamples.map((examples) => examples.rule).sort(),
     'every rule has examples, and every example a rule',
@@ -55,7 +55,7 @@ t.test('every house rule rejects its bad examples and accepts near misses', asyn
       t.not(check(files).length, 0, `${rule.name} refuses ${files[0]?.path}: ${text}`);
     }
     for (const files of examples?.good ?? []) {
-      t.same(report(check(files)), [], `${rule.name} lets ${files[0]?.path} through`);
+      t.strictSame(report(check(files)), [], `${rule.name} lets ${files[0]?.path} through`);
     }
   }
 });
@@ -86,5 +86,5 @@ t.test('the architecture page lists the allowed imports of each folder', async (
   );
   const sorted = (entries: ReadonlyArray<readonly [string | undefined, readonly string[]]>) =>
     Object.fromEntries(entries.map(([folder, names]) => [folder, [...names].sort()]));
-  t.same(sorted(documented), sorted(Object.entries(MAY_IMPORT)));
+  t.strictSame(sorted(documented), sorted(Object.entries(MAY_IMPORT)));
 });

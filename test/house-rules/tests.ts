@@ -95,6 +95,22 @@ const noFileTimeouts: UnitRule = {
 /** tap's assertions that compare their second argument loosely. */
 const LOOSE = /(^|\.)t\.(match\w*|has|hasStrict|notHas\w*|resolveMatch|rejects|throws)$/;
 
+/** These equate `0` with `false`, `'1'` with `1` and `{}` with `[]`, whatever their arguments. */
+const LOOSE_EQUALITY = /(^|\.)t\.(same|notSame)$/;
+
+const strictEquality: UnitRule = {
+  name: 'strict-equality',
+  check: (unit) => {
+    const found: Violation[] = [];
+    walk(unit.tree, (node) => {
+      if (!ts.isPropertyAccessExpression(node) || !LOOSE_EQUALITY.test(node.getText())) return;
+      const message = `${node.getText()} compares loosely: use strictSame or strictNotSame`;
+      found.push({ path: unit.path, line: lineOf(unit, node), message });
+    });
+    return found;
+  },
+};
+
 /** Whether tap compares this argument as a reader expects. */
 function isUnambiguous(method: string, pattern: ts.Expression): boolean {
   const text = pattern.getText();
@@ -125,6 +141,7 @@ export const testNameRules: readonly UnitRule[] = [
   testNamesAreSentences,
   noFileTimeouts,
   exactMatches,
+  strictEquality,
 ];
 
 export const testNameTreeRules: readonly TreeRule[] = [uniqueTestNames];

@@ -12,10 +12,10 @@ import {
   CREDENTIAL,
   type Front,
   freshSecret,
-  IS_PORTABLE,
   secretsIn,
   startFront,
 } from '../fixtures/http/http-front.js';
+import { IS_PORTABLE } from '../fixtures/http/tested-front.js';
 import { containing, matches } from '../fixtures/match.js';
 import { credentialFor, goodBody, pathOf } from './fixtures/http-bodies.js';
 

@@ -17,7 +17,7 @@ t.test('cookies are read as browsers and proxies send them', (t) => {
     ['host', 'g=h'],
     ['cookie', 'a=2; i='],
   ]);
-  t.same(Object.fromEntries(cookies), { a: '1', b: '"x y"', c: 'd=e', i: '' });
+  t.strictSame(Object.fromEntries(cookies), { a: '1', b: '"x y"', c: 'd=e', i: '' });
   t.end();
 });
 
@@ -44,10 +44,10 @@ t.test('HTML is served only if Accept prefers it to JSON', (t) => {
 
 t.test('a URL in a query is read with or without encoding', (t) => {
   const read = (query: string): object => Object.fromEntries(decodedQuery(query, 'to'));
-  t.same(read('to=%2Fa%3Fb%3Dc%26d&e=f'), { to: '/a?b=c&d', e: 'f' });
-  t.same(read('to=/a&e=f'), { to: '/a', e: 'f' });
-  t.same(read('e=%26&to=/a?b=%26&b=d&to=e'), { e: '&', to: '/a?b=%26&b=d&to=e' });
-  t.same(read('auto=/a?b'), { auto: '/a?b' });
+  t.strictSame(read('to=%2Fa%3Fb%3Dc%26d&e=f'), { to: '/a?b=c&d', e: 'f' });
+  t.strictSame(read('to=/a&e=f'), { to: '/a', e: 'f' });
+  t.strictSame(read('e=%26&to=/a?b=%26&b=d&to=e'), { e: '&', to: '/a?b=%26&b=d&to=e' });
+  t.strictSame(read('auto=/a?b'), { auto: '/a?b' });
   throwsWith(t, () => read('e=1&e=2&to=/a?b'), { message: httpProblems.url_invalid.code });
   t.end();
 });

@@ -172,13 +172,13 @@ t.test('a response waits up to two seconds for a flowing body, then drops the re
   const kept = new Incoming();
   kept.receive(1, true);
   await kept.clock.advance(0);
-  t.same(kept.events, ['status 404', 'end {}', 'sent'], 'the connection is kept');
+  t.strictSame(kept.events, ['status 404', 'end {}', 'sent'], 'the connection is kept');
 
   const silent = new Incoming();
   await silent.clock.advance(49);
-  t.same(silent.events, []);
+  t.strictSame(silent.events, []);
   await silent.clock.advance(1);
-  t.same(silent.events, ['status 404', 'sent'], 'no body: immediate response');
+  t.strictSame(silent.events, ['status 404', 'sent'], 'no body: immediate response');
   await silent.clock.advance(9_999);
   t.equal(silent.events.length, 2);
   await silent.clock.advance(1);
@@ -189,9 +189,13 @@ t.test('a response waits up to two seconds for a flowing body, then drops the re
     endless.receive(1_000_000);
     await endless.clock.advance(10);
   }
-  t.same(endless.events, [], 'a large body delays the response until it ends, or for two seconds');
+  t.strictSame(
+    endless.events,
+    [],
+    'a large body delays the response until it ends, or for two seconds',
+  );
   await endless.clock.advance(10);
-  t.same(endless.events, ['status 404', 'sent']);
+  t.strictSame(endless.events, ['status 404', 'sent']);
   endless.receive(64 * 1024 * 1024);
   await endless.clock.advance(1);
   t.equal(endless.events.length, 2);
@@ -204,5 +208,5 @@ t.test('a response waits up to two seconds for a flowing body, then drops the re
   await late.clock.advance(50);
   late.receive(5, true);
   await late.clock.advance(0);
-  t.same(late.events, ['status 404', 'sent', 'close'], 'closed after the whole body');
+  t.strictSame(late.events, ['status 404', 'sent', 'close'], 'closed after the whole body');
 });

@@ -3,14 +3,9 @@ import { connect } from 'node:net';
 import t, { type Test } from 'tap';
 import { CLIENT_FRAME_BYTES_MAX, CLOSE } from '../../src/actors/control/gateways/push/frames.js';
 import { call, hasCompleteResponse, rawRequest } from '../fixtures/http/http-client.js';
-import {
-  ADMIN_TOKEN,
-  CREDENTIAL,
-  IS_PORTABLE,
-  startFront,
-  until,
-} from '../fixtures/http/http-front.js';
+import { ADMIN_TOKEN, CREDENTIAL, startFront, until } from '../fixtures/http/http-front.js';
 import { PushFront } from '../fixtures/http/push-front.js';
+import { IS_PORTABLE } from '../fixtures/http/tested-front.js';
 import { matches } from '../fixtures/match.js';
 
 /** The limit for request line and headers (docs/operations/reverse-proxy.md). */

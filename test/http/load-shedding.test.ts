@@ -137,7 +137,11 @@ t.test('a long iteration with many requests rejects the rest immediately', async
   const taken = front.actor.calls.length - callCount;
   t.ok(taken >= ALLOWANCE_MAX && taken < ALLOWANCE_MAX + 20, `${taken} were accepted`);
   const own = await authenticate(front, { 'x-request-id': 'mine-1' });
-  t.same([own.status, own.json.requestId], [503, 'mine-1'], 'the caller’s own id is repeated');
+  t.strictSame(
+    [own.status, own.json.requestId],
+    [503, 'mine-1'],
+    'the caller’s own id is repeated',
+  );
   const odd = await authenticate(front, { 'x-request-id': 'a b"c' });
   t.not(odd.json.requestId, 'a b"c', 'an invalid id is replaced');
   clock.endTurn();
@@ -244,7 +248,7 @@ t.test('a request costlier than an authentication has a higher weight', async (t
   }
   clock.move(ACCEPT_WINDOW_MS + 1);
   const statuses = [(await getDevice()).status, (await getDevice()).status];
-  t.same(statuses.at(-1), 503, 'the excess is shed');
+  t.strictSame(statuses.at(-1), 503, 'the excess is shed');
 });
 
 /**
@@ -386,7 +390,7 @@ t.test('small holds of a known gateway are all served and displace no other requ
   clock.pass(ACCEPT_WINDOW_MS + 1);
   const statuses = new Set<number>();
   for (let at = 0; at < 2 * (ALLOWANCE_MAX / ROUTE_WEIGHT); at += 1) statuses.add(await hold(3));
-  t.same([...statuses], [200]);
+  t.strictSame([...statuses], [200]);
   const getDevice = (): Promise<Received> =>
     call(front.url, 'GET', DEVICE, { bearer: ADMIN_TOKEN });
   t.equal((await getDevice()).status, 200, 'other requests are accepted');

@@ -72,7 +72,7 @@ t.test('requests are counted by template, method and status, never by path', asy
   await call(front.url, 'POST', '/api/v1/enroll', { body: 'x', headers: {} });
   const { requests, failures, durationsMs, bodyBytes, inFlight } = front.server.snapshot();
   const counted = requests.map((one) => `${one.method} ${one.route} ${one.status} ${one.count}`);
-  t.same(counted.sort(), [
+  t.strictSame(counted.sort(), [
     'GET (unknown) 404 1',
     'GET /api/v1/auth/device 200 2',
     'GET /api/v1/auth/device 401 1',
@@ -80,7 +80,7 @@ t.test('requests are counted by template, method and status, never by path', asy
     'OTHER /api/v1/auth/device/* 200 1',
     'POST /api/v1/enroll 415 1',
   ]);
-  t.same(Object.fromEntries(failures.map(({ code, count }) => [code, count])), {
+  t.strictSame(Object.fromEntries(failures.map(({ code, count }) => [code, count])), {
     internal_error: 0,
     credential_missing: 1,
     device_not_found: 1,
@@ -95,7 +95,7 @@ t.test('requests are counted by template, method and status, never by path', asy
   t.equal(bodyBytes, 1);
   t.equal(inFlight, 0);
   const snapshot = front.server.snapshot();
-  t.same(structuredClone(snapshot), snapshot, 'it is plain data');
+  t.strictSame(structuredClone(snapshot), snapshot, 'it is plain data');
 });
 
 t.test('a scrape sums the HTTP threads and labels actors by name', async (t) => {

@@ -2,7 +2,8 @@
 import { connect } from 'node:net';
 import t, { type Test } from 'tap';
 import { rawRequest } from '../fixtures/http/http-client.js';
-import { ADMIN_TOKEN, type Front, IS_PORTABLE, startFront } from '../fixtures/http/http-front.js';
+import { ADMIN_TOKEN, type Front, startFront } from '../fixtures/http/http-front.js';
+import { IS_PORTABLE } from '../fixtures/http/tested-front.js';
 import { matches } from '../fixtures/match.js';
 
 const HEAD = `GET /api/v1/devices HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer ${ADMIN_TOKEN}\r\n`;

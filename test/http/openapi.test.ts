@@ -64,7 +64,7 @@ function schemaFaults(schema: Json, where: string): string[] {
 
 /** One assertion per schema: one per keyword would be 20,000 and take seconds. */
 function checkSchema(t: Test, schema: Json, where: string): void {
-  t.same(schemaFaults(schema, where), [], where);
+  t.strictSame(schemaFaults(schema, where), [], where);
 }
 
 /** Whether a value fits a schema, as far as the document's keywords go. */
@@ -125,7 +125,7 @@ t.test('the document has the structure of OpenAPI 3.1', (t) => {
       const named = [...path.matchAll(/\{(\w+)\}/g)].map(([, name]) => name);
       const parameters: Json[] = operation.parameters ?? [];
       const inPath = parameters.filter((parameter) => parameter.in === 'path');
-      t.same(
+      t.strictSame(
         inPath.map(({ name }) => name),
         named,
         `${path} declares its parameters`,
@@ -158,7 +158,7 @@ t.test('every route and each of its error codes is documented', (t) => {
       .flatMap((response) => response['x-halo-codes'] ?? [])
       .sort();
     const documented = problemsOf(route);
-    t.same(
+    t.strictSame(
       codes,
       documented.map(({ code }) => code),
       route.operationId,
@@ -184,9 +184,9 @@ t.test('every route and each of its error codes is documented', (t) => {
         const { responses, security } = document.paths[path][method];
         const codes = Object.values<Json>(responses).flatMap((one) => one['x-halo-codes'] ?? []);
         const documented = problems.map(({ code }) => code);
-        t.same([...codes].sort(), documented.sort(), `${method} ${path}`);
+        t.strictSame([...codes].sort(), documented.sort(), `${method} ${path}`);
         t.ok('x-halo-user' in responses['200'].headers);
-        t.same(security, [{ [credential]: [] }]);
+        t.strictSame(security, [{ [credential]: [] }]);
       }
     }
   }
@@ -205,10 +205,10 @@ t.test('every code in the catalog can be returned by some route', (t) => {
     httpProblems.method_not_allowed,
   ]);
   const codes = [...answered].map(({ code }) => code).sort();
-  t.same(document.components.schemas.Problem.properties.code.enum, codes);
+  t.strictSame(document.components.schemas.Problem.properties.code.enum, codes);
   // SCIM routes use SCIM's own error format, which the document does not describe.
   const scimCodes = scimRoutes.flatMap(problemsOf).map(({ code }) => code);
-  t.same([...new Set([...codes, ...scimCodes])].sort(), [...allProblems().keys()].sort());
+  t.strictSame([...new Set([...codes, ...scimCodes])].sort(), [...allProblems().keys()].sort());
   t.end();
 });
 
@@ -240,7 +240,11 @@ t.test('responses match their declared struct and JSON Schema', async (t) => {
   t.teardown(() => front.close());
   const served = await call(front.url, 'GET', '/openapi.json');
   matches(t, served.json, { openapi: /^3\.1/, info: { version: '0.0.0' } });
-  t.same(served.json.paths, JSON.parse(JSON.stringify(document.paths)), 'the served paths match');
+  t.strictSame(
+    served.json.paths,
+    JSON.parse(JSON.stringify(document.paths)),
+    'the served paths match',
+  );
   const isJson = ({ answers: [first] }: Route): boolean =>
     first?.body !== undefined && first.mediaType === undefined;
   for (const route of ROUTES.filter(isJson)) {

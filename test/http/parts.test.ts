@@ -175,7 +175,7 @@ t.test('an admin is identified by token, and a duplicate token gets the first na
 t.test('a cursor is read back as it was written', (t) => {
   for (const after of [1, 7, 500, Number.MAX_SAFE_INTEGER]) {
     const cursor = { epoch: '0123456789abcdef', after };
-    t.same(parseCursor(cursorText(cursor)), cursor);
+    t.strictSame(parseCursor(cursorText(cursor)), cursor);
   }
   fc.assert(
     fc.property(fc.string(), (text) => {
@@ -220,8 +220,12 @@ t.test('JSON that is valid and unambiguous is read as JSON.parse reads it', (t) 
     '[{"a":1},{"a":1}]',
     '{"a":"a","b":"\\"a\\":"}',
   ]) {
-    t.same(parseJsonBody(Buffer.from(text)), JSON.parse(text));
-    t.same(parseJsonBody(Buffer.from(`\ufeff${text}\r\n`)), JSON.parse(text), 'with BOM and CRLF');
+    t.strictSame(parseJsonBody(Buffer.from(text)), JSON.parse(text));
+    t.strictSame(
+      parseJsonBody(Buffer.from(`\ufeff${text}\r\n`)),
+      JSON.parse(text),
+      'with BOM and CRLF',
+    );
   }
   for (const text of ['{"a":1,"a":1}', '[[{"x":[],"x":[]}]]', '{"a":1 , "\\u0061" : 2}']) {
     throwsWith(t, () => parseJsonBody(Buffer.from(text)), { message: 'body_invalid_json' }, text);
@@ -279,7 +283,7 @@ t.test('two routes for one method and path fail at startup', (t) => {
     router.match('POST', '/api/v1/enrollment-tokens/void')?.template.text.includes('{'),
     false,
   );
-  t.same(router.match('GET', '/api/v1/devices/a%2Fb')?.parameters, { id: 'a%2Fb' });
+  t.strictSame(router.match('GET', '/api/v1/devices/a%2Fb')?.parameters, { id: 'a%2Fb' });
   t.equal(router.match('HEAD', '/healthz')?.route?.operationId, 'health');
   t.equal(router.match('get', '/healthz')?.route, undefined);
   t.end();

@@ -101,7 +101,7 @@ t.test('an error uses its problem’s detail unless it is given its own', (t) =>
       usualCause: '',
     },
   });
-  t.same(problemFailure(full), { failure: 'full', detail: 'Full.', retryAfterSeconds: 2 });
+  t.strictSame(problemFailure(full), { failure: 'full', detail: 'Full.', retryAfterSeconds: 2 });
   matches(t, problemError(full, 'All 7 are taken.'), {
     code: 'full',
     message: 'All 7 are taken.',

@@ -9,11 +9,11 @@ import {
   ADMIN_TOKEN,
   CREDENTIAL,
   DEVICE_ID,
-  IS_PORTABLE,
   ROOT,
   startFront,
   until,
 } from '../fixtures/http/http-front.js';
+import { IS_PORTABLE } from '../fixtures/http/tested-front.js';
 import { matches } from '../fixtures/match.js';
 
 const AUTH = `Authorization: Bearer ${CREDENTIAL}`;
@@ -125,7 +125,7 @@ t.test('a body in many pieces arrives whole', async (t) => {
     await until(() => front.server.snapshot().bodyBytes === index + 1);
   }
   await until(() => text.includes('expiresAt'));
-  t.same(front.actor.last('mintToken')?.payload, { user: 'ann', ttlSeconds: 60, by: ROOT });
+  t.strictSame(front.actor.last('mintToken')?.payload, { user: 'ann', ttlSeconds: 60, by: ROOT });
 });
 
 t.test('pipelined requests never get each other’s responses', async (t) => {
@@ -147,7 +147,7 @@ t.test('pipelined requests never get each other’s responses', async (t) => {
     const response = await rawRequest(front.port, bytes, (text) => statusesOf(text).length === 2);
     const statuses = statusesOf(response.text);
     const expected = [first, second].map((one) => (one === unauthenticated ? '401' : '200'));
-    t.same(statuses, expected.slice(0, statuses.length), 'responses are in order');
+    t.strictSame(statuses, expected.slice(0, statuses.length), 'responses are in order');
     t.ok(statuses.length === 2 || response.closed, 'responded or closed');
   }
   t.equal((await call(front.url, 'GET', '/healthz')).status, 200);

@@ -117,7 +117,11 @@ t.test('clients that send or read slowly are closed, and others are served', asy
     await pause(50);
   }
   const tookMs = Math.round(performance.now() - startMs);
-  t.same([...new Set(openOnes().map(({ what }) => what))], [], `all closed after ${tookMs} ms`);
+  t.strictSame(
+    [...new Set(openOnes().map(({ what }) => what))],
+    [],
+    `all closed after ${tookMs} ms`,
+  );
   waitedMs.sort((a, b) => a - b);
   const medianMs = waitedMs[waitedMs.length >> 1] ?? 0;
   const slowestMs = waitedMs.at(-1) ?? 0;

@@ -45,10 +45,10 @@ t.test('bare uWebSockets.js returns the constant response with only its headers'
     directory,
     readyWithinMs: 15_000,
   });
-  t.same(await checkedResponses(server.url, [device!]), [
+  t.strictSame(await checkedResponses(server.url, [device!]), [
     { credential: device!.credential, device: id, user, body },
   ]);
-  t.same(await responseHeaders(server.url, device!), headers);
+  t.strictSame(await responseHeaders(server.url, device!), headers);
   const usage = server.usage();
   t.ok(usage.cpuMs > 0 && usage.rssBytes > 1e6, 'resource usage is measurable');
   await server.stop();
@@ -74,7 +74,7 @@ t.test('the lookup baseline recognizes each device and responds like Halos', asy
   t.equal((await checkedResponses(server.url, devices)).length, devices.length);
   const [first] = devices;
   const headers = await responseHeaders(server.url, first!);
-  t.same(headers.map(([name]) => name).sort(), [
+  t.strictSame(headers.map(([name]) => name).sort(), [
     'cache-control',
     'content-type',
     'x-halo-device',
@@ -139,7 +139,7 @@ t.test('an incorrect response or a false accept stops a run before it measures',
   });
   await t.rejects(checkedResponses(server.url, [one!, other!]), /Expected .* returned 200/);
   const all = invalidCredentials(one!, other!);
-  t.same(
+  t.strictSame(
     all.map(({ what }) => what),
     ['no credential', 'unknown', 'truncated', 'wrong kind', 'revoked'],
   );

@@ -44,15 +44,15 @@ t.test('every replica is checked for changes that another has acknowledged', asy
   t.equal(fleet.nextPendingCheck(), undefined);
   const known = fleet.pick(0.99)!;
   fleet.revoking(known);
-  t.same(fleet.liveDevices, [devices[0]], 'no other device is revoked');
+  t.strictSame(fleet.liveDevices, [devices[0]], 'no other device is revoked');
   fleet.wasRevoked(known);
   matches(t, fleet.nextPendingCheck(), { known, replica: 0 });
   matches(t, fleet.nextPendingCheck(), { known, replica: 1 });
   fleet.wasEnrolled(devices[7]!, 1);
   matches(t, fleet.nextPendingCheck(), { known: { device: devices[7] }, replica: 0 });
   t.equal(fleet.nextPendingCheck(), undefined);
-  t.same(fleet.liveDevices, [devices[0], devices[7]]);
-  t.same(fleet.revoked, [known.device]);
+  t.strictSame(fleet.liveDevices, [devices[0], devices[7]]);
+  t.strictSame(fleet.revoked, [known.device]);
 });
 
 type Forgets = 'nothing' | 'revocations' | 'enrollments';

@@ -234,10 +234,10 @@ t.test('at a fixed rate, a slow response also counts for the requests it delayed
 
 t.test('credentials are divided among connections, and each gets at least one', async (t) => {
   const items = [0, 1, 2, 3, 4];
-  t.same(shareOf(items, 0, 2), [0, 2, 4]);
-  t.same(shareOf(items, 1, 2), [1, 3]);
-  t.same(shareOf(items, 7, 8), [2]);
-  t.same(
+  t.strictSame(shareOf(items, 0, 2), [0, 2, 4]);
+  t.strictSame(shareOf(items, 1, 2), [1, 3]);
+  t.strictSame(shareOf(items, 7, 8), [2]);
+  t.strictSame(
     [0, 1, 2, 3, 4].flatMap((index) => shareOf(items, index, 5)),
     items,
   );

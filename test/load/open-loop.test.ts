@@ -85,7 +85,7 @@ t.test('a fragmented response is reassembled, and the connection is reused', asy
   }
   t.equal(connections.inLine, 2, 'one in flight, two queued');
   await awaitResponses(() => 3 - bodies.length);
-  t.same(bodies, ['0123456789', '0123456789', '0123456789']);
+  t.strictSame(bodies, ['0123456789', '0123456789', '0123456789']);
   t.equal(ports.size, 1);
 });
 
@@ -103,7 +103,7 @@ t.test('a broken connection fails its request, and a new one takes over', async 
     connections.send({ text: () => GET, answered: ({ status }) => statuses.push(status) });
   }
   await awaitResponses(() => 2 - statuses.length);
-  t.same(statuses, [0, 200]);
+  t.strictSame(statuses, [0, 200]);
 });
 
 t.test('seeded fractions repeat, and percentiles are observed values', async (t) => {
@@ -111,7 +111,7 @@ t.test('seeded fractions repeat, and percentiles are observed values', async (t)
   const same = seededFractions(7);
   const other = seededFractions(8);
   const drawn = Array.from({ length: 100 }, () => one());
-  t.same(
+  t.strictSame(
     Array.from({ length: 100 }, () => same()),
     drawn,
   );

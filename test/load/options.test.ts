@@ -22,7 +22,7 @@ function silently<Result>(act: () => Result): { result: Result; output: string }
 }
 
 t.test('a profile without options uses its defaults', async (t) => {
-  t.same(parseLoadOptions(['device-auth']), {
+  t.strictSame(parseLoadOptions(['device-auth']), {
     kind: 'run',
     options: {
       profile: 'device-auth',
@@ -45,7 +45,7 @@ t.test('every load option is parsed', async (t) => {
     'device-scale --backend postgres --connections 256 --rate 5000 --duration 30 ' +
     '--rounds 5 --devices 50000 --generator autocannon --json out.json --record --enforce';
   const parsed = parseLoadOptions([...text.split(' '), '--server-args', '--front-threads 2']);
-  t.same(parsed, {
+  t.strictSame(parsed, {
     kind: 'run',
     options: {
       profile: 'device-scale',
@@ -101,14 +101,14 @@ t.test('invalid load options are one-line usage errors', async (t) => {
   for (const text of wrong) {
     const argv = text.split(' ').filter((argument) => argument !== '');
     const { result, output } = silently(() => parseLoadOptions(argv));
-    t.same(result, { kind: 'usage' }, text);
+    t.strictSame(result, { kind: 'usage' }, text);
     t.match(output, /error: /, `${text}: the reason is printed`);
   }
 });
 
 t.test('load help lists every option and is not an error', async (t) => {
   const { result, output } = silently(() => parseLoadOptions(['--help']));
-  t.same(result, { kind: 'help' });
+  t.strictSame(result, { kind: 'help' });
   for (const option of ['--backend', '--replicas', '--rate', '--duration', '--devices', '--json']) {
     matches(t, output, containing(option));
   }
@@ -116,7 +116,7 @@ t.test('load help lists every option and is not an error', async (t) => {
 
 t.test('help, --list and the unknown-profile error name every profile', async (t) => {
   const list = silently(() => parseLoadOptions(['--list']));
-  t.same(list.result, { kind: 'help' });
+  t.strictSame(list.result, { kind: 'help' });
   t.equal(list.output.trimEnd().split('\n').length, PROFILES.length, 'one line per profile');
   const help = silently(() => parseLoadOptions(['--help'])).output;
   const wrong = silently(() => parseLoadOptions(['device-typo'])).output;

@@ -24,7 +24,7 @@ function spinner(cpuMs: number, command = process.execPath): ReturnType<typeof s
 
 t.test('CPU time is read past a command name with spaces and parentheses', async (t) => {
   const text = '42 (a) b (c)) S 7 42 42 0 -1 4194304 1 2 3 4 150 50 20 5 20 0 11 0 12345 1 1\n';
-  t.same(parseStat(text), { parent: 7, cpuMs: 2000, childrenCpuMs: 250 });
+  t.strictSame(parseStat(text), { parent: 7, cpuMs: 2000, childrenCpuMs: 250 });
 });
 
 t.test('memory is read in bytes, and is 0 where a line is missing', async (t) => {

@@ -25,7 +25,7 @@ t.test('holds and usage of one subject are counted exactly, on files and Postgre
   const short = ['--duration', '0.5', '--rounds', '1', '--connections', '8', '--json', json];
   const held = await run(directory, 'holds', ...short);
   const { measured, facts, verdicts } = checkedReport(t, held, json);
-  t.same(
+  t.strictSame(
     measured.map(({ name }) => name),
     ['halos', 'batches of 10', 'fastify-pg'],
   );
@@ -106,7 +106,7 @@ t.test('checks are measured with few subjects and with many', async (t) => {
     json,
   );
   const { measured, facts } = checkedReport(t, ended, json);
-  t.same(
+  t.strictSame(
     measured.map(({ name }) => name),
     ['halos', 'halos-many', 'bare-uws', 'fastify-pg'],
   );

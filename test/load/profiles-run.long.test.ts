@@ -18,7 +18,7 @@ t.test('session and device authentication are compared on one server', async (t)
     json,
   );
   const { measured, facts } = checkedReport(t, ended, json);
-  t.same(
+  t.strictSame(
     measured.map(({ name }) => name),
     ['halos', 'device-auth', 'bare-uws'],
   );

@@ -60,7 +60,7 @@ t.test('a recorded run replaces the row with the same command', async (t) => {
   const third = withRun(other, report('idle-streams --streams 7', idle(7)));
   const again = withRun(third, report('idle-streams --record', idle(3)));
   const rows = again.split('\n').filter((line) => line.startsWith('| `'));
-  t.same(
+  t.strictSame(
     rows.map((row) => row.split(' | ').slice(0, 2)),
     [
       ['| `overload --duration 5`', '–'],
@@ -75,13 +75,13 @@ t.test('a recorded run replaces the row with the same command', async (t) => {
   );
   t.notMatch(again, /missed|\*\*|\(</, 'targets stay out of the manual');
   const headings = again.split('\n').filter((line) => line.startsWith('#'));
-  t.same(
+  t.strictSame(
     headings,
     ['# Performance', '### Load shedding', '### Idle gateway connections'],
     'in --list order',
   );
   const columns = again.split('\n').filter((line) => line.startsWith('|'));
-  t.same([...new Set(columns.slice(-4).map((line) => line.split('|').length))], [8]);
+  t.strictSame([...new Set(columns.slice(-4).map((line) => line.split('|').length))], [8]);
   t.equal(withRun(again, report('idle-streams', idle(3))), again, 'nothing is appended');
   t.ok(again.startsWith('# Performance\n') && again.endsWith('\nAfter.\n'), 'the rest is kept');
 });
@@ -106,7 +106,7 @@ t.test('the performance page matches the format that runs write', async (t) => {
   t.ok(recorded.length > 10);
   for (const { name } of recorded) {
     const written = rows(withRun(text, report(`${name} --duration 0.1`)));
-    t.same(
+    t.strictSame(
       written.filter((line) => !line.includes('--duration 0.1')),
       rows(text),
       'a run changes no row but its own',

@@ -66,14 +66,14 @@ function verdictsFor(halos: Partial<Measured>, changes: Partial<LoadOptions> = {
 }
 
 t.test('a run within its targets meets every verdict', async (t) => {
-  t.same(verdictsFor({}), []);
+  t.strictSame(verdictsFor({}), []);
 });
 
 t.test('a p95 of 50 ms, an incorrect response and an error each fail the run', async (t) => {
-  t.same(verdictsFor({ p95Ms: 50, p99Ms: 9 }), ['mandatory: halos p95']);
-  t.same(verdictsFor({ p95Ms: 49.99, p99Ms: 9 }), []);
-  t.same(verdictsFor({ wrong: 1 }), ['mandatory: halos incorrect responses']);
-  t.same(verdictsFor({ errors: 1 }), ['mandatory: halos errors']);
+  t.strictSame(verdictsFor({ p95Ms: 50, p99Ms: 9 }), ['mandatory: halos p95']);
+  t.strictSame(verdictsFor({ p95Ms: 49.99, p99Ms: 9 }), []);
+  t.strictSame(verdictsFor({ wrong: 1 }), ['mandatory: halos incorrect responses']);
+  t.strictSame(verdictsFor({ errors: 1 }), ['mandatory: halos errors']);
   const all = [
     measured('halos', 10),
     measured('bare-uws', 6, { wrong: 1 }),
@@ -115,10 +115,10 @@ t.test('the CPU target depends on the backend and the number of connections', as
 t.test('the targets are for one saturated server with 64 or 256 connections', async (t) => {
   const bad = { p99Ms: 20, roundsCpuUs: [100, 100, 100], serverCpuUs: 100 };
   t.equal(verdictsFor(bad).length, 3);
-  t.same(verdictsFor(bad, { connections: 63 }), []);
-  t.same(verdictsFor(bad, { connections: 256 }), [], 'none for files');
-  t.same(verdictsFor(bad, { rate: 1000 }), []);
-  t.same(verdictsFor(bad, { backend: 'postgres', replicas: 2 }), []);
+  t.strictSame(verdictsFor(bad, { connections: 63 }), []);
+  t.strictSame(verdictsFor(bad, { connections: 256 }), [], 'none for files');
+  t.strictSame(verdictsFor(bad, { rate: 1000 }), []);
+  t.strictSame(verdictsFor(bad, { backend: 'postgres', replicas: 2 }), []);
 });
 
 t.test('a missed target fails a run only when it is enforced', async (t) => {
@@ -172,7 +172,7 @@ t.test('the report fits the line width and does not identify the machine', async
   }
   matches(t, text, containing('first incorrect response from halos: status 500'));
   matches(t, text, containing('somethingPerSecond: 123456'));
-  t.same(Object.keys(report.machine).sort(), [
+  t.strictSame(Object.keys(report.machine).sort(), [
     'architecture',
     'cores',
     'fsync',
@@ -200,6 +200,6 @@ t.test('fsync latency is measured on a temporary file', async (t) => {
   const directory = t.testdir({});
   const { p50Ms, p99Ms } = fsyncTimes(directory);
   t.ok(p50Ms > 0 && p99Ms >= p50Ms && p99Ms < 60_000, `${p50Ms} ms, p99 ${p99Ms} ms`);
-  t.same(readdirSync(directory), []);
+  t.strictSame(readdirSync(directory), []);
   throwsWith(t, () => fsyncTimes(`${directory}/absent`), { code: 'ENOENT' });
 });

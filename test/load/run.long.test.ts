@@ -28,7 +28,7 @@ t.test('a short file backend run measures all four servers and cleans up', async
     json,
   );
   const report = checkedReport(t, ended, json);
-  t.same(
+  t.strictSame(
     report.measured.map(({ name, wrong, errors }) => ({ name, wrong, errors })),
     ['halos', 'bare-uws', 'bare-look-up', 'fastify-pg'].map((name) => ({
       name,
@@ -42,7 +42,7 @@ t.test('a short file backend run measures all four servers and cleans up', async
   }
   t.ok(report.facts['requestsPerCatchUp']! >= 1, 'the server reports requests per catch-up');
   t.ok(report.machine.fsync.p99Ms > 0 && report.machine.postgresFsync!.p99Ms > 0);
-  t.same(
+  t.strictSame(
     readdirSync(directory).filter((name) => name.startsWith('halos-load')),
     [],
   );

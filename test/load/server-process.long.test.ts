@@ -52,7 +52,7 @@ t.test('a server starts, is measured, and stops on SIGTERM', async (t) => {
     ),
   );
   const { pid, ...written } = server.ready;
-  t.same(written, { url: 'http://x', halo: [] }, 'the caller’s settings are not inherited');
+  t.strictSame(written, { url: 'http://x', halo: [] }, 'the caller’s settings are not inherited');
   t.ok(server.startMs > 0 && server.startMs < 20_000);
   t.ok(server.usage().rssBytes > 0);
   await server.stop();

@@ -38,7 +38,7 @@ t.test('merging two histograms is the same as recording into one', async (t) => 
   const merged = new LatencyHistogram();
   merged.merge(JSON.parse(JSON.stringify(left!.samples())));
   merged.merge(right!.samples());
-  t.same(merged.samples(), whole!.samples());
+  t.strictSame(merged.samples(), whole!.samples());
   t.equal(merged.count, whole!.count);
 });
 

@@ -69,7 +69,7 @@ t.test('the files outside the policy directory follow the same rule', async (t) 
     'sinks.yaml': 'sinks:\n',
     'shadow.yaml': `limit: 0\nproduction:\ncandidates:\n  - ${item}\n`,
   });
-  t.same(await readAuditSinks(join(folder, 'sinks.yaml'), silentLog), []);
+  t.strictSame(await readAuditSinks(join(folder, 'sinks.yaml'), silentLog), []);
   const config = await readShadowConfig(join(folder, 'shadow.yaml'), () => undefined);
-  t.same([config.production, config.candidates[0]?.takes], [null, []]);
+  t.strictSame([config.production, config.candidates[0]?.takes], [null, []]);
 });

@@ -107,8 +107,8 @@ t.test('a policy covers the hosts of a domain and the tools of a server', async 
     'a.far.test:443': 'g3',
     'a.far.test:80': 'allow',
   };
-  t.same(Object.fromEntries(Object.keys(expected).map((id) => [id, decide(id)])), expected);
-  t.same([decide('ops2/run', {}), decide('ops/a/b', {})], ['allow', 'g4']);
+  t.strictSame(Object.fromEntries(Object.keys(expected).map((id) => [id, decide(id)])), expected);
+  t.strictSame([decide('ops2/run', {}), decide('ops/a/b', {})], ['allow', 'g4']);
   t.equal(canonicalHost('[::FFFF:10.0.0.1]:80'), '10.0.0.1:80');
 });
 

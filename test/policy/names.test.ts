@@ -78,7 +78,7 @@ function warningsOf(changes: Record<string, string>, observed?: ObservedNames): 
 }
 
 t.test('the policy that halo init writes has no unmatched name', async (t) => {
-  for (const observed of [undefined, NOTHING, OBSERVED]) t.same(warningsOf({}, observed), []);
+  for (const observed of [undefined, NOTHING, OBSERVED]) t.strictSame(warningsOf({}, observed), []);
 });
 
 t.test('names in policies, teams, budgets and roles are reported with their lines', async (t) => {
@@ -93,7 +93,7 @@ forbid (principal, action, resource == Model::"claude-next");`,
       'budgets:\n  - {name: a, per: user, unit: tokens, period: day, limit: 1, models: [gpt-*]}',
     'roles.yaml': 'admin: {groups: [interns, sso-only]}',
   };
-  t.same(warningsOf(files, OBSERVED).sort(), [
+  t.strictSame(warningsOf(files, OBSERVED).sort(), [
     'budgets.yaml:2 unknown model gpt-*',
     'more.cedar:1 unknown agent Codex; did you mean codex?',
     'more.cedar:2 teams.yaml or halos.yaml does not declare Team::"Engineering", so no entity is ' +

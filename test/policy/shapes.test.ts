@@ -116,7 +116,7 @@ t.test('types are checked regardless of earlier requests', (t) => {
       const request = requests[at] as Asked;
       const expected = verdict(fresh, request);
       if (JSON.stringify(expected) !== JSON.stringify(responses[at])) {
-        t.same(responses[at], expected, JSON.stringify(request));
+        t.strictSame(responses[at], expected, JSON.stringify(request));
       }
     }
   }

@@ -24,9 +24,9 @@ function read(teamsText: string, budget?: string) {
 
 t.test('a caller has every matching team, in file order', async (t) => {
   const { teams, issues } = read(TEAMS);
-  t.same(issues, []);
-  t.same(teamsWith(teams!, { groups: ['g'], users: ['ann'], agents: [] }), ['a', 'b']);
-  t.same(teamsWith(teams!, { groups: ['ann'], users: ['bot'], agents: ['g'] }), []);
+  t.strictSame(issues, []);
+  t.strictSame(teamsWith(teams!, { groups: ['g'], users: ['ann'], agents: [] }), ['a', 'b']);
+  t.strictSame(teamsWith(teams!, { groups: ['ann'], users: ['bot'], agents: ['g'] }), []);
 });
 
 t.test('invalid settings name the file, the line and the cause', async (t) => {
@@ -70,12 +70,12 @@ t.test('the check reports memberships and forbids that miss agents', async (t) =
   };
   const whole = 'entity User in [Team]; entity Agent in [User, Team];';
   const misses = ['warning forbid_misses_agents'];
-  t.same(codes(whole, 'in Team::"a"', false), misses);
-  t.same(codes(whole, 'in Team::"a"', true), []);
-  t.same(codes(whole, '== User::"ann"', true), misses);
-  t.same(codes(whole, 'is User', true), misses);
-  t.same(codes(whole, 'is Agent', false), []);
-  t.same(codes('entity User; entity Agent in [Team];', 'is Agent', true).sort(), [
+  t.strictSame(codes(whole, 'in Team::"a"', false), misses);
+  t.strictSame(codes(whole, 'in Team::"a"', true), []);
+  t.strictSame(codes(whole, '== User::"ann"', true), misses);
+  t.strictSame(codes(whole, 'is User', true), misses);
+  t.strictSame(codes(whole, 'is Agent', false), []);
+  t.strictSame(codes('entity User; entity Agent in [Team];', 'is Agent', true).sort(), [
     'error membership_undeclared',
     'warning membership_undeclared',
   ]);
@@ -102,5 +102,5 @@ t.test('a paid call is never unlimited because its caller lacks a subject', asyn
   const covered = ['aba', 'a-b-b-a', 'x.y', 'ab', 'a', 'xzy', 'x.yz'].map((m) =>
     plan(m, patterned),
   );
-  t.same(covered, ['team', 'team', 'team', '', '', '', '']);
+  t.strictSame(covered, ['team', 'team', 'team', '', '', '', '']);
 });

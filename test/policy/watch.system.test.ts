@@ -80,7 +80,7 @@ t.test('validating 10,000 entities does not block the deciding thread', async (t
     isLooking = false;
     await turns;
     t.ok(outcome?.policy?.isOwn({ type: 'Agent', id: 'a9999' }, { id: 'd', user: 'u9999' }));
-    t.same(outcome?.policy?.ownersOf({ type: 'Agent', id: 'a7' }).users, ['u7']);
+    t.strictSame(outcome?.policy?.ownersOf({ type: 'Agent', id: 'a7' }).users, ['u7']);
     return longestMs;
   });
 });

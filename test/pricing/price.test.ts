@@ -46,13 +46,13 @@ t.test('long contexts, tiers and tools change the cost', async (t) => {
   const byTier = ['default', 'flex', 'priority', 'unlisted'].map((tier) =>
     price.cost({ ...none, output: 1, tier }),
   );
-  t.same(byTier, [15, 5, 30, 30]);
-  t.same(
+  t.strictSame(byTier, [15, 5, 30, 30]);
+  t.strictSame(
     [undefined, 'auto', 'flex', 'scale', 'constructor'].map((tier) => price.hasTier(tier)),
     [true, true, true, false, false],
   );
   t.equal(price.cost({ ...none, tools: { web_search: 3, constructor: 1 } }), 30_000);
-  t.same([price.isFree, new Price({ input: 0, output: 0 }, 'openai').isFree], [false, true]);
+  t.strictSame([price.isFree, new Price({ input: 0, output: 0 }, 'openai').isFree], [false, true]);
 });
 
 t.test('no call within the bounds costs more than the maximum', async (t) => {
@@ -111,7 +111,10 @@ t.test('a price file is read as editors save it, and errors name the line', asyn
     writeFileSync(path, `\ufeffprices:\r\n\r\n  mini: {${entry}}\r\n`, 'utf16le');
     return readPriceFile(path);
   };
-  t.same([...(await read('input: 0.15, output: 0.6'))], [['mini', { input: 0.15, output: 0.6 }]]);
+  t.strictSame(
+    [...(await read('input: 0.15, output: 0.6'))],
+    [['mini', { input: 0.15, output: 0.6 }]],
+  );
   for (const wrong of ['150000', '0.00000015', '-1', '$0.15']) {
     await t.rejects(
       read(`input: ${wrong}, output: 0.6`),

@@ -20,11 +20,11 @@ function streamed(dialect: Dialect, ...events: unknown[]): UsageReader {
 t.test('OpenAI counts cached tokens in the input, and Anthropic separately', async (t) => {
   const expected = { ...none, input: 10, cacheRead: 80, cacheWrite: 10, output: 5 };
   const details = { cached_tokens: 80, cache_write_tokens: 10 };
-  t.same(
+  t.strictSame(
     chat({ prompt_tokens: 100, completion_tokens: 5, prompt_tokens_details: details }),
     expected,
   );
-  t.same(
+  t.strictSame(
     readUsageObject({ input_tokens: 100, output_tokens: 5, input_tokens_details: details }),
     expected,
   );
@@ -34,9 +34,9 @@ t.test('OpenAI counts cached tokens in the input, and Anthropic separately', asy
     cache_creation_input_tokens: 10,
     output_tokens: 5,
   };
-  t.same(readUsage('anthropic', { type: 'message', usage: anthropic }), expected);
-  t.same(readUsageObject(anthropic), expected);
-  t.same(
+  t.strictSame(readUsage('anthropic', { type: 'message', usage: anthropic }), expected);
+  t.strictSame(readUsageObject(anthropic), expected);
+  t.strictSame(
     chat({ prompt_tokens: 50, completion_tokens: 5, prompt_cache_hit_tokens: 80 }),
     { ...none, cacheRead: 50, output: 5 },
     'the cached part never exceeds the input',
@@ -54,7 +54,7 @@ t.test('reasoning tokens count exactly once, wherever they are reported', async 
   ]) {
     t.equal(chat({ prompt_tokens: 20, ...usage })?.output, 950, JSON.stringify(usage));
   }
-  t.same(
+  t.strictSame(
     readUsage('openai', { usage: { prompt_tokens: 8, total_tokens: 8 } }),
     { ...none, input: 8 },
     'embeddings',
@@ -92,7 +92,7 @@ t.test('running counts in a streamed chat are final only after the last choice',
   const last = { choices: [], usage: { prompt_tokens: 20, completion_tokens: 9 } };
   const zeros = chunk({ prompt_tokens: 0, completion_tokens: 0 });
   const reader = streamed('openai', running, chunk(null, 'stop'), last, zeros);
-  t.same([reader.isFinal, reader.usage], [true, { ...none, input: 20, output: 9 }]);
+  t.strictSame([reader.isFinal, reader.usage], [true, { ...none, input: 20, output: 9 }]);
 });
 
 t.test('a streamed Responses call reports usage, tier and tool calls at the end', async (t) => {
@@ -101,7 +101,13 @@ t.test('a streamed Responses call reports usage, tier and tool calls at the end'
   t.equal(streamed('openai', { type: 'response.created', response }).usage, undefined);
   const reader = streamed('openai', { type: 'response.incomplete', response });
   t.ok(reader.isFinal);
-  t.same(reader.usage, { ...none, input: 7, output: 3, tier: 'flex', tools: { web_search: 2 } });
+  t.strictSame(reader.usage, {
+    ...none,
+    input: 7,
+    output: 3,
+    tier: 'flex',
+    tools: { web_search: 2 },
+  });
 });
 
 t.test('Anthropic cache counts may repeat, arrive late or exceed their breakdown', async (t) => {
@@ -113,10 +119,10 @@ t.test('Anthropic cache counts may repeat, arrive late or exceed their breakdown
   const expected = { ...none, input: 5, cacheWrite: 10, cacheWrite1h: 30, output: 9 };
   t.notOk(streamed('anthropic', start).isFinal);
   t.ok(after({}).isFinal);
-  t.same(after(first).usage, expected);
-  t.same(after({ input_tokens: 0, cache_creation_input_tokens: null }).usage, expected);
-  t.same(after({ cache_read_input_tokens: 70 }).usage, { ...expected, cacheRead: 70 });
-  t.same(after({ cache_creation_input_tokens: 100 }).usage, { ...expected, cacheWrite: 70 });
+  t.strictSame(after(first).usage, expected);
+  t.strictSame(after({ input_tokens: 0, cache_creation_input_tokens: null }).usage, expected);
+  t.strictSame(after({ cache_read_input_tokens: 70 }).usage, { ...expected, cacheRead: 70 });
+  t.strictSame(after({ cache_creation_input_tokens: 100 }).usage, { ...expected, cacheWrite: 70 });
   const extras = {
     speed: 'fast',
     server_tool_use: { web_search_requests: 2, web_fetch_requests: 0 },

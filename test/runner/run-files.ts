@@ -6,7 +6,7 @@
  */
 import { appendFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import root, { type Test } from 'tap';
+import root, { type Base, type Test } from 'tap';
 import { cpuSeconds } from './cpu-time.js';
 
 /** One line of the results file. */
@@ -44,6 +44,18 @@ function redirectRoot(file: Test): void {
     },
   });
 }
+
+/**
+ * tap tracks every promise, to attribute an uncaught error to its test. That takes three quarters
+ * of the time in promise-heavy tests. Without it, such an error still fails the process.
+ */
+function stopTrackingPromises(test: Base): void {
+  test.hook.onDestroy?.();
+  test.hookDomain.destroy();
+  (test as Test).on('subtestAdd', stopTrackingPromises);
+}
+
+stopTrackingPromises(root);
 
 let before = { cpu: 0, wall: 0 };
 for (const name of names) {

@@ -95,7 +95,7 @@ t.test('a commit is not repeated when its broadcast fails', async (t) => {
   ]);
   failing = false;
   await clock.advance(1_000);
-  t.same(await ask('all', 0), ['one two'], 'once each');
+  t.strictSame(await ask('all', 0), ['one two'], 'once each');
   t.equal(commits(), 1);
 });
 
@@ -110,7 +110,7 @@ t.test('scheduled work runs serially in the write queue and reports failures', a
   matches(t, warnings[0], { kind: 'say', message: /scheduled write/ });
   Object.assign(faults, { commit: undefined, slowMs: 2_500 });
   await clock.advance(5_000);
-  t.same(await ask('all', 0), ['due']);
+  t.strictSame(await ask('all', 0), ['due']);
   t.equal(commits(), 6, 'no overlapping or repeated commit');
   const [snapshot] = host.snapshots();
   t.equal(snapshot?.commits, 6, 'counted like other writes');

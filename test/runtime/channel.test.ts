@@ -43,8 +43,8 @@ t.test('requests of one event-loop iteration share one message per kind', async 
     callActor(ref, 'read', 3),
     callActor(ref, 'read', 4),
   ]);
-  t.same(answers, [1, 2, 3, 4]);
-  t.same(
+  t.strictSame(answers, [1, 2, 3, 4]);
+  t.strictSame(
     messages.map(({ kind, payloads }) => [kind, payloads]),
     [
       ['read', [1, 3, 4]],
@@ -63,7 +63,7 @@ t.test('identical queries in one iteration are sent once and share the response'
   channel.sendNow();
   const late = [ask(), ask(), callActor(ref, 'read', 1)];
   const answers = await Promise.all([...early, ...late]);
-  t.same(
+  t.strictSame(
     messages.map(({ payloads }) => payloads),
     [[{}], [1], [{}]],
     'a later caller waits for the next request, sent after the first response',
@@ -97,7 +97,7 @@ t.test('a broadcast never overtakes earlier responses', async (t) => {
   const message = { type: 'ask', group: 1, actor: 'toy', kind: 'read', operator: false } as const;
   toy.host.receive({ ...message, deadlineMs: Infinity, payloads }, port);
   await until(() => order.length === 2);
-  t.same(order, ['answer', 'publish']);
+  t.strictSame(order, ['answer', 'publish']);
   await toy.host.close();
 });
 
@@ -107,8 +107,8 @@ t.test('queued requests can be flushed before the iteration ends', async (t) => 
   const early = [callActor(ref, 'read', 1), callActor(ref, 'read', 2)];
   channel.sendNow();
   const late = callActor(ref, 'read', 3);
-  t.same(await Promise.all([...early, late]), [1, 2, 3]);
-  t.same(
+  t.strictSame(await Promise.all([...early, late]), [1, 2, 3]);
+  t.strictSame(
     messages.map(({ payloads }) => payloads),
     [[1, 2], [3]],
   );
@@ -134,7 +134,7 @@ t.test('responses to one group may arrive separately and out of order', async (t
   await all[2];
   gates.get('slower')!.open();
   await Promise.all(all);
-  t.same(order, ['quick', 'slow', 'slower']);
+  t.strictSame(order, ['quick', 'slow', 'slower']);
 });
 
 t.test('a closed port fails reads, and leaves sent writes with an unknown outcome', async (t) => {
@@ -171,7 +171,7 @@ t.test('a request to an unresponsive actor thread fails at its deadline', async 
     void callActor(ref, kind, 1).then((answer) => answers.push(answer));
   }
   await clock.runUntil(() => false, READ_DEADLINE_MS);
-  t.same(answers, []);
+  t.strictSame(answers, []);
   await clock.runUntil(() => answers.length === 2, WRITE_DEADLINE_MS);
   matches(t, answers, [{ failure: 'deadline_exceeded' }, { failure: 'outcome_unknown' }]);
 });

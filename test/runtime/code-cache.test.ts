@@ -37,13 +37,13 @@ function cachedScript(t: Test) {
     cache.save('started');
     return { value, isCached: script.cachedDataRejected === false };
   };
-  t.same(start(), { value: 42, isCached: false }, 'the first start compiles');
+  t.strictSame(start(), { value: 42, isCached: false }, 'the first start compiles');
   return { parent, folder, file, start, entry: join(folder, readdirSync(folder)[0]!) };
 }
 
 t.test('a later start uses the code, which only its owner can access', async (t) => {
   const { start, folder, entry } = cachedScript(t);
-  t.same(start(), { value: 42, isCached: true });
+  t.strictSame(start(), { value: 42, isCached: true });
   t.equal(statSync(folder).mode & 0o777, 0o700);
   t.equal(statSync(entry).mode & 0o777, 0o600);
 });
@@ -51,7 +51,7 @@ t.test('a later start uses the code, which only its owner can access', async (t)
 t.test('a changed source of the same length is compiled again', async (t) => {
   const { start, file } = cachedScript(t);
   writeFileSync(file, '6 * 8');
-  t.same(start(), { value: 48, isCached: false });
+  t.strictSame(start(), { value: 48, isCached: false });
 });
 
 t.test('a damaged file is ignored and replaced', async (t) => {
@@ -60,8 +60,8 @@ t.test('a damaged file is ignored and replaced', async (t) => {
   const flipped = intact.map((byte, at) => (at === intact.length - 20 ? byte ^ 1 : byte));
   for (const damaged of [flipped, intact.subarray(0, -8), Buffer.alloc(0)]) {
     writeFileSync(entry, damaged);
-    t.same(start(), { value: 42, isCached: false });
-    t.same(start(), { value: 42, isCached: true });
+    t.strictSame(start(), { value: 42, isCached: false });
+    t.strictSame(start(), { value: 42, isCached: true });
   }
 });
 
@@ -70,9 +70,9 @@ t.test('code from another installation or Node version is ignored', async (t) =>
   const copy = join(parent, 'copy');
   cpSync(folder, copy, { recursive: true });
   chmodSync(copy, 0o700);
-  t.same(start(copy), { value: 42, isCached: false });
+  t.strictSame(start(copy), { value: 42, isCached: false });
   t.intercept(process, 'version', { value: 'v20.0.0' });
-  t.same(start(), { value: 42, isCached: false });
+  t.strictSame(start(), { value: 42, isCached: false });
 });
 
 t.test('code that was saved after loading is used, and completed by a later start', async (t) => {
@@ -123,7 +123,7 @@ t.test(
     const saved = changeTimes();
     t.not(saved.length, 0);
     t.match(await help(), /^Usage: halo /);
-    t.same(changeTimes(), saved, 'a cached start writes nothing');
+    t.strictSame(changeTimes(), saved, 'a cached start writes nothing');
     chmodSync(folder, 0o777);
     t.match(await help(), /^Usage: halo /);
   },

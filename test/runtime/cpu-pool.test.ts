@@ -21,7 +21,7 @@ t.test('a full pool rejects new tasks as overloaded and completes queued ones', 
         : ((result.reason as { code?: string }).code ?? String(result.reason));
     codes.set(code, (codes.get(code) ?? 0) + 1);
   }
-  t.same([...codes.keys()].sort(), ['false', 'overloaded']);
+  t.strictSame([...codes.keys()].sort(), ['false', 'overloaded']);
   t.ok((codes.get('false') ?? 0) >= 10_000, `${codes.get('false')} were done`);
 });
 
@@ -54,6 +54,6 @@ t.test('a task that ends its worker does not strand the tasks queued behind it',
   t.teardown(() => pool.close());
   await pool.run('double', 1);
   const fatal = t.rejects(pool.run('exit', null));
-  t.same(await Promise.all([pool.run('double', 2), pool.run('double', 3)]), [4, 6]);
+  t.strictSame(await Promise.all([pool.run('double', 2), pool.run('double', 3)]), [4, 6]);
   await fatal;
 });

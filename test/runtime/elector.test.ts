@@ -240,7 +240,7 @@ t.test('a denied, fenced or stepped-down leader never resumes that term', async 
     t.notOk(first.board.isTrusted(fence));
   }
   const tokens = first.begun.map(({ fence }) => fence.token);
-  t.same(
+  t.strictSame(
     tokens,
     [...new Set(tokens)].sort((a, b) => a - b),
     'tokens grow, even after a lost row',
@@ -336,7 +336,7 @@ t.test('under random faults no process trusts a term that storage does not have'
     t.equal(leading.length, 1, `SEED=${seed}: exactly one leader without faults`);
     const begun = world.processes.flatMap((one) => one.begun);
     const tokens = begun.sort((a, b) => a.atMs - b.atMs).map(({ fence }) => fence.token);
-    t.same(
+    t.strictSame(
       tokens,
       [...new Set(tokens)].sort((a, b) => a - b),
       `SEED=${seed}: tokens grow`,

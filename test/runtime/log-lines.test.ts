@@ -51,7 +51,7 @@ t.test('lines are buffered intact and in order for a stalled reader', async (t) 
   reader.room = 100;
   await until(() => reader.text.endsWith('third\n'));
   t.equal(reader.text, 'first\nsecond\nthird\n');
-  t.same(counts, { dropped: 0, reported: [] });
+  t.strictSame(counts, { dropped: 0, reported: [] });
 });
 
 t.test('lines beyond one mebibyte are dropped, counted and reported', async (t) => {
@@ -59,10 +59,10 @@ t.test('lines beyond one mebibyte are dropped, counted and reported', async (t) 
   const { lines, counts } = open(reader);
   const line = `${'x'.repeat(1_023)}\n`;
   for (let count = 0; count < 1_030; count += 1) lines.write(line);
-  t.same(counts, { dropped: 6, reported: [] });
+  t.strictSame(counts, { dropped: 6, reported: [] });
   reader.room = Number.MAX_SAFE_INTEGER;
   await until(() => counts.reported.length > 0);
-  t.same(counts, { dropped: 6, reported: [6] });
+  t.strictSame(counts, { dropped: 6, reported: [6] });
   t.equal(reader.text.length, 1_048_576);
   lines.write('again\n');
   t.match(reader.text, /again\n$/, 'writing resumes');
@@ -73,7 +73,7 @@ t.test('a closed reader loses the lines but causes no other failure', async (t) 
   const { lines, counts } = open(reader);
   reader.error = 'EPIPE';
   for (let count = 0; count < 3; count += 1) lines.write('lost\n');
-  t.same(counts, { dropped: 3, reported: [] });
+  t.strictSame(counts, { dropped: 3, reported: [] });
 });
 
 t.test('a flush waits for an active reader, but only briefly for a stalled one', async (t) => {

@@ -30,7 +30,7 @@ t.test('reads that arrive during a catch-up share the next one', async (t) => {
   t.equal(await first, 'a');
   await until(() => refreshes === 2);
   gates[1]!.open();
-  t.same(await later, ['b', 'c', 'd']);
+  t.strictSame(await later, ['b', 'c', 'd']);
   t.equal(refreshes, 2, 'one catch-up for the three of them');
 });
 
@@ -50,8 +50,8 @@ t.test('writes that arrive during a commit share the next one; reads do not wait
   t.equal(await callActor(toy.ref, 'read', 'r'), 'r', 'served during the commit');
   gate.open();
   t.equal(await first, 1);
-  t.same(await rest, [2, 3, 4]);
-  t.same(
+  t.strictSame(await rest, [2, 3, 4]);
+  t.strictSame(
     toy.events.filter((event) => event.startsWith('write')),
     ['write 1', 'write 3'],
   );
@@ -64,7 +64,7 @@ t.test('a batch is limited by total weight, and an overweight write runs alone',
   const to = { reply: () => undefined };
   for (const payload of [2, 2, 1, 9, 1, 1]) lane.offer({ ...message, payload, to });
   const taken = Array.from({ length: 4 }, () => lane.take(5).map(({ payload }) => payload));
-  t.same(taken, [[2, 2, 1], [9], [1, 1], []]);
+  t.strictSame(taken, [[2, 2, 1], [9], [1, 1], []]);
   t.end();
 });
 
@@ -88,7 +88,7 @@ t.test('a full queue rejects immediately, except for the operator reserve', asyn
     failure: 'overloaded',
   });
   gate.open();
-  t.same(await Promise.all([running, ...waiting, operator]), [0, 1, 2, 'kill']);
+  t.strictSame(await Promise.all([running, ...waiting, operator]), [0, 1, 2, 'kill']);
 });
 
 t.test('a slow batch does not make the write queue reject a burst', async (t) => {
@@ -163,8 +163,8 @@ t.test('a request that expires in the queue fails and never runs', async (t) => 
   gate.open();
   ask(3);
   await clock.runUntil(() => answers.length === 3, 1);
-  t.same(answers.slice(1), [1, 3]);
-  t.same(ran, [1, 3]);
+  t.strictSame(answers.slice(1), [1, 3]);
+  t.strictSame(ran, [1, 3]);
 });
 
 t.test('a write that misses its deadline under the lock counts as expired', async (t) => {
@@ -181,7 +181,7 @@ t.test('a failed catch-up fails only its own batch', async (t) => {
   matches(t, await callActor(toy.ref, 'read', 1), { failure: 'store_unavailable' });
   toy.handlers = {};
   t.equal(await callActor(toy.ref, 'read', 2), 2);
-  t.same(toy.events.filter((event) => event === 'open').length, 1, 'no restart');
+  t.strictSame(toy.events.filter((event) => event === 'open').length, 1, 'no restart');
 });
 
 t.test('a bug in a handler fails pending requests and restarts the actor', async (t) => {
@@ -222,7 +222,7 @@ t.test('too many crashes in the window are reported once, and the actor stays do
     await until(() => toy.host.snapshots()[0]!.state === 'running');
     matches(t, await callActor(toy.ref, 'read', crash), { failure: 'actor_restarted' });
   }
-  t.same(toy.exhausted, ['toy']);
+  t.strictSame(toy.exhausted, ['toy']);
   t.equal(toy.host.snapshots()[0]!.state, 'stopped');
 });
 

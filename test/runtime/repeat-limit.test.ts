@@ -13,7 +13,7 @@ t.test('each minute logs five identical lines, fifty similar ones, then a count'
   for (let n = 0; n < 100; n += 1)
     limit.write({ error: 'ENOSPC', n, requestId: `r${n}` }, 'Failed.');
   limit.write({ error: 'EIO' }, 'Failed.');
-  t.same(
+  t.strictSame(
     lines.splice(0).map(({ error }) => error),
     [...Array(5).fill('ENOSPC'), 'EIO'],
   );
@@ -26,7 +26,7 @@ t.test('each minute logs five identical lines, fifty similar ones, then a count'
   ]);
   limit.write({ error: 'ENOSPC' }, 'Failed.');
   await clock.advance(60_000);
-  t.same(lines, [{ error: 'ENOSPC', message: 'Failed.' }]);
+  t.strictSame(lines, [{ error: 'ENOSPC', message: 'Failed.' }]);
 });
 
 t.test('the logger limits warnings and errors, and reports the count at exit', async (t) => {
@@ -42,7 +42,7 @@ t.test('the logger limits warnings and errors, and reports the count at exit', a
     .trim()
     .split('\n')
     .map((line) => JSON.parse(line));
-  t.same(
+  t.strictSame(
     ['info', 'warn', 'error'].map((name) => lines.filter(({ level }) => level === name).length),
     [20, 6, 6],
   );

@@ -97,14 +97,14 @@ t.test('a shared view is replayed once, and each record is fetched and applied o
   const journal = new Journal();
   journal.append('ann');
   const [one, two] = await Promise.all([openActor(journal), openActor(journal)]);
-  t.same(journal.replayed, ['users']);
+  t.strictSame(journal.replayed, ['users']);
   t.equal(one.actor.read('users', undefined), two.actor.read('users', undefined));
   journal.append('bob');
-  t.same([await one.read(), await two.read()], Array(2).fill(['ann', 'bob']));
+  t.strictSame([await one.read(), await two.read()], Array(2).fill(['ann', 'bob']));
   t.equal(journal.fetched, 1);
   journal.append('cy');
   await Promise.all([one.read(), two.read()]);
-  t.same(
+  t.strictSame(
     [one.notified, two.notified],
     Array(2).fill(['bob', 'cy']),
     'also after concurrent catch-ups',
@@ -126,9 +126,9 @@ t.test('no actor reads a shared view while another is between two pages', async 
   await new Promise(setImmediate);
   journal.isManual = false;
   journal.deliveries[0]!();
-  t.same(await slow, ['a', 'b', 'revoked']);
+  t.strictSame(await slow, ['a', 'b', 'revoked']);
   journal.deliveries[2]!();
-  t.same(await paging, ['a', 'b', 'revoked']);
+  t.strictSame(await paging, ['a', 'b', 'revoked']);
 });
 
 t.test('a commit that reads nothing does not mark a partial view as complete', async (t) => {
@@ -146,7 +146,7 @@ t.test('a commit that reads nothing does not mark a partial view as complete', a
   journal.isManual = false;
   await writer.actor.write([]);
   journal.deliveries[0]!();
-  t.same(await slow, ['a', 'b', 'revoked']);
+  t.strictSame(await slow, ['a', 'b', 'revoked']);
   journal.deliveries[2]!();
   await paging;
 });
@@ -157,10 +157,10 @@ t.test('a shared view outlives one actor, and is dropped with the last', async (
   await one.actor.close();
   const three = await openActor(journal);
   journal.append('ann');
-  t.same([await three.read(), one.notified, journal.replayed], [['ann'], [], ['users']]);
+  t.strictSame([await three.read(), one.notified, journal.replayed], [['ann'], [], ['users']]);
   await Promise.all([two.actor.close(), three.actor.close()]);
   await openActor(journal);
-  t.same(journal.replayed, ['users', 'users']);
+  t.strictSame(journal.replayed, ['users', 'users']);
 });
 
 t.test('an actor that starts after a restore does not get the old shared view', async (t) => {
@@ -168,7 +168,7 @@ t.test('an actor that starts after a restore does not get the old shared view', 
   const old = await openActor(journal);
   journal.epoch = 'second';
   await rejectsWith(t, openActor(journal), { code: 'store_unavailable' });
-  t.same(await (await openActor(journal)).read(), []);
+  t.strictSame(await (await openActor(journal)).read(), []);
   await rejectsWith(t, old.read(), MustReopen);
 });
 
@@ -211,5 +211,5 @@ t.test('inspecting an actor during its replay leaves it the real views', async (
     return replay(...args);
   };
   await actor.open();
-  t.same([...kept], ['ann']);
+  t.strictSame([...kept], ['ann']);
 });

@@ -67,10 +67,10 @@ const say = (...written: string[]) => written.map((payload) => ({ kind: 'say', p
 
 t.test('a batch is decided in order on top of others’ commits, and applied once', async (t) => {
   const { actor, other } = await open();
-  t.same(await other.write(say('one')), [1]);
+  t.strictSame(await other.write(say('one')), [1]);
   const answers = await actor.write(say('one', 'two', 'two', 'three'));
   t.ok(isFailure(answers[0]) && isFailure(answers[2]), 'duplicates, earlier and in-batch');
-  t.same([answers[1], answers[3]], [2, 3]);
+  t.strictSame([answers[1], answers[3]], [2, 3]);
   t.equal(actor.read('all', 0), 'one two three');
   await other.refresh();
   t.equal(other.read('all', 0), 'one two three');
@@ -128,7 +128,7 @@ t.test('the decisions of a failed commit are discarded', async (t) => {
   ]);
   failing = false;
   t.equal(actor.read('all', 0), '');
-  t.same(await actor.write(say('one')), [1]);
+  t.strictSame(await actor.write(say('one')), [1]);
 });
 
 t.test('the next catch-up resolves an unknown outcome', async (t) => {
@@ -150,7 +150,7 @@ t.test('a rejected write, or a bug in its decision, fails only that write', asyn
   const answers = await actor.write(say('one', 'refused', 'two', 'bug', 'three'));
   matches(t, answers[1], { failure: 'internal_error' });
   matches(t, answers[3], { failure: 'internal_error' });
-  t.same([answers[0], answers[2], answers[4]], [1, 2, 3]);
+  t.strictSame([answers[0], answers[2], answers[4]], [1, 2, 3]);
   t.equal(actor.read('all', 0), 'one two three');
 });
 

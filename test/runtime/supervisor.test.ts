@@ -79,9 +79,9 @@ t.test('HTTP threads call actor threads over dedicated ports', async (t) => {
   const { supervisor, ask } = await start(t);
   t.equal(await ask('read', 'hello'), 'hello');
   const { actors, store, problems } = await supervisor.inspect();
-  t.same(problems, []);
+  t.strictSame(problems, []);
   matches(t, actors, [{ name: 'echo', thread: 'actors-0', state: 'running' }]);
-  t.same(store, { opened: 1 });
+  t.strictSame(store, { opened: 1 });
 });
 
 t.test('an actor calls an actor on another thread, also after either restarts', async (t) => {
@@ -107,11 +107,11 @@ t.test('shared state reaches all threads, including those that start later', asy
       ({ sharedNames: received } = await supervisor.inspect());
     return received;
   };
-  t.same(await receivedByAll(), all);
+  t.strictSame(await receivedByAll(), all);
   t.equal(await ask('lastShared'), 'a new word');
   await ask('exit');
   await untilAnswered(ask);
-  t.same(await receivedByAll(), all);
+  t.strictSame(await receivedByAll(), all);
   t.equal(await ask('lastShared'), 'a new word', 'its successor was notified');
 });
 
@@ -123,8 +123,8 @@ for (const death of ['exit', 'throw', 'exhaust-memory']) {
     matches(t, await pending, { failure: 'actor_restarted' });
     if (death !== 'throw') matches(t, await dying, { failure: 'actor_restarted' });
     await untilAnswered(ask);
-    t.same((await supervisor.inspect()).problems, []);
-    t.same(fatal, []);
+    t.strictSame((await supervisor.inspect()).problems, []);
+    t.strictSame(fatal, []);
   });
 }
 
@@ -160,18 +160,18 @@ t.test('an actor thread that hangs fails pending requests and is replaced', asyn
   matches(t, await pending, { failure: 'actor_restarted' });
   matches(t, await hanging, { failure: 'actor_restarted' });
   await untilAnswered(ask);
-  t.same((await supervisor.inspect()).problems, []);
-  t.same(fatal, []);
+  t.strictSame((await supervisor.inspect()).problems, []);
+  t.strictSame(fatal, []);
 });
 
 t.test('a hung HTTP thread is fatal, and does not block a broadcast to all threads', async (t) => {
   const { supervisor, fatal } = await start(t, IMPATIENT);
   const beganMs = systemClock.monotonicMs();
   const outcomes = await supervisor.eachFront(async (control) => control.hang(HUNG_FOR_MS), 200);
-  t.same(outcomes, [], 'late responders are omitted');
+  t.strictSame(outcomes, [], 'late responders are omitted');
   t.ok(systemClock.monotonicMs() - beganMs < 0.8 * HUNG_FOR_MS);
   await until(() => fatal.length > 0);
-  t.same(fatal, ['The thread front-0 is not responding.']);
+  t.strictSame(fatal, ['The thread front-0 is not responding.']);
 });
 
 t.test('a thread that never finishes loading fails the start', async (t) => {
@@ -190,7 +190,7 @@ t.test('a thread that never finishes loading fails the start', async (t) => {
   );
   await rejectsWith(t, supervisor.start(), { message: 'Thread actors-0 did not load in time.' });
   await supervisor.stop();
-  t.same(fatal, []);
+  t.strictSame(fatal, []);
 });
 
 t.test('the supervisor does not retain the responses of threads in memory', async (t) => {

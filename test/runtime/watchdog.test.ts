@@ -45,11 +45,11 @@ t.test('a process with a blocked main thread is killed even without a shutdown',
 });
 
 t.test('a main thread that sends heartbeats is never killed', async (t) => {
-  t.same(await run(t, 'beating'), { ended: 4, output: '' });
+  t.strictSame(await run(t, 'beating'), { ended: 4, output: '' });
 });
 
 t.test('an armed watchdog does not keep an idle process from exiting normally', async (t) => {
-  t.same(await run(t, 'idle'), { ended: 0, output: '' });
+  t.strictSame(await run(t, 'idle'), { ended: 0, output: '' });
 });
 
 t.test('a watchdog thread that fails is logged and replaced', async (t) => {

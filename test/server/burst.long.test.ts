@@ -3,11 +3,11 @@ import t from 'tap';
 import { checkBursts } from './fixtures/bursts.js';
 
 for (const [backend, front] of [
-  ['file', 'native'],
+  ['file', 'auto'],
   ['file', 'portable'],
   ['postgres', 'portable'],
 ] as const) {
-  t.test(`a burst is served with the ${backend} backend and the ${front} front end`, (t) =>
+  t.test(`a burst is served with the ${backend} backend and --front ${front}`, (t) =>
     checkBursts(t, backend, front),
   );
 }

@@ -2,6 +2,6 @@
 import t from 'tap';
 import { checkBursts } from './fixtures/bursts.js';
 
-t.test('a burst is served with PostgreSQL and the native front end', (t) =>
-  checkBursts(t, 'postgres', 'native'),
+t.test('a burst is served with PostgreSQL and the default front end', (t) =>
+  checkBursts(t, 'postgres', 'auto'),
 );

@@ -52,7 +52,7 @@ t.test('assets are immutable and use the best encoding that the client accepts',
 t.test('an unknown asset is a 404 that nothing caches', async (t) => {
   for (const name of ['app-AAAAAAAA.js', '..%2Fcli%2Fhalo.js', 'boot.js.br']) {
     const { status, headers } = await server.call('GET', `/console/assets/${name}`);
-    t.same([status, headers.get('cache-control')], [404, 'no-store'], name);
+    t.strictSame([status, headers.get('cache-control')], [404, 'no-store'], name);
   }
 });
 

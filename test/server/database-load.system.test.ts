@@ -121,7 +121,7 @@ t.test('killing PostgreSQL under load causes only 503s, and throughput recovers'
   await eventually(isBack, BACK_WITHIN_MS, `${Math.round(before * FORMER)} requests/s`);
   t.comment(`${Math.round(before)}/s before; back ${Math.round(performance.now() - sinceMs)} ms`);
   await load.stop();
-  t.same([...load.statuses.keys()].sort(), ['200', '503'], 'no other status');
+  t.strictSame([...load.statuses.keys()].sort(), ['200', '503'], 'no other status');
   t.ok(load.slowestMs < 6_000, `slowest response: ${Math.round(load.slowestMs)} ms`);
   t.ok(most <= 2 * CONNECTIONS_MAX, `${most} connections at the reconnect peak`);
 
@@ -131,5 +131,9 @@ t.test('killing PostgreSQL under load causes only 503s, and throughput recovers'
   };
   const statuses: number[] = [];
   for (let count = 0; count < 11; count += 1) statuses.push(await tryInvalidToken());
-  t.same(statuses, [...Array<number>(10).fill(401), 429], 'the outage counted no failed attempts');
+  t.strictSame(
+    statuses,
+    [...Array<number>(10).fill(401), 429],
+    'the outage counted no failed attempts',
+  );
 });

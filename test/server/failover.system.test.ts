@@ -56,7 +56,7 @@ t.test('after a failover every replica moves to the new primary and stays there'
     'SELECT count(*)::int AS n FROM halo_replicas',
     halo.database.name,
   );
-  t.same(rows, [{ n: replicas.length }], 'writes go to the new primary');
+  t.strictSame(rows, [{ n: replicas.length }], 'writes go to the new primary');
 
   name.retarget(old);
   await eventually(async () => (await readiness()) === '503', NOTICED_WITHIN_MS);

@@ -35,7 +35,7 @@ t.test('half-open connections are noticed and replaced within ten seconds', asyn
   const readMs = Math.round(performance.now() - startMs);
   t.ok(codes.has('store_unavailable'), [...codes].join(', '));
   codes.delete('store_unavailable');
-  t.same([...codes], ['in']);
+  t.strictSame([...codes], ['in']);
   await eventually(
     async () => {
       const form = { name: 'laptop', platform: 'linux' };

@@ -188,7 +188,7 @@ t.test('SIGTERM lets requests finish, removes the ready file and exits with code
     after.every((result) => result.status === 'rejected'),
     'the port stays closed',
   );
-  t.same(readyFiles(), [], 'the ready file is gone');
+  t.strictSame(readyFiles(), [], 'the ready file is gone');
 });
 
 t.test('closing the terminal stops the server like SIGTERM', async (t) => {

@@ -52,6 +52,6 @@ t.test('each proxy configuration forwards the routes of devices, and no others',
     const found = readFileSync(`deploy/proxy/${file}`, 'utf8').matchAll(syntax);
     const patterns = [...found].map(([, pattern]) => new RegExp(`^(?:${pattern})$`));
     const forwarded = all.filter((path) => patterns.some((pattern) => pattern.test(path)));
-    t.same(forwarded, expected, file);
+    t.strictSame(forwarded, expected, file);
   }
 });

@@ -26,7 +26,7 @@ t.test('a budget warns once per threshold, limit and period', async (t) => {
     expiresAtMs: 5 * HOUR_MS,
   });
   const ids = [80, 94, 95, 99].map((dollars) => noticeAt(dollars)?.id);
-  t.same(
+  t.strictSame(
     ids.map((id) => ids.indexOf(id)),
     [0, 0, 2, 2],
   );
@@ -52,9 +52,9 @@ t.test('a due sign-in is announced daily, and again in its last hours', async (t
   const hours = Array.from({ length: 210 }, (_, hour) => hour * HOUR_MS);
   const notices = hours.flatMap((nowMs) => signInNotices(dueAtMs, nowMs));
   const firsts = notices.filter(({ id }, at) => id !== notices[at - 1]?.id);
-  t.same(
+  t.strictSame(
     firsts.map(({ text }) => / in (.*),/.exec(text)?.[1]),
     ['5 days', '4 days', '3 days', '2 days', '24 hours', '4 hours'],
   );
-  t.same(signInNotices(null, 0), []);
+  t.strictSame(signInNotices(null, 0), []);
 });

@@ -27,7 +27,7 @@ function read(line: string, environment: Record<string, string> = {}): ServeOpti
 const POSTGRES = '--database-url-file url --signing-key-file key --admin-token-file tokens';
 
 t.test('--dev alone selects the file backend in ./.halos, on loopback', async (t) => {
-  t.same(read('--dev'), {
+  t.strictSame(read('--dev'), {
     dev: true,
     listen: { host: '127.0.0.1', port: 8080 },
     metricsListen: { host: '127.0.0.1', port: 9464 },
@@ -75,7 +75,7 @@ t.test('the options of serve are parsed into their settings', async (t) => {
       ' --oidc-user-claim upn --oidc-trust-email --oidc-groups-claim roles' +
       ' --session-idle 1h --session-max 8h --cookie-domain example.com --scim-token-file scim',
   );
-  t.same(all, {
+  t.strictSame(all, {
     dev: false,
     listen: { host: '::1', port: 0 },
     metricsListen: { host: '0.0.0.0', port: 9000 },
@@ -136,7 +136,7 @@ t.test('an option comes from the environment when its flag is omitted', async (t
     HALO_READY_FILE: '',
   };
   const options = read('--listen 127.0.0.1:2', environment);
-  t.same(options.backend, { kind: 'file', dataDir: 'from-environment' });
+  t.strictSame(options.backend, { kind: 'file', dataDir: 'from-environment' });
   t.equal(options.listen.port, 2, 'the command line wins');
   t.equal(options.shutdownGraceMs, 9_000);
   t.equal(options.dev, false, 'a switch in the environment can be off');
@@ -233,8 +233,8 @@ t.test('a URL in place of a file is rejected and never echoed', async (t) => {
 });
 
 t.test('addresses, durations and networks are parsed', async (t) => {
-  t.same(parseListenAddress('--x', 'localhost:80'), { host: 'localhost', port: 80 });
-  t.same(parseListenAddress('--x', '[2001:db8::1]:443'), { host: '2001:db8::1', port: 443 });
+  t.strictSame(parseListenAddress('--x', 'localhost:80'), { host: 'localhost', port: 80 });
+  t.strictSame(parseListenAddress('--x', '[2001:db8::1]:443'), { host: '2001:db8::1', port: 443 });
   const bounds = { minMs: 0, maxMs: 86_400_000 };
   for (const [text, ms] of [
     ['0ms', 0],
@@ -247,7 +247,7 @@ t.test('addresses, durations and networks are parsed', async (t) => {
   }
   t.equal(formatDuration(90_000), '90s');
   t.equal(parseDurationMs('--x', '24h', bounds), 86_400_000);
-  t.same(parseNetworks('--x', '192.168.1.77/24, 2001:db8::ffff/32,127.0.0.1'), [
+  t.strictSame(parseNetworks('--x', '192.168.1.77/24, 2001:db8::ffff/32,127.0.0.1'), [
     '192.168.1.0/24',
     '2001:db8::/32',
     '127.0.0.1/32',

@@ -44,11 +44,11 @@ async function selfService(t: Test, one: HaloServer, two: HaloServer): Promise<v
   await post(two, '/budgets/spend/adjust', { subject: 'eve', amount: 400, reason: 'r' });
   const { json: me } = await eve('GET', '/me');
   matches(t, me, { kind: 'user', name: 'eve', grants: [{ id: requested.json.id }], demo: false });
-  t.same(
+  t.strictSame(
     [me.roles, me.permanentRoles, me.requestable],
     [['viewer'], [], [{ kind: 'role', item: 'viewer', seconds: 600 }]],
   );
-  t.same(
+  t.strictSame(
     me.budgets.map(({ remaining }: any) => remaining),
     [600],
   );
@@ -64,9 +64,13 @@ async function selfService(t: Test, one: HaloServer, two: HaloServer): Promise<v
       body: { token: minted[at]?.json.token, name: 'own', platform: 'ios' },
     });
   const statuses = (await Promise.all([0, 1, 2, 3].map(redeem))).map(({ status }) => status);
-  t.same(statuses.toSorted(), [201, 201, 409, 409], 'concurrent redemptions respect the limit');
+  t.strictSame(
+    statuses.toSorted(),
+    [201, 201, 409, 409],
+    'concurrent redemptions respect the limit',
+  );
   t.equal((await eve('POST', '/me/enrollment-tokens')).json.code, 'device_limit_reached');
-  t.same((await guest('GET', '/me/devices')).json.items, []);
+  t.strictSame((await guest('GET', '/me/devices')).json.items, []);
   const revoke = `/me/devices/${(await eve('GET', '/me/devices')).json.items[0].id}/revoke`;
   t.equal((await guest('POST', revoke)).status, 404);
   for (const path of [revoke, '/me/enrollment-tokens']) {
@@ -108,12 +112,12 @@ async function roles(t: Test, one: HaloServer): Promise<void> {
     if (role === 'none') continue;
     const kinds = async (q: string): Promise<string[]> =>
       (await user('GET', `/search?q=${q}`)).json.items.map(({ kind }: any) => kind);
-    t.same(
+    t.strictSame(
       await kinds(ref),
       [...(has('approver') ? ['approval'] : []), ...(has('auditor') ? ['audit'] : [])],
       role,
     );
-    t.same(await kinds(session), has('admin') ? ['session'] : [], role);
+    t.strictSame(await kinds(session), has('admin') ? ['session'] : [], role);
     t.equal(
       'pendingApprovals' in (await user('GET', '/overview')).json.counts,
       has('approver'),
@@ -161,10 +165,15 @@ async function lists(t: Test, one: HaloServer, two: HaloServer): Promise<void> {
     [`q=${c}`]: [c],
   };
   for (const [query, expected] of Object.entries(filters))
-    t.same(await all(two, `/devices?${query}`, 'id'), expected, query);
-  t.same(await all(two, '/users?q=K', 'user'), ['kai', 'kat', 'kim', 'kurt']);
-  t.same(await all(two, '/users?q=K', 'state'), ['killed', 'active', 'active', 'deprovisioned']);
-  t.same(await all(two, '/search?q=ki', 'name'), [
+    t.strictSame(await all(two, `/devices?${query}`, 'id'), expected, query);
+  t.strictSame(await all(two, '/users?q=K', 'user'), ['kai', 'kat', 'kim', 'kurt']);
+  t.strictSame(await all(two, '/users?q=K', 'state'), [
+    'killed',
+    'active',
+    'active',
+    'deprovisioned',
+  ]);
+  t.strictSame(await all(two, '/search?q=ki', 'name'), [
     'kim',
     'Kiel',
     'ki',
@@ -173,7 +182,7 @@ async function lists(t: Test, one: HaloServer, two: HaloServer): Promise<void> {
     'kiosk',
     'kit',
   ]);
-  t.same(await all(two, '/budgets/agents?sort=used', 'subject'), ['kite', 'kj', 'ki']);
+  t.strictSame(await all(two, '/budgets/agents?sort=used', 'subject'), ['kite', 'kj', 'ki']);
   const history = '/budgets/spend/history';
   for (const path of [
     '/search',
@@ -188,7 +197,7 @@ async function lists(t: Test, one: HaloServer, two: HaloServer): Promise<void> {
   }
   for (const path of ['/search?q=a&cursor=eA', '/budgets/agents?sort=used&cursor=eA'])
     t.equal((await get(two, path)).code, 'cursor_invalid');
-  t.same((await get(two, `${history}?from=9999-01-01`)).days, []);
+  t.strictSame((await get(two, `${history}?from=9999-01-01`)).days, []);
 }
 
 async function auditRefs(t: Test, one: HaloServer, two: HaloServer): Promise<void> {
@@ -220,12 +229,12 @@ async function auditRefs(t: Test, one: HaloServer, two: HaloServer): Promise<voi
   t.equal(again.headers.get('x-halo-evidence'), null, 'nothing changed');
   const kinds = async (query: string): Promise<string[]> =>
     (await get(two, `/audit?${query}`)).items.map(({ kind }: any) => kind);
-  t.same(await kinds(`actor=Ada&target=${id}`), [
+  t.strictSame(await kinds(`actor=Ada&target=${id}`), [
     'device.rotated',
     'device.reissued',
     'device.revoked',
   ]);
-  t.same(await kinds(`target=${id}&kind=device.enrolled&tail=5`), ['device.enrolled']);
+  t.strictSame(await kinds(`target=${id}&kind=device.enrolled&tail=5`), ['device.enrolled']);
   t.equal((await kinds('target=rogue')).length, 1);
 }
 
@@ -245,11 +254,11 @@ async function overview(
     return seen.replicas.filter(hasRejected).length === (one === two ? 1 : 2);
   };
   await eventually(isSettled, WITHIN_MS, 'a rejection by every replica');
-  t.same(
+  t.strictSame(
     [...new Set(seen.problems.map(({ code }: any) => code))],
     ['policy_rejected', 'gateway_disconnected', 'name_unmatched', 'budget_nearly_exhausted'],
   );
-  t.same(
+  t.strictSame(
     seen.problems
       .filter(({ code }: any) => code === 'name_unmatched')
       .map(({ title }: any) => title),
@@ -288,7 +297,7 @@ async function outage(t: Test, cluster: Replicas, options: readonly string[]): P
   await pause(1_100);
   for (const list of ['devices', 'requests', 'gateways']) {
     const stale = await cut.admin('GET', `/api/v1/${list}?stale=allow`);
-    t.same(
+    t.strictSame(
       [stale.status, stale.json.items?.length],
       [200, (await get(observer, `/${list}`)).items.length],
       list,

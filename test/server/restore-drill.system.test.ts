@@ -103,7 +103,7 @@ t.test('a database is restored to a point in time for all-new replicas', async (
 
   address.retarget(addressOf(withoutCheckpoints));
   await eventually(() => gateway.epoch !== before, SOON_MS, 'the gateway’s new epoch');
-  t.same(killed(gateway), ['early'], 'the list as of the backup');
+  t.strictSame(killed(gateway), ['early'], 'the list as of the backup');
   t.equal(await withoutCheckpoints.authenticate(lost.credential), 'in', 'as of the backup');
   t.equal(await withoutCheckpoints.authenticate(late.credential), 'device_unknown');
 

@@ -47,5 +47,5 @@ t.test('sessions get 503 until the first policy is loaded', async (t) => {
     WITHIN_MS,
   );
   const { json } = await server.call('GET', '/api/v1/auth/session', { headers });
-  t.same(json.session.roles, ['admin']);
+  t.strictSame(json.session.roles, ['admin']);
 });

@@ -37,7 +37,7 @@ for (const [thread, module, without] of [
   t.test(`${thread} starts without ${without.join(', ')}`, async (t) => {
     const found = packagesOf(new URL(module, COMPILED));
     t.ok(found.has('pino'), 'imports are detected');
-    t.same(
+    t.strictSame(
       without.filter((name) => found.has(name)),
       [],
     );
@@ -47,7 +47,7 @@ for (const [thread, module, without] of [
 t.test('`halo` loads storage, policy and WebSocket code only when needed', async (t) => {
   const found = packagesOf(new URL('cli-halo.js', COMPILED));
   t.ok(found.has('commander'), 'imports are detected');
-  t.same(
+  t.strictSame(
     [...HEAVY, 'piscina', 'ws'].filter((name) => found.has(name)),
     [],
   );

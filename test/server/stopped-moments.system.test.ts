@@ -118,7 +118,7 @@ async function stopWithLock(
     [other, stopped].map((server) => server.authenticate(device.credential)),
   );
   const expected = status === 200 ? 'device_revoked' : codes[0]!;
-  t.same(codes, [expected, expected], 'both replicas agree');
+  t.strictSame(codes, [expected, expected], 'both replicas agree');
   t.equal((await stopped.admin('POST', path, { reason: 'lost' })).status, 200);
   t.equal(await other.authenticate(device.credential), 'device_revoked');
   return tookMs;

@@ -47,7 +47,7 @@ t.test('the last valid policy survives the loss of the decision thread', async (
 t.test('an actor with a bug is restarted, and its caller fails immediately', async (t) => {
   const faulty = await start(t);
   faulty.order('actors-0', 'bug');
-  t.same(await untilReplaced(faulty), ['actor_restarted']);
+  t.strictSame(await untilReplaced(faulty), ['actor_restarted']);
   const isLogged = () => faulty.server.output.includes('An actor crashed and is restarting');
   await eventually(isLogged, REPLACED_WITHIN_MS, 'the log line');
   await eventually(async () => {

@@ -33,7 +33,7 @@ t.test('default thread counts respect a container’s CPU and memory limits', as
       memoryBytes: mib * 2 ** 20,
       read: (path) => files[path.replace('/sys/fs/cgroup', '')] ?? '',
     });
-  t.same([cores(100), cores(512), cores(2_048), cores(100_000)], [1, 2, 8, 64]);
+  t.strictSame([cores(100), cores(512), cores(2_048), cores(100_000)], [1, 2, 8, 64]);
   const v2 = { '/proc/self/cgroup': '0::/pod/app\n', '/pod/app/cpu.max': 'max 100000\n' };
   t.equal(cores(100_000, v2), 64);
   t.equal(cores(100_000, { ...v2, '/pod/cpu.max': '250000 100000\n' }), 3, 'a parent’s quota');
@@ -51,29 +51,33 @@ t.test('each actor runs on one thread, and decisions run apart from authenticati
     const placed = placeActors(threads);
     const threadOf = (name: string) =>
       placed.findIndex((one) => one.some((actor) => actor === name));
-    t.same(placed.flat().sort(), names, `${threads} threads`);
+    t.strictSame(placed.flat().sort(), names, `${threads} threads`);
     t.ok(
       placed.every((actors) => actors.length > 0),
       'every thread has an actor',
     );
-    t.same(['devices', 'decisions', 'kill-list'].map(threadOf), [0, 1 % threads, 2 % threads]);
+    t.strictSame(['devices', 'decisions', 'kill-list'].map(threadOf), [
+      0,
+      1 % threads,
+      2 % threads,
+    ]);
   }
 });
 
 t.test('threads without an actor are not counted, even if requested', async (t) => {
-  t.same(serverThreadCounts({ ...defaults, frontThreads: 3, actorThreads: 64 }, 2), {
+  t.strictSame(serverThreadCounts({ ...defaults, frontThreads: 3, actorThreads: 64 }, 2), {
     front: 3,
     actors: ACTOR_THREADS_MAX,
   });
-  t.same(serverThreadCounts({ ...defaults, actorThreads: 1 }, 8), { front: 4, actors: 1 });
+  t.strictSame(serverThreadCounts({ ...defaults, actorThreads: 1 }, 8), { front: 4, actors: 1 });
 });
 
 t.test('a server with a policy gets two actor threads if it has two cores', async (t) => {
   const deciding = { ...defaults, policyDir: '/policy' };
-  t.same(serverThreadCounts(defaults, 2), { front: 1, actors: 1 });
-  t.same(serverThreadCounts(deciding, 2), { front: 1, actors: 2 });
-  t.same(serverThreadCounts(deciding, 1), { front: 1, actors: 1 });
-  t.same(serverThreadCounts({ ...deciding, actorThreads: 1 }, 2), { front: 1, actors: 1 });
+  t.strictSame(serverThreadCounts(defaults, 2), { front: 1, actors: 1 });
+  t.strictSame(serverThreadCounts(deciding, 2), { front: 1, actors: 2 });
+  t.strictSame(serverThreadCounts(deciding, 1), { front: 1, actors: 1 });
+  t.strictSame(serverThreadCounts({ ...deciding, actorThreads: 1 }, 2), { front: 1, actors: 1 });
 });
 
 t.test('too few connections for the threads is a usage error', async (t) => {
@@ -102,7 +106,7 @@ t.test('every thread has a heap limit, so that it fails before the process does'
     ...actorThreadSpecs(2, {} as never, {} as never, settings),
     ...frontThreadSpecs(2, {} as never, () => ({ adminTokens: [], directoryTokens: [] }), settings),
   ];
-  t.same(
+  t.strictSame(
     specs.map(({ heapMaxMib }) => heapMaxMib),
     [300, 300, 300, 300],
   );

@@ -63,7 +63,11 @@ t.test('requests get 503 while PostgreSQL is down, and succeed after its restart
   const backMs = await eventually(async () => (await ask()).status === 200, BACK_WITHIN_MS);
   t.comment(`service again after ${backMs} ms`);
   await eventually(async () => (await readyz(server)) === 200, BACK_WITHIN_MS);
-  t.same([...new Set(seen.map(({ status }) => status))].sort(), [200, 503], 'no other status');
+  t.strictSame(
+    [...new Set(seen.map(({ status }) => status))].sort(),
+    [200, 503],
+    'no other status',
+  );
   await server.enroll();
 });
 

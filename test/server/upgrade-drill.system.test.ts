@@ -124,6 +124,6 @@ async function upgrade(t: Test, released: string): Promise<void> {
   };
   await eventually(finish, FINISHED_WITHIN_MS, 'the end of the upgrade');
   await pause(DRAINED_AFTER_MS);
-  t.same([...site.answers.keys()], ['in'], 'no request was rejected');
+  t.strictSame([...site.answers.keys()], ['in'], 'no request was rejected');
   t.comment(`${site.answers.get('in')} authentications`);
 }

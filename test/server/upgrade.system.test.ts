@@ -37,7 +37,7 @@ t.test('an older and a newer binary run side by side until the upgrade is finish
     t.equal(await server.authenticate(first.credential), 'in');
     t.equal(await server.authenticate(second.credential), 'in');
   }
-  t.same(await formats(), ['{"v":'], 'the newer binary writes what the older can read');
+  t.strictSame(await formats(), ['{"v":'], 'the newer binary writes what the older can read');
 
   const rejected = await finish();
   t.equal(rejected.exitCode, 3);
@@ -47,7 +47,7 @@ t.test('an older and a newer binary run side by side until the upgrade is finish
   await eventually(async () => (await finish()).exitCode === 0, 30_000, 'the end of the upgrade');
 
   const third = await newer.enroll();
-  t.same(await formats(), ['[2,"d', '{"v":']);
+  t.strictSame(await formats(), ['[2,"d', '{"v":']);
   const fresh = await halo.add();
   for (const server of [newer, fresh]) {
     for (const { credential } of [first, second, third]) {

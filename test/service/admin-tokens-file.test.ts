@@ -26,24 +26,30 @@ const BOB = `halo_admin_${'b'.repeat(40)}`;
 const named = (name: string, token: string): AdminToken => ({ name, digest: digestOf(token) });
 
 t.test('each line is a token, with or without a name', async (t) => {
-  t.same(parseAdminTokens(`${ANN}\n`), [named('admin', ANN)]);
-  t.same(parseAdminTokens(`\n ann:${ANN} \r\n\nbob:${BOB}\n`), [
+  t.strictSame(parseAdminTokens(`${ANN}\n`), [named('admin', ANN)]);
+  t.strictSame(parseAdminTokens(`\n ann:${ANN} \r\n\nbob:${BOB}\n`), [
     named('ann', ANN),
     named('bob', BOB),
   ]);
-  t.same(parseAdminTokens(`# ours\nann:${ANN} # since May\n#bob:${BOB}\n`), [named('ann', ANN)]);
-  t.same(parseAdminTokens(`${ANN}\n${BOB}`), [named('admin', ANN), named('admin-2', BOB)]);
-  t.same(parseAdminTokens(`ann:${ANN}\nann:${BOB}`).length, 2, 'one name may have two tokens');
-  t.same(parseAdminTokens(`ann:${ANN}\nann:${ANN}`).length, 1);
+  t.strictSame(parseAdminTokens(`# ours\nann:${ANN} # since May\n#bob:${BOB}\n`), [
+    named('ann', ANN),
+  ]);
+  t.strictSame(parseAdminTokens(`${ANN}\n${BOB}`), [named('admin', ANN), named('admin-2', BOB)]);
+  t.strictSame(
+    parseAdminTokens(`ann:${ANN}\nann:${BOB}`).length,
+    2,
+    'one name may have two tokens',
+  );
+  t.strictSame(parseAdminTokens(`ann:${ANN}\nann:${ANN}`).length, 1);
 });
 
 t.test('a line with a role limits its token to that role', async (t) => {
-  t.same(parseAdminTokens(`ann:viewer:${ANN}\nbob : approver : ${BOB}`), [
+  t.strictSame(parseAdminTokens(`ann:viewer:${ANN}\nbob : approver : ${BOB}`), [
     { ...named('ann', ANN), role: 'viewer' },
     { ...named('bob', BOB), role: 'approver' },
   ]);
-  t.same(parseAdminTokens(`ann:admin:${ANN}`), [named('ann', ANN)], 'admin is the default');
-  t.same(parseAdminTokens(`viewer:${ANN}`), [named('viewer', ANN)], 'a name is not a role');
+  t.strictSame(parseAdminTokens(`ann:admin:${ANN}`), [named('ann', ANN)], 'admin is the default');
+  t.strictSame(parseAdminTokens(`viewer:${ANN}`), [named('viewer', ANN)], 'a name is not a role');
   t.equal(firstToken(`ann:viewer:${ANN}`), ANN, 'only the token is returned');
 });
 
@@ -129,10 +135,10 @@ t.test('a missing file is created with a new token that only its owner can read'
   t.equal(statSync(join(path, '..')).mode & 0o777, 0o700);
   const token = readFileSync(path, 'utf8').trim();
   t.equal(isWellFormedSecret(token, 'admin'), true);
-  t.same(seen, [[named('admin', token)]]);
-  t.same(readdirSync(join(path, '..')), ['admin-token'], 'no temp file is left');
+  t.strictSame(seen, [[named('admin', token)]]);
+  t.strictSame(readdirSync(join(path, '..')), ['admin-token'], 'no temp file is left');
   const again = await startWatch(path);
-  t.same(again.seen, seen);
+  t.strictSame(again.seen, seen);
 });
 
 t.test('watchers that create the file concurrently agree on one token', async (t) => {
@@ -148,7 +154,7 @@ t.test('a changed file takes effect after the next poll, without a restart', asy
   t.equal(seen.length, 1, 'no change, no callback');
   writeFileSync(path, `bob:${BOB}\n`);
   await poll();
-  t.same(seen.at(-1), [named('bob', BOB)]);
+  t.strictSame(seen.at(-1), [named('bob', BOB)]);
   t.match(logged.join('\n'), /"names":\["bob"\]/);
   t.notMatch(logged.join('\n'), new RegExp(`${BOB}|${ANN}`), 'no token in the log');
   watch.close();
@@ -162,11 +168,11 @@ t.test('the swap of a symbolic link is noticed', async (t) => {
   symlinkSync('old', join(folder, '..data'));
   symlinkSync('..data/tokens', join(folder, 'tokens'));
   const { poll, seen } = await startWatch(join(folder, 'tokens'));
-  t.same(seen, [[named('ann', ANN)]]);
+  t.strictSame(seen, [[named('ann', ANN)]]);
   symlinkSync('new', join(folder, '..next'));
   renameSync(join(folder, '..next'), join(folder, '..data'));
   await poll();
-  t.same(seen.at(-1), [named('bob', BOB)]);
+  t.strictSame(seen.at(-1), [named('bob', BOB)]);
 });
 
 t.test('a file that becomes invalid is reported once, and the last tokens stay', async (t) => {
@@ -183,7 +189,7 @@ t.test('a file that becomes invalid is reported once, and the last tokens stay',
   t.equal(logged.length, 2, 'a new error is logged');
   writeFileSync(path, `bob:${BOB}\n`);
   await poll();
-  t.same(seen.at(-1), [named('bob', BOB)], 'recovers automatically');
+  t.strictSame(seen.at(-1), [named('bob', BOB)], 'recovers automatically');
 });
 
 t.test('a folder holds one token per file, named by the file', async (t) => {
@@ -198,13 +204,13 @@ t.test('a folder holds one token per file, named by the file', async (t) => {
   });
   mkdirSync(join(folder, 'tokens', 'below'));
   const { seen, poll } = await startWatch(join(folder, 'tokens'));
-  t.same(seen, [[named('ann', ANN), named('robert', BOB)]]);
+  t.strictSame(seen, [[named('ann', ANN), named('robert', BOB)]]);
   writeFileSync(join(folder, 'tokens', 'carl'), ANN);
   await poll();
   t.equal(seen.length, 1, 'one token under two names is rejected');
   rmSync(join(folder, 'tokens', 'ann'));
   await poll();
-  t.same(seen.at(-1), [named('robert', BOB), named('carl', ANN)]);
+  t.strictSame(seen.at(-1), [named('robert', BOB), named('carl', ANN)]);
 });
 
 t.test('an invalid file is rejected at startup, and a closed watch stops polling', async (t) => {

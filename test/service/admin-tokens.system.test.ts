@@ -27,7 +27,7 @@ t.test('a replica audits whose tokens changed, without revealing the tokens', as
   // Each attempt has its own address, so that polling does not count as a brute-force attack.
   const statusWith = async (token: string): Promise<number> =>
     (await server.call('GET', '/v1/status', { token, headers: fromAnotherAddress() })).status;
-  t.same([await statusWith(tokenOf(2)), await statusWith(tokenOf(4))], [200, 401]);
+  t.strictSame([await statusWith(tokenOf(2)), await statusWith(tokenOf(4))], [200, 401]);
   const tokens = `root:${ADMIN_TOKEN}\nbea:${tokenOf(3)}\neve:${tokenOf(4)}\n`;
   writeFileSync(installation.tokenFile, tokens);
   await eventually(async () => (await statusWith(tokenOf(4))) === 200, 30_000, 'the new token');

@@ -28,7 +28,10 @@ t.test('a write check that hangs makes the replica unready until it completes', 
   await until(() => hanging.length > 0);
   state.skippedMs += 10_001;
   await until(() => state.reasons.length > 0);
-  t.same([state.reasons, hanging.length], [['storage is not writable: no response for 10 s'], 1]);
+  t.strictSame(
+    [state.reasons, hanging.length],
+    [['storage is not writable: no response for 10 s'], 1],
+  );
   state.isHung = false;
   hanging[0]!();
   await until(() => state.reasons.length === 0);

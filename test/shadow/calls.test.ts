@@ -111,8 +111,9 @@ const CASES: Readonly<
   endless: [
     (response) => {
       response.writeHead(200, { 'content-type': 'application/json' });
-      const more = (): void =>
-        void (response.destroyed || response.write('x'.repeat(500_000), more));
+      const more = (error?: Error | null): void => {
+        if (!error && !response.destroyed) response.write('x'.repeat(500_000), more);
+      };
       more();
     },
     undefined,
@@ -139,7 +140,7 @@ t.test('every provider response becomes a pair with its text or failure reason',
     const one = settled.find(({ pair }) => pair === call.pair)!;
     const pair = pairIn(one);
     const { answer } = JSON.parse(pair.plain);
-    t.same([answer.text, pair.failure], [text, failure], name);
+    t.strictSame([answer.text, pair.failure], [text, failure], name);
     t.equal(
       one.charged,
       { usage: 20, reserved: call.amount, nothing: 0 }[cost],
@@ -160,7 +161,7 @@ t.test('a request that was never sent costs nothing, and its cause is logged onc
     await worker.take(jobOf(id));
     await idle();
   }
-  t.same(
+  t.strictSame(
     settled.map(({ charged }) => charged),
     [0, 0, 0, 0],
   );
@@ -195,7 +196,7 @@ t.test('a candidate’s request matches the reservation and omits caller metadat
   const [call] = provider.calls;
   t.equal(call?.path, '/v1/chat/completions');
   t.equal(call?.authorization, `Bearer ${KEY}`);
-  t.same(call?.body, {
+  t.strictSame(call?.body, {
     model: 'small',
     messages: [{ role: 'user', content: 'Hello' }],
     temperature: 0.5,
@@ -228,13 +229,13 @@ t.test('a repeated job is not called again, and a lost response loses no call', 
   const provider = await openProvider(t, { small: completing('Hé', [10, 5]) });
   const { worker, budget, settled, idle } = openWorker(t, [candidateOf(provider, 'small')]);
   const first = await worker.take(jobOf('job'));
-  t.same(await worker.take(jobOf('job')), first);
+  t.strictSame(await worker.take(jobOf('job')), first);
   await idle();
   t.equal(provider.calls.length, 1);
   budget.loses.push(true);
   matches(t, await worker.take(jobOf('lost')), [{ reserved: Number }]);
   await idle();
-  t.same([provider.calls.length, settled.length], [2, 2]);
+  t.strictSame([provider.calls.length, settled.length], [2, 2]);
   budget.loses.push(true, true);
   await rejectsWith(t, worker.take(jobOf('lost twice')), { code: 'outcome_unknown' });
   budget.loses.push(true);
@@ -277,13 +278,13 @@ t.test('a call is aborted on timeout, when its model is killed, or on shutdown',
   notifyKilled();
   await eventually(() => settled.length === 2, 30_000, 'an abort');
   await worker.stop(0);
-  t.same(
+  t.strictSame(
     settled.map((one) => pairIn(one).failure),
     ['timeout', 'killed', 'stopped'],
   );
   await eventually(() => provider.calls.every(({ isAborted }) => isAborted), 30_000, 'all aborted');
   const pairs = await openWorker(t, candidates.slice(1, 2), { killed }).worker.take(jobOf('b'));
-  t.same(pairs, [{ candidate: 'killed', reason: 'killed' }]);
+  t.strictSame(pairs, [{ candidate: 'killed', reason: 'killed' }]);
   t.equal(provider.calls.length, 3);
 });
 
@@ -301,10 +302,10 @@ t.test('a candidate is not sent requests that it does not support', async (t) =>
   };
   for (const [what, request] of Object.entries(requests)) {
     const pairs = await worker.take(jobOf(what, request));
-    t.same([pairs[0]?.reason, pairs[1]?.reason], ['not_shadowable', undefined], what);
+    t.strictSame([pairs[0]?.reason, pairs[1]?.reason], ['not_shadowable', undefined], what);
   }
   await idle();
-  t.same(
+  t.strictSame(
     provider.calls.map(({ body }) => body.model),
     ['all', 'all'],
   );
@@ -312,7 +313,7 @@ t.test('a candidate is not sent requests that it does not support', async (t) =>
   t.ok(amounts[1]! > 50_000, 'an image is not priced by its URL length');
   const spoken = { messages: [{ role: 'user', content: [{ type: 'input_audio' }] }] };
   const none = await worker.take(jobOf('spoken', spoken));
-  t.same(
+  t.strictSame(
     none.map(({ reason }) => reason),
     ['not_shadowable', 'not_shadowable'],
   );
@@ -330,6 +331,6 @@ t.test('sampling selects its share of jobs, the same ones on every worker', asyn
   };
   const one = await taken();
   const two = await taken();
-  t.same(one, two);
+  t.strictSame(one, two);
   t.ok(one.length > 25 && one.length < 75, `${one.length} of 200`);
 });

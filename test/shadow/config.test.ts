@@ -46,7 +46,7 @@ t.test('prices come from the candidate or else from the price file', async (t) =
     'small.key': 'sk-1',
   });
   const { candidates } = await readShadowConfig(join(folder, 'shadow.yaml'), () => undefined);
-  t.same(
+  t.strictSame(
     candidates.map(({ price }) => price),
     [
       { input: 0.15, output: 0.6, cacheRead: 0.075 },
@@ -60,7 +60,7 @@ t.test('a key that others can read causes a warning', async (t) => {
   writeFileSync(join(folder, 'small.key'), 'sk-1\n', { mode: 0o644 });
   const warned: string[] = [];
   await readShadowConfig(join(folder, 'shadow.yaml'), (file) => warned.push(file));
-  t.same(warned, [join(folder, 'small.key')]);
+  t.strictSame(warned, [join(folder, 'small.key')]);
 });
 
 t.test('a number with a dot as thousands separator is accepted with a warning', async (t) => {

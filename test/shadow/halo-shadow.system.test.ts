@@ -64,10 +64,10 @@ t.test('spending survives a worker’s crash, and a new scope starts at zero', a
   );
   await worker.stop('SIGKILL');
   const next = await shadow.start(data);
-  t.same(await shadowBudgetOf(next), [used, held], 'interrupted calls stay charged in full');
+  t.strictSame(await shadowBudgetOf(next), [used, held], 'interrupted calls stay charged in full');
   await next.stop();
   const fresh = await shadow.start(data, ['--budget-scope', 'second']);
-  t.same(await shadowBudgetOf(fresh), [0, 0]);
+  t.strictSame(await shadowBudgetOf(fresh), [0, 0]);
   await fresh.stop();
   for (const { output } of [worker, next, fresh]) {
     t.notMatch(output, PROVIDER_KEY);
@@ -87,24 +87,24 @@ t.test('an invalid job gets a specific error and calls no provider', async (t) =
     return [status, json.code, json.errors?.[0]?.pointer];
   };
   const job = jobBody('a') as Record<string, unknown>;
-  t.same(await send(job, ''), [401, 'credential_missing', undefined]);
-  t.same(await send(job, 'halo_gateway_x'), [401, 'token_unknown', undefined]);
-  t.same(await send(job, VIEWER_TOKEN), [403, 'role_missing', undefined]);
-  t.same(await send({ ...job, id: '' }), [422, 'validation_failed', '/id']);
-  t.same(await send({ ...job, request: 'Hello' }), [422, 'validation_failed', '/request']);
-  t.same(await send({ ...job, model: 'x' }), [422, 'validation_failed', '/model']);
-  t.same(await send({ ...job, request: { text: 'x'.repeat(5e6) } }), [
+  t.strictSame(await send(job, ''), [401, 'credential_missing', undefined]);
+  t.strictSame(await send(job, 'halo_gateway_x'), [401, 'token_unknown', undefined]);
+  t.strictSame(await send(job, VIEWER_TOKEN), [403, 'role_missing', undefined]);
+  t.strictSame(await send({ ...job, id: '' }), [422, 'validation_failed', '/id']);
+  t.strictSame(await send({ ...job, request: 'Hello' }), [422, 'validation_failed', '/request']);
+  t.strictSame(await send({ ...job, model: 'x' }), [422, 'validation_failed', '/model']);
+  t.strictSame(await send({ ...job, request: { text: 'x'.repeat(5e6) } }), [
     413,
     'body_too_large',
     undefined,
   ]);
-  t.same(
+  t.strictSame(
     await send({ ...job, request: {} }),
     [200, undefined, undefined],
     'a non-chat request is skipped',
   );
   const seen = await worker.call('GET', '/api/v1/shadow-comparison', { token: VIEWER_TOKEN });
-  t.same([seen.status, seen.json], [200, { candidates: [] }]);
+  t.strictSame([seen.status, seen.json], [200, { candidates: [] }]);
   t.equal(provider.calls.length, 0);
 });
 
@@ -138,7 +138,7 @@ t.test('an export decrypts with the key, and reveals nothing without it', async 
   const small = await command('export-pairs', '--candidate', 'small', ...data);
   t.equal(small.out.trimEnd().split('\n').length, 2);
   const none = await command('export-pairs', '--candidate', 'smal', ...data);
-  t.same(none, { code: 0, out: '', err: 'No matching pairs.\n' });
+  t.strictSame(none, { code: 0, out: '', err: 'No matching pairs.\n' });
   const wrongKey = join(shadow.folder, 'wrong-key');
   writeFileSync(wrongKey, Buffer.alloc(32, 8).toString('base64'));
   const wrong = await runOn(all.out, ...decrypt, wrongKey);

@@ -70,7 +70,7 @@ t.test('tool calls are reassembled wherever the response is split', async (t) =>
     type: 'function',
     function: { name: id, arguments: text },
   }));
-  t.same(streamOf(text).toolCalls, expected);
+  t.strictSame(streamOf(text).toolCalls, expected);
   fc.assert(
     fc.property(fc.nat(text.length), (at) => {
       return (
@@ -84,13 +84,13 @@ t.test('tool calls are reassembled wherever the response is split', async (t) =>
 t.test('a candidate gets everything that shapes the response, or is not called', async (t) => {
   const plain = sent({});
   const shaping = { reasoning_effort: 'low', verbosity: 'low', top_k: 3, temperature: 0 };
-  t.same(sent(shaping), { ...plain, ...shaping });
-  t.same(sent({ temperature: 0 }, { omit: ['temperature'] }), plain);
-  t.same(
+  t.strictSame(sent(shaping), { ...plain, ...shaping });
+  t.strictSame(sent({ temperature: 0 }, { omit: ['temperature'] }), plain);
+  t.strictSame(
     sent({ safety_identifier: 'a', session_id: 'b', store: true, service_tier: 'priority' }),
     plain,
   );
-  t.same(
+  t.strictSame(
     sent(
       { audio: null, functions: null, tools: [], tool_choice: 'none', logit_bias: {} },
       { omit: ['logit_bias'] },
@@ -98,7 +98,7 @@ t.test('a candidate gets everything that shapes the response, or is not called',
     plain,
   );
   const history = [{ role: 'assistant', content: null, tool_calls: [], audio: null }];
-  t.same(sent({ messages: history }).messages, [{ role: 'assistant', content: null }]);
+  t.strictSame(sent({ messages: history }).messages, [{ role: 'assistant', content: null }]);
   const functions = { functions: [{ name: 'look' }], function_call: 'auto' };
   matches(t, sent(functions, { takes: ['tools'] }), functions);
   for (const request of [
@@ -152,7 +152,7 @@ t.test('a rejection keeps its reason, and Retry-After pauses the candidate', asy
   await worker.take(jobOf('first'));
   await idle();
   const { cause, plain } = pairIn(settled[0]!);
-  t.same(
+  t.strictSame(
     [cause, JSON.parse(plain).answer.error],
     ['429 unsupported_value temperature', 'No temperature for [key].'],
   );
@@ -160,7 +160,7 @@ t.test('a rejection keeps its reason, and Retry-After pauses the candidate', asy
   skippedMs = 30_000;
   matches(t, await worker.take(jobOf('later')), [{ pair: String }]);
   const after = (headers: Record<string, string>) => retryAfterMs(new Headers(headers), 0);
-  t.same(
+  t.strictSame(
     [
       after({ 'retry-after': new Date(5_000).toUTCString() }),
       after({ 'retry-after-ms': '250' }),
@@ -204,7 +204,7 @@ t.test('an Azure deployment gets its query and its key header', async (t) => {
   const { worker, idle } = openWorker(t, [candidateOf(provider, 'small', azure)]);
   await worker.take(jobOf('job'));
   await idle();
-  t.same(
+  t.strictSame(
     [provider.calls[0]?.path, provider.calls[0]?.authorization, key],
     ['/v1/chat/completions?api-version=1', undefined, KEY],
   );
@@ -229,7 +229,7 @@ t.test('queued bytes are bounded, and every accepted job is settled', async (t) 
   const job = (id: string, size: number) =>
     jobOf(id, { messages: [{ role: 'user', content: 'x'.repeat(size) }] });
   const results = await Promise.allSettled([...'abcde'].map((id) => worker.take(job(id, 10_000))));
-  t.same(
+  t.strictSame(
     results.map(({ status }) => status === 'fulfilled'),
     [true, true, true, false, false],
   );

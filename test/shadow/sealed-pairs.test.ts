@@ -60,7 +60,7 @@ t.test('after a rotation, the new key encrypts and both keys decrypt', async (t)
   const both = parsePairKeys(`# the newest first\nof-march: ${next}\n${old}\n`);
   const after = seal(both[0], 'b', TEXT, systemRandom);
   t.not('keyId' in before && before.keyId, 'keyId' in after && after.keyId);
-  t.same([unseal(both, 'a', before), unseal(both, 'b', after)], [TEXT, TEXT]);
+  t.strictSame([unseal(both, 'a', before), unseal(both, 'b', after)], [TEXT, TEXT]);
   throwsWith(t, () => unseal([keyOf(old)], 'b', after), { code: 'pair_key_missing' });
 });
 
@@ -78,7 +78,7 @@ t.test('a key is read however its file was saved, and mistakes are reported', as
   const folder = t.testdir({ ...files, short: 'c2hvcnQ=\n', quoted: `"${base64}"`, empty: '\n' });
   for (const name of Object.keys(files)) {
     const [key] = await readPairKeys(`${folder}/${name}`);
-    t.same(Buffer.from(key?.key ?? []), bytes, name);
+    t.strictSame(Buffer.from(key?.key ?? []), bytes, name);
   }
   for (const name of ['short', 'quoted', 'empty', 'missing']) {
     const error = await readPairKeys(`${folder}/${name}`).catch((one: Error) => one);
@@ -92,7 +92,7 @@ t.test('an exported line round-trips, sealed or not', async (t) => {
   for (const used of [key, undefined]) {
     const line = lineOf('pair-1', seal(used, 'pair-1', TEXT, systemRandom));
     const fields = used === undefined ? ['id', 'v', 'plain'] : ['id', 'v', 'keyId', 'sealed'];
-    t.same(Object.keys(JSON.parse(line)), fields);
+    t.strictSame(Object.keys(JSON.parse(line)), fields);
     t.equal(decryptLine(line, 1, [key]), TEXT);
   }
   for (const line of ['{', '[]', '{"id":"a","v":2,"plain":"x"}', '{"id":"a","v":1}']) {

@@ -29,10 +29,14 @@ t.test('a killed worker’s call is made once and charged once', async (t) => {
   await eventually(() => provider.calls.length === 1, 30_000, 'the call');
   await one.stop('SIGKILL');
   const { reserved } = first.pairs[0];
-  t.same(await shadowBudgetOf(two), [reserved, reserved]);
+  t.strictSame(await shadowBudgetOf(two), [reserved, reserved]);
   const again = await sendJob(two, 'job');
-  t.same([again.status, again.pairs], [202, first.pairs], 'another worker responds identically');
-  t.same(await shadowBudgetOf(two), [reserved, reserved]);
+  t.strictSame(
+    [again.status, again.pairs],
+    [202, first.pairs],
+    'another worker responds identically',
+  );
+  t.strictSame(await shadowBudgetOf(two), [reserved, reserved]);
   t.equal(provider.calls.length, 1);
 });
 
@@ -61,7 +65,7 @@ t.test('in a storage outage, no provider is called and the worker reports it', a
     'a reservation',
   );
   await eventually(async () => (await shadowBudgetOf(worker))[1] === 0, 30_000, 'settled');
-  t.same(await shadowBudgetOf(worker), [15, 0]);
+  t.strictSame(await shadowBudgetOf(worker), [15, 0]);
   t.equal(provider.calls.length, 1);
 });
 
@@ -110,7 +114,7 @@ t.test('a model killed on a server with the same database gets no more calls', a
   // The provider may still receive the aborted call of an earlier job, so this one is marked.
   const body = jobBody('last', 'the last question');
   const last = await worker.call('POST', '/api/v1/shadow-jobs', { token: JOB_TOKEN, body });
-  t.same(last.json.pairs, killed);
+  t.strictSame(last.json.pairs, killed);
   t.notMatch(JSON.stringify(provider.calls), 'the last question');
   t.notMatch(worker.output, token);
 });

@@ -15,13 +15,13 @@ t.test('timers of a suspended thread run in order when it is released', async (t
   thread.schedule(note('last'), 100);
   thread.hold();
   await base.advance(50);
-  t.same(ran, []);
+  t.strictSame(ran, []);
   t.equal(thread.monotonicMs(), 1_050, 'time passes');
   t.equal(thread.heldMs(), 50);
   cancelled.cancel();
   thread.release();
   await base.advance(100);
-  t.same(ran, ['first 1050', 'second 1050', 'last 1100']);
+  t.strictSame(ran, ['first 1050', 'second 1050', 'last 1100']);
   t.equal(thread.heldMs(), 50);
 });
 
@@ -67,12 +67,12 @@ t.test('the storage clock reports its range during an interval', async (t) => {
   store.step(-40);
   await base.advance(10);
   t.equal(store.wallMs(), startMs + 70);
-  t.same(store.during(1_050, 1_110), {
+  t.strictSame(store.during(1_050, 1_110), {
     lowMs: startMs + 50,
     highMs: startMs + 100,
     highestMs: startMs + 100,
   });
-  t.same(store.during(1_105, 9_999), {
+  t.strictSame(store.during(1_105, 9_999), {
     lowMs: startMs + 65,
     highMs: startMs + 70,
     highestMs: startMs + 100,

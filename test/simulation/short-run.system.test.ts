@@ -18,7 +18,7 @@ t.test('a simulated run is determined by its seed', async (t) => {
   const again = await simulate(7);
   const other = await simulate(8);
   t.ok(first.calls > 100);
-  t.same(again.trace, first.trace);
+  t.strictSame(again.trace, first.trace);
   t.equal(again.hash, first.hash);
   t.not(other.hash, first.hash);
 });

@@ -114,7 +114,7 @@ for (const pooled of [false, true]) {
         await raiseValue(store, 'highest', number);
         await store.recordLastSeen(new Map([['dev_1', 1_700_000_000_000 + number]]));
       });
-      t.same(failed, [], 'every call succeeded');
+      t.strictSame(failed, [], 'every call succeeded');
       t.equal((await stores[0]!.counters(['attempts'])).get('attempts'), 120);
       t.equal((await stores[0]!.lastSeenOf(['dev_1'])).get('dev_1'), 1_700_000_000_119);
       t.equal((await stores[0]!.kv.get(['highest'])).get('highest')?.value, '119');
@@ -211,7 +211,7 @@ t.test('notifications arrive despite an idle session timeout', async (t: Test) =
   listener.start();
   await until('it listens', () => listener.isListening);
   await idleLongerThan(database, 'halo_serving');
-  t.same(stopped, ['Receiving LISTEN/NOTIFY notifications from other replicas.']);
+  t.strictSame(stopped, ['Receiving LISTEN/NOTIFY notifications from other replicas.']);
 });
 
 t.test(

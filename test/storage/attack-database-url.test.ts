@@ -71,7 +71,7 @@ t.test('a role or a database may have any name', async (t) => {
   for (const name of ['ro le"x', "o'x", 'рöле', 'a@b:c/d?e#f&g', '%41', 'UPPER', '😀', '..']) {
     const url = `postgres://${encodeURIComponent(name)}:p@127.0.0.1/${encodeURIComponent(name)}`;
     const { user, database } = clientConfig({ url });
-    t.same([user, database], [name, name]);
+    t.strictSame([user, database], [name, name]);
   }
 });
 

@@ -53,7 +53,7 @@ for (const [what, harm] of Object.entries(HARM)) {
       'store_unavailable',
     );
     await rejectsWith(t, probe(store), { code: 'store_unavailable', message: /removed or moved/ });
-    t.same(await view.catchUp(), [], 'reads continue');
+    t.strictSame(await view.catchUp(), [], 'reads continue');
   });
 }
 
@@ -67,5 +67,5 @@ t.test('a data directory that returns is writable again, without the failed writ
   await store.close();
   const again = openInProcess(dataDir);
   t.teardown(() => again.close());
-  t.same((await View.replay(again.connect(), ['a'])).bodies('a'), [body(1), body(3)]);
+  t.strictSame((await View.replay(again.connect(), ['a'])).bodies('a'), [body(1), body(3)]);
 });

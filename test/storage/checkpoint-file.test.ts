@@ -10,7 +10,7 @@ t.test('concurrent updates of the checkpoint file all take effect', async (t) =>
   const file = checkpointFile(join(t.testdir(), 'published.json'));
   await Promise.all([1, 2, 3, 4].map((seq) => file.add(numbered(seq))));
   await Promise.all([file.forget([numbered(2)]), file.add(numbered(5))]);
-  t.same(await file.read(), [1, 3, 4, 5].map(numbered));
+  t.strictSame(await file.read(), [1, 3, 4, 5].map(numbered));
 });
 
 t.test('a failed update of the checkpoint file does not block later ones', async (t) => {
@@ -19,5 +19,5 @@ t.test('a failed update of the checkpoint file does not block later ones', async
   await t.rejects(file.add(numbered(1)), /not a valid checkpoint file/);
   rmSync(path);
   await file.add(numbered(2));
-  t.same(await file.read(), [numbered(2)]);
+  t.strictSame(await file.read(), [numbered(2)]);
 });

@@ -62,7 +62,7 @@ t.test('model: hooks can fail an operation or lose its response', async (t) => {
   faults = { after: 'outcome_unknown' };
   t.equal(await codeOf(() => view.append(unkeyed('a', 2))), 'outcome_unknown');
   faults = {};
-  t.same(
+  t.strictSame(
     (await view.catchUp()).map((record) => record.body),
     [body(2)],
   );
@@ -83,6 +83,6 @@ t.test('model: a delayed read returns the earlier state; others are synchronous'
   const old = slow.catchUp(view.position);
   await view.append(unkeyed('a', 1));
   release();
-  t.same((await old).records, []);
+  t.strictSame((await old).records, []);
   t.notOk(view.store.catchUp(view.position) instanceof Promise);
 });

@@ -77,7 +77,7 @@ t.test('the cost of a read does not depend on the length of the audit log', asyn
   const store = opened.connect();
   while (await store.evidence.indexMore());
   const segments = readdirSync(join(dataDir, 'chain')).sort();
-  t.same(
+  t.strictSame(
     readdirSync(indexes).sort(),
     segments.slice(0, -1).map((name) => name.replace('jsonl', 'index')),
     'one index per full segment',

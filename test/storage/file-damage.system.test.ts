@@ -277,7 +277,7 @@ t.test('only the leftovers of a crash are removed', async (t) => {
   const opened = open(dataDir, ONE_LOG);
   t.equal(await findFault(opened.connect(), acknowledged), undefined);
   await opened.close();
-  t.same(
+  t.strictSame(
     [...readdirSync(dataDir), 'chain/notes']
       .filter((name) => !['chain', 'chain-index'].includes(name))
       .filter((name) => !/^(log|snapshot)-\d{10}\.jsonl$/.test(name))

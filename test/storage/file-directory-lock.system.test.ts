@@ -162,16 +162,16 @@ t.test('a slow process releases a lock number below that of a newer holder', asy
   await rejectsWith(t, lockDirectory({ ...environment, fileSystem: slow }), {
     code: 'directory_held',
   });
-  t.same(lockNames(dataDir), ['lock-2.sock']);
+  t.strictSame(lockNames(dataDir), ['lock-2.sock']);
 });
 
 t.test('a file that is not a socket does not lock the directory', async (t) => {
   const dataDir = t.testdir();
   writeFileSync(join(dataDir, 'lock-7.sock'), '');
   const lock = await lockDirectory({ dataDir, fileSystem: systemFileSystem, random: systemRandom });
-  t.same(lockNames(dataDir), ['lock-8.sock']);
+  t.strictSame(lockNames(dataDir), ['lock-8.sock']);
   lock.release();
-  t.same(lockNames(dataDir), ['lock-8.sock'], 'the highest number never goes down');
+  t.strictSame(lockNames(dataDir), ['lock-8.sock'], 'the highest number never goes down');
 });
 
 t.test('the storage thread holds its directory until it is closed', async (t) => {

@@ -77,7 +77,7 @@ t.test('a full disk rejects commits until there is space again', async (t) => {
     'store_unavailable',
   );
   t.equal(await codeOf(() => probe(opened)), 'store_unavailable', 'the probe fails');
-  t.same(await view.catchUp(), [], 'reads continue');
+  t.strictSame(await view.catchUp(), [], 'reads continue');
   t.equal((await view.store.counters(['k'])).size, 0);
   failing.clear();
   await probe(opened);
@@ -85,8 +85,8 @@ t.test('a full disk rejects commits until there is space again', async (t) => {
   await opened.close();
   const again = openPatiently(dataDir);
   t.teardown(() => again.close());
-  t.same(again.events, [], 'the rejected commit left nothing');
-  t.same((await View.replay(again.connect(), ['a'])).bodies('a'), [body(1), body(3)]);
+  t.strictSame(again.events, [], 'the rejected commit left nothing');
+  t.strictSame((await View.replay(again.connect(), ['a'])).bodies('a'), [body(1), body(3)]);
 });
 
 t.test('after a failed sync nothing more is written, and its outcome is unknown', async (t) => {
@@ -102,7 +102,7 @@ t.test('after a failed sync nothing more is written, and its outcome is unknown'
   const code = await codeOf(() => view.append(unkeyed('a', 3)));
   t.equal(code, 'store_unavailable', 'even after the disk recovers');
   await rejectsWith(t, probe(opened), { code: 'store_unavailable', message: /Failed to sync/ });
-  t.same(await view.catchUp(), [], 'acknowledged data stays readable');
+  t.strictSame(await view.catchUp(), [], 'acknowledged data stays readable');
   await opened.close();
   const again = openPatiently(dataDir);
   t.teardown(() => again.close());
@@ -163,7 +163,7 @@ t.test('a failed snapshot does not stop the store, and is retried', async (t) =>
     await appendUntil(() => reported('Wrote a snapshot'));
   }
   t.equal(view.bodies('a').length, n);
-  t.same((await View.replay(opened.connect(), ['a'])).contents(), view.contents());
+  t.strictSame((await View.replay(opened.connect(), ['a'])).contents(), view.contents());
 });
 
 t.test('a failed snapshot sync stops all writes, like any failed sync', async (t) => {

@@ -43,7 +43,7 @@ for (const where of ['log', 'snapshot'] as const) {
   t.test(`a replay reads only its streams' part of a loaded ${where}`, async (t) => {
     const { opened, written, reading, counting, path } = await reopened(t, where);
     const later = await View.replay(opened.connect(), STREAMS);
-    t.same(later.applied, written.applied);
+    t.strictSame(later.applied, written.applied);
     await later.append(unkeyed('rare', 'appended after loading'));
     for (const streams of [['rare'], ['rare-too', 'rare'], ['empty']]) {
       const store = counting();
@@ -51,7 +51,7 @@ for (const where of ['log', 'snapshot'] as const) {
       const { applied } = await View.replay(store, streams);
       await store.close();
       const expected = later.applied.filter(({ stream }) => streams.includes(stream));
-      t.same(applied, expected);
+      t.strictSame(applied, expected);
       t.ok(reading.bytes < statSync(path).size / 10, `${streams}: ${reading.bytes} bytes`);
     }
   });

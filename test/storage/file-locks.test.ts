@@ -134,7 +134,7 @@ t.test('a normal close of the storage thread is not reported as a death', async 
   const closed = await startStorageThread({ dataDir: t.testdir() });
   closed.onDeath((cause) => deaths.push(cause));
   await closed.close();
-  t.same(deaths, []);
+  t.strictSame(deaths, []);
 });
 
 t.test('a client that disconnects releases its locks and queued requests', async (t) => {
@@ -215,7 +215,7 @@ t.test('commits wait for the unit of work that read their row', async (t) => {
     }))
     .then(() => order.push('unit'));
   await putValue(store, 'another row', 'x');
-  t.same(order, [], 'another row is not blocked');
+  t.strictSame(order, [], 'another row is not blocked');
   t.equal((await store.kv.get(['row'])).get('row')?.value, '1');
   const change = { op: 'put', key: 'row', value: 'held', expiresAtMs: null };
   await holder.call({
@@ -253,7 +253,7 @@ t.test('a unit of work writes once, and only for its own client', async (t) => {
   holder.port.postMessage({ ...append('first'), id: 101 });
   holder.port.postMessage({ ...append('second'), id: 102 });
   await settle();
-  t.same(answers.map(({ id, ok }) => [id, ok]).sort(), [
+  t.strictSame(answers.map(({ id, ok }) => [id, ok]).sort(), [
     [101, true],
     [102, false],
   ]);

@@ -15,6 +15,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { removeReplaced, replaceFile } from '../../src/storage/file/directory/atomic-file.js';
 import { rejectsWith } from '../fixtures/match.js';
+import { appliesHere } from '../fixtures/restricted.js';
 
 async function write(path: string, text: string): Promise<void> {
   const file = await replaceFile(path, 0o600);
@@ -32,15 +33,24 @@ t.test('a file is replaced atomically, and a link still points to it', async (t)
   t.equal(readFileSync(path, 'utf8'), 'old');
   await begun.drop();
   await write(link, 'new');
-  t.same([readFileSync(path, 'utf8'), lstatSync(link).isSymbolicLink()], ['new', true]);
+  t.strictSame([readFileSync(path, 'utf8'), lstatSync(link).isSymbolicLink()], ['new', true]);
   await removeReplaced(link);
   await write(link, 'made');
   t.equal(readFileSync(path, 'utf8'), 'made', 'a dangling symlink’s target is created');
-  t.same(readdirSync(folder).sort(), ['kept', 'links']);
+  t.strictSame(readdirSync(folder).sort(), ['kept', 'links']);
 });
 
-t.test('pipes and open descriptors are written to directly', async (t) => {
-  const folder = t.testdir({ log: 'before ' });
+t.test('a link to an open descriptor is written to directly', async (t) => {
+  if (!appliesHere(t, 'links to open descriptors')) return;
+  const path = join(t.testdir({ log: 'before ' }), 'log');
+  const log = openSync(path, 'a');
+  await write(`/proc/self/fd/${log}`, 'after');
+  closeSync(log);
+  t.equal(readFileSync(path, 'utf8'), 'before after');
+});
+
+t.test('a pipe is written to directly, and a folder is rejected', async (t) => {
+  const folder = t.testdir();
   const pipe = join(folder, 'pipe');
   execFileSync('mkfifo', [pipe]);
   const impatient = replaceFile(pipe, 0o600, constants.O_NONBLOCK);
@@ -50,10 +60,6 @@ t.test('pipes and open descriptors are written to directly', async (t) => {
   t.equal(await read, 'through');
   await removeReplaced(pipe);
   t.ok(lstatSync(pipe).isFIFO());
-  const log = openSync(join(folder, 'log'), 'a');
-  await write(`/proc/self/fd/${log}`, 'after');
-  closeSync(log);
-  t.equal(readFileSync(join(folder, 'log'), 'utf8'), 'before after');
   await rejectsWith(t, replaceFile(folder, 0o600), { code: 'EISDIR' });
   writeFileSync(join(folder, 'file'), '');
   await rejectsWith(t, replaceFile(join(folder, 'file/below'), 0o600), { code: 'ENOTDIR' });

@@ -64,17 +64,17 @@ t.test('commits and replays continue while snapshots are written', async (t) => 
   writing = false;
   await replaying;
   const replayed = await View.replay(reader, ['a', 'b']);
-  t.same(replayed.contents(), view.contents());
-  t.same(replayed.position, view.position);
+  t.strictSame(replayed.contents(), view.contents());
+  t.strictSame(replayed.position, view.position);
   // A replay does not wait for its files to be unpinned; a later call on the same port does.
   await reader.kv.get(['any']);
   await opened.close();
   const [snapshot = '', ...others] = names(dataDir, 'snapshot');
-  t.same(others, []);
+  t.strictSame(others, []);
   const records =
     readFileSync(join(dataDir, snapshot), 'utf8').match(/"j","a",\d+,"key \d"/g) ?? [];
   const keys = records.map((record) => record.slice(-7));
-  t.same(keys.sort(), [...new Set(keys)], 'only the last record per key');
+  t.strictSame(keys.sort(), [...new Set(keys)], 'only the last record per key');
   t.equal(keys.length, 7);
   t.ok(names(dataDir, 'log').length <= 2, 'older files are gone');
   const again = openInProcess(dataDir);
@@ -83,8 +83,8 @@ t.test('commits and replays continue while snapshots are written', async (t) => 
     const fresh = await View.replay(again.connect(), ['a', 'b']);
     return { contents: fresh.contents(), position: fresh.position };
   })();
-  t.same(contents, view.contents());
-  t.same(position, view.position);
+  t.strictSame(contents, view.contents());
+  t.strictSame(position, view.position);
 });
 
 t.test('files that a replay reads stay until it is done', async (t) => {
@@ -120,7 +120,7 @@ t.test('files that a replay reads stay until it is done', async (t) => {
   await appendUntil(view, () => snapshots(opened) >= 4);
   t.ok(names(dataDir, 'snapshot').includes(before[0] ?? ''), 'kept while being read');
   release();
-  t.same((await replaying).contents(), expected, 'as of the beginning of the replay');
+  t.strictSame((await replaying).contents(), expected, 'as of the beginning of the replay');
   await until(() => !names(dataDir, 'snapshot').includes(before[0] ?? ''));
   t.equal(names(dataDir, 'snapshot').length, 1);
 });
@@ -170,7 +170,7 @@ t.test('expired rows are left out of a snapshot, and IDs continue after it', asy
   const again = openInProcess(dataDir);
   t.teardown(() => again.close());
   const reopened = await View.replay(again.connect(), ['a', 'b']);
-  t.same(reopened.position.cursors, view.position.cursors);
+  t.strictSame(reopened.position.cursors, view.position.cursors);
   const { records } = await reopened.append(unkeyed('a', 'next'));
   t.ok(
     (records[0]?.id ?? 0) > Math.max(...Object.values(view.position.cursors).map(({ id }) => id)),
@@ -194,7 +194,7 @@ t.test('a snapshot that a crash prevented is written at the next open', async (t
   t.teardown(() => opened.close());
   await until(() => snapshots(opened) === 1);
   t.equal(names(dataDir, 'log').length, 1);
-  t.same((await View.replay(opened.connect(), ['a', 'b'])).contents(), view.contents());
+  t.strictSame((await View.replay(opened.connect(), ['a', 'b'])).contents(), view.contents());
 });
 
 t.test('a view far behind catches up from the files, page by page', async (t) => {
@@ -210,8 +210,8 @@ t.test('a view far behind catches up from the files, page by page', async (t) =>
     );
   }
   t.equal((await late.catchUp()).length, records);
-  t.same(late.position, writer.position);
-  t.same(late.contents(), writer.contents());
+  t.strictSame(late.position, writer.position);
+  t.strictSame(late.contents(), writer.contents());
 });
 
 t.test('a store keeps its envelope format until the upgrade is finished', async (t) => {

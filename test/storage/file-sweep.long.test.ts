@@ -24,7 +24,7 @@ t.test('replaced, deleted and swept documents release their capacity', async (t)
   const tables = new Tables();
   const listed = () => tables.list('k', '', 10, 0).map(({ id }) => id);
   for (const id of ['c', 'a', 'b']) tables.apply(['d', 'k', id, 1, 'x', 5]);
-  t.same(listed(), ['a', 'b', 'c']);
+  t.strictSame(listed(), ['a', 'b', 'c']);
   const { bytes } = tables.documents;
   tables.apply(['d', 'k', 'a', 2, 'xЖ', 5]);
   t.equal(tables.documents.bytes, bytes + 3);
@@ -33,11 +33,11 @@ t.test('replaced, deleted and swept documents release their capacity', async (t)
   t.equal(draft.document({ kind: 'k', id: 'c' }, 0), undefined);
   tables.apply(['dd', 'k', 'b']);
   tables.apply(['d', 'k', 'ab', 1, 'x', 5]);
-  t.same(listed(), ['a', 'ab', 'c']);
+  t.strictSame(listed(), ['a', 'ab', 'c']);
   t.equal(tables.sweep(10, 5), 3);
   matches(t, tables.documents, { size: 0, bytes: 0 });
   tables.apply(['d', 'k', 'a', 1, 'x', 9]);
-  t.same(listed(), ['a']);
+  t.strictSame(listed(), ['a']);
 });
 
 t.test('counters count toward capacity until they are swept', async (t) => {

@@ -90,12 +90,12 @@ t.test('an imported database returns the same data as the files', async (t) => {
     await importStore({ url: database.ownerUrl, rowsMax: 7 }, source);
     for (const table of ['halo_kv', 'halo_documents', 'halo_counters']) {
       const expired = `SELECT 1 FROM ${table} WHERE expires_at <= now()`;
-      t.same(await database.sql(expired), [], `no expired rows in ${table}`);
+      t.strictSame(await database.sql(expired), [], `no expired rows in ${table}`);
     }
     const files = openInProcess(dataDir);
     const expected = await contents(files.connect(), source);
     await files.close();
-    t.same(await contents(openStore(t, database.url), source), expected, `seed ${seed}`);
+    t.strictSame(await contents(openStore(t, database.url), source), expected, `seed ${seed}`);
   }
 });
 
@@ -129,7 +129,7 @@ t.test('the import specifies how every table and column is handled', async (t) =
       t.ok(NOT_COPIED.includes(String(name)), `${name} is known to need no copy`);
       continue;
     }
-    t.same(found, [...table.columns].sort(), `copied-tables.ts has the columns of ${name}`);
+    t.strictSame(found, [...table.columns].sort(), `copied-tables.ts has the columns of ${name}`);
     t.notOk(is_numbered, `${name}: copied rows would need ALTER TABLE … RESTART`);
   }
   t.equal(columns.length, copied.size + NOT_COPIED.length, 'no table is missing');

@@ -9,7 +9,7 @@ const HEADER = '-- min-binary-schema: 1\nSELECT 1;\n';
 t.test('this binary has migrations from 1 on, each with a header', async (t) => {
   const migrations = readMigrations();
   t.ok(migrations.length >= 1);
-  t.same(
+  t.strictSame(
     migrations.map(({ version }) => version),
     migrations.map((_, index) => index + 1),
   );

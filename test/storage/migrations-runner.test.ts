@@ -35,17 +35,17 @@ t.test('an empty database is migrated once, and then there is nothing to do', as
   const all = newest.map(({ version, name }) => ({ version, name }));
   // Test databases are disposable, so these durability settings are off.
   const hazards = ['fsync', 'full_page_writes'];
-  t.same(await plan({ url }), { version: 0, target, pending: all, hazards });
+  t.strictSame(await plan({ url }), { version: 0, target, pending: all, hazards });
   await rejectsWith(t, check({ url }), {
     code: 'schema_behind',
     message: /version 0, .* requires \d+: run halo-server migrate/,
   });
-  t.same(await migrate({ url }), { from: 0, to: target, applied: all });
-  t.same(await migrate({ url }), { from: target, to: target, applied: [] });
+  t.strictSame(await migrate({ url }), { from: 0, to: target, applied: all });
+  t.strictSame(await migrate({ url }), { from: target, to: target, applied: [] });
   const done = { version: target, target, pending: [], hazards };
-  t.same(await plan({ url }), done);
-  t.same(await check({ url }), done);
-  t.same(await check({ url: database.url }), done, 'the serving role can check too');
+  t.strictSame(await plan({ url }), done);
+  t.strictSame(await check({ url }), done);
+  t.strictSame(await check({ url: database.url }), done, 'the serving role can check too');
   const [store] = await database.sql('SELECT epoch, write_format FROM halo_store');
   matches(
     t,
@@ -74,8 +74,8 @@ t.test('only one of several processes that start on an empty database migrates',
     Array.from({ length: 4 }, () => run(process.execPath, [program, ownerUrl])),
   );
   const applied = ended.map(({ stdout }) => (JSON.parse(stdout) as MigrationResult).applied.length);
-  t.same(applied.sort(), [0, 0, 0, newest.length]);
-  t.same(await sql('SELECT count(*)::int AS n FROM halo_schema_migrations'), [
+  t.strictSame(applied.sort(), [0, 0, 0, newest.length]);
+  t.strictSame(await sql('SELECT count(*)::int AS n FROM halo_schema_migrations'), [
     { n: newest.length },
   ]);
 });
@@ -93,7 +93,7 @@ t.test('a migration that fails leaves the database as it was', async (t) => {
     code: 'migration_invalid',
     message: /\(next\) failed with 22012/,
   });
-  t.same(await sql("SELECT relname FROM pg_class WHERE relname LIKE 'halo%'"), []);
+  t.strictSame(await sql("SELECT relname FROM pg_class WHERE relname LIKE 'halo%'"), []);
   matches(t, await migrate({ url }), { from: 0, to: newest.length });
 });
 
@@ -147,11 +147,11 @@ t.test('finish raises the format once no live replica needs the old one', async 
   await rejectsWith(t, finish({ url }), { code: 'replica_too_old', message: /Replica old-1 / });
   matches(t, await sql('SELECT write_format FROM halo_store'), [{ write_format: 1 }]);
   await sql("DELETE FROM halo_replicas WHERE replica = 'old-1'");
-  t.same(await finish({ url }), { from: 1, to: DATABASE_FORMAT_NEWEST });
+  t.strictSame(await finish({ url }), { from: 1, to: DATABASE_FORMAT_NEWEST });
   matches(t, await sql('SELECT write_format FROM halo_store'), [
     { write_format: DATABASE_FORMAT_NEWEST },
   ]);
-  t.same(await finish({ url }), { from: DATABASE_FORMAT_NEWEST, to: DATABASE_FORMAT_NEWEST });
+  t.strictSame(await finish({ url }), { from: DATABASE_FORMAT_NEWEST, to: DATABASE_FORMAT_NEWEST });
   await sql(`UPDATE halo_store SET write_format = ${DATABASE_FORMAT_NEWEST + 1}`);
   await rejectsWith(t, finish({ url }), { code: 'schema_ahead' });
 });
@@ -186,7 +186,7 @@ t.test('a database that is not UTF8 is rejected before anything is created', asy
   await cluster.server.sql("CREATE DATABASE latin ENCODING 'LATIN1' TEMPLATE template0");
   const url = cluster.server.superuserUrl('latin');
   await rejectsWith(t, migrate({ url }), { code: 'database_unsuitable', message: /LATIN1/ });
-  t.same(
+  t.strictSame(
     await cluster.server.sql("SELECT 1 FROM pg_class WHERE relname LIKE 'halo%'", 'latin'),
     [],
   );

@@ -71,7 +71,7 @@ t.test('a pooler may lose its server at any byte of a response', async (t) => {
     proxy.breakWithin({ afterBytes: () => bytes, towards: 'client', how: 'cut' });
     rows = (await client.query('SELECT 1 AS a, 2 AS b').catch(() => undefined))?.rows;
     connection.destroy();
-    if (rows !== undefined) t.same(rows, [{ a: 1, b: 2 }], 'only a complete response counts');
+    if (rows !== undefined) t.strictSame(rows, [{ a: 1, b: 2 }], 'only a complete response counts');
   }
   t.ok(bytes > 80, `${bytes} places`);
 });

@@ -84,7 +84,7 @@ t.test('environment variables do not affect where and how to connect', async (t)
   process.env.PGPORT = '1';
   process.env.PGDATABASE = 'other';
   const client = new pg.Client(clientConfig({ url: `postgres://u%40x:p%3A1@/halos` }));
-  t.same(
+  t.strictSame(
     [client.host, client.port, client.database, client.user, client.password, client.ssl],
     ['localhost', 5432, 'halos', 'u@x', 'p:1', false],
   );

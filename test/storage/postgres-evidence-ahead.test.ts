@@ -36,7 +36,7 @@ async function open(t: Test): Promise<Draining> {
   await one.record(...NAMES.slice(0, 5));
   await one.record(...NAMES.slice(5));
   matches(t, await ahead.evidence.drain(LIMIT), { events: LIMIT });
-  t.same(linked, ['abc', 'def'], 'the next batch is linked while the first is written');
+  t.strictSame(linked, ['abc', 'def'], 'the next batch is linked while the first is written');
   return { ...one, ahead, linked };
 }
 
@@ -45,14 +45,14 @@ async function assertChained(
   one: EvidenceDatabase,
   names: readonly string[],
 ): Promise<void> {
-  t.same(await one.chained(), names);
+  t.strictSame(await one.chained(), names);
   matches(t, await one.verified(), { status: 'verified', pending: 0 });
 }
 
 t.test('a batch linked in advance is not linked again', async (t) => {
   const one = await open(t);
   while ((await one.ahead.evidence.pending()) > 0) await one.ahead.evidence.drain(LIMIT);
-  t.same(one.linked, ['abc', 'def', 'ghi'], 'each batch once');
+  t.strictSame(one.linked, ['abc', 'def', 'ghi'], 'each batch once');
   await assertChained(t, one, NAMES);
 });
 
@@ -69,7 +69,7 @@ t.test('the next batch follows a statement that was appended in between', async 
   const one = await open(t);
   await one.store.evidence.append({ kind: 'checkpoint' });
   await one.ahead.evidence.drain(LIMIT);
-  t.same(one.linked.slice(2, 3), ['def'], 'the same batch is linked to another head');
+  t.strictSame(one.linked.slice(2, 3), ['def'], 'the same batch is linked to another head');
   await one.settle(one.ahead);
   await assertChained(t, one, NAMES);
 });
@@ -103,5 +103,5 @@ t.test('a row that cannot be chained is reported only when its batch is due', as
   for (const _ of NAMES) {
     await rejectsWith(t, one.store.evidence.drain(LIMIT), { code: 'evidence_forged' });
   }
-  t.same(await one.chained(), NAMES.slice(0, LIMIT));
+  t.strictSame(await one.chained(), NAMES.slice(0, LIMIT));
 });

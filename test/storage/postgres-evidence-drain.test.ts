@@ -35,7 +35,7 @@ async function tables({ database }: EvidenceDatabase): Promise<string> {
 
 async function assertChained(t: Test, one: EvidenceDatabase): Promise<void> {
   await until('the rest is drained', () => one.settle().then(() => true));
-  t.same(await one.chained(), ['before', 'first', 'second', 'third']);
+  t.strictSame(await one.chained(), ['before', 'first', 'second', 'third']);
   matches(t, await one.verified(), { status: 'verified', pending: 0, records: 5 });
 }
 
@@ -116,7 +116,7 @@ t.test('a connection that breaks during a drain loses and duplicates nothing', a
 t.test('a drain whose backend is terminated leaves its work to the next one', async (t) => {
   const one = await open(t);
   const linker = linkerWith(one.parts.store.linker, async () => {
-    t.same(await one.store.evidence.drain(10), { kind: 'busy' }, 'the lock is held');
+    t.strictSame(await one.store.evidence.drain(10), { kind: 'busy' }, 'the lock is held');
     await one.database.sql(`
       SELECT pg_terminate_backend(pid) FROM pg_locks
       WHERE locktype = 'advisory' AND database = (SELECT oid FROM pg_database
@@ -166,7 +166,7 @@ t.test('a stalled drain blocks others only briefly', async (t) => {
   });
   const stopped = codeOf(() => one.another({ linker }).evidence.drain(10));
   await entered;
-  t.same(await one.store.evidence.drain(10), { kind: 'busy' });
+  t.strictSame(await one.store.evidence.drain(10), { kind: 'busy' });
   const { ms } = await timed(() =>
     until('it was cut off', async () => (await one.store.evidence.drain(10)).kind === 'drained'),
   );
@@ -234,6 +234,6 @@ t.test('an event that is numbered first but committed last is never skipped', as
   t.equal(await one.settle(), 1);
   await commitAfter();
   t.equal(await one.settle(), 1);
-  t.same(await one.chained(), ['early', 'within the drain', 'after the drain']);
+  t.strictSame(await one.chained(), ['early', 'within the drain', 'after the drain']);
   t.equal((await one.verified()).status, 'verified');
 });

@@ -25,7 +25,7 @@ t.test('each drain tries the lock again, without caching it or waiting for it', 
   }
   await one.record('waits');
   const release = await holdDrains(t, one.database.url);
-  for (const { evidence } of replicas) t.same(await evidence.drain(10), BUSY);
+  for (const { evidence } of replicas) t.strictSame(await evidence.drain(10), BUSY);
   t.equal(await streamLocks(one.database, 'waiting'), 0);
   t.equal(await one.store.evidence.pending(), 1);
   await release();
@@ -54,11 +54,11 @@ t.test('recording an event never waits for a drain', async (t) => {
   const draining = codeOf(() => one.another({ linker }).evidence.drain(10));
   await entered;
   await one.record('meanwhile');
-  t.same(await one.store.evidence.drain(10), BUSY, 'lock and head are still held');
+  t.strictSame(await one.store.evidence.drain(10), BUSY, 'lock and head are still held');
   resume();
   await draining;
   await one.settle();
-  t.same(await one.chained(), ['before', 'meanwhile']);
+  t.strictSame(await one.chained(), ['before', 'meanwhile']);
 });
 
 t.test('a writer that bypasses the lock cannot fork the chain', async (t) => {
@@ -93,7 +93,7 @@ t.test('a writer that bypasses the lock cannot fork the chain', async (t) => {
   );
   await database.sql('DROP TRIGGER moves ON halo_audit');
   await one.settle();
-  t.same(await one.chained(), ['a', 'b', 'c']);
+  t.strictSame(await one.chained(), ['a', 'b', 'c']);
   t.equal((await one.verified()).status, 'verified');
 });
 
@@ -104,7 +104,7 @@ t.test('only the backend determines how audit events are written', async (t) => 
   t.teardown(() => files.close());
   t.equal(files.connect().evidence.mode, 'direct');
   const names = SERVE_OPTIONS.map(({ name }) => name);
-  t.same(
+  t.strictSame(
     names.filter((name) => /chain|evidence|outbox|defer|write/.test(name)),
     [],
   );

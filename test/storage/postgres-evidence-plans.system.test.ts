@@ -71,7 +71,7 @@ t.test('no audit log read or append scans a table', async (t) => {
     const before = await scanned(one);
     for (let time = 0; time < TIMES; time += 1) await ask(store);
     await store.close();
-    t.same(await scanned(one), before, name);
+    t.strictSame(await scanned(one), before, name);
   }
 });
 
@@ -95,14 +95,14 @@ t.test('rare records are found through the index, unless it is from another chai
     UPDATE halo_audit_head SET seq = ${SEARCHED_ROWS - 1}`);
   const rare = Array.from({ length: SEARCHED_ROWS }, (_, n) => n).filter((n) => n % 901 === 5);
   while (await store.evidence.indexMore());
-  t.same(await search(store, { kind: 'test.rare' }), rare.reverse());
+  t.strictSame(await search(store, { kind: 'test.rare' }), rare.reverse());
   t.comment('as after a restore of the chain alone');
   await database.sql(`
     UPDATE halo_audit SET record = replace(record, 'test.other', 'test.odd') WHERE seq = 3;
     UPDATE halo_audit SET hash = 'x' WHERE seq = ${SEARCHED_ROWS - 1}`);
-  t.same(await search(store, { kind: 'test.odd' }), [3]);
+  t.strictSame(await search(store, { kind: 'test.odd' }), [3]);
   while (await store.evidence.indexMore());
-  t.same(await search(store, { kind: 'test.odd' }), [3], 'it is recreated');
+  t.strictSame(await search(store, { kind: 'test.odd' }), [3], 'it is recreated');
   const [index] = await database.sql('SELECT count(*) AS blocks FROM halo_audit_blocks');
-  t.same(index, { blocks: String(SEARCHED_ROWS / 1_000) });
+  t.strictSame(index, { blocks: String(SEARCHED_ROWS / 1_000) });
 });

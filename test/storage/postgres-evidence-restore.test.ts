@@ -32,7 +32,7 @@ for (const isChained of [false, true]) {
     await recordIn(other, [one.event('new')]);
     t.equal(await epochNow(), after, 'replaced only once');
     await one.settle();
-    t.same(await one.chained(), ['kept', 'kept', 'new', 'new']);
+    t.strictSame(await one.chained(), ['kept', 'kept', 'new', 'new']);
     matches(t, await one.verified(), { status: 'verified', pending: 0 });
   });
 }
@@ -45,7 +45,7 @@ t.test('a writer whose events all survive the restore is not rejected', async (t
   await restore();
   await one.record('new');
   await one.settle();
-  t.same(await one.chained(), ['kept', 'new']);
+  t.strictSame(await one.chained(), ['kept', 'new']);
 });
 
 t.test('a writer detects that one of its outbox rows was deleted', async (t) => {

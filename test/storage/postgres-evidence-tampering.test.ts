@@ -130,7 +130,7 @@ t.test('any tampering with a pending event stops the drain at its row', async (t
       `${name}: the row is named: ${error.message}`,
     );
     t.notMatch(error.message, /two|test\.happened/, 'row content is not leaked');
-    t.same(await store.evidence.head(), head, `${name}: nothing was chained`);
+    t.strictSame(await store.evidence.head(), head, `${name}: nothing was chained`);
     t.equal(await store.evidence.pending(), ids.length, `${name}: nothing left the outbox`);
     for (const table of TABLES) {
       await database.sql(`
@@ -139,7 +139,7 @@ t.test('any tampering with a pending event stops the drain at its row', async (t
     }
   }
   await one.settle();
-  t.same(await one.chained(), ['zero', 'one', 'two', 'three']);
+  t.strictSame(await one.chained(), ['zero', 'one', 'two', 'three']);
   matches(t, await one.verified(), { status: 'verified', pending: 0 });
 });
 
@@ -157,7 +157,7 @@ t.test('a chained row cannot be chained again, whatever writer it claims', async
     message: /halo_audit_ref_key/,
   });
   t.equal(await store.evidence.pending(), 1);
-  t.same(await one.chained(), ['once']);
+  t.strictSame(await one.chained(), ['once']);
 });
 
 t.test('an authentic row that this binary cannot read waits for a newer one', async (t) => {
@@ -181,7 +181,7 @@ t.test('an authentic row that this binary cannot read waits for a newer one', as
       VALUES (${values.join(', ')})`);
     await one.record(`behind ${code}`);
     await rejectsWith(t, store.evidence.drain(10), { code, message: /^outbox row \d+: / });
-    t.same(await store.evidence.find(newer.ref), {
+    t.strictSame(await store.evidence.find(newer.ref), {
       pending: true,
       event: { ref: newer.ref, text },
     });

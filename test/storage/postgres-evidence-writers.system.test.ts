@@ -57,11 +57,11 @@ t.test('a rolled-back commit’s numbers are reused by the next one', async (t) 
   ];
   t.equal(await codeOf(() => recordIn(one.store, same)), 'write_refused', 'a ref is unique');
   await one.record('c');
-  t.same(Object.values(await numbers(one)), [[1, 2, 3]]);
+  t.strictSame(Object.values(await numbers(one)), [[1, 2, 3]]);
   await one.settle();
   await one.record('d');
   await one.settle();
-  t.same(await one.chained(), ['a', 'b', 'c', 'd']);
+  t.strictSame(await one.chained(), ['a', 'b', 'c', 'd']);
 });
 
 t.test('a pending ref cannot be queued a second time', async (t) => {
@@ -70,7 +70,7 @@ t.test('a pending ref cannot be queued a second time', async (t) => {
   await recordIn(one.store, [event]);
   t.equal(await codeOf(() => recordIn(one.store, [event])), 'write_refused');
   await one.settle();
-  t.same(await one.chained(), ['once']);
+  t.strictSame(await one.chained(), ['once']);
 });
 
 t.test('after an unknown outcome a writer is never used again', async (t) => {
@@ -94,10 +94,13 @@ t.test('after an unknown outcome a writer is never used again', async (t) => {
     });
     const found = await numbers(one);
     t.equal(Object.keys(found).length, 2, 'a separate writer');
-    t.same(found[writer], side === 'request' ? [1] : [1, 2], 'the old writer adds nothing');
+    t.strictSame(found[writer], side === 'request' ? [1] : [1, 2], 'the old writer adds nothing');
     await one.settle();
     const isDone = side === 'response';
-    t.same(await one.chained(), isDone ? ['before', 'unknown', 'after'] : ['before', 'after']);
+    t.strictSame(
+      await one.chained(),
+      isDone ? ['before', 'unknown', 'after'] : ['before', 'after'],
+    );
     t.equal((await one.verified()).status, 'verified');
   }
 });
@@ -108,7 +111,7 @@ t.test('concurrent units of work use separate writers', async (t) => {
   const found = Object.values(await numbers(one));
   t.ok(found.length > 1 && found.length <= 4, `${found.length} writers for as many connections`);
   for (const counts of found) {
-    t.same(
+    t.strictSame(
       counts,
       counts.map((_, index) => index + 1),
       'contiguous, in id order',
@@ -183,7 +186,7 @@ async function killInTurn(
     running[victim] = start();
   }
   await Promise.all(all.map(kill));
-  t.same(
+  t.strictSame(
     all.flatMap(({ complaints: errors }) => errors),
     [],
   );
@@ -198,7 +201,7 @@ async function killInTurn(
   const acknowledged = all.flatMap((replica) => replica.acknowledged);
   t.equal(chained.size, rows.length, 'each once');
   t.ok(acknowledged.length > rounds);
-  t.same(
+  t.strictSame(
     acknowledged.filter((ref) => !chained.has(ref)),
     [],
     `all ${acknowledged.length} acknowledged events`,

@@ -63,7 +63,11 @@ t.test('the store reconnects to a server that is killed and restarted', async (t
   t.equal(dbOpenConnections, 0);
   await cluster.server.start();
   await recovers(t, view);
-  t.same(view.bodies('a'), [body('before'), body('after')], 'acknowledged writes are durable');
+  t.strictSame(
+    view.bodies('a'),
+    [body('before'), body('after')],
+    'acknowledged writes are durable',
+  );
 });
 
 t.test('the store recovers automatically from a server restart under load', async (t) => {
@@ -82,7 +86,7 @@ t.test('the store recovers automatically from a server restart under load', asyn
   await traffic;
   codes.delete(undefined);
   codes.delete('outcome_unknown');
-  t.same(
+  t.strictSame(
     [...codes].filter((code) => code !== 'store_unavailable'),
     [],
   );
@@ -178,7 +182,7 @@ t.test('writers blocked on a lock do not take the reader’s connection', async 
   t.equal(await codeOf(() => store.catchUp(position)), undefined);
   t.equal(await streamLocks(database, 'waiting'), 2, 'they still wait');
   await release();
-  t.same(await Promise.all(units), [undefined, undefined, undefined, undefined]);
+  t.strictSame(await Promise.all(units), [undefined, undefined, undefined, undefined]);
 });
 
 t.test('closing a store immediately rejects calls that wait for a connection', async (t) => {
@@ -197,7 +201,7 @@ t.test('closing a store immediately rejects calls that wait for a connection', a
   });
   const closing = timed(() => store.close());
   const ended = await Promise.all(waiting);
-  t.same(ended.sort(), [
+  t.strictSame(ended.sort(), [
     'outcome_unknown',
     ...Array.from({ length: 4 }, () => 'store_unavailable'),
   ]);

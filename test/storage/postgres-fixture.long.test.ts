@@ -57,7 +57,7 @@ t.test('processes that need the binaries concurrently on a new machine all get t
   for (const { url } of holders) {
     const client = new pg.Client({ connectionString: url });
     await client.connect();
-    t.same((await client.query('SELECT 1 AS one')).rows, [{ one: 1 }]);
+    t.strictSame((await client.query('SELECT 1 AS one')).rows, [{ one: 1 }]);
     await client.end();
   }
   for (const holder of holders) {
@@ -99,7 +99,7 @@ t.test('test files that share a server get separate databases, and clean them up
   const one = await openDatabases();
   const two = await openDatabases();
   const made = [await one.database(), await one.emptyDatabase(), await two.database()];
-  t.same(
+  t.strictSame(
     await names(),
     made.map(({ name }) => name),
   );
@@ -107,7 +107,7 @@ t.test('test files that share a server get separate databases, and clean them up
   client.on('error', () => undefined);
   await client.connect();
   await one.stop();
-  t.same(await names(), [made[2]?.name], 'even with open connections');
+  t.strictSame(await names(), [made[2]?.name], 'even with open connections');
   await two.stop();
-  t.same(await names(), []);
+  t.strictSame(await names(), []);
 });

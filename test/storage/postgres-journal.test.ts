@@ -49,12 +49,16 @@ t.test('three writers and a reader see every record, in the order of its stream'
     await view.catchUp();
     for (const stream of streams) {
       const applied = view.applied.filter((record) => record.stream === stream);
-      t.same(
+      t.strictSame(
         applied.map(({ id }) => id),
         applied.map(({ id }) => id).sort((a, b) => a - b),
         'applied in id order',
       );
-      t.same(new Set(applied.map(({ body }) => body)), written.get(stream), 'none is missing');
+      t.strictSame(
+        new Set(applied.map(({ body }) => body)),
+        written.get(stream),
+        'none is missing',
+      );
       t.equal(applied.length, written.get(stream)?.size, 'no duplicates');
     }
   }
@@ -68,7 +72,7 @@ t.test('a stream that commits later with lower ids is not skipped', async (t) =>
   await slow.query(`SELECT pg_advisory_xact_lock(${lockNumber('early')})`);
   await slow.query("INSERT INTO halo_journal (stream, batch, body) VALUES ('early', 'x', '1')");
   await view.commit({ streams: ['late'] }, () => ({ appends: [unkeyed('late', 2)] }));
-  t.same(await view.catchUp(), [], 'the newer id is read, the older is not visible yet');
+  t.strictSame(await view.catchUp(), [], 'the newer id is read, the older is not visible yet');
   await slow.query('COMMIT');
   matches(t, await view.catchUp(), [{ stream: 'early', body: '1' }]);
 });
@@ -88,7 +92,7 @@ t.test('lock and read in one statement miss what is committed during the wait', 
     `SELECT ${lock}, (SELECT count(*)::int FROM halo_journal WHERE stream = 'a') AS n`,
   );
   const inTwo = view.commit({}, ({ records }) => {
-    t.same(
+    t.strictSame(
       records.map(({ body }) => body),
       ['1'],
       'the unit of work reads after the lock',
@@ -143,6 +147,6 @@ t.test('all records of a commit share a unique random batch mark', async (t) => 
   const rows = await sql('SELECT batch FROM halo_journal ORDER BY id');
   const batches = rows.map(({ batch }) => String(batch));
   t.match(batches[0], /^[0-9a-f]{16}$/);
-  t.same([batches[1], batches[2]], [batches[0], batches[0]]);
+  t.strictSame([batches[1], batches[2]], [batches[0], batches[0]]);
   t.not(batches[3], batches[0]);
 });

@@ -112,7 +112,7 @@ t.test('a fenced write that waited for a takeover fails, and writes nothing', as
   await taking.query('COMMIT');
   t.equal(await writing, 'fenced');
   await view.catchUp();
-  t.same(view.bodies('s'), []);
+  t.strictSame(view.bodies('s'), []);
 });
 
 t.test('a fence is checked against the current time, not the transaction start', async (t) => {
@@ -129,7 +129,7 @@ t.test('a fence is checked against the current time, not the transaction start',
   await holding.query('UPDATE halo_leases SET expires_at = clock_timestamp(); COMMIT');
   t.equal(await writing, 'fenced');
   await view.catchUp();
-  t.same(view.bodies('s'), []);
+  t.strictSame(view.bodies('s'), []);
 });
 
 interface Candidate {
@@ -244,7 +244,7 @@ t.test('an operator’s DELETE, UPDATE or LOCK of the row affects only the leade
   if (fence === undefined) throw new Error('no term');
   const done = await codeOf(() => view.commit({ fence }, () => ({ appends: [unkeyed('s', 2)] })));
   t.equal(done, undefined);
-  t.same(view.bodies('s'), [body(1), body(2)]);
+  t.strictSame(view.bodies('s'), [body(1), body(2)]);
 });
 
 t.test('fifty leases share one connection, and an idle elector rarely polls', async (t) => {
@@ -268,7 +268,7 @@ t.test('fifty leases share one connection, and an idle elector rarely polls', as
   t.ok(perLease < 1, `${perLease} statements/s per lease`);
   t.ok(statements - before <= 3, `${statements - before} statements in ${IDLE_MS} ms for all`);
   t.equal(proxy.connections, 1, 'over one connection');
-  t.same(idle.begun, []);
+  t.strictSame(idle.begun, []);
 });
 
 t.test('riverqueue/river#695: an elector keeps its lease while the pool is blocked', async (t) => {
@@ -295,7 +295,7 @@ t.test('riverqueue/river#695: an elector keeps its lease while the pool is block
   await systemDelay(3 * TTL_MS);
   isHeld = false;
   t.equal(committed, 0, 'every write was blocked');
-  t.same(ended, [], 'three TTLs later');
+  t.strictSame(ended, [], 'three TTLs later');
   t.equal(begun.length, 1);
   await holding.query('COMMIT');
   await Promise.all(writes);

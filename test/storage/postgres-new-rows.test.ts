@@ -39,13 +39,13 @@ async function open(t: Test) {
 t.test('an unwritten new row leaves nothing, and an existing one is read', async (t) => {
   const { store, other, unit, seen, add, stored } = await open(t);
   await store.commit(unit, () => ({}));
-  t.same(await stored(), []);
+  t.strictSame(await stored(), []);
   await add('a');
   await add('b');
   await other.query("UPDATE halo_documents SET expires_at = 'epoch' WHERE kind = 'hold'");
   await add('c');
   t.strictSame(seen, [undefined, 'a', undefined], 'each was decided once');
-  t.same(await stored(), [{ body: 'c' }]);
+  t.strictSame(await stored(), [{ body: 'c' }]);
 });
 
 t.test('a unit of work yields to a transaction that would deadlock with it', async (t) => {
@@ -58,7 +58,7 @@ t.test('a unit of work yields to a transaction that would deadlock with it', asy
   await other.query("SELECT FROM halo_documents WHERE kind = 'use' FOR UPDATE; COMMIT");
   await adding;
   t.strictSame(seen, [undefined, 'a']);
-  t.same(await stored(), [{ body: 'ab' }]);
+  t.strictSame(await stored(), [{ body: 'ab' }]);
 });
 
 t.test('a unit of work retries after a deadlock while locking', async (t) => {
@@ -72,5 +72,5 @@ t.test('a unit of work retries after a deadlock while locking', async (t) => {
       FOR EACH ROW EXECUTE FUNCTION deadlock_once()`);
   await add('a');
   t.strictSame(seen, [undefined]);
-  t.same(await stored(), [{ body: 'a' }]);
+  t.strictSame(await stored(), [{ body: 'a' }]);
 });

@@ -27,10 +27,10 @@ t.test('a commit that never reached the server is unknown, and has no effect', a
   t.equal(await codeOf(() => view.append(unkeyed('a', 'lost'))), 'outcome_unknown');
   proxy.heal();
   await other.catchUp();
-  t.same(other.bodies('a'), [body('before')]);
+  t.strictSame(other.bodies('a'), [body('before')]);
   await until('the view catches up', () => view.catchUp());
   await view.append(unkeyed('a', 'after'));
-  t.same(view.bodies('a'), [body('before'), body('after')]);
+  t.strictSame(view.bodies('a'), [body('before'), body('after')]);
 });
 
 t.test('a commit whose response was lost is unknown, and takes effect', async (t) => {
@@ -41,7 +41,7 @@ t.test('a commit whose response was lost is unknown, and takes effect', async (t
   t.equal(view.position, before, 'the cursor stays where it was');
   proxy.heal();
   await until('the view catches up', () => view.catchUp());
-  t.same(view.bodies('a'), [body('before'), body('done')], 'the next catch-up shows it');
+  t.strictSame(view.bodies('a'), [body('before'), body('done')], 'the next catch-up shows it');
 });
 
 t.test('a connection lost before the commit is sent writes nothing', async (t) => {
@@ -60,7 +60,7 @@ t.test('a connection lost before the commit is sent writes nothing', async (t) =
   t.equal(code, 'store_unavailable');
   t.equal(decided, false);
   await other.catchUp();
-  t.same(other.bodies('a'), [body('before')]);
+  t.strictSame(other.bodies('a'), [body('before')]);
 });
 
 t.test('only an error of the statement itself proves that nothing was done', async (t) => {
@@ -114,7 +114,7 @@ t.test('a rejected write fails its whole unit of work and leaves nothing', async
     t.equal(code, 'write_refused', key.slice(0, 20));
   }
   await other.catchUp();
-  t.same(other.bodies('a'), [body('before')]);
+  t.strictSame(other.bodies('a'), [body('before')]);
   await view.append(unkeyed('a', 'after'));
 });
 

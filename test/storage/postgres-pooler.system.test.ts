@@ -37,7 +37,7 @@ if (hasPgbouncer()) {
     for (const view of views) await view.catchUp();
     t.equal(new Set(views.map((view) => view.contents().join())).size, 1);
     const left = await database.sql("SELECT 1 FROM pg_locks WHERE locktype = 'advisory'");
-    t.same(left, []);
+    t.strictSame(left, []);
   });
 
   t.test('a server connection that dies during a commit leaves no partial writes', async (t) => {
@@ -116,7 +116,7 @@ if (hasPgbouncer()) {
     t.equal(await unanswered('halo_evidence_outbox', () => record('lost')), 'outcome_unknown');
     t.equal(await codeOf(() => record('next')), undefined, 'its number is not used again');
     await one.settle();
-    t.same(await one.chained(), ['lost', 'next']);
+    t.strictSame(await one.chained(), ['lost', 'next']);
     t.equal(
       await unanswered('halo_counters', () => store.count([{ key: 'k', delta: 1, ttlMs: null }])),
       'outcome_unknown',

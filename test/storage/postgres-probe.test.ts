@@ -73,16 +73,16 @@ t.test('each ping renews the replica’s row, using the database clock', async (
   const row = `SELECT replica, reads_format,
     (expires_at - clock_timestamp())::text > '00:00:10' AS alive FROM halo_replicas`;
   const expected = [{ replica: 'one', reads_format: DATABASE_FORMAT_NEWEST, alive: true }];
-  t.same(await database.sql(row), expected);
+  t.strictSame(await database.sql(row), expected);
   await database.sql("UPDATE halo_replicas SET expires_at = 'epoch', reads_format = 1");
   await probe.ping();
-  t.same(await database.sql(row), expected);
+  t.strictSame(await database.sql(row), expected);
   await database.sql("INSERT INTO halo_replicas VALUES ('dead', 1, 'epoch')");
   const last = probe.ping();
   await probe.remove();
   await last;
   t.equal(await codeOf(() => probe.ping()), 'store_unavailable', 'no ping after shutdown');
-  t.same(await database.sql(row), [], 'removed at shutdown, along with stale rows');
+  t.strictSame(await database.sql(row), [], 'removed at shutdown, along with stale rows');
   await probe.remove();
 });
 

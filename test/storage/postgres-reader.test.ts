@@ -14,11 +14,11 @@ t.test('streams of any name are followed side by side', async (t) => {
   const streams = ['plain', 'with "quotes", commas', 'back\\slash', 'ü', '10'];
   const writer = await View.replay(openStore(t, url), streams);
   const reader = await View.replay(openStore(t, url), streams);
-  t.same(await reader.catchUp(), []);
+  t.strictSame(await reader.catchUp(), []);
   await writer.append(...streams.map((stream) => unkeyed(stream, stream)));
   await reader.catchUp();
-  for (const stream of streams) t.same(reader.bodies(stream), [body(stream)]);
-  for (let round = 0; round < 3; round += 1) t.same(await reader.catchUp(), []);
+  for (const stream of streams) t.strictSame(reader.bodies(stream), [body(stream)]);
+  for (let round = 0; round < 3; round += 1) t.strictSame(await reader.catchUp(), []);
 });
 
 t.test('an unchanged position is the same object, and the clock still advances', async (t) => {
@@ -53,7 +53,7 @@ t.test('concurrent catch-up reads each get their own response', async (t) => {
   }
   for (let round = 0; round < 3; round += 1) {
     const caught = await Promise.all(positions.map((position) => store.catchUp(position)));
-    t.same(
+    t.strictSame(
       caught.map(({ records }) => records.length),
       positions.map((_, n) => 20 - n),
     );
@@ -74,9 +74,9 @@ t.test('fragmented responses are reassembled', async (t) => {
     await writer.append(...bodies.map((text) => unkeyed('a', text)));
     applied.push(...(await reader.catchUp()));
     const caught = await Promise.all(Array.from({ length: 5 }, () => reader.catchUp()));
-    t.same(caught.flat(), []);
+    t.strictSame(caught.flat(), []);
   }
-  t.same(
+  t.strictSame(
     applied.map(({ id, body }) => [id, body]),
     writer.applied.map(({ id, body }) => [id, body]),
   );
@@ -101,5 +101,5 @@ t.test('a reader whose backend is terminated fails immediately and reconnects', 
   await sql(`SELECT pg_terminate_backend(pid) FROM pg_stat_activity
     WHERE datname = '${name}' AND usename = 'halo_serving'`);
   await until('the reader is back', () => view.catchUp().then(() => true));
-  t.same(await view.catchUp(), []);
+  t.strictSame(await view.catchUp(), []);
 });

@@ -37,7 +37,7 @@ async function assertHistoryChanged(t: Test, view: View, position: Position, why
       return { appends: [unkeyed('a', 'never')] };
     }),
   );
-  t.same([code, decided], ['history_changed', false], `${why}: no decision is made`);
+  t.strictSame([code, decided], ['history_changed', false], `${why}: no decision is made`);
 }
 
 t.test('any single sign of a changed history is detected', async (t) => {
@@ -60,7 +60,7 @@ t.test('any single sign of a changed history is detected', async (t) => {
       TRUNCATE halo_journal, halo_store;
       INSERT INTO halo_journal SELECT * FROM journal; INSERT INTO halo_store SELECT * FROM store;
       DROP TABLE journal, store`);
-    t.same(await view.catchUp(), [], 'reads recover');
+    t.strictSame(await view.catchUp(), [], 'reads recover');
   }
 });
 
@@ -75,7 +75,7 @@ t.test('a journal that is suddenly empty is not served as a new history', async 
     message: /lost all of its records/,
   });
   await database.sql('INSERT INTO halo_journal SELECT * FROM journal');
-  t.same(await view.catchUp(), [], 'no error once the records are back');
+  t.strictSame(await view.catchUp(), [], 'no error once the records are back');
   await database.sql("TRUNCATE halo_journal; UPDATE halo_store SET epoch = '0123456789abcdef'");
   t.equal(await view.store.replaceEpoch(epoch), '0123456789abcdef', 'unless explicitly replaced');
 });
@@ -95,7 +95,7 @@ t.test('a restored server is noticed even when others wrote past the cursor', as
   );
   await assertHistoryChanged(t, view, lost, 'before anyone wrote');
   const fresh = await View.replay(openStore(t, database.url), ['a', 'b']);
-  t.same(fresh.bodies('a'), [body('kept')]);
+  t.strictSame(fresh.bodies('a'), [body('kept')]);
   for (let n = 0; n < 50; n += 1) await fresh.append(keyed('a', `k${n % 3}`), keyed('b', 'key'));
   await assertHistoryChanged(
     t,
@@ -136,7 +136,7 @@ t.test('a server restart is not a changed history', async (t) => {
   await server.restart();
   await until('back', () => view.catchUp().then(() => true));
   t.not(view.position.serverStart, before.serverStart);
-  t.same(view.position.cursors, before.cursors);
+  t.strictSame(view.position.cursors, before.cursors);
   await view.append(keyed('b', 'key', 'after'));
   await view.catchUp();
 });

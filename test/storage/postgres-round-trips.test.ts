@@ -84,7 +84,7 @@ t.test('a commit that was decided on an outdated view is decided again', async (
   const { record, kill, chained } = await setUp(t);
   await kill();
   await record('decision');
-  t.same(await chained(), ['decision after 1'], 'only the decision that saw the kill counts');
+  t.strictSame(await chained(), ['decision after 1'], 'only the decision that saw the kill counts');
 });
 
 for (const skewMs of [60_000, -60_000]) {
@@ -101,7 +101,7 @@ t.test('an optimistic commit from another history writes nothing', async (t) => 
   const { site, record, chained } = await setUp(t);
   await site.evidence.database.sql("UPDATE halo_store SET epoch = '0123456789abcdef'");
   t.equal(await codeOf(() => record('decision')), 'history_changed');
-  t.same(await chained(), []);
+  t.strictSame(await chained(), []);
 });
 
 t.test('a lost response to an optimistic commit is an unknown outcome', async (t) => {

@@ -32,14 +32,14 @@ t.test('older replicas append to the same streams during an upgrade', async (t) 
   for (let round = 0; round < 3; round += 1) {
     await one.append(unkeyed('a', round), keyed('a', 'k', `new ${round}`), keyed('b', 'k'));
     await database.sql(`SET ROLE halo_serving; ${LEGACY_APPEND}`);
-    t.same(
+    t.strictSame(
       (await other.catchUp()).map((record) => record.body).slice(-3),
       ['old', 'old k', 'old k'],
       'no appended record is skipped',
     );
     await one.catchUp();
   }
-  t.same(one.contents(), other.contents());
+  t.strictSame(one.contents(), other.contents());
 });
 
 t.test('appends continue on a journal that was copied manually', async (t) => {
@@ -75,7 +75,7 @@ t.test('audit events are chained in order, even if outbox IDs are reset', async 
     const result = await one.store.evidence.drain(10);
     events = result.kind === 'drained' ? result.events : 0;
   }
-  t.same(await one.chained(), [...before, ...waiting, ...reset]);
+  t.strictSame(await one.chained(), [...before, ...waiting, ...reset]);
 
   await one.database.sql(`${numbering} SET CACHE 50`);
   await Promise.all(names('cached', 40).map((name) => one.record(name, `${name} too`)));

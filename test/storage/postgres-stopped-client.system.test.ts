@@ -43,7 +43,7 @@ t.test('a process paused during a commit loses the lock and writes nothing', asy
   t.equal((await lines.next()).value, 'store_unavailable', 'its unit of work rolled back');
   await ended;
   await view.catchUp();
-  t.same(view.bodies('a'), [body('mine')]);
+  t.strictSame(view.bodies('a'), [body('mine')]);
 });
 
 t.test('a commit whose network goes silent loses the lock', async (t) => {
@@ -65,7 +65,7 @@ t.test('a commit whose network goes silent loses the lock', async (t) => {
   t.equal(code, undefined);
   t.ok(ms < FREE_WITHIN_MS, `waited ${Math.round(ms)} ms`);
   t.equal(await lost, 'outcome_unknown', 'its commit got no response');
-  t.same(view.bodies('a'), [body('mine')]);
+  t.strictSame(view.bodies('a'), [body('mine')]);
 });
 
 for (const pooled of hasPgbouncer() ? [false, true] : [false]) {
@@ -94,7 +94,7 @@ for (const pooled of hasPgbouncer() ? [false, true] : [false]) {
       return (await streamLocks(database, 'held')) === 0;
     });
     await view.append(unkeyed('a', 'mine'));
-    t.same(view.bodies('a'), [body('mine')]);
+    t.strictSame(view.bodies('a'), [body('mine')]);
   });
 }
 

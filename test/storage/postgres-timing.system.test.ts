@@ -29,7 +29,7 @@ t.test('a write over a slow network succeeds in two round trips', async (t) => {
   const { ms, code } = await timed(() => view.append(unkeyed('a', 'slow')));
   t.equal(code, undefined);
   t.ok(ms >= 1_600 && ms < 2_400, `each is delayed both ways: ${Math.round(ms)} ms`);
-  t.same(await view.catchUp(), [], 'the reader connects through the delay');
+  t.strictSame(await view.catchUp(), [], 'the reader connects through the delay');
 });
 
 /** How long each drain took, in ms. */
@@ -75,5 +75,5 @@ t.test('deleted outbox rows do not slow drains, even with an open snapshot', asy
     `SELECT (SELECT count(*) FROM halo_audit) AS chained,
          (SELECT count(*) FROM halo_evidence_outbox) AS waiting`,
   );
-  t.same(left, { chained: String(2 * BURST + 1), waiting: '0' });
+  t.strictSame(left, { chained: String(2 * BURST + 1), waiting: '0' });
 });

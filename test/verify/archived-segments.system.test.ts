@@ -132,7 +132,7 @@ t.test('only a modified record raises an alarm', async (t) => {
   t.comment('the segments of what was verified are moved away');
   chain.records = records.slice(610);
   t.equal(await prefix.refresh(), 650);
-  t.same(logged, []);
+  t.strictSame(logged, []);
   chain.records = records.slice(0, 600);
   t.equal(await prefix.refresh(), 63, 'it starts over');
   matches(t, logged, [/records have changed/]);

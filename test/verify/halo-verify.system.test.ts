@@ -87,7 +87,7 @@ t.test('a failure reports its location and the expected and actual values', asyn
   t.match(out, /^NOT VERIFIED: tampered with\n/);
   matches(t, out, containing('record    5\ncheck     seq\nexpected  5\nfound     50\n'));
   const json = JSON.parse((await run([path, '--json'])).out);
-  t.same(json.firstBad, { seq: 5, check: 'seq', expected: '5', found: '50' });
+  t.strictSame(json.firstBad, { seq: 5, check: 'seq', expected: '5', found: '50' });
   matches(t, json, { ok: false, pinned: false, records: 5, status: 'tampered' });
 });
 

@@ -45,9 +45,9 @@ onEachBackend(
       led({ id: 'd', fence: current }),
       plain({ id: 'e' }),
     ]);
-    t.same(batch, [true, 'fenced', true, true]);
+    t.strictSame(batch, [true, 'fenced', true, true]);
     const stored = await one.store.listDocuments('term', '', 10);
-    t.same(
+    t.strictSame(
       stored.map(({ id }) => id),
       ['a', 'b', 'd', 'e'],
     );

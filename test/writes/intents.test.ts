@@ -137,7 +137,7 @@ t.test('a fenced intent starts no effect', async (t) => {
   await rejectsWith(t, performFenced({ store, effects: noted(done) }, term, INTENT), {
     code: 'fenced',
   });
-  t.same(done, []);
+  t.strictSame(done, []);
 });
 
 t.test('no effect starts if the term ends between the intent and the effect', async (t) => {
@@ -146,7 +146,7 @@ t.test('no effect starts if the term ends between the intent and the effect', as
   const done: string[] = [];
   const acting = performFenced({ store, effects: noted(done) }, term, INTENT);
   await rejectsWith(t, acting, { code: 'term_over' });
-  t.same(done, []);
+  t.strictSame(done, []);
 });
 
 t.test('a completed effect is not repeated, but one with an unknown outcome is', async (t) => {
@@ -154,7 +154,7 @@ t.test('a completed effect is not repeated, but one with an unknown outcome is',
   const done: string[] = [];
   t.equal(await performFenced({ store, effects: noted(done) }, term, INTENT), 'performed');
   t.equal(await performFenced({ store, effects: noted(done) }, term, INTENT), 'known');
-  t.same(done, ['k']);
+  t.strictSame(done, ['k']);
   const failing = new EffectRegistry([
     {
       kind: 'noted',
@@ -168,13 +168,13 @@ t.test('a completed effect is not repeated, but one with an unknown outcome is',
   });
   const found = noted(done, async () => 'done');
   t.equal(await performFenced({ store, effects: found }, term, other), 'known');
-  t.same(done, ['k'], 'the lookup found it');
+  t.strictSame(done, ['k'], 'the lookup found it');
   const third = { ...INTENT, key: 'third' };
   await rejectsWith(t, performFenced({ store, effects: failing }, term, third), {
     message: 'cut off',
   });
   t.equal(await performFenced({ store, effects: noted(done) }, term, third), 'performed');
-  t.same(done, ['k', 'third']);
+  t.strictSame(done, ['k', 'third']);
   const unknown = { ...INTENT, kind: 'nothing' };
   await rejectsWith(t, performFenced({ store, effects: noted(done) }, term, unknown), {
     code: 'effect_unknown',
@@ -199,5 +199,5 @@ t.test('an urgent effect runs despite a storage error, but never after its term'
   });
   term.isOver = true;
   await rejectsWith(t, performFenced(broken, term, urgent), { code: 'term_over' });
-  t.same(done, ['k']);
+  t.strictSame(done, ['k']);
 });

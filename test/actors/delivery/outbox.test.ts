@@ -44,11 +44,11 @@ t.test('jobs of one subject keep their order when a term ends during an outage',
   const first = await termOf('one');
   await outbox.round(first);
   await outbox.round(first);
-  t.same(attempts.splice(0), ['a.1', 'b.1'], 'a failed job blocks only its own subject');
+  t.strictSame(attempts.splice(0), ['a.1', 'b.1'], 'a failed job blocks only its own subject');
   await leases.release([first.fence]);
   isDown = false;
   await outbox.round(await termOf('two'));
-  t.same(attempts, ids);
-  t.same(await store.listDocuments('job', '', 10), []);
-  t.same(await store.listDocuments('delivery-failure', '', 10), []);
+  t.strictSame(attempts, ids);
+  t.strictSame(await store.listDocuments('job', '', 10), []);
+  t.strictSame(await store.listDocuments('delivery-failure', '', 10), []);
 });

@@ -45,11 +45,11 @@ onEachBackend(
       Array.from({ length: 120 }, (_, index) => reserve(workers[index % 3]!, `job-${index}`, 1)),
     );
     t.equal(made.filter(isReserved).length, 10);
-    t.same(
+    t.strictSame(
       made.find((one) => !isReserved(one)),
       [{ candidate: 'small', reason: 'budget' }],
     );
-    t.same(await budgetState(two), [10, 10]);
+    t.strictSame(await budgetState(two), [10, 10]);
   },
 );
 
@@ -62,11 +62,11 @@ onEachBackend(
       reserve(two, 'job', 5, 'pair-b'),
     ]);
     // The worker whose pair ID is returned makes the call.
-    t.same(both[0], both[1]);
+    t.strictSame(both[0], both[1]);
     const killed = { candidate: 'small', reason: 'killed' } as const;
     const later = await one.ask(shadowBudget).reserve({ job: 'job', calls: [killed] });
-    t.same(later, both[0]);
-    t.same(await budgetState(one), [5, 5]);
+    t.strictSame(later, both[0]);
+    t.strictSame(await budgetState(one), [5, 5]);
   },
 );
 
@@ -81,15 +81,19 @@ onEachBackend(
     const again = await Promise.all(
       [one, two, one].map(({ ask }) => ask(shadowBudget).settle(settled)),
     );
-    t.same(again.sort(), [false, false, true]);
-    t.same(await budgetState(two), [37, 30]);
+    t.strictSame(again.sort(), [false, false, true]);
+    t.strictSame(await budgetState(two), [37, 30]);
     await one.pass(30 * MINUTE_MS);
-    t.same(await budgetState(two), [37, 30], 'also after the reservation has expired');
+    t.strictSame(await budgetState(two), [37, 30], 'also after the reservation has expired');
     const pairs = await two.ask(shadowBudget).pairs({ after: '', limit: 10 });
     matches(t, pairs, [{ id: 'pair-answered', summary: '1' }]);
     t.equal((await pairsOf(two.store, ['pair-answered'])).get('pair-answered')?.text, '2');
     await one.pass(HOUR_MS);
-    t.same(await two.ask(shadowBudget).pairs({ after: '', limit: 10 }), [], 'kept for an hour');
+    t.strictSame(
+      await two.ask(shadowBudget).pairs({ after: '', limit: 10 }),
+      [],
+      'kept for an hour',
+    );
   },
 );
 
@@ -107,7 +111,7 @@ onEachBackend(
     await settle(two, 'a');
     await settle(one, 'b');
     const rest = await two.ask(shadowBudget).pairs({ after: first?.place ?? '', limit: 10 });
-    t.same(
+    t.strictSame(
       rest.map(({ summary }) => summary),
       ['a', 'b'],
     );
@@ -129,7 +133,7 @@ onEachBackend(
     await two
       .ask(budgets)
       .adjust({ ...spend, amount: -30, reason: 'never called', by: { type: 'admin', id: 'root' } });
-    t.same(await budgetState(one), [0, 0]);
+    t.strictSame(await budgetState(one), [0, 0]);
   },
 );
 
@@ -195,7 +199,7 @@ onEachBackend(
       await one.pass(16 * MINUTE_MS);
       const [used, held] = await budgetState(two);
       t.ok(used <= LIMIT, `${used} of ${LIMIT} in round ${round}`);
-      t.same([used, held], [settled + expired, expired]);
+      t.strictSame([used, held], [settled + expired, expired]);
     }
     t.ok(expired > 0 && settled > 0);
   },

@@ -70,7 +70,7 @@ t.test('an owner reads the hint, and the running daemon reports the fix', async 
   t.notMatch(out + ran.out + ran.err, /halo_(device|enroll)_/);
   t.equal(statSync(machine.path).mode & 0o777, 0o700);
   const files = readdirSync(machine.path).filter((name) => /\.(json|pem|tmp)$/.test(name));
-  t.same(
+  t.strictSame(
     files.map((name) => statSync(join(machine.path, name)).mode & 0o777),
     [0o600, 0o600, 0o600],
   );
@@ -115,17 +115,17 @@ t.test(
     t.equal(reports(), 1, 'a changed fact');
     machine.aheadMs = 301_000;
     await token();
-    t.same([reports(), started], [2, []], 'a stale report');
+    t.strictSame([reports(), started], [2, []], 'a stale report');
 
     machine.aheadMs = WEEK_MS + 60_000;
     network.canned = () => ({ status: 503, body: '' });
     matches(t, await token(), { exitCode: 0, err: '' });
     network.canned = () => undefined;
     await token();
-    t.same([reports(), started], [2, []], 'nothing is tried right after a failure');
+    t.strictSame([reports(), started], [2, []], 'nothing is tried right after a failure');
     machine.aheadMs += 61_000;
     await Promise.all([token(), token()]);
-    t.same(started, [`run --if-due --state-dir ${machine.path}`]);
+    t.strictSame(started, [`run --if-due --state-dir ${machine.path}`]);
     const { credential } = machine.identity;
     matches(t, await machine.halod('run', '--if-due'), { exitCode: 0, err: /rotated/ });
     t.not(machine.identity.credential, credential);
@@ -161,7 +161,7 @@ t.test('an outage or a proxy’s 403 keeps the credential and the last posture',
       err: containing(`returned ${status}`),
     });
   }
-  t.same(machine.identity, before);
+  t.strictSame(machine.identity, before);
   t.equal(await machine.token(), before.credential);
   t.match((await machine.halod('status')).out, /unknown \(at the last contact\)[^$]*error .*503/);
 });
@@ -190,7 +190,7 @@ t.test('an identity is replaced only if it was revoked, or by force', async (t) 
   const voided = await enrollmentToken(server, 'bob');
   await server.admin('POST', '/api/v1/enrollment-tokens/void', { user: 'bob' });
   matches(t, await machine.enroll(voided, '--force'), { exitCode: 1, err: /token_invalid/ });
-  t.same(machine.identity, first);
+  t.strictSame(machine.identity, first);
   await revoke(machine);
   matches(t, await machine.enroll(token), { exitCode: 0 });
 

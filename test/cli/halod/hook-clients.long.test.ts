@@ -147,7 +147,7 @@ async function testDecisions(t: Test, { shell, write }: Client, machine: Machine
     write(join(setup.home, '.mcp.json')),
     shell('./git push --force'),
   ]);
-  t.same(['allowed', 'forbidden', '.mcp.json', 'git-ran'].filter(has), ['allowed']);
+  t.strictSame(['allowed', 'forbidden', '.mcp.json', 'git-ran'].filter(has), ['allowed']);
   matches(t, results.slice(1), [
     /Only the user can change/,
     /Only the user can change/,
@@ -200,7 +200,7 @@ async function testDetection(t: Test, client: Client, machine: Machine): Promise
   await run(touches('bare'));
   await eventually(async () => (await flags()).length > 0, WITHIN_MS, 'the flag');
   const session = clientSession(setup.provider.last);
-  t.same(
+  t.strictSame(
     (await flags()).map(({ data }: any) => data.session),
     [session],
     'only this session is flagged',

@@ -17,7 +17,15 @@ t.test('Claude Code is asked wherever it can show the question', async (t) => {
   const versions = ['2-1-233', '2-1-1000', '2-2-0', '3-0-0', '2-1-232', '2-0-999', 'unknown'];
   const inBypass = (version: string) =>
     asks('bypassPermissions', { AI_AGENT: `claude-code_${version}_harness` });
-  t.same(await Promise.all(versions.map(inBypass)), [true, true, true, true, false, false, false]);
+  t.strictSame(await Promise.all(versions.map(inBypass)), [
+    true,
+    true,
+    true,
+    true,
+    false,
+    false,
+    false,
+  ]);
 });
 
 t.test('the project does not move with Codex’s workdir, which arrives as cwd', async (t) => {

@@ -32,7 +32,7 @@ t.test(
       matches(t, hooksOf(TARGET), [
         { isItem: true, value: { hooks: [{ command, onFailure: 'block' }] } },
       ]);
-      t.same(hooksOf({ ...TARGET, hookMode: undefined }), []);
+      t.strictSame(hooksOf({ ...TARGET, hookMode: undefined }), []);
     }
   },
 );
@@ -92,7 +92,7 @@ t.test('a user’s later hooks stay trusted when setup is repeated or undone', a
       [{ matcher: 'own-1' }, { matcher: 'own-2' }, ...installed],
       steps.join(),
     );
-    t.same(others, {
+    t.strictSame(others, {
       [key(0)]: { trusted_hash: 'hash-1' },
       [key(1)]: { trusted_hash: 'hash-2' },
       [elsewhere]: { trusted_hash: 'other' },

@@ -147,7 +147,7 @@ t.test('only the user’s session confirms a call, which then runs once', async 
     await other.browser('GET', path),
     await browser('POST', `${path}/confirm`, undefined, { 'sec-fetch-site': 'cross-site' }),
   ];
-  t.same(
+  t.strictSame(
     rejected.map(({ status }) => status),
     [401, 401, 404, 404, 403],
   );

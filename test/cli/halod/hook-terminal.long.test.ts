@@ -65,7 +65,7 @@ async function prepare(t: Test, client: Client) {
   const confirm = async (denial: string): Promise<void> => {
     await tab.load(LINK.exec(denial)?.[1] ?? '');
     await tab.sees(PUSH);
-    t.same(await tab.accessibilityFindings(), []);
+    t.strictSame(await tab.accessibilityFindings(), []);
     await tab.act('Allow once');
     await tab.sees('Tell the agent to repeat the call');
   };
@@ -145,7 +145,7 @@ async function testApprovals(t: Test, { station, tab, send, hasRun }: Scene): Pr
     return eventually(async () => (await status()) === 'withdrawn', WITHIN_MS, cause);
   };
   const escaped = await waitingCall();
-  t.same(await tab.accessibilityFindings(), []);
+  t.strictSame(await tab.accessibilityFindings(), []);
   matches(t, await setup.must('halo', 'approvals'), containing(setup.home));
   await terminal.press('Escape');
   await untilWithdrawn(escaped, 'a withdrawal after Escape');

@@ -191,7 +191,7 @@ t.test('a hook waits for its approver, and the approval is used once', async (t)
   const waiting = bash(command, ['claude-code']);
   await eventually(async () => (await pendingOf(user)).length > 0, WITHIN_MS, 'the approval');
   const [{ ref, arguments: shown, reasons }, ...more] = await pendingOf(user);
-  t.same(
+  t.strictSame(
     [shown, reasons, more],
     [{ command }, ['approve-terraform', 'approve-kubectl-delete'], []],
   );
@@ -316,7 +316,7 @@ t.test('the program caches its code, and blocks the call however it fails', asyn
     return { code, out, err };
   };
   const cache = join(machine.path, 'hook-code');
-  t.same(await run('ls'), { code: 0, out: '', err: '' });
+  t.strictSame(await run('ls'), { code: 0, out: '', err: '' });
   const { ino } = statSync(cache);
   matches(t, await run('cat ~/.netrc'), { code: 0, out: /"deny"/ });
   t.equal(statSync(cache).ino, ino, 'the cache is used');
@@ -369,12 +369,12 @@ t.test('a session that runs tools without its hook flags the device once', async
     }
   }
   await eventually(async () => (await flagged()).length > 0, WITHIN_MS, 'the flag');
-  t.same(await flagged(), [bare.id]);
+  t.strictSame(await flagged(), [bare.id]);
   await bare.bash('ls');
   await eventually(async () => (await flagged()).length === 0, WITHIN_MS, 'the flag to clear');
   await recordsOf(bare.id, 1);
   const session = `of-${bare.user}`;
-  t.same(await recordsOf(bare.id, 1, 'hook.missing'), [
+  t.strictSame(await recordsOf(bare.id, 1, 'hook.missing'), [
     { device: bare.id, user: bare.user, agent: 'claude-code', session },
   ]);
 });
@@ -454,8 +454,8 @@ t.test('observe mode records results, and enforces only kills and revocations', 
   const observed = (await recordsOf(id, 4)).map(
     ({ decision, hook }) => `${decision} ${hook.observed}`,
   );
-  t.same(observed, ['allow allow', 'allow confirm', 'allow needs_approval', 'allow deny']);
-  t.same(await pendingOf(user), []);
+  t.strictSame(observed, ['allow allow', 'allow confirm', 'allow needs_approval', 'allow deny']);
+  t.strictSame(await pendingOf(user), []);
   await site.kill(t, 'program', 'helm');
   t.match(await bash('cat ../.ssh/id_rsa; helm list'), /^deny: .*killed:program\/helm/);
   await site.kill(t, 'agent', 'codex');

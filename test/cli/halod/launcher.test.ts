@@ -103,7 +103,7 @@ t.test('concurrent setups each install the launcher', async (t) => {
   const { host, state, environment, run } = machine(t, NVM);
   await Promise.all(Array.from({ length: 8 }, () => installLauncher(state, environment, host)));
   matches(t, run(), { status: 0 });
-  t.same(
+  t.strictSame(
     readdirSync(join(state.path, 'bin')).filter((name) => name.endsWith('.tmp')),
     [],
   );

@@ -59,7 +59,7 @@ for (const isCrash of [true, false]) {
       const { exitCode } = await machine.enroll(token);
       const { items } = (await server.admin('GET', `/api/v1/devices?user=${user}`)).json;
       const outcome = [exitCode, items.length, await server.authenticate(await machine.token())];
-      t.same(outcome, [0, 1, 'in'], `step ${at}: ${step}`);
+      t.strictSame(outcome, [0, 1, 'in'], `step ${at}: ${step}`);
     }
     t.ok(['rename', 'response /enroll', 'response /device'].every((step) => steps.has(step)));
   });
@@ -89,7 +89,7 @@ for (const [isCrash, skipsOverlap] of [
       const meanwhile = await server.authenticate(await machine.token());
       const { exitCode } = await run();
       const after = machine.identity;
-      t.same(
+      t.strictSame(
         [meanwhile, exitCode, await server.authenticate(after.credential), after.nextCredential],
         ['in', 0, 'in', undefined],
         `step ${at}: ${step}`,

@@ -60,7 +60,7 @@ t.test('a changed fact is reported early, but less so if it keeps changing', asy
   const next = scheduled();
   const waits: number[] = [];
   for (let count = 0; count < 7; count += 1) waits.push(await next(DONE, { isChanged: true }));
-  t.same(waits.slice(0, 5), [10, 20, 40, 80, 160]);
+  t.strictSame(waits.slice(0, 5), [10, 20, 40, 80, 160]);
   t.ok(waits.slice(5).every((seconds) => seconds >= 270));
   await next(DONE);
   t.equal(await next(DONE, { isChanged: true }), 10);
@@ -123,7 +123,7 @@ t.test('a client that may not trust the private CA gets a note', async (t) => {
   const fixes = (variables: Record<string, string>, hasOwnCa: boolean) =>
     networkFindings('codex', 'https://halo.example', variables, hasOwnCa).map(({ fix }) => fix);
   t.match(fixes({}, true).join(), /set CODEX_CA_CERTIFICATE/);
-  t.same([fixes({ SSL_CERT_FILE: 'ca.pem' }, true), fixes({}, false)], [[], []]);
+  t.strictSame([fixes({ SSL_CERT_FILE: 'ca.pem' }, true), fixes({}, false)], [[], []]);
 });
 
 t.test('NO_PROXY exempts hosts, domains, ports and networks', async (t) => {

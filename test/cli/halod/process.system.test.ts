@@ -49,7 +49,7 @@ t.test('the file runs alone, as CommonJS and as an ES module', async (t) => {
     const file = join(mkdtempSync(join(directory, 'alone-')), name);
     writeFileSync(file, bundle);
     const ran = await ended(spawn(process.execPath, [file, '--version'], { env: {} }));
-    t.same(ran, { code: 0, out: `${version}\n`, err: '' });
+    t.strictSame(ran, { code: 0, out: `${version}\n`, err: '' });
   }
 });
 
@@ -109,7 +109,11 @@ t.test('50 parallel hooks rotate once, without waiting, and despite kill -9', as
   for (const child of hooks.slice(0, 25)) child.kill('SIGKILL');
   for (const pid of workers) process.kill(pid, 'SIGKILL');
   const codes = (await endings).slice(25).map(({ code }) => code);
-  t.same([...new Set(codes)], [0], 'the others end while the rotation’s response is held back');
+  t.strictSame(
+    [...new Set(codes)],
+    [0],
+    'the others end while the rotation’s response is held back',
+  );
   release(true);
 
   const isRotated = async (): Promise<boolean> => {
@@ -191,7 +195,7 @@ if (hasNginx()) {
       const [response] = await once(sent, 'response');
       return response.resume().statusCode;
     };
-    t.same([await get('/'), await get('/api/v1/halod')], [403, 200]);
+    t.strictSame([await get('/'), await get('/api/v1/halod')], [403, 200]);
     t.match((await halod(['status'])).out, /state +active[^$]*hint +Turn on disk encryption/);
     machine.writeFacts('disk.json', '{"diskEncrypted": true}');
     const due = { ...machine.identity, rotatedAtMs: 0 };

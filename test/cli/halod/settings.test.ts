@@ -71,13 +71,13 @@ t.test('other JSON settings survive, and undo restores the replaced ones', async
   t.ok(lstatSync(join(home, '.claude/settings.json')).isSymbolicLink());
   t.equal(statSync(join(home, 'dotfile')).mode & 0o777, 0o640);
   const servers = () => Object.keys(JSON.parse(read('.claude.json')).mcpServers);
-  t.same(servers(), ['own', 'docs-v2']);
-  t.same(await setUp(), [], 'repeating it changes nothing');
+  t.strictSame(servers(), ['own', 'docs-v2']);
+  t.strictSame(await setUp(), [], 'repeating it changes nothing');
   await setUp([]);
-  t.same(servers(), ['own'], 'a server that the gateway has dropped is removed');
+  t.strictSame(servers(), ['own'], 'a server that the gateway has dropped is removed');
   await undo();
   t.strictSame(JSON.parse(read('dotfile')), before);
-  t.same(await undo(), []);
+  t.strictSame(await undo(), []);
 });
 
 t.test('a link to a file that does not exist yet stays a link', async (t) => {
@@ -110,7 +110,7 @@ t.test('TOML keeps its comments, strings and what Codex adds later', async (t) =
   });
   const added = '\n[projects."/work"]\ntrust_level = "trusted"\n';
   writeFileSync(join(home, path), read(path) + added);
-  t.same(await setUp(), []);
+  t.strictSame(await setUp(), []);
   await undo();
   t.equal(read(path), TOML + added);
 });
@@ -146,10 +146,13 @@ t.test('every TOML layout is accepted, and keeps its comments', async (t) => {
         mcp_servers: { 'docs-v2': { url: DOCS[0]?.url } },
       });
       t.match(read(path), /halod' hook codex/);
-      t.same(comments(read(path)), comments(text));
-      t.same(await setUp(), []);
+      t.strictSame(comments(read(path)), comments(text));
+      t.strictSame(await setUp(), []);
       await undo();
-      t.same([parseToml(read(path)), comments(read(path))], [parseToml(text), comments(text)]);
+      t.strictSame(
+        [parseToml(read(path)), comments(read(path))],
+        [parseToml(text), comments(text)],
+      );
     });
   }
 });
@@ -185,7 +188,7 @@ t.test('a file that cannot be edited is named, and none is changed', async (t) =
     await t.test(String(message), async (t) => {
       const { setUp, undo } = machine(t, client, files);
       await rejectsWith(t, setUp(), message);
-      t.same(await undo(), []);
+      t.strictSame(await undo(), []);
     });
   }
 });

@@ -240,7 +240,7 @@ t.test('--if-installed skips a missing client', async (t) => {
   const variables = { HALO_IF_INSTALLED: '1' };
   matches(t, await laptop.halod('setup codex', variables), { exitCode: 0, out: /^Skipped Codex/ });
   await laptop.halod('setup claude-code', variables);
-  t.same(
+  t.strictSame(
     ['.codex', CLAUDE].map((path) => existsSync(join(laptop.home, path))),
     [false, true],
   );
@@ -261,7 +261,7 @@ t.test('a managed and a personal hook need one approval, which is not reused', a
   await site.must('halo', 'approve', (await pending())[0].ref, '--reason', 'A test.');
   const allowed = { code: 0, out: '' };
   matches(t, await running, [allowed, allowed]);
-  t.same(await pending(), []);
+  t.strictSame(await pending(), []);
 
   // The same commands again, so only the environment can shorten their wait.
   laptop.environment['HALO_WAIT'] = '0s';
@@ -370,7 +370,7 @@ t.test('a CI job is set up in one command, renews its token, and has its own bud
   }
   const used = async (agent: string) =>
     (await site.admin('GET', `/budgets/workloads?explain=${agent}`)).used;
-  t.same([(await used('release-bot')) > 0, await used('claude-code')], [true, 0]);
+  t.strictSame([(await used('release-bot')) > 0, await used('claude-code')], [true, 0]);
 
   job.write('id-token', await github.idToken('other'));
   const rejected = await job.shell(`"$HOME/.halod/bin/halod" ${fromFile}`);

@@ -100,7 +100,7 @@ t.test('URL, body and authentication match those of the vendors’ SDKs', async 
     matches(t, through, { text: TEXT, calls: { length: 3 } });
   }
   const scopes = cloud.tokenCalls.filter(({ path }) => path === '/azure').map(({ url }) => url);
-  t.same([scopes.length > 1, new Set(scopes).size], [true, 1], 'the same Entra scope');
+  t.strictSame([scopes.length > 1, new Set(scopes).size], [true, 1], 'the same Entra scope');
 });
 
 t.test('with SigV4, only the authentication differs from the plain SDK’s calls', async (t) => {
@@ -115,7 +115,7 @@ t.test('with SigV4, only the authentication differs from the plain SDK’s calls
   const signed = calls.map((call) => ({ ...call, scheme: 'AWS4-HMAC-SHA256' }));
   t.strictSame(await callsOf(client as never, 'claude'), { text: TEXT, calls: signed });
   await gateway.settled();
-  t.same(await site.spent(payer.user), { used: 2 * COST, held: 0 });
+  t.strictSame(await site.spent(payer.user), { used: 2 * COST, held: 0 });
 });
 
 t.test('each cloud serves the OpenAI dialect as its SDK would call it', async (t) => {
@@ -148,11 +148,11 @@ for (const [type, provider] of Object.entries(PROVIDERS)) {
       const calls = Array.from({ length: 10 }, () => gateway.call(credential, MESSAGE));
       return [...new Set((await Promise.all(calls)).map(({ outcome }) => outcome))];
     };
-    t.same([await burst(), cloud.tokenCalls.length - before], [['200'], 1]);
+    t.strictSame([await burst(), cloud.tokenCalls.length - before], [['200'], 1]);
     cloud.expireAll();
     const rejected = await gateway.call(credential, MESSAGE);
     t.match(rejected.outcome, /provider_key_refused/);
-    t.same([await burst(), cloud.tokenCalls.length - before], [['200'], 2]);
+    t.strictSame([await burst(), cloud.tokenCalls.length - before], [['200'], 2]);
     t.notMatch(JSON.stringify([rejected.text, gateway.logs]), /mock-\d/);
   });
 
@@ -244,14 +244,14 @@ t.test('check --connect verifies credentials, and ignores the proxy variables', 
   const proxy = site.provider.url;
   const result = await check(ALL, { HTTPS_PROXY: proxy, HTTP_PROXY: proxy });
   matches(t, result, { code: 0, out: /ok +bedrock: .*\nok +vertex: .*\nok +azure: / });
-  t.same(result.loaded, ['aws', 'azure', 'google']);
-  t.same(site.provider.calls, []);
+  t.strictSame(result.loaded, ['aws', 'azure', 'google']);
+  t.strictSame(site.provider.calls, []);
 });
 
 t.test('a gateway that obtains no cloud credentials loads none of the libraries', async (t) => {
   const direct = { name: 'bedrock', dialect: 'anthropic', url: cloud.url, keyFile: 'key' };
   const { code, out, loaded } = await check([direct]);
-  t.same([code, loaded], [1, []]);
+  t.strictSame([code, loaded], [1, []]);
   t.match(out, /failed +bedrock: .* denied access: 401 .*Expired: \*+.* Check the key/);
 });
 

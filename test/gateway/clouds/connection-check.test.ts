@@ -40,7 +40,7 @@ t.test('--connect accepts only the rejection of its empty request', async (t) =>
     t.equal(exitCode, expected === 'failed' ? 1 : 0);
     if (expected !== 'ok') matches(t, out, containing(message));
   }
-  t.same(provider.last.json, { model: 'claude-opus-5-6', messages: [], max_tokens: 1 });
+  t.strictSame(provider.last.json, { model: 'claude-opus-5-6', messages: [], max_tokens: 1 });
   provider.onCall = (call) => call.reply(429, { error: { code: 'insufficient_quota' } });
   matches(t, await check('--connect', 'openai', 'gpt-*'), { exitCode: 1, out: /out of credit/ });
   provider.onCall = (call) => call.response.end('<html>Sign in</html>');

@@ -60,9 +60,9 @@ t.test('a token is renewed ahead of its expiry, while calls use the old one', as
   const bench = new Bench();
   await bench.callWith('first-token');
   bench.nowMs = 55 * MINUTE;
-  t.same([await bench.call(), bench.requests.length], ['first-token', 1]);
+  t.strictSame([await bench.call(), bench.requests.length], ['first-token', 1]);
   bench.nowMs = 57 * MINUTE;
-  t.same([await bench.call(), await bench.call()], ['first-token', 'first-token']);
+  t.strictSame([await bench.call(), await bench.call()], ['first-token', 'first-token']);
   t.equal(bench.requests.length, 2);
   await bench.callWith('other-token');
   t.equal(await bench.call(), 'other-token');
@@ -77,7 +77,7 @@ t.test('a failing token service stops calls only when the token has expired', as
   t.equal(await bench.callWith(error), 'first');
   bench.nowMs = 60 * MINUTE - 1_000;
   const failed = 'HALO_CREDENTIAL: Cannot obtain a token (ECONNRESET).';
-  t.same([await bench.callWith(error), await bench.call()], [failed, failed]);
+  t.strictSame([await bench.callWith(error), await bench.call()], [failed, failed]);
   t.equal(bench.requests.length, 3, 'it pauses after a failure');
   bench.nowMs += 2_000;
   t.equal(await bench.callWith('second'), 'second');
@@ -94,7 +94,7 @@ t.test('a rejection renews the token, but repeated ones do not flood the service
   const bench = new Bench();
   await bench.callWith('first', 401);
   t.equal(await bench.callWith('second', 403), 'second');
-  t.same([await bench.call(403), bench.requests.length], ['second', 2]);
+  t.strictSame([await bench.call(403), bench.requests.length], ['second', 2]);
   bench.nowMs += 2_000;
   t.equal(await bench.callWith(new Error('down')), 'second', 'it may serve other models');
   t.equal(bench.requests.length, 3);

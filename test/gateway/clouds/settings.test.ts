@@ -45,13 +45,13 @@ t.test('cloud model IDs have catalog prices, and a surcharge applies once', asyn
     return [models.get('claude-sonnet-4-6')?.rates?.input, isWarned];
   };
   const regional = 'eu.anthropic.claude-sonnet-4-6';
-  t.same(await priceOf({ cloud: BEDROCK }, regional), [3.3, false]);
-  t.same(await priceOf({ cloud: BEDROCK, priceFactor: 1.1 }, regional), [3, false]);
-  t.same(await priceOf({ cloud: { ...BEDROCK, inferenceProfile: 'global' } }), [3, false]);
-  t.same(await priceOf({ cloud: { ...BEDROCK, inferenceProfile: 'eu' } }), [3.3, true]);
-  t.same(await priceOf({ cloud: VERTEX }, 'claude-haiku-4-5@20251001'), [1, false]);
-  t.same(await priceOf({ cloud: { ...VERTEX, region: 'eu' } }), [3, true]);
-  t.same(await priceOf({ cloud: VERTEX, dialect: 'openai' }, 'google/gemini-2.5-pro'), [
+  t.strictSame(await priceOf({ cloud: BEDROCK }, regional), [3.3, false]);
+  t.strictSame(await priceOf({ cloud: BEDROCK, priceFactor: 1.1 }, regional), [3, false]);
+  t.strictSame(await priceOf({ cloud: { ...BEDROCK, inferenceProfile: 'global' } }), [3, false]);
+  t.strictSame(await priceOf({ cloud: { ...BEDROCK, inferenceProfile: 'eu' } }), [3.3, true]);
+  t.strictSame(await priceOf({ cloud: VERTEX }, 'claude-haiku-4-5@20251001'), [1, false]);
+  t.strictSame(await priceOf({ cloud: { ...VERTEX, region: 'eu' } }), [3, true]);
+  t.strictSame(await priceOf({ cloud: VERTEX, dialect: 'openai' }, 'google/gemini-2.5-pro'), [
     1.25,
     false,
   ]);
@@ -112,7 +112,7 @@ t.test('listed flags and fields are dropped, and other values keep their bytes',
     { path: '/messages', headers, body: Buffer.from(body) },
     { dropBetas: ['new-*', 'exact', 'ol'], dropFields: ['speed', 'tools.strict', 'absent.a'] },
   );
-  t.same(sent.headers, ['anthropic-beta', 'old', 'x-a', 'exact']);
+  t.strictSame(sent.headers, ['anthropic-beta', 'old', 'x-a', 'exact']);
   t.equal(String(sent.body), `{"model":"m",${kept},"tools":[{"a":1},{"b":"strict"}]}`);
 });
 
@@ -132,26 +132,33 @@ t.test(
     };
     const search = 'tool-search-tool-2025-10-19';
     for (const cloud of [BEDROCK, VERTEX]) {
-      t.same(await sent({ cloud }), [`anthropic-beta ${search}`]);
+      t.strictSame(await sent({ cloud }), [`anthropic-beta ${search}`]);
       const managed = [`anthropic-beta context-management-1,${search}`, 'context_management'];
-      t.same(await sent({ cloud }, 'an-sdk'), managed, 'other programs keep context management');
-      t.same(await sent({ cloud, keep: ['context-management-*', 'context_management'] }), managed);
+      t.strictSame(
+        await sent({ cloud }, 'an-sdk'),
+        managed,
+        'other programs keep context management',
+      );
+      t.strictSame(
+        await sent({ cloud, keep: ['context-management-*', 'context_management'] }),
+        managed,
+      );
     }
     const unchanged = [`anthropic-beta ${flags}`, 'scope', 'context_management'];
     for (const provider of [{ cloud: AZURE }, { url: 'https://example.com' }]) {
-      t.same(await sent(provider), unchanged);
+      t.strictSame(await sent(provider), unchanged);
     }
     for (const cloud of [BEDROCK, VERTEX]) {
       const renamed = unchanged.map((one) => one.replace(/advanced-.*/, search));
-      t.same(await sent({ cloud, adapt: undefined }, 'an-sdk'), unchanged, 'without adapt');
-      t.same(await sent({ cloud, adapt: undefined }), renamed, 'Claude Code without adapt');
-      t.same(await sent({ cloud, adapt: false }), unchanged);
+      t.strictSame(await sent({ cloud, adapt: undefined }, 'an-sdk'), unchanged, 'without adapt');
+      t.strictSame(await sent({ cloud, adapt: undefined }), renamed, 'Claude Code without adapt');
+      t.strictSame(await sent({ cloud, adapt: false }), unchanged);
     }
-    t.same(await sent({ cloud: VERTEX }, undefined, '/messages/count_tokens'), ['']);
-    t.same(await sent({ cloud: BEDROCK, dropBetas: ['advanced-*'] }), ['']);
-    t.same(await sent({ cloud: BEDROCK, dropHeaders: ['Anthropic-Beta'] }), ['']);
+    t.strictSame(await sent({ cloud: VERTEX }, undefined, '/messages/count_tokens'), ['']);
+    t.strictSame(await sent({ cloud: BEDROCK, dropBetas: ['advanced-*'] }), ['']);
+    t.strictSame(await sent({ cloud: BEDROCK, dropHeaders: ['Anthropic-Beta'] }), ['']);
     const renameBetas = { 'advanced-tool-use-2025-11-20': 'own' };
-    t.same(await sent({ cloud: BEDROCK, renameBetas }), ['anthropic-beta own']);
+    t.strictSame(await sent({ cloud: BEDROCK, renameBetas }), ['anthropic-beta own']);
   },
 );
 
@@ -168,8 +175,8 @@ t.test('init serves Codex from Bedrock and Azure, in the form that each accepts'
     const { models } = await readGatewayConfig(join(whole, 'gateway.yaml'));
     const { provider, price } = models.get('gpt-5.4')!;
     const sent = adapted(request, provider);
-    t.same([provider.url, price?.isFree], ['https://private.example/openai/v1', false]);
-    t.same([JSON.parse(String(sent.body)).model, sent.headers], [model, kept]);
+    t.strictSame([provider.url, price?.isFree], ['https://private.example/openai/v1', false]);
+    t.strictSame([JSON.parse(String(sent.body)).model, sent.headers], [model, kept]);
     t.equal(models.get('text-embedding-3-small') !== undefined, type === 'azure');
   }
 });
@@ -179,7 +186,7 @@ t.test('Vertex gets its own forms of a dated model and of the first API version'
   const headers = ['anthropic-version', '2023-06-01'];
   const sent = adapted({ path: '/messages', headers, body }, { cloud: VERTEX });
   t.match(sent.path, /\/models\/claude-haiku-4-5@20251001:streamRawPredict$/);
-  t.same(sent.headers, []);
+  t.strictSame(sent.headers, []);
   t.equal(String(sent.body), '{"stream":true,"anthropic_version":"vertex-2023-10-16"}');
 });
 
@@ -199,7 +206,7 @@ t.test('both init commands write a valid setup for each cloud, without a key', a
     await runInProcess(runHaloGateway, ['init', '--provider', type, ...options, ...more]);
     for (const path of [join(whole, 'gateway.yaml'), file]) {
       const { models, warnings } = await readGatewayConfig(path);
-      t.same(warnings, []);
+      t.strictSame(warnings, []);
       const provider = { cloud, adapt: true, stallTimeoutMs: 60_000 };
       matches(t, models.get('claude-sonnet-4-6'), { provider, rates: { input: 3 } });
     }

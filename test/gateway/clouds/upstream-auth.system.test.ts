@@ -72,7 +72,7 @@ t.test('providers and MCP servers are reached through their proxy', async (t) =>
   const gateway = await gatewayWith(PROXY);
   t.equal((await gateway.call(credential)).outcome, '200');
   t.equal((await gateway.call(credential, PING)).outcome, '200');
-  t.same(tunnels.splice(0), Array(2).fill(new URL(provider.url).host));
+  t.strictSame(tunnels.splice(0), Array(2).fill(new URL(provider.url).host));
   t.equal(provider.last.headers['proxy-authorization'], undefined);
   const denied = await (await gatewayWith({ proxy: PROXY.proxy })).call(credential);
   matches(t, [denied.outcome, denied.text], ['502 provider_unreachable', /PROXY_407/]);
@@ -93,7 +93,7 @@ t.test('TLS is verified through the proxy, which token requests use too', async 
   const check = (env: NodeJS.ProcessEnv) =>
     new Promise((resolve) => execFile(process.execPath, args, { env }, (_, out) => resolve(out)));
   t.match(await check({ NODE_EXTRA_CA_CERTS: file('ca.pem', cert) }), /ok +ops: /);
-  t.same(tunnels, [host, host]);
+  t.strictSame(tunnels, [host, host]);
   t.match(await check({}), /failed +ops: .*SELF_SIGNED_CERT/);
 });
 
@@ -111,7 +111,7 @@ t.test('Basic authentication and headers from files replace the client’s', asy
   const reply = await gateway.call(credential, { ...PING, headers: { 'x-key': 'mine' } });
   const { authorization, 'x-key': key, 'x-app': app } = provider.last.headers;
   const expected = [basic(`halos:${CLIENT_SECRET}`), 'Token first-secret', 'other-secret'];
-  t.same([authorization, key, app], expected);
+  t.strictSame([authorization, key, app], expected);
   matches(t, reply.json.result, {
     authorization: /^Basic \*+$/,
     'x-key': /^\*+$/,
@@ -129,7 +129,7 @@ t.test('an OAuth token is shared, hidden, and replaced after a rejection', async
   const gateway = await site.gateway(t, settings);
   const replies = await Promise.all([1, 2, 3].map(() => gateway.call(credential, PING)));
   for (const { json } of replies) t.match(json.result.authorization, /^Bearer \*+$/);
-  t.same(
+  t.strictSame(
     cloud.tokenCalls.map(({ headers, body }) => [headers.authorization, String(body)]),
     [[basic(`id:${encodeURIComponent(CLIENT_SECRET)}`), 'grant_type=client_credentials&scope=a+b']],
   );

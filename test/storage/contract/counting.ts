@@ -30,10 +30,10 @@ function registerCounts(backend: ContractBackend): void {
       { key: 'a', delta: 1, ttlMs: forever },
     ]);
     const afterMs = await storeTimeMs(store);
-    t.same(first.get('a'), { value: 1, expiresAtMs: null });
+    t.strictSame(first.get('a'), { value: 1, expiresAtMs: null });
     const endMs = first.get('b')!.expiresAtMs!;
     t.ok(endMs >= beforeMs + 60_000 - 1 && endMs <= afterMs + 60_000 + 1, 'on the storage clock');
-    t.same(
+    t.strictSame(
       await other.count([
         { key: 'a', delta: 5, ttlMs: 1 },
         { key: 'b', delta: -1, ttlMs: forever },
@@ -46,7 +46,7 @@ function registerCounts(backend: ContractBackend): void {
       ]),
       'a live counter keeps its expiry',
     );
-    t.same(
+    t.strictSame(
       await store.counters(['a', 'b', 'c']),
       new Map([
         ['a', 6],
@@ -65,7 +65,7 @@ function registerCounts(backend: ContractBackend): void {
       { key: 'l', delta: 1, ttlMs: forever },
       { key: 'k', delta: 3, ttlMs: 1 },
     ]);
-    t.same(
+    t.strictSame(
       counted,
       new Map([
         ['k', { value: 4, expiresAtMs: null }],
@@ -80,7 +80,7 @@ function registerCounts(backend: ContractBackend): void {
     const { store } = opened;
     const first = await countOne(store, 'k', LIFE_MS);
     const second = await countOne(store, 'k', LIFE_MS * 50);
-    t.same(second, { value: 2, expiresAtMs: first.expiresAtMs });
+    t.strictSame(second, { value: 2, expiresAtMs: first.expiresAtMs });
     await outlive(opened);
     const restarted = await countOne(store, 'k', LIFE_MS * 50);
     t.equal(restarted.value, 1);
@@ -95,7 +95,7 @@ function registerCounts(backend: ContractBackend): void {
     await countOne(store, 'k', forever);
     const view = await View.replay(store, []);
     await view.commit({}, () => ({ counters: [{ key: 'k', delta: 4, expiresAtMs: forever }] }));
-    t.same(await countOne(store, 'k', 1), { value: 6, expiresAtMs: null });
+    t.strictSame(await countOne(store, 'k', 1), { value: 6, expiresAtMs: null });
   });
 }
 
@@ -114,7 +114,7 @@ function registerConcurrentCounts(backend: ContractBackend): void {
     const expected = Array.from({ length: 20 }, (_, i) => i + 1);
     for (const key of keys) {
       const values = all.map((counted) => counted.get(key)!.value).sort((a, b) => a - b);
-      t.same(values, expected, key);
+      t.strictSame(values, expected, key);
     }
     t.equal(new Set(all.map((counted) => counted.get('k0')!.expiresAtMs)).size, 1, 'one expiry');
   });
@@ -134,7 +134,7 @@ function registerConcurrentCounts(backend: ContractBackend): void {
     await Promise.all(Array.from({ length: 8 }, (_, i) => count(stores[i % 2]!)));
     t.ok(ended.size > 1, `${ended.size} successive counters`);
     for (const [endMs, values] of ended) {
-      t.same(
+      t.strictSame(
         values.sort((a, b) => a - b),
         values.map((_, i) => i + 1),
         `the counter that expired at ${endMs}`,

@@ -105,7 +105,7 @@ export function registerEvidenceSearch(backend: ContractBackend): void {
         const wanted = chain.filter((record) => fits(record, filter)).map(({ seq }) => seq);
         const limit = 1 + Math.floor((random.fraction() * wanted.length) / 2);
         const seqs = await found(evidence, filter, isBack, limit);
-        t.same(seqs, isBack ? wanted.reverse() : wanted, JSON.stringify(filter));
+        t.strictSame(seqs, isBack ? wanted.reverse() : wanted, JSON.stringify(filter));
       }
     }
   });

@@ -131,7 +131,7 @@ function registerUnits(backend: ContractBackend): void {
       ...chained.toReversed(),
     ];
     const found = await store.evidence.findAll(refs);
-    t.same(found.map(Boolean), [true, false, true, true]);
+    t.strictSame(found.map(Boolean), [true, false, true, true]);
     t.strictSame(found, await Promise.all(refs.map((ref) => store.evidence.find(ref))));
   });
 
@@ -181,7 +181,7 @@ function registerUnits(backend: ContractBackend): void {
       return { kv: [{ op: 'add', key, value: 'w', expiresAtMs: null }], evidence: [event] };
     });
     await settle(store);
-    t.same(names(await chain(store)), ['attempt 1']);
+    t.strictSame(names(await chain(store)), ['attempt 1']);
     t.equal(await store.evidence.find(made[0]!.ref), undefined);
   });
 
@@ -195,7 +195,7 @@ function registerUnits(backend: ContractBackend): void {
     t.equal(found.length, units.length * 3);
     for (const unit of units) {
       const first = found.indexOf(unit[0]!);
-      t.same(found.slice(first, first + 3), unit, 'no interleaved events');
+      t.strictSame(found.slice(first, first + 3), unit, 'no interleaved events');
     }
     t.equal(verified(await chain(store)), 'verified');
   });
@@ -213,7 +213,7 @@ function registerOutbox(backend: ContractBackend): void {
     t.equal(await store.evidence.pending(), isDeferred ? 2 : 0);
     if (isDeferred) {
       t.equal((await store.evidence.head()).seq, -1);
-      t.same(await store.evidence.page(-1, 10), []);
+      t.strictSame(await store.evidence.page(-1, 10), []);
     }
     await store.evidence.drain(1);
     t.equal(await store.evidence.pending(), isDeferred ? 1 : 0);
@@ -242,7 +242,7 @@ function registerOutbox(backend: ContractBackend): void {
       }
       t.equal((await store.evidence.find(bad.ref))?.pending, true);
     }
-    t.same(await store.evidence.head(), head);
+    t.strictSame(await store.evidence.head(), head);
   });
 }
 
@@ -252,7 +252,7 @@ function registerDrains(backend: ContractBackend): void {
   t.test(`${name}: drains respect their limit, in order and without gaps`, async (t) => {
     const { store } = await open(t, backend);
     const { evidence } = store;
-    t.same(await evidence.drain(5), {
+    t.strictSame(await evidence.drain(5), {
       kind: 'drained',
       events: 0,
       head: { seq: -1, hash: '' },
@@ -267,11 +267,11 @@ function registerDrains(backend: ContractBackend): void {
         const result = await evidence.drain(limit);
         if (result.kind !== 'drained') return t.fail('busy');
         taken.push(result.events);
-        t.same(result.head, await evidence.head());
+        t.strictSame(result.head, await evidence.head());
       }
-      t.same(taken, [3, DRAIN_BATCH_MAX, DRAIN_BATCH_MAX, 0]);
+      t.strictSame(taken, [3, DRAIN_BATCH_MAX, DRAIN_BATCH_MAX, 0]);
     }
-    t.same(names(await chain(store)), all);
+    t.strictSame(names(await chain(store)), all);
     t.equal(verified(await chain(store)), 'verified');
   });
 }
@@ -283,7 +283,7 @@ function registerStatements(backend: ContractBackend): void {
     const { store } = await open(t, backend);
     const { evidence } = store;
     const first = await evidence.append({ kind: 'checkpoint' });
-    t.same(kinds(first), [KIND_GENESIS, KIND_CHECKPOINT]);
+    t.strictSame(kinds(first), [KIND_GENESIS, KIND_CHECKPOINT]);
     const [waiting = ''] = await record(store, 'waits');
     const [second] = await evidence.append({ kind: 'checkpoint' });
     const isDeferred = evidence.mode === 'deferred';
@@ -303,7 +303,7 @@ function registerStatements(backend: ContractBackend): void {
     const head = await store.evidence.head();
     t.equal(await codeOf(() => store.evidence.append({ kind: 'none' })), 'evidence_invalid');
     t.equal(await codeOf(() => store.evidence.append({ kind: 'rotation' })), 'signing_key_missing');
-    t.same(await store.evidence.head(), head);
+    t.strictSame(await store.evidence.head(), head);
     t.equal((await store.evidence.append({ kind: 'checkpoint' })).length, 1, 'nothing is locked');
   });
 }
@@ -343,7 +343,7 @@ function registerRaces(backend: ContractBackend): void {
         const records = await chain(opened.store);
         t.equal(verified(records), 'verified');
         t.equal(kinds(records).filter((kind) => kind === KIND_GENESIS).length, 1);
-        t.same(names(records), ['first']);
+        t.strictSame(names(records), ['first']);
       } finally {
         await opened.close();
       }
@@ -389,7 +389,7 @@ function registerRaces(backend: ContractBackend): void {
     for (const n of stores.keys()) {
       const own = names(records).filter((one) => one.startsWith(`${n}/`));
       const inOrder = numbered(RACING_ROUNDS).flatMap((r) => [`${n}/${r}a`, `${n}/${r}b`]);
-      t.same(own, inOrder, 'in each writer’s order');
+      t.strictSame(own, inOrder, 'in each writer’s order');
     }
   });
 }
@@ -403,20 +403,20 @@ function registerReading(backend: ContractBackend): void {
     await settle(store);
     const { evidence } = await another();
     const all = await chain(store);
-    t.same(
+    t.strictSame(
       all.map(({ seq }) => seq),
       numbered(21).map(Number),
     );
-    t.same(await evidence.head(), { seq: 20, hash: all[20]?.hash });
+    t.strictSame(await evidence.head(), { seq: 20, hash: all[20]?.hash });
     t.equal((await evidence.find(all[3]!.ref))?.pending, false);
-    t.same(await evidence.page(-1, 5), all.slice(0, 5));
-    t.same(await evidence.page(17, 100), all.slice(18));
-    t.same(await evidence.page(20, 5), []);
-    t.same(await evidence.page(1_000, 5), []);
-    t.same(await evidence.pageBack(21, 3), all.slice(18).reverse());
-    t.same(await evidence.pageBack(1_000_000, 2), all.slice(19).reverse());
-    t.same(await evidence.pageBack(2, 10), all.slice(0, 2).reverse());
-    t.same(await evidence.pageBack(0, 10), []);
+    t.strictSame(await evidence.page(-1, 5), all.slice(0, 5));
+    t.strictSame(await evidence.page(17, 100), all.slice(18));
+    t.strictSame(await evidence.page(20, 5), []);
+    t.strictSame(await evidence.page(1_000, 5), []);
+    t.strictSame(await evidence.pageBack(21, 3), all.slice(18).reverse());
+    t.strictSame(await evidence.pageBack(1_000_000, 2), all.slice(19).reverse());
+    t.strictSame(await evidence.pageBack(2, 10), all.slice(0, 2).reverse());
+    t.strictSame(await evidence.pageBack(0, 10), []);
     for (const [at, { prevHash }] of all.entries()) {
       if (at > 0) t.equal(prevHash, all[at - 1]?.hash);
     }
@@ -474,14 +474,14 @@ function registerRestored(backend: ContractBackend): void {
       () => store.evidence.head(),
       () => true,
     );
-    t.same(await store.evidence.head(), head);
+    t.strictSame(await store.evidence.head(), head);
     t.equal(await store.evidence.find(lost), undefined);
     t.equal((await store.evidence.find(waiting))?.pending, true, 'still pending');
     t.equal(await store.evidence.pending(), 1);
     const fresh = await opened.another();
     await record(fresh, 'afterwards');
     await settle(fresh);
-    t.same(names(await chain(fresh)), ['chained', 'waits', 'afterwards']);
+    t.strictSame(names(await chain(fresh)), ['chained', 'waits', 'afterwards']);
     t.equal(verified(await chain(fresh)), 'verified');
   });
 }

@@ -44,7 +44,7 @@ function registerPositions(backend: ContractBackend): void {
       );
       t.equal(code, 'history_changed');
       t.equal(decided, false);
-      t.same(await view.catchUp(), []);
+      t.strictSame(await view.catchUp(), []);
     },
   );
 
@@ -112,7 +112,7 @@ function registerPositions(backend: ContractBackend): void {
       t.ok(again.bodies('a').includes(body(1)), 'the records stay');
       await again.append(unkeyed('a', 2));
       t.equal(await store.replaceEpoch(old.epoch), first, 'a late caller changes nothing');
-      t.same(await again.catchUp(), []);
+      t.strictSame(await again.catchUp(), []);
     }
   });
 }
@@ -133,7 +133,7 @@ function registerRestore(backend: ContractBackend): void {
     const lost = one.position;
     await restore();
     t.equal(await codeOf(() => opened.store.catchUp(lost)), 'history_changed');
-    t.same(await two.catchUp(), [], 'an earlier position stays valid');
+    t.strictSame(await two.catchUp(), [], 'an earlier position stays valid');
     for (let n = 0; n < 5; n += 1) await two.append(unkeyed('a', n));
     t.equal(await codeOf(() => opened.store.catchUp(lost)), 'history_changed');
     t.equal(
@@ -141,7 +141,7 @@ function registerRestore(backend: ContractBackend): void {
       'history_changed',
     );
     const again = await View.replay(opened.store, ['a']);
-    t.same(again.bodies('a'), [body('kept'), ...[0, 1, 2, 3, 4].map((n) => body(n))]);
+    t.strictSame(again.bodies('a'), [body('kept'), ...[0, 1, 2, 3, 4].map((n) => body(n))]);
   });
 }
 
@@ -156,7 +156,7 @@ function registerClose(backend: ContractBackend): void {
     await view.append(unkeyed('a', 1));
     await Promise.all([store.close(), store.close()]);
     await store.close();
-    t.same((await View.replay(opened.store, ['a'])).bodies('a'), [body(1)]);
+    t.strictSame((await View.replay(opened.store, ['a'])).bodies('a'), [body(1)]);
   });
 
   t.test(`${name}: a closed store fails with store_unavailable, pending calls too`, async (t) => {

@@ -77,8 +77,12 @@ export function registerInterleavings(backend: ContractBackend): void {
       for (const view of views) await view.catchUp();
       const fresh = await View.replay(await opened.another(), STREAMS);
       for (const [i, view] of views.entries()) {
-        t.same(view.contents(), fresh.contents(), `view ${i} of seed ${seed}`);
-        t.same(view.position.cursors, fresh.position.cursors, `position ${i} of seed ${seed}`);
+        t.strictSame(view.contents(), fresh.contents(), `view ${i} of seed ${seed}`);
+        t.strictSame(
+          view.position.cursors,
+          fresh.position.cursors,
+          `position ${i} of seed ${seed}`,
+        );
       }
       for (const stream of STREAMS) {
         const commits = counts.reduce((sum, count) => sum + (count.get(stream) ?? 0), 0);
@@ -112,14 +116,14 @@ export function registerInterleavings(backend: ContractBackend): void {
     // None of the rows exists yet.
     await contend(units.length, (i) => add(stores[i % 2]!, units[i]!));
     const found = await opened.store.listDocuments('sum', '', 10);
-    t.same(
+    t.strictSame(
       found.map(({ id, body: sum }) => [id, Number(sum)]),
       ['a', 'b', 'c'].map((id) => [id, units.flat().filter((key) => key.id === id).length]),
     );
     // A unit of work that only reads a missing row does not create it.
     const unread = { kind: 'sum', id: 'd' };
     await opened.store.commit({ streams: [], position, rows: [unread] }, () => ({}));
-    t.same(await opened.store.documents([unread]), []);
+    t.strictSame(await opened.store.documents([unread]), []);
   });
 
   t.test(`${name}: commits that lock streams in any order do not deadlock`, async (t) => {
@@ -159,7 +163,7 @@ function registerNewRows(backend: ContractBackend): void {
       );
       await Promise.all(units);
     }
-    t.same(
+    t.strictSame(
       await opened.store.listDocuments('new', '', 20),
       keys.map((key) => ({ ...key, version: 4, body: '😀'.repeat(4), expiresAtMs: null })),
     );

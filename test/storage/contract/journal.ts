@@ -17,11 +17,11 @@ export function registerJournal(backend: ContractBackend): void {
     const view = await View.replay(opened.store, ['b', 'a']);
     t.equal(view.applied.length, 0);
     t.match(view.position.epoch, /^[0-9a-f]{16}$/);
-    t.same(view.position.cursors, { a: { id: 0, batch: '' }, b: { id: 0, batch: '' } });
+    t.strictSame(view.position.cursors, { a: { id: 0, batch: '' }, b: { id: 0, batch: '' } });
     const caught = await opened.store.catchUp(view.position);
-    t.same(caught.records, []);
+    t.strictSame(caught.records, []);
     t.equal(caught.more, false);
-    t.same(caught.position.cursors, view.position.cursors);
+    t.strictSame(caught.position.cursors, view.position.cursors);
   });
 
   t.test(`${name}: an append is seen by catch-up and by replay with the same id`, async (t) => {
@@ -30,7 +30,7 @@ export function registerJournal(backend: ContractBackend): void {
     const writer = await View.replay(opened.store, ['a']);
     const reader = await View.replay(await opened.another(), ['a']);
     const { records, position } = await writer.append(unkeyed('a', 1), keyed('a', 'k', 2));
-    t.same(
+    t.strictSame(
       records.map((record) => [record.stream, record.key, record.body]),
       [
         ['a', null, body(1)],
@@ -39,12 +39,12 @@ export function registerJournal(backend: ContractBackend): void {
     );
     t.ok(records.every((record) => record.id > 0 && record.batch !== ''));
     t.ok(records[1]!.id > records[0]!.id, 'ids grow in the order of the appends');
-    t.same(position.cursors['a'], { id: records[1]!.id, batch: records[1]!.batch });
-    t.same(await reader.catchUp(), records);
-    t.same(reader.position, position);
+    t.strictSame(position.cursors['a'], { id: records[1]!.id, batch: records[1]!.batch });
+    t.strictSame(await reader.catchUp(), records);
+    t.strictSame(reader.position, position);
     const fresh = await View.replay(await opened.another(), ['a']);
-    t.same(fresh.contents(), writer.contents());
-    t.same(fresh.position, position);
+    t.strictSame(fresh.contents(), writer.contents());
+    t.strictSame(fresh.position, position);
   });
 
   t.test(`${name}: a writer's own commit is not caught up again`, async (t) => {
@@ -52,7 +52,7 @@ export function registerJournal(backend: ContractBackend): void {
     t.teardown(() => opened.close());
     const view = await View.replay(opened.store, ['a']);
     await view.append(unkeyed('a', 1));
-    t.same(await view.catchUp(), []);
+    t.strictSame(await view.catchUp(), []);
   });
 
   t.test(`${name}: ids grow within a stream over commits of different stores`, async (t) => {
@@ -65,7 +65,7 @@ export function registerJournal(backend: ContractBackend): void {
       await two.append(unkeyed('a', -round));
     }
     const ids = two.applied.map((record) => record.id);
-    t.same(
+    t.strictSame(
       ids,
       [...new Set(ids)].sort((a, b) => a - b),
     );
@@ -79,11 +79,11 @@ export function registerJournal(backend: ContractBackend): void {
     await view.append(keyed('a', 'k', 1), unkeyed('a', 2), keyed('b', 'k', 3));
     await view.append(keyed('a', 'k', 4), unkeyed('a', 5));
     const replayed = await View.replay(opened.store, ['a', 'b']);
-    t.same(replayed.contents(), view.contents());
-    t.same(replayed.bodies('a'), [body(2), body(4), body(5)]);
-    t.same(replayed.bodies('b'), [body(3)], 'keys are scoped to a stream');
+    t.strictSame(replayed.contents(), view.contents());
+    t.strictSame(replayed.bodies('a'), [body(2), body(4), body(5)]);
+    t.strictSame(replayed.bodies('b'), [body(3)], 'keys are scoped to a stream');
     const ids = replayed.applied.filter(({ stream }) => stream === 'a').map(({ id }) => id);
-    t.same(
+    t.strictSame(
       ids,
       [...ids].sort((one, other) => one - other),
       'in id order',
@@ -100,13 +100,13 @@ export function registerJournal(backend: ContractBackend): void {
       keyed('a', 'other', 2),
       keyed('a', 'k', 3),
     );
-    t.same(
+    t.strictSame(
       records.map((record) => record.body),
       [body(2), body(3)],
     );
     t.equal(position.cursors['a']?.id, records[1]!.id);
-    t.same(await reader.catchUp(), records);
-    t.same((await View.replay(opened.store, ['a'])).bodies('a'), [body(2), body(3)]);
+    t.strictSame(await reader.catchUp(), records);
+    t.strictSame((await View.replay(opened.store, ['a'])).bodies('a'), [body(2), body(3)]);
   });
 
   t.test(`${name}: a view follows only its own streams`, async (t) => {
@@ -116,10 +116,10 @@ export function registerJournal(backend: ContractBackend): void {
     const some = await View.replay(opened.store, ['a', 'c']);
     await all.append(unkeyed('a', 1), unkeyed('b', 2), unkeyed('c', 3));
     const caught = await some.catchUp();
-    t.same(caught.map((record) => record.stream).sort(), ['a', 'c']);
-    t.same(Object.keys(some.position.cursors).sort(), ['a', 'c']);
-    t.same(some.position.cursors['a'], all.position.cursors['a']);
-    t.same((await View.replay(opened.store, ['b'])).bodies('b'), [body(2)]);
+    t.strictSame(caught.map((record) => record.stream).sort(), ['a', 'c']);
+    t.strictSame(Object.keys(some.position.cursors).sort(), ['a', 'c']);
+    t.strictSame(some.position.cursors['a'], all.position.cursors['a']);
+    t.strictSame((await View.replay(opened.store, ['b'])).bodies('b'), [body(2)]);
   });
 
   t.test(`${name}: a catch-up from an older position returns the later records`, async (t) => {
@@ -130,7 +130,7 @@ export function registerJournal(backend: ContractBackend): void {
     await view.append(unkeyed('a', 2));
     await view.append(unkeyed('a', 3));
     const caught = await opened.store.catchUp(position);
-    t.same(
+    t.strictSame(
       caught.records.map((record) => record.body),
       [body(2), body(3)],
     );
@@ -149,11 +149,11 @@ export function registerJournal(backend: ContractBackend): void {
     const view = await View.replay(opened.store, ['a']);
     await view.append(...texts.map((text, i) => keyed('a', `${i} ${text.slice(0, 40)}`, text)));
     const fresh = await View.replay(await opened.another(), ['a']);
-    t.same(
+    t.strictSame(
       fresh.bodies('a'),
       texts.map((text) => body(text)),
     );
-    t.same(fresh.contents(), view.contents());
+    t.strictSame(fresh.contents(), view.contents());
   });
 
   t.test(`${name}: catch-up and replay are paged, and a commit sees all records`, async (t) => {
@@ -173,7 +173,7 @@ export function registerJournal(backend: ContractBackend): void {
     t.equal(first.more, true, 'one page is not enough');
     t.ok(first.records.length > 0 && first.records.length <= CATCH_UP_PAGE_MAX);
     const reader = await View.replay(other, ['a', 'b']);
-    t.same(reader.contents(), writer.contents(), 'replay delivers every page');
+    t.strictSame(reader.contents(), writer.contents(), 'replay delivers every page');
 
     let rounds = 0;
     const caught: StoredRecord[] = [];
@@ -198,7 +198,7 @@ export function registerJournal(backend: ContractBackend): void {
       return { appends: [unkeyed('a', 'last')] };
     });
     t.equal(delivered, RECORDS_OVER_A_PAGE, 'a decision sees all pages');
-    t.same((await other.catchUp(committed.position)).records, []);
+    t.strictSame((await other.catchUp(committed.position)).records, []);
   });
 
   t.test(`${name}: the storage clock advances and is returned with a catch-up`, async (t) => {

@@ -28,7 +28,7 @@ function registerValues(backend: ContractBackend): void {
     const { store } = opened;
     await putValue(store, 'a', '1');
     await putValue(store, 'b/"Ü 🛡️', "2\n'");
-    t.same(
+    t.strictSame(
       new Map(await other.kv.get(['a', 'b/"Ü 🛡️', 'c', 'a'])),
       new Map([
         ['a', { value: '1', expiresAtMs: forever }],
@@ -144,7 +144,7 @@ function registerRaise(backend: ContractBackend): void {
     await raiseValue(store, 'lengthened', 1);
     await outlive(opened);
     const values = await store.kv.get(['lasting', 'unchanged', 'ending', 'lengthened']);
-    t.same([...values].map(([key, { value }]) => [key, value]).sort(), [
+    t.strictSame([...values].map(([key, { value }]) => [key, value]).sort(), [
       ['lasting', '6'],
       ['lengthened', '5'],
       ['unchanged', '5'],

@@ -66,19 +66,19 @@ function registerClaims(backend: ContractBackend): void {
     const names = Array.from({ length: 50 }, (_, i) => `m${String((i * 7) % 50).padStart(2, '0')}`);
     const claims = names.map((lease) => ({ lease, holder: `h-${lease}` }));
     const answers = await leases.claim(claims, LONG_MS);
-    t.same(
+    t.strictSame(
       answers.map(({ lease }) => lease),
       names,
     );
     for (const { lease, granted, holder } of answers) {
-      t.same([granted, holder], lease === 'm07' ? [false, 'other'] : [true, `h-${lease}`]);
+      t.strictSame([granted, holder], lease === 'm07' ? [false, 'other'] : [true, `h-${lease}`]);
     }
     const rows = await opened.store.leases();
-    t.same(
+    t.strictSame(
       rows.map(({ lease }) => lease),
       [...names].sort(),
     );
-    t.same(await leases.claim([], LONG_MS), []);
+    t.strictSame(await leases.claim([], LONG_MS), []);
   });
 
   t.test(`${name}: exactly one of twenty concurrent candidates gets a lease`, async (t) => {
@@ -171,9 +171,9 @@ function registerFences(backend: ContractBackend): void {
     await leases.release([next]);
     t.equal(await write(next, 8), 'fenced', 'it was released');
     await view.catchUp();
-    t.same(view.bodies('s'), [body(1), body(7)], 'fenced writes stored nothing');
+    t.strictSame(view.bodies('s'), [body(1), body(7)], 'fenced writes stored nothing');
     const keys = Array.from({ length: 8 }, (_, i) => `k${i + 1}`);
-    t.same([...(await opened.store.kv.get(keys)).keys()].sort(), ['k1', 'k7']);
+    t.strictSame([...(await opened.store.kv.get(keys)).keys()].sort(), ['k1', 'k7']);
   });
 }
 
@@ -228,7 +228,7 @@ function registerFencedInterleavings(backend: ContractBackend): void {
         written.reduce((sum, one) => sum + one, 0),
         `seed ${seed}`,
       );
-      t.same(
+      t.strictSame(
         tokens,
         [...tokens].sort((a, b) => a - b),
         `seed ${seed}`,

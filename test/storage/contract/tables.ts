@@ -36,18 +36,18 @@ function registerDocuments(backend: ContractBackend): void {
     t.teardown(() => opened.close());
     const other = await opened.another();
     const key = { kind: 'k', id: '1' };
-    t.same(await opened.store.documents([key]), []);
-    t.same(await opened.store.documents([]), []);
+    t.strictSame(await opened.store.documents([key]), []);
+    t.strictSame(await opened.store.documents([]), []);
     await write(opened.store, [put('k', '1', 'one')]);
     await write(other, [put('k', '1', 'two'), put('other', '1', 'x')]);
-    t.same(await opened.store.documents([key, { kind: 'k', id: 'no' }]), [
+    t.strictSame(await opened.store.documents([key, { kind: 'k', id: 'no' }]), [
       { ...key, version: 2, body: 'two', expiresAtMs: forever },
     ]);
     await write(opened.store, [
       { op: 'delete', ...key },
       { op: 'delete', kind: 'k', id: 'no' },
     ]);
-    t.same(await other.documents([key]), []);
+    t.strictSame(await other.documents([key]), []);
     await write(opened.store, [put('k', '1', 'again')]);
     t.equal((await other.documents([key]))[0]?.version, 1, 'a new document');
     t.equal((await other.documents([{ kind: 'other', id: '1' }])).length, 1);
@@ -67,12 +67,12 @@ function registerDocuments(backend: ContractBackend): void {
       if (last === undefined) break;
       after = last.id;
     }
-    t.same(
+    t.strictSame(
       listed,
       ids.toSorted((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b))),
     );
-    t.same(await opened.store.listDocuments('none', '', 4), []);
-    t.same(
+    t.strictSame(await opened.store.listDocuments('none', '', 4), []);
+    t.strictSame(
       (await opened.store.listDocuments('k', 'aA', 1)).map(({ id }) => id),
       ['aB'],
       'after an id that does not exist',
@@ -94,16 +94,16 @@ function registerDocuments(backend: ContractBackend): void {
     t.equal((await store.documents([{ kind: 'k', id: 'a' }]))[0]?.expiresAtMs, soonMs);
     t.equal((await store.listDocuments('k', '', 9)).length, 4);
     await outlive(opened);
-    t.same(
+    t.strictSame(
       (await store.listDocuments('k', '', 9)).map(({ id }) => id),
       ['c', 'd'],
     );
-    t.same(
+    t.strictSame(
       (await store.listDocuments('k', '', 1)).map(({ id }) => id),
       ['c'],
       'the limit counts live documents',
     );
-    t.same(await store.documents([{ kind: 'k', id: 'a' }]), []);
+    t.strictSame(await store.documents([{ kind: 'k', id: 'a' }]), []);
     const view = await View.replay(store, []);
     await view.commit({ documents: [{ kind: 'k', id: 'a' }] }, (locked) => {
       t.equal(locked.documents.size, 0);
@@ -130,7 +130,7 @@ function registerCounters(backend: ContractBackend): void {
       })),
     );
     const counted = await opened.store.counters(['x', 'y', 'absent']);
-    t.same([counted.get('x'), counted.get('y'), counted.get('absent') ?? 0], [1, 19, 0]);
+    t.strictSame([counted.get('x'), counted.get('y'), counted.get('absent') ?? 0], [1, 19, 0]);
     t.equal((await opened.store.counters([])).size, 0);
   });
 
@@ -173,7 +173,7 @@ function registerSightings(backend: ContractBackend): void {
       ]),
     );
     await other.recordLastSeen(new Map());
-    t.same(
+    t.strictSame(
       new Map(await opened.store.lastSeenOf(['d1', 'd2', 'd3', 'd4'])),
       new Map([
         ['d1', 2_000],
@@ -234,7 +234,7 @@ function registerSweep(backend: ContractBackend): void {
     }
     t.equal(swept, 3 * each);
     t.equal((await store.kv.get(['live'])).size, 1);
-    t.same(
+    t.strictSame(
       (await store.listDocuments('k', '', 99)).map(({ id }) => id),
       ['live'],
     );

@@ -22,16 +22,16 @@ export function registerUnitOfWork(backend: ContractBackend): void {
     let calls = 0;
     const committed = await two.commit({ streams: ['a'] }, (locked) => {
       calls += 1;
-      t.same(
+      t.strictSame(
         locked.records.filter((r) => r.stream === 'a').map((r) => r.body),
         [body(1), body(3)],
       );
-      t.same(
+      t.strictSame(
         locked.records.filter((r) => r.stream === 'b').map((r) => r.body),
         [body(2)],
         'from every followed stream, locked or not',
       );
-      t.same(locked.position.cursors, one.position.cursors);
+      t.strictSame(locked.position.cursors, one.position.cursors);
       t.ok(locked.writeFormat >= FORMAT_OLDEST && locked.writeFormat <= FORMAT_NEWEST);
       t.ok(locked.storeTimeMs > 0);
       return { appends: [unkeyed('a', 4)] };
@@ -39,10 +39,10 @@ export function registerUnitOfWork(backend: ContractBackend): void {
     t.equal(calls, 1);
     t.equal(committed.records.length, 1, 'only its own records are returned');
     t.ok(committed.records[0]!.id > one.position.cursors['a']!.id);
-    t.same(committed.position.cursors['b'], one.position.cursors['b']);
-    t.same(await two.catchUp(), []);
+    t.strictSame(committed.position.cursors['b'], one.position.cursors['b']);
+    t.strictSame(await two.catchUp(), []);
     await one.catchUp();
-    t.same(one.contents(), two.contents());
+    t.strictSame(one.contents(), two.contents());
   });
 
   t.test(`${name}: a decision that throws writes nothing and is rethrown`, async (t) => {
@@ -58,9 +58,9 @@ export function registerUnitOfWork(backend: ContractBackend): void {
       }),
       thrown,
     );
-    t.same((await opened.store.catchUp(before)).records, []);
+    t.strictSame((await opened.store.catchUp(before)).records, []);
     await view.append(unkeyed('a', 1));
-    t.same(view.bodies('a'), [body(1)], 'the lock is released');
+    t.strictSame(view.bodies('a'), [body(1)], 'the lock is released');
   });
 
   t.test(`${name}: an empty decision is valid and advances past others’ records`, async (t) => {
@@ -70,9 +70,9 @@ export function registerUnitOfWork(backend: ContractBackend): void {
     const two = await View.replay(await opened.another(), ['a']);
     await one.append(unkeyed('a', 1));
     const committed = await two.commit({}, () => ({}));
-    t.same(committed.records, []);
-    t.same(committed.position.cursors, one.position.cursors);
-    t.same(two.contents(), one.contents());
+    t.strictSame(committed.records, []);
+    t.strictSame(committed.position.cursors, one.position.cursors);
+    t.strictSame(two.contents(), one.contents());
   });
 
   t.test(`${name}: journal, values, documents and counters commit together`, async (t) => {
@@ -93,12 +93,12 @@ export function registerUnitOfWork(backend: ContractBackend): void {
     }));
     const other = await opened.another();
     const values = await other.kv.get(['put', 'add', 'raise', 'gone']);
-    t.same([...values].map(([key, entry]) => [key, entry.value]).sort(), [
+    t.strictSame([...values].map(([key, entry]) => [key, entry.value]).sort(), [
       ['add', 'a'],
       ['put', 'p'],
       ['raise', '7'],
     ]);
-    t.same(await other.documents([{ kind: 'doc', id: '1' }]), [
+    t.strictSame(await other.documents([{ kind: 'doc', id: '1' }]), [
       { kind: 'doc', id: '1', version: 1, body: 'd', expiresAtMs: forever },
     ]);
     t.equal((await other.counters(['count'])).get('count'), 3);
@@ -116,7 +116,7 @@ export function registerUnitOfWork(backend: ContractBackend): void {
       let calls = 0;
       const committed = await two.commit({}, (locked) => {
         calls += 1;
-        t.same(
+        t.strictSame(
           locked.records.map((r) => r.body),
           [body('foreign')],
           'again from the start',
@@ -133,16 +133,16 @@ export function registerUnitOfWork(backend: ContractBackend): void {
         };
       });
       t.equal(calls, 2);
-      t.same(
+      t.strictSame(
         committed.records.map((record) => record.body),
         [body('try 2')],
       );
       await one.catchUp();
-      t.same(one.contents(), two.contents());
+      t.strictSame(one.contents(), two.contents());
       const values = await opened.store.kv.get(['taken', 'free', 'side 1', 'side 2']);
-      t.same([...values.keys()].sort(), ['free', 'side 2', 'taken']);
+      t.strictSame([...values.keys()].sort(), ['free', 'side 2', 'taken']);
       t.equal(values.get('taken')?.value, 'by another');
-      t.same(
+      t.strictSame(
         (await opened.store.listDocuments('d', '', 9)).map((found) => found.id),
         ['2'],
       );
@@ -167,7 +167,7 @@ export function registerUnitOfWork(backend: ContractBackend): void {
     );
     t.equal(code, 'write_refused');
     t.equal(calls, COMMIT_ATTEMPTS_MAX);
-    t.same(await view.catchUp(), [], 'nothing was written');
+    t.strictSame(await view.catchUp(), [], 'nothing was written');
     t.equal((await opened.store.kv.get(['taken'])).get('taken')?.value, 'by another');
     await view.append(unkeyed('a', 2));
   });
@@ -184,8 +184,8 @@ export function registerUnitOfWork(backend: ContractBackend): void {
     await view.commit(
       { kv: ['k', 'absent'], documents: [here, { kind: 'doc', id: 'no' }] },
       (locked) => {
-        t.same([...locked.kv], [['k', { value: 'v', expiresAtMs: forever }]]);
-        t.same([...locked.documents.keys()], [documentName(here)]);
+        t.strictSame([...locked.kv], [['k', { value: 'v', expiresAtMs: forever }]]);
+        t.strictSame([...locked.documents.keys()], [documentName(here)]);
         t.equal(locked.documents.get(documentName(here))?.version, 1);
         return {};
       },
@@ -221,13 +221,13 @@ export function registerUnitOfWork(backend: ContractBackend): void {
       ],
     }));
     const values = await opened.store.kv.get(['k', 'other', 'n', 'last']);
-    t.same([...values].map(([key, { value }]) => [key, value]).sort(), [
+    t.strictSame([...values].map(([key, { value }]) => [key, value]).sort(), [
       ['k', '2'],
       ['n', '5'],
       ['other', 'o'],
     ]);
     const [found, ...rest] = await opened.store.documents([document, { kind: 'doc', id: '2' }]);
-    t.same([found?.version, found?.body, rest.length], [2, '2', 0]);
+    t.strictSame([found?.version, found?.body, rest.length], [2, '2', 0]);
     t.equal((await opened.store.counters(['c'])).get('c'), 6);
   });
 
@@ -266,7 +266,7 @@ export function registerUnitOfWork(backend: ContractBackend): void {
       }),
     );
     const [found] = await opened.store.documents([document]);
-    t.same([found?.body, found?.version], ['20', 21]);
+    t.strictSame([found?.body, found?.version], ['20', 21]);
   });
 
   t.test(`${name}: a second unit of work waits for the first and sees its writes`, async (t) => {
@@ -286,7 +286,7 @@ export function registerUnitOfWork(backend: ContractBackend): void {
       return committed.records[0]!.body;
     });
     const expected = Array.from({ length: 20 }, (_, i) => body(i + 1));
-    t.same(totals.toSorted(), expected.toSorted());
-    t.same((await View.replay(other, ['total'])).bodies('total'), [body(20)]);
+    t.strictSame(totals.toSorted(), expected.toSorted());
+    t.strictSame((await View.replay(other, ['total'])).bodies('total'), [body(20)]);
   });
 }

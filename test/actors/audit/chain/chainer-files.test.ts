@@ -46,11 +46,11 @@ t.test('after a lost checkpoint, recording stops until an operator accepts the l
   t.notOk(one.allowed());
   matches(t, evidenceProblems(one.host.snapshots()), [/^chain_rewound: .* checkpoint 999 /]);
   t.equal(await codeOf(() => one.audit.checkpoint({ by })), 'chain_rewound');
-  t.same(await kinds(one), []);
+  t.strictSame(await kinds(one), []);
   await one.audit.acceptRestore({ by });
   t.ok(one.allowed());
-  t.same(evidenceProblems(one.host.snapshots()), []);
-  t.same(await kinds(one), [KIND_GENESIS, KIND_RESTORE_ACCEPTED, 'server.started']);
+  t.strictSame(evidenceProblems(one.host.snapshots()), []);
+  t.strictSame(await kinds(one), [KIND_GENESIS, KIND_RESTORE_ACCEPTED, 'server.started']);
 });
 
 t.test('the reason for a stopped chain is reported only while it applies', async (t) => {

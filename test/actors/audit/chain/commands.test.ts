@@ -106,13 +106,16 @@ t.test('tail shows the newest records, the newest last, a line each', async (t) 
   );
   const filters = ['--principal', 'User::"Ann"', '--decision', 'deny', '--since', '2026-01-31'];
   await halo(['audit', 'tail', ...filters, '--until', '2026-02-01T00:00:00+01:00']);
-  t.same(front.audit.calls.find(({ payload }) => 'decision' in (payload as object))?.payload, {
-    limit: 10,
-    principal: { type: 'User', id: 'ann' },
-    decision: 'deny',
-    fromMs: Date.UTC(2026, 0, 31),
-    untilMs: Date.UTC(2026, 0, 31, 23),
-  });
+  t.strictSame(
+    front.audit.calls.find(({ payload }) => 'decision' in (payload as object))?.payload,
+    {
+      limit: 10,
+      principal: { type: 'User', id: 'ann' },
+      decision: 'deny',
+      fromMs: Date.UTC(2026, 0, 31),
+      untilMs: Date.UTC(2026, 0, 31, 23),
+    },
+  );
   for (const args of [
     ['--principal', 'ann'],
     ['--decision', 'no'],
@@ -149,7 +152,7 @@ t.test('tail follows new records exactly once, even across an outage', async (t)
   isDown = false;
   await until(() => seqs().length === 604);
   t.equal((await ended).exitCode, 0);
-  t.same(
+  t.strictSame(
     seqs(),
     Array.from({ length: 604 }, (_, index) => index + 2),
     'no gaps',
@@ -171,7 +174,7 @@ t.test('the command verifies an export, also against an earlier checkpoint', asy
   t.match(err, /\r[\d,]+ records, \d+ %/);
   t.ok(err.endsWith('\r\u001b[K'), 'progress is cleared');
   t.equal(await readFile(path, 'utf8'), exportOf(chain.lines));
-  t.same((await readdir(dir)).sort(), ['export.jsonl', 'kept', 'token']);
+  t.strictSame((await readdir(dir)).sort(), ['export.jsonl', 'kept', 'token']);
   await writeFile(join(dir, 'key'), publicHexOf(TEST_KEYS[0]));
   const pins = ['--key', join(dir, 'key'), '--checkpoint', join(dir, 'kept')];
   const verified = await halo(['audit', 'verify', path, ...pins]);
@@ -201,7 +204,7 @@ t.test('a truncated export leaves no new file and keeps the existing one', async
     t.equal(exitCode, 1);
     t.match(err, /was truncated/);
   }
-  t.same((await readdir(dir)).sort(), ['old', 'token']);
+  t.strictSame((await readdir(dir)).sort(), ['old', 'token']);
   t.equal(await readFile(join(dir, 'old'), 'utf8'), 'old');
   const standard = await halo(['audit', 'export', '-']);
   t.equal(standard.exitCode, 1, 'truncation is reported');

@@ -82,7 +82,7 @@ t.test('the export is the chain, line for line, and ends in a fresh checkpoint',
     'x-request-id': String,
   });
   t.notOk('etag' in response.headers);
-  t.same(front.audit.last('checkpoint')?.payload, { by: { type: 'admin', id: 'root' } });
+  t.strictSame(front.audit.last('checkpoint')?.payload, { by: { type: 'admin', id: 'root' } });
 });
 
 t.test('exporting requires permission to read the audit log', async (t) => {
@@ -150,7 +150,7 @@ t.test('an export completes on a server that is near its connection limit', asyn
   t.teardown(() => idle.map((socket) => socket.destroy()));
   await until(() => front.server.snapshot().connections.open === idle.length);
   const { status, text } = await call(front.url, 'GET', PATH, { bearer: ADMIN_TOKEN });
-  t.same([status, text.trimEnd().split('\n').length], [200, 4]);
+  t.strictSame([status, text.trimEnd().split('\n').length], [200, 4]);
 });
 
 t.test('draining the server visibly truncates an export in progress', async (t) => {

@@ -17,11 +17,11 @@ const STORE = {
 
 t.test('a call scans 10,000 records and returns where to continue', async (t) => {
   const first = await readTail(STORE, { limit: 50, actor: 'Ann' });
-  t.same([first.records, first.nextBeforeSeq], [[], 2_000]);
+  t.strictSame([first.records, first.nextBeforeSeq], [[], 2_000]);
   const second = await readTail(STORE, { limit: 50, actor: 'Ann', beforeSeq: 2_000 });
-  t.same([second.records.map(({ seq }) => seq), second.nextBeforeSeq], [[5], undefined]);
+  t.strictSame([second.records.map(({ seq }) => seq), second.nextBeforeSeq], [[5], undefined]);
 });
 
 t.test('a name in free text is not a target', async (t) => {
-  t.same((await readTail(STORE, { limit: 50, target: 'ann', beforeSeq: 100 })).records, []);
+  t.strictSame((await readTail(STORE, { limit: 50, target: 'ann', beforeSeq: 100 })).records, []);
 });

@@ -72,14 +72,14 @@ t.test('a ref resolves as soon as it is issued, and permanently', async (t) => {
   for (const path of paths) {
     const waiting = await get(`${path}/${ref}`);
     t.equal(waiting.status, 200, 'also while pending');
-    t.same(waiting.json, { ref, seq: null, pending: true });
+    t.strictSame(waiting.json, { ref, seq: null, pending: true });
   }
   await release();
   for (const path of paths) {
     await until('it is chained', async () => !(await get(`${path}/${ref}`)).json.pending);
     const { json } = await get(`${path}/${ref}`);
     matches(t, json, { ref, seq: Number, pending: false, record: { ref, kind: 'test.asked' } });
-    t.same((await get(`${path}/${json.seq}`)).json, json, 'also found by seq');
+    t.strictSame((await get(`${path}/${json.seq}`)).json, json, 'also found by seq');
     for (const unknown of ['999999', '9999999999999999', 'ev_x', `${ref}x`, '-1', '%27']) {
       const response = await get(`${path}/${unknown}`);
       t.equal(response.status, 404, unknown);
@@ -98,14 +98,14 @@ t.test('pagination reaches the head, and the kind filter searches the whole log'
     seen.push(...json.items.map(({ seq }: { seq: number }) => seq));
     path = json.next === undefined ? '' : `/api/v1/audit?limit=7&after=${json.next}`;
   }
-  t.same(seen, [...seen.keys()], 'from 0, each once');
+  t.strictSame(seen, [...seen.keys()], 'from 0, each once');
   t.equal(seen.length, 62);
   const { json } = await get('/api/v1/audit?kind=test.tenth');
   t.equal(json.items.length, 6);
   t.ok(json.items.every(({ kind }: { kind: string }) => kind === 'test.tenth'));
   matches(t, json.head, { seq: 61, hash: /^[0-9a-f]{64}$/ });
   const tail = (await get('/api/v1/audit?tail=3')).json;
-  t.same(
+  t.strictSame(
     tail.items.map(({ seq }: { seq: number }) => seq),
     [61, 60, 59],
   );
@@ -116,8 +116,8 @@ t.test('pagination reaches the head, and the kind filter searches the whole log'
     back.push(...json.items.map(({ seq }: { seq: number }) => seq));
     path = json.next === undefined ? '' : `/api/v1/audit?tail=9&before=${json.next}`;
   }
-  t.same(back.reverse(), seen, 'paging backward');
-  t.same((await get('/api/v1/audit?after=61')).json.items, []);
+  t.strictSame(back.reverse(), seen, 'paging backward');
+  t.strictSame((await get('/api/v1/audit?after=61')).json.items, []);
   const at = json.items[2].at;
   const since = await get(`/api/v1/audit?since=${at}&kind=test.tenth`);
   matches(t, since.json.items[0].at, at);
@@ -185,7 +185,7 @@ t.test('records of the maximum size can be exported and paged', async (t) => {
     seen.push(...json.items.map(({ seq }: { seq: number }) => seq));
     path = json.next === undefined ? '' : `/api/v1/audit?after=${json.next}`;
   }
-  t.same(seen, [...Array(13).keys()]);
+  t.strictSame(seen, [...Array(13).keys()]);
   const { text } = await one.get('/api/v1/audit/export');
   t.ok(text.length > 9 * large.length);
   matches(t, await verifyFile(t, text, one), { ok: true, records: 14 });

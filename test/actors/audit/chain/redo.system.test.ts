@@ -89,7 +89,7 @@ t.test('redo reapplies from an export the changes that a restore undid', async (
   t.equal(await server.authenticate(kept.credential), 'in');
   t.equal((await server.admin('GET', `/api/v1/requests/${request}`)).json.status, 'ended');
   const { json } = await server.admin('GET', '/api/v1/kill-list');
-  t.same(
+  t.strictSame(
     json.entries.map(({ id }: { id: string }) => id),
     ['rogue'],
   );

@@ -113,7 +113,7 @@ for (const [name, open] of [
     for (const server of servers) {
       const found = await server.admin('GET', `/v1/evidence/by-ref/${ref}`);
       matches(t, found.json, { ref, seq, pending: false, record: { kind: 'device.enrolled' } });
-      t.same((await server.admin('GET', `/api/v1/evidence/by-ref/${seq}`)).json, found.json);
+      t.strictSame((await server.admin('GET', `/api/v1/evidence/by-ref/${seq}`)).json, found.json);
     }
     for (const server of servers) t.equal(await server.stop(), 0);
     const last = await verify([...place, ...pins]);

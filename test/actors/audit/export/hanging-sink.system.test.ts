@@ -22,6 +22,6 @@ t.test('hashicorp/vault#5361: decisions do not wait for a sink that never respon
     const server = servers[index % 2]!;
     const response = await server.call('POST', '/api/v1/decisions', { token, body: REQUEST });
     t.equal(response.status, 200, response.text);
-    t.same([receiver.inFlight, receiver.calls.length], before, 'the delivery still hangs');
+    t.strictSame([receiver.inFlight, receiver.calls.length], before, 'the delivery still hangs');
   }
 });

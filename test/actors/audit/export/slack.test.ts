@@ -40,7 +40,7 @@ t.test('each event that needs attention links to its console page', async (t) =>
     ],
     ['hook.missing', { device: 'd1', user: 'bo', agent: 'codex' }],
   ]);
-  t.same(
+  t.strictSame(
     blocks.map(({ text }: any) => text.text),
     [
       `*<${URL}/console/approvals|An agent is waiting for approval>*`,
@@ -86,7 +86,7 @@ t.test('an agent’s text can neither mention a channel nor forge a link', async
     ['budget.refused', { budget: 'x|y> <!here', subject: text }],
   ]);
   const texts = sent.blocks.map((block: any) => block.text);
-  t.same(
+  t.strictSame(
     texts.map(({ type }: any) => type),
     ['mrkdwn', 'plain_text', 'mrkdwn', 'plain_text'],
   );

@@ -13,5 +13,5 @@ t.test('archives that start in the new one’s range are set aside, and no other
   const names = readdirSync(directory).map((name) => name.replace(/-[0-9a-f]{12}$/, ''));
   const kept = [0, 10, 20].map(archiveName);
   const setAside = [10, 15, 19].map((from) => `${archiveName(from)}.replaced`);
-  t.same(names.sort(), [...kept, ...setAside].sort());
+  t.strictSame(names.sort(), [...kept, ...setAside].sort());
 });

@@ -115,7 +115,7 @@ t.test('on PostgreSQL, retention waits for a directory and for format 3', async 
 
   const server = await site.start([...site.archiving, '--checkpoint-file', `${site.keyFile}.own`]);
   t.match(await site.untilObstacle(server), /release 1\.0 can use/);
-  t.same(site.archives(), []);
+  t.strictSame(site.archives(), []);
   await finish({ url: site.database?.ownerUrl ?? '' });
   await site.untilArchived(server, ref);
   await site.untilArchived(server, (await site.act(server)).ref);
@@ -160,7 +160,7 @@ t.test('an unknown file with an archive’s name is kept', async (t) => {
   await site.stop();
   const kept = readdirSync(site.archiveDir).filter((name) => name.includes('.replaced-'));
   const texts = kept.map((name) => readFileSync(join(site.archiveDir, name), 'utf8'));
-  t.same(texts, ['from before a restore']);
+  t.strictSame(texts, ['from before a restore']);
   matches(t, await site.verify(), { status: 'verified' });
 });
 

@@ -36,8 +36,8 @@ for (const [backend, steps] of Object.entries(STEPS)) {
     await site.stop();
     const lines = site.archives().flatMap((name) => site.archivedText(name).split('\n'));
     const counts = acts.map(({ mark }) => lines.filter((line) => line.includes(mark)).length);
-    t.same(counts, Array(acts.length).fill(1), 'each event is archived exactly once');
-    t.same(
+    t.strictSame(counts, Array(acts.length).fill(1), 'each event is archived exactly once');
+    t.strictSame(
       readdirSync(site.archiveDir).filter((name) => name.includes('replaced')),
       [],
     );

@@ -236,7 +236,7 @@ t.test('pending approvals are paged, and other refs are rejected with a reason',
     found.push(...page.items.map(({ ref }) => ref));
     after = page.next ?? '';
   }
-  t.same([found, after], [waiting, '']);
+  t.strictSame([found, after], [waiting, '']);
   const [first] = (await one.decisions.waiting({ limit: 1, after: '' })).items;
   matches(t, first?.asked, {
     by: { type: 'gateway', id: 'gw_1' },
@@ -247,7 +247,7 @@ t.test('pending approvals are paged, and other refs are rejected with a reason',
   });
   const { ref: allowed } = await one.decisions.decide(decisionCall());
   clock.advance(APPROVAL_TTL_MS);
-  t.same(await one.decisions.waiting({ limit: 4, after: '' }), { items: [] });
+  t.strictSame(await one.decisions.waiting({ limit: 4, after: '' }), { items: [] });
   for (const [ref, why] of [
     [allowed, /is allow: it needs no approval/],
     [waiting[0] ?? '', /expired unanswered at/],

@@ -215,7 +215,7 @@ t.test('on PostgreSQL, a command chains its own records while a server runs', as
   const withBadPolicy = place.map((word) => (word === policy ? badPolicyDir() : word));
   matches(t, await halo('check', ...SEARCH, ...withBadPolicy), { code: 1, err: /x\.cedar:1:1/ });
   const waiting = await database.sql('SELECT record FROM halo_evidence_outbox');
-  t.same(waiting, [], 'also with no server and a rejected policy');
+  t.strictSame(waiting, [], 'also with no server and a rejected policy');
   matches(t, await verdictOf('--database-url-file', urlFile), { status: 'verified' });
 });
 
@@ -231,8 +231,12 @@ t.test('a command does not extend a chain that lacks a published checkpoint', as
   const checkpoints = `${keyFile}.${CHECKPOINTS_NAME}`;
   writeFileSync(checkpoints, LOST_CHECKPOINT);
   matches(t, await check(), { code: 0, json: { decision: 'allow', pending: true }, err: LOST });
-  t.same(await database.sql('SELECT seq FROM halo_audit'), []);
+  t.strictSame(await database.sql('SELECT seq FROM halo_audit'), []);
   rmSync(checkpoints);
   matches(t, await check(), { code: 0, json: { pending: false }, err: '' });
-  t.same(await database.sql('SELECT record FROM halo_evidence_outbox'), [], 'the outbox is empty');
+  t.strictSame(
+    await database.sql('SELECT record FROM halo_evidence_outbox'),
+    [],
+    'the outbox is empty',
+  );
 });

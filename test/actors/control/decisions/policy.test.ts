@@ -127,7 +127,7 @@ t.test('an accepted policy is found by its digest on any replica after a change'
   const other = policyFiles({ 'halos.yaml': `${HALOS}  - { type: Agent, id: new }\n` });
   await swap(other);
   for (const files of [first, other]) {
-    t.same(await two.decisions.policy(policyDigest(files)), files);
+    t.strictSame(await two.decisions.policy(policyDigest(files)), files);
   }
   t.equal(await one.decisions.policy('0'.repeat(64)), null);
   const [accepted] = one.acts.filter(({ kind }) => kind === 'policy.accepted');
@@ -141,11 +141,11 @@ t.test('the policy archive is bounded and evicts the least recently accepted', (
   let index: readonly ArchivedPolicy[] = [];
   for (let id = 0; id < 2_000; id += 1) ({ index } = indexWith(index, policy(id)));
   const again = indexWith(index, policy(0));
-  t.same([again.index.length, again.index[0], again.forgotten], [2_000, policy(0), []]);
+  t.strictSame([again.index.length, again.index[0], again.forgotten], [2_000, policy(0), []]);
   const more = indexWith(again.index, policy(2_000));
-  t.same([more.index.length, more.forgotten], [2_000, [policy(1)]]);
+  t.strictSame([more.index.length, more.forgotten], [2_000, [policy(1)]]);
   const large = indexWith(more.index, policy(2_001, 32 * 1024 * 1024 - 3));
-  t.same([large.index.length, large.forgotten.length], [4, 1_997]);
+  t.strictSame([large.index.length, large.forgotten.length], [4, 1_997]);
   t.end();
 });
 
@@ -162,7 +162,7 @@ t.test('an evicted policy is deleted from storage', async (t) => {
   const kept = async (): Promise<string[]> =>
     (await store.listDocuments('policy', '', 10)).map(({ id }) => id);
   await keep('d1', 'x'.repeat(32 * 1024 * 1024));
-  t.same(await kept(), ['d1']);
+  t.strictSame(await kept(), ['d1']);
   await keep('d2', 'x');
-  t.same(await kept(), ['d2']);
+  t.strictSame(await kept(), ['d2']);
 });

@@ -219,7 +219,7 @@ t.test('prototype property names are treated as ordinary names', async (t) => {
     '{"env":"prod","__proto__":{"caller":{"type":"gateway","id":"gw_2"}}}',
   ]) {
     const context = json(text);
-    t.same(
+    t.strictSame(
       Object.keys(canonicalRequest(decisionCall({ context }).request).context ?? {}),
       Object.keys(context),
     );

@@ -24,11 +24,11 @@ onEachBackend('an approver can reveal what masking hides', WANTED, async (one, t
   const plain = await deploy(one, { arguments: { command: 'make status' } });
   const { items } = await two.ask(decisions).waiting({ after: '', limit: 10 });
   t.notMatch(JSON.stringify(items), 'drop-database');
-  t.same(
+  t.strictSame(
     items.filter(({ masked }) => masked).map((item) => item.ref),
     [ref],
   );
-  t.same((await two.ask(decisions).reveal({ ref, by })).arguments, HIDDEN);
+  t.strictSame((await two.ask(decisions).reveal({ ref, by })).arguments, HIDDEN);
   t.notMatch(Buffer.from((await stored(two, ref))!.split('.')[3]!, 'base64url').toString(), 'drop');
   t.equal(await stored(two, plain.ref), undefined, 'no copy of visible input is stored');
   await approve(two, ref);
@@ -44,9 +44,9 @@ onEachBackend('an exact request ends with its approval', WANTED, async (one, two
   await two.ask(decisions).withdraw({ ref: refs[1]!, ...BY_ROOT });
   await approve(two, refs[2]!);
   const kept = async () => (await Promise.all(refs.map((ref) => stored(one, ref)))).map(Boolean);
-  t.same(await kept(), [false, false, true]);
+  t.strictSame(await kept(), [false, false, true]);
   await one.pass(3_600_001);
-  t.same(await kept(), [false, false, false]);
+  t.strictSame(await kept(), [false, false, false]);
 });
 
 onEachBackend('large arguments are audited by size and HMAC', WANTED, async (one, two, t) => {
@@ -59,7 +59,7 @@ onEachBackend('large arguments are audited by size and HMAC', WANTED, async (one
   t.ok((await recorded(fitting)).arguments?.['region'] === fitting);
   const { ref, context, arguments: digest } = await recorded(large);
   matches(t, digest, { omitted: true, bytes: large.length + 13, hmac: /^\w+\.[\w-]+$/ });
-  t.same(context['arguments'], undefined);
+  t.strictSame(context['arguments'], undefined);
   t.ok((await two.ask(decisions).reveal({ ref, by })).arguments?.['region'] === large);
   await approve(two, ref);
   t.equal((await deploy(two, { arguments: { region: `${large}!` } })).decision, 'needs_approval');
@@ -82,7 +82,7 @@ onEachBackend('one approval allows each round of a call once', WANTED, async (on
   await approve(one, waiting.ref);
   let { ref } = await round(one, '');
   t.equal((await round(two, 'a')).decision, 'needs_approval', 'no input was requested');
-  t.same([await awaitInput(ref, 'a'), await awaitInput(ref, 'b')], [true, false]);
+  t.strictSame([await awaitInput(ref, 'a'), await awaitInput(ref, 'b')], [true, false]);
   for (const other of [round(one, ''), round(one, 'b'), round(one, 'a', 2)]) {
     t.equal((await other).decision, 'needs_approval');
   }

@@ -81,13 +81,13 @@ onPostgres('replicas sum connections and report the lowest version', WANTED, asy
 onEachBackend('only connected gateways can be behind', WANTED, async (a, b, t) => {
   const { gateway, epoch, report, behind } = await prepare(a);
   await a.ask(gateways).create({ ...EDGE, name: 'never connected' });
-  t.same(await behind(), []);
+  t.strictSame(await behind(), []);
   await report(a, 'f', 1, 2);
-  t.same(await behind(), [gateway]);
+  t.strictSame(await behind(), [gateway]);
   await report(a, 'f', 1, 3);
-  t.same(await behind(), []);
+  t.strictSame(await behind(), []);
   const { version } = await b.ask(killList).kill({ ...KILL, id: 'd' });
-  t.same(await behind(), [gateway], 'behind after a kill on another replica');
+  t.strictSame(await behind(), [gateway], 'behind after a kill on another replica');
   await report(a, 'f', 1, version);
   matches(t, await a.ask(gateways).list({ behind: true, limit: 9 }), { items: [], epoch, version });
 });
@@ -97,7 +97,7 @@ onEachBackend('acks of a future version or another epoch do not count', WANTED, 
   await report(a, 'f', 1, 99);
   matches(t, await seenBy(a), { connections: 1, ackVersion: 3 });
   await a.ask(killList).kill({ ...KILL, id: 'd' });
-  t.same(await behind(), [gateway], 'a future ack does not count');
+  t.strictSame(await behind(), [gateway], 'a future ack does not count');
   await report(a, 'f', 1, 4, 'ffffffffffffffff');
   matches(t, await seenBy(a), { connections: 0 });
 });
@@ -123,7 +123,7 @@ onPostgres(
       { name: '', text: 'SELECT replica_start FROM halo_gateway_acks' },
       [],
     );
-    t.same(left, [['0000000000000000.old']], 'only the expired row was swept');
+    t.strictSame(left, [['0000000000000000.old']], 'only the expired row was swept');
   },
 );
 

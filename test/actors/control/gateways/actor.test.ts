@@ -45,7 +45,7 @@ t.test('only a gateway’s token authenticates it, on every replica', async (t) 
   t.equal(await a.authenticate(other.token), other.id);
   t.equal(await a.authenticate(`${one.token}x`), 'token_unknown');
   const { items } = await b.gateways.list({ behind: false, limit: 9 });
-  t.same(
+  t.strictSame(
     items.map(({ id, name, connections }) => [id, name, connections]).sort(),
     [
       [one.id, 'edge', 0],
@@ -66,15 +66,15 @@ t.test('a rotated token works immediately, and the old one during the overlap', 
   t.equal(await b.authenticate(token), id);
   clock.advance(59_999);
   t.equal(await b.authenticate(token), id);
-  t.same(ended(b), []);
+  t.strictSame(ended(b), []);
   clock.advance(1);
   t.equal(await b.authenticate(token), 'token_unknown', 'expires by the storage clock');
   await until(() => ended(b).length > 0);
-  t.same(ended(b), [digestOf(token)], 'its connections are closed');
+  t.strictSame(ended(b), [digestOf(token)], 'its connections are closed');
   const third = (await rotate(0)).token;
   t.equal(await b.authenticate(second), 'token_unknown', 'no overlap, no second token');
   t.equal(await b.authenticate(third), id);
-  t.same(ended(b), [digestOf(token), digestOf(second)]);
+  t.strictSame(ended(b), [digestOf(token), digestOf(second)]);
   const fourth = (await rotate(60)).token;
   await rotate(60);
   t.equal(await b.authenticate(third), 'token_unknown', 'at most one old token at a time');
@@ -96,21 +96,21 @@ t.test('a removal is permanent, applies on every replica and is broadcast', asyn
   t.equal(await b.authenticate(token), 'token_unknown');
   t.equal(await b.authenticate(next), 'token_unknown');
   for (const replica of [a, b]) {
-    t.same(
+    t.strictSame(
       ended(replica).sort(),
       [digestOf(token), digestOf(next)].sort(),
       'both tokens are broadcast',
     );
   }
   clock.advance(1_000);
-  t.same(await b.gateways.remove({ id, by: adminParty('eve') }), removed, 'idempotent');
+  t.strictSame(await b.gateways.remove({ id, by: adminParty('eve') }), removed, 'idempotent');
   const rotate = { id, overlapSeconds: 1, by: adminParty('root') };
   t.equal(await codeOf(b.gateways.rotate(rotate)), 'gateway_not_found');
   t.equal(
     await codeOf(b.gateways.remove({ id: 'gw_x', by: adminParty('root') })),
     'gateway_not_found',
   );
-  t.same((await b.gateways.list({ behind: false, limit: 9 })).items, []);
+  t.strictSame((await b.gateways.list({ behind: false, limit: 9 })).items, []);
   const fresh = await another();
   t.equal(await fresh.authenticate(next), 'token_unknown', 'also after a replay');
 });
@@ -150,9 +150,9 @@ t.test('every start broadcasts exactly the valid tokens to the HTTP threads', as
   clock.advance(1_000);
   const fresh = await another();
   await until(() => fresh.broadcast.some(({ type }) => type === 'live'));
-  t.same(fresh.broadcast.filter(({ type }) => type === 'live').length, 1);
+  t.strictSame(fresh.broadcast.filter(({ type }) => type === 'live').length, 1);
   const live = fresh.broadcast.find(({ type }) => type === 'live');
-  t.same(
+  t.strictSame(
     [...(live?.credentials ?? [])].sort(),
     [rotated.token, token, last.token].map(digestOf).sort(),
   );
@@ -182,7 +182,7 @@ t.test('a retried call creates nothing twice and returns a new token', async (t)
   await rotate(a, 'POST /rotate k2');
   t.equal(await codeOf(rotate(b)), 'replay_superseded');
   const remove = () => b.gateways.remove({ id, by: adminParty('root'), ...key('DELETE k') });
-  t.same(await remove(), await remove());
+  t.strictSame(await remove(), await remove());
   t.equal(await codeOf(rotate(a, 'POST /rotate k2')), 'replay_superseded');
 });
 
@@ -206,11 +206,11 @@ t.test('no gateway record undoes a removal, in any order', async (t) => {
       const state = new GatewaysState();
       for (const record of order) applyGatewaysRecord(state, record);
       t.equal(state.byDigest.size + state.byId.size, 0);
-      t.same(state.removals.get('gw_1'), removal);
+      t.strictSame(state.removals.get('gw_1'), removal);
     }
     const state = new GatewaysState();
     applyGatewaysRecord(state, records[0] as (typeof records)[0]);
-    t.same(state.byId.get('gw_1'), gateway, `round trip in format ${format}`);
+    t.strictSame(state.byId.get('gw_1'), gateway, `round trip in format ${format}`);
   }
 });
 
@@ -226,7 +226,7 @@ t.test('a race between a rotation and a removal always ends in removal', async (
     const token = (await rotated)?.token;
     if (token) t.equal(await a.authenticate(token), 'token_unknown');
   }
-  t.same((await a.gateways.list({ behind: false, limit: 9 })).items, []);
+  t.strictSame((await a.gateways.list({ behind: false, limit: 9 })).items, []);
 });
 
 t.test('the list is paged by age, and a cursor survives removals', async (t) => {
@@ -241,13 +241,13 @@ t.test('the list is paged by age, and a cursor survives removals', async (t) => 
   const [, second = '', third = ''] = made;
   if (second > third) made.splice(1, 2, third, second);
   const whole = await b.gateways.list({ behind: false, limit: 5 });
-  t.same(
+  t.strictSame(
     whole.items.map(({ id }) => id),
     made,
   );
   t.notOk('next' in whole, 'a full last page has no cursor');
   const first = await b.gateways.list({ behind: false, limit: 2 });
-  t.same(
+  t.strictSame(
     first.items.map(({ id }) => id),
     made.slice(0, 2),
   );
@@ -255,7 +255,7 @@ t.test('the list is paged by age, and a cursor survives removals', async (t) => 
   await a.gateways.remove({ id: made[3] ?? '', by: adminParty('root') });
   const { next: after = { createdAtMs: 0, id: '' } } = first;
   const rest = await b.gateways.list({ behind: false, limit: 2, after });
-  t.same(
+  t.strictSame(
     rest.items.map(({ id }) => id),
     [made[2], made[4]],
   );

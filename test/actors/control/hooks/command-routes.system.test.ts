@@ -45,7 +45,7 @@ t.test('only auditors get the text, and only administrators erase it', async (t)
   const approver = await signIn(server, 'boss');
   const owner = await signIn(server, 'ann');
   matches(t, (await auditor('GET', '/calls')).json.items, [{ command: 'deploy Zebra' }]);
-  t.same((await auditor('POST', `/commands/${ref}/verify`, {})).json, {
+  t.strictSame((await auditor('POST', `/commands/${ref}/verify`, {})).json, {
     command: 'deploy Zebra',
     verified: true,
   });
@@ -75,5 +75,5 @@ t.test('an erased text is gone, and a copy of it can still be verified', async (
   matches(t, await halo('verify', 'ev_none'), { exitCode: 1, err: /no audit record/ });
   const { items } = (await server.admin('GET', '/api/v1/audit?kind=commands.erased')).json;
   matches(t, items, [{ by: { id: 'root' } }]);
-  t.same(items[0].data, { decision: ref, user: null, session: null, reason: 'a leak' });
+  t.strictSame(items[0].data, { decision: ref, user: null, session: null, reason: 'a leak' });
 });

@@ -97,7 +97,7 @@ onEachBackend('no field of a record has a secret', WANTED, async (one, _, t) => 
   results.push(await use('WebFetch', { url: 'https://a1Zebra2b3c4d5@example.com/' }));
   const all = [...(await eventsOf(one)), ...results.map(({ activity }) => activity)];
   t.equal(all.length, 2 * results.length);
-  t.same(
+  t.strictSame(
     all.filter((each) => /Zebra|"-Z"/.test(JSON.stringify(each))),
     [],
   );
@@ -111,23 +111,23 @@ onEachBackend('fields are masked alike, and the policy is not', WANTED, async (o
   await bash('redis-cli -a slash/abc ping');
   await bash('echo pass | docker login --password-stdin');
   await bash('redis-cli -a cli ping');
-  t.same((await bash('mysql -pthe-real-one')).reasons, ['no-drop']);
+  t.strictSame((await bash('mysql -pthe-real-one')).reasons, ['no-drop']);
   const [first, repeated, target, path, piped, short] = await eventsOf(one);
-  t.same(first.data.arguments, { command: `mysql -u root -p'█' -Ne "drop $(date)"` });
+  t.strictSame(first.data.arguments, { command: `mysql -u root -p'█' -Ne "drop $(date)"` });
   matches(t, first.data.context, {
     command: 'mysql -u root -p█ -Ne drop $(…)',
     args: ['-u', 'root', '-p█', '-Ne', '-N', '-e', 'drop $(…)'],
   });
-  t.same(first.masked.toSorted(), [
+  t.strictSame(first.masked.toSorted(), [
     '/data/arguments/command',
     '/data/context/args/2',
     '/data/context/command',
   ]);
   t.equal(new Set(JSON.stringify((await one.recorded())[0]).match(MASK)).size, 1, 'one mask');
-  t.same(repeated.data.context.args, ['-u', 'root', '-p█', '-p']);
+  t.strictSame(repeated.data.context.args, ['-u', 'root', '-p█', '-p']);
   matches(t, piped.data.context, { command: 'echo █', args: ['█'] });
   matches(t, short.data.context, { command: 'redis-cli -a █ ping', args: ['-a', '█', 'ping'] });
-  t.same(target.data.context.args, ['delete', 'namespace', 'prod']);
+  t.strictSame(target.data.context.args, ['delete', 'namespace', 'prod']);
   matches(t, path.data, {
     resource: { id: `${directory}/█` },
     context: { path: `${directory}/█` },
@@ -142,13 +142,15 @@ onEachBackend('an approval is masked, and bound to the secret', WANTED, async (o
   await use('mcp__db__run', { command: 'mysql -pZebra', sql: "ALTER USER a PASSWORD 'Zebra'" });
   const { items } = await two.ask(decisions).waiting({ after: '', limit: 10 });
   t.notMatch(JSON.stringify(items), /Zebra/);
-  t.same(items.map(({ masked }) => masked).sort(), [false, true, true]);
+  t.strictSame(items.map(({ masked }) => masked).sort(), [false, true, true]);
   matches(t, items.find((item) => item.ref === ref)?.asked.arguments, { command: /rm -rf ~/ });
-  t.same((await two.ask(decisions).reveal({ ref, by: BY_ROOT.by })).arguments, { command });
+  t.strictSame((await two.ask(decisions).reveal({ ref, by: BY_ROOT.by })).arguments, { command });
   await two.ask(decisions).approve({ ref, ...BY_ROOT, users: [] });
   t.equal((await bash(command.replace('Zebra', 'other'))).decision, 'needs_approval');
   t.equal((await bash(command)).decision, 'allow');
-  t.same((await eventsOf(one)).at(-1).data.arguments, { command: command.replace('Zebra', '█') });
+  t.strictSame((await eventsOf(one)).at(-1).data.arguments, {
+    command: command.replace('Zebra', '█'),
+  });
 });
 
 onEachBackend('a gateway’s tool call is masked as a hook’s is', WANTED, async (one, two, t) => {
@@ -167,10 +169,10 @@ onEachBackend('a gateway’s tool call is masked as a hook’s is', WANTED, asyn
     const isMasked = items.find((item) => item.ref === ref)?.masked;
     t.equal(isMasked, input.command !== 'ls');
     if (!isMasked) continue;
-    t.same((await two.ask(decisions).reveal({ ref, by: BY_ROOT.by })).arguments, input);
+    t.strictSame((await two.ask(decisions).reveal({ ref, by: BY_ROOT.by })).arguments, input);
   }
   const expected = JSON.stringify(inputs.flatMap((input) => [input, input]));
-  t.same(
+  t.strictSame(
     (await eventsOf(one)).map(({ data }) => data.arguments),
     JSON.parse(expected.replaceAll('Zebra', '█')),
   );
@@ -210,7 +212,7 @@ onEachBackend('other calls keep their text in either mode', WANTED, async (one, 
     for (const command of commands) t.equal((await bash(command)).activity?.command, undefined);
   }
   const texts = (await eventsOf(one)).map(({ data }) => data.arguments.command);
-  t.same(texts, [...commands, ...commands]);
+  t.strictSame(texts, [...commands, ...commands]);
 });
 
 onEachBackend('erasing removes only the text', { actors: ['calls'] }, async (one, _, t) => {
@@ -228,7 +230,7 @@ onEachBackend('erasing removes only the text', { actors: ['calls'] }, async (one
     call.user === 'bob' ? { ...call, command } : call,
   );
   for (const { ask } of [one, await one.another()]) {
-    t.same(await ask(calls).list({ filter: {}, limit: 10 }), expected.toReversed());
+    t.strictSame(await ask(calls).list({ filter: {}, limit: 10 }), expected.toReversed());
   }
 });
 

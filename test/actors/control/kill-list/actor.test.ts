@@ -88,14 +88,14 @@ t.test('a change increments the version, and a repeated kill does not', async (t
   t.equal(first.version, 1);
   const again = await b.kill({ ...KILL, reason: 'another', by: adminParty('eve') });
   t.equal(again.version, 1);
-  t.same(again.entry, first.entry, 'the first reason stays');
+  t.strictSame(again.entry, first.entry, 'the first reason stays');
   const ending = await a.kill({ ...KILL, expiresAtMs: clock.wallMs() + 1_000 });
   t.equal(ending.version, 2, 'a new expiry is a change');
   t.equal((await b.kill(KILL)).version, 3, 'so is removing the expiry');
   const lift = { kind: 'device', id: 'dev_1', by: adminParty('root') };
   matches(t, await a.lift(lift), { version: 4, lifted: true });
   matches(t, await b.lift(lift), { version: 4, lifted: false });
-  t.same((await b.list()).entries, []);
+  t.strictSame((await b.list()).entries, []);
   await a.kill({ ...KILL, id: ' dev_2 ' });
   matches(
     t,
@@ -123,7 +123,7 @@ t.test('an expiry increments the version once, whichever replica notices it', as
     });
     return settled > 50;
   });
-  t.same([...versions].sort(), [1, 2]);
+  t.strictSame([...versions].sort(), [1, 2]);
   t.equal((await a.list()).version, 2);
 });
 
@@ -134,10 +134,10 @@ t.test('every change is broadcast once and in order on every replica', async (t)
   await a.kill(KILL);
   await b.kill({ ...KILL, id: 'dev_2' });
   await a.lift({ kind: 'device', id: 'dev_1', by: adminParty('root') });
-  t.same(await b.version(), await a.version());
+  t.strictSame(await b.version(), await a.version());
   for (const broadcast of broadcasts) {
     const changes = broadcast.flatMap((one) => (one.type === 'changes' ? one.changes : []));
-    t.same(
+    t.strictSame(
       changes.map(({ type, version }) => [type, version]),
       [
         ['kill', 1],
@@ -165,10 +165,10 @@ t.test('a killed device or user is denied on the next request, until a lift', as
     return [...items, await second.devices.get(device.id)].map(({ killed }) => killed);
   };
   t.equal(await second.authenticate(device.credential), passed);
-  t.same(await isShownKilled(), [undefined, undefined]);
+  t.strictSame(await isShownKilled(), [undefined, undefined]);
   await a.kill({ ...KILL, id: device.id });
   t.equal(await second.authenticate(device.credential), 'device_killed');
-  t.same(await isShownKilled(), [true, true]);
+  t.strictSame(await isShownKilled(), [true, true]);
   await b.lift({ kind: 'device', id: device.id, by: adminParty('root') });
   t.equal(await first.authenticate(device.credential), passed);
   await b.kill({
@@ -179,9 +179,9 @@ t.test('a killed device or user is denied on the next request, until a lift', as
     expiresAtMs: clock.wallMs() + 100,
   });
   t.equal(await first.authenticate(device.credential), 'device_killed');
-  t.same(await isShownKilled(), [true, true], 'the user is killed');
+  t.strictSame(await isShownKilled(), [true, true], 'the user is killed');
   clock.advance(100);
-  t.same(await isShownKilled(), [undefined, undefined]);
+  t.strictSame(await isShownKilled(), [undefined, undefined]);
   t.equal(await first.authenticate(device.credential), passed, 'expires by the storage clock');
   await first.devices.revoke({ id: device.id, reason: 'r', by: adminParty('root') });
   await a.kill({ ...KILL, id: device.id });
@@ -203,7 +203,7 @@ t.test('racing kills and lifts on two replicas converge, in 200 seeded rounds', 
     await Promise.all(acts);
     const [one, other] = await Promise.all([a.list(), b.list()]);
     if (one.version !== other.version) t.fail(`round ${round}: ${one.version}, ${other.version}`);
-    t.same(one.entries, other.entries);
+    t.strictSame(one.entries, other.entries);
     t.ok(one.version >= changes && one.version <= changes + 4);
     changes = one.version;
   }
@@ -281,7 +281,11 @@ t.test('the stream keeps active and recently lifted kills, also with older relea
   await a.lift({ ...old, by: adminParty('root') });
   clock.advance(LIFTED_KEPT_MS + 1);
   await a.kill({ ...KILL, kind: 'agent', id: 'next' });
-  t.same([...(await replayed(store)).entries.keys()], ['agent/next'], 'its lift is not replaced');
+  t.strictSame(
+    [...(await replayed(store)).entries.keys()],
+    ['agent/next'],
+    'its lift is not replaced',
+  );
   t.equal(await vacatedSlots(a, store), 1, 'a recent lift keeps its slot');
   const killed = new Set(['next']);
   for (let round = 0; round < 400; round += 1) {
@@ -300,8 +304,8 @@ t.test('the stream keeps active and recently lifted kills, also with older relea
     if (round % 10 !== 0) continue;
     const fresh = await replayed(store);
     const { version, entries } = await b.list();
-    t.same(entries.map((entry) => entry.id).sort(), [...killed].sort(), `round ${round}`);
-    t.same([...fresh.entries.values()].map((entry) => entry.id).sort(), [...killed].sort());
+    t.strictSame(entries.map((entry) => entry.id).sort(), [...killed].sort(), `round ${round}`);
+    t.strictSame([...fresh.entries.values()].map((entry) => entry.id).sort(), [...killed].sort());
     t.equal(fresh.version, version, 'same version after a replay');
   }
   for (const id of killed) await a.lift({ kind: 'agent', id, by: adminParty('root') });

@@ -95,10 +95,10 @@ t.test('kill prints the active entry and its version', async (t) => {
   const { exitCode, out } = await halo('kill', 'agent', 'a/b', '--reason', 'leaked');
   t.equal(exitCode, 0);
   t.equal(out, 'killed   agent a/b\nreason   leaked\nby       ops\nexpires  never\nversion  8\n');
-  t.same(asked, ['PUT /api/v1/kill-list/agent/a%2Fb']);
-  t.same(bodies, ['{"reason":"leaked"}']);
+  t.strictSame(asked, ['PUT /api/v1/kill-list/agent/a%2Fb']);
+  t.strictSame(bodies, ['{"reason":"leaked"}']);
   const json = await halo('kill', 'agent', 'a/b', '--reason', 'leaked', '--json');
-  t.same(JSON.parse(json.out), killed);
+  t.strictSame(JSON.parse(json.out), killed);
 });
 
 t.test('kills are listed, and a kind can still be named list', async (t) => {
@@ -120,7 +120,11 @@ t.test('kills are listed, and a kind can still be named list', async (t) => {
   );
   t.equal((await halo('kill', 'list')).out, 'No active kills.\n');
   await halo('kill', 'list', 'x', '--reason', 'r');
-  t.same(asked, ['GET /api/v1/kill-list', 'GET /api/v1/kill-list', 'PUT /api/v1/kill-list/list/x']);
+  t.strictSame(asked, [
+    'GET /api/v1/kill-list',
+    'GET /api/v1/kill-list',
+    'PUT /api/v1/kill-list/list/x',
+  ]);
   matches(t, await halo('kill', 'agent', '--reason', 'r'), {
     exitCode: 2,
     err: /a kind and an ID/,
@@ -185,7 +189,7 @@ t.test('--wait returns when every gateway has acknowledged that kill', async (t)
   const { exitCode, out } = await halo('kill', 'agent', 'a', '--reason', 'r', '--wait');
   t.equal(exitCode, 0);
   t.match(out, /known {4}by every connected gateway\n$/, 'later kills need no ack');
-  t.same([...new Set(asked.slice(1))], ['GET /api/v1/gateways?limit=500']);
+  t.strictSame([...new Set(asked.slice(1))], ['GET /api/v1/gateways?limit=500']);
   t.ok(Date.now() - startMs >= 2_500, 'waits for new connections');
 });
 
@@ -197,13 +201,13 @@ t.test('--wait names gateways that miss the timeout and exits with code 1', asyn
     return [exitCode, /known {4}(.*)\n$/.exec(out)?.[1]];
   };
   const behind = 'not by east (gw_east, at version 7), west (gw_west, at version 0)';
-  t.same(await waited([gateway('east', 7), gateway('west', 0)]), [1, behind]);
+  t.strictSame(await waited([gateway('east', 7), gateway('west', 0)]), [1, behind]);
   const absent = '0 connected; not connected: edge-1';
-  t.same(await waited([gateway('edge-1')]), [1, absent], 'no ack means unconfirmed');
-  t.same(await waited([gateway('edge-1')], '--connected-only'), [0, absent]);
-  t.same(await waited([]), [1, '0 connected']);
+  t.strictSame(await waited([gateway('edge-1')]), [1, absent], 'no ack means unconfirmed');
+  t.strictSame(await waited([gateway('edge-1')], '--connected-only'), [0, absent]);
+  t.strictSame(await waited([]), [1, '0 connected']);
   const partly = 'by every connected gateway; not connected: edge-1';
-  t.same(await waited([gateway('east', 8), gateway('edge-1')]), [1, partly]);
+  t.strictSame(await waited([gateway('east', 8), gateway('edge-1')]), [1, partly]);
   const { halo } = await mockServer(t, [killed, list([], 1, 'ffffffffffffffff')]);
   matches(t, await halo(...kill), { exitCode: 1, err: /storage history changed/ });
 });
@@ -215,7 +219,7 @@ t.test('lift prints the version, and reports when nothing was killed', async (t)
     { ...answer, lifted: false },
   ]);
   const lift = ['lift', 'user', 'Ann B'];
-  t.same((await halo(...lift)).out, 'version  9\n');
+  t.strictSame((await halo(...lift)).out, 'version  9\n');
   matches(t, await halo(...lift), {
     exitCode: 0,
     out: 'lifted   nothing: user Ann B was not killed\nversion  9\n',
@@ -232,7 +236,7 @@ t.test('the gateway list fetches every page', async (t) => {
   const { value } = JSON.parse(`{"value":${(await halo('gateway', '--json')).out}}`);
   matches(t, value, { items: [{ name: 'east' }, { name: 'west' }, { name: 'idle' }], version: 9 });
   t.notOk('next' in value);
-  t.same(asked, [
+  t.strictSame(asked, [
     'GET /api/v1/gateways?limit=500',
     'GET /api/v1/gateways?limit=500&cursor=c1',
     'GET /api/v1/gateways?limit=500&cursor=c2',
@@ -261,14 +265,14 @@ t.test('gateways are listed with their versions, created, rotated and removed', 
   t.equal((await halo('gateway', 'create', 'edge')).out, 'id     gw_1\ntoken  halo_gateway_x\n');
   t.equal((await halo('gateway', 'rotate', 'gw_1', '--overlap', '0s')).out, 'halo_gateway_y\n');
   matches(t, await halo('gateway', 'remove', 'gw_1'), { exitCode: 0, out: /^id {7}gw_1\nremoved/ });
-  t.same(asked, [
+  t.strictSame(asked, [
     'GET /api/v1/gateways?limit=500',
     'GET /api/v1/gateways?limit=500&behind=true',
     'POST /api/v1/gateways',
     'POST /api/v1/gateways/gw_1/rotate',
     'DELETE /api/v1/gateways/gw_1',
   ]);
-  t.same(bodies.slice(2), ['{"name":"edge"}', '{"overlapSeconds":0}', '']);
+  t.strictSame(bodies.slice(2), ['{"name":"edge"}', '{"overlapSeconds":0}', '']);
 });
 
 async function watched(t: Test): Promise<{
@@ -316,7 +320,7 @@ t.test('watch exits with code 1 on a version gap or an invalid token', async (t)
   first.send(delta(8, 9, ['b']));
   const gap = await watching;
   matches(t, gap, { exitCode: 1, err: /version gap: received 9 after 7\n/ });
-  t.same(
+  t.strictSame(
     gap.out
       .trim()
       .split('\n')
@@ -367,5 +371,5 @@ t.test('an invalid command line exits with code 2 before any request', async (t)
   ]) {
     matches(t, await halo(...args), { exitCode: 2, out: '' }, args.join(' '));
   }
-  t.same(asked, []);
+  t.strictSame(asked, []);
 });

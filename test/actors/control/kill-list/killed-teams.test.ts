@@ -103,7 +103,7 @@ t.test('the names in one replica’s decisions become known to the others', asyn
     clock.advance(1_000);
     return (await other.decider.names()).seen.length > 0;
   });
-  t.same(
+  t.strictSame(
     (await other.decider.names()).seen.map(({ kind, name }) => [kind, name]),
     [['tool', 'db/vacuum']],
   );

@@ -29,7 +29,7 @@ t.test('a gateway and a viewer get the list under its version as the entity tag'
   for (const sent of [admin, gateway]) {
     const list = await call(front.url, 'GET', LIST, sent);
     matches(t, list, { status: 200, headers: { etag: TAG, 'cache-control': 'private, no-cache' } });
-    t.same(list.json, {
+    t.strictSame(list.json, {
       epoch: EPOCH,
       version: 7,
       asOf: '2026-01-31T12:00:00.000Z',
@@ -99,7 +99,7 @@ t.test('an unknown gateway token counts as a gateway failure and reads no list',
     const response = await call(front.url, 'GET', LIST, { bearer });
     matches(t, response, { status: 401, json: { code: 'token_unknown' } });
   }
-  t.same(
+  t.strictSame(
     front.limiter.calls.map(({ payload }) => (payload as { class: string }).class),
     ['gateway', 'gateway', 'gateway'],
   );
@@ -237,7 +237,7 @@ t.test('a retried mutation carries its key to the actor', async (t) => {
     };
     return idempotency ? [`${idempotency.principal} ${idempotency.call}`] : [];
   });
-  t.same(calls, [
+  t.strictSame(calls, [
     `admin:root PUT ${LIST}/agent/ab k1`,
     `admin:root DELETE ${LIST}/agent/ab k1`,
     'admin:root POST /api/v1/gateways k1',
@@ -260,15 +260,15 @@ t.test('gateways are created, listed, rotated and removed', async (t) => {
     epoch: EPOCH,
     version: 7,
   });
-  t.same(front.gateways.last('list')?.payload, { behind: false, limit: 100 });
+  t.strictSame(front.gateways.last('list')?.payload, { behind: false, limit: 100 });
   await call(front.url, 'GET', `${path}?behind=true`, admin);
-  t.same(front.gateways.last('list')?.payload, { behind: true, limit: 100 });
+  t.strictSame(front.gateways.last('list')?.payload, { behind: true, limit: 100 });
   matches(t, await call(front.url, 'GET', `${path}?behind=yes`, admin), {
     status: 422,
     json: { errors: [{ in: 'query', pointer: '/behind', detail: 'must be `true` or `false`' }] },
   });
   const rotate = await call(front.url, 'POST', `${path}/${GATEWAY_ID}/rotate`, admin);
-  t.same(rotate.json, { token: GATEWAY_TOKEN });
+  t.strictSame(rotate.json, { token: GATEWAY_TOKEN });
   matches(t, front.gateways.last('rotate')?.payload, { id: GATEWAY_ID, overlapSeconds: 300 });
   const removed = await call(front.url, 'DELETE', `${path}/${GATEWAY_ID}`, admin);
   matches(t, removed, {
@@ -288,10 +288,10 @@ t.test('a gateway page has a cursor that is valid within one epoch', async (t) =
   const get = (query: string) => call(front.url, 'GET', `/api/v1/gateways?${query}`, admin);
   const { next } = (await get('limit=500')).json;
   t.match(next, /^[\w-]+$/);
-  t.same(front.gateways.last('list')?.payload, { behind: false, limit: 500 });
+  t.strictSame(front.gateways.last('list')?.payload, { behind: false, limit: 500 });
   t.equal((await get(`behind=true&cursor=${next}`)).status, 200);
   const input = { behind: true, limit: 100, after: place };
-  t.same(front.gateways.last('list')?.payload, input);
+  t.strictSame(front.gateways.last('list')?.payload, input);
   const ofDevices = Buffer.from(`${EPOCH}.7`, 'latin1').toString('base64url');
   for (const cursor of [ofDevices, `${next}x`, next.slice(0, 40)]) {
     matches(t, await get(`cursor=${cursor}`), { status: 400, json: { code: 'cursor_invalid' } });
@@ -319,16 +319,16 @@ t.test('polls are served from the mirror, each after its own catch-up read', asy
   push.calls.length = 0;
   const polls = await Promise.all(Array.from({ length: 20 }, poll));
   for (const { json, headers } of polls) {
-    t.same([json.version, json.entries.length], [9_000, 9_000]);
+    t.strictSame([json.version, json.entries.length], [9_000, 9_000]);
     t.ok(Date.parse(json.asOf) >= startedMs, 'current as of the request');
     t.equal(headers['etag'], first.headers['etag']);
   }
-  t.same([...new Set(push.calls)], ['version'], 'only the version is requested');
+  t.strictSame([...new Set(push.calls)], ['version'], 'only the version is requested');
   push.isBroadcasting = false;
   push.lift('a0');
   push.kill('new');
   const { json } = await poll();
-  t.same([json.version, json.entries.length], [9_002, 9_000], 'a stale mirror is reloaded');
+  t.strictSame([json.version, json.entries.length], [9_002, 9_000], 'a stale mirror is reloaded');
   t.ok(json.entries.some(({ id }: { id: string }) => id === 'new'));
   t.equal(push.calls.filter((kind) => kind === 'list').length, 1);
   push.isBroadcasting = true;

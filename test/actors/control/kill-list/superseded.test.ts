@@ -80,7 +80,7 @@ t.test('deleting all superseded records, or only the first batch, keeps the list
     const wanted = shown(records);
     for (const ids of [first, [...first, ...second]]) {
       if (JSON.stringify(shown(without(ids))) === JSON.stringify(wanted)) continue;
-      t.same(shown(without(ids)), wanted, `round ${round}`);
+      t.strictSame(shown(without(ids)), wanted, `round ${round}`);
       return t.end();
     }
     deleted += first.length + second.length;
@@ -108,12 +108,12 @@ t.test('PostgreSQL deletes superseded records without changing what readers see'
   };
   const deleting = compactStream({ url }, new SupersededKills(), 1_000);
   await eventually(async () => (await stored()).length < 400, 20_000);
-  t.same(shown(await stored()), shown(records), 'readers see the same list');
+  t.strictSame(shown(await stored()), shown(records), 'readers see the same list');
   const deleted = await deleting;
   const left = await stored();
   t.equal(left.length, 400 - deleted);
   t.ok(deleted > 300);
-  t.same(shown(left), shown(records));
+  t.strictSame(shown(left), shown(records));
   t.equal(
     await compactStream({ url }, new SupersededKills(), 60_000),
     0,
@@ -148,8 +148,8 @@ t.test('the file backend deletes superseded records while its server is stopped'
   await finishUpgrade({ dataDir, superseded: new SupersededKills() });
   const after = await replayed();
   t.ok(after.records.length < 100);
-  t.same(shown(after.records), shown(before.records));
-  t.same(after.position, before.position);
+  t.strictSame(shown(after.records), shown(before.records));
+  t.strictSame(after.position, before.position);
   const others = await withStore(async (store) => {
     const records: StoredRecord[] = [];
     await store.replay(['others'], (page) => records.push(...page));

@@ -38,5 +38,5 @@ t.test('a missing unit or release gets no share and throws nothing', async (t) =
   releases.record(variant('session'), { errors: 0 }, 'ann');
   releases.record(variant('session'), { errors: Number.NaN }, 'bob');
   await releases.flush();
-  t.same(observations, [1], 'an outcome that is not a number is no success');
+  t.strictSame(observations, [1], 'an outcome that is not a number is no success');
 });

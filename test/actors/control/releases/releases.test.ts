@@ -42,7 +42,7 @@ onEachBackend(
       put('first', 3),
       put('restarted', 1),
     ];
-    t.same(await Promise.all(sent), [true, true, false, false, true]);
+    t.strictSame(await Promise.all(sent), [true, true, false, false, true]);
     matches(t, await readTotals(one.store, run), [{ candidate: { count: 40, sums: [2] } }]);
     t.equal(await codeOf(() => put('first', 4, {})), 'metric_missing');
 

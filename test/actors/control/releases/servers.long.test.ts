@@ -158,14 +158,14 @@ if (requirePrograms(t, 'gitea', 'git')) {
     }
     receiver.responseMode = 204;
     await eventually(() => ids(receiver.accepted).length > 0, SOON_MS);
-    t.same([...new Set(ids(receiver.calls))], [`${run}.rolled-back`]);
+    t.strictSame([...new Set(ids(receiver.calls))], [`${run}.rolled-back`]);
     await eventually(() => killList.find('experiment', run) !== undefined, SOON_MS);
     t.equal(client.variant('summarizer', 'unit-1')?.value, 'a');
     await eventually(
       () => gateway.releases?.variant('summarizer', '1')?.reason !== 'split',
       SOON_MS,
     );
-    t.same(
+    t.strictSame(
       new Set(await Promise.all([...'12345678'].map((one) => callModel(one)))),
       new Set([200]),
     );

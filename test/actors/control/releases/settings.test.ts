@@ -51,7 +51,7 @@ t.test('each mistake is reported once, with its line', async (t) => {
 
 t.test('a key that looks like a number keeps its spelling', async (t) => {
   const { settings, errors } = read(`${R}, force: {1.10: [x], 007: [y], True: [z]}`);
-  t.same(errors, []);
+  t.strictSame(errors, []);
   t.strictSame(
     settings?.releases[0]?.force.map(({ value }) => value),
     ['1.10', '007', 'True'],

@@ -83,7 +83,7 @@ t.test('a key calls models as its user, and nothing else', async (t) => {
     await admitted(server, (await create('ann', { audiences: [audience] })).key, { audience }),
     'in',
   );
-  t.same(await otherUses(server, key, id), [401]);
+  t.strictSame(await otherUses(server, key, id), [401]);
   t.equal((await server.call('POST', PATH, { token: key, body: {} })).status, 401);
   t.notMatch((await server.admin('GET', PATH)).text, /halo_key_|digest/);
 });
@@ -95,7 +95,7 @@ t.test('a revocation ends a running call on another replica, and is audited', as
   t.equal(await outcome(key), '401 credential_invalid');
   t.equal((await reply.ended).outcome, '200 credential_invalid');
   const next = await create('bob');
-  t.same([await outcome(key), await outcome(next.key)], ['401 credential_invalid', '200']);
+  t.strictSame([await outcome(key), await outcome(next.key)], ['401 credential_invalid', '200']);
   const audited = async () => (await server.admin('GET', '/api/v1/audit?target=bob')).text;
   await eventually(async () => /api-key.revoked/.test(await audited()), WITHIN_MS, 'the record');
   matches(t, await audited(), containing('api-key.created'));
@@ -130,7 +130,7 @@ t.test('lists of who loses access include key holders', async (t) => {
   await Promise.all([create('kai'), create('kai')]);
   await server.admin('DELETE', `${PATH}/${(await create('lou')).id}`);
   const users = await lacking();
-  t.same([users.includes('kai'), users.includes('lou')], [true, false]);
+  t.strictSame([users.includes('kai'), users.includes('lou')], [true, false]);
   const receipt = await server.admin('POST', '/api/v1/users/kai/deprovision', WHY);
   t.equal(receipt.json.ended.keys, 2);
   t.notOk((await lacking()).includes('kai'));
@@ -141,7 +141,7 @@ t.test('a repeated request replaces the secret, and the limit holds under a race
   const sent = { token, body: { user: 'di', name: 'x' }, headers: { 'idempotency-key': 'once' } };
   const first = (await server.call('POST', PATH, sent)).json;
   const second = (await site.servers[1]!.call('POST', PATH, sent)).json;
-  t.same([second.id, await outcome(first.key)], [first.id, '401 credential_invalid']);
+  t.strictSame([second.id, await outcome(first.key)], [first.id, '401 credential_invalid']);
   const all = await Promise.all(
     Array.from({ length: 105 }, (_, at) => create('di', {}, site.servers[at % 2])),
   );
@@ -169,7 +169,7 @@ t.test('users manage only their own keys, and only an administrator exempts one'
   matches(t, await ann('POST', '', { ...wanted, postureExempt: true }), { code: 'role_missing' });
   matches(t, await ann('POST', '', { ...wanted, user: 'bob' }), { code: 'role_missing' });
   matches(t, await bob('POST', '', { ...wanted, user: 'bob' }), { code: 'self_enrollment_denied' });
-  t.same((await bob('GET', '')).items, []);
+  t.strictSame((await bob('GET', '')).items, []);
   matches(t, await bob('GET', '?user=ann'), { code: 'role_missing' });
   matches(t, await bob('DELETE', `/${plain.id}`), { code: 'api_key_not_found' });
   const exempt = await olga('POST', '', { ...wanted, postureExempt: true });
@@ -194,12 +194,16 @@ t.test('users manage only their own keys, and only an administrator exempts one'
     writeFileSync(join(policyDir, 'workloads.yaml'), JSON.stringify({ personal }));
     await setTeam('ann');
     const { key } = await ann('POST', '', { ...wanted, audiences });
-    t.same(await results(key, { requireAgent: true }), ['in', 'in', 'in']);
+    t.strictSame(await results(key, { requireAgent: true }), ['in', 'in', 'in']);
     await setTeam('sam');
-    t.same(await results(key), [denied, denied, 'in']);
-    t.same(await results(key, { requireAgent: true, recheck: true }), [denied, denied, denied]);
+    t.strictSame(await results(key), [denied, denied, 'in']);
+    t.strictSame(await results(key, { requireAgent: true, recheck: true }), [
+      denied,
+      denied,
+      denied,
+    ]);
     const given = await create('ann', { audiences }, own);
-    t.same(await results(given.key, { requireAgent: true }), ['in', 'in', 'in']);
+    t.strictSame(await results(given.key, { requireAgent: true }), ['in', 'in', 'in']);
   });
   const receipt = await own.admin('POST', '/api/v1/users/olga/deprovision', WHY);
   matches(t, receipt.json.created.items, [{ kind: 'api-key', id: exempt.id, user: 'ann' }]);
@@ -212,7 +216,7 @@ testWithRelease(t, RELEASE_0_1, 'an older replica grants a key nothing', async (
   const { id, key } = await create('ann', {}, next);
   const old = await HaloServer.start(installation, storage(), [], released);
   servers.push(old);
-  t.same(await otherUses(old, key, id), [401]);
+  t.strictSame(await otherUses(old, key, id), [401]);
   t.equal(await admitted(next, key), 'in');
   await old.admin('POST', '/api/v1/users/ann/deprovision', WHY);
   t.equal(await admitted(next, key), 'agent_token_revoked');

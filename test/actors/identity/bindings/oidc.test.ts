@@ -77,7 +77,7 @@ onEachBackend('another identity cannot take a name', WANTED, async (one, two, t)
     outcome(signInAs(one, 's1', 'boss')),
     outcome(signInAs(two, 's2', 'boss')),
   ]);
-  t.same(raced.sort(), ['identity_conflict', 'ok']);
+  t.strictSame(raced.sort(), ['identity_conflict', 'ok']);
   await signInAs(one, 's3', 'ann');
   await signInAs(one, 's3', 'ann.b');
   const restarted = await one.another();
@@ -113,11 +113,11 @@ onEachBackend('kills and lifts follow a rename', WANTED, async (one, two, t) => 
   await signInAs(one, 's1', 'ann');
   const secret = await signInAs(one, 's1', 'ann.b');
   await two.ask(killList).kill({ kind: 'user', id: 'ann', ...ROOT });
-  t.same(await killedUsers(one), ['ann', 'ann.b'], 'gateways receive both names');
+  t.strictSame(await killedUsers(one), ['ann', 'ann.b'], 'gateways receive both names');
   t.equal(await rolesIn(one, secret), 'user_killed');
   t.equal(await outcome(signInAs(one, 's1', 'ann.c')), 'user_killed');
   await one.ask(killList).lift({ kind: 'user', id: 'ann.b', ...ROOT });
-  t.same(await killedUsers(two), []);
+  t.strictSame(await killedUsers(two), []);
 });
 
 onEachBackend('a rename does not allow self-approval', WANTED, async (one, two, t) => {
@@ -193,8 +193,8 @@ onEachBackend('an administrator relinks everyone else', WANTED, async (one, two,
     Array.from({ length: 260 }, (_, at) => signInAs(one, `old${at}`, `user${at}`)),
   );
   await one.ask(directory).deprovision({ user: 'user0', ...ROOT });
-  t.same((await send(boss, 'POST', '/api/v1/directory/relink', WHY)).json, { relinked: 260 });
-  t.same(
+  t.strictSame((await send(boss, 'POST', '/api/v1/directory/relink', WHY)).json, { relinked: 260 });
+  t.strictSame(
     [...new Set(await Promise.all(secrets.map((secret) => rolesIn(two, secret))))],
     ['session_over'],
   );

@@ -59,7 +59,7 @@ onEachBackend('an unproven identity inherits no groups', WANTED, async (one, two
   const eve = await provision(one, 'eve', 'e');
   await addGroup(one, { displayName: 'ops' }, ann.id, bob.id, eve.id);
   await patch(one, ann.id, { active: false });
-  t.same((await provision(two, 'ann')).groups, []);
+  t.strictSame((await provision(two, 'ann')).groups, []);
   await patch(two, bob.id, { externalId: 'another' });
   for (const user of ['ann', 'bob'])
     t.equal(await rolesIn(one, await signInAs(one, user, user)), '', user);
@@ -100,11 +100,11 @@ onEachBackend('revocations follow a re-creation', WANTED, async (one, two, t) =>
   await provision(two, 'robert', 'b');
   const killed = async () => (await one.ask(killList).list()).entries.map((entry) => entry.id);
   await eventually(async () => (await killed()).length === 3, SOON_MS);
-  t.same((await killed()).sort(), ['bob', 'rob', 'robert']);
+  t.strictSame((await killed()).sort(), ['bob', 'rob', 'robert']);
 
   await provision(one, 'john@a.example', 'john');
   await provision(one, 'john@b.example', 'john');
-  t.same(
+  t.strictSame(
     (await two.ask(directory).identityOf('john@b.example')).names,
     ['john@b.example'],
     'two active users may share an externalId',

@@ -96,7 +96,7 @@ async function testClient(t: Test, client: Client): Promise<void> {
   matches(t, await call('halos_connect'), containing(PAGE), 'it starts, and gets the link');
   t.equal(await setup.must('halod', 'connect', 'docs', '--print'), `Connect docs at ${PAGE}\n`);
   await connect();
-  t.same(await tab.accessibilityFindings(), []);
+  t.strictSame(await tab.accessibilityFindings(), []);
   if (client.name === 'codex') {
     matches(t, await call('halos_connect'), /restart their client/, 'it keeps its first tools');
     await start();
@@ -135,7 +135,7 @@ async function testClient(t: Test, client: Client): Promise<void> {
     JSON.stringify(setup.provider.calls.map(({ json }) => json)),
   ];
   const found = upstream.authority.tokens.filter((token) => all.some((one) => one.includes(token)));
-  t.same(found, [], 'no file, log or prompt has a token');
+  t.strictSame(found, [], 'no file, log or prompt has a token');
 }
 
 if (isIsolated()) {

@@ -107,16 +107,16 @@ t.test('a private address must be declared, and a redirect is not followed', asy
   const url = `https://mcp.test:${new URL(origin).port}/mcp`;
   await t.rejects(run({ url, privateNetworks: [] }), /neither public nor in privateNetworks/);
   await t.rejects(run({ privateNetworks: ['127.0.0.2'] }), /plain http outside privateNetworks/);
-  t.same(requests, []);
+  t.strictSame(requests, []);
   names(origin);
   documents[OAUTH] = other.origin + OAUTH;
   await t.rejects(run(), /publishes no OAuth metadata/);
-  t.same(other.requests, []);
+  t.strictSame(other.requests, []);
 });
 
 t.test('a declared proxy is never bypassed', async (t) => {
   const { origin, requests, run } = await host(t);
   const proxy = await host(t);
   await t.rejects(run({ proxy: proxy.origin }), /the request to .* failed/);
-  t.same([proxy.requests, requests], [[`CONNECT ${new URL(origin).host}`], []]);
+  t.strictSame([proxy.requests, requests], [[`CONNECT ${new URL(origin).host}`], []]);
 });

@@ -39,7 +39,7 @@ t.test('a kill -9 during a refresh costs that user one reconnect', async (t) => 
   await ann.connect();
   t.equal(await call(), 'You are ann.');
   t.equal(await (await mcpClient(t, gateway, bob.credential)).call(), 'You are bob.');
-  t.same(upstream.called, ['whoami ann', 'whoami bob']);
+  t.strictSame(upstream.called, ['whoami ann', 'whoami bob']);
 });
 
 testWithRelease(t, RELEASE_1_0, 'release 1.0 runs beside connections', async (t, released) => {

@@ -110,6 +110,9 @@ t.test('Google is asked for a refresh token in its own way', async (t) => {
     const { searchParams } = new URL(await requests.authorizationUrl(pending, 'state'));
     return [searchParams.get('access_type'), searchParams.get('prompt')];
   };
-  t.same(await queryAt('https://accounts.google.com/o/oauth2/v2/auth'), ['offline', 'consent']);
-  t.same(await queryAt(authority.authorizationEndpoint), [null, null]);
+  t.strictSame(await queryAt('https://accounts.google.com/o/oauth2/v2/auth'), [
+    'offline',
+    'consent',
+  ]);
+  t.strictSame(await queryAt(authority.authorizationEndpoint), [null, null]);
 });

@@ -25,7 +25,7 @@ t.test('while refreshes fail, a client starts, gets the link, and later the tool
   const announced = new Promise((resolve) =>
     client.setNotificationHandler(ToolListChangedNotificationSchema, resolve),
   );
-  t.same(await tools(), ['halos_connect']);
+  t.strictSame(await tools(), ['halos_connect']);
   matches(t, await call('halos_connect'), containing(PAGE));
   authority.outage = undefined;
   await ann.connect();
@@ -74,5 +74,5 @@ t.test('a refresh does not undo a disconnect', async (t) => {
   authority.beforeTokenResponse = async () => void (await dave.disconnect());
   const { connection } = await world.askAsGateway(dave.credential, { rejected: revision });
   authority.beforeTokenResponse = undefined;
-  t.same([connection, await dave.status()], [{ status: 'none', page: PAGE }, 'none']);
+  t.strictSame([connection, await dave.status()], [{ status: 'none', page: PAGE }, 'none']);
 });

@@ -45,7 +45,7 @@ t.test('each user only ever appears as themselves, in tools, prompts and resourc
         client.getPrompt({ name: 'greeting' }).then((one: any) => one.messages[0].content.text),
         client.readResource({ uri: ACCOUNT_URI }).then((one: any) => one.contents[0].text),
       ]);
-      t.same([...new Set(texts)], [`You are ${engineer.account}.`]);
+      t.strictSame([...new Set(texts)], [`You are ${engineer.account}.`]);
     }),
   );
   await Promise.all(sessions);
@@ -58,7 +58,7 @@ t.test('before connecting, a client starts and gets the link, and later the tool
   const cleo = await world.engineer('cleo');
   const before = upstream.requests.length;
   const { client, call, tools } = await mcpClient(t, east, cleo.credential);
-  t.same(await tools(), ['halos_connect'], 'the list is not empty');
+  t.strictSame(await tools(), ['halos_connect'], 'the list is not empty');
   matches(t, await call('halos_connect'), containing(`open ${PAGE} and select Connect`));
   t.match(await call(), /^error: The user has not connected their ops account/);
   matches(t, await outcomeOf(client.listPrompts()), containing(PAGE));
@@ -87,7 +87,7 @@ t.test('only the session that began a connection can complete it, and only once'
   t.equal((await anonymous.open(url)).status, 401);
   t.equal(await eve.finish(url), 'connection_attempt_invalid');
   t.equal(await (await world.engineer('dave')).finish(url), 'connection_attempt_invalid');
-  t.same([await dave.status(), await eve.status()], ['none', 'none']);
+  t.strictSame([await dave.status(), await eve.status()], ['none', 'none']);
   t.equal(await dave.finish(url), 'connected');
   t.equal(await dave.finish(url), 'connection_attempt_invalid');
 
@@ -125,7 +125,7 @@ t.test('50 parallel calls across an expiry refresh once, and lose no connection'
   authority.beforeTokenResponse = () => pause(500);
   const texts = await Promise.all(Array.from({ length: 50 }, (_, at) => sessions[at % 4]!.call()));
   authority.beforeTokenResponse = undefined;
-  t.same([...new Set(texts)], ['You are gus.']);
+  t.strictSame([...new Set(texts)], ['You are gus.']);
   t.equal(authority.refreshes - before, 1);
   matches(t, authority.tokenRequests.at(-1), {
     grant_type: 'refresh_token',
@@ -171,7 +171,7 @@ t.test('a 401 renews the token, and repeats anything but a tool call', async (t)
   t.match(await call(), /^error: ops does not accept the user’s token.*select Connect/);
   t.equal(authority.refreshes, refreshes, 'a new token is not replaced again');
   const started = await mcpClient(t, east, jon.credential);
-  t.same(await started.tools(), ['halos_connect'], 'a client still starts');
+  t.strictSame(await started.tools(), ['halos_connect'], 'a client still starts');
   upstream.intercept = (_request, response) => {
     const challenge = 'Bearer error="insufficient_scope", scope="admin"';
     return !!response.writeHead(403, { 'www-authenticate': challenge }).end();
@@ -187,7 +187,7 @@ t.test('a rejected grant ends the connection, and one reconnect restores it', as
   await authority.endGrant('kim');
   t.match(await call(), /^error: The user’s connection to ops has ended.*select Connect/);
   t.equal(await kim.status(), 'ended');
-  t.same(await (await mcpClient(t, west, kim.credential)).tools(), ['halos_connect']);
+  t.strictSame(await (await mcpClient(t, west, kim.credential)).tools(), ['halos_connect']);
   await kim.connect();
   t.equal(await call(), 'You are kim.');
 });
@@ -206,7 +206,7 @@ t.test('policies, approvals, kills and the activity log apply', async (t) => {
   await site.kill(t, 'mcp-server', 'ops');
   t.match(await outcomeOf(call()), /kill/);
   t.equal((await world.askAsGateway(lee.credential)).connection, undefined);
-  t.same(
+  t.strictSame(
     upstream.called.filter((one) => one.endsWith(' lee')),
     ['deploy lee'],
   );
@@ -244,12 +244,12 @@ t.test('a gateway gets only an access token, and only with a live credential', a
   matches(t, granted.connection.token, { url: upstream.url, accessToken });
   t.notOk(JSON.stringify(granted).includes(refreshToken!));
   const polled = await world.askAsGateway(mia.credential, { statusOnly: true });
-  t.same(polled.connection, { status: 'connected', page: PAGE });
+  t.strictSame(polled.connection, { status: 'connected', page: PAGE });
   const barred = await (await world.engineer('barred')).connect();
   await server.admin('POST', `/api/v1/devices/${granted.caller.device}/revoke`, { reason: 'lost' });
   for (const credential of [await site.gatewayToken(), mia.credential, barred.credential]) {
     const { admitted, connection } = await world.askAsGateway(credential);
-    t.same([admitted, connection], [false, undefined]);
+    t.strictSame([admitted, connection], [false, undefined]);
   }
   const body = { id: '1', credential: ann.credential, audience: AUDIENCE, clientAddress: '::1' };
   const sent = { token: ann.credential, body: { ...body, server: 'ops' } };
@@ -289,9 +289,9 @@ t.test('disconnecting and deprovisioning delete and revoke the tokens', async (t
   const ned = await (await world.engineer('ned')).connect();
   const ola = await (await world.engineer('ola')).connect();
   const hasTokens = async (user: string) => (await stored()).includes(user);
-  t.same([await hasTokens(ned.user), await hasTokens(ola.user)], [true, true]);
-  t.same((await ned.disconnect()).json, { revoked: true });
-  t.same([await hasTokens(ned.user), await authority.hasGrant('ned')], [false, false]);
+  t.strictSame([await hasTokens(ned.user), await hasTokens(ola.user)], [true, true]);
+  t.strictSame((await ned.disconnect()).json, { revoked: true });
+  t.strictSame([await hasTokens(ned.user), await authority.hasGrant('ned')], [false, false]);
 
   await server.admin('POST', `/api/v1/users/${ola.user}/deprovision`, { reason: 'left' });
   await server.admin('POST', `/api/v1/users/${ola.user}/reinstate`, { reason: 'returned' });
@@ -316,7 +316,7 @@ t.test(
     const moved = upstream.declared('ops', { url: `${upstream.url}/v2` });
     await world.writePolicy('connections.yaml', { servers: [moved, manual] });
     const before = upstream.requests.length;
-    t.same(await (await mcpClient(t, east, bob.credential)).tools(), ['halos_connect']);
+    t.strictSame(await (await mcpClient(t, east, bob.credential)).tools(), ['halos_connect']);
     t.equal(await bob.status(), 'ended');
     t.equal(upstream.requests.slice(before).filter((one) => one.authorization).length, 0);
 
@@ -328,7 +328,7 @@ t.test(
     await world.writePolicy('connections.yaml', { servers: [upstream.declared('ops')] });
     t.equal(await bob.status('manual'), 'retired');
     t.match(await outcomeOf(mcpClient(t, east, bob.credential, 'manual')), /does not declare it/);
-    t.same((await bob.disconnect('manual')).json, { revoked: true });
+    t.strictSame((await bob.disconnect('manual')).json, { revoked: true });
   },
 );
 
@@ -348,7 +348,7 @@ t.test('a gateway uses the declared proxy', async (t) => {
   const proxied = { proxy: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}` };
   await world.writePolicy('connections.yaml', { servers: [upstream.declared('ops', proxied)] });
   t.equal(await (await mcpClient(t, east, credential)).call(), 'You are quin.');
-  t.same([...new Set(targets)], [host]);
+  t.strictSame([...new Set(targets)], [host]);
   await world.writePolicy('connections.yaml', { servers: [upstream.declared('ops')] });
 });
 
@@ -368,7 +368,7 @@ t.test('no token leaves the servers, and no Halos credential goes upstream', asy
   const codes = authority.tokenRequests.flatMap((one) => [one['code'], one['code_verifier']]);
   const secrets = [...authority.tokens, ...codes.filter(Boolean), CONFIGURED_CLIENT.secret];
   t.ok(authority.tokens.length > 30);
-  t.same(
+  t.strictSame(
     secrets.filter((one) => written.includes(String(one))),
     [],
   );

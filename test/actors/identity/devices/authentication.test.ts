@@ -28,7 +28,7 @@ t.test('a known device authenticates with any method and subpath', async (t) => 
     for (const path of [PATH, `${PATH}/`, `${PATH}/some/page?x=%zz`, `${PATH}//a%2Fb`]) {
       const response = await call(front.url, method, path, { bearer: CREDENTIAL });
       t.equal(response.status, 200, `${method} ${path}`);
-      t.same(response.json, { device: { id: DEVICE_ID, user: 'ann' } });
+      t.strictSame(response.json, { device: { id: DEVICE_ID, user: 'ann' } });
       matches(t, response.headers, {
         'x-halo-device': DEVICE_ID,
         'x-halo-user': 'ann',
@@ -255,7 +255,7 @@ t.test('a user name is percent-encoded and cannot inject a header', async (t) =>
   t.teardown(() => front.close());
   for (user of users) {
     const response = await call(front.url, 'GET', PATH, { bearer: CREDENTIAL });
-    t.same(response.json, { device: { id: DEVICE_ID, user } });
+    t.strictSame(response.json, { device: { id: DEVICE_ID, user } });
     t.match(response.headers['x-halo-user'], /^[!-~]*$/);
     t.equal(decodeURIComponent(response.headers['x-halo-user'] ?? ''), user);
     const head = await call(front.url, 'HEAD', PATH, { bearer: CREDENTIAL });

@@ -45,7 +45,7 @@ t.test('an administrator mints a token for the canonical user name', async (t) =
     headers: { 'cache-control': 'no-store' },
     json: { token: ENROLLMENT_TOKEN, expiresAt: '2026-01-31T13:00:00.000Z' },
   });
-  t.same(front.actor.last('mintToken')?.payload, { user: 'åsa', ttlSeconds: 3600, by: ROOT });
+  t.strictSame(front.actor.last('mintToken')?.payload, { user: 'åsa', ttlSeconds: 3600, by: ROOT });
   for (const ttlSeconds of [1, 86_400]) {
     const body = { user: 'x', ttlSeconds };
     const sent = { bearer: ADMIN_TOKEN, body };
@@ -62,7 +62,7 @@ t.test('an administrator voids the tokens of a user', async (t) => {
     body: { user: 'ANN' },
   });
   matches(t, voided, { status: 200, json: { voidedUpTo: '2026-01-31T12:00:00.000Z' } });
-  t.same(front.actor.last('voidTokens')?.payload, { user: 'ann', by: ROOT });
+  t.strictSame(front.actor.last('voidTokens')?.payload, { user: 'ann', by: ROOT });
 });
 
 t.test('a token enrolls a device, and the actor sees only its digest', async (t) => {
@@ -83,7 +83,7 @@ t.test('a token enrolls a device, and the actor sees only its digest', async (t)
       credential: CREDENTIAL,
     },
   });
-  t.same(front.actor.last('enroll')?.payload, {
+  t.strictSame(front.actor.last('enroll')?.payload, {
     tokenDigest: digestOf(ENROLLMENT_TOKEN),
     name: 'laptop',
     platform: 'linux',
@@ -110,7 +110,7 @@ t.test('a malformed token is rejected without calling the actor', async (t) => {
   t.equal(front.actor.calls.length, 0);
   const unknown = await enroll(front, { token: freshSecret('enroll') });
   matches(t, unknown, { status: 401, json: { code: 'enrollment_token_invalid' } });
-  t.same(
+  t.strictSame(
     front.actor.calls.map(({ kind }) => kind),
     ['mayEnroll'],
     'a well-formed one is looked up',
@@ -158,7 +158,7 @@ t.test('a non-canonical encoding of a device key is rejected', async (t) => {
   const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_';
   const last = alphabet.indexOf(key.deviceKey.at(-1) as string);
   const twin = key.deviceKey.slice(0, -1) + alphabet[last + 1];
-  t.same(Buffer.from(twin, 'base64url'), Buffer.from(key.deviceKey, 'base64url'));
+  t.strictSame(Buffer.from(twin, 'base64url'), Buffer.from(key.deviceKey, 'base64url'));
   const rejected = await enroll(front, { deviceKey: twin, proof: key.proofOf(ENROLLMENT_TOKEN) });
   matches(t, rejected, { status: 422, json: { errors: [{ pointer: '/deviceKey' }] } });
 });
@@ -187,7 +187,7 @@ t.test('an idempotency key reaches the actor with the caller, route and body HMA
   t.teardown(() => front.close());
   const hmac = (text: string): string => createHmac('sha256', HMAC_KEY).update(text).digest('hex');
   const tokens = '/api/v1/enrollment-tokens';
-  t.same(
+  t.strictSame(
     await idempotencyOf(front, tokens, 'mintToken', {
       bearer: ADMIN_TOKEN,
       body: { user: 'ann', ttlSeconds: 60 },
@@ -204,7 +204,7 @@ t.test('an idempotency key reaches the actor with the caller, route and body HMA
     principal: `enrollment:${digestOf(ENROLLMENT_TOKEN)}`,
   });
   const encoded = DEVICE_ID.replace('_', '%5F');
-  t.same(
+  t.strictSame(
     await idempotencyOf(front, `/api/v1/devices/${encoded}/rotate`, 'rotate', {
       bearer: CREDENTIAL,
       key: 'k',

@@ -120,9 +120,9 @@ t.test('every replica pages devices in the same order, with or without a filter'
     if (next === undefined) break;
     after = next;
   }
-  t.same(seen, ids);
+  t.strictSame(seen, ids);
   const bobs = await b.devices.list({ limit: 10, after: 0, user: 'bob' });
-  t.same(
+  t.strictSame(
     bobs.items.map((item) => item.id),
     [ids[0], ids[3], ids[6]],
   );
@@ -152,10 +152,13 @@ t.test('invalid secrets are rejected from the view, without a lock or commit', a
   const may = (tokenDigest: string, more: object = {}): Promise<string> =>
     codeOf(a.devices.mayEnroll({ tokenDigest, ...SHAPE, ...more }));
   const attempts = Array.from({ length: 30 }, (_, index) => may(digestOf(`guess ${index}`)));
-  t.same(new Set(await Promise.all(attempts)), new Set(['enrollment_token_invalid']));
+  t.strictSame(new Set(await Promise.all(attempts)), new Set(['enrollment_token_invalid']));
   t.ok(operations.length <= 2, `${operations.length} lookups for 30 attempts`);
-  t.same(await Promise.all([may(expired), may(voided)]), Array(2).fill('enrollment_token_invalid'));
-  t.same(await Promise.all([may(good), may(keyed)]), ['resolved', 'resolved']);
+  t.strictSame(
+    await Promise.all([may(expired), may(voided)]),
+    Array(2).fill('enrollment_token_invalid'),
+  );
+  t.strictSame(await Promise.all([may(good), may(keyed)]), ['resolved', 'resolved']);
   await b.devices.enroll({ tokenDigest: good, ...SHAPE });
   await b.devices.enroll({ tokenDigest: keyed, ...SHAPE, deviceKey: 'k' });
   t.equal(await may(good), 'enrollment_token_invalid', 'spent');

@@ -101,7 +101,7 @@ t.test('a replayed revocation or rotation returns the same result', async (t) =>
     idempotency: key('revoke'),
   };
   const one = await a.devices.revoke(revocation);
-  t.same(await b.devices.revoke(revocation), one);
+  t.strictSame(await b.devices.revoke(revocation), one);
 });
 
 t.test('concurrent calls with one key do the work once', async (t) => {

@@ -122,10 +122,10 @@ t.test('a cached device is only revalidated, until a change invalidates it', asy
     await forwardAuth.pass(device.credential);
     forwardAuth.asked();
     t.equal(await forwardAuth.pass(device.credential), passed);
-    t.same(forwardAuth.asked(), ['stillAllowed'], 'it is not looked up again');
+    t.strictSame(forwardAuth.asked(), ['stillAllowed'], 'it is not looked up again');
     await change(device.id);
     t.equal(await forwardAuth.pass(device.credential), errorCode, name);
-    t.same(forwardAuth.asked(), ['authenticate']);
+    t.strictSame(forwardAuth.asked(), ['authenticate']);
   }
 });
 
@@ -135,7 +135,7 @@ t.test('an expiring credential is never cached', async (t) => {
   const caller = { kind: 'admin', by: adminParty('root') } as const;
   await forwardAuth.replica.devices.rotate({ id, overlapSeconds: 60, caller });
   for (let at = 0; at < 3; at += 1) t.equal(await forwardAuth.pass(credential), `${id}ann`);
-  t.same(forwardAuth.asked(), ['authenticate', 'authenticate', 'authenticate']);
+  t.strictSame(forwardAuth.asked(), ['authenticate', 'authenticate', 'authenticate']);
 });
 
 t.test('no actor is called while the shared revision is unchanged', async (t) => {
@@ -177,10 +177,10 @@ t.test('during a read lease, the actor is called only to renew it', (t) => {
   nowMs += 9;
   t.equal(cache.now('d'), `${device}ann`);
   t.equal(cache.now('unknown'), undefined);
-  t.same(calls, []);
+  t.strictSame(calls, []);
   nowMs += 2;
   for (let time = 0; time < 3; time += 1) t.equal(cache.now('d'), `${device}ann`);
-  t.same(
+  t.strictSame(
     calls.map(({ kind }) => kind),
     ['stillAllowed'],
     'renewed once, at half of the lease',
@@ -204,10 +204,10 @@ t.test('an old entry is looked up again, so that the actor sees the device', asy
   forwardAuth.remembered.rotate();
   forwardAuth.asked();
   await forwardAuth.pass(credential);
-  t.same(forwardAuth.asked(), ['stillAllowed'], 'cached at half of the TTL');
+  t.strictSame(forwardAuth.asked(), ['stillAllowed'], 'cached at half of the TTL');
   forwardAuth.remembered.rotate();
   await forwardAuth.pass(credential);
-  t.same(forwardAuth.asked(), ['authenticate'], 'expired after the TTL');
+  t.strictSame(forwardAuth.asked(), ['authenticate'], 'expired after the TTL');
 });
 
 t.test('a restarted actor’s confirmation does not validate earlier entries', async (t) => {
@@ -225,7 +225,7 @@ t.test('a restarted actor’s confirmation does not validate earlier entries', a
   const revalidate = (view: string): unknown =>
     forwardAuth.remembered.allowedBy({ ...pending }, { view }, nowMs, nowMs);
   t.equal(revalidate('another'), undefined);
-  t.same(forwardAuth.asked(), ['authenticate'], 'it is looked up');
+  t.strictSame(forwardAuth.asked(), ['authenticate'], 'it is looked up');
   t.equal(await forwardAuth.pass(credential), `${id}ann`);
 });
 
@@ -262,5 +262,5 @@ t.test('a request that waited long for revalidation fails instead of waiting aga
   const nowMs = 2_000;
   const revalidated = forwardAuth.remembered.allowedBy(pending, { view: 'v' }, nowMs, nowMs);
   t.equal(revalidated, 'stale');
-  t.same(forwardAuth.asked(), []);
+  t.strictSame(forwardAuth.asked(), []);
 });

@@ -26,7 +26,7 @@ t.test('an acknowledged revocation applies to the next request on another replic
     reason: 'other',
     by: adminParty('root'),
   });
-  t.same(again, view, 'revoking again changes nothing');
+  t.strictSame(again, view, 'revoking again changes nothing');
 });
 
 t.test('a device record written after the revocation does not bring the device back', async (t) => {

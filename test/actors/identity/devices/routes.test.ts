@@ -23,7 +23,7 @@ t.test('a page has devices in the API format, and a cursor with the epoch', asyn
   t.teardown(() => front.close());
   const page = await call(front.url, 'GET', '/api/v1/devices', { bearer: ADMIN_TOKEN });
   t.equal(page.status, 200);
-  t.same(page.json, {
+  t.strictSame(page.json, {
     items: [
       {
         id: DEVICE_ID,
@@ -35,7 +35,7 @@ t.test('a page has devices in the API format, and a cursor with the epoch', asyn
     ],
     next: cursorOf(`${EPOCH}.7`),
   });
-  t.same(front.actor.last('list')?.payload, { limit: 100, after: 0 });
+  t.strictSame(front.actor.last('list')?.payload, { limit: 100, after: 0 });
 });
 
 t.test('the last page has no cursor, and every time is in UTC with milliseconds', async (t) => {
@@ -64,7 +64,7 @@ t.test('limit, cursor and the canonical user name reach the actor', async (t) =>
   const query = `limit=500&cursor=${cursorOf(`${EPOCH}.42`)}&user=%20A%CC%8AKE+B%20`;
   const page = await call(front.url, 'GET', `/api/v1/devices?${query}`, { bearer: ADMIN_TOKEN });
   t.equal(page.status, 200);
-  t.same(front.actor.last('list')?.payload, { limit: 500, after: 42, user: 'åke b' });
+  t.strictSame(front.actor.last('list')?.payload, { limit: 500, after: 42, user: 'åke b' });
 });
 
 t.test('a malformed cursor or one from another epoch is rejected', async (t) => {
@@ -147,7 +147,7 @@ t.test('a device is found by its id, however the id is encoded in the path', asy
   matches(t, missing, { status: 404, json: { code: 'device_not_found' } });
   const odd = await call(front.url, 'GET', '/api/v1/devices/a%2Fb%25', { bearer: ADMIN_TOKEN });
   t.equal(odd.status, 404);
-  t.same(front.actor.last('get')?.payload, 'a/b%', 'decoded once and only once');
+  t.strictSame(front.actor.last('get')?.payload, 'a/b%', 'decoded once and only once');
 });
 
 t.test('a revocation names its caller and may use the capacity for operators', async (t) => {
@@ -169,7 +169,7 @@ t.test('a revocation names its caller and may use the capacity for operators', a
     status: 200,
     json: { id: DEVICE_ID, revokedAt: /Z$/, revokedReason: 'lost' },
   });
-  t.same(front.actor.last('revoke')?.payload, { id: DEVICE_ID, reason: 'lost', by: ROOT });
+  t.strictSame(front.actor.last('revoke')?.payload, { id: DEVICE_ID, reason: 'lost', by: ROOT });
   matches(t, front.actor.last('revoke')?.options, { operator: true });
 });
 
@@ -180,13 +180,13 @@ t.test('a device rotates with its credential, an administrator with a token', as
   const own = await call(front.url, 'POST', path, { bearer: CREDENTIAL });
   matches(t, own, { status: 200, json: { credential: CREDENTIAL } });
   t.equal(own.headers['cache-control'], 'no-store');
-  t.same(front.actor.last('rotate')?.payload, {
+  t.strictSame(front.actor.last('rotate')?.payload, {
     id: DEVICE_ID,
     overlapSeconds: 300,
     caller: { kind: 'device', credentialDigest: digestOf(CREDENTIAL) },
   });
   await call(front.url, 'POST', path, { bearer: ADMIN_TOKEN, body: { overlapSeconds: 0 } });
-  t.same(front.actor.last('rotate')?.payload, {
+  t.strictSame(front.actor.last('rotate')?.payload, {
     id: DEVICE_ID,
     overlapSeconds: 0,
     caller: { kind: 'admin', by: ROOT },
@@ -254,5 +254,5 @@ t.test('a rotation with an invalid credential causes no write', async (t) => {
   t.equal(front.limiter.calls.length, 3, 'each is a failed attempt');
   t.equal(await code(REVOKED_CREDENTIAL), 'device_revoked');
   t.equal(await code(CREDENTIAL, path.replace(DEVICE_ID, 'dev_x')), 'not_own_device');
-  t.same([...new Set(front.actor.calls.map(({ kind }) => kind))], ['mayRotate']);
+  t.strictSame([...new Set(front.actor.calls.map(({ kind }) => kind))], ['mayRotate']);
 });

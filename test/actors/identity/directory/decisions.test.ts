@@ -51,7 +51,7 @@ t.test('a SCIM client cannot reinstate a user deprovisioned by an administrator'
     );
   });
   commit((draft) => t.equal(draft.reinstate('ann', ADMIN, 'back').active, true));
-  t.same(
+  t.strictSame(
     commit((draft) => draft.reinstate('ann', ADMIN, 'again')),
     [],
     'a no-op writes nothing',
@@ -67,7 +67,7 @@ t.test('a user is stored and read in both formats', (t) => {
   for (const format of [1, 2] as const) {
     const state = new DirectoryState();
     applyDirectory(state, { ...userRecord(user, format), id: 1, batch: '' });
-    t.same(state.get('ann'), user);
+    t.strictSame(state.get('ann'), user);
   }
   t.end();
 });

@@ -66,7 +66,7 @@ onEachBackend(
       t.equal(await codeOf(mint(ask)), 'user_inactive');
       t.ok((await ask(devices).get(device.id)).revokedAtMs, 'lists show it');
     }
-    t.same(await two.ask(directory).deprovision(LEFT), out, 'idempotent');
+    t.strictSame(await two.ask(directory).deprovision(LEFT), out, 'idempotent');
 
     const back = await two.ask(directory).reinstate(BACK);
     matches(t, back, { active: true, generation: 1 });

@@ -82,13 +82,13 @@ onEachBackend(
         await Promise.all([one, two].flatMap(({ ask }) => checks.map((check) => check(ask))))
       ).sort();
     const everywhere = (...each: string[]): string[] => [...each, ...each].sort();
-    t.same(
+    t.strictSame(
       await codes([...annChecks, ...bobChecks]),
       everywhere('in', 'in', 'in', 'in'),
       'an import revokes no user',
     );
     for (const contract of [devices, sessions] as const) {
-      t.same(
+      t.strictSame(
         await two.ask(contract).unprovisioned(),
         ['bob'],
         `${contract.name} lists unprovisioned users`,
@@ -98,8 +98,8 @@ onEachBackend(
     const require = (isRequired: boolean) => one.ask(directory).require({ isRequired, ...ROOT });
     await require(true);
     const out = everywhere('device_revoked', 'session_over');
-    t.same(await codes(bobChecks), out);
-    t.same(await codes(annChecks), everywhere('in', 'in'));
+    t.strictSame(await codes(bobChecks), out);
+    t.strictSame(await codes(annChecks), everywhere('in', 'in'));
     for (const user of ['bob', 'somebody new']) {
       t.equal(await codeOf(enroll(two.ask, user)), 'user_inactive');
       t.equal(await codeOf(signIn(two.ask, user)), 'user_inactive');
@@ -111,11 +111,11 @@ onEachBackend(
     t.equal(await bobChecks[0]!(fresh.ask), 'device_revoked', 'also after a replay');
 
     await require(false);
-    t.same(await codes(bobChecks), everywhere('in', 'in'), 'it is reversible');
+    t.strictSame(await codes(bobChecks), everywhere('in', 'in'), 'it is reversible');
     await require(true);
     await create(two.ask, 'bob');
-    t.same(await codes(bobChecks), out, 'provisioning restores no credential');
+    t.strictSame(await codes(bobChecks), out, 'provisioning restores no credential');
     const renewed = [await enroll(one.ask, 'bob'), await signIn(one.ask, 'bob')];
-    t.same(await codes(renewed), everywhere('in', 'in'));
+    t.strictSame(await codes(renewed), everywhere('in', 'in'));
   },
 );

@@ -109,7 +109,11 @@ t.test('credentials that race a deprovisioning fail, with clocks a minute apart'
     const assertNoneAllowed = async (when: string): Promise<void> => {
       for (const server of [first, ahead]) {
         const codes = await Promise.all(got.map((check) => check(server)));
-        t.same([...new Set(codes)].sort(), ['device_revoked', 'session_over'], `${user}, ${when}`);
+        t.strictSame(
+          [...new Set(codes)].sort(),
+          ['device_revoked', 'session_over'],
+          `${user}, ${when}`,
+        );
       }
     };
     await assertNoneAllowed(`${got.length} devices and sessions`);

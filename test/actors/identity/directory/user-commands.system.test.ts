@@ -60,7 +60,7 @@ const COMMANDS: readonly ((user: string) => string[])[] = [
 t.test('every command reports an unknown user, and still runs', async (t) => {
   for (const command of COMMANDS) {
     const [known, unknown] = await Promise.all([halo(...command('ann')), halo(...command('anne'))]);
-    t.same([known.exitCode, known.err], [0, ''], command('ann').join(' '));
+    t.strictSame([known.exitCode, known.err], [0, ''], command('ann').join(' '));
     matches(t, unknown, { exitCode: 0, err: /unknown user anne/ }, command('anne').join(' '));
   }
   t.equal((await halo('budget', 'explain', 'teams', 'sales')).err, '', 'the subject is not a user');

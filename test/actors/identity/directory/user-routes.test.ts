@@ -43,8 +43,8 @@ onEachBackend(
       [bob.session.id, true],
       [again.session.id, undefined],
     ];
-    t.same(await idsFor(bob.secret), own);
-    t.same(await idsFor(bob.secret, '?user=BOB'), own);
+    t.strictSame(await idsFor(bob.secret), own);
+    t.strictSame(await idsFor(bob.secret, '?user=BOB'), own);
     t.equal((await idsFor(ann.secret)).length, 3, 'an administrator sees all');
     const admin = { status: 403, json: { code: 'role_missing', detail: /role admin/ } };
     matches(t, await send(bob.secret, 'GET', '/api/v1/sessions?user=ann'), admin);
@@ -56,6 +56,6 @@ onEachBackend(
     matches(t, single, { status: 200, json: { revoked: 1 } });
     matches(t, await send(bob.secret, 'POST', REVOKE, { user: 'bob' }), { json: { revoked: 1 } });
     t.equal((await send(bob.secret, 'GET', '/api/v1/sessions')).status, 401);
-    t.same(await idsFor(ann.secret), [[ann.session.id, true]]);
+    t.strictSame(await idsFor(ann.secret), [[ann.session.id, true]]);
   },
 );

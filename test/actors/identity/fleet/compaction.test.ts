@@ -49,7 +49,11 @@ t.test('a report changes the revision only of views that follow the fleet', asyn
     await store.commit({ streams: [stream], position }, () => ({ appends }));
     return revisions.map(({ word, value }) => Atomics.load(word, 0) !== value);
   };
-  t.same(await changedBy(FLEET_STREAM), [true, true], 'the first marks the stream as short-lived');
-  t.same(await changedBy(FLEET_STREAM), [false, true]);
-  t.same(await changedBy('devices'), [true, true]);
+  t.strictSame(
+    await changedBy(FLEET_STREAM),
+    [true, true],
+    'the first marks the stream as short-lived',
+  );
+  t.strictSame(await changedBy(FLEET_STREAM), [false, true]);
+  t.strictSame(await changedBy('devices'), [true, true]);
 });

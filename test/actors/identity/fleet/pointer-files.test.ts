@@ -49,7 +49,7 @@ t.test('keygen and sign-pointer produce a pointer that verifies', async (t) => {
   const { pointer } = await verifyPointer(readFileSync(file, 'utf8').trim(), trust);
   const afterDays = (days: number): number => (pointer.sequence + days * 86_400) * 1000;
   matches(t, pointer, { version: '2.0', digest: 'new', expiresAtMs: afterDays(30) });
-  t.same(pointer.previous, [{ digest: 'b2xk==', untilMs: afterDays(7) }]);
+  t.strictSame(pointer.previous, [{ digest: 'b2xk==', untilMs: afterDays(7) }]);
   const { out } = await sign('--channel', 'beta', '--sequence', '20261226001');
   const beta = await verifyPointer(out.trim(), { ...trust, channel: 'beta' });
   t.equal(beta.pointer.sequence, 20_261_226_001);
@@ -133,7 +133,7 @@ t.test('the overview names a pointer’s most urgent problem', async (t) => {
     [{ ...failing, state: 'expired' }, 49, ['critical release_pointer_invalid']],
   ] as const) {
     const found = pointerProblems(status, hours * 3_600_000);
-    t.same(
+    t.strictSame(
       found.map(({ severity, code }) => `${severity} ${code}`),
       problems,
     );

@@ -112,7 +112,10 @@ t.test('the pointer and its sequence survive an import and failovers', async (t)
     sequence: 5,
     digest: 'release-5',
   });
-  t.same([(await checkCompliant(one)).status, (await checkCompliant(two)).status], [200, 200]);
+  t.strictSame(
+    [(await checkCompliant(one)).status, (await checkCompliant(two)).status],
+    [200, 200],
+  );
 
   registry.serves = await pointerJws(6);
   await eventually(stepDown, WITHIN_MS);

@@ -85,7 +85,7 @@ onEachBackend('bad pointers are rejected, also after a failover', WANTED, async 
   t.equal(await postureOn(two), 'compliant current');
   t.equal(await next.fetch(pointerJws(5, { iat: 1 })), 5, 'the same pointer clears the error');
   const rejected = bad.map(([code]) => `rejected ${code}`);
-  t.same(await audited(one), [
+  t.strictSame(await audited(one), [
     'accepted 5',
     ...rejected,
     ...rejected,
@@ -104,20 +104,20 @@ onEachBackend('a pointer outlasts an outage until it expires', WANTED, async (on
   const both = async () => [await latest(two), await older(two)];
   const { fetch } = await lead(one);
   t.equal(await fetch(outage), 'unreachable');
-  t.same(await both(), ['unknown unknown', 'unknown unknown']);
+  t.strictSame(await both(), ['unknown unknown', 'unknown unknown']);
   matches(t, await two.ask(fleet).summary(), { pointer: { state: 'missing', channel: 'stable' } });
   const previous = [{ digest: 'release-4', until: NOW_SECONDS + DAY_SECONDS }];
   await fetch(pointerJws(5, { previous }));
   await fetch(outage);
-  t.same(await both(), ['compliant current', 'compliant current']);
+  t.strictSame(await both(), ['compliant current', 'compliant current']);
   await one.pass(2 * DAY_MS);
-  t.same(await both(), ['compliant current', 'noncompliant outdated']);
+  t.strictSame(await both(), ['compliant current', 'noncompliant outdated']);
   await one.pass(9 * DAY_MS);
-  t.same(await both(), ['unknown unknown', 'unknown unknown']);
+  t.strictSame(await both(), ['unknown unknown', 'unknown unknown']);
   matches(t, await two.ask(fleet).pointer(), { state: 'expired', error: { code: 'unreachable' } });
   const replayed = pointerJws(4, { exp: NOW_SECONDS + 20 * DAY_SECONDS });
   t.equal(await fetch(replayed), 'sequence_lower', 'the sequence outlasts the pointer');
-  t.same(await audited(one), ['accepted 5', 'rejected sequence_lower']);
+  t.strictSame(await audited(one), ['accepted 5', 'rejected sequence_lower']);
 });
 
 onEachBackend('removing a key discards only what it signed', WANTED, async (one, _two, t) => {

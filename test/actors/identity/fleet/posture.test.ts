@@ -157,7 +157,7 @@ onEachBackend(
     await one.store.commit({ streams: [FLEET_STREAM], position }, () => ({
       appends: [pointerRecord(pointer, 2)],
     }));
-    t.same(await Promise.all([current, old, none].map((device) => postureAt(two, device))), [
+    t.strictSame(await Promise.all([current, old, none].map((device) => postureAt(two, device))), [
       'compliant',
       'noncompliant release_outdated',
       'unknown release_unknown',
@@ -214,7 +214,7 @@ onEachBackend(
     ];
     for (const [filter, expected, next] of filters) {
       const page = await two.ask(fleet).devices({ limit: 10, after: 0, ...filter });
-      t.same(
+      t.strictSame(
         [page.items.map(({ id }) => id), page.next],
         [expected.map(({ id }) => id), next],
         JSON.stringify(filter),
@@ -227,7 +227,10 @@ onEachBackend(
       ),
     );
     const results = await Promise.all(kinds);
-    t.same(results.sort(), [...Array(5).fill('report_kinds_exceeded'), ...Array(7).fill('stored')]);
+    t.strictSame(results.sort(), [
+      ...Array(5).fill('report_kinds_exceeded'),
+      ...Array(7).fill('stored'),
+    ]);
     matches(
       t,
       await report(two, good, BAD),

@@ -19,5 +19,5 @@ t.test('steady reports are released once per period, and a single one immediatel
   for (let count = 0; count < 5; count += 1) await report(0.4 * GROUP_PERIOD_MS);
   await clock.advance(8 * GROUP_PERIOD_MS);
   await report(GROUP_PERIOD_MS);
-  t.same(periods, [0, 1, 1, 2, 2, 10]);
+  t.strictSame(periods, [0, 1, 1, 2, 2, 10]);
 });

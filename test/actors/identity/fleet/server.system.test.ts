@@ -119,7 +119,7 @@ t.test('reports are limited and masked', async (t) => {
     Array.from({ length: 9 }, () => sendReport(server, credential, {}, { kind: 'burst' })),
   );
   const limited = burst.filter(({ status }) => status !== 200);
-  t.same(
+  t.strictSame(
     limited.map(({ status }) => status),
     [429, 429, 429],
   );
@@ -135,7 +135,7 @@ t.test('gateways and agents report under their own names', async (t) => {
   ];
   for (const token of tokens) {
     const { json } = await sendReport(server, token, GOOD, { kind: 'health' });
-    t.same(Object.keys(json), ['reporter', 'kind', 'receivedAt']);
+    t.strictSame(Object.keys(json), ['reporter', 'kind', 'receivedAt']);
   }
   t.equal(
     (await sendReport(server, await workloadToken(TOOLS), {})).json.code,
@@ -143,7 +143,7 @@ t.test('gateways and agents report under their own names', async (t) => {
   );
   const first = (await get('/fleet/reports?kind=health&limit=2')).json;
   const second = (await get(`/fleet/reports?kind=health&cursor=${first.next}`)).json;
-  t.same(
+  t.strictSame(
     [...first.items, ...second.items].map(({ reporter }) => reporter),
     ['agent:assistant/dan', 'agent:coder', `gateway:${gateway.id}`],
   );
@@ -161,7 +161,7 @@ t.test('owners and devices see only their own posture', async (t) => {
     t.equal((await get(`/devices/${other.id}/posture`, caller)).status, 404);
   }
   const { items } = (await get('/me/posture', eve)).json;
-  t.same(
+  t.strictSame(
     items.map(({ id }: { id: string }) => id),
     [own.id],
   );

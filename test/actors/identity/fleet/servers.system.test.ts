@@ -107,7 +107,7 @@ t.test('a storage outage never yields compliant', async (t) => {
     two.admin('GET', '/api/v1/users/ann/posture'),
     two.call('GET', path, { token }),
   ]);
-  t.same([status, own.status], [503, 503]);
+  t.strictSame([status, own.status], [503, 503]);
   matches(t, deviceResponse.json, unknown);
   matches(t, userResponse.json, unknown);
   proxy.heal();

@@ -116,7 +116,7 @@ t.test('the rate limit slides, and counts reports that are not committed yet', a
   let nowMs = 0;
   const rate = new ReportRate({ monotonicMs: () => nowMs });
   for (nowMs = 50_000; nowMs < 75_000; nowMs += 5_000) rate.add('a');
-  t.same(
+  t.strictSame(
     [rate.waitSeconds('a', 0), rate.waitSeconds('a', 1), rate.waitSeconds('b', 5)],
     [0, 35, 0],
   );

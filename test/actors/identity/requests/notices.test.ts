@@ -64,7 +64,7 @@ t.test('a new webhook receives the last 30 days, and older events are dropped', 
   const isDrained = async (): Promise<boolean> =>
     (await store.listDocuments(NOTICE_KIND, '', 10)).length === 0;
   await eventually(isDrained, 20_000, 'no pending notifications');
-  t.same(receiver.calls.map(({ headers }) => headers['x-halo-event-id']).sort(), [
+  t.strictSame(receiver.calls.map(({ headers }) => headers['x-halo-event-id']).sort(), [
     'req_1.approved',
     'req_29.approved',
   ]);

@@ -68,19 +68,20 @@ async function rolesAndCacheability(
 onEachBackend('a role is granted temporarily, on every replica', WANTED, async (one, two, t) => {
   const { secret } = await signIn(one, 'ann');
   const { id } = await createRequest(one);
-  t.same(await rolesAndCacheability(two, secret), ['', true]);
+  t.strictSame(await rolesAndCacheability(two, secret), ['', true]);
   const approved = await two.ask(requests).approve({ id, ...by('bob') });
   matches(t, approved, { isDone: true, request: { status: 'approved', decision: { by: 'bob' } } });
   for (const replica of [one, two])
-    t.same(await rolesAndCacheability(replica, secret), ['approver', true]);
+    t.strictSame(await rolesAndCacheability(replica, secret), ['approver', true]);
   await one.pass(HOUR_MS - MINUTE_MS / 2);
-  t.same(
+  t.strictSame(
     await rolesAndCacheability(one, secret),
     ['approver', false],
     'not cached past its expiry',
   );
   await one.pass(MINUTE_MS / 2);
-  for (const replica of [one, two]) t.same(await rolesAndCacheability(replica, secret), ['', true]);
+  for (const replica of [one, two])
+    t.strictSame(await rolesAndCacheability(replica, secret), ['', true]);
   matches(t, await one.ask(requests).get({ id }), { status: 'ended' });
 });
 
@@ -118,10 +119,10 @@ onEachBackend(
       (await sendTwo(who, 'GET', `/api/v1/requests${query}`)).json.items.map(
         ({ user }: RequestView) => user,
       );
-    t.same(await listed(bob), ['eve', 'ann'], 'the newest first');
-    t.same(await listed(bob, '?status=pending'), ['eve']);
-    t.same(await listed(ann), ['ann'], 'only own requests without a role');
-    t.same(await listed(ann, '?user=eve'), []);
+    t.strictSame(await listed(bob), ['eve', 'ann'], 'the newest first');
+    t.strictSame(await listed(bob, '?status=pending'), ['eve']);
+    t.strictSame(await listed(ann), ['ann'], 'only own requests without a role');
+    t.strictSame(await listed(ann, '?user=eve'), []);
   },
 );
 
@@ -242,7 +243,7 @@ onEachBackend('long-finished requests are no longer replayed', WANTED, async (on
   matches(t, await one.ask(requests).get({ id: kept.id }), { status: 'expired' });
   const fresh = await one.another();
   const page = { limit: 9, after: '' };
-  t.same(await fresh.ask(requests).list(page), await one.ask(requests).list(page));
+  t.strictSame(await fresh.ask(requests).list(page), await one.ask(requests).list(page));
   const kinds = (await one.recorded()).map(({ kind }) => kind);
   t.ok(kinds.includes('access-request.denied'), 'the audit event remains');
 });
@@ -266,7 +267,7 @@ onEachBackend('an invalid request is rejected with its field', WANTED, async (on
   }
   t.equal((await send(secret, 'GET', '/api/v1/requests?status=open')).status, 422);
   matches(t, await send(secret, 'GET', '/api/v1/requests/req_1'), { status: 404 });
-  t.same((await send(secret, 'GET', '/api/v1/requests')).json.items, []);
+  t.strictSame((await send(secret, 'GET', '/api/v1/requests')).json.items, []);
   t.equal((await send(secret, 'POST', '/api/v1/requests', { ...good, user: 'ANN' })).status, 201);
 });
 

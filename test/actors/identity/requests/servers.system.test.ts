@@ -105,7 +105,7 @@ t.test('a device requests access for its user, and sees no other requests', asyn
   });
   t.equal(forEve.status, 422);
   const { json } = await one.call('GET', '/api/v1/requests', { token });
-  t.same(json.items, [created.json]);
+  t.strictSame(json.items, [created.json]);
   const path = `/api/v1/requests/${created.json.id}`;
   t.equal(
     (await one.call('POST', `${path}/approve`, { token, body: { reason: 'r' } })).status,
@@ -217,7 +217,7 @@ t.test('the next leader delivers a notification after the leader is killed', asy
   // Saves waiting for the TTL.
   await halo.database.sql(`UPDATE halo_leases SET expires_at = now() WHERE holder = '${holder}'`);
   await eventually(() => eventsOf(receiver.accepted, id).length === 1, SOON_MS, 'the second one');
-  t.same(eventsOf(receiver.calls, id), [`${id}.approved`, `${id}.approved`]);
+  t.strictSame(eventsOf(receiver.calls, id), [`${id}.approved`, `${id}.approved`]);
   t.equal(new Set(receiver.calls.slice(-2).map(({ body }) => body)).size, 1, 'the same body');
   receiver.responseMode = 503;
   t.equal((await decide(other, id, 'end')).status, 200);

@@ -97,7 +97,7 @@ for (const how of ['is ended', 'loses its user'] as const) {
     t.equal(await roles(two, 'carl'), 'admin');
     await post('boss', how === 'is ended' ? `/requests/${id}/end` : '/users/ann/deprovision');
     for (const user of ['bob', 'carl']) t.equal(await roles(two, user), '', user);
-    t.same((await useTool(two, 'dora', unused.ref)).reasons, ['approval_role_ended']);
+    t.strictSame((await useTool(two, 'dora', unused.ref)).reasons, ['approval_role_ended']);
   });
 }
 
@@ -128,7 +128,7 @@ onEachBackend('deprovisioning voids unused tokens, lists the rest', WANTED, asyn
   t.equal(await useGateway(one, edge.token), 'ok');
   await one.ask(gateways).settleTokens();
 
-  t.same((await post('boss', '/users/chief/deprovision')).created, {
+  t.strictSame((await post('boss', '/users/chief/deprovision')).created, {
     total: 2,
     items: [
       { kind: 'gateway', id: edge.id, name: 'edge' },
@@ -160,7 +160,7 @@ onEachBackend(
       (await post('chief', '/enrollment-tokens', { user: 'bob' })).token,
     );
     await post('boss', `/devices/${device.id}/rotate`, {});
-    t.same(await two.ask(devices).createdBy('chief'), []);
+    t.strictSame(await two.ask(devices).createdBy('chief'), []);
     matches(t, await two.ask(devices).createdBy('boss'), [{ id: device.id }]);
   },
 );

@@ -47,7 +47,7 @@ t.test('a signed-in user authenticates with any method and subpath', async (t) =
     for (const path of [PATH, `${PATH}/`, `${PATH}/some/page?x=%zz`, `${PATH}//a%2Fb`]) {
       const response = await call(front.url, method, path, { headers: { cookie } });
       t.equal(response.status, 200, `${method} ${path}`);
-      t.same(response.json, { session: person });
+      t.strictSame(response.json, { session: person });
       matches(t, response.headers, {
         'x-halo-user': 'ann',
         'x-halo-groups': 'staff,ops',
@@ -68,10 +68,10 @@ t.test('names are percent-encoded, including a comma in a group', async (t) => {
   const secret = sessions.signIn({ user: 'jörg,a%\n', groups });
   const { headers, json } = await get(`__Host-halo_session=${secret}`);
   t.equal(decodeURIComponent(headers['x-halo-user'] ?? ''), 'jörg,a%\n');
-  t.same(headers['x-halo-groups']?.split(',').map(decodeURIComponent), groups);
+  t.strictSame(headers['x-halo-groups']?.split(',').map(decodeURIComponent), groups);
   t.match(headers['x-halo-groups'], /^[!-~]*$/);
   t.equal(headers['x-halo-roles'], '', 'always set, to override client headers');
-  t.same(json.session.groups, groups);
+  t.strictSame(json.session.groups, groups);
 });
 
 t.test('a user in very many groups is authenticated with all of them', async (t) => {
@@ -106,7 +106,7 @@ t.test('without a session cookie, a request fails without an actor call', async 
     const json = { code: 'session_missing', detail: /Sign in at \/auth\/login/ };
     matches(t, response, { status: 401, json }, cookie.slice(0, 30));
   }
-  t.same(sessions.kinds(), []);
+  t.strictSame(sessions.kinds(), []);
 });
 
 t.test('an unknown, malformed or ended session gets 401 but is not rate limited', async (t) => {
@@ -126,11 +126,11 @@ t.test('an unknown, malformed or ended session gets 401 but is not rate limited'
     matches(t, response, { status: 401, json: { code: 'session_over' } });
     t.notOk(response.text.includes(value), 'the value is not echoed');
   }
-  t.same(sessions.kinds(), [], 'malformed values need no actor call');
+  t.strictSame(sessions.kinds(), [], 'malformed values need no actor call');
   const unknown = await get(`__Host-halo_session=${freshSecret('session')}`);
   matches(t, unknown, { status: 401, json: { code: 'session_over' } });
   t.equal(unknown.headers['set-cookie'], undefined);
-  t.same(front.limiter.calls, []);
+  t.strictSame(front.limiter.calls, []);
 });
 
 t.test('a killed user gets 403, unless another cookie is valid', async (t) => {
@@ -202,7 +202,7 @@ t.test('after a slow lookup for one cookie, the others are not tried', async (t)
   const cookie = [1, 2, 3].map(() => `halo_session=${freshSecret('session')}`).join('; ');
   const response = await call(front.url, 'GET', PATH, { headers: { cookie } });
   matches(t, response, { status: 503, json: { code: 'stale' } });
-  t.same(sessions.kinds(), ['authenticate']);
+  t.strictSame(sessions.kinds(), ['authenticate']);
 });
 
 t.test('of two cookies with one name, the cached one is checked first', async (t) => {
@@ -213,7 +213,7 @@ t.test('of two cookies with one name, the cached one is checked first', async (t
   await get(good);
   sessions.kinds();
   t.equal((await get(cookie)).status, 200);
-  t.same(sessions.kinds(), ['stillAllowed']);
+  t.strictSame(sessions.kinds(), ['stillAllowed']);
 });
 
 t.test('a cookie that sibling hosts can set never overrides the __Host- cookie', async (t) => {
@@ -282,7 +282,7 @@ t.test('no actor is called while the revision is unchanged, even for a group che
   }
   t.equal(text.split(`content-length: ${length}\r\n`).length, 4);
   t.notMatch(text, '{', 'no body');
-  t.same(sessions.kinds(), []);
+  t.strictSame(sessions.kinds(), []);
   sessions.reject(secret, 'session_over');
   front.server.onBroadcast('sessions', { credentials: [digestOf(secret)] });
   t.equal((await get(cookie)).status, 401, 'the actor invalidated the entry');

@@ -44,6 +44,6 @@ t.test('a group name shared by many users is stored once', async (t) => {
     applyRecord(state, { stream, key, body } as Parameters<typeof applyRecord>[1]);
   }
   const taken = heapBytes() - before;
-  t.same(state.byId.get('ses_7')?.groups, groups);
+  t.strictSame(state.byId.get('ses_7')?.groups, groups);
   t.ok(taken < BYTES_MAX, `${taken} bytes`);
 });

@@ -43,6 +43,6 @@ t.test('background=1 marks a poll on routes with and without a query', async (t)
   };
   for (const [path, kind] of Object.entries(kinds)) {
     t.equal((await call(front.url, 'GET', `/api/v1/${path}`, { headers })).status, 200, path);
-    t.same(scripted.kinds(), [kind], path);
+    t.strictSame(scripted.kinds(), [kind], path);
   }
 });

@@ -54,7 +54,7 @@ t.test('no replica accepts a session after its end is acknowledged', async (t) =
     t.equal((await end(person)).status, 200);
     hasEnded = true;
     await Promise.all(pollers);
-    t.same([...new Set(late)], [code], person.user);
+    t.strictSame([...new Set(late)], [code], person.user);
   }
 });
 

@@ -73,14 +73,14 @@ onEachBackend(
     } = await one.ask(sessions).signIn(attempt({ withNeighbors: true }));
     const known = await two.ask(sessions).authenticate(digestOf(secret));
     const person = { id: session.id, user: 'ann', groups: ['ops'], roles: ['viewer', 'admin'] };
-    t.same(unpackPerson(known), { ...person, isNeighbor: false });
+    t.strictSame(unpackPerson(known), { ...person, isNeighbor: false });
     const neighbor = await two.ask(sessions).authenticate(digestOf(siblingSecret));
-    t.same(unpackPerson(neighbor), { ...person, isNeighbor: true });
+    t.strictSame(unpackPerson(neighbor), { ...person, isNeighbor: true });
     t.equal(await userOrError(two.ask, 'halo_session_unknown'), 'session_over');
 
     const other = await one.another({ 'roles.yaml': 'auditor: {groups: [ops]}' });
     const there = await other.ask(sessions).authenticate(digestOf(secret));
-    t.same(unpackPerson(there).roles, ['auditor'], 'roles follow the active settings');
+    t.strictSame(unpackPerson(there).roles, ['auditor'], 'roles follow the active settings');
 
     const kill = { kind: 'user', id: 'ann', reason: 'incident', by: adminParty('root') };
     await two.ask(killList).kill(kill);
@@ -123,8 +123,12 @@ onEachBackend('sessions are ended one by one, or all of a user', WANTED, async (
   const second = await two.ask(sessions).signIn(attempt());
   const third = await one.ask(sessions).signIn(attempt());
   const out = await two.ask(sessions).signOut({ digests: [digestOf(first.secret)] });
-  t.same(out, { sealedIdToken: 'sealed' });
-  t.same(await one.ask(sessions).signOut({ digests: [digestOf(first.secret)] }), {}, 'idempotent');
+  t.strictSame(out, { sealedIdToken: 'sealed' });
+  t.strictSame(
+    await one.ask(sessions).signOut({ digests: [digestOf(first.secret)] }),
+    {},
+    'idempotent',
+  );
   t.equal(await userOrError(one.ask, first.secret), 'session_over');
 
   const { id } = second.session;
@@ -144,7 +148,7 @@ onEachBackend('sessions are ended one by one, or all of a user', WANTED, async (
   t.equal(await userOrError(two.ask, again.secret), 'ann', 'a new sign-in works');
   const kinds = (await one.recorded()).map(({ kind, data }) => data['how'] ?? kind);
   const ended = ['signed-out', 'revoked', 'user.signed-out', 'session.started'];
-  t.same(kinds.slice(-4), ended);
+  t.strictSame(kinds.slice(-4), ended);
 });
 
 onEachBackend(
@@ -169,7 +173,7 @@ onEachBackend('one sign-in attempt creates one session', WANTED, async (one, two
     [one, two, one, two].map(({ ask }) => codeOf(ask(sessions).signIn(same))),
   );
   const used = Array.from({ length: 3 }, () => 'login_state_invalid');
-  t.same(codes.sort(), [...used, 'resolved']);
+  t.strictSame(codes.sort(), [...used, 'resolved']);
   t.equal((await one.ask(sessions).list({ limit: 10, after: 0 })).items.length, 1);
 });
 
@@ -253,5 +257,5 @@ t.test('HTTP threads are notified when the role settings change', async (t) => {
   await host.open();
   settings.accept({ digest: 'another', files: { 'roles.yaml': { ...rolesFile.absent } } });
   await until('the broadcast', () => broadcasts.length > 0);
-  t.same(broadcasts, [{ credentials: 'all' }], 'cached roles are invalidated');
+  t.strictSame(broadcasts, [{ credentials: 'all' }], 'cached roles are invalidated');
 });

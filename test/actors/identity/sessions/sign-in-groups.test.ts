@@ -115,17 +115,17 @@ function untilAgeApplies({ ask }: BackendReplica): Promise<void> {
 }
 
 onEachBackend('only a complete claim ends a membership', WANTED, async (one, two, t) => {
-  t.same(await rightsOf(two), IN_NO_TEAM);
+  t.strictSame(await rightsOf(two), IN_NO_TEAM);
   await signIn(one, ALL_GROUPS);
-  t.same(await rightsOf(two), AS_MEMBER);
+  t.strictSame(await rightsOf(two), AS_MEMBER);
   await signIn(two, [], true);
   await signIn(one, [], true);
-  t.same(await rightsOf(one), ONLY_RESTRICTED);
+  t.strictSame(await rightsOf(one), ONLY_RESTRICTED);
   await one.ask(killList).kill({ kind: 'team', id: 'contractors', ...ROOT });
   t.equal(await identify(two), 'agent_killed');
   await signIn(one, []);
   t.equal(await identify(two), 'ok');
-  t.same(await rightsOf(two), IN_NO_TEAM);
+  t.strictSame(await rightsOf(two), IN_NO_TEAM);
 });
 
 onEachBackend(
@@ -145,19 +145,19 @@ onEachBackend(
         identify(two, 'dev_1'),
       ]);
     await one.pass(29 * DAY_MS);
-    t.same(await states(), ['ok', 'ok', 'ok']);
+    t.strictSame(await states(), ['ok', 'ok', 'ok']);
     await one.pass(DAY_MS);
-    t.same(await states(), Array(3).fill('device_sign_in_required'));
+    t.strictSame(await states(), Array(3).fill('device_sign_in_required'));
     t.equal(await identify(two), 'ok', 'an API key has no device');
-    t.same(await rightsOf(two), ONLY_RESTRICTED);
+    t.strictSame(await rightsOf(two), ONLY_RESTRICTED);
 
     await one.ask(sessions).extendSignIns({ ms: DAY_MS, ...ROOT });
-    t.same(await states(), ['ok', 'ok', 'ok']);
-    t.same(await rightsOf(two), AS_MEMBER);
+    t.strictSame(await states(), ['ok', 'ok', 'ok']);
+    t.strictSame(await rightsOf(two), AS_MEMBER);
     await one.pass(DAY_MS);
-    t.same(await states(), Array(3).fill('device_sign_in_required'));
+    t.strictSame(await states(), Array(3).fill('device_sign_in_required'));
     await signIn(one, ALL_GROUPS);
-    t.same(await states(), ['ok', 'ok', 'ok']);
+    t.strictSame(await states(), ['ok', 'ok', 'ok']);
   },
 );
 
@@ -177,7 +177,7 @@ onEachBackend(
     await one.pass(9 * DAY_MS);
     await extend(1);
     t.equal(await identify(two, 'dev_1'), 'device_sign_in_required');
-    t.same(await rightsOf(two), ONLY_RESTRICTED);
+    t.strictSame(await rightsOf(two), ONLY_RESTRICTED);
   },
 );
 
@@ -189,7 +189,7 @@ onEachBackend('an unconfirmed team’s lead decides nothing', WANTED, async (one
   await signIn(one, ALL_GROUPS);
   t.equal((await pending()).length, 1);
   await signIn(one, [], true);
-  t.same(await pending(), []);
+  t.strictSame(await pending(), []);
   const decision = { id, by: userParty('lea'), team: 'research', roles: [], reason: 'Planned' };
   t.equal(await outcome(two.ask(requests).approve(decision)), 'request_unknown');
 });
@@ -210,8 +210,8 @@ onEachBackend(
     const teamsAt = async ({ ask }: BackendReplica) =>
       (await ask(agents).teams({ user: 'ann' })).map(({ name }) => name);
     await signIn(one, ALL_GROUPS);
-    t.same(await teamsAt(await one.another({ 'teams.yaml': TEAMS })), []);
+    t.strictSame(await teamsAt(await one.another({ 'teams.yaml': TEAMS })), []);
     await addGroup(one, { displayName: 'research' });
-    t.same(await teamsAt(one), ['contractors', 'trusted']);
+    t.strictSame(await teamsAt(one), ['contractors', 'trusted']);
   },
 );

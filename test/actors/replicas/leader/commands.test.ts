@@ -71,7 +71,7 @@ t.test('step-down asks the holder to release the lease', async (t) => {
   const { exitCode, out } = await leader(t, setup, 'step-down', 'controller');
   t.equal(exitCode, 0);
   t.equal(out, 'r1.1 was asked to release controller, term 7.\n');
-  t.same(calls, [['stepDown', { lease: 'controller', by: ROOT }]]);
+  t.strictSame(calls, [['stepDown', { lease: 'controller', by: ROOT }]]);
 });
 
 t.test('an unknown lease and a malformed name have their own errors', async (t) => {

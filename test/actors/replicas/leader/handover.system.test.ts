@@ -41,7 +41,7 @@ t.test('argoproj/argo-rollouts#2117: a paused leader never resumes an expired te
   // With this TTL, a stall during startup adds terms of its own.
   const terms = await termsOf(leader);
   const seen = [later.token, next.token, held.token];
-  t.same(
+  t.strictSame(
     terms.map(({ token }) => token).filter((token) => seen.includes(token)),
     seen,
   );

@@ -17,12 +17,12 @@ t.test('all replicas report the same leases, and a step-down hands one over', as
   const { leader, other, held } = await startLeaderAndFollower(t, []);
   for (const server of [leader, other]) {
     const { holder, token } = (await controllerOf(server)) as LeaseView;
-    t.same({ holder, token }, { holder: held.holder, token: held.token });
+    t.strictSame({ holder, token }, { holder: held.holder, token: held.token });
     matches(t, await termsOf(server), [{ token: held.token, holder: held.holder }]);
   }
   const result = await other.admin('POST', '/api/v1/leases/controller/step-down');
   t.equal(result.status, 200);
-  t.same(result.json, { lease: 'controller', holder: held.holder, token: held.token });
+  t.strictSame(result.json, { lease: 'controller', holder: held.holder, token: held.token });
   const isReleased = async (): Promise<boolean> => {
     const { token, remainingMs } = (await controllerOf(leader)) as LeaseView;
     return token !== held.token || remainingMs === 0;
@@ -34,7 +34,7 @@ t.test('all replicas report the same leases, and a step-down hands one over', as
   leader.signal('SIGCONT');
   t.ok(next.holder.startsWith(`${await idOf(other)}.`), 'the other replica leads');
   t.ok(next.token > held.token);
-  t.same(
+  t.strictSame(
     (await termsOf(other)).map(({ token }) => token),
     [next.token, held.token],
     'newest first',

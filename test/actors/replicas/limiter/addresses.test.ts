@@ -47,7 +47,7 @@ t.test('without trusted proxies, no header changes the counted address', async (
       }),
     );
   }
-  t.same(statuses, [...Array(10).fill(401), 429, 429], 'a rotated header evades nothing');
+  t.strictSame(statuses, [...Array(10).fill(401), 429, 429], 'a rotated header evades nothing');
   t.equal(lastAddress(front), '127.0.0.1');
 });
 
@@ -77,7 +77,7 @@ t.test('addresses that a client prepends to the proxy’s header are ignored', a
   for (let i = 0; i < 12; i += 1) {
     statuses.push(await failFrom(front, { 'x-forwarded-for': `198.51.100.${i}, 203.0.113.7` }));
   }
-  t.same(statuses, [...Array(10).fill(401), 429, 429]);
+  t.strictSame(statuses, [...Array(10).fill(401), 429, 429]);
   t.equal(lastAddress(front), '203.0.113.7');
   await failFrom(front, { 'x-forwarded-for': 'garbage' });
   t.equal(lastAddress(front), '127.0.0.1', 'falls back to the proxy address');
@@ -100,7 +100,7 @@ t.test('a header that the proxy does not set gains no extra budget', async (t) =
   for (let i = 0; i < 12; i += 1) {
     statuses.push(await failFrom(front, (cases[i % 2] as (typeof cases)[0])(i)));
   }
-  t.same(statuses, [...Array(10).fill(401), 429, 429]);
+  t.strictSame(statuses, [...Array(10).fill(401), 429, 429]);
   t.equal(lastAddress(front), '127.0.0.1', 'conflicting headers use the proxy address');
   await call(front.url, 'GET', '/v1/status', { bearer: 'x', headers: cases[0]?.(99) ?? {} });
   t.equal(lastAddress(front), '127.0.0.1', 'on the other routes too');

@@ -50,7 +50,7 @@ for (const failureClass of Object.keys(FAILING)) {
   t.test(`the eleventh failed ${failureClass} attempt in a minute is a 429`, async (t) => {
     const front = await startLimitedFront();
     t.teardown(() => front.close());
-    t.same(await fail(front, failureClass, 10), Array(10).fill(401));
+    t.strictSame(await fail(front, failureClass, 10), Array(10).fill(401));
     const rejected = await FAILING[failureClass]!(front);
     matches(t, rejected, {
       status: 429,
@@ -123,7 +123,7 @@ t.test('errors other than failed attempts are not counted', async (t) => {
   t.equal((await call(url, 'GET', '/healthz', { bearer: wrong })).status, 200);
   unavailable = true;
   t.equal((await call(url, 'GET', AUTH, { bearer: wrong })).status, 503);
-  t.same(counted(front), []);
+  t.strictSame(counted(front), []);
 });
 
 t.test('every kind of wrong credential counts, each in its class', async (t) => {
@@ -140,25 +140,25 @@ t.test('every kind of wrong credential counts, each in its class', async (t) => 
   }
   const basic = { headers: { authorization: 'Basic YTpi' } };
   t.equal((await call(url, 'GET', AUTH, basic)).json.code, 'device_unknown');
-  t.same(counted(front), Array(8).fill({ class: 'device', address: '127.0.0.1' }));
+  t.strictSame(counted(front), Array(8).fill({ class: 'device', address: '127.0.0.1' }));
   front.limiter.calls.length = 0;
   for (const token of [freshSecret('enroll'), ENROLLMENT_TOKEN.slice(0, -1), CREDENTIAL]) {
     const rejected = await call(url, 'POST', ENROLL, enrollment(token));
     matches(t, rejected, { status: 401, json: { code: 'enrollment_token_invalid' } });
   }
-  t.same(counted(front), Array(3).fill({ class: 'enrolment', address: '127.0.0.1' }));
+  t.strictSame(counted(front), Array(3).fill({ class: 'enrolment', address: '127.0.0.1' }));
   front.limiter.calls.length = 0;
   for (const path of ['/api/v1/devices', `/api/v1/devices/${DEVICE_ID}`, '/v1/status']) {
     t.equal((await call(url, 'GET', path, { bearer: CREDENTIAL })).json.code, 'token_unknown');
   }
   const rotate = `/api/v1/devices/${DEVICE_ID}/rotate`;
   t.equal((await call(url, 'POST', rotate, { bearer: 'x' })).json.code, 'token_unknown');
-  t.same(counted(front), Array(4).fill({ class: 'admin', address: '127.0.0.1' }));
+  t.strictSame(counted(front), Array(4).fill({ class: 'admin', address: '127.0.0.1' }));
   front.limiter.calls.length = 0;
   front.actor.respond = () => ({ answer: failure('device_unknown') });
   const unknown = await call(url, 'POST', rotate, { bearer: freshSecret('device') });
   t.equal(unknown.json.code, 'device_unknown');
-  t.same(counted(front), [{ class: 'device', address: '127.0.0.1' }]);
+  t.strictSame(counted(front), [{ class: 'device', address: '127.0.0.1' }]);
 });
 
 t.test('an unavailable limiter turns only failed attempts into 503', async (t) => {
@@ -233,5 +233,5 @@ t.test('a client that disconnects while its failure is counted affects no other'
   });
   t.notOk(front.log.lines.some(({ level }) => level === 'error'));
   front.limiter.respond = () => ({ answer: 'within_budget' });
-  t.same(await fail(front, 'device', 1), [401]);
+  t.strictSame(await fail(front, 'device', 1), [401]);
 });

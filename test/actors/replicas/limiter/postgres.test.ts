@@ -93,7 +93,7 @@ t.test('concurrent failures of many addresses neither deadlock nor mix counts', 
   await Promise.all(
     limiters.map((limiter, i) => one(limiter, i === 1 ? addresses.toReversed() : addresses)),
   );
-  t.same([...new Set(within.values())], [10], 'each address failed 18 times');
+  t.strictSame([...new Set(within.values())], [10], 'each address failed 18 times');
   t.ok(limiters.every((limiter) => limiter.facts().storeErrors === 0));
 });
 
@@ -140,5 +140,5 @@ t.test('waiting for a lock does not shorten a row’s lifetime', async (t) => {
   const [ends] = await sql(`
     SELECT c.expires_at - interval '400 ms' >= seen_at AS counted
     FROM halo_counters c, halo_device_seen`);
-  t.same(ends, { counted: true });
+  t.strictSame(ends, { counted: true });
 });

@@ -107,7 +107,7 @@ t.test('brute force from 10,000 addresses blocks no device', async (t) => {
     if (i % 20 === 0) valid.push(status(device.credential));
   }
   const statuses = await Promise.all(attempts);
-  t.same([...new Set(await Promise.all(valid))], [200], 'every valid one passed');
+  t.strictSame([...new Set(await Promise.all(valid))], [200], 'every valid one passed');
   t.ok(statuses.every((got) => got === 401 || got === 503));
   const rejected = statuses.filter((got) => got === 401).length;
   t.ok(rejected > 9_000, `${rejected} times 401`);

@@ -73,7 +73,7 @@ t.test('simultaneous failures use one statement, and ten are within the budget',
   const outcomes = await Promise.all([a.failAll(times), b.failAll(times), c.failAll(times)]);
   t.equal(countWithinBudget(outcomes.flat()), 10);
   for (const { written } of replicas) {
-    t.same(
+    t.strictSame(
       written.map((counts) => counts.map(({ delta }) => delta)),
       [[10]],
       'no more than the burst is counted',
@@ -87,7 +87,7 @@ t.test('a batch gets only the budget that other replicas have left', async (t) =
   const [a, b] = replicas as Two;
   t.equal(await a.withinBudget(7), 7);
   const outcomes = await b.failAll(Array.from({ length: 6 }, () => ADDRESS));
-  t.same(outcomes, ['in budget', 'in budget', 'in budget', 60, 60, 60]);
+  t.strictSame(outcomes, ['in budget', 'in budget', 'in budget', 60, 60, 60]);
 });
 
 t.test('a replica that has not seen the address blocks it at its next failure', async (t) => {
@@ -237,7 +237,7 @@ t.test('a restart loses the local counts but not the shared ones', async (t) => 
     answered: (answer) => codes.push(isFailure(answer) ? answer.failure : 'answered'),
   });
   await clock.advance(5_000);
-  t.same(codes, ['actor_restarted']);
+  t.strictSame(codes, ['actor_restarted']);
   t.equal(replica.facts.tracked, 0);
   t.equal(await replica.fail(), 60);
 });

@@ -30,11 +30,11 @@ onEachBackend(
       ),
     );
     t.equal(made.filter(({ allowed }) => allowed).length, 10);
-    t.same(await useOf(two, 'calls'), [10, 10]);
+    t.strictSame(await useOf(two, 'calls'), [10, 10]);
     // Calls in one event-loop iteration form a batch, in which each sees the earlier holds.
     await one.ask(budgets).hold(holdOf('most', item('spend', 98)));
     const three = ['a', 'b', 'c'].map((id) => one.ask(budgets).hold(holdOf(id, item('spend', 1))));
-    t.same(
+    t.strictSame(
       (await Promise.all(three)).map(({ allowed }) => allowed),
       [true, true, false],
     );
@@ -47,8 +47,8 @@ onEachBackend('a hold reserves all of its items or none', WANTED, async (one, tw
   const rejected = await one.ask(budgets).hold(both);
   const again = await two.ask(budgets).hold(both);
   matches(t, rejected, { allowed: false, refusedBy: [{ budget: 'calls', limit: 10, used: 10 }] });
-  t.same(again, rejected);
-  t.same(await useOf(two, 'spend'), [0, 0]);
+  t.strictSame(again, rejected);
+  t.strictSame(await useOf(two, 'spend'), [0, 0]);
   t.ok(await releaseTestHold(two, 'full'));
   t.notOk(await releaseTestHold(one, 'full'), 'idempotent');
   t.notOk(await releaseTestHold(one, 'none'));
@@ -60,14 +60,14 @@ onEachBackend('a hold reserves all of its items or none', WANTED, async (one, tw
   t.ok(await releaseTestHold(one, 'new'));
   const made = await one.ask(budgets).hold(both);
   matches(t, made, { allowed: true });
-  t.same(await two.ask(budgets).hold(holdOf('both', ...both.items.toReversed())), made);
-  t.same(await useOf(two, 'spend'), [5, 5]);
+  t.strictSame(await two.ask(budgets).hold(holdOf('both', ...both.items.toReversed())), made);
+  t.strictSame(await useOf(two, 'spend'), [5, 5]);
   const other = holdOf('both', item('spend', 6), item('calls', 1));
   t.equal(await codeOf(() => two.ask(budgets).hold(other)), 'hold_mismatch');
   matches(t, await one.ask(budgets).hold({ ...other, gateway: 'gw_2' }), { allowed: true });
   const unknown = holdOf('x', item('spend', 1), item('none', 1));
   t.equal(await codeOf(() => one.ask(budgets).hold(unknown)), 'budget_unknown');
-  t.same(await useOf(one, 'spend'), [11, 11]);
+  t.strictSame(await useOf(one, 'spend'), [11, 11]);
 });
 
 onEachBackend('usage settles a hold in the hold’s slot', WANTED, async (one, two, t) => {
@@ -84,22 +84,22 @@ onEachBackend('usage settles a hold in the hold’s slot', WANTED, async (one, t
   await one.ask(budgets).hold(holdOf('a', item('calls', 8), item('spend', 8)));
   await one.ask(budgets).hold(holdOf('b', item('calls', 2)));
   await one.pass(2 * MINUTE_MS);
-  t.same(await useOf(one, 'calls'), [0, 0], 'the day has ended');
+  t.strictSame(await useOf(one, 'calls'), [0, 0], 'the day has ended');
   matches(t, await use('a', 3), { applied: true, late: [] });
-  t.same(await useOf(one, 'calls'), [0, 0], 'settled in the earlier day');
-  t.same(await useOf(one, 'spend'), [8, 8], 'the other item is not settled');
+  t.strictSame(await useOf(one, 'calls'), [0, 0], 'settled in the earlier day');
+  t.strictSame(await useOf(one, 'spend'), [8, 8], 'the other item is not settled');
   await one.pass(30 * MINUTE_MS);
-  t.same(await useOf(one, 'spend'), [8, 8], 'an abandoned hold stays charged');
+  t.strictSame(await useOf(one, 'spend'), [8, 8], 'an abandoned hold stays charged');
   matches(t, await use('a', 2, 'spend'), { late: ['a'] });
   matches(t, await use('a', 3, 'spend'), { late: [] });
   matches(t, await use('none', 4, 'spend'), { late: [] });
-  t.same(await useOf(one, 'spend'), [9, 0], 'the first replaces, others add');
+  t.strictSame(await useOf(one, 'spend'), [9, 0], 'the first replaces, others add');
   t.notOk(await releaseTestHold(one, 'a'));
   await one.pass(DAY_MS);
   matches(t, await use('b', 200), { applied: true, refused: [] }, 'an expired slot');
-  t.same(await useOf(two, 'calls'), [0, 0]);
+  t.strictSame(await useOf(two, 'calls'), [0, 0]);
   matches(t, await use('none', 200), { applied: true });
-  t.same(await useOf(two, 'calls'), [200, 0], 'usage always counts');
+  t.strictSame(await useOf(two, 'calls'), [200, 0], 'usage always counts');
 });
 
 onEachBackend(
@@ -115,18 +115,18 @@ onEachBackend(
     };
     const names = ['behind', 'ahead', 'Gone', 'Respelt'];
     for (const name of names) await one.ask(budgets).hold(holdOf(name, item('spend', 50, name)));
-    t.same(
+    t.strictSame(
       await settle(one, 'behind', -30 * DAY_MS),
       ['time_out_of_range'],
       'added usage has a time limit',
     );
-    t.same(await settle(one, 'ahead', DAY_MS), ['time_out_of_range']);
+    t.strictSame(await settle(one, 'ahead', DAY_MS), ['time_out_of_range']);
     const without = await one.another({ 'budgets.yaml': 'budgets: []\n' });
-    t.same(await settle(without, 'Gone'), ['budget_unknown']);
+    t.strictSame(await settle(without, 'Gone'), ['budget_unknown']);
     const people = BUDGETS.replace('limit: 100', 'limit: 100, subjects: user');
-    t.same(await settle(await one.another({ 'budgets.yaml': people }), 'Respelt'), []);
+    t.strictSame(await settle(await one.another({ 'budgets.yaml': people }), 'Respelt'), []);
     const used = await Promise.all(names.map((name) => useOf(one, 'spend', name)));
-    t.same(
+    t.strictSame(
       used,
       [3, 3, 3, 4].map((amount) => [amount, 0]),
     );
@@ -156,18 +156,19 @@ onEachBackend('a batch of usage counts once, wherever it is sent', WANTED, async
     { index: 4, code: 'time_out_of_range' },
     { index: 5, code: 'time_out_of_range' },
   ];
-  for (const answer of added) t.same(answer.refused, rejected, 'a retry gets the same errors');
-  t.same(await useOf(one, 'spend'), [50, 0]);
-  t.same(await useOf(one, 'team/a', 'ANN'), [10, 0]);
-  t.same(await useOf(one, 'team', 'a/ann'), [20, 0], 'names do not collide');
-  t.same(await useOf(one, 'calls'), [0, 0]);
+  for (const answer of added)
+    t.strictSame(answer.refused, rejected, 'a retry gets the same errors');
+  t.strictSame(await useOf(one, 'spend'), [50, 0]);
+  t.strictSame(await useOf(one, 'team/a', 'ANN'), [10, 0]);
+  t.strictSame(await useOf(one, 'team', 'a/ann'), [20, 0], 'names do not collide');
+  t.strictSame(await useOf(one, 'calls'), [0, 0]);
   const other = { ...batch(0), records: records.slice(1) };
   t.equal(await codeOf(() => two.ask(budgets).addUsage(other)), 'usage_mismatch');
   matches(t, await two.ask(budgets).addUsage({ ...batch(0), gateway: 'gw_2' }), { applied: true });
   await one.pass(6 * DAY_MS);
   await one.store.sweep(1_000);
   matches(t, await two.ask(budgets).addUsage(batch(0)), { applied: false });
-  t.same(await useOf(one, 'team/a'), [11, 0]);
+  t.strictSame(await useOf(one, 'team/a'), [11, 0]);
 });
 
 onEachBackend('checks in one event-loop iteration share one read', WANTED, async (one, _, t) => {
@@ -184,7 +185,7 @@ onEachBackend('checks in one event-loop iteration share one read', WANTED, async
   const checked = await Promise.all(
     Array.from({ length: 90 }, (_, i) => one.ask(budgets).check(item('spend', 1, `s${i % 9}`))),
   );
-  t.same(read, [9]);
+  t.strictSame(read, [9]);
   t.equal(checked.filter(({ allowed }) => !allowed).length, 10);
 });
 
@@ -214,7 +215,7 @@ onEachBackend('one subject can have a temporary limit override', WANTED, async (
   matches(t, await one.ask(budgets).removeLimit(ann), { limit: 100, own: null });
   const kinds = (await one.recorded()).filter(({ by }) => by.id === 'root').map((one) => one.kind);
   const set = 'budget.limit-set';
-  t.same(kinds, [set, set, set, 'budget.limit-removed']);
+  t.strictSame(kinds, [set, set, set, 'budget.limit-removed']);
 });
 
 onEachBackend('a limit override applies only in its own unit', WANTED, async (one, _, t) => {
@@ -238,17 +239,17 @@ onEachBackend('a limit override applies only in its own unit', WANTED, async (on
 
 onEachBackend('adjustments apply to the newest slot first', WANTED, async (one, two, t) => {
   const ann = { budget: 'spend', subject: 'ann', by: adminParty('root'), reason: 'a refund' };
-  t.same(await one.ask(budgets).adjust({ ...ann, amount: 10 }), { applied: 10, used: 10 });
+  t.strictSame(await one.ask(budgets).adjust({ ...ann, amount: 10 }), { applied: 10, used: 10 });
   await one.pass(3_600_000);
-  t.same(await two.ask(budgets).adjust({ ...ann, amount: 5 }), { applied: 5, used: 15 });
-  t.same(await two.ask(budgets).adjust({ ...ann, amount: -7 }), { applied: -7, used: 8 });
+  t.strictSame(await two.ask(budgets).adjust({ ...ann, amount: 5 }), { applied: 5, used: 15 });
+  t.strictSame(await two.ask(budgets).adjust({ ...ann, amount: -7 }), { applied: -7, used: 8 });
   const { slots, resetAtMs } = await one.ask(budgets).explain(ann);
-  t.same(
+  t.strictSame(
     slots.map(({ used }) => used),
     [0, 8],
   );
   t.equal(resetAtMs, slots[1]?.untilMs);
-  t.same(await two.ask(budgets).adjust({ ...ann, amount: -70 }), { applied: -8, used: 0 });
+  t.strictSame(await two.ask(budgets).adjust({ ...ann, amount: -70 }), { applied: -8, used: 0 });
 });
 
 onEachBackend('the adjusted part of a hold is not refunded again', WANTED, async (one, two, t) => {
@@ -261,17 +262,17 @@ onEachBackend('the adjusted part of a hold is not refunded again', WANTED, async
     return two.ask(budgets).addUsage({ gateway: 'gw_1', batchId: hold, records });
   };
   for (const id of ['a', 'b', 'c']) await one.ask(budgets).hold(holdOf(id, item('calls', 3)));
-  t.same(await correct(-5), { applied: -5, used: 4 });
+  t.strictSame(await correct(-5), { applied: -5, used: 4 });
   await two.ask(budgets).hold(holdOf('new', item('calls', 6)));
-  t.same(await useOf(one, 'calls'), [10, 10]);
+  t.strictSame(await useOf(one, 'calls'), [10, 10]);
   await settle('a', 1);
-  t.same(await useOf(one, 'calls'), [8, 7]);
+  t.strictSame(await useOf(one, 'calls'), [8, 7]);
   t.ok(await releaseTestHold(one, 'b'));
   t.ok(await releaseTestHold(one, 'c'));
-  t.same(await useOf(one, 'calls'), [7, 6], 'the new hold stays charged in full');
+  t.strictSame(await useOf(one, 'calls'), [7, 6], 'the new hold stays charged in full');
   await settle('new', 2);
-  t.same(await useOf(one, 'calls'), [3, 0]);
-  t.same(await correct(-2), { applied: -2, used: 1 });
+  t.strictSame(await useOf(one, 'calls'), [3, 0]);
+  t.strictSame(await correct(-2), { applied: -2, used: 1 });
 });
 
 onEachBackend('huge amounts saturate at the maximum safe integer', WANTED, async (one, _, t) => {
@@ -291,7 +292,7 @@ onEachBackend('huge amounts saturate at the maximum safe integer', WANTED, async
     amount,
   };
   const used = Number.MAX_SAFE_INTEGER;
-  t.same(await one.ask(budgets).adjust(ann), { applied: 0, used });
+  t.strictSame(await one.ask(budgets).adjust(ann), { applied: 0, used });
   matches(t, await one.ask(budgets).hold(holdOf('h', item('spend', 1))), { allowed: false });
 });
 
@@ -310,13 +311,16 @@ onEachBackend('an alert is recorded once per period', WANTED, async (one, two, t
   await two.ask(budgets).setLimit({ ...ann, limit: 20 });
   await fill('c');
   t.equal((await one.recorded()).length, events.length + 3, 'a new limit alerts again');
-  t.same(
+  t.strictSame(
     events.map(({ kind }) => kind),
     [0, 1].flatMap(() => ['budget.nearly-used', 'budget.refused']),
   );
   matches(t, events[1], { data: { budget: 'calls', subject: 'ann', limit: 10, used: 10 } });
   for (const { kind, data } of events) {
-    t.same(Object.keys(data), Object.keys(budgetAuditEvents[kind as 'budget.refused'].data).sort());
+    t.strictSame(
+      Object.keys(data),
+      Object.keys(budgetAuditEvents[kind as 'budget.refused'].data).sort(),
+    );
   }
 });
 
@@ -333,7 +337,7 @@ onEachBackend('counters survive policy changes, and expire', WANTED, async (one,
   const without = await one.another({ 'budgets.yaml': 'budgets: []\n' });
   t.equal(await codeOf(() => without.ask(budgets).check(item('spend', 1))), 'budget_unknown');
   t.ok(await releaseTestHold(without, 'h0'));
-  t.same(await useOf(two, 'spend'), [80, 80]);
+  t.strictSame(await useOf(two, 'spend'), [80, 80]);
   const rows = async (budget: string) =>
     (await one.ask(budgets).subjects({ budget, after: '', limit: 10 })).length;
   await one.pass(90 * DAY_MS);
@@ -342,5 +346,5 @@ onEachBackend('counters survive policy changes, and expire', WANTED, async (one,
   await one.pass(7 * DAY_MS);
   await one.store.sweep(1_000);
   t.equal(await rows('spend'), 0);
-  t.same(await useOf(two, 'team/a'), [3, 3], 'lifetime counters are never pruned');
+  t.strictSame(await useOf(two, 'team/a'), [3, 3], 'lifetime counters are never pruned');
 });

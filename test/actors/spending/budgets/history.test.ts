@@ -58,9 +58,9 @@ onEachBackend(
       await report(two, round, records);
       await report(two, `${round}-bob`, [used(50_000, startMs, 'Bob')]);
       const from = start.toPlainDate().subtract({ days: 2 }).toString();
-      t.same(await totals(two, { from, subject: 'ANN' }), [null, 1, 320, 4_000, null]);
-      t.same(await totals(one, { from, subject: 'bob' }), [null, 0, 50_000, 0, null]);
-      t.same(await totals(one, { from }), [null, 1, 50_320, 4_000, null]);
+      t.strictSame(await totals(two, { from, subject: 'ANN' }), [null, 1, 320, 4_000, null]);
+      t.strictSame(await totals(one, { from, subject: 'bob' }), [null, 0, 50_000, 0, null]);
+      t.strictSame(await totals(one, { from }), [null, 1, 50_320, 4_000, null]);
     }
   },
 );
@@ -71,7 +71,7 @@ onEachBackend(
   async (one, two, t) => {
     const nowMs = Date.now();
     await one.ask(budgets).hold(holdOf('h', item('spend', 500)));
-    t.same(
+    t.strictSame(
       (await totals(two)).filter((day) => day !== null),
       [],
       'a hold is not reported usage',
@@ -81,7 +81,7 @@ onEachBackend(
     const { days, zone } = await two.ask(budgets).history({ budget: 'spend', subject: 'ann' });
     const sum = (field: 'used' | 'adjusted'): number =>
       days.reduce((all, day) => all + (day[field] ?? 0), 0);
-    t.same([zone, days.length, sum('used'), sum('adjusted')], [ZONE, 30, 70, -70]);
+    t.strictSame([zone, days.length, sum('used'), sum('adjusted')], [ZONE, 30, 70, -70]);
     const range = { to: days.at(-1)?.date };
     await one.pass(95 * DAY_MS);
     t.ok((await totals(two, range)).includes(70));
@@ -113,7 +113,7 @@ onEachBackend(
       after = page[99];
     } while (after !== undefined);
     all.sort((a, b) => b.amount - a.amount || (a.subject < b.subject ? -1 : 1));
-    t.same(
+    t.strictSame(
       found,
       all.map(({ subject }) => subject),
     );

@@ -28,7 +28,7 @@ onEachBackend('the ID of a finished hold allows nothing', WANTED, async (one, tw
     { allowed: true },
     'it is still charged',
   );
-  t.same(await useOf(two, 'spend'), [6, 5]);
+  t.strictSame(await useOf(two, 'spend'), [6, 5]);
 });
 
 onEachBackend('a hold in the wrong unit charges nothing', WANTED, async (one, _two, t) => {
@@ -42,7 +42,7 @@ onEachBackend('a hold in the wrong unit charges nothing', WANTED, async (one, _t
     { allowed: false, problem: 'unit_mismatch' },
     { allowed: true },
   ]);
-  t.same(await useOf(one, 'calls'), [1, 1]);
+  t.strictSame(await useOf(one, 'calls'), [1, 1]);
 });
 
 const ANN = { budget: 'spend', subject: 'ann', by: adminParty('root'), reason: 'r' };
@@ -81,7 +81,7 @@ onEachBackend('an alert on a hold does not suppress one on usage', WANTED, async
     await use(one, id, 90);
     await two.ask(budgets).hold(holdOf(id, item('spend', 20)));
   }
-  t.same(
+  t.strictSame(
     (await one.recorded()).map(({ kind, data }) => [kind, data['used'], data['held']]),
     [
       ['budget.nearly-used', 85, 85],
@@ -97,9 +97,9 @@ onEachBackend('a released hold is refunded once', WANTED, async (one, two, t) =>
   await one.ask(budgets).hold(holdOf('dead', item('spend', 20)));
   const input = { ...ANN, gateway: 'gw_1', id: 'dead', items: [item('spend', 20)] };
   matches(t, await two.ask(budgets).releaseAsAdmin(input), [{ amount: 20, unit: 'microusd' }]);
-  t.same(await two.ask(budgets).releaseAsAdmin(input), []);
+  t.strictSame(await two.ask(budgets).releaseAsAdmin(input), []);
   await use(one, 'late', 1, 'dead');
-  t.same(await useOf(two, 'spend'), [31, 0]);
+  t.strictSame(await useOf(two, 'spend'), [31, 0]);
   const events = await one.recorded();
   t.equal(events.length, 1);
   matches(t, events[0], { kind: 'budget.hold-released', data: { hold: 'dead', amount: 20 } });
@@ -115,11 +115,15 @@ onEachBackend(
   async (one, _two, t) => {
     await one.ask(budgets).hold(holdOf('h', item('spend', 5)));
     for (const zone of ['europe/berlin', 'Europe/Paris']) {
-      t.same(await useOf(await one.another(inZone(zone)), 'spend'), [5, 5], zone);
+      t.strictSame(await useOf(await one.another(inZone(zone)), 'spend'), [5, 5], zone);
     }
     const paris = await one.another(inZone('Europe/Paris'));
     await use(paris, 'b', 2, 'h');
-    t.same(await useOf(one, 'spend'), [2, 0], 'replicas with either policy share one counter');
-    t.same(await useOf(await one.another(inZone('Asia/Tokyo')), 'spend'), [0, 0]);
+    t.strictSame(
+      await useOf(one, 'spend'),
+      [2, 0],
+      'replicas with either policy share one counter',
+    );
+    t.strictSame(await useOf(await one.another(inZone('Asia/Tokyo')), 'spend'), [0, 0]);
   },
 );

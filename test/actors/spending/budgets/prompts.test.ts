@@ -62,7 +62,7 @@ onEachBackend(
     t.ok(await spend(one, undefined, 1_000), 'a call without an ID skips the cap');
     t.ok(await spend(one, 'second', 10), 'and counts toward no prompt');
     const kinds = (await one.recorded()).map(({ kind }) => kind);
-    t.same(kinds, ['budget.refused']);
+    t.strictSame(kinds, ['budget.refused']);
   },
 );
 

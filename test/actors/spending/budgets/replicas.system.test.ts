@@ -147,7 +147,7 @@ t.test('a gateway killed with an open hold stays charged', async (t) => {
   const { id, allowed, expiresAt } = JSON.parse(String(await once(gateway.stdout, 'data')));
   t.ok(allowed);
   gateway.kill('SIGKILL');
-  t.same(await once(gateway, 'exit'), [null, 'SIGKILL']);
+  t.strictSame(await once(gateway, 'exit'), [null, 'SIGKILL']);
   await eventually(() => Date.now() > Date.parse(expiresAt) + 1, 5_000, 'the expiry');
   matches(t, await hold(1, subject, 'ten'), { allowed: false, refusedBy: [{ used: 10 }] });
   const other = (await first.admin('POST', '/api/v1/gateways', { name: 'other' })).json;

@@ -57,14 +57,16 @@ t.test('a batch is deduplicated after its row expires, unless a restore lost it'
   const filter = (path: string): boolean => !path.endsWith('.sock');
   cpSync(folder('data'), folder('backup'), { recursive: true, filter });
   server = await start('data');
-  t.same(await post('usage', lost!), { applied: true });
+  t.strictSame(await post('usage', lost!), { applied: true });
   await server.stop();
 
   server = await start('backup', TWO_HOURS_LATER);
-  t.same(await post('usage/acknowledgments', { batchIds: [lost!.batchId] }), { compacted: 0 });
+  t.strictSame(await post('usage/acknowledgments', { batchIds: [lost!.batchId] }), {
+    compacted: 0,
+  });
   const changed = { ...saved!, records: [...records, ...records] };
-  t.same(await post('usage', changed), { applied: false }, 'only its dedup bit remains');
-  t.same(await post('usage', lost!), { applied: true });
+  t.strictSame(await post('usage', changed), { applied: false }, 'only its dedup bit remains');
+  t.strictSame(await post('usage', lost!), { applied: true });
   matches(t, await post('holds', { id: holdId, items: [ITEM] }), { code: 'hold_mismatch' });
   matches(t, await post('budgets/b/check', { subject: 'ann' }), { used: CALLS + 2 });
 });

@@ -94,10 +94,10 @@ onEachBackend(
     matches(t, await one.ask(budgets).hold(holdOf('today', item('daily', 10))), { allowed: true });
     await report(two, 'b', { ...item('daily', 1), atMs, hold: 'settled' });
     t.ok(await releaseTestHold(two, 'released'));
-    t.same(await useOf(one, 'daily'), [10, 10]);
+    t.strictSame(await useOf(one, 'daily'), [10, 10]);
     const { slots } = JSON.parse((await rowOf(one, 'daily'))!.body).counts[0];
     const yesterday = new Date(atMs - DAY_MS).toISOString().slice(0, 10);
-    t.same(slots[yesterday], [1, 0], 'the day before is corrected');
+    t.strictSame(slots[yesterday], [1, 0], 'the day before is corrected');
   },
 );
 
@@ -110,8 +110,8 @@ onEachBackend('usage may be 7 days old, and 5 minutes ahead', WANTED, async (one
     { ...item('all', 2), atMs: nowMs - 7 * DAY_MS - MINUTE_MS },
     { ...item('hourly', 4), atMs: nowMs + 5 * MINUTE_MS - 1_000 },
   );
-  t.same(refused, [{ index: 1, code: 'time_out_of_range' }]);
-  t.same(await useOf(one, 'all'), [1, 0]);
+  t.strictSame(refused, [{ index: 1, code: 'time_out_of_range' }]);
+  t.strictSame(await useOf(one, 'all'), [1, 0]);
   const resetAtMs = nowMs + 62 * MINUTE_MS;
   const budgetState = () => one.ask(budgets).check(item('hourly', 1));
   matches(t, await budgetState(), { used: 4, resetAtMs }, 'future usage counts as current');
@@ -140,11 +140,11 @@ onEachBackend('IDs are kept for 1 or 8 days, and counters for 95', WANTED, async
     );
     return ids.filter((_, i) => codes[i] === 'hold_mismatch');
   };
-  t.same(await keptAt(DAY_MS - HOUR_MS), ids);
-  t.same(await keptAt(DAY_MS + HOUR_MS), ['open']);
-  t.same(await keptAt(8 * DAY_MS - HOUR_MS), ['open']);
+  t.strictSame(await keptAt(DAY_MS - HOUR_MS), ids);
+  t.strictSame(await keptAt(DAY_MS + HOUR_MS), ['open']);
+  t.strictSame(await keptAt(8 * DAY_MS - HOUR_MS), ['open']);
   matches(t, await report(two, 'b', record), { applied: false });
-  t.same(await keptAt(8 * DAY_MS + HOUR_MS), []);
+  t.strictSame(await keptAt(8 * DAY_MS + HOUR_MS), []);
   const tooOld = { applied: true, refused: [{ code: 'time_out_of_range' }] };
   matches(t, await report(two, 'b', record), tooOld, 'a pruned batch cannot count again');
   const ann = { budget: 'daily', subject: 'ann', by: adminParty('root'), reason: 'r' };
@@ -162,10 +162,10 @@ onEachBackend('another unit, zone or spelling starts at zero', WANTED, async (on
   await one.ask(budgets).hold(holdOf('h', item('daily', 3)));
   const changed = async (from: string, to: string) =>
     useOf(await one.another({ 'budgets.yaml': BUDGETS.replace(from, to) }), 'daily');
-  t.same(await changed('requests', 'tokens'), [0, 0]);
-  t.same(await changed('UTC', 'Europe/Berlin'), [0, 0], 'reset even on the same date');
-  t.same(await changed('limit: 10}', 'limit: 2}'), [3, 3], 'a new limit keeps the counter');
-  t.same(await useOf(one, 'daily', 'Ann'), [0, 0]);
+  t.strictSame(await changed('requests', 'tokens'), [0, 0]);
+  t.strictSame(await changed('UTC', 'Europe/Berlin'), [0, 0], 'reset even on the same date');
+  t.strictSame(await changed('limit: 10}', 'limit: 2}'), [3, 3], 'a new limit keeps the counter');
+  t.strictSame(await useOf(one, 'daily', 'Ann'), [0, 0]);
 });
 
 onEachBackend('alertAt fires once per length of a rolling period', WANTED, async (one, two, t) => {
@@ -179,20 +179,20 @@ onEachBackend('alertAt fires once per length of a rolling period', WANTED, async
     seen += events.length;
     return events.map(({ kind }) => kind);
   };
-  t.same(await eventsAfterHold('all', 49), []);
-  t.same(await eventsAfterHold('all', 1), ['budget.nearly-used']);
-  t.same(await eventsAfterHold('hourly', 79), []);
-  t.same(
+  t.strictSame(await eventsAfterHold('all', 49), []);
+  t.strictSame(await eventsAfterHold('all', 1), ['budget.nearly-used']);
+  t.strictSame(await eventsAfterHold('hourly', 79), []);
+  t.strictSame(
     await eventsAfterHold('hourly', 1),
     ['budget.nearly-used'],
     'the default threshold is 0.8',
   );
-  t.same(await eventsAfterHold('hourly', 21), ['budget.refused']);
+  t.strictSame(await eventsAfterHold('hourly', 21), ['budget.refused']);
   await one.pass(58 * MINUTE_MS);
-  t.same(await eventsAfterHold('hourly', 21), []);
+  t.strictSame(await eventsAfterHold('hourly', 21), []);
   await one.pass(5 * MINUTE_MS);
-  t.same(await eventsAfterHold('hourly', 80), ['budget.nearly-used']);
-  t.same(await eventsAfterHold('hourly', 21), ['budget.refused']);
+  t.strictSame(await eventsAfterHold('hourly', 80), ['budget.nearly-used']);
+  t.strictSame(await eventsAfterHold('hourly', 21), ['budget.refused']);
   await report(one, 'b', { ...item('all', 1), atMs: await passTo(one, 0) });
   await one.ask(budgets).adjust({ ...item('all', -60), by: adminParty('root'), reason: 'r' });
   const adjusted = { kind: 'budget.adjusted', data: { amount: -60, applied: -51, used: 0 } };
@@ -203,12 +203,12 @@ onEachBackend('a replica without the budget still recognizes a hold', WANTED, as
   const without = await one.another({ 'budgets.yaml': 'budgets: []\n' });
   const input = holdOf('h', item('all', 20, ' Ann'), item('all', 30, 'Ann'));
   const made = await one.ask(budgets).hold(input);
-  t.same(await without.ask(budgets).hold(input), made);
+  t.strictSame(await without.ask(budgets).hold(input), made);
   for (const items of [input.items.slice(1), [...input.items, item('daily', 0)]]) {
     t.equal(await codeOf(() => without.ask(budgets).hold({ ...input, items })), 'hold_mismatch');
   }
   await report(without, 'b', { ...item('all', 5, ' Ann'), hold: 'h', atMs: 0 });
-  t.same(await useOf(one, 'all', 'Ann'), [5, 0]);
+  t.strictSame(await useOf(one, 'all', 'Ann'), [5, 0]);
 });
 
 onEachBackend('a batch is the same in any order of its fields', WANTED, async (one, two, t) => {
@@ -224,7 +224,7 @@ onEachBackend('a batch is the same in any order of its fields', WANTED, async (o
     for (const again of orders) matches(t, await report(two, `b${at}`, again), { applied: false });
     t.equal(await codeOf(() => report(two, `b${at}`, { ...first, amount: 2 })), 'usage_mismatch');
   }
-  t.same(await useOf(one, 'all'), [3, 0]);
+  t.strictSame(await useOf(one, 'all'), [3, 0]);
 });
 
 onEachBackend(
@@ -239,7 +239,7 @@ onEachBackend(
       ...input.items.map((use) => ({ ...use, amount: 1, hold: 'h', atMs: 0 })),
     );
     matches(t, await one.store.documents([holdKey(input)]), [{ version: 2 }]);
-    t.same(await useOf(one, 'all', 's31'), [1, 0]);
+    t.strictSame(await useOf(one, 'all', 's31'), [1, 0]);
   },
 );
 

@@ -218,7 +218,11 @@ async function cleanUp(t: Test, server: HaloServer, halo: Halo): Promise<void> {
     const { items } = JSON.parse((await halo('holds', 'spend', 'dee', '--json', ...args)).out);
     return items.map((hold: { id: string }) => hold.id);
   };
-  t.same(await listed(), ['by-hand', 'a/1', 'b'], 'also those of removed gateways and admins');
+  t.strictSame(
+    await listed(),
+    ['by-hand', 'a/1', 'b'],
+    'also those of removed gateways and admins',
+  );
   const first = (await server.admin('GET', '/api/v1/holds?subject=dee&limit=2')).json;
   const rest = await server.admin('GET', `/api/v1/holds?subject=dee&cursor=${first.next}`);
   matches(t, rest.json.items, [{ id: 'b', gateway: id, items: [{ ...item, unit: 'microusd' }] }]);

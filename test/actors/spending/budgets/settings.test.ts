@@ -24,20 +24,20 @@ t.test('a zone in which no period can be computed is rejected', async (t) => {
     budget: { zone: 'UTC' },
     issues: [/^warning .*UTC applies/],
   });
-  t.same(read('unit: tokens, period: day, zone: Asia/Calcutta, limit: 1').issues, []);
+  t.strictSame(read('unit: tokens, period: day, zone: Asia/Calcutta, limit: 1').issues, []);
 });
 
 t.test('limits may be in dollars, and a small bare number draws a warning', async (t) => {
   const spend = (limit: string) => read(`unit: microusd, period: day, limit: ${limit}`);
-  t.same([spend('$100').budget?.limit, spend('$100').issues], [100_000_000, []]);
+  t.strictSame([spend('$100').budget?.limit, spend('$100').issues], [100_000_000, []]);
   t.equal(spend('$0.07').budget?.limit, 70_000);
   matches(t, spend('100.00'), { budget: { limit: 100 }, issues: [/^warning .*microusd.*\$100$/] });
-  t.same([...spend('0').issues, ...spend('50000000').issues], []);
+  t.strictSame([...spend('0').issues, ...spend('50000000').issues], []);
   for (const wrong of ['12.50', '$-1', '$1.0000001', '$']) {
     matches(t, spend(wrong).issues, [/^error .*dollar amount/], wrong);
   }
   matches(t, read('unit: tokens, period: day, limit: $5').issues, [/^error .*not tokens/]);
-  t.same(read('unit: tokens, period: day, limit: 100').issues, []);
+  t.strictSame(read('unit: tokens, period: day, limit: 100').issues, []);
 });
 
 t.test('printed dollars read back exactly', async (t) => {

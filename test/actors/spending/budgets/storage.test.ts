@@ -40,8 +40,8 @@ onEachBackend('numbered IDs count once after their rows expire', WANTED, async (
   t.equal(await codeOf(() => settle(two, a, 2)), 'usage_mismatch');
 
   await one.pass(2 * HOUR_MS);
-  t.same(await idsOf(one, 'budget-hold/gw_1'), [late, 'own']);
-  t.same(await idsOf(one, 'budget-batch/gw_1'), [unacknowledged, 'own']);
+  t.strictSame(await idsOf(one, 'budget-hold/gw_1'), [late, 'own']);
+  t.strictSame(await idsOf(one, 'budget-batch/gw_1'), [unacknowledged, 'own']);
   for (const id of [a, b, unacknowledged, 'own']) {
     matches(t, await settle(two, id), { applied: false });
     t.equal(
@@ -53,12 +53,12 @@ onEachBackend('numbered IDs count once after their rows expire', WANTED, async (
   matches(t, await settle(two, late), { applied: true, late: [late] }, 'a gap is not filled in');
   const more = [{ ...item('tree', 3), atMs, hold: a }];
   await one.ask(budgets).addUsage({ gateway, batchId: 'more', records: more });
-  t.same(await useOf(two, 'tree'), [8, 0]);
+  t.strictSame(await useOf(two, 'tree'), [8, 0]);
   const other = { gateway: 'gw_2', batchId: a, records: [{ ...item('tree', 1), atMs }] };
   matches(t, await one.ask(budgets).addUsage(other), { applied: true }, 'IDs are per gateway');
 
   await one.pass(9 * DAY_MS);
-  t.same(await idsOf(one, 'budget-finished/budget-batch/gw_1'), []);
+  t.strictSame(await idsOf(one, 'budget-finished/budget-batch/gw_1'), []);
 });
 
 onEachBackend('a batch with rejected records keeps its row', WANTED, async (one, _two, t) => {
@@ -81,9 +81,9 @@ onEachBackend('retain expires idle counters only', WANTED, async (one, two, t) =
     t.notOk(denied.allowed);
     await one.pass(DAY_MS);
   }
-  t.same(await idsOf(one, 'budget-use/runs'), ['capped', 'denied', 'holding']);
+  t.strictSame(await idsOf(one, 'budget-use/runs'), ['capped', 'denied', 'holding']);
   await one.pass(6 * DAY_MS);
-  t.same(await idsOf(one, 'budget-use/runs'), ['capped']);
+  t.strictSame(await idsOf(one, 'budget-use/runs'), ['capped']);
 });
 
 onEachBackend('a purge needs no policy, and lifts no cap', WANTED, async (one, two, t) => {
@@ -101,7 +101,7 @@ onEachBackend('a purge needs no policy, and lifts no cap', WANTED, async (one, t
     ask(budgets).purge({ ...ADMIN, budget: 'tree', subjects, idleDays });
   matches(t, await purge(5), { purged: 0, kept: 4 });
   matches(t, await purge(2), { purged: 2, kept: 2 });
-  t.same(await idsOf(one, 'budget-use/tree'), ['active', 'capped', 'holding']);
+  t.strictSame(await idsOf(one, 'budget-use/tree'), ['active', 'capped', 'holding']);
   matches(t, await two.ask(budgets).explain(item('tree', 0, 'capped')), { limit: 7, used: 0 });
   matches(t, (await one.recorded()).at(-1), {
     kind: 'budget.purged',

@@ -54,7 +54,7 @@ onEachBackend('a report equals the sum of its calls', WANTED, async ({ ask }, _,
   t.equal(all.items.length, 8);
   for (const { user, model, ...found } of all.items) {
     const own = records.filter((one) => one.user === user && one.model === model);
-    t.same(found, {
+    t.strictSame(found, {
       calls: own.length,
       inputTokens: 10 * own.length,
       cachedTokens: 4 * own.length,
@@ -65,7 +65,7 @@ onEachBackend('a report equals the sum of its calls', WANTED, async ({ ask }, _,
     });
   }
   const costs = all.items.map(({ microusd }) => microusd);
-  t.same(
+  t.strictSame(
     costs,
     costs.toSorted((one, other) => other - one),
     'the costliest comes first',
@@ -73,7 +73,7 @@ onEachBackend('a report equals the sum of its calls', WANTED, async ({ ask }, _,
   const filter = { user: HOSTILE, team: 'red' };
   const recent = await ask(calls).spend({ to: TODAY, by: ['day'], filter });
   const ofFilter = records.filter((one) => one.user === HOSTILE && one.team === 'red');
-  t.same(
+  t.strictSame(
     recent.items.map(({ day, microusd }) => [day, microusd]),
     [1, 0].map((ago) => [
       addDays(TODAY, -ago),
@@ -82,9 +82,9 @@ onEachBackend('a report equals the sum of its calls', WANTED, async ({ ask }, _,
     'by default, 30 days',
   );
   const top = await ask(calls).spend({ ...RANGE, by: ['user'], filter: {}, top: 2 });
-  t.same([top.items.length, top.items.filter(({ other }) => other).length], [3, 1]);
-  t.same(top.total, all.total);
-  t.same((await ask(calls).spend({ by: [], filter: { user: 'nobody' } })).items, []);
+  t.strictSame([top.items.length, top.items.filter(({ other }) => other).length], [3, 1]);
+  t.strictSame(top.total, all.total);
+  t.strictSame((await ask(calls).spend({ by: [], filter: { user: 'nobody' } })).items, []);
 });
 
 onEachBackend('a batch counts once, however it is repeated', WANTED, async (one, two, t) => {
@@ -93,7 +93,7 @@ onEachBackend('a batch counts once, however it is repeated', WANTED, async (one,
   for (const batchId of [ids.next(NOW_MS), ids.next(NOW_MS), 'free text']) {
     const batch = { batchId, records: [call()] };
     const results = await Promise.all([one, second, one].map(({ ask }) => ask(calls).add(batch)));
-    t.same(results.toSorted(), [false, false, true]);
+    t.strictSame(results.toSorted(), [false, false, true]);
     t.equal(await (await one.another()).ask(calls).add(batch), false, 'also after a restart');
   }
   const { ask } = await one.another();
@@ -115,13 +115,13 @@ onEachBackend('calls are filtered and paged, newest first', WANTED, async ({ ask
     (await ask(calls).list({ filter, limit: 10, ...more })).map(({ requestId }) =>
       records.findIndex((one) => one.requestId === requestId),
     );
-  t.same(await listed({}), [3, 2, 0, 1], 'without totals and expired records');
-  t.same(await listed({}, { before: records[2], limit: 1 }), [0]);
-  t.same(await listed({}, { sinceMs: NOW_MS - 5 }), [3, 2, 0]);
-  t.same(await listed({ outcome: 'failed' }), [3, 1]);
-  t.same(await listed({ outcome: 'killed', user: 'ann' }), [1]);
-  t.same(await listed({ agent: HOSTILE }), [2]);
-  t.same(await ask(calls).list({ filter: { requestId: records[1]!.requestId }, limit: 1 }), [
+  t.strictSame(await listed({}), [3, 2, 0, 1], 'without totals and expired records');
+  t.strictSame(await listed({}, { before: records[2], limit: 1 }), [0]);
+  t.strictSame(await listed({}, { sinceMs: NOW_MS - 5 }), [3, 2, 0]);
+  t.strictSame(await listed({ outcome: 'failed' }), [3, 1]);
+  t.strictSame(await listed({ outcome: 'killed', user: 'ann' }), [1]);
+  t.strictSame(await listed({ agent: HOSTILE }), [2]);
+  t.strictSame(await ask(calls).list({ filter: { requestId: records[1]!.requestId }, limit: 1 }), [
     records[1],
   ]);
   const sessions = await ask(calls).sessions({ filter: { session: 's' }, limit: 5 });
@@ -157,9 +157,9 @@ onEachBackend('pruning drops the oldest records but no total', WANTED, async (on
     const [total] = await store.spend({ ...RANGE, by: [], filter: {}, limit: 1 });
     return [found.map(({ atMs }) => NOW_MS - atMs), total?.microusd];
   };
-  t.same(await left({ recordsMax: 4 }), [[1, 2, 3, 4], 600]);
-  t.same(await left({ sinceMs: NOW_MS - 2 }), [[1, 2], 600]);
-  t.same(await left({ firstDay: addDays(TODAY, -5) }), [[1, 2], 500]);
+  t.strictSame(await left({ recordsMax: 4 }), [[1, 2, 3, 4], 600]);
+  t.strictSame(await left({ sinceMs: NOW_MS - 2 }), [[1, 2], 600]);
+  t.strictSame(await left({ firstDay: addDays(TODAY, -5) }), [[1, 2], 500]);
 });
 
 onEachBackend('invalid ranges and huge reports are rejected', WANTED, async ({ ask }, _, t) => {

@@ -66,11 +66,11 @@ onEachBackend('neither successes nor a loop displace a denial', WANTED, async (o
   await add(store, [...denials, ...later]);
   await prune(store, { recordsMax: 100 });
   const kept = await openCallStore(one.store, systemClock).calls(ALL);
-  t.same(
+  t.strictSame(
     kept,
     [...denials, ...later.slice(-100).filter((_, at) => at !== 1 && at !== 3)].reverse(),
   );
-  t.same(await store.reach(), { okSinceMs: START_MS + 510, failedSinceMs: START_MS + 1 });
+  t.strictSame(await store.reach(), { okSinceMs: START_MS + 510, failedSinceMs: START_MS + 1 });
 });
 
 onEachBackend('old records are listed, summed and erased', WANTED, async (one, _, t) => {
@@ -102,11 +102,11 @@ onEachBackend('old records are listed, summed and erased', WANTED, async (one, _
   const newest = all.toSorted(compare).reverse();
   const ids = (some: readonly StoredCall[]) => some.map(({ requestId }) => requestId).join();
   t.equal(ids(await store.calls(ALL)), ids(newest));
-  t.same(await store.calls({ ...ALL, filter: { model: 'rare' } }), [all[77]]);
+  t.strictSame(await store.calls({ ...ALL, filter: { model: 'rare' } }), [all[77]]);
   const before = newest[6_000];
   const filter = { user: 'bob', outcome: 'failed' };
   const wanted = newest.slice(6_001).filter((one) => one.user === 'bob' && one.outcome !== 'ok');
-  t.same(await store.calls({ filter, sinceMs: 0, before, limit: 9 }), wanted.slice(0, 9));
+  t.strictSame(await store.calls({ filter, sinceMs: 0, before, limit: 9 }), wanted.slice(0, 9));
   const own = all.filter(({ user, session }) => user === 'bob' && session === 'two');
   matches(t, await store.sessions({ ...ALL, filter: { user: 'bob', session: 'two' } }), [
     {
@@ -125,7 +125,7 @@ onEachBackend('old records are listed, summed and erased', WANTED, async (one, _
 
   if (dataDir === undefined) return;
   const [block = '', ...others] = readdirSync(join(dataDir, 'activity'));
-  t.same(others, [], 'replaced, expired and unknown files are removed');
+  t.strictSame(others, [], 'replaced, expired and unknown files are removed');
   writeFileSync(join(dataDir, 'activity', block), 'damaged');
   await rejectsWith(t, store.calls(ALL), { message: new RegExp(block) });
   rmSync(join(dataDir, 'activity', block));

@@ -44,7 +44,7 @@ const send = async (to: HaloServer) =>
   (await to.call('POST', '/api/v1/calls', { token, body })).json;
 
 t.test('invalid records are skipped, and the rest of their batch is stored', async (t) => {
-  t.same(await send(server), { applied: true, refused: 5 });
+  t.strictSame(await send(server), { applied: true, refused: 5 });
 });
 
 t.test('without a role, a user sees only their own calls', async (t) => {
@@ -56,7 +56,7 @@ t.test('without a role, a user sees only their own calls', async (t) => {
     matches(t, text, containing('"eve"'));
     t.notMatch(text, '"bob"');
   }
-  t.same((await eve('GET', '/me/calls?requestId=req_70')).json.items, []);
+  t.strictSame((await eve('GET', '/me/calls?requestId=req_70')).json.items, []);
   t.equal((await server.call('GET', '/api/v1/calls', { token })).status >= 401, true);
 });
 
@@ -118,5 +118,5 @@ t.test('an import keeps records, totals and which batches were counted', async (
   const replica = await HaloServer.start(installation, ['--database-url-file', urlFile], options);
   t.teardown(() => replica.stop('SIGKILL'));
   matches(t, await send(replica), { applied: false });
-  t.same(await read(replica), before);
+  t.strictSame(await read(replica), before);
 });

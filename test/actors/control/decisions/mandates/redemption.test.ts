@@ -57,7 +57,7 @@ onEachBackend('100 concurrent redemptions on three replicas', WANTED, async (one
     kind === 'decision.made' && data['mandate'] ? [data['mandate']] : [],
   );
   t.equal(named.length, 8);
-  t.same(named[0], { id: counted, signer: 'boss' });
+  t.strictSame(named[0], { id: counted, signer: 'boss' });
 });
 
 onEachBackend('scope, budget, retries and expiry', WANTED, async (one, two, t) => {
@@ -85,7 +85,7 @@ onEachBackend('scope, budget, retries and expiry', WANTED, async (one, two, t) =
   const retry = { mandate, ...withKey('a') };
   const first = await deploy(one, retry, cost(10));
   matches(t, first, { decision: 'allow', mandate });
-  t.same(await deploy(two, retry, cost(10)), first, 'a retry succeeds on a spent budget');
+  t.strictSame(await deploy(two, retry, cost(10)), first, 'a retry succeeds on a spent budget');
   await one.ask(decisions).revokeMandate({ id: mandate, ...BY_ROOT });
   t.equal(await outcomeOf(deploy(two, retry, cost(10))), held('revoked'));
   matches(t, await one.ask(decisions).mandate(mandate), {
@@ -95,7 +95,7 @@ onEachBackend('scope, budget, retries and expiry', WANTED, async (one, two, t) =
 
   const longLived = await register(one);
   const page = await two.ask(decisions).mandates({ after: '', limit: 5, status: 'active' });
-  t.same(
+  t.strictSame(
     page.items.map(({ id }) => id),
     [longLived],
   );
@@ -254,7 +254,7 @@ onEachBackend('with random policies, only needs_approval changes', WANTED, async
     };
     await Promise.all(cases.map(compare));
   }
-  t.same([...seen].sort(), [
+  t.strictSame([...seen].sort(), [
     'allow -> allow',
     'deny -> deny',
     'needs_approval -> allow by mandate',

@@ -84,7 +84,7 @@ t.test('keygen never overwrites, and sign names the mistake in its files', async
   const { key } = await json('mandate', 'keygen', path);
   t.equal(statSync(path).mode & 0o777, 0o600);
   const pem = readFileSync(path, 'utf8');
-  t.same(await json('mandate', 'keygen', path), { key, created: false });
+  t.strictSame(await json('mandate', 'keygen', path), { key, created: false });
   t.equal(readFileSync(path, 'utf8'), pem);
   const sign = (terms: string, key = bossKey) =>
     halo(
@@ -144,7 +144,7 @@ t.test('an import preserves counters, and an offline sign drains the outbox', as
   t.equal(ran.exitCode, 0, ran.err);
   const offline = [...onDatabase, '--signing-key-file', keyFile, ...policy];
   const { ref } = await json(...SIGN, ...offline);
-  t.same(await database.sql('SELECT 1 FROM halo_evidence_outbox'), []);
+  t.strictSame(await database.sql('SELECT 1 FROM halo_evidence_outbox'), []);
   t.equal((await database.sql(`SELECT 1 FROM halo_audit WHERE ref = '${ref}'`)).length, 1);
   matches(t, await verdictOf(...onDatabase), { status: 'verified' });
   replicas = await Promise.all([0, 1, 2].map(() => start(onDatabase)));
@@ -172,7 +172,7 @@ t.test('a crash and retries never exceed the uses or the budget', async (t) => {
   };
   const responses = await Promise.all(Array.from({ length: 200 }, (_, n) => redeem(n)));
   const allowed = (id: string): number => responses.filter(({ mandate }) => mandate === id).length;
-  t.same([allowed(counted), allowed(capped)], [5, 3]);
+  t.strictSame([allowed(counted), allowed(capped)], [5, 3]);
   t.equal(responses.filter(({ decision }) => decision === 'allow').length, 8);
 });
 
@@ -240,7 +240,7 @@ testWithRelease(t, RELEASE_0_1, 'both versions share the uses of a mandate', asy
   const decisions: string[] = [];
   for (let n = 0; n < 7; n += 1)
     decisions.push((await decide(both[n % 2]!, { mandate })).json.decision);
-  t.same(decisions, [...Array(5).fill('allow'), 'needs_approval', 'needs_approval']);
+  t.strictSame(decisions, [...Array(5).fill('allow'), 'needs_approval', 'needs_approval']);
 });
 
 testWithRelease(

@@ -51,8 +51,12 @@ onEachBackend(
     const refs = [...new Set((await race()).map(({ approval }) => approval))];
     t.equal(refs.length, 1);
     const waiting = await inbox(two);
-    t.same(waiting.map(({ ref }) => ref).sort(), [plain.ref, refs[0]].sort(), 'no duplicates');
-    t.same(waiting.find(({ ref }) => ref === refs[0])?.asked.arguments, {
+    t.strictSame(
+      waiting.map(({ ref }) => ref).sort(),
+      [plain.ref, refs[0]].sort(),
+      'no duplicates',
+    );
+    t.strictSame(waiting.find(({ ref }) => ref === refs[0])?.asked.arguments, {
       replicas: 3,
       options: { tags: ['a', 'b'], password: '[masked]' },
     });
@@ -65,7 +69,7 @@ onEachBackend(
       { ...CALL, credential: { agent, caller: { user: agent.user } } },
     ]) {
       const { decision, approval, ref } = await deploy(one, other);
-      t.same(
+      t.strictSame(
         [decision, approval],
         ['needs_approval', ref],
         'a different call has its own approval',
@@ -95,7 +99,7 @@ onEachBackend('retries, rejections, kills and expiry', WANTED, async (one, two, 
   const allowed = await deploy(one, { ...CALL, ...withKey('a') });
   t.equal(allowed.decision, 'allow');
   await answer(one, 'approve', await open());
-  t.same(await deploy(two, { ...CALL, ...withKey('a') }), allowed);
+  t.strictSame(await deploy(two, { ...CALL, ...withKey('a') }), allowed);
   t.equal(await outcomeOf(deploy(two, CALL)), 'allow', 'the retry left the second approval unused');
 
   await answer(one, 'approve', await open());
@@ -117,14 +121,14 @@ onEachBackend('retries, rejections, kills and expiry', WANTED, async (one, two, 
       reasons: [`approval_${status}`],
       approval,
     });
-    t.same(await inbox(one), []);
+    t.strictSame(await inbox(one), []);
     await one.pass(HOUR_MS / 2);
   }
   const expired = await open();
   await answer(one, 'approve', expired);
   await one.pass(HOUR_MS);
   const again = await deploy(two, CALL);
-  t.same([again.decision, again.approval], ['needs_approval', again.ref]);
+  t.strictSame([again.decision, again.approval], ['needs_approval', again.ref]);
 });
 
 onEachBackend('a mandate with arguments', WANTED, async (one, two, t) => {
@@ -134,7 +138,7 @@ onEachBackend('a mandate with arguments', WANTED, async (one, two, t) => {
     arguments: { options: { password: '[masked]' } },
   });
   const { approval, reasons } = await deploy(two, { ...CALL, mandate });
-  t.same(reasons, ['changes', 'mandate_exhausted']);
+  t.strictSame(reasons, ['changes', 'mandate_exhausted']);
   t.equal((await deploy(one, { ...CALL, mandate })).approval, approval);
   await answer(one, 'approve', approval);
   matches(t, await deploy(two, { ...CALL, mandate }), { decision: 'allow', approval });

@@ -65,8 +65,8 @@ t.test('a client that never reads is closed with 4408 and blocks no other', asyn
   slow.resume();
   await until(() => slow.closed !== undefined);
   t.equal(slow.closed?.code, 4408, 'closed once it reads');
-  t.same(slow.list.faults, [], 'frames arrived in order');
-  t.same(other.list.faults, []);
+  t.strictSame(slow.list.faults, [], 'frames arrived in order');
+  t.strictSame(other.list.faults, []);
   t.equal(other.closed, undefined);
 });
 

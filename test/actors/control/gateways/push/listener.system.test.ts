@@ -53,7 +53,7 @@ t.test('a silent listener is replaced while polling delivers changes', async (t)
   t.ok(replacedMs > 0 && replacedMs < REPLACED_WITHIN_MS, `replaced after ${replacedMs} ms`);
   // Without polling, the first kill would wait until the dead listener is detected.
   t.ok(slowestMs < BEAT_PERIOD_MS, `meanwhile a kill took at most ${slowestMs} ms`);
-  t.same(client.list.faults, []);
+  t.strictSame(client.list.faults, []);
 });
 
 t.test('without a direct database connection, a replica polls and reports it', async (t) => {

@@ -137,11 +137,11 @@ t.test('a delta contains only the net change', async (t) => {
   mirror.replace(history.views[0]!);
   for (let at = 0; at < 5; at += 1) mirror.applyBroadcast(history.broadcast(at, at + 1));
   matches(t, mirror.deltaFrom(0), { from: 0, version: 5, lift: [] });
-  t.same(
+  t.strictSame(
     mirror.deltaFrom(0)?.set.map(({ id }) => id),
     ['a3'],
   );
-  t.same(mirror.deltaFrom(1)?.lift, [{ kind: 'agent', id: 'a1' }]);
+  t.strictSame(mirror.deltaFrom(1)?.lift, [{ kind: 'agent', id: 'a1' }]);
   t.equal(mirror.deltaFrom(5), undefined, 'no delta for the current version');
   t.equal(mirror.deltaFrom(6), undefined, 'no delta for a future version');
 });
@@ -165,7 +165,7 @@ t.test('a new epoch empties the mirror until its list arrives', async (t) => {
   t.equal(mirror.position, undefined);
   t.equal(mirror.applyBroadcast({ type: 'unchanged', ...other }), 'gap');
   t.equal(mirror.replace({ ...other, entries: [] }), 'changed');
-  t.same(mirror.list(), []);
+  t.strictSame(mirror.list(), []);
 });
 
 t.test('asOf follows the storage clock, even when it is set back', async (t) => {

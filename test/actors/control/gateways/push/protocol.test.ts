@@ -8,9 +8,10 @@ import { SESSION_COOKIE } from '../../../../../src/http/callers/user-callers.js'
 import { renderMetrics } from '../../../../../src/http/metrics/text-format.js';
 import { failure } from '../../../../../src/runtime/failure.js';
 import { call, rawRequest } from '../../../../fixtures/http/http-client.js';
-import { freshSecret, IS_PORTABLE, SESSIONS, until } from '../../../../fixtures/http/http-front.js';
+import { freshSecret, SESSIONS, until } from '../../../../fixtures/http/http-front.js';
 import { GATEWAY_TOKEN, PushFront } from '../../../../fixtures/http/push-front.js';
 import { GatewayList, NotUpgraded, StreamClient } from '../../../../fixtures/http/stream-client.js';
+import { IS_PORTABLE } from '../../../../fixtures/http/tested-front.js';
 import { containing, matches } from '../../../../fixtures/match.js';
 
 async function start(t: { teardown(close: () => void): void }): Promise<PushFront> {
@@ -83,12 +84,12 @@ t.test('a foreign or invalid since gets a snapshot, and a future one must retry'
   const ahead = await push.open({ since: `${push.epoch}.2` });
   await until(() => ahead.closed !== undefined);
   t.equal(ahead.closed?.code, 1013);
-  t.same(ahead.frames, []);
+  t.strictSame(ahead.frames, []);
   const old = await start(t);
   for (let id = 0; id < 1_100; id += 1) old.kill(`a${id}`);
   const unknown = await old.open({ since: `${old.epoch}.5` });
   await until(() => unknown.list.version === 1_100);
-  t.same(unknown.ofType('delta'), []);
+  t.strictSame(unknown.ofType('delta'), []);
   t.ok(unknown.frames.length > 1, 'a long snapshot is paged');
   t.equal(unknown.list.entries.size, 1_100);
 });
@@ -118,7 +119,7 @@ t.test(
     push.kill('late');
     const client = await opening;
     await until(() => client.list.version === 901);
-    t.same(client.list.faults, []);
+    t.strictSame(client.list.faults, []);
     t.equal(client.list.entries.size, 901);
     t.ok(client.ofType('snapshot').length > 8);
     t.ok(client.ofType('snapshot').every(({ version }) => version >= 900));
@@ -181,13 +182,13 @@ t.test('a future ack or any other message closes the connection', async (t) => {
     await until(() => client.frames.length > 0);
     client.send(text);
     await until(() => client.closed !== undefined);
-    t.same(client.closed, { code: 1008, reason }, text.slice(0, 40));
+    t.strictSame(client.closed, { code: 1008, reason }, text.slice(0, 40));
   }
   const sender = await push.open();
   await until(() => sender.frames.length > 0);
   for (let count = 0; count < 200; count += 1) sender.ack(1);
   await until(() => sender.closed !== undefined);
-  t.same(sender.closed, { code: 1008, reason: 'too many frames' });
+  t.strictSame(sender.closed, { code: 1008, reason: 'too many frames' });
   const pinger = await push.open();
   await until(() => pinger.frames.length > 0);
   for (let count = 0; count < 60; count += 1) pinger.ping();
@@ -195,7 +196,7 @@ t.test('a future ack or any other message closes the connection', async (t) => {
   t.equal(pinger.closed, undefined, 'a client may ping');
   for (let count = 0; count < 60; count += 1) pinger.ping();
   await until(() => pinger.closed !== undefined);
-  t.same(pinger.closed, { code: 1008, reason: 'too many pings' });
+  t.strictSame(pinger.closed, { code: 1008, reason: 'too many pings' });
 });
 
 t.test('a gateway’s lowest acknowledged version is reported once a second', async (t) => {
@@ -274,7 +275,7 @@ t.test('the old epoch’s snapshot is not sent if a reconnect finds the new epoc
   const again = await push.open();
   await until(() => again.frames.length > 0);
   matches(t, again.frames[0], { type: 'snapshot', epoch: push.epoch });
-  t.same(again.frames[0]?.entries, []);
+  t.strictSame(again.frames[0]?.entries, []);
 });
 
 t.test('a closed WebSocket is subtracted from the open connections once', async (t) => {
@@ -313,13 +314,13 @@ t.test('missed broadcasts cause one list reload and a delta to open connections'
   push.isBroadcasting = true;
   push.kill('c');
   await until(() => client.list.version === 4);
-  t.same(client.list.names, ['agent/b', 'agent/c']);
-  t.same(client.list.faults, []);
+  t.strictSame(client.list.names, ['agent/b', 'agent/c']);
+  t.strictSame(client.list.faults, []);
   t.equal(client.ofType('snapshot').length, 1);
   push.broadcast({ type: 'unchanged', epoch: push.epoch, version: 3, asOfMs: 1 });
   push.kill('d');
   await until(() => client.list.version === 5);
-  t.same(client.list.faults, [], 'late updates undo nothing');
+  t.strictSame(client.list.faults, [], 'late updates undo nothing');
 });
 
 t.test('push activity is exported as metrics', async (t) => {

@@ -32,7 +32,7 @@ t.test('two replicas send every gateway the same list', async (t) => {
     await eventually(() => clients.every(({ list }) => list.version >= 0), 20_000);
     const version = await kill(a, 'everywhere');
     await eventually(() => clients.every(({ list }) => list.version === version), 20_000);
-    for (const { list } of clients) t.same(list.faults, []);
+    for (const { list } of clients) t.strictSame(list.faults, []);
   });
 
   t.test('an expiry is pushed automatically, as one version on all replicas', async (t) => {
@@ -76,8 +76,8 @@ t.test('two replicas send every gateway the same list', async (t) => {
     const end = await listed(b);
     await eventually(() => followers.every(({ list }) => list.version === end.version), 20_000);
     for (const { list } of followers) {
-      t.same(list.names, end.names);
-      t.same(list.faults, []);
+      t.strictSame(list.names, end.names);
+      t.strictSame(list.faults, []);
     }
   });
 

@@ -35,7 +35,7 @@ t.test('one replica has high latency to the database', async (t) => {
       );
     }
     await eventually(() => followers.every(({ list }) => list.version === version), 30_000);
-    t.same(
+    t.strictSame(
       followers.flatMap(({ list }) => list.faults),
       [],
     );

@@ -51,9 +51,9 @@ t.test('a response is upgraded outside its cork, in another connection’s callb
   };
   const batch: UpgradeBatch = new UpgradeBatch(() => helperOf(batch), spare);
   for (const name of ['a', 'b']) batch.add(noted(name), HANDSHAKE, DATA);
-  t.same(events, [], 'deferred to the end of the iteration');
+  t.strictSame(events, [], 'deferred to the end of the iteration');
   await Promise.resolve();
-  t.same(events, ['subscribing', 'upgrade a', 'upgrade b', 'subscribed']);
+  t.strictSame(events, ['subscribing', 'upgrade a', 'upgrade b', 'subscribed']);
   events.length = 0;
   let open: WebSocket<StreamSocketData> | undefined;
   const single: UpgradeBatch = new UpgradeBatch(() => open, spare);
@@ -66,7 +66,7 @@ t.test('a response is upgraded outside its cork, in another connection’s callb
   single.add(opening as unknown as HttpResponse, HANDSHAKE, DATA);
   for (const name of ['second', 'third']) single.add(noted(name), HANDSHAKE, DATA);
   await Promise.resolve();
-  t.same(
+  t.strictSame(
     events,
     ['cork spare', 'upgrade first', 'subscribing', 'upgrade second', 'upgrade third', 'subscribed'],
     'the batch is upgraded in the first callback',
@@ -74,7 +74,7 @@ t.test('a response is upgraded outside its cork, in another connection’s callb
   events.length = 0;
   new UpgradeBatch(() => undefined, spare).add(noted('first'), HANDSHAKE, DATA);
   await Promise.resolve();
-  t.same(events, ['cork spare', 'upgrade first'], 'a single upgrade has no batch');
+  t.strictSame(events, ['cork spare', 'upgrade first'], 'a single upgrade has no batch');
 });
 
 t.test('none of 1,000 connections opened in waves of 100 is lost', async (t) => {
@@ -107,7 +107,7 @@ t.test('none of 1,000 connections opened in waves of 100 is lost', async (t) => 
     for (const client of clients) client.destroy();
     await until(() => push.front.server.snapshot().push?.streams === 0);
   }
-  t.same(lost, []);
+  t.strictSame(lost, []);
 });
 
 t.test('the per-token limit holds for hundreds of simultaneous upgrades', async (t) => {
@@ -134,7 +134,7 @@ t.test('the per-token limit holds for hundreds of simultaneous upgrades', async 
     else codes.push((result.reason as NotUpgraded).code);
   }
   t.equal(clients.length, STREAMS);
-  t.same(codes, Array(3 * STREAMS).fill('too_many_streams'));
+  t.strictSame(codes, Array(3 * STREAMS).fill('too_many_streams'));
   t.equal(front.server.snapshot().push?.streams, STREAMS);
   for (const client of clients) client.destroy();
   await until(() => front.server.snapshot().push?.streams === 0);

@@ -70,7 +70,7 @@ onEachBackend(
       });
     await members('add');
     await assertOnBoth('5c1e,ops,staff > viewer,admin', 'added to the group');
-    t.same((await two.ask(directory).get('ann')).groups, ['ops']);
+    t.strictSame((await two.ask(directory).get('ann')).groups, ['ops']);
     await members('remove');
     await assertOnBoth('staff > viewer', 'removed');
 

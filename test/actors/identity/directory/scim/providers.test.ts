@@ -84,7 +84,7 @@ t.test('Okta: assigned, renamed, unassigned, assigned again, and a pushed group'
   matches(t, put.json.members, members);
   const empty = { members: [], id: pushed.json.id, displayName: 'Push' };
   t.equal((await patch(group, { op: 'replace', value: empty })).status, 204);
-  t.same((await scim('GET', group)).json.members, [], '“Push now” of an empty group');
+  t.strictSame((await scim('GET', group)).json.members, [], '“Push now” of an empty group');
 });
 
 t.test('Entra: a connection test, a user cycle and a group cycle', async (t) => {
@@ -210,7 +210,7 @@ t.test('every schema is listed, and can be fetched by its ID', async (t) => {
   const { json } = await scim('GET', '/Schemas');
   matches(t, json, { schemas: [LIST], totalResults: 3 });
   for (const one of json.Resources) {
-    t.same((await scim('GET', `/Schemas/${one.id}`)).json, one);
+    t.strictSame((await scim('GET', `/Schemas/${one.id}`)).json, one);
     t.ok(one.attributes.every(({ mutability }: any) => /^read(Only|Write)$/.test(mutability)));
   }
   t.equal((await scim('GET', '/ResourceTypes')).json.totalResults, 2);

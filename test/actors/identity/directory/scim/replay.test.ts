@@ -94,9 +94,9 @@ onEachBackend(TEST, { actors: ['directory'] }, async (one, two, t) => {
     }
     if (round % COMPARE_EVERY !== 0) continue;
     const expected = await known(one);
-    t.same(await known(two), expected, `second replica, round ${round}`);
-    t.same(await known(late), expected, `late replica, round ${round}`);
-    t.same(await known(await one.another()), expected, `new replica, round ${round}`);
+    t.strictSame(await known(two), expected, `second replica, round ${round}`);
+    t.strictSame(await known(late), expected, `late replica, round ${round}`);
+    t.strictSame(await known(await one.another()), expected, `new replica, round ${round}`);
   }
   t.ok(done > ROUNDS, `${done} calls changed something`);
 });

@@ -125,8 +125,8 @@ t.test('attributes are stored as sent, and secrets are not stored', async (t) =>
     [ENTERPRISE]: { department: 'HR', employeeNumber: '7', manager: { value: 'm-1' } },
   });
   t.notOk('familyName' in json.name);
-  t.same((await scim('GET', path)).json, json, 'GET returns the same resource');
-  t.same((await scim('GET', `${path}?attributes=userName,name.givenName`)).json, {
+  t.strictSame((await scim('GET', path)).json, json, 'GET returns the same resource');
+  t.strictSame((await scim('GET', `${path}?attributes=userName,name.givenName`)).json, {
     schemas: json.schemas,
     id: json.id,
     userName: json.userName,
@@ -163,7 +163,7 @@ t.test('filters find resources and report correct totals', async (t) => {
   t.ok(all.totalResults > 5);
   const second = (await scim('GET', '/Users?startIndex=2&count=2&sortBy=userName')).json;
   matches(t, second, { totalResults: all.totalResults, itemsPerPage: 2, startIndex: 2 });
-  t.same(second.Resources, all.Resources.slice(1, 3), 'page order is stable');
+  t.strictSame(second.Resources, all.Resources.slice(1, 3), 'page order is stable');
   matches(t, (await scim('GET', '/Users?count=0')).json, {
     totalResults: all.totalResults,
     Resources: [],
@@ -187,7 +187,7 @@ t.test('members are added and removed independently of each other', async (t) =>
     ...operations: readonly object[]
   ) => {
     t.equal((await patch(path, ...operations)).status, 204, why);
-    t.same(
+    t.strictSame(
       await namesOf(),
       expected.map(({ userName }) => userName),
       why,
@@ -211,7 +211,7 @@ t.test('members are added and removed independently of each other', async (t) =>
     },
   );
   matches(t, unknown, { status: 400, json: { scimType: 'invalidValue' } });
-  t.same(await namesOf(), [c.userName], 'the patch is atomic');
+  t.strictSame(await namesOf(), [c.userName], 'the patch is atomic');
   await change('an empty list names nobody', [c], { op: 'remove', path: 'members', value: [] });
   await change('OneLogin adds by a filter', [c, a], {
     op: 'add',
@@ -223,8 +223,8 @@ t.test('members are added and removed independently of each other', async (t) =>
   await change('Okta renames, and names the id', [a], renamed);
   const put = await scim('PUT', path, { displayName: 'Ops 2' });
   matches(t, put.json, { displayName: 'Ops 2', externalId: 'g-1', members: [{ value: a.id }] });
-  t.same((await scim('GET', `/Users/${a.id}`)).json.groups[0].display, 'Ops 2');
-  t.same((await userStatus(a.userName)).groups, ['Ops 2']);
+  t.strictSame((await scim('GET', `/Users/${a.id}`)).json.groups[0].display, 'Ops 2');
+  t.strictSame((await userStatus(a.userName)).groups, ['Ops 2']);
 
   const short = (
     await scim('GET', `/Groups?excludedAttributes=members&${filterBy('displayName eq "ops 2"')}`)
@@ -234,7 +234,7 @@ t.test('members are added and removed independently of each other', async (t) =>
   const both = filterBy(`id eq "${created.json.id}" and members eq "${a.id}"`);
   t.equal((await scim('GET', `/Groups?${both}`)).json.totalResults, 1);
   await scim('DELETE', `/Users/${a.id}`);
-  t.same(await namesOf(), [], 'a deleted user is in no group');
+  t.strictSame(await namesOf(), [], 'a deleted user is in no group');
   await change('a deleted user can be removed', [], { op: 'Remove', path: 'members', value });
   t.equal((await scim('DELETE', path)).status, 204);
   t.equal((await scim('GET', path)).status, 404);
@@ -271,7 +271,7 @@ t.test('invalid requests get SCIM error responses', async (t) => {
     t.equal(answer.json.scimType, scimType, what);
     t.ok(answer.json.detail, what);
   }
-  t.same((await scim('GET', path)).json, one, 'nothing was changed');
+  t.strictSame((await scim('GET', path)).json, one, 'nothing was changed');
   for (const authorization of ['something', `Bearer ${ADMIN_TOKEN}`, '']) {
     const response = await fetch(`${url}/scim/v2/Users`, { headers: { authorization } });
     t.equal(response.status, 401);

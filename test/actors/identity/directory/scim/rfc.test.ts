@@ -60,7 +60,7 @@ t.test('strings in a filter are JSON strings', async (t) => {
   }
   const user = await create('Users', { emails: [{ value: 'a\\b&c' }, HOME] });
   const path = String.raw`emails[value eq "a\\b\u0026c"]`;
-  t.same((await patch(user, { op: 'remove', path })).json.emails, [HOME]);
+  t.strictSame((await patch(user, { op: 'remove', path })).json.emails, [HOME]);
 });
 
 t.test('every condition of a filter counts, or the filter is rejected', async (t) => {
@@ -160,7 +160,7 @@ t.test('adding what is already there keeps lastModified', async (t) => {
   await sleep(5);
   await patch(user, { op: 'add', value: { title: 'Dr.', name: { givenName: 'Ann' } } });
   await patch(group, { op: 'add', path: 'members', value: members });
-  t.same([(await read(user)).meta, (await read(group)).meta], [user.meta, group.meta]);
+  t.strictSame([(await read(user)).meta, (await read(group)).meta], [user.meta, group.meta]);
   await patch(user, { op: 'replace', path: 'active', value: false });
   await patch(group, { op: 'remove', path: 'members' });
   for (const one of [user, group])
@@ -198,7 +198,7 @@ t.test('an entry that cannot be resolved does not keep a member in a group', asy
     const sent = { displayName: group.displayName, ...body };
     t.equal((await scim(method, pathOf(group), sent)).status, status, label);
     const ids = (await read(group)).members.map(({ value }: any) => value);
-    t.same(ids.sort(), left.map(({ id }) => id).sort(), label);
+    t.strictSame(ids.sort(), left.map(({ id }) => id).sort(), label);
   }
 });
 

@@ -70,7 +70,7 @@ t.test('an extension is selected, excluded and removed by its name', async (t) =
   const shown = async (query: string): Promise<string[]> =>
     Object.keys((await scim('GET', `${path}?${query}`)).json).sort();
   for (const name of [ENTERPRISE, `${ENTERPRISE}:department`, `${ENTERPRISE}:manager.value`]) {
-    t.same(await shown(`attributes=${CORE}:name.givenName,${name}`), [
+    t.strictSame(await shown(`attributes=${CORE}:name.givenName,${name}`), [
       'id',
       'name',
       'schemas',
@@ -80,5 +80,5 @@ t.test('an extension is selected, excluded and removed by its name', async (t) =
   t.notOk((await shown(`excludedAttributes=${ENTERPRISE}`)).includes(ENTERPRISE));
   const parts = await shown(`excludedAttributes=${ENTERPRISE}:department,name.givenName`);
   t.ok(parts.includes(ENTERPRISE) && parts.includes('name'), 'other attributes are kept');
-  t.same((await patch(path, { op: 'remove', path: ENTERPRISE })).json.schemas, [CORE]);
+  t.strictSame((await patch(path, { op: 'remove', path: ENTERPRISE })).json.schemas, [CORE]);
 });

@@ -38,7 +38,7 @@ t.test('of 50 concurrent creations of one user, one succeeds', async (t) => {
   t.equal(rejected.length, 49);
   t.ok(rejected.every(({ json }) => json.scimType === 'uniqueness'));
   const found = await services[1]('GET', `/Users?${filterBy('userName eq "ann@example.com"')}`);
-  t.same(
+  t.strictSame(
     found.json.Resources.map(({ id }: any) => id),
     created.map(({ json }) => json.id),
   );
@@ -103,7 +103,7 @@ t.test('a valid token works from a rate-limited address, and can be replaced', a
     scimAt(server.url, 'halo_scim_guess')('GET', '/Users').then(({ status }) => status);
   const codes = new Set<number>();
   for (let attempts = 0; attempts < 15; attempts += 1) codes.add(await failedAttempt());
-  t.same([...codes], [401, 429], 'failures are counted');
+  t.strictSame([...codes], [401, 429], 'failures are counted');
   t.equal((await services[0]('GET', '/Users?count=1')).status, 200);
   t.equal((await server.admin('GET', '/v1/status')).status, 200, 'admins are not blocked');
 

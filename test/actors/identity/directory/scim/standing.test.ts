@@ -59,7 +59,7 @@ onEachBackend('a rename deprovisions the old user name', WANTED, async (one, two
   for (const user of ['ann', 'ann.lee']) {
     matches(t, await two.ask(directory).get(user), { active: false }, user);
   }
-  t.notSame((await create(two.ask, 'ann')).id, id, 'the old name can be reused');
+  t.strictNotSame((await create(two.ask, 'ann')).id, id, 'the old name can be reused');
   t.equal(await old(two.ask), 'device_revoked');
 });
 
@@ -91,6 +91,6 @@ onEachBackend('a deactivated user returns under the same ID', WANTED, async (one
   await one.ask(directory).deletePerson({ id, by: BY });
   t.equal(await codeOf(two.ask(directory).getPerson(id)), 'directory_entry_not_found');
   const again = await create(two.ask, 'ann');
-  t.notSame(again.id, id, 'a deleted user gets a new ID');
+  t.strictNotSame(again.id, id, 'a deleted user gets a new ID');
   matches(t, await one.ask(directory).get('ann'), { active: true, generation: 2 });
 });

@@ -23,7 +23,7 @@ t.test('groups are found in nested and object-valued claims', (t) => {
   for (const [groupsClaim, claims, groups, lacksGroups = false] of cases) {
     const names = { userClaim: 'email', trustsEmail: false, groupsClaim };
     const expected = { user: ANN.email, groups, lacksGroups };
-    t.same(personIn({ ...ANN, ...claims }, names), expected, JSON.stringify(claims));
+    t.strictSame(personIn({ ...ANN, ...claims }, names), expected, JSON.stringify(claims));
   }
   t.end();
 });

@@ -96,7 +96,7 @@ t.test('a sealed value opens only with its key and purpose', (t) => {
   const old = systemRandom.bytes(32);
   const fresh = systemRandom.bytes(32);
   const sealed = new Seal([old], systemRandom).seal('state', { a: ['é'] });
-  t.same(new Seal([fresh, old], systemRandom).open('state', sealed), { a: ['é'] });
+  t.strictSame(new Seal([fresh, old], systemRandom).open('state', sealed), { a: ['é'] });
   t.equal(new Seal([fresh], systemRandom).open('state', sealed), undefined);
   const seal = new Seal([old], systemRandom);
   t.equal(seal.open('link', sealed), undefined);
@@ -107,7 +107,7 @@ t.test('a sealed value opens only with its key and purpose', (t) => {
   const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_';
   const spellings = [...alphabet].map((last) => sealed.slice(0, -1) + last);
   const opened = spellings.filter((text) => seal.open('state', text) !== undefined);
-  t.same(opened, [sealed], 'the encoding is canonical');
+  t.strictSame(opened, [sealed], 'the encoding is canonical');
   t.end();
 });
 
@@ -125,11 +125,11 @@ t.test('user and groups come in the forms that providers send', (t) => {
     ],
     [{ ops: true, dev: false, hr: null }, ['ops']],
   ] as const) {
-    t.same(personIn({ ...ann, groups }, NAMES), { ...none, groups: found });
+    t.strictSame(personIn({ ...ann, groups }, NAMES), { ...none, groups: found });
   }
   t.equal(personIn({ ...ann, email_verified: 'true' }, NAMES).user, 'ann@example.com');
   const entra = { ...ann, _claim_names: { groups: 'src1' }, _claim_sources: {} };
-  t.same(personIn(entra, NAMES), { ...none, groups: [], lacksGroups: true });
+  t.strictSame(personIn(entra, NAMES), { ...none, groups: [], lacksGroups: true });
   for (const claims of [
     { email: 'ann@example.com' },
     { ...ann, email_verified: false },

@@ -86,7 +86,7 @@ t.test('a hanging provider is called once, and sign-ins fail within ten seconds'
   const beganMs = Date.now();
   const pages = await Promise.all(Array.from({ length: 100 }, () => browser().open(LOGIN)));
   t.ok(Date.now() - beganMs < 10_000);
-  t.same([...new Set(pages.map(({ status }) => status))], [502]);
+  t.strictSame([...new Set(pages.map(({ status }) => status))], [502]);
   t.equal(provider.asked.length, 1);
   release();
 });

@@ -66,7 +66,7 @@ t.test('a sign-in can span replicas, and a sign-out applies on all of them', asy
   at = two;
   const page = await ann.open(url);
   t.equal(page.url, `${HOME}/healthz`);
-  t.same(await signedIn(one), ['ann@example.com']);
+  t.strictSame(await signedIn(one), ['ann@example.com']);
   at = one;
   t.equal((await ann.open(url)).url, `${HOME}/healthz`, 'the first replica sees it as used');
   const result = await ann.open(`${HOME}/api/v1/auth/session`);
@@ -78,7 +78,7 @@ t.test('a sign-in can span replicas, and a sign-out applies on all of them', asy
     new URL((await ann.open(`${HOME}/auth/logout`, out)).url).search,
     containing('id_token_hint=ey'),
   );
-  t.same(await signedIn(two), []);
+  t.strictSame(await signedIn(two), []);
   const proxied = { 'x-forwarded-uri': '/healthz?a=b&c' };
   const forwardAuthUrl = `${HOME}/api/v1/auth/session?login=redirect`;
   const sent = await ann.open(forwardAuthUrl, { headers: proxied, until: provider.issuer });
@@ -95,9 +95,9 @@ t.test('a sign-in can span replicas, and a sign-out applies on all of them', asy
       const { limit } = await get('/budgets/spend?explain=ann@example.com');
       return { teams: items.map(({ name }: { name: string }) => name), limit };
     };
-    t.same(await signIn(['dev']), { teams: ['shop'], limit: 20 });
-    t.same(await signIn(undefined), { teams: ['shop'], limit: 10 }, 'no claim: unconfirmed');
-    t.same(await signIn([]), { teams: [], limit: 10 });
+    t.strictSame(await signIn(['dev']), { teams: ['shop'], limit: 20 });
+    t.strictSame(await signIn(undefined), { teams: ['shop'], limit: 10 }, 'no claim: unconfirmed');
+    t.strictSame(await signIn([]), { teams: [], limit: 10 });
 
     const { credential } = await two!.enroll('bob@example.com');
     await one!.admin('POST', '/api/v1/sessions/extend', { seconds: 0, reason: 'No grace period' });
@@ -187,7 +187,11 @@ t.test('in dev mode, a printed URL signs a user in once', async (t) => {
   t.ok(address.startsWith(`${server.url}/auth/link?secret=halo_login_`));
   t.equal((await new Browser({}).open(`${address.slice(0, -1)}`)).status, 400, 'truncated');
   const preview = await fetch(address, { redirect: 'manual' });
-  t.same([preview.status, preview.headers.getSetCookie()], [200, []], 'a preview gets no session');
+  t.strictSame(
+    [preview.status, preview.headers.getSetCookie()],
+    [200, []],
+    'a preview gets no session',
+  );
   const foreign = await fetch(address, {
     method: 'POST',
     headers: { origin: 'https://x.example' },

@@ -62,7 +62,7 @@ t.test('a repeated OIDC callback redirects without creating a second session', a
   const ann = browser();
   const { url } = await ann.open(`${LOGIN}?return=/healthz`, { until: CALLBACK });
   const [first, second] = await Promise.all([ann.open(url), ann.open(url)]);
-  t.same([first.url, second.url], [`${HOME}/healthz`, `${HOME}/healthz`], 'a double click');
+  t.strictSame([first.url, second.url], [`${HOME}/healthz`, `${HOME}/healthz`], 'a double click');
   const secret = ann.cookie(SESSION_COOKIE);
   t.equal((await ann.open(url)).url, `${HOME}/healthz`, 'the Back button');
   provider.responses.set('/token', [400, { error: 'unauthorized_client' }]);
@@ -193,7 +193,7 @@ t.test('a sign-out ends the session here and at the provider', async (t) => {
   t.match(searchParams.get('id_token_hint'), /^ey/);
   t.equal(searchParams.get('client_id'), 'halos');
   t.equal(searchParams.get('post_logout_redirect_uri'), `${HOME}/`);
-  t.same(
+  t.strictSame(
     ann.names.filter((name) => name.includes('halo_session')),
     [],
   );
