@@ -188,7 +188,7 @@ const OWNERS: ReadonlyArray<readonly [library: RegExp, owners: readonly string[]
       'src/cli/',
       'src/runtime/log/log-lines.ts',
       'src/runtime/fsync.ts',
-      'src/runtime/startup/code-cache.ts',
+      'src/runtime/compile-cache.ts',
       // File sinks that other programs read.
       'src/effects/json-lines-file.ts',
       // Usage that a gateway has not sent yet.

@@ -7,8 +7,8 @@ const HEAVY = ['@cedar-policy/cedar-wasm/nodejs', 'pg', 'prom-client', 'yaml'];
 
 const COMPILED = new URL('../../src/chunks/', import.meta.url);
 
-/** A static import, as `scripts/chunk-function.mjs` rewrites it. */
-const STATIC_IMPORT = /^(?:const [^'"`;(]*? = )?await \$chunk\("([^"]+)"\)[,;]/gm;
+/** A static import, as the bundler writes it. */
+const STATIC_IMPORT = /^import (?:[^'"`;(]*? from )?"([^"]+)";$/gm;
 
 /** The bundler's comment that names the origin of each inlined module. */
 const INLINED = /^\/\/ node_modules\/((?:@[^/\n]+\/)?[^/\n]+)/gm;

@@ -1,0 +1,51 @@
+/**
+ * `npm run build`: compiles every module, checks types, and bundles the programs. A step whose
+ * files have not changed is not repeated. `--noCheck` leaves the type check to a later build.
+ */
+import { spawnSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+
+const COMPILER = 'node_modules/typescript-native/bin/tsc';
+const BUNDLE_SOURCES = ['package.json', 'package-lock.json', 'tsconfig.json', 'scripts', 'src'];
+const DIGEST_FILE = 'dist/.bundle-digest';
+
+function run(...args) {
+  const { status } = spawnSync(process.execPath, args, { stdio: 'inherit' });
+  if (status !== 0) process.exit(status ?? 1);
+}
+
+function filesOf(path) {
+  // An editor's lock file is a link to nothing.
+  const stats = statSync(path, { throwIfNoEntry: false });
+  if (stats === undefined) return [];
+  if (!stats.isDirectory()) return [path];
+  return readdirSync(path).flatMap((name) => filesOf(join(path, name)));
+}
+
+function digestOf(paths) {
+  const digest = createHash('sha256');
+  for (const file of paths.flatMap(filesOf).sort()) {
+    const content = readFileSync(file);
+    digest.update(`${file} ${content.length}\n`).update(content);
+  }
+  return digest.digest('hex');
+}
+
+const { noCheck } = parseArgs({ options: { noCheck: { type: 'boolean' } } }).values;
+
+// The compiler keeps track of what it has already emitted and checked.
+run(COMPILER, '--project', '.', ...(noCheck ? ['--noCheck'] : []));
+if (!noCheck) run(COMPILER, '--project', 'src/console');
+
+// The sources are read first, so that an edit during the build causes another one.
+const sources = digestOf(BUNDLE_SOURCES);
+// The output counts too, because the compiler can overwrite a bundle's entry point.
+const state = () => `${sources} ${digestOf(['dist/src'])}`;
+if (!existsSync(DIGEST_FILE) || readFileSync(DIGEST_FILE, 'utf8') !== state()) {
+  run(COMPILER, '--project', 'scripts/tsconfig.sdk.json');
+  for (const script of ['native-files', 'bundle', 'bundle-console']) run(`scripts/${script}.mjs`);
+  writeFileSync(DIGEST_FILE, state());
+}
