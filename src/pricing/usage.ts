@@ -91,12 +91,12 @@ export class UsageReader {
     if (this.input === undefined || this.output === undefined) return undefined;
     const counts = this.dialect === 'anthropic' ? this.anthropicCounts() : this.openAiCounts();
     const { tier, tools, region } = this;
-    return {
-      ...counts,
-      ...(region === undefined ? {} : { region }),
-      ...(tier === undefined ? {} : { tier }),
-      ...(tools === undefined ? {} : { tools }),
-    };
+    return Object.assign(
+      counts,
+      region === undefined ? undefined : { region },
+      tier === undefined ? undefined : { tier },
+      tools === undefined ? undefined : { tools },
+    );
   }
 
   /** OpenAI's input count includes cached tokens. */

@@ -317,7 +317,7 @@ export class BudgetClient implements Budgets {
     // An invalid date serializes as null. The server rejects the record, which emits an event.
     const time = new Date(at ?? this.clock.wallMs()).toJSON();
     const record = { budget, subject, amount, at: time };
-    this.queue.add(hold === undefined || hold === null ? record : { ...record, hold });
+    this.queue.add(hold === undefined || hold === null ? record : { hold, ...record });
   }
 
   private openSpool(folder: string): DiskSpool {

@@ -233,7 +233,7 @@ export class Admission {
     send: Send = (request) => this.options.client.admit(request, last),
   ): Promise<Grant> {
     const { config, clock } = this.options;
-    const request = { ...this.credentialChecks(presented), budgets: config.budgets, ...needs };
+    const request = { budgets: config.budgets, ...this.credentialChecks(presented), ...needs };
     const result = this.outage.isUp ? await send(request) : undefined;
     if (result?.admitted) {
       this.accepted.add(key, result);
@@ -259,7 +259,7 @@ export class Admission {
   private credentialChecks(presented: Presented): AdmissionRequest {
     const { requireAgent, requirePosture } = this.options.config;
     const isKey = presented.credential.startsWith('halo_key_');
-    return { ...presented, requirePosture, ...(requireAgent && isKey && { requireAgent }) };
+    return { requirePosture, ...presented, ...(requireAgent && isKey && { requireAgent }) };
   }
 
   /** Applies `onOutage`. A posture check always needs a server. */

@@ -108,11 +108,12 @@ export function withinLimit({ bounds, isOutputLimited }: ModelRequest, output: n
 function priced(request: ModelRequest, usage: Usage, isEstimated: boolean): Charge {
   const { price, bounds, impliedTools, otherPrices } = request;
   const { tier = bounds.tier, region = bounds.region, tools = impliedTools } = usage;
-  const whole = { ...usage, tier, region, tools } as Usage;
+  const { input, cacheRead, cacheWrite, cacheWrite1h, output, steps } = usage;
+  const whole = { input, cacheRead, cacheWrite, cacheWrite1h, output, steps, tier, region, tools };
   // A provider may report a model under its dated name.
   const priceOf = (model: string) =>
     otherPrices.get(model) ?? otherPrices.get(model.replace(/-\d{8}$/, ''));
-  const charge = chargeOf(price.cost(whole, priceOf), usage, isEstimated);
+  const charge = chargeOf(price.cost(whole as Usage, priceOf), usage, isEstimated);
   return price.isEstimate(whole, priceOf) ? { ...charge, isPriceEstimated: true } : charge;
 }
 

@@ -64,7 +64,7 @@ export class Checkpoint implements RunningSource {
     const call = recordOf({ ...charge, isEstimated: true });
     const { at } = call;
     const hold = grant.hold === undefined ? {} : { hold: grant.hold.id };
-    const settled = usageOf(grant, charge).map((use) => ({ ...use, at, ...hold }));
+    const settled = usageOf(grant, charge).map((use) => ({ at, ...use, ...hold }));
     const released = meter.further.flatMap(({ id, items }) =>
       items.map(({ budget, subject }) => ({ budget, subject, amount: 0, at, hold: id })),
     );

@@ -187,7 +187,7 @@ export class ModelRoutes {
     const withUsage = codingAgentOf(call.request) === 'codex' || undefined;
     const needs = {
       decision: config.decide ? { action: MODEL_ACTION, resource, approval } : undefined,
-      hold: hold && { ...hold, aliases: resource.aliases, prompt, withUsage },
+      hold: hold && { aliases: resource.aliases, prompt, withUsage, ...hold },
     };
     const grant = await admission.admitOrWait(pass, needs, () => !call.response.destroyed);
     call.grant = grant;
@@ -300,7 +300,7 @@ export class ModelRoutes {
   private checkpointOf(call: Call, meter: Meter, relay: Relay): Checkpoint {
     const { journal, recorder } = this.options;
     const recordOf = (charge: Charge) => {
-      const end = { ...relay.result, outcome: CRASHED, audience: GATEWAY_AUDIENCE };
+      const end = { outcome: CRASHED, audience: GATEWAY_AUDIENCE, ...relay.result };
       return draftModelCall(recorder, { ...call, charge }, end);
     };
     return new Checkpoint({ journal, grant: call.grant as Grant, meter, relay, recordOf });
@@ -309,7 +309,7 @@ export class ModelRoutes {
   private store(call: Call, result?: RelayResult, denial?: Rejection, settling?: () => void): void {
     const rejection = denial ?? result?.rejection;
     const outcome = rejection?.code ?? outcomeOf(result);
-    const end = { ...result, outcome, rejection, audience: GATEWAY_AUDIENCE };
+    const end = { outcome, audience: GATEWAY_AUDIENCE, ...result, rejection };
     recordModelCall(this.options.recorder, call, end, settling);
   }
 

@@ -56,7 +56,7 @@ export function canonicalRequest(request: PolicyRequest): CanonicalRequest {
   return {
     principal: canonicalEntity(principal),
     action,
-    resource: { ...canonicalEntity({ type, id }), attrs },
+    resource: { attrs, ...canonicalEntity({ type, id }) },
     context,
   } as CanonicalRequest;
 }

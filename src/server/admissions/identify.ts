@@ -41,7 +41,7 @@ export async function identify(
   const identifyCaller = kind?.identify ?? (isToken ? identifyAgent : identifyDevice);
   const { credential, isPostureExempt = false, ...found } = await identifyCaller(request, context);
   const budgets = budgetsOf(found.caller, request, context.settings);
-  return { identified: { ...found, budgets }, credential, isPostureExempt };
+  return { identified: { budgets, ...found }, credential, isPostureExempt };
 }
 
 async function identifyDevice(
@@ -58,7 +58,7 @@ async function identifyDevice(
   ];
   const { teams, watch } = await ask(agents).identify({ caller, targets });
   const identity = JSON.stringify(targets);
-  return { caller: { ...caller, teams }, identity, watch, credential: { caller } };
+  return { caller: { teams, ...caller }, identity, watch, credential: { caller } };
 }
 
 async function identifyAgent(
@@ -76,7 +76,7 @@ async function identifyAgent(
   }
   const expiresAt = new Date(claims.exp * 1000).toISOString();
   const credential = { caller, agent: agentContextOf(claims) };
-  return { caller: { ...caller, teams }, identity, expiresAt, watch, credential };
+  return { caller: { teams, ...caller }, identity, expiresAt, watch, credential };
 }
 
 /**
@@ -90,12 +90,14 @@ function budgetsOf(
   settings: AcceptedSettings,
 ): CallerBudget[] {
   const prompt = caller.user ?? `agent:${caller.agent}`;
-  const subjects = { ...caller, team: caller.teams[0], all: 'all', prompt };
+  const subjects = { team: caller.teams[0], all: 'all', prompt, ...caller };
   const withSubject = (rule: CallerBudget): CallerBudget => {
     const subject = subjects[rule.per];
-    return subject === undefined ? rule : { ...rule, subject };
+    return subject === undefined ? rule : { subject, ...rule };
   };
-  const all = new Map(listed.map((rule) => [rule.name, withSubject({ ...rule, listed: true })]));
+  const all = new Map(
+    listed.map(({ name, unit, per }) => [name, withSubject({ name, unit, per, listed: true })]),
+  );
   for (const { name, unit, per, models, callers } of settings.of(budgetsFile).values()) {
     if (callers === 'workloads' && caller.user !== undefined) continue;
     if (per === 'prompt' && hold?.prompt === undefined) continue;

@@ -115,7 +115,7 @@ export class DecisionsDraft {
   private normalize(asked: Decide): NormalizedDecide {
     const { request: sent, arguments: all } = asked;
     const request = this.process.holder.active?.normalize(sent, agentOf(asked), all) ?? sent;
-    return { ...asked, request, sent, ...(all && { argumentsText: canonicalJson(all) }) };
+    return { sent, ...asked, request, ...(all && { argumentsText: canonicalJson(all) }) };
   }
 
   private requireOwn(input: NormalizedDecide): void {

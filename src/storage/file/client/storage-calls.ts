@@ -66,7 +66,7 @@ export class StorageCalls {
     return new Promise((resolve, reject) => {
       const answered = resolve as PendingCall['resolve'];
       this.pending.set(id, { type, resolve: answered, reject });
-      this.port.postMessage({ ...request, type, id });
+      this.port.postMessage({ type, id, ...request });
     });
   }
 

@@ -166,8 +166,8 @@ export class FileSession {
     const caughtUp = database.catchUp(position);
     if (caughtUp.behind) return caughtUp;
     return {
-      ...caughtUp,
       unit: work.id,
+      ...caughtUp,
       kv: [...this.values(kv)],
       documents: this.documents(documents),
       writeFormat: database.tables.writeFormat,
