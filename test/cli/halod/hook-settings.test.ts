@@ -84,7 +84,8 @@ t.test('a user’s later hooks stay trusted when setup is repeated or undone', a
       await (step === 'undo' ? replaceSettings(record, [], systemRandom) : setUp(step));
     }
     const { PreToolUse, state } = (await readTable(file))['hooks'] as any;
-    const { [key(2)]: ours, ...others } = state;
+    // The parser's tables have no prototype.
+    const { [key(2)]: ours, ...others } = structuredClone(state);
     const installed = steps.at(-1) === 'undo' ? [] : [{ hooks: Array }];
     matches(
       t,

@@ -195,6 +195,7 @@ t.test('no gateway record undoes a removal, in any order', async (t) => {
     digest: 'd',
     previousDigest: 'before',
     previousUntilMs: 9,
+    creator: undefined,
   };
   const removal = { id: 'gw_1', atMs: 2, by: 'root' };
   for (const format of [1, 2] as const) {
