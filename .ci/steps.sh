@@ -124,8 +124,45 @@ install_conda() {
   for program in $programs; do ln -s -t "$tools/bin" "$prefix/bin/$program"; done
 }
 
+install_system_test_programs() {
+  install_packages curl openssl git python3 systemd nginx libnginx-mod-http-headers-more-filter \
+    caddy haproxy pgbouncer postgresql-15 prometheus chromium
+  install_conda conda 'helm traefik postgres docker-compose' \
+    kubernetes-helm traefik postgresql=18 docker-compose
+}
+
+# on_node MAJOR COMMAND…: runs the command with that version of Node, which is installed if needed.
+on_node() (
+  local major=$1
+  shift
+  [ -d "$tools/node-$major" ] || install_conda "node-$major" '' "nodejs=$major"
+  mkdir -p "$tools/node-$major/only"
+  ln -sf -t "$tools/node-$major/only" "$tools/node-$major"/bin/{node,npm,npx}
+  PATH=$tools/node-$major/only:$PATH
+  node --version | grep "^v$major\."
+  "$@"
+)
+
+# `npm ci && npm test` on a copy of the sources, as an ordinary user and in a path with a space.
+test_as_newcomer() (
+  local home
+  home=$(mktemp -d "$tools/new user.XXXXXX")
+  trap 'rm -rf "$home"' EXIT
+  mkdir "$home/halos"
+  git ls-files -z | tar --create --null --files-from=- | tar --extract --directory="$home/halos"
+  cd "$home/halos"
+  # As the caller, whose npm configuration names the registry.
+  npm ci 2>&1 | tee -a "$logs/installs"
+  local as_user=()
+  if [ "$(id -u)" -eq 0 ]; then
+    chown -R nobody: "$home"
+    as_user=(setpriv --reuid=nobody --regid=nogroup --clear-groups)
+  fi
+  HOME=$home "${as_user[@]}" npm test
+)
+
 mkdir "$tools/bin"
 touch "$logs/tests"
 PATH="$tools/bin:$PATH:/usr/sbin"
-export -f install_packages apt_install install_conda
+export -f install_packages apt_install install_conda install_system_test_programs on_node test_as_newcomer
 export logs tools

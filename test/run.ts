@@ -44,7 +44,7 @@ const SLOWEST = [
   'server/evidence-rounds.system',
   'server/random-rounds.system',
   'actors/control/decisions/commands.system',
-  'docs/readme.system',
+  'docs/quickstart.system',
   'docs/tutorial.system',
   'server/thread-faults.system',
   'server/shutdown-bounds.system',

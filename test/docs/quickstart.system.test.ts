@@ -1,9 +1,9 @@
-/** Runs the commands from the README and the quickstart, and compares their output. */
+/** Runs the commands of the quickstart, and compares their output. */
 import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, readFileSync } from 'node:fs';
 
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
@@ -15,9 +15,7 @@ import { runAcrossReload } from './token-reload.js';
 const run = promisify(execFile);
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 const COMPILED = fileURLToPath(new URL('../..', import.meta.url));
-const PAGES = ['README.md', 'docs/getting-started/quickstart.md'].map((page) =>
-  readFileSync(join(ROOT, page), 'utf8'),
-);
+const QUICKSTART = readFileSync(join(ROOT, 'docs/getting-started/quickstart.md'), 'utf8');
 /** A cold start of a database and two replicas on a busy machine. */
 const READY_WITHIN_MS = 120_000;
 
@@ -30,7 +28,7 @@ const unless = (...programs: string[]): { skip?: string } => {
 
 /** The fenced blocks under a heading: commands and their expected output. */
 function blocksOf(heading: string): { commands: string[]; printed: string[] } {
-  const from = PAGES.flatMap((page) => page.split(`\n## ${heading}\n`).slice(1))[0] ?? '';
+  const from = QUICKSTART.split(`\n## ${heading}\n`)[1] ?? '';
   const section = from.split('\n## ')[0] ?? '';
   const blocks = [...section.matchAll(/^```(\w*)\n([\s\S]*?)^```$/gm)];
   const of = (language: string): string[] =>
@@ -149,15 +147,15 @@ t.test(
   },
 );
 
-t.test('the commands of the README print what it shows', async (t) => {
+t.test('the first commands of the quickstart print what it shows', async (t) => {
   const cwd = t.testdir({});
   const program = join(COMPILED, 'src/cli/halo-server.js');
   const args = ['node', program, 'serve', '--dev', '--listen', '127.0.0.1:0'];
   const server = await start(t, args, cwd, 'Stop with Ctrl-C');
   const env = { ...withPrograms(), HALO_URL: /address: +(\S+)/.exec(server.said)?.[1] ?? '' };
   const { commands, printed } = blocksOf('Run your own server');
-  const [starting, killing = '', testing] = commands;
-  t.strictSame([starting, testing], ['npm ci && npm start\n', 'npm ci && npm test\n']);
+  const [starting, killing = ''] = commands;
+  t.equal(starting, 'npm ci && npm start\n');
   const { stdout, stderr } = await run('sh', ['-ec', killing], { cwd, env });
   t.equal(stderr, '');
   t.equal(normalized(stdout), normalized(printed.join('')));
@@ -176,7 +174,9 @@ t.test(
       '127.0.0.1:0',
     ];
     const demo = await start(t, args, t.testdir({}), 'Stop with Ctrl-C');
-    const { commands, printed } = blocksOf('Quickstart');
+    const { commands: all, printed } = blocksOf('Try the demo');
+    const [starting, ...commands] = all;
+    t.equal(starting, 'npm ci && npm run demo\n');
     const charged =
       "until halo budget explain agent-spend | grep -q '^my-agent '; do sleep 1; done";
     const script = [/source '.*'/.exec(demo.said)?.[0], ...commands, charged].join('\n');
@@ -226,28 +226,12 @@ t.test('npx in a checkout runs its commands as they are, and does not build firs
   // npm links the checkout at the first `npm exec`, and runs this script: a build would take half a
   // minute, replace files of a running server, and two at once would break each other.
   const prepare = async (command: string): Promise<string> => {
-    const cwd = t.testdir({
-      npm: '#!/bin/sh\necho built\n',
-      tap: '#!/bin/sh\necho linked\n',
-    });
-    for (const name of ['npm', 'tap']) chmodSync(join(cwd, name), 0o755);
+    const cwd = t.testdir({ npm: '#!/bin/sh\necho built\n' });
+    chmodSync(join(cwd, 'npm'), 0o755);
     const env = { PATH: `${cwd}:${process.env['PATH']}`, npm_command: command };
     return (await run('sh', ['-c', scripts.prepare], { cwd, env })).stdout;
   };
   t.equal(await prepare('exec'), '');
-  t.equal(await prepare('ci'), 'built\nlinked\n');
-  t.equal(await prepare('install'), 'built\nlinked\n');
-});
-
-t.test('a build leaves the programs executable, because npx sets that only once', async (t) => {
-  const { bin, scripts } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
-  const cwd = t.testdir({});
-  const programs = Object.values<string>(bin).map((program) => join(cwd, program));
-  for (const program of programs) {
-    mkdirSync(dirname(program), { recursive: true });
-    writeFileSync(program, '#!/bin/sh\n', { mode: 0o644 });
-  }
-  const last = scripts.postbuild.split(' && ').at(-1);
-  await run('sh', ['-ec', last], { cwd });
-  for (const program of programs) t.ok(statSync(program).mode & 0o111, program);
+  t.equal(await prepare('ci'), 'built\n');
+  t.equal(await prepare('install'), 'built\n');
 });
