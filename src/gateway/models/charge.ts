@@ -109,11 +109,21 @@ function priced(request: ModelRequest, usage: Usage, isEstimated: boolean): Char
   const { price, bounds, impliedTools, otherPrices } = request;
   const { tier = bounds.tier, region = bounds.region, tools = impliedTools } = usage;
   const { input, cacheRead, cacheWrite, cacheWrite1h, output, steps } = usage;
-  const whole = { input, cacheRead, cacheWrite, cacheWrite1h, output, steps, tier, region, tools };
+  const whole = {
+    input,
+    cacheRead,
+    cacheWrite,
+    cacheWrite1h,
+    output,
+    steps,
+    tier,
+    region,
+    tools,
+  } as Usage;
   // A provider may report a model under its dated name.
   const priceOf = (model: string) =>
     otherPrices.get(model) ?? otherPrices.get(model.replace(/-\d{8}$/, ''));
-  const charge = chargeOf(price.cost(whole as Usage, priceOf), usage, isEstimated);
+  const charge = chargeOf(price.cost(whole, priceOf), usage, isEstimated);
   return price.isEstimate(whole, priceOf) ? { ...charge, isPriceEstimated: true } : charge;
 }
 
