@@ -188,6 +188,7 @@ const OWNERS: ReadonlyArray<readonly [library: RegExp, owners: readonly string[]
       'src/cli/',
       'src/runtime/log/log-lines.ts',
       'src/runtime/fsync.ts',
+      'src/runtime/socket-path.ts',
       'src/runtime/compile-cache.ts',
       // File sinks that other programs read.
       'src/effects/json-lines-file.ts',

@@ -23,11 +23,10 @@ import {
 import { connect, createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import type { Random } from '../../runtime/random.js';
+import { withSocketPath } from '../../runtime/socket-path.js';
 
 const PART = /^part-[0-9a-f]{16}$/;
 const SOCKET = 'alive.sock';
-/** Size of `sun_path` (104 bytes on macOS, 108 on Linux), minus the final NUL. */
-const SOCKET_PATH_BYTES_MAX = process.platform === 'darwin' ? 103 : 107;
 
 export class SpoolFolder {
   /** This process's subdirectory. */
@@ -93,7 +92,7 @@ export class SpoolFolder {
   private listen(part: string): void {
     // The error event is asynchronous, so the failure is detected through `listening` instead.
     this.server.on('error', () => undefined);
-    this.server.listen({ path: this.address(part), exclusive: true });
+    this.withAddress(part, (path) => this.server.listen({ path, exclusive: true }));
     this.server.unref();
     if (this.server.listening) return;
     // If the cause is a full disk, this throws the more useful error.
@@ -106,7 +105,7 @@ export class SpoolFolder {
   /** False only if the kernel reports that there is no listener. */
   private isAlive(part: string): Promise<boolean> {
     return new Promise((resolve) => {
-      const socket = connect({ path: this.address(part) });
+      const socket = this.withAddress(part, (path) => connect({ path }));
       const done = (isAlive: boolean): void => {
         socket.destroy();
         resolve(isAlive);
@@ -118,14 +117,11 @@ export class SpoolFolder {
     });
   }
 
-  private address(part: string): string {
-    if (process.platform === 'win32') return `\\\\.\\pipe\\halos-${part.replace('.new', '')}`;
+  private withAddress<Result>(part: string, use: (path: string) => Result): Result {
+    if (process.platform === 'win32') return use(`\\\\.\\pipe\\halos-${part.replace('.new', '')}`);
     const { descriptor, folder } = this;
     const start = descriptor === undefined ? folder : `/proc/self/fd/${descriptor}`;
-    const path = `${start}/${part}/${SOCKET}`;
-    // A longer path would be silently truncated, and the socket created elsewhere.
-    if (Buffer.byteLength(path) <= SOCKET_PATH_BYTES_MAX) return path;
-    throw new Error(`The path of the folder ${folder} is too long for a Unix socket.`);
+    return withSocketPath(start, `${part}/${SOCKET}`, use);
   }
 }
 

@@ -17,6 +17,7 @@ import { accessSync, closeSync, constants, existsSync, openSync } from 'node:fs'
 import { connect, createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import type { Random } from '../../../runtime/random.js';
+import { withSocketPath } from '../../../runtime/socket-path.js';
 import { StoreError } from '../../store-error.js';
 import type { FileSystem } from './file-system.js';
 import { giveToFolderOwner } from './folder-owner.js';
@@ -38,10 +39,6 @@ const ATTEMPTS_MAX = 100;
 const LOCK_NAME = /^lock-(\d+)\.sock$/;
 const TEMPORARY_NAME = /^lock-[0-9a-f]{16}\.tmp\.sock$/;
 const TEMPORARY_BYTES = 8;
-/** The size of `sun_path` (104 bytes on macOS, 108 on Linux), less the final NUL. */
-const SOCKET_PATH_BYTES_MAX = process.platform === 'darwin' ? 103 : 107;
-/** Temporary names are the longest. */
-const LOCK_NAME_BYTES_MAX = 'lock-.tmp.sock'.length + 2 * TEMPORARY_BYTES;
 
 /** Rejects with `directory_held`, or `store_unavailable` if sockets cannot be created there. */
 export async function lockDirectory(options: DirectoryLockOptions): Promise<DirectoryLock> {
@@ -90,12 +87,6 @@ class LockedDirectory {
     this.descriptor = openSync(options.dataDir, 'r');
     const short = `/proc/self/fd/${this.descriptor}`;
     this.shortPath = existsSync(short) ? short : options.dataDir;
-    const longest = Buffer.byteLength(this.shortPath) + 1 + LOCK_NAME_BYTES_MAX;
-    if (longest > SOCKET_PATH_BYTES_MAX) {
-      this.close();
-      // A longer path would be silently truncated, and the socket created elsewhere.
-      throw socketsUnsupported(options.dataDir, new Error('The path is too long for a socket.'));
-    }
   }
 
   /** 0 if there is no lock socket. */
@@ -107,7 +98,7 @@ class LockedDirectory {
   /** False only if the kernel reports that there is no listener. */
   isHeld(number: number): Promise<boolean> {
     return new Promise((resolve) => {
-      const socket = connect({ path: this.address(lockName(number)) });
+      const socket = withSocketPath(this.shortPath, lockName(number), (path) => connect({ path }));
       const done = (held: boolean): void => {
         socket.destroy();
         resolve(held);
@@ -163,18 +154,14 @@ class LockedDirectory {
 
   private async listen(name: string): Promise<Server> {
     const server = createServer((socket) => socket.destroy());
-    server.listen({ path: this.address(name) });
     try {
+      withSocketPath(this.shortPath, name, (path) => server.listen({ path }));
       await once(server, 'listening');
     } catch (error) {
       throw socketsUnsupported(this.options.dataDir, error);
     }
     giveToFolderOwner(join(this.options.dataDir, name));
     return server;
-  }
-
-  private address(name: string): string {
-    return `${this.shortPath}/${name}`;
   }
 
   private remove(name: string): void {
