@@ -7,6 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { exitOf, spawnTracked } from './harness/child-processes.js';
+import { webSocketFlags } from './harness/node-flags.js';
 import { LoadDatabases } from './servers/databases.js';
 import { type HaloSpec, startHalo } from './servers/halo-servers.js';
 
@@ -22,7 +23,7 @@ async function checkServers(
   try {
     const tokenFile = join(spec.directory, `${spec.name}.admin`);
     writeFileSync(tokenFile, `${adminToken}\n`, { mode: 0o600 });
-    const args = ['--experimental-websocket', '--no-warnings', ...contract];
+    const args = [...webSocketFlags(), '--no-warnings', ...contract];
     const urls = servers.map((server) => server.url);
     const [url = '', ...others] = urls;
     const child = spawnTracked(process.execPath, [...args, url, tokenFile, ...others], {
