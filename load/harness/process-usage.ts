@@ -1,93 +1,26 @@
-/** Reads the CPU time and memory of other processes from Linux's /proc. */
-import { readdirSync, readFileSync } from 'node:fs';
+/**
+ * Reads the CPU time and memory of other processes: from /proc on Linux, and with `ps` elsewhere.
+ * `UsageSource` describes each reading.
+ */
+import { existsSync } from 'node:fs';
+import { procReadings } from './proc-readings.js';
+import { PsReadings } from './ps-readings.js';
+import type { ProcessUsage, UsageSource } from './usage-source.js';
 
-/** USER_HZ, in which /proc counts CPU time: 100 on every Linux that Node runs on. */
-const TICKS_PER_SECOND = 100;
-const MS_PER_TICK = 1000 / TICKS_PER_SECOND;
+const SYSTEM: UsageSource = existsSync('/proc/self/stat') ? procReadings : new PsReadings();
 
-export interface ProcessUsage {
-  /** User and system time of all threads, including exited ones, and of reaped children. */
-  readonly cpuMs: number;
-  readonly rssBytes: number;
-  readonly rssPeakBytes: number;
+export function usageOf(pid: number, source = SYSTEM): ProcessUsage {
+  return source.usageOf(pid);
 }
 
-interface ProcessStat {
-  readonly parent: number;
-  readonly cpuMs: number;
-  readonly childrenCpuMs: number;
+export function endedChildrenCpuMs(source = SYSTEM): number {
+  return source.endedChildrenCpuMs();
 }
 
-/** Parses `/proc/<pid>/stat` (proc(5)). The command name may contain any character. */
-export function parseStat(text: string): ProcessStat {
-  const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
-  const field = (number: number): number => Number(fields[number - 3]);
-  return {
-    parent: field(4),
-    cpuMs: (field(14) + field(15)) * MS_PER_TICK,
-    childrenCpuMs: (field(16) + field(17)) * MS_PER_TICK,
-  };
+export function machineCpuMs(source = SYSTEM): number {
+  return source.machineCpuMs();
 }
 
-/** Reads a line such as `VmRSS:   1024 kB` of `/proc/<pid>/status`, in bytes; 0 if absent. */
-export function parseStatusBytes(text: string, name: string): number {
-  const match = new RegExp(`^${name}:\\s+(\\d+) kB$`, 'm').exec(text);
-  return match === null ? 0 : Number(match[1]) * 1024;
-}
-
-/** Throws when the process is gone. */
-export function usageOf(pid: number): ProcessUsage {
-  const { cpuMs, childrenCpuMs } = parseStat(readFileSync(`/proc/${pid}/stat`, 'latin1'));
-  const status = readFileSync(`/proc/${pid}/status`, 'latin1');
-  return {
-    cpuMs: cpuMs + childrenCpuMs,
-    rssBytes: parseStatusBytes(status, 'VmRSS'),
-    rssPeakBytes: parseStatusBytes(status, 'VmHWM'),
-  };
-}
-
-/** The CPU time of this process's reaped children. */
-export function endedChildrenCpuMs(): number {
-  return parseStat(readFileSync('/proc/self/stat', 'latin1')).childrenCpuMs;
-}
-
-/** The CPU time that all processes of the machine used since it started. */
-export function machineCpuMs(): number {
-  return parseMachineCpuMs(readFileSync('/proc/stat', 'latin1'));
-}
-
-/** Parses the first line of `/proc/stat` (proc(5)): all but idle, iowait, steal and guests. */
-export function parseMachineCpuMs(text: string): number {
-  const [user = 0, nice = 0, system = 0, , , irq = 0, softirq = 0] = text
-    .slice(0, text.indexOf('\n'))
-    .split(/\s+/)
-    .slice(1)
-    .map(Number);
-  return (user + nice + system + irq + softirq) * MS_PER_TICK;
-}
-
-/** The CPU time of a process and its descendants, such as PostgreSQL and its backends. */
-export function treeCpuMs(root: number): number {
-  const stats = new Map<number, ProcessStat>();
-  for (const name of readdirSync('/proc')) {
-    if (!/^\d+$/.test(name)) continue;
-    try {
-      stats.set(Number(name), parseStat(readFileSync(`/proc/${name}/stat`, 'latin1')));
-    } catch {
-      // The process exited after the listing. Its time is now counted under its parent.
-    }
-  }
-  const isBelow = (pid: number): boolean => {
-    // A chain of parents is short; the bound only guards against pids reused while reading.
-    for (let current = pid, steps = 0; current > 1 && steps < 64; steps += 1) {
-      if (current === root) return true;
-      current = stats.get(current)?.parent ?? 0;
-    }
-    return false;
-  };
-  let total = 0;
-  for (const [pid, stat] of stats) {
-    if (isBelow(pid)) total += stat.cpuMs + stat.childrenCpuMs;
-  }
-  return total;
+export function treeCpuMs(root: number, source = SYSTEM): number {
+  return source.treeCpuMs(root);
 }

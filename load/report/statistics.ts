@@ -82,8 +82,9 @@ export class LatencyHistogram {
   }
 }
 
-/** The middle value, or the mean of the two middle values. NaN for an empty list. */
+/** The middle value, or the mean of the two middle values. NaN if empty or one is NaN. */
 export function median(values: readonly number[]): number {
+  if (values.some(Number.isNaN)) return Number.NaN;
   const sorted = [...values].sort((left, right) => left - right);
   const middle = sorted.length / 2;
   const upper = sorted[Math.floor(middle)] ?? Number.NaN;

@@ -7,7 +7,8 @@ import { closeSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { endChild, exitOf, spawnTracked } from '../harness/child-processes.js';
-import { type ProcessUsage, usageOf } from '../harness/process-usage.js';
+import { usageOf } from '../harness/process-usage.js';
+import type { ProcessUsage } from '../harness/usage-source.js';
 
 export interface ServerSpec {
   /** Used for its file names in the run's directory and for its row in the report. */

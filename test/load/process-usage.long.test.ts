@@ -2,11 +2,13 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import t from 'tap';
 import {
-  endedChildrenCpuMs,
-  machineCpuMs,
   parseMachineCpuMs,
   parseStat,
   parseStatusBytes,
+} from '../../load/harness/proc-readings.js';
+import {
+  endedChildrenCpuMs,
+  machineCpuMs,
   treeCpuMs,
   usageOf,
 } from '../../load/harness/process-usage.js';
@@ -27,11 +29,11 @@ t.test('CPU time is read past a command name with spaces and parentheses', async
   t.strictSame(parseStat(text), { parent: 7, cpuMs: 2000, childrenCpuMs: 250 });
 });
 
-t.test('memory is read in bytes, and is 0 where a line is missing', async (t) => {
+t.test('memory is read in bytes, and is NaN where a line is missing', async (t) => {
   const text = 'Name:\tnode\nVmHWM:\t    2048 kB\nVmRSS:\t    1024 kB\n';
   t.equal(parseStatusBytes(text, 'VmRSS'), 1024 * 1024);
   t.equal(parseStatusBytes(text, 'VmHWM'), 2048 * 1024);
-  t.equal(parseStatusBytes(text, 'VmSwap'), 0);
+  t.ok(Number.isNaN(parseStatusBytes(text, 'VmSwap')));
 });
 
 t.test('machine CPU time excludes idle, iowait and steal time', async (t) => {
