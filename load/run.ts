@@ -5,7 +5,7 @@
  */
 
 import { writeFileSync } from 'node:fs';
-import { type LoadOptions, parseLoadOptions } from './harness/options.js';
+import { type LoadOptions, parseLoadOptions, withDefaultProfile } from './harness/options.js';
 import type { Profile } from './harness/profile-list.js';
 import { type RunContext, withRunContext } from './harness/run-context.js';
 import { runAgentAuth } from './profiles/agent-auth.js';
@@ -89,7 +89,7 @@ const RUNS: Readonly<Record<Profile, RunProfile>> = {
 };
 
 async function main(argv: readonly string[]): Promise<number> {
-  const parsed = parseLoadOptions(argv);
+  const parsed = parseLoadOptions(withDefaultProfile(argv));
   if (parsed.kind === 'help') return 0;
   if (parsed.kind === 'usage') return EXIT_USAGE;
   const { options } = parsed;

@@ -79,6 +79,15 @@ interface RawOptions {
   readonly serverArgs?: string;
 }
 
+const DEFAULT_PROFILE: Profile = 'device-auth';
+
+/** Adds the default profile to a command line that is empty or has only options. */
+export function withDefaultProfile(argv: readonly string[]): readonly string[] {
+  const hasOnlyOptions =
+    (argv[0]?.startsWith('-') ?? true) && argv.every((word) => profileNamed(word) === undefined);
+  return hasOnlyOptions ? [DEFAULT_PROFILE, ...argv] : argv;
+}
+
 /** Parses `argv` without the program's own two entries. Prints help and usage errors itself. */
 export function parseLoadOptions(argv: readonly string[]): ParsedOptions {
   if (argv.includes('--list')) {
@@ -103,7 +112,7 @@ function command(action: (options: LoadOptions) => void): Command {
   const program = new Command('npm run load --')
     .description('Measure servers under load and validate every response.')
     .exitOverride()
-    .argument('<profile>', `one of: ${names}`, (value) => {
+    .argument('<profile>', `one of: ${names} (default: ${DEFAULT_PROFILE})`, (value) => {
       if (profileNamed(value) === undefined) {
         throw new InvalidArgumentError(`Known profiles: ${names}.`);
       }
