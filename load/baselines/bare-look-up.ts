@@ -12,7 +12,8 @@ import { readFileSync } from 'node:fs';
 import { digestOf } from '../../src/credentials/secrets.js';
 import { RequestIds } from '../../src/http/request/request-id.js';
 import { systemRandom } from '../../src/runtime/random.js';
-import { baselineOptions, listenUntilSigterm } from './baseline-process.js';
+import { baselineOptions } from './baseline-process.js';
+import { listenUntilSigterm } from './uws-process.js';
 
 export interface KnownDevice {
   readonly id: string;

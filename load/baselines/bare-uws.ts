@@ -9,7 +9,8 @@
  */
 import uWS from 'uWebSockets.js';
 import { readFileSync } from 'node:fs';
-import { baselineOptions, listenUntilSigterm } from './baseline-process.js';
+import { baselineOptions } from './baseline-process.js';
+import { listenUntilSigterm } from './uws-process.js';
 
 /** The headers exclude `content-length` and those that uWebSockets.js always adds. */
 export interface ConstantResponse {

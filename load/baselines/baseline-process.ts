@@ -1,5 +1,4 @@
 /** Startup code shared by all baselines: parses options and reports the listening address. */
-import uWS, { type TemplatedApp } from 'uWebSockets.js';
 import { renameSync, writeFileSync } from 'node:fs';
 import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -30,18 +29,6 @@ export function announceReady(readyFile: string, url: string, pid = process.pid)
 }
 
 /** Listens on a free loopback port until SIGTERM, and announces the address. */
-export function listenUntilSigterm(app: TemplatedApp, readyFile: string): void {
-  app.listen('127.0.0.1', 0, (socket) => {
-    if (!socket) throw new Error('The baseline cannot listen on the loopback address.');
-    process.once('SIGTERM', () => {
-      app.close();
-      process.exit(0);
-    });
-    announceReady(readyFile, `http://127.0.0.1:${uWS.us_socket_local_port(socket)}`);
-  });
-}
-
-/** Like `listenUntilSigterm`, for a `node:http` server. */
 export function serveUntilSigterm(server: Server, readyFile: string): void {
   // Connections stay open between rounds, so that no request races with an idle close.
   server.keepAliveTimeout = 0;

@@ -14,6 +14,10 @@ export interface RunContext {
   readonly startedAt: string;
   /** Prints a progress message on stderr. */
   readonly progress: (line: string) => void;
+  /** Adds a line to the report, such as why a baseline is missing. */
+  readonly note: (line: string) => void;
+  /** The lines passed to `note` so far. */
+  readonly notes: readonly string[];
   /** Registers a cleanup step. Steps run in reverse order, even if the profile throws. */
   readonly onEnd: (stop: () => Promise<void>) => void;
 }
@@ -49,6 +53,7 @@ export async function withRunContext<Result>(
     options.generator === 'wrk' ? new WrkGenerator(directory) : new AutocannonGenerator();
   const ends: (() => Promise<void>)[] = [() => generator.stop()];
   const errors: unknown[] = [];
+  const notes: string[] = [];
   let result: Result | undefined;
   try {
     result = await profile({
@@ -56,6 +61,8 @@ export async function withRunContext<Result>(
       generator,
       startedAt: new Date().toISOString(),
       progress: (line) => process.stderr.write(`load: ${line}\n`),
+      note: (line) => notes.push(line),
+      notes,
       onEnd: (stop) => ends.push(stop),
     });
   } catch (error) {

@@ -10,6 +10,7 @@ import { FEW_SUBJECTS, type LoadOptions } from '../harness/options.js';
 import { cpuRatio, type Measured } from '../harness/rounds.js';
 import type { RunContext } from '../harness/run-context.js';
 import { HALOS, type LoadReport, mandatoryVerdicts, reportOf, verdict } from '../report/report.js';
+import { bareRatio, bareVerdicts, chooseBareBaselines } from '../servers/bare-baselines.js';
 import { BudgetServers, type BudgetTarget } from '../servers/budget-servers.js';
 
 export async function runBudgetCheck(
@@ -25,18 +26,19 @@ export async function runBudgetCheck(
     halos,
     await servers.halos(`${HALOS}-many`, many),
     await bare(servers, halos, context),
-    await servers.fastify(many),
+    ...(await servers.fastify(many)),
   ];
   const measured = await servers.measure(targets);
-  const [ofFew, ofMany, ofBare, fastify] = measured as [Measured, Measured, Measured, Measured];
-  const cpuOfBare = cpuRatio(ofFew, ofBare);
+  const [ofFew, ofMany, ofBare, fastify] = measured as [Measured, Measured, Measured, Measured?];
+  const ratio = bareRatio(ofFew, ofBare);
+  const ofFastify = fastify === undefined ? {} : { fastifyCpuOfHalos: cpuRatio(fastify, ofFew) };
   const manyOfFew = cpuRatio(ofMany, ofFew);
   return reportOf(options, context, servers.databases, {
     measured,
-    facts: { cpuOfBare, manyOfFew, fastifyCpuOfHalos: cpuRatio(fastify, ofFew), subjects },
+    facts: { ...ratio, manyOfFew, ...ofFastify, subjects },
     verdicts: [
       ...mandatoryVerdicts(measured),
-      verdict('CPU / bare uWebSockets.js', cpuOfBare, ['at most', 4, ' times']),
+      ...bareVerdicts(ratio, 4),
       verdict('CPU with many subjects / few', manyOfFew, ['at most', 1.1, ' times']),
     ],
   });
@@ -59,7 +61,7 @@ async function bare(
     responseFile,
     JSON.stringify({ headers: applicationHeaders(response.headers), body }),
   );
-  const name = 'bare-uws';
+  const name = chooseBareBaselines(context).constant;
   const server = await servers.baseline(name, name, ['--answer', responseFile]);
   return { ...halos, name, servers: [server] };
 }

@@ -1,7 +1,7 @@
 /**
  * Device authentication at saturation. Compares Halos with the upper bound (bare uWebSockets.js),
  * with the same plus an in-thread lookup, and with a conventional baseline (Fastify with one query
- * per request).
+ * per request). Where uWebSockets.js cannot load, `node:http` replaces it.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,8 +23,9 @@ import { measureInTurn, type Target } from '../harness/rounds.js';
 import type { RunContext } from '../harness/run-context.js';
 import { meanBatch, type ReadBatches, readBatches } from '../harness/server-metrics.js';
 import { HALOS, type LoadReport, reportOf } from '../report/report.js';
+import { chooseBareBaselines } from '../servers/bare-baselines.js';
 import { startBaseline } from '../servers/baseline-servers.js';
-import { LoadDatabases } from '../servers/databases.js';
+import { type LoadDatabases, startDatabasesIfAvailable } from '../servers/databases.js';
 import { type HaloServers, startHalo } from '../servers/halo-servers.js';
 import { makeHaloStorage, seedDevices } from '../servers/halo-store.js';
 import type { ServerProcess } from '../servers/server-process.js';
@@ -38,8 +39,7 @@ export async function runDeviceAuth(
   options: LoadOptions,
   context: RunContext,
 ): Promise<LoadReport> {
-  const databases = await LoadDatabases.start(context.directory);
-  context.onEnd(() => databases.stop());
+  const databases = await startDatabasesIfAvailable(options, context);
   const storage = await makeHaloStorage(options.backend, HALOS, context.directory, databases);
   // Enrolling more through the API would take longer than the measurement.
   const seeded = options.devices > ENROLLED_MAX;
@@ -66,7 +66,7 @@ export async function runDeviceAuth(
     ...(options.rate === undefined ? {} : { ratePerSecond: options.rate }),
     roundMs: (options.durationSeconds * 1000) / options.rounds,
     rounds: options.rounds,
-    databaseCpuMs: () => databases.cpuMs(),
+    databaseCpuMs: () => databases?.cpuMs() ?? 0,
     progress: context.progress,
   });
   const batchesAfter = await batchesOf(halo);
@@ -132,7 +132,7 @@ async function checkHalo(
 async function startTargets(
   halo: HaloServers,
   devices: EnrolledDevices,
-  databases: LoadDatabases,
+  databases: LoadDatabases | undefined,
   context: RunContext,
 ): Promise<Target[]> {
   context.progress('checking each credential');
@@ -142,32 +142,40 @@ async function startTargets(
   const responseFile = join(context.directory, 'answer.json');
   const headers = await responseHeaders(firstOf(halo.servers).url, firstOf(devices.valid));
   writeFileSync(responseFile, JSON.stringify({ headers, body: constant.body }));
-  const bare = await startBaseline('bare-uws', ['--answer', responseFile], context);
-  const lookUp = await startLookUp(devices.valid, context);
-  const urlFile = await databases.create('baseline');
-  await databases.fillBaseline('baseline', devices.valid);
-  const fastify = await startBaseline('fastify-pg', ['--database-url-file', urlFile], context);
-  return [
+  const baselines = chooseBareBaselines(context);
+  const bare = await startBaseline(baselines.constant, ['--answer', responseFile], context);
+  const lookUps = [await startLookUp(baselines.lookUp, devices.valid, context)];
+  if (databases !== undefined) lookUps.push(await startFastify(databases, devices.valid, context));
+  const targets: Target[] = [
     { name: HALOS, servers: halo.servers, answers },
     {
-      name: 'bare-uws',
+      name: bare.name,
       servers: [bare],
       answers: answers.map(({ credential }) => ({ ...constant, credential })),
     },
-    {
-      name: 'bare-look-up',
-      servers: [lookUp],
-      answers: await checkedResponses(lookUp.url, devices.valid),
-    },
-    {
-      name: 'fastify-pg',
-      servers: [fastify],
-      answers: await checkedResponses(fastify.url, devices.valid),
-    },
   ];
+  for (const server of lookUps) {
+    const own = await checkedResponses(server.url, devices.valid);
+    targets.push({ name: server.name, servers: [server], answers: own });
+  }
+  return targets;
 }
 
-function startLookUp(devices: readonly LoadDevice[], context: RunContext): Promise<ServerProcess> {
+async function startFastify(
+  databases: LoadDatabases,
+  devices: readonly LoadDevice[],
+  context: RunContext,
+): Promise<ServerProcess> {
+  const urlFile = await databases.create('baseline');
+  await databases.fillBaseline('baseline', devices);
+  return startBaseline('fastify-pg', ['--database-url-file', urlFile], context);
+}
+
+function startLookUp(
+  name: string,
+  devices: readonly LoadDevice[],
+  context: RunContext,
+): Promise<ServerProcess> {
   const devicesFile = join(context.directory, 'devices.json');
   const known = devices.map(({ id, user, credential }) => ({
     id,
@@ -175,7 +183,7 @@ function startLookUp(devices: readonly LoadDevice[], context: RunContext): Promi
     digest: digestOf(credential),
   }));
   writeFileSync(devicesFile, JSON.stringify(known), { mode: 0o600 });
-  return startBaseline('bare-look-up', ['--devices', devicesFile], context);
+  return startBaseline(name, ['--devices', devicesFile], context);
 }
 
 function firstOf<Item>(items: readonly Item[]): Item {

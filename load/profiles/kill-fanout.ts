@@ -4,18 +4,17 @@
  * machine, so their share of the time is also measured.
  */
 import { setTimeout as wait } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { ConnectionGroup } from '../generators/kill-streams.js';
 import { timedKill } from '../generators/stream-clients.js';
 import type { LoadOptions } from '../harness/options.js';
 import type { RunContext } from '../harness/run-context.js';
 import { type LoadReport, reportOf, verdict } from '../report/report.js';
 import { percentileOf } from '../report/statistics.js';
+import { chooseBareBaselines, ON_UWS } from '../servers/bare-baselines.js';
+import { startBaseline } from '../servers/baseline-servers.js';
 import { startOnPostgres } from '../servers/halo-on-postgres.js';
-import { READY_WITHIN_MS } from '../servers/halo-servers.js';
-import { ServerProcess } from '../servers/server-process.js';
+import type { ServerProcess } from '../servers/server-process.js';
 
-const BARE = fileURLToPath(new URL('../baselines/bare-publish.js', import.meta.url));
 /** Connections on the other replica. */
 const FAR_STREAMS = 500;
 /** With 100 kills, the p99 excludes only the slowest. */
@@ -30,7 +29,7 @@ export async function runKillFanout(
   const { servers, adminToken, databases } = await startOnPostgres(options, context, 2);
   const [near, far] = servers;
   if (near === undefined || far === undefined) throw new Error('Two replicas are needed.');
-  const bare = await startBare(context);
+  const bare = await startBaseline(chooseBareBaselines(context).publish, [], context);
   const count = options.streams ?? 0;
   const emptyBytes = near.usage().rssBytes;
   const fanout = {
@@ -46,6 +45,7 @@ export async function runKillFanout(
   for (let round = 0; round < KILLS; round += 1) took.push(await timeKill(fanout, `load-${round}`));
   const facts = {
     ...percentiles(took),
+    ...baselinePercentiles(took, bare),
     serverCpuMsPerKill: mean(took.map(({ serverCpuMs }) => serverCpuMs)),
     clientCpuMsPerKill: mean(took.map(({ clientCpuMs }) => clientCpuMs)),
     rssWithoutStreamsMb: emptyBytes / 1e6,
@@ -59,18 +59,6 @@ export async function runKillFanout(
     facts,
     verdicts,
   });
-}
-
-async function startBare(context: RunContext): Promise<ServerProcess> {
-  const bare = await ServerProcess.start({
-    name: 'bare-publish',
-    script: BARE,
-    args: [],
-    directory: context.directory,
-    readyWithinMs: READY_WITHIN_MS,
-  });
-  context.onEnd(() => bare.stop());
-  return bare;
 }
 
 /** Time from a kill request to the last frame. */
@@ -112,19 +100,26 @@ async function timeKill(fanout: Fanout, name: string): Promise<Took> {
   };
 }
 
-type Percentiles = Record<`${'near' | 'far' | 'bare'}${'P50' | 'P99'}Ms`, number>;
+type Percentiles = Record<`${'near' | 'far'}${'P50' | 'P99'}Ms`, number>;
 
 function percentiles(took: readonly Took[]): Percentiles {
   const near = took.map(({ nearMs }) => nearMs);
   const far = took.map(({ farMs }) => farMs);
-  const bare = took.map(({ bareMs }) => bareMs);
   return {
     nearP50Ms: percentileOf(near, 50),
     nearP99Ms: percentileOf(near, 99),
     farP50Ms: percentileOf(far, 50),
     farP99Ms: percentileOf(far, 99),
-    bareP50Ms: percentileOf(bare, 50),
-    bareP99Ms: percentileOf(bare, 99),
+  };
+}
+
+/** Named after the baseline, so that those of `ws` are never recorded as uWebSockets.js's. */
+function baselinePercentiles(took: readonly Took[], bare: ServerProcess): Record<string, number> {
+  const prefix = bare.name === ON_UWS.publish ? 'bare' : 'nodeWs';
+  const times = took.map(({ bareMs }) => bareMs);
+  return {
+    [`${prefix}P50Ms`]: percentileOf(times, 50),
+    [`${prefix}P99Ms`]: percentileOf(times, 99),
   };
 }
 

@@ -16,6 +16,7 @@ import { sendCalls } from '../generators/model-calls.js';
 import type { LoadOptions } from '../harness/options.js';
 import { measureTurns } from '../harness/rounds.js';
 import type { RunContext } from '../harness/run-context.js';
+import { figure } from '../report/figures.js';
 import { type LoadReport, mandatoryVerdicts, reportOf, verdict } from '../report/report.js';
 import { LoadDatabases } from '../servers/databases.js';
 import { startHalo } from '../servers/halo-servers.js';
@@ -121,7 +122,9 @@ export async function runReports(options: LoadOptions, context: RunContext): Pro
     const cpuMs = (): number => (databases?.cpuMs() ?? 0) + server.usage().cpuMs;
     const beforeMs = cpuMs();
     times.push(await timed(path));
-    progress(`${path}: ${times.at(-1)?.toFixed(0)} ms, ${cpuMs() - beforeMs} ms of CPU time`);
+    progress(
+      `${path}: ${times.at(-1)?.toFixed(0)} ms, ${figure(cpuMs() - beforeMs)} ms of CPU time`,
+    );
   }
   const largestMs = times.pop() ?? 0;
   const measured = await measureAdmissions(() => timed(LARGEST), {

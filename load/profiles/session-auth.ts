@@ -28,6 +28,12 @@ import {
   type Verdict,
   verdict,
 } from '../report/report.js';
+import {
+  type BareRatio,
+  bareRatio,
+  bareVerdicts,
+  chooseBareBaselines,
+} from '../servers/bare-baselines.js';
 import { startBaseline } from '../servers/baseline-servers.js';
 import { LoadDatabases } from '../servers/databases.js';
 import { type HaloServers, startHalo } from '../servers/halo-servers.js';
@@ -91,7 +97,8 @@ async function startTargets(
   const [{ body, user, device } = { body: '', user: '', device: '' }] = answers;
   const responseFile = join(context.directory, 'answer.json');
   writeFileSync(responseFile, JSON.stringify({ headers: applicationHeaders(headers), body }));
-  const bare = await startBaseline('bare-uws', ['--answer', responseFile], context);
+  const { constant } = chooseBareBaselines(context);
+  const bare = await startBaseline(constant, ['--answer', responseFile], context);
   return [
     { name: HALOS, servers, answers, requestKind: 'people' },
     {
@@ -101,7 +108,7 @@ async function startTargets(
       path: DEVICE_AUTH_PATH,
     },
     {
-      name: 'bare-uws',
+      name: bare.name,
       servers: [bare],
       answers: answers.map(({ credential }) => ({ credential, body, user, device })),
       requestKind: 'people',
@@ -109,24 +116,21 @@ async function startTargets(
   ];
 }
 
-interface Ratios extends Readonly<Record<string, number>> {
-  readonly cpuOfBare: number;
-  readonly cpuOfDeviceAuth: number;
-}
+type Ratios = BareRatio & { readonly cpuOfDeviceAuth: number };
 
 /** Server CPU per request, round by round. */
 function ratios([people, devices, bare]: readonly Measured[]): Ratios {
   if (people === undefined || devices === undefined || bare === undefined) {
     throw new Error('A server was not measured.');
   }
-  return { cpuOfBare: cpuRatio(people, bare), cpuOfDeviceAuth: cpuRatio(people, devices) };
+  return { ...bareRatio(people, bare), cpuOfDeviceAuth: cpuRatio(people, devices) };
 }
 
 /** As in device-auth, the targets apply only to one saturated server. */
-function targetVerdicts({ cpuOfBare, cpuOfDeviceAuth }: Ratios, options: LoadOptions): Verdict[] {
+function targetVerdicts(facts: Ratios, options: LoadOptions): Verdict[] {
   if (options.rate !== undefined || options.replicas > 1) return [];
   return [
-    verdict('CPU / bare uWebSockets.js', cpuOfBare, ['at most', 1.6, ' times']),
-    verdict('CPU / device-auth', cpuOfDeviceAuth, ['at most', 1.25, ' times']),
+    ...bareVerdicts(facts, 1.6),
+    verdict('CPU / device-auth', facts.cpuOfDeviceAuth, ['at most', 1.25, ' times']),
   ];
 }

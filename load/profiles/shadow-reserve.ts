@@ -3,11 +3,13 @@
  * is one `UPDATE … WHERE` per job. Each server's final count must match its responses.
  */
 
+import { chooseFront } from '../../src/http/front/choose-front.js';
 import type { LoadOptions } from '../harness/options.js';
-import { cpuRatio, type Measured, rateRatio } from '../harness/rounds.js';
+import type { Measured } from '../harness/rounds.js';
 import type { RunContext } from '../harness/run-context.js';
 import { HALOS, type LoadReport, mandatoryVerdicts, reportOf, verdict } from '../report/report.js';
 import { BudgetServers } from '../servers/budget-servers.js';
+import { compareWithFastify, rateVerdicts } from './holds.js';
 
 export async function runShadowReserve(
   options: LoadOptions,
@@ -15,22 +17,19 @@ export async function runShadowReserve(
 ): Promise<LoadReport> {
   const servers = await BudgetServers.start(options, context);
   const update = await servers.fastify({ requestKind: 'hold', subjects: 1, records: 1 });
-  const targets = [await servers.shadow(HALOS), update];
+  const targets = [await servers.shadow(HALOS), ...update];
   const measured = await servers.measure(targets);
   const miscounted = await servers.miscounted(targets);
-  const [shadow, fastify] = measured as [Measured, Measured];
-  const ofFastify = rateRatio(shadow, fastify);
+  const [shadow, fastify] = measured as [Measured, Measured?];
   return reportOf(options, context, servers.databases, {
     measured,
-    facts: {
-      fastifyPerSecond: fastify.requestsPerSecond,
-      ofFastify,
-      fastifyCpuOfHalos: cpuRatio(fastify, shadow),
-    },
+    // halo-shadow does not log its front end, and selects it in the same way.
+    front: chooseFront('auto').kind,
+    facts: fastify === undefined ? {} : compareWithFastify(shadow, fastify),
     verdicts: [
       ...mandatoryVerdicts(measured),
       verdict('uncounted reservations', miscounted, ['at most', 0, ''], true),
-      verdict('reservations/s / one UPDATE each', ofFastify, ['at least', 10, ' times']),
+      ...rateVerdicts('reservations/s / one UPDATE each', shadow, fastify, 10),
     ],
   });
 }

@@ -26,12 +26,12 @@ const otherCores: RecordColumn = [
   ({ measured }) => Math.max(...measured.map((row) => row.otherCores)),
 ];
 
-/** CPU per request of the last baseline divided by that of Halos, both including the database. */
+/** CPU per request of Fastify divided by that of Halos, both including the database. */
 const cpuWithDatabase: RecordColumn[1] = ({ measured }) => {
   const first = measured[0];
-  const last = measured.at(-1);
-  if (first === undefined || last === undefined) return undefined;
-  return (last.serverCpuUs + last.databaseCpuUs) / (first.serverCpuUs + first.databaseCpuUs);
+  const fastify = measured.find(({ name }) => name === 'fastify-pg');
+  if (first === undefined || fastify === undefined) return undefined;
+  return (fastify.serverCpuUs + fastify.databaseCpuUs) / (first.serverCpuUs + first.databaseCpuUs);
 };
 
 const ofCerbos: RecordColumn[1] = ({ facts: { oneServerPerSecond, cerbosPerSecond } }) =>

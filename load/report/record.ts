@@ -6,9 +6,9 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { LoadOptions } from '../harness/options.js';
 import { PROFILES, profileNamed } from '../harness/profile-list.js';
-import { figure } from './figures.js';
+import { figure, NOT_MEASURED } from './figures.js';
 import { RECORD_COLUMNS, type RecordColumn } from './record-columns.js';
-import type { LoadReport, Machine } from './report.js';
+import type { LoadReport } from './report.js';
 
 /** Relative to the repository root, where `npm run` starts scripts. */
 export const RECORD_FILE = 'docs/reference/performance.md';
@@ -16,7 +16,6 @@ const BEGIN = '<!-- figures: written by `npm run load -- … --record` -->';
 const END = '<!-- end of figures -->';
 const COMMAND = 'Command';
 const MACHINE = 'Machine';
-const NOT_MEASURED = '–';
 
 /** A row's cells, by column heading. */
 type Row = ReadonlyMap<string, string>;
@@ -84,13 +83,13 @@ function rowOf(report: LoadReport): Row {
   return new Map([
     [COMMAND, `\`${commandOf(report.options)}\``],
     ...columns.map((column): [string, string] => [column[0], cellOf(report, column)]),
-    [MACHINE, machineText(report.machine)],
+    [MACHINE, machineText(report)],
   ]);
 }
 
 function cellOf(report: LoadReport, [, of]: RecordColumn): string {
   const value = of(report);
-  return value === undefined || Number.isNaN(value) ? NOT_MEASURED : figure(value);
+  return value === undefined ? NOT_MEASURED : figure(value);
 }
 
 /** The arguments of `npm run load --` that repeat a run, omitting the profile's defaults. */
@@ -116,10 +115,12 @@ export function commandOf(options: LoadOptions): string {
   return `${options.profile}${given.join('')}`;
 }
 
-function machineText({ cores, processor, node, postgres, fsync, postgresFsync }: Machine): string {
+function machineText({ machine, front }: LoadReport): string {
+  const { cores, processor, node, postgres, fsync, postgresFsync } = machine;
   return [
     `${cores} × ${processor}`,
     `Node ${node.slice(1)}`,
+    ...(front === 'portable' ? ['portable front end'] : []),
     ...(postgres === '' ? [] : [`PostgreSQL ${postgres}`]),
     `fsync ${figure((postgresFsync ?? fsync).p50Ms)} ms`,
   ].join(', ');

@@ -5,7 +5,8 @@ import type { LoadOptions } from '../harness/options.js';
 import type { Measured } from '../harness/rounds.js';
 import type { RunContext } from '../harness/run-context.js';
 import type { LoadDatabases } from '../servers/databases.js';
-import { figure, table } from './figures.js';
+import { type FrontEnd, loggedFrontEnd } from '../servers/front-end.js';
+import { figure, fixed, NOT_MEASURED, table } from './figures.js';
 
 /** A target for a figure, and whether it was met. */
 export interface Verdict {
@@ -47,11 +48,16 @@ export interface KindMeasured {
   readonly maxMs: number;
 }
 
+/** A figure that could not be measured is NaN, which is `null` in JSON. */
 export interface LoadReport {
   readonly profile: string;
   readonly startedAt: string;
   readonly options: LoadOptions;
   readonly machine: Machine;
+  /** The HTTP front end of the server under test. Absent if no server reported one. */
+  readonly front?: FrontEnd;
+  /** How this run differs from the usual method, such as a replaced or missing baseline. */
+  readonly notes?: readonly string[];
   readonly measured: readonly Measured[];
   /** By kind of request, in profiles that send several. */
   readonly kinds?: readonly KindMeasured[];
@@ -97,15 +103,19 @@ const P95_LIMIT_MS = 50;
 /** Adds the run's options and machine details to a profile's results. */
 export async function reportOf(
   options: LoadOptions,
-  context: Pick<RunContext, 'directory' | 'startedAt'>,
+  context: Pick<RunContext, 'directory' | 'startedAt' | 'notes'>,
   databases: LoadDatabases | undefined,
-  found: Pick<LoadReport, 'facts' | 'verdicts'> & Partial<Pick<LoadReport, 'measured' | 'kinds'>>,
+  found: Pick<LoadReport, 'facts' | 'verdicts'> &
+    Partial<Pick<LoadReport, 'measured' | 'kinds' | 'front'>>,
 ): Promise<LoadReport> {
+  const front = loggedFrontEnd(context.directory);
   return {
     profile: options.profile,
     startedAt: context.startedAt,
     options,
     machine: await machineFacts(context.directory, databases),
+    ...(front === undefined ? {} : { front }),
+    notes: context.notes,
     measured: [],
     ...found,
     ok: isOk(found.verdicts, options.enforce),
@@ -136,11 +146,18 @@ export function isOk(verdicts: readonly Verdict[], enforce: boolean): boolean {
   return verdicts.every(({ met, mandatory }) => met || !(mandatory || enforce));
 }
 
+const FRONT_ENDS: Readonly<Record<FrontEnd, string>> = {
+  native: 'native (uWebSockets.js)',
+  portable: 'portable',
+};
+
 /** The report as text for a terminal. */
 export function reportText(report: LoadReport): string {
   return [
     ...settingLines(report),
     ...machineLines(report.machine),
+    ...(report.front === undefined ? [] : [`HTTP front end: ${FRONT_ENDS[report.front]}`]),
+    ...(report.notes ?? []),
     '',
     ...serverTable(report.measured),
     ...kindTable(report.kinds ?? []),
@@ -188,27 +205,28 @@ function machineLines(machine: Machine): string[] {
 
 const SERVER_COLUMNS = [
   ['server', ({ name }) => name],
-  ['req/s', ({ requestsPerSecond }) => requestsPerSecond.toFixed(0)],
-  ['p50 ms', ({ p50Ms }) => p50Ms.toFixed(2)],
-  ['p95 ms', ({ p95Ms }) => p95Ms.toFixed(2)],
-  ['p99 ms', ({ p99Ms }) => p99Ms.toFixed(2)],
-  ['max ms', ({ maxMs }) => maxMs.toFixed(1)],
+  ['req/s', ({ requestsPerSecond }) => fixed(requestsPerSecond, 0)],
+  ['p50 ms', ({ p50Ms }) => fixed(p50Ms, 2)],
+  ['p95 ms', ({ p95Ms }) => fixed(p95Ms, 2)],
+  ['p99 ms', ({ p99Ms }) => fixed(p99Ms, 2)],
+  ['max ms', ({ maxMs }) => fixed(maxMs, 1)],
   ['err', ({ errors }) => String(errors)],
   ['wrong', ({ wrong }) => String(wrong)],
-  ['CPU µs', ({ serverCpuUs }) => serverCpuUs.toFixed(2)],
-  ['db µs', ({ databaseCpuUs }) => databaseCpuUs.toFixed(2)],
-  ['cores', ({ serverCores }) => serverCores.toFixed(2)],
-  ['gen.', ({ generatorCores }) => generatorCores.toFixed(2)],
-  ['RSS MB', ({ rssBytes }) => (rssBytes / 1e6).toFixed(0)],
+  ['CPU µs', ({ serverCpuUs }) => fixed(serverCpuUs, 2)],
+  ['db µs', ({ databaseCpuUs }) => fixed(databaseCpuUs, 2)],
+  ['cores', ({ serverCores }) => fixed(serverCores, 2)],
+  ['gen.', ({ generatorCores }) => fixed(generatorCores, 2)],
+  ['RSS MB', ({ rssBytes }) => fixed(rssBytes / 1e6, 0)],
 ] as const satisfies readonly (readonly [title: string, cell: (row: Measured) => string])[];
 
 function serverTable(rows: readonly Measured[]): string[] {
   if (rows.length === 0) return [];
   const others = Math.max(...rows.map(({ otherCores }) => otherCores));
+  const background = Number.isNaN(others) ? 'was not measured' : `used ${fixed(others, 2)} cores`;
   return [
     ...table(rows, SERVER_COLUMNS),
     'CPU and db: server and PostgreSQL time per request; cores and gen.: cores used by the',
-    `server and the generator. Background load used ${others.toFixed(2)} cores.`,
+    `server and the generator. Background load ${background}.`,
   ];
 }
 
@@ -218,14 +236,17 @@ function kindTable(rows: readonly KindMeasured[]): string[] {
     : table(rows, [
         ['requests', ({ kind }) => kind],
         ['responses', ({ answered }) => String(answered)],
-        ['p50 ms', ({ p50Ms }) => p50Ms.toFixed(2)],
-        ['p95 ms', ({ p95Ms }) => p95Ms.toFixed(2)],
-        ['p99 ms', ({ p99Ms }) => p99Ms.toFixed(2)],
-        ['max ms', ({ maxMs }) => maxMs.toFixed(1)],
+        ['p50 ms', ({ p50Ms }) => fixed(p50Ms, 2)],
+        ['p95 ms', ({ p95Ms }) => fixed(p95Ms, 2)],
+        ['p99 ms', ({ p99Ms }) => fixed(p99Ms, 2)],
+        ['max ms', ({ maxMs }) => fixed(maxMs, 1)],
       ]);
 }
 
 function verdictLine({ what, measured, bound, limit, unit, met, mandatory }: Verdict): string {
-  const mark = met ? 'met   ' : mandatory ? 'FAILED' : 'missed';
-  return `${mark}  ${what}: ${figure(measured)}${unit}, target ${bound} ${figure(limit)}${unit}`;
+  const isMeasured = !Number.isNaN(measured);
+  const unmet = isMeasured ? 'missed' : NOT_MEASURED.padEnd(6);
+  const mark = met ? 'met   ' : mandatory ? 'FAILED' : unmet;
+  const value = isMeasured ? `${figure(measured)}${unit}` : 'not measured';
+  return `${mark}  ${what}: ${value}, target ${bound} ${figure(limit)}${unit}`;
 }

@@ -13,7 +13,7 @@ import { JobWorker } from '../generators/job-process.js';
 import type { LoadOptions } from '../harness/options.js';
 import { type Measurable, type Measured, measureTurns } from '../harness/rounds.js';
 import type { RunContext } from '../harness/run-context.js';
-import { LoadDatabases } from './databases.js';
+import { type LoadDatabases, startDatabasesIfAvailable } from './databases.js';
 import { READY_WITHIN_MS, startHalo, storageArgs } from './halo-servers.js';
 import { makeHaloStorage } from './halo-store.js';
 import { ServerProcess } from './server-process.js';
@@ -48,13 +48,12 @@ export class BudgetServers {
   private constructor(
     private readonly options: LoadOptions,
     private readonly context: RunContext,
-    readonly databases: LoadDatabases,
+    readonly databases: LoadDatabases | undefined,
     private readonly worker: JobWorker<BudgetsJob, LoadResult>,
   ) {}
 
   static async start(options: LoadOptions, context: RunContext): Promise<BudgetServers> {
-    const databases = await LoadDatabases.start(context.directory);
-    context.onEnd(() => databases.stop());
+    const databases = await startDatabasesIfAvailable(options, context);
     const worker = new JobWorker<BudgetsJob, LoadResult>('./budgets-process.js');
     context.onEnd(() => worker.stop());
     return new BudgetServers(options, context, databases, worker);
@@ -119,13 +118,17 @@ export class BudgetServers {
     };
   }
 
-  /** Starts Fastify, which runs one statement per hold, record or check. */
-  async fastify(job: BudgetTarget['job']): Promise<BudgetTarget> {
+  /**
+   * Starts Fastify, which runs one statement per hold, record or check. Returns no target on a
+   * machine without PostgreSQL.
+   */
+  async fastify(job: BudgetTarget['job']): Promise<BudgetTarget[]> {
+    if (this.databases === undefined) return [];
     const name = 'fastify-pg';
     const urlFile = await this.databases.create('baseline');
     const args = ['--database-url-file', urlFile, '--subjects', String(job.subjects)];
     const server = await this.baseline(name, 'fastify-budgets', args);
-    return { name, servers: [server], token: 'none', job };
+    return [{ name, servers: [server], token: 'none', job }];
   }
 
   async baseline(name: string, script: string, args: readonly string[]): Promise<ServerProcess> {
@@ -161,7 +164,7 @@ export class BudgetServers {
     return measureTurns(targets, runLoad, {
       roundMs: (options.durationSeconds * 1000) / options.rounds,
       rounds: options.rounds,
-      databaseCpuMs: () => databases.cpuMs(),
+      databaseCpuMs: () => databases?.cpuMs() ?? 0,
       progress: context.progress,
     });
   }

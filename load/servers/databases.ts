@@ -3,14 +3,43 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import pg from 'pg';
 import { digestOf } from '../../src/credentials/secrets.js';
+import { findPostgres } from '../../test/fixtures/postgres/binaries.js';
 import { type PostgresServer, startPostgres } from '../../test/fixtures/postgres/server.js';
 import type { LoadDevice } from '../data/devices.js';
+import type { LoadOptions } from '../harness/options.js';
 import { treeCpuMs } from '../harness/process-usage.js';
+import type { RunContext } from '../harness/run-context.js';
 
 /** Two pools of 16 for each of 8 replicas, the baseline's 16, and the superuser's. */
 const CONNECTIONS_MAX = 300;
 /** Rows per INSERT: a few hundred kilobytes of parameters. */
 const ROWS_PER_INSERT = 5_000;
+
+/**
+ * Starts PostgreSQL for a profile with a Fastify baseline, and stops it when the run ends. With the
+ * file backend only that baseline needs it, so a machine without PostgreSQL gets undefined and a
+ * note in the report.
+ */
+export async function startDatabasesIfAvailable(
+  { backend }: Pick<LoadOptions, 'backend'>,
+  context: Pick<RunContext, 'directory' | 'progress' | 'note' | 'onEnd'>,
+  findServer: () => Promise<unknown> = findPostgres,
+): Promise<LoadDatabases | undefined> {
+  if (backend === 'file') {
+    try {
+      await findServer();
+    } catch (error) {
+      context.progress(error instanceof Error ? error.message : String(error));
+      context.note(
+        'PostgreSQL is unavailable, so this run has no Fastify baseline or its targets.',
+      );
+      return undefined;
+    }
+  }
+  const databases = await LoadDatabases.start(context.directory);
+  context.onEnd(() => databases.stop());
+  return databases;
+}
 
 export class LoadDatabases {
   private constructor(
@@ -20,6 +49,9 @@ export class LoadDatabases {
 
   /** Enables fsync, as in production. */
   static async start(directory: string, env: Record<string, string> = {}): Promise<LoadDatabases> {
+    await findPostgres().catch((cause: unknown) => {
+      throw new Error('This run cannot start without PostgreSQL', { cause });
+    });
     const server = await startPostgres({ fsync: true, maxConnections: CONNECTIONS_MAX, env });
     return new LoadDatabases(server, directory);
   }

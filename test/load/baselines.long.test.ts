@@ -13,6 +13,7 @@ import { LoadDatabases } from '../../load/servers/databases.js';
 import { ServerProcess } from '../../load/servers/server-process.js';
 import { digestOf, mintSecret } from '../../src/credentials/secrets.js';
 import { systemRandom } from '../../src/runtime/random.js';
+import { BARE } from './fixtures/load-run.js';
 
 function scriptOf(name: string): string {
   return fileURLToPath(new URL(`../../load/baselines/${name}.js`, import.meta.url));
@@ -24,7 +25,7 @@ const devices = ['ann', 'zo%C3%AB'].map((user, index) => ({
   credential: mintSecret('device', systemRandom),
 }));
 
-t.test('bare uWebSockets.js returns the constant response with only its headers', async (t) => {
+t.test('the bare baseline returns the constant response with only its headers', async (t) => {
   const directory = t.testdir({});
   const [device] = devices;
   const { id, user } = device!;
@@ -39,8 +40,8 @@ t.test('bare uWebSockets.js returns the constant response with only its headers'
   const body = JSON.stringify({ device: { id, user } });
   writeFileSync(responseFile, JSON.stringify({ headers, body }));
   const server = await ServerProcess.start({
-    name: 'bare-uws',
-    script: scriptOf('bare-uws'),
+    name: BARE.constant,
+    script: scriptOf(BARE.constant),
     args: ['--answer', responseFile],
     directory,
     readyWithinMs: 15_000,
@@ -65,8 +66,8 @@ t.test('the lookup baseline recognizes each device and responds like Halos', asy
   }));
   writeFileSync(devicesFile, JSON.stringify(known));
   const server = await ServerProcess.start({
-    name: 'bare-look-up',
-    script: scriptOf('bare-look-up'),
+    name: BARE.lookUp,
+    script: scriptOf(BARE.lookUp),
     args: ['--devices', devicesFile],
     directory,
     readyWithinMs: 15_000,
@@ -131,8 +132,8 @@ t.test('an incorrect response or a false accept stops a run before it measures',
   const body = JSON.stringify({ device: { id: one!.id, user: one!.user } });
   writeFileSync(responseFile, JSON.stringify({ headers, body }));
   const server = await ServerProcess.start({
-    name: 'bare-uws',
-    script: scriptOf('bare-uws'),
+    name: BARE.constant,
+    script: scriptOf(BARE.constant),
     args: ['--answer', responseFile],
     directory,
     readyWithinMs: 15_000,

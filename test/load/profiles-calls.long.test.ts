@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import t from 'tap';
-import { checkedReport, folder, run } from './fixtures/load-run.js';
+import { BARE, BARE_RATIO, checkedReport, folder, run } from './fixtures/load-run.js';
 
 t.test('decisions run at a fixed and at maximum rate, and each is in the audit log', async (t) => {
   const directory = folder(t);
@@ -108,7 +108,7 @@ t.test('checks are measured with few subjects and with many', async (t) => {
   const { measured, facts } = checkedReport(t, ended, json);
   t.strictSame(
     measured.map(({ name }) => name),
-    ['halos', 'halos-many', 'bare-uws', 'fastify-pg'],
+    ['halos', 'halos-many', BARE.constant, 'fastify-pg'],
   );
-  t.ok(facts['cpuOfBare']! > 0 && facts['manyOfFew']! > 0);
+  t.ok(facts[BARE_RATIO]! > 0 && facts['manyOfFew']! > 0);
 });

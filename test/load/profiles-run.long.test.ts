@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import t from 'tap';
-import { checkedReport, folder, run } from './fixtures/load-run.js';
+import { BARE, BARE_RATIO, checkedReport, folder, run } from './fixtures/load-run.js';
 
 t.test('session and device authentication are compared on one server', async (t) => {
   const directory = folder(t);
@@ -20,9 +20,9 @@ t.test('session and device authentication are compared on one server', async (t)
   const { measured, facts } = checkedReport(t, ended, json);
   t.strictSame(
     measured.map(({ name }) => name),
-    ['halos', 'device-auth', 'bare-uws'],
+    ['halos', 'device-auth', BARE.constant],
   );
-  t.ok(facts['cpuOfBare']! > 0 && facts['cpuOfDeviceAuth']! > 0);
+  t.ok(facts[BARE_RATIO]! > 0 && facts['cpuOfDeviceAuth']! > 0);
 });
 
 t.test('agent tokens are checked and exchanged, each next to its baseline', async (t) => {

@@ -4,10 +4,12 @@ import { deviceAuthRatios, deviceAuthVerdicts } from '../../load/harness/device-
 import { fsyncTimes } from '../../load/harness/disk.js';
 import type { LoadOptions } from '../../load/harness/options.js';
 import { cpuRatio, type Measured } from '../../load/harness/rounds.js';
+import { RECORD_COLUMNS } from '../../load/report/record-columns.js';
 import {
   isOk,
   type LoadReport,
   machineFacts,
+  reportOf,
   reportText,
   verdict,
 } from '../../load/report/report.js';
@@ -194,6 +196,59 @@ t.test('actor overhead is the CPU time of Halos minus that of the lookup baselin
   ];
   const ratios = deviceAuthRatios(all);
   matches(t, ratios, { cpuOfBare: 2, cpuOfLookUp: 1.25, hopAndCatchUpUs: 2 });
+});
+
+async function reportWith(directory: string, all: Measured[]): Promise<LoadReport> {
+  const context = { directory, startedAt: '2026-01-01T00:00:00.000Z', notes: ['A note.'] };
+  const found = {
+    measured: all,
+    facts: deviceAuthRatios(all),
+    verdicts: deviceAuthVerdicts(all, options),
+  };
+  return reportOf(options, context, undefined, found);
+}
+
+t.test('targets and columns for absent baselines are neither applied nor recorded', async (t) => {
+  const all = [measured('halos', 10), measured('node-http', 5), measured('node-http-look-up', 8)];
+  const report = await reportWith(t.testdir({}), all);
+  t.strictSame(report.facts, { cpuOfNodeHttp: 2, cpuOfNodeHttpLookUp: 1.25 });
+  t.strictSame(
+    report.verdicts.filter(({ mandatory }) => !mandatory).map(({ what }) => what),
+    ['halos p99'],
+  );
+  t.strictSame(
+    RECORD_COLUMNS['device-auth']
+      .filter(([, of]) => of(report) === undefined)
+      .map(([title]) => title),
+    ['Halos CPU / bare uWebSockets.js', 'Actor overhead (µs)', 'Fastify CPU / Halos'],
+  );
+  t.strictSame(
+    RECORD_COLUMNS.holds.find(([title]) => title === '`UPDATE` CPU / Halos')?.[1](report),
+    undefined,
+  );
+});
+
+t.test('the report has the front end that the server logged, and the notes', async (t) => {
+  const all = [measured('halos', 10), measured('bare-uws', 5), measured('bare-look-up', 8)];
+  const logs = { 'bare-uws.log': 'ready\n', 'halos.log': '{"front":"portable","threads":1}\n' };
+  const report = await reportWith(t.testdir(logs), all);
+  t.equal(report.front, 'portable');
+  matches(t, reportText(report), containing('HTTP front end: portable\nA note.\n'));
+});
+
+t.test('a figure that was not measured is shown as missing and meets no target', async (t) => {
+  const missing = { otherCores: Number.NaN, rssBytes: Number.NaN, serverCores: Number.NaN };
+  const all = ['halos', 'bare-uws', 'bare-look-up'].map((name) =>
+    measured(name, Number.NaN, missing),
+  );
+  const report = await reportWith(t.testdir({}), all);
+  const text = reportText(report);
+  t.notMatch(text, /NaN|HTTP front end/);
+  t.match(text, /^– +CPU \/ bare uWebSockets.js: not measured, target/m);
+  matches(t, text, containing('Background load was not measured.'));
+  t.strictSame(JSON.parse(JSON.stringify(report)).facts.cpuOfBare, null);
+  t.ok(report.ok, 'the run passes');
+  t.notOk(isOk(report.verdicts, true), 'unless targets are enforced');
 });
 
 t.test('fsync latency is measured on a temporary file', async (t) => {

@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { containing, matches } from '../fixtures/match.js';
-import { checkedReport, folder, run } from './fixtures/load-run.js';
+import { BARE, checkedReport, folder, run } from './fixtures/load-run.js';
 
 t.test('a load usage error exits with code 2 and starts nothing', async (t) => {
   const { code, stderr } = await run(folder(t), 'device-auth', '--replicas', '2');
@@ -30,7 +30,7 @@ t.test('a short file backend run measures all four servers and cleans up', async
   const report = checkedReport(t, ended, json);
   t.strictSame(
     report.measured.map(({ name, wrong, errors }) => ({ name, wrong, errors })),
-    ['halos', 'bare-uws', 'bare-look-up', 'fastify-pg'].map((name) => ({
+    ['halos', BARE.constant, BARE.lookUp, 'fastify-pg'].map((name) => ({
       name,
       wrong: 0,
       errors: 0,
