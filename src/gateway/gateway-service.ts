@@ -8,7 +8,7 @@ import type { Log } from '../runtime/log/log.js';
 import { systemRandom } from '../runtime/random.js';
 import { firstToken } from '../runtime/text/secret-lines.js';
 import { listenFailure } from '../runtime/threads/exclusive-port.js';
-import { systemClock, type Timer } from '../runtime/time/clock.js';
+import { type Clock, systemClock, type Timer } from '../runtime/time/clock.js';
 import { removeReadyFile, writeReadyFile } from '../service/ready-file.js';
 import type { Service } from '../service/run-service.js';
 import { openSpans } from './calls/span-settings.js';
@@ -38,6 +38,7 @@ export class GatewayService implements Service {
   constructor(
     private readonly options: GatewayOptions,
     private readonly log: Log,
+    private readonly clock: Clock = systemClock,
   ) {
     this.fatal = new Promise((resolve) => {
       this.reportFatal = resolve;
@@ -46,7 +47,7 @@ export class GatewayService implements Service {
 
   /** If `servesMetrics` is false, the caller serves `metricFamilies`. */
   async start({ servesMetrics = true } = {}): Promise<void> {
-    const { options, log } = this;
+    const { options, log, clock } = this;
     const config = await readGatewayConfig(options.configFile);
     for (const warning of config.warnings) log.warn({ warning }, 'Check the configuration.');
     const token = (): Promise<string> => readGatewayToken(options.gatewayTokenFile);
@@ -54,7 +55,7 @@ export class GatewayService implements Service {
     const { serverUrls, usageDir, metricsListen, egressListen } = options;
     const spans = await openSpans(log);
     this.spans = spans;
-    const system = { limits: LIMITS, clock: systemClock, random: systemRandom, log, spans };
+    const system = { limits: LIMITS, clock, clientClock: clock, random: systemRandom, log, spans };
     const gateway = new Gateway({ config, serverUrls, token, usageDir, ...system });
     this.gateway = gateway;
     let egress = {};
@@ -71,8 +72,8 @@ export class GatewayService implements Service {
       throw error;
     }
     this.watches = [
-      watchKeyFiles(() => gateway.config.keyFiles, systemClock, log),
-      watchConfig(options.configFile, gateway, systemClock, log),
+      watchKeyFiles(() => gateway.config.keyFiles, clock, log),
+      watchConfig(options.configFile, gateway, clock, log),
     ];
     const addresses = { url: this.url, metricsUrl: this.metrics?.url ?? '', ...egress };
     log.info(addresses, 'Listening.');

@@ -17,7 +17,6 @@ import { COST } from '../fixtures/gateway/replies.js';
 import {
   GATEWAY_URL,
   GatewaySite,
-  PATIENT_ADMISSIONS,
   PROGRAM,
   PROVIDER_KEY,
   WITHIN_MS,
@@ -196,10 +195,10 @@ t.test('halo reports spend, follows calls and explains invalid input', async (t)
   matches(t, await get('/calls?cursor=x'), { code: 'cursor_invalid' });
 });
 
+/** Runs the bundle, so that the span exporter is tested as it is shipped. */
 async function tracedGateway(t: Test, endpoint: string): Promise<HaloServer> {
   const files = await site.gatewayFiles();
   const args = [
-    PATIENT_ADMISSIONS,
     PROGRAM,
     'serve',
     '--config-file',

@@ -18,7 +18,6 @@ import {
   GATEWAY_URL,
   GatewaySite,
   MODELS,
-  PATIENT_ADMISSIONS,
   spawnProgram,
   WITHIN_MS,
 } from '../fixtures/gateway/site.js';
@@ -456,7 +455,7 @@ testWithRelease(t, RELEASE_0_1, 'a released gateway shares the budgets', async (
   await pause(1);
   const files = await site.gatewayFiles({ decide: true });
   const gatewayProgram = join(dirname(program), 'halo-gateway.js');
-  const released = spawnProgram([PATIENT_ADMISSIONS, gatewayProgram], files, server.url);
+  const released = spawnProgram([gatewayProgram], files, server.url);
   t.teardown(() => released.stop('SIGKILL'));
   await released.ready();
   const { credential, token } = await member('lee', external);

@@ -17,7 +17,7 @@ import {
   readConfigPath,
   readGatewayOptions,
 } from '../../gateway/options.js';
-import { systemClock } from '../../runtime/time/clock.js';
+import { type Clock, systemClock } from '../../runtime/time/clock.js';
 import { INIT_OPTIONS, init } from './init.js';
 
 const EPILOGUE = `
@@ -35,11 +35,24 @@ const CHECK_OPTIONS = [
   },
 ];
 
-export function runHaloGateway(args: readonly string[], console: Console): Promise<number> {
-  return runProgram(buildProgram, args, console);
+/** `clock` times the calls of `serve`. */
+export function runHaloGateway(
+  args: readonly string[],
+  console: Console,
+  clock: Clock = systemClock,
+): Promise<number> {
+  return runProgram(
+    (output, setExitCode) => buildProgram(output, setExitCode, clock),
+    args,
+    console,
+  );
 }
 
-function buildProgram(console: Console, setExitCode: (exitCode: number) => void): Command {
+function buildProgram(
+  console: Console,
+  setExitCode: (exitCode: number) => void,
+  clock: Clock,
+): Command {
   const program = applyConsole(new Command('halo-gateway'), console)
     .description('Apply kills, budgets and policies to model calls, MCP tools and egress.')
     .version(packageVersion())
@@ -57,7 +70,7 @@ function buildProgram(console: Console, setExitCode: (exitCode: number) => void)
   declare('init', 'Write a configuration, prices and an example policy', INIT_OPTIONS, init);
   declare('check', 'Validate the configuration, keys and prices', CHECK_OPTIONS, check);
   declare('serve', 'Run the gateway', GATEWAY_OPTIONS, async (given) =>
-    setExitCode(await serve(given)),
+    setExitCode(await serve(given, clock)),
   );
   declare('demo', 'Show a call, a full budget, a kill and a tool approval', [], async () => {
     const { runDemo } = await import('./demo.js');
@@ -66,13 +79,16 @@ function buildProgram(console: Console, setExitCode: (exitCode: number) => void)
   return program;
 }
 
-async function serve(given: GivenOptions<string>): Promise<number> {
+async function serve(given: GivenOptions<string>, clock: Clock): Promise<number> {
   const options = readGatewayOptions(given);
   const { runService } = await import('../../service/run-service.js');
   const { STOP_EXTRA_MS } = await import('../../gateway/gateway.js');
   const { GatewayService } = await import('../../gateway/gateway-service.js');
   const shutdownGraceMs = options.shutdownGraceMs + STOP_EXTRA_MS;
-  return runService({ ...options, shutdownGraceMs }, (log) => new GatewayService(options, log));
+  return runService(
+    { ...options, shutdownGraceMs },
+    (log) => new GatewayService(options, log, clock),
+  );
 }
 
 /** As `halo` commands do, it also finds the setup that `halo init` has written here. */

@@ -15,7 +15,6 @@ import { COST, TEXT } from '../../fixtures/gateway/replies.js';
 import { GatewaySite, MODELS, PROGRAM, writeGatewayFiles } from '../../fixtures/gateway/site.js';
 import type { ProviderCall } from '../../fixtures/gateway/stand-in.js';
 import { matches } from '../../fixtures/match.js';
-import { patientProcess } from '../../fixtures/patience.js';
 
 const site = await GatewaySite.start(t);
 const cloud = await MockCloud.start();
@@ -192,9 +191,6 @@ t.test('a call that is killed while it waits for a token is never sent', async (
   t.equal(cloud.calls.length, before + 1);
 });
 
-/** Loading a cloud's library counts against the program's long timeouts. */
-const PATIENT = patientProcess({ fromMs: 10_000, toMs: 59_999 });
-
 /** Runs the bundled `check --connect`, and reports which clouds' libraries it loaded. */
 async function check(providers: object[], more: object = {}) {
   const models = [{ ...MODELS[1], provider: 'bedrock' }];
@@ -215,16 +211,7 @@ async function check(providers: object[], more: object = {}) {
     });`,
   );
   const file = join(directory, 'gateway.yaml');
-  const args = [
-    PATIENT,
-    '--require',
-    recorder,
-    PROGRAM,
-    'check',
-    '--connect',
-    '--config-file',
-    file,
-  ];
+  const args = ['--require', recorder, PROGRAM, 'check', '--connect', '--config-file', file];
   const [code, out] = await new Promise<[unknown, string]>((resolve) => {
     execFile(process.execPath, args, { env: { ...environment, ...more } }, (error, stdout) =>
       resolve([error?.code ?? 0, stdout]),
