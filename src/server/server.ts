@@ -57,7 +57,12 @@ import { Leadership } from './leadership.js';
 import type { ServeOptions } from './options.js';
 import { replicaStatusOf, StatusPublisher } from './replica-status.js';
 import type { StatusDocument } from './services.js';
-import { actorThreadSpecs, frontThreadSpecs, serverThreadCounts } from './threads.js';
+import {
+  actorThreadSpecs,
+  frontThreadSpecs,
+  serverThreadCounts,
+  type ThreadOverrides,
+} from './threads.js';
 import { TokenFiles } from './token-files.js';
 
 const clock = systemClock;
@@ -83,7 +88,11 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
     clock,
   );
 
-  constructor(options: ServeOptions, log: Log) {
+  constructor(
+    options: ServeOptions,
+    log: Log,
+    private readonly threadOverrides?: ThreadOverrides,
+  ) {
     super(options, log);
     this.last = {
       readiness: { ready: false, reasons: ['starting'] },
@@ -197,7 +206,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
       logAllowed: options.logLevel === 'debug' || options.logLevel === 'trace',
     };
     const heapMaxMib = threadHeapMaxMib(usableMemoryBytes(), counts);
-    const settings = { logLevel: options.logLevel, heapMaxMib };
+    const settings = { logLevel: options.logLevel, heapMaxMib, overrides: this.threadOverrides };
     return new Supervisor<FrontControl>(
       actorThreadSpecs(counts.actors, storage, evidence, {
         ...settings,

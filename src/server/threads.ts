@@ -5,10 +5,10 @@ import { defaultThreadCounts, type ThreadCounts } from '../runtime/threads/place
 import type { ThreadSpec } from '../runtime/threads/supervised-thread.js';
 import type { ActorThreadSpec } from '../runtime/threads/supervisor.js';
 import type { ServerStorage } from '../service/storage.js';
-import type { ActorThreadData } from './actor-thread.js';
 import type { ThreadEvidenceData } from './audit/thread-recorder.js';
 import { ACTOR_THREADS_MAX, placeActors } from './contracts.js';
 import type { FrontThreadData } from './front-thread.js';
+import type { ActorThreadData } from './host-actors.js';
 import type { ServeOptions } from './options.js';
 import type { FrontOptions } from './services.js';
 import type { KnownTokens } from './token-files.js';
@@ -42,9 +42,13 @@ export function serverThreadCounts(
   };
 }
 
+/** Lets a program that embeds the server choose a thread's module and heap limit. */
+export type ThreadOverrides = (name: string) => Partial<Pick<ThreadSpec, 'entry' | 'heapMaxMib'>>;
+
 export interface ThreadSettings {
   readonly logLevel: string;
   readonly heapMaxMib: number;
+  readonly overrides?: ThreadOverrides | undefined;
 }
 
 export interface ActorThreadSettings
@@ -77,6 +81,7 @@ export function actorThreadSpecs(
     entry: programFile('server/actor-thread.js'),
     endsItself: false,
     heapMaxMib,
+    ...settings.overrides?.(`actors-${index}`),
     data: () => {
       const { source, transferList } = storage.storeSource();
       const sweeps = index === 0;
@@ -104,13 +109,14 @@ export function frontThreadSpecs(
   threads: number,
   options: Omit<FrontOptions, keyof KnownTokens>,
   tokens: () => KnownTokens,
-  { logLevel, heapMaxMib }: ThreadSettings,
+  { logLevel, heapMaxMib, overrides }: ThreadSettings,
 ): ThreadSpec[] {
   return Array.from({ length: threads }, (_, index) => ({
     name: `front-${index}`,
     entry: programFile('server/front-thread.js'),
     endsItself: true,
     heapMaxMib,
+    ...overrides?.(`front-${index}`),
     data: () => {
       const data: FrontThreadData = {
         options: { ...options, ...tokens() },

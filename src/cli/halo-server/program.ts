@@ -5,6 +5,7 @@ import { parseWholeNumber } from '../../command-line/option-values.js';
 import { runProgram } from '../../command-line/run-program.js';
 import { packageVersion } from '../../command-line/version.js';
 import { readServeOptions, SERVE_OPTIONS } from '../../server/options.js';
+import type { ThreadOverrides } from '../../server/threads.js';
 import { declareDemo } from '../demo/command.js';
 import { declareImport } from '../import/command.js';
 import { MIGRATE_OPTIONS, readMigrateOptions } from '../migrate-options.js';
@@ -26,11 +27,23 @@ function checkHeaderBytes(text: string | undefined): void {
   if (text !== undefined) parseWholeNumber(HEADER_BYTES, text, HEADER_BYTES_BOUNDS);
 }
 
-export function runHaloServer(args: readonly string[], console: Console): Promise<number> {
-  return runProgram(buildProgram, args, console);
+export function runHaloServer(
+  args: readonly string[],
+  console: Console,
+  threads?: ThreadOverrides,
+): Promise<number> {
+  return runProgram(
+    (output, setExitCode) => buildProgram(output, setExitCode, threads),
+    args,
+    console,
+  );
 }
 
-function buildProgram(console: Console, setExitCode: (exitCode: number) => void): Command {
+function buildProgram(
+  console: Console,
+  setExitCode: (exitCode: number) => void,
+  threads: ThreadOverrides | undefined,
+): Command {
   const program = applyConsole(new Command('halo-server'), console)
     .description('The control plane for fleets of AI agents.')
     .version(packageVersion())
@@ -46,7 +59,7 @@ function buildProgram(console: Console, setExitCode: (exitCode: number) => void)
     checkHeaderBytes(console.environment[HEADER_BYTES]);
     // Loaded lazily, so that help and migrations do not need the native HTTP library.
     const { runServe } = await import('../../server/serve.js');
-    setExitCode(await runServe(options));
+    setExitCode(await runServe(options, threads));
   });
 
   const migrate = program

@@ -5,7 +5,7 @@ import { matches } from '../../../fixtures/match.js';
 import { eventually } from '../../../fixtures/programs/halo-server.js';
 import { RetentionSite, WITHIN_MS } from '../fixtures/retention-site.js';
 
-const WRITING = ['draft written', 'draft verified', 'event committed', 'archive named'];
+const WRITING = ['draft begun', 'draft verified', 'event committed', 'archive named'];
 /** On PostgreSQL, the removal is one statement, and a kill at “archive named” precedes it. */
 const STEPS = { file: [...WRITING, 'event chained', 'segment removed'], postgres: WRITING };
 const DELETING = ['deletion chained', 'archive deleted'];
