@@ -9,6 +9,8 @@ import { secretLines } from '../runtime/text/secret-lines.js';
 import { giveToFolderOwner } from '../storage/file/directory/folder-owner.js';
 import { makeFolder } from '../storage/file/directory/make-folder.js';
 
+type Sync = typeof fsyncHandle;
+
 /** Secret files are small, so a larger one must be the wrong file. */
 const SECRET_FILE_BYTES_MAX = 1_048_576;
 
@@ -20,6 +22,7 @@ export async function readOrCreatePrivateFile(
   path: string,
   content: () => string,
   random: Random,
+  sync: Sync = fsyncHandle,
 ): Promise<string> {
   const existing = await readIfExists(path);
   if (existing !== undefined) return existing;
@@ -28,9 +31,9 @@ export async function readOrCreatePrivateFile(
   const draft = join(dirname(path), `.${basename(path)}.${suffix}`);
   const text = content();
   try {
-    await writeDurably(draft, text);
+    await writeDurably(draft, text, sync);
     await link(draft, path);
-    await syncEntry(path);
+    await syncEntry(path, sync);
     return text;
   } catch (error) {
     if (!hasCode(error, 'EEXIST')) throw error;
@@ -61,12 +64,13 @@ export async function replacePrivateFile(
   path: string,
   text: string,
   random: Random,
+  sync: Sync = fsyncHandle,
 ): Promise<void> {
   const draft = `${path}.${Buffer.from(random.bytes(8)).toString('hex')}`;
   try {
-    await writeDurably(draft, text);
+    await writeDurably(draft, text, sync);
     await rename(draft, path);
-    await syncEntry(path);
+    await syncEntry(path, sync);
   } catch (error) {
     await unlink(draft).catch(() => undefined);
     throw new Error(`cannot write ${path} (${whyUnreadable(error)})`);
@@ -124,21 +128,21 @@ async function readIfExists(path: string): Promise<string | undefined> {
 }
 
 /** Syncs before the file is linked or renamed, so that a power failure cannot truncate it. */
-async function writeDurably(path: string, text: string): Promise<void> {
+async function writeDurably(path: string, text: string, sync: Sync): Promise<void> {
   const file = await open(path, 'wx', 0o600);
   try {
     giveToFolderOwner(path, file.fd);
     await file.writeFile(text);
-    await fsyncHandle(file);
+    await sync(file);
   } finally {
     await file.close();
   }
 }
 
 /** Makes the file's name durable too. Best effort, because not every system syncs directories. */
-async function syncEntry(path: string): Promise<void> {
+async function syncEntry(path: string, sync: Sync): Promise<void> {
   const directory = await open(dirname(path), 'r').catch(() => undefined);
   if (directory === undefined) return;
-  await fsyncHandle(directory).catch(() => undefined);
+  await sync(directory).catch(() => undefined);
   await directory.close();
 }

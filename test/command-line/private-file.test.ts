@@ -1,33 +1,41 @@
 /** A secret file is durable only if its content is synced before its name, and then its name. */
-import { execFileSync } from 'node:child_process';
+import { existsSync, fstatSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import {
+  readOrCreatePrivateFile,
+  replacePrivateFile,
+} from '../../src/command-line/private-file.js';
+import { fsyncHandle } from '../../src/runtime/fsync.js';
+import { systemRandom } from '../../src/runtime/random.js';
+import { rejectsWith } from '../fixtures/match.js';
 
-const MODULE = new URL('../../src/command-line/private-file.js', import.meta.url).href;
-
-/** In a process of its own, because `fsync` must be replaced before the module loads. */
-function syncsOf(call: string, path: string): string[] {
-  const script = `
-    import { randomBytes } from 'node:crypto';
-    import fs from 'node:fs';
-    import { syncBuiltinESMExports } from 'node:module';
-    const [path, random, { fsync }] = [process.argv[1], { bytes: randomBytes }, fs];
-    fs.fsync = (fd, done) => {
-      console.log(fs.fstatSync(fd).isDirectory() ? 'directory' : 'file', fs.existsSync(path));
-      fsync(fd, done);
-    };
-    syncBuiltinESMExports();
-    await (await import('${MODULE}')).${call};`;
-  const args = ['--input-type=module', '--eval', script, path];
-  return execFileSync(process.execPath, args, { encoding: 'utf8' }).trim().split('\n');
+/** What `write` syncs, each with whether `path` existed when the sync completed. */
+async function syncsOf(
+  path: string,
+  write: (path: string, sync: typeof fsyncHandle) => Promise<unknown>,
+): Promise<string[]> {
+  const syncs: string[] = [];
+  await write(path, async (handle) => {
+    await fsyncHandle(handle);
+    syncs.push(`${fstatSync(handle.fd).isDirectory() ? 'directory' : 'file'} ${existsSync(path)}`);
+  });
+  return syncs;
 }
 
 t.test('the content is synced before the file appears, and the directory afterward', async (t) => {
   const folder = t.testdir();
   const expected = ['file false', 'directory true'];
-  t.strictSame(
-    syncsOf(`readOrCreatePrivateFile(path, () => 'a', random)`, join(folder, 'a')),
-    expected,
+  const created = await syncsOf(join(folder, 'a'), (path, sync) =>
+    readOrCreatePrivateFile(path, () => 'a', systemRandom, sync),
   );
-  t.strictSame(syncsOf(`replacePrivateFile(path, 'b', random)`, join(folder, 'b')), expected);
+  t.strictSame(created, expected);
+  const replaced = await syncsOf(join(folder, 'b'), (path, sync) =>
+    replacePrivateFile(path, 'b', systemRandom, sync),
+  );
+  t.strictSame(replaced, expected);
+});
+
+t.test('a sync reaches the system, which rejects a descriptor that is not open', async (t) => {
+  await rejectsWith(t, fsyncHandle({ fd: 2 ** 31 - 1 }), { code: 'EBADF', syscall: 'fsync' });
 });
