@@ -1,24 +1,21 @@
+import { spawnSync } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { parseLoadOptions } from '../../load/harness/options.js';
 import { PROFILES } from '../../load/harness/profile-list.js';
 import { containing, matches } from '../fixtures/match.js';
 
-function silently<Result>(act: () => Result): { result: Result; output: string } {
-  const { write: out } = process.stdout;
-  const { write: err } = process.stderr;
-  let output = '';
-  const collect = (text: unknown): boolean => {
-    output += String(text);
-    return true;
-  };
-  process.stdout.write = collect as typeof process.stdout.write;
-  process.stderr.write = collect as typeof process.stderr.write;
-  try {
-    return { result: act(), output };
-  } finally {
-    process.stdout.write = out;
-    process.stderr.write = err;
-  }
+const PARSER = fileURLToPath(new URL('./fixtures/parse-options.js', import.meta.url));
+
+/** Parses the command lines in one child process, and returns what each one printed. */
+function parseInChild(...lines: string[]): { result: unknown; output: string }[] {
+  const { stdout, stderr } = spawnSync(process.execPath, [PARSER, ...lines], { encoding: 'utf8' });
+  const out = stdout.split('\0');
+  const err = stderr.split('\0');
+  return lines.map((_, at) => ({
+    result: JSON.parse(out[2 * at + 1]!),
+    output: `${out[2 * at]}${err[at]}`,
+  }));
 }
 
 t.test('a profile without options uses its defaults', async (t) => {
@@ -98,16 +95,15 @@ t.test('invalid load options are one-line usage errors', async (t) => {
     'overload --rate 5000',
     'device-auth device-auth',
   ];
-  for (const text of wrong) {
-    const argv = text.split(' ').filter((argument) => argument !== '');
-    const { result, output } = silently(() => parseLoadOptions(argv));
+  for (const [at, { result, output }] of parseInChild(...wrong).entries()) {
+    const text = wrong[at]!;
     t.strictSame(result, { kind: 'usage' }, text);
     t.match(output, /error: /, `${text}: the reason is printed`);
   }
 });
 
 t.test('load help lists every option and is not an error', async (t) => {
-  const { result, output } = silently(() => parseLoadOptions(['--help']));
+  const { result, output } = parseInChild('--help')[0]!;
   t.strictSame(result, { kind: 'help' });
   for (const option of ['--backend', '--replicas', '--rate', '--duration', '--devices', '--json']) {
     matches(t, output, containing(option));
@@ -115,16 +111,14 @@ t.test('load help lists every option and is not an error', async (t) => {
 });
 
 t.test('help, --list and the unknown-profile error name every profile', async (t) => {
-  const list = silently(() => parseLoadOptions(['--list']));
-  t.strictSame(list.result, { kind: 'help' });
-  t.equal(list.output.trimEnd().split('\n').length, PROFILES.length, 'one line per profile');
-  const help = silently(() => parseLoadOptions(['--help'])).output;
-  const wrong = silently(() => parseLoadOptions(['device-typo'])).output;
+  const [list, help, wrong] = parseInChild('--list', '--help', 'device-typo');
+  t.strictSame(list?.result, { kind: 'help' });
+  t.equal(list?.output.trimEnd().split('\n').length, PROFILES.length, 'one line per profile');
   for (const { name, summary } of PROFILES) {
-    matches(t, list.output, containing(`${name} `));
-    matches(t, list.output, containing(summary));
-    matches(t, help, containing(summary));
-    matches(t, wrong, containing(name));
+    matches(t, list?.output, containing(`${name} `));
+    matches(t, list?.output, containing(summary));
+    matches(t, help?.output, containing(summary));
+    matches(t, wrong?.output, containing(name));
   }
 });
 

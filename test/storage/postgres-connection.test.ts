@@ -77,7 +77,8 @@ t.test('an unparsable URL is rejected without being echoed', async (t) => {
 t.test('environment variables do not affect where and how to connect', async (t) => {
   const before = { ...process.env };
   t.teardown(() => {
-    process.env = before;
+    for (const name of Object.keys(process.env)) if (!(name in before)) delete process.env[name];
+    Object.assign(process.env, before);
   });
   process.env.PGHOST = 'db.example';
   process.env.PGSSLMODE = 'no-verify';
