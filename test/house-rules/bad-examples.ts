@@ -325,6 +325,62 @@ const tests: RuleExamples[] = [
   },
 ];
 
+const eachInTest = (...texts: string[]): Example[][] => texts.map((text) => [testFile(text)]);
+const STORE_FULL = 'test/server/store-full.long.test.ts';
+
+const plainNode: RuleExamples[] = [
+  {
+    rule: 'no-replaced-built-ins',
+    bad: eachInTest(
+      'globalThis.setTimeout = later;',
+      'fetch = fake;',
+      '(Date as any).now = () => 0;',
+      'process.stdout.write = collect;',
+      'delete process.geteuid;',
+      "import fs from 'node:fs'; fs.fsync = fake;",
+      "import { promises } from 'node:fs'; Reflect.set(promises, name, fake);",
+      "import * as w from 'node:worker_threads'; const p = w.MessagePort.prototype; p.on = on;",
+      "const { Socket } = await import('node:net'); Socket.prototype.connect = fake;",
+      "Object.defineProperty(process, 'platform', { value: 'darwin' });",
+      "t.intercept(process, 'version', { value: 'v20.0.0' });",
+      "t.capture(console, 'log');",
+      "t.mockImport('./file.js', { 'node:fs': fake });",
+      'syncBuiltinESMExports();',
+      'mock.timers.enable();',
+      'const script = `import fs from "node:fs"; fs.fsync = fake;`;',
+      `const script = "require('fs').fsync = fake";`,
+    ),
+    good: eachInTest(
+      "process.env.PGHOST = 'a'; delete process.env[name]; Object.assign(process.env, more);",
+      'process.exitCode = 1;',
+      'for (const process of world.processes) process.hooks = {};',
+      "import { Agent } from 'node:http'; Object.assign(new Agent(), { createConnection });",
+      "t.capture(gateway.budgets, 'hold');",
+      'let write = console.log; write = collect;',
+      `const script = "process.on('exit', report); process.exitCode = 3";`,
+    ),
+  },
+  {
+    rule: 'no-v8-flags',
+    bad: [
+      ...eachInTest(
+        "spawn(process.execPath, ['--allow-natives-syntax', file]);",
+        "const env = { NODE_OPTIONS: '--no-warnings --max_old_space_size=64' };",
+        "new Worker(file, { execArgv: ['--no-opt'] });",
+        'v8.setFlagsFromString(flag);',
+      ),
+      [testFile("run('--stack-size=100');", STORE_FULL)],
+    ],
+    good: [
+      ...eachInTest(
+        "setFlagsFromString('--expose-gc');",
+        "spawn(process.execPath, ['--enable-source-maps', file, '--log-level', '--help']);",
+      ),
+      [testFile("run('--max-old-space-size=64');", STORE_FULL)],
+    ],
+  },
+];
+
 const paths: RuleExamples[] = [
   {
     rule: 'named-files-exist',
@@ -379,6 +435,7 @@ export const ruleExamples: readonly RuleExamples[] = [
   ...language,
   ...imports,
   ...tests,
+  ...plainNode,
   ...paths,
   ...texts,
 ];

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { type Example, ruleExamples } from './bad-examples.js';
 import { importRules, importTreeRules, MAY_IMPORT } from './imports.js';
+import { plainNodeRules } from './plain-node.js';
 import {
   loadTexts,
   loadUnits,
@@ -23,6 +24,7 @@ const unitRules: readonly UnitRule[] = [
   ...syntaxRules,
   ...importRules,
   ...testNameRules,
+  ...plainNodeRules,
 ];
 const treeRules: readonly TreeRule[] = [...importTreeRules, ...testNameTreeRules, ...textTreeRules];
 
