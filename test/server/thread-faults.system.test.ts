@@ -3,6 +3,7 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
+import { IS_PORTABLE } from '../fixtures/http/tested-front.js';
 import { matches } from '../fixtures/match.js';
 import { policyFiles } from '../fixtures/policy-files.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
@@ -74,11 +75,15 @@ t.test('an actor that crashes repeatedly makes the process exit with code 1', as
 
 testHttpThreadDeath(t, 'throw');
 
-t.test('an HTTP thread that dies without closing its sockets ends the process', async (t) => {
-  const faulty = await start(t);
-  faulty.order('front-0', 'exhaust-memory');
-  await eventually(() => faulty.server.exited, REPLACED_WITHIN_MS, 'process exit');
-  const how = await faulty.server.stop();
-  t.not(how, 0);
-  t.comment(`it ended with ${how}`);
-});
+// Node closes the portable front end's sockets itself, but not those of the native library.
+if (IS_PORTABLE) testHttpThreadDeath(t, 'exhaust-memory');
+else {
+  t.test('an HTTP thread that dies without closing its sockets ends the process', async (t) => {
+    const faulty = await start(t);
+    faulty.order('front-0', 'exhaust-memory');
+    await eventually(() => faulty.server.exited, REPLACED_WITHIN_MS, 'process exit');
+    const how = await faulty.server.stop();
+    t.not(how, 0);
+    t.comment(`it ended with ${how}`);
+  });
+}

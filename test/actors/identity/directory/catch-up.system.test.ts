@@ -58,7 +58,9 @@ t.test(
 function textOf(folder: string): string {
   const names = readdirSync(folder, { recursive: true, withFileTypes: true });
   const files = names.filter((entry) => entry.isFile());
-  return files.map(({ path, name }) => readFileSync(join(path, name), 'utf8')).join('\n');
+  return files
+    .map(({ parentPath, name }) => readFileSync(join(parentPath, name), 'utf8'))
+    .join('\n');
 }
 
 t.test('after kill -9, devices not yet revoked are still rejected: files', async (t) => {
