@@ -84,10 +84,12 @@ export class McpRelay implements Dispatcher.DispatchHandlers {
     if (!isEventStream) return true;
     this.splitter = new EventSplitter();
     response.on('drain', resume).writeHead(this.status, this.headers);
-    // Corked, so that the headers and an event from the same read are sent in one write.
-    response.cork();
+    // Corked, so that the headers and an event from the same read are sent in one write. Corking
+    // the response itself would lose that event on Node 24, if the response ends in this tick.
+    const { socket } = response;
+    socket?.cork();
     response.flushHeaders();
-    process.nextTick(() => response.uncork());
+    process.nextTick(() => socket?.uncork());
     return true;
   }
 
