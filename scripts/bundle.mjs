@@ -8,20 +8,26 @@ import { dirname, relative } from 'node:path';
 import { build } from 'esbuild';
 import { writeLicenses } from './bundled-licenses.mjs';
 
-/** Entry points: the modules that are started by file name. They import everything else. */
-const ENTRIES = [
+/**
+ * Every server starts these threads, so each gets a bundle of its own. As parts of the shared one,
+ * they would be over a hundred small chunks each.
+ */
+const SERVER_THREADS = [
+  'server/actor-thread',
+  'server/front-thread',
+  'storage/file/writer/storage-worker',
+  'runtime/threads/watchdog-thread',
+];
+/** The other modules that are started by file name. They share chunks, to keep the package small. */
+const OTHER_ENTRIES = [
   'cli/halo-server', // the programs
   'cli/halo',
   'cli/halo-verify',
   'cli/halo-shadow',
   'cli/halo-gateway',
-  'server/actor-thread', // threads of a server
-  'server/front-thread',
   'shadow/actor-thread', // threads of a shadow worker
   'shadow/front-thread',
   'cli/up/gateway-thread',
-  'runtime/threads/watchdog-thread',
-  'storage/file/writer/storage-worker',
   'actors/audit/chain/cpu-tasks', // tasks of CPU pools
   'server/policy/policy-tasks',
   'actors/identity/devices/cpu-tasks',
@@ -45,36 +51,46 @@ const forNode = {
   logLevel: 'warning',
 };
 
+const entryPoint = (entry) => ({ in: `src/${entry}.ts`, out: chunkOf(entry) });
+const cloudEntryPoint = (name) => ({ in: `src/gateway/clouds/${name}.ts`, out: `cloud-${name}` });
+
+/** Returns the bundler's report. */
+async function bundle(entryPoints) {
+  const { metafile } = await build({
+    ...forNode,
+    entryPoints,
+    splitting: true,
+    sourcemap: true,
+    sourcesContent: false,
+    external: EXTERNAL_PACKAGES,
+    // Resolves packages as Node does, without the bundler's own `module` condition.
+    conditions: [],
+    // CommonJS packages require Node's own modules.
+    banner: {
+      js: `import { createRequire as requireFrom } from 'node:module';
+const require = requireFrom(import.meta.url);`,
+    },
+    metafile: true,
+  });
+  return metafile;
+}
+
 for (const folder of [CHUNKS, 'dist/code-cache'])
   await rm(folder, { recursive: true, force: true });
 
-const bundles = await build({
-  ...forNode,
-  entryPoints: [
-    ...ENTRIES.map((entry) => ({ in: `src/${entry}.ts`, out: chunkOf(entry) })),
-    ...CLOUDS.map((name) => ({ in: `src/gateway/clouds/${name}.ts`, out: `cloud-${name}` })),
-  ],
-  splitting: true,
-  sourcemap: true,
-  sourcesContent: false,
-  external: EXTERNAL_PACKAGES,
-  // Resolves packages as Node does, without the bundler's own `module` condition.
-  conditions: [],
-  // CommonJS packages require Node's own modules.
-  banner: {
-    js: `import { createRequire as requireFrom } from 'node:module';
-const require = requireFrom(import.meta.url);`,
-  },
-  metafile: true,
-});
+const bundles = await Promise.all([
+  ...SERVER_THREADS.map((entry) => bundle([entryPoint(entry)])),
+  bundle([...OTHER_ENTRIES.map(entryPoint), ...CLOUDS.map(cloudEntryPoint)]),
+]);
+const outputs = Object.assign({}, ...bundles.map((one) => one.outputs));
 await build({ ...forNode, entryPoints: ['src/runtime/compile-cache.ts'] });
 
 // Each entry point's compiled module is replaced with a few lines that load its bundle. The import
 // is dynamic, because Node compiles static ones before the cache is enabled.
-for (const entry of ENTRIES) {
+for (const entry of [...SERVER_THREADS, ...OTHER_ENTRIES]) {
   const file = `dist/src/${entry}.js`;
   const chunks = relative(dirname(file), CHUNKS);
-  const { exports } = bundles.metafile.outputs[`${CHUNKS}/${chunkOf(entry)}.js`];
+  const { exports } = outputs[`${CHUNKS}/${chunkOf(entry)}.js`];
   const hashbang = /^#!.*\n/.exec(await readFile(`src/${entry}.ts`, 'utf8'))?.[0] ?? '';
   const exported = exports.length === 0 ? '' : `export const { ${exports.join(', ')} } = `;
   await rm(`${file}.map`, { force: true });
@@ -114,7 +130,7 @@ await build({
   logLevel: 'warning',
 });
 
-await writeLicenses([bundles.metafile, metafile]);
+await writeLicenses([...bundles, metafile]);
 
 // npm sets this mode only when it first links a program.
 for (const program of Object.values(bin)) await chmod(program, 0o755);

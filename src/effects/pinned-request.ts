@@ -1,7 +1,8 @@
 /** An HTTP request to addresses that were resolved and validated before. It follows no redirect. */
-import { type IncomingMessage, type RequestOptions, request as requestHttp } from 'node:http';
+import type { IncomingMessage, RequestOptions } from 'node:http';
 import { request as requestHttps } from 'node:https';
 import { isIP, type LookupFunction } from 'node:net';
+import { request as requestHttp } from '../runtime/node-http.js';
 import type { HostAddress } from './host-lookup.js';
 
 /** How long connecting to one address may take while there is another to try. */

@@ -1,8 +1,9 @@
 /** Serves `/metrics` for all threads, in the Prometheus text format, on a separate listener. */
-import { createServer, type RequestListener, type Server, type ServerResponse } from 'node:http';
+import type { RequestListener, Server, ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { describe } from '../../runtime/failure.js';
 import type { Log } from '../../runtime/log/log.js';
+import { createServer } from '../../runtime/node-http.js';
 import type { MetricsSnapshot } from './text-format.js';
 
 /** Called for every scrape. If it rejects, the scrape gets 503. */

@@ -2,10 +2,11 @@
  * The portable front end, on Node's `http` and `ws`: slower, but available everywhere. It emulates
  * only the subset of uWebSockets.js in `../front-library.ts`.
  */
-import { createServer, type IncomingMessage, type Server, ServerResponse } from 'node:http';
+import type { IncomingMessage, Server } from 'node:http';
 import { type AddressInfo, Server as NetServer, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { WebSocketServer } from 'ws';
+import { createServer, ServerResponse } from '../../../runtime/node-http.js';
 import { repeat, systemClock, type Timer } from '../../../runtime/time/clock.js';
 import { headBytesMax } from '../../request/head-limit.js';
 import type {

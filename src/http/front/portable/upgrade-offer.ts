@@ -1,4 +1,4 @@
-import { IncomingMessage } from 'node:http';
+import { IncomingMessage } from '../../../runtime/node-http.js';
 
 /**
  * A request class for a server that accepts only some upgrades. Node takes the connection of any

@@ -1,8 +1,8 @@
 /** Loads a workload issuer's keys from the URL or file in its `workloads.yaml` entry. */
 
-import { get as httpGet, type IncomingMessage } from 'node:http';
 import { get as httpsGet } from 'node:https';
 import { readTextInside, whyUnreadable } from '../../../../command-line/private-file.js';
+import { get as httpGet, type IncomingMessage } from '../../../../runtime/node-http.js';
 import { readCapped } from '../../../../runtime/read-capped.js';
 import { decodeText } from '../../../../runtime/text/decode-text.js';
 import type { Clock } from '../../../../runtime/time/clock.js';
