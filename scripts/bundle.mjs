@@ -4,7 +4,7 @@
  */
 import { hash } from 'node:crypto';
 import { chmod, readFile, rm, writeFile } from 'node:fs/promises';
-import { dirname, relative } from 'node:path';
+import { basename, dirname, relative } from 'node:path';
 import { build } from 'esbuild';
 import { writeLicenses } from './bundled-licenses.mjs';
 
@@ -37,7 +37,10 @@ const OTHER_ENTRIES = [
  * Not bundled: these packages load their own files or each other, and `pg-native` is not installed.
  */
 const EXTERNAL_PACKAGES = ['@cedar-policy/cedar-wasm', 'pg-native', 'piscina', 'undici'];
-/** Imported on demand. Their files have fixed names, so that an installation can be checked. */
+/**
+ * These modules are imported on demand, and bundled without chunks: their libraries import CommonJS
+ * packages dynamically, and such a chunk would have no named exports.
+ */
 const CLOUDS = ['aws', 'azure', 'google'];
 
 const CHUNKS = 'dist/src/chunks';
@@ -54,8 +57,20 @@ const forNode = {
 const entryPoint = (entry) => ({ in: `src/${entry}.ts`, out: chunkOf(entry) });
 const cloudEntryPoint = (name) => ({ in: `src/gateway/clouds/${name}.ts`, out: `cloud-${name}` });
 
+const separateClouds = {
+  name: 'separate-clouds',
+  setup(bundler) {
+    const filter = new RegExp(`^\\./(${CLOUDS.join('|')})\\.js$`);
+    bundler.onResolve({ filter }, ({ path, resolveDir }) =>
+      resolveDir.endsWith('src/gateway/clouds')
+        ? { path: `./cloud-${basename(path)}`, external: true }
+        : undefined,
+    );
+  },
+};
+
 /** Returns the bundler's report. */
-async function bundle(entryPoints) {
+async function bundle(entryPoints, options = {}) {
   const { metafile } = await build({
     ...forNode,
     entryPoints,
@@ -71,6 +86,7 @@ async function bundle(entryPoints) {
 const require = requireFrom(import.meta.url);`,
     },
     metafile: true,
+    ...options,
   });
   return metafile;
 }
@@ -80,7 +96,8 @@ for (const folder of [CHUNKS, 'dist/code-cache'])
 
 const bundles = await Promise.all([
   ...SERVER_THREADS.map((entry) => bundle([entryPoint(entry)])),
-  bundle([...OTHER_ENTRIES.map(entryPoint), ...CLOUDS.map(cloudEntryPoint)]),
+  bundle(OTHER_ENTRIES.map(entryPoint), { plugins: [separateClouds] }),
+  bundle(CLOUDS.map(cloudEntryPoint), { splitting: false, sourcemap: false }),
 ]);
 const outputs = Object.assign({}, ...bundles.map((one) => one.outputs));
 await build({ ...forNode, entryPoints: ['src/runtime/compile-cache.ts'] });
