@@ -8,6 +8,7 @@ import { matches } from '../fixtures/match.js';
 import { policyFiles } from '../fixtures/policy-files.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 import { fromStatus } from '../fixtures/programs/server-status.js';
+import { appliesHere } from '../fixtures/restricted.js';
 import {
   REPLACED_WITHIN_MS,
   start,
@@ -77,13 +78,13 @@ testHttpThreadDeath(t, 'throw');
 
 // Node closes the portable front end's sockets itself, but not those of the native library.
 if (IS_PORTABLE) testHttpThreadDeath(t, 'exhaust-memory');
-else {
-  t.test('an HTTP thread that dies without closing its sockets ends the process', async (t) => {
-    const faulty = await start(t);
-    faulty.order('front-0', 'exhaust-memory');
-    await eventually(() => faulty.server.exited, REPLACED_WITHIN_MS, 'process exit');
-    const how = await faulty.server.stop();
-    t.not(how, 0);
-    t.comment(`it ended with ${how}`);
-  });
-}
+
+t.test('an HTTP thread that dies without closing its sockets ends the process', async (t) => {
+  if (!appliesHere(t, 'a process that ends with its HTTP thread')) return;
+  const faulty = await start(t);
+  faulty.order('front-0', 'exhaust-memory');
+  await eventually(() => faulty.server.exited, REPLACED_WITHIN_MS, 'process exit');
+  const how = await faulty.server.stop();
+  t.not(how, 0);
+  t.comment(`it ended with ${how}`);
+});

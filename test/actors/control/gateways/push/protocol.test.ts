@@ -11,8 +11,8 @@ import { call, rawRequest } from '../../../../fixtures/http/http-client.js';
 import { freshSecret, SESSIONS, until } from '../../../../fixtures/http/http-front.js';
 import { GATEWAY_TOKEN, PushFront } from '../../../../fixtures/http/push-front.js';
 import { GatewayList, NotUpgraded, StreamClient } from '../../../../fixtures/http/stream-client.js';
-import { IS_PORTABLE } from '../../../../fixtures/http/tested-front.js';
 import { containing, matches } from '../../../../fixtures/match.js';
+import { appliesHere } from '../../../../fixtures/restricted.js';
 
 async function start(t: { teardown(close: () => void): void }): Promise<PushFront> {
   const push = await PushFront.start();
@@ -105,8 +105,10 @@ t.test('new connections wait for a catch-up read, shared per event-loop iteratio
   await until(() => clients.every(({ frames }) => frames.length > 0));
   for (const { frames } of clients) matches(t, frames[0], { type: 'delta', from: 0, version: 1 });
   const calls = push.calls.slice(before);
-  // With in-process clients, the portable server accepts one connection per iteration.
-  if (!IS_PORTABLE) t.ok(calls.length < 30, `${calls.length} calls for 50 connections`);
+  await t.test('fewer than 30 reads serve them', async (t) => {
+    if (!appliesHere(t, 'catch-up reads shared by new connections')) return;
+    t.ok(calls.length < 30, `${calls.length} calls for 50 connections`);
+  });
 });
 
 t.test(
