@@ -1,7 +1,7 @@
 /** Runs the commands of the quickstart, and compares their output. */
 import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, existsSync, readFileSync } from 'node:fs';
+import { chmodSync, existsSync, readFileSync, statSync } from 'node:fs';
 
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -234,4 +234,10 @@ t.test('npx in a checkout runs its commands as they are, and does not build firs
   t.equal(await prepare('exec'), '');
   t.equal(await prepare('ci'), 'built\n');
   t.equal(await prepare('install'), 'built\n');
+});
+
+t.test('a build leaves the programs executable, because npx sets that only once', async (t) => {
+  const { bin } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+  for (const program of Object.values<string>(bin))
+    t.ok(statSync(join(ROOT, program)).mode & 0o111, program);
 });
