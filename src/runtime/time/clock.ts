@@ -44,7 +44,8 @@ export const systemClock: Clock = {
     return seconds * 1000 + nanoseconds / 1e6;
   },
   schedule: (callback, delayMs) => {
-    const timer = setTimeout(callback, delayMs);
+    // A deadline may have just passed, and newer versions of Node warn about a negative delay.
+    const timer = setTimeout(callback, Math.max(0, delayMs));
     timer.unref();
     return { cancel: () => clearTimeout(timer) };
   },
