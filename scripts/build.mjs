@@ -4,12 +4,16 @@
  */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 
 const COMPILER = 'node_modules/typescript-native/bin/tsc';
-const BUNDLE_SOURCES = ['package.json', 'package-lock.json', 'tsconfig.json', 'scripts', 'src'];
+/** The record of what the compiler has emitted and checked. */
+const COMPILER_STATE = 'dist/.tsbuildinfo';
+/** npm's record of what is installed, which can differ from the lock file. */
+const INSTALLED = 'node_modules/.package-lock.json';
+const BUNDLE_SOURCES = ['package.json', INSTALLED, 'tsconfig.json', 'scripts', 'src'];
 const DIGEST_FILE = 'dist/.bundle-digest';
 
 function run(...args) {
@@ -34,9 +38,19 @@ function digestOf(paths) {
   return digest.digest('hex');
 }
 
+/** The compiler does not notice that one of its outputs has been deleted. */
+function hasLostOutput() {
+  const builtAtMs = statSync(COMPILER_STATE, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+  return ['src', 'test', 'load']
+    .flatMap(filesOf)
+    .filter((file) => /(?<!\.d)\.ts$/.test(file) && !file.startsWith(join('src', 'console')))
+    .filter((file) => !existsSync(join('dist', file.replace(/ts$/, 'js'))))
+    .some((file) => statSync(file).mtimeMs < builtAtMs);
+}
+
 const { noCheck } = parseArgs({ options: { noCheck: { type: 'boolean' } } }).values;
 
-// The compiler keeps track of what it has already emitted and checked.
+if (hasLostOutput()) rmSync(COMPILER_STATE);
 run(COMPILER, '--project', '.', ...(noCheck ? ['--noCheck'] : []));
 if (!noCheck) run(COMPILER, '--project', 'src/console');
 
