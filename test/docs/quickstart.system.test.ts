@@ -155,7 +155,7 @@ t.test('the first commands of the quickstart print what it shows', async (t) => 
   const env = { ...withPrograms(), HALO_URL: /address: +(\S+)/.exec(server.said)?.[1] ?? '' };
   const { commands, printed } = blocksOf('Run your own server');
   const [starting, killing = ''] = commands;
-  t.equal(starting, 'npm ci && npm start\n');
+  t.equal(starting, 'npm start\n');
   const { stdout, stderr } = await run('sh', ['-ec', killing], { cwd, env });
   t.equal(stderr, '');
   t.equal(normalized(stdout), normalized(printed.join('')));
