@@ -1,4 +1,4 @@
-/** Node's cache of compiled code, which shortens the start of each thread on Node 22.8 and newer. */
+/** Node's cache of compiled code, which shortens each thread's start on Node 22.8 and newer. */
 import { lstatSync, mkdirSync } from 'node:fs';
 import nodeModule from 'node:module';
 import { dirname } from 'node:path';

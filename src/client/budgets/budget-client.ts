@@ -316,8 +316,8 @@ export class BudgetClient implements Budgets {
   private add({ budget, subject, amount, at }: Usage, hold?: string): void {
     // An invalid date serializes as null. The server rejects the record, which emits an event.
     const time = new Date(at ?? this.clock.wallMs()).toJSON();
-    const record = { budget, subject, amount, at: time };
-    this.queue.add(hold === undefined || hold === null ? record : { hold, ...record });
+    if (hold === undefined || hold === null) this.queue.add({ budget, subject, amount, at: time });
+    else this.queue.add({ budget, subject, amount, at: time, hold });
   }
 
   private openSpool(folder: string): DiskSpool {

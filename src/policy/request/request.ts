@@ -53,10 +53,11 @@ export function canonicalRequest(request: PolicyRequest): CanonicalRequest {
   // Called only to reject input that is not JSON.
   canonicalJson([attrs, context]);
   countedValues(context, countedValues(attrs, 0));
+  const entity = canonicalEntity({ type, id });
   return {
     principal: canonicalEntity(principal),
     action,
-    resource: { attrs, ...canonicalEntity({ type, id }) },
+    resource: { type: entity.type, id: entity.id, attrs },
     context,
   } as CanonicalRequest;
 }
