@@ -95,8 +95,12 @@ const ALONE = [
     ),
   );
 
-/** These cover what the portable front end emulates, so they run on it even beside a native one. */
+/** These depend on the front end, so they run on the portable one even beside a native one. */
 const ON_BOTH_FRONTS = [
+  'http/front/contract',
+  'http/front/contract-timeouts',
+  'http/front/contract-web-sockets',
+  'http/attack-body-length',
   'http/connection-places',
   'http/early-answers',
   'http/limits',

@@ -16,6 +16,9 @@ const CONNECTIONS = 64;
 /** Enough connections to produce large batches. */
 const CONNECTIONS_MANY = 256;
 
+/** The server of `--against`. */
+export const OTHER_CHECKOUT = 'other';
+
 /** How Halos compares with each baseline, round by round. Has only the baselines that ran. */
 export type DeviceAuthRatios = BareRatio & {
   /** Relative to bare uWebSockets.js with an in-thread digest, lookup and all headers. */
@@ -24,6 +27,8 @@ export type DeviceAuthRatios = BareRatio & {
   readonly hopAndCatchUpUs?: number;
   /** Like `cpuOfLookUp`, relative to `node:http`. */
   readonly cpuOfNodeHttpLookUp?: number;
+  /** Relative to the server of `--against`. */
+  readonly cpuOfOtherCheckout?: number;
   /** Server CPU per request of Fastify and pg, relative to Halos. */
   readonly fastifyCpuOfHalos?: number;
   /** The same ratio, including PostgreSQL's CPU time. */
@@ -35,10 +40,14 @@ export function deviceAuthRatios(measured: readonly Measured[]): DeviceAuthRatio
   const fastify = measured.find(({ name }) => name === 'fastify-pg');
   const withDatabase = ({ serverCpuUs, databaseCpuUs }: Measured): number =>
     serverCpuUs + databaseCpuUs;
-  const ofBare = bareRatios(halos, measured);
-  if (fastify === undefined) return ofBare;
+  const other = measured.find(({ name }) => name === OTHER_CHECKOUT);
+  const ratios = {
+    ...bareRatios(halos, measured),
+    ...(other === undefined ? {} : { cpuOfOtherCheckout: cpuRatio(halos, other) }),
+  };
+  if (fastify === undefined) return ratios;
   return {
-    ...ofBare,
+    ...ratios,
     fastifyCpuOfHalos: cpuRatio(fastify, halos),
     fastifyCpuOfHalosWithDatabase: withDatabase(fastify) / withDatabase(halos),
   };
@@ -50,8 +59,10 @@ function bareRatios(halos: Measured, measured: readonly Measured[]): DeviceAuthR
   const ofConstant = bareRatio(halos, byName(measured, baselines.constant));
   const lookUp = byName(measured, baselines.lookUp);
   if (!hasUws) return { ...ofConstant, cpuOfNodeHttpLookUp: cpuRatio(halos, lookUp) };
+  const nodeHttp = measured.find(({ name }) => name === ON_NODE_HTTP.constant);
   return {
     ...ofConstant,
+    ...(nodeHttp && bareRatio(halos, nodeHttp)),
     cpuOfLookUp: cpuRatio(halos, lookUp),
     hopAndCatchUpUs: halos.serverCpuUs - lookUp.serverCpuUs,
   };
@@ -61,11 +72,17 @@ function bareRatios(halos: Measured, measured: readonly Measured[]): DeviceAuthR
 export function deviceAuthVerdicts(measured: readonly Measured[], options: LoadOptions): Verdict[] {
   const { backend, connections, rate, replicas } = options;
   const ratios = deviceAuthRatios(measured);
-  const { fastifyCpuOfHalos } = ratios;
+  const { fastifyCpuOfHalos, cpuOfNodeHttp, cpuOfOtherCheckout } = ratios;
   const verdicts = mandatoryVerdicts(measured);
   // The targets apply to one saturated server. Below saturation, batches are small and costly.
   if (rate !== undefined || replicas > 1) return verdicts;
-  if (connections === CONNECTIONS) {
+  if (cpuOfOtherCheckout !== undefined) {
+    verdicts.push(verdict('CPU / other checkout', cpuOfOtherCheckout, ['at most', 1.05, ' times']));
+  }
+  // Only a run of the portable front end has this baseline. The other targets are the native one's.
+  if (cpuOfNodeHttp !== undefined) {
+    verdicts.push(verdict('CPU / bare node:http', cpuOfNodeHttp, ['at most', 1.3, ' times']));
+  } else if (connections === CONNECTIONS) {
     verdicts.push(
       ...bareVerdicts(ratios, backend === 'file' ? 2.1 : 2.5),
       ...(fastifyCpuOfHalos === undefined

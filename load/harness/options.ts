@@ -29,6 +29,8 @@ export interface LoadOptions {
   readonly enforce: boolean;
   /** Another built checkout, whose server is measured instead of this one's. */
   readonly checkout?: string;
+  /** Another built checkout, whose server is measured in alternating rounds with this one's. */
+  readonly against?: string;
   /** Passed on to `halo-server serve`, for tuning. */
   readonly serverArgs: readonly string[];
 }
@@ -76,6 +78,7 @@ interface RawOptions {
   readonly record?: boolean;
   readonly enforce?: boolean;
   readonly checkout?: string;
+  readonly against?: string;
   readonly serverArgs?: string;
 }
 
@@ -141,6 +144,7 @@ function command(action: (options: LoadOptions) => void): Command {
     .option('--record', 'Also write the results to docs/reference/performance.md')
     .option('--enforce', 'Fail if a target is missed')
     .option('--checkout <dir>', 'Measure the halo-server of another built checkout')
+    .option('--against <dir>', 'Alternate with the halo-server of another built checkout')
     .option('--server-args <text>', 'Space-separated arguments for halo-server serve')
     .addHelpText('after', `\nProfiles (each has its own defaults):\n${profileList()}`);
   return program.action((name: Profile, raw: RawOptions) => {
@@ -172,6 +176,10 @@ function findConflict(options: LoadOptions, raw: RawOptions): string | undefined
     return `${profile} determines its own rate`;
   }
   if (raw.checkout !== undefined && raw.record) return '--record is for this checkout only';
+  if (raw.against !== undefined && profile !== 'device-auth') {
+    return `${profile} does not support --against`;
+  }
+  if (raw.against !== undefined && raw.record) return '--record is for this checkout only';
   if (replicas > 1 && backend !== 'postgres') return 'multiple replicas require --backend postgres';
   const comparesFleets = profile === 'device-scale' || profile === 'console';
   if (comparesFleets && replicas > 1) return `${profile} measures one replica`;
@@ -206,6 +214,7 @@ function complete(profile: Profile, raw: RawOptions): LoadOptions {
     generator: raw.generator,
     ...(raw.json === undefined ? {} : { jsonFile: raw.json }),
     ...(raw.checkout === undefined ? {} : { checkout: raw.checkout }),
+    ...(raw.against === undefined ? {} : { against: raw.against }),
     record: raw.record ?? false,
     enforce: raw.enforce ?? false,
     serverArgs: (raw.serverArgs ?? '').split(' ').filter((argument) => argument !== ''),

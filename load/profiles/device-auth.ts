@@ -1,7 +1,8 @@
 /**
  * Device authentication at saturation. Compares Halos with the upper bound (bare uWebSockets.js),
  * with the same plus an in-thread lookup, and with a conventional baseline (Fastify with one query
- * per request). Where uWebSockets.js cannot load, `node:http` replaces it.
+ * per request). Where uWebSockets.js cannot load, `node:http` replaces it. The portable front end is
+ * always compared with bare `node:http`, and `--against` adds the server of another checkout.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,16 +18,21 @@ import {
   revokeDevice,
 } from '../data/devices.js';
 import type { ExpectedResponse } from '../generators/generator.js';
-import { deviceAuthRatios, deviceAuthVerdicts } from '../harness/device-auth-targets.js';
+import {
+  deviceAuthRatios,
+  deviceAuthVerdicts,
+  OTHER_CHECKOUT,
+} from '../harness/device-auth-targets.js';
 import type { LoadOptions } from '../harness/options.js';
 import { measureInTurn, type Target } from '../harness/rounds.js';
 import type { RunContext } from '../harness/run-context.js';
 import { meanBatch, type ReadBatches, readBatches } from '../harness/server-metrics.js';
 import { HALOS, type LoadReport, reportOf } from '../report/report.js';
-import { chooseBareBaselines } from '../servers/bare-baselines.js';
+import { chooseBareBaselines, ON_NODE_HTTP } from '../servers/bare-baselines.js';
 import { startBaseline } from '../servers/baseline-servers.js';
 import { type LoadDatabases, startDatabasesIfAvailable } from '../servers/databases.js';
-import { type HaloServers, startHalo } from '../servers/halo-servers.js';
+import { loggedFrontEnd } from '../servers/front-end.js';
+import { type HaloServers, serverOf, startHalo } from '../servers/halo-servers.js';
 import { makeHaloStorage, seedDevices } from '../servers/halo-store.js';
 import type { ServerProcess } from '../servers/server-process.js';
 
@@ -40,24 +46,15 @@ export async function runDeviceAuth(
   context: RunContext,
 ): Promise<LoadReport> {
   const databases = await startDatabasesIfAvailable(options, context);
-  const storage = await makeHaloStorage(options.backend, HALOS, context.directory, databases);
-  // Enrolling more through the API would take longer than the measurement.
-  const seeded = options.devices > ENROLLED_MAX;
-  if (seeded) context.progress(`seeding ${options.devices} devices`);
-  const known = seeded ? await seedDevices(storage, options.devices) : [];
-  context.progress(`starting halo-server on ${options.backend}`);
-  const halo = await startHalo({
-    name: HALOS,
-    directory: context.directory,
-    storage,
-    replicas: options.replicas,
-    extraArgs: options.serverArgs,
-    readyWithinMs: HALO_READY_MS + options.devices,
-  });
-  for (const server of halo.servers) context.onEnd(() => server.stop());
-  if (!seeded) context.progress(`enrolling ${options.devices} devices`);
-  const devices = await enrollOnHalo(halo, known, seeded ? 0 : options.devices);
+  const { halo, devices } = await startFleet(HALOS, undefined, options, databases, context);
   const targets = await startTargets(halo, devices, databases, context);
+  if (options.against !== undefined) {
+    const script = serverOf(options.against);
+    const other = await startFleet(OTHER_CHECKOUT, script, options, databases, context);
+    const { servers } = other.halo;
+    const answers = await checkHalo(other.halo, other.devices, firstOf(servers));
+    targets.push({ name: OTHER_CHECKOUT, servers, answers });
+  }
 
   const batchesBefore = await batchesOf(halo);
   const measured = await measureInTurn(targets, context.generator, {
@@ -81,6 +78,34 @@ export async function runDeviceAuth(
     },
     verdicts,
   });
+}
+
+/** Starts a server on storage of its own, with the run's number of devices. */
+async function startFleet(
+  name: string,
+  script: string | undefined,
+  options: LoadOptions,
+  databases: LoadDatabases | undefined,
+  context: RunContext,
+): Promise<{ halo: HaloServers; devices: EnrolledDevices }> {
+  const storage = await makeHaloStorage(options.backend, name, context.directory, databases);
+  // Enrolling more through the API would take longer than the measurement.
+  const seeded = options.devices > ENROLLED_MAX;
+  if (seeded) context.progress(`seeding ${options.devices} devices`);
+  const known = seeded ? await seedDevices(storage, options.devices) : [];
+  context.progress(`starting ${name} on ${options.backend}`);
+  const halo = await startHalo({
+    name,
+    ...(script === undefined ? {} : { script }),
+    directory: context.directory,
+    storage,
+    replicas: options.replicas,
+    extraArgs: options.serverArgs,
+    readyWithinMs: HALO_READY_MS + options.devices,
+  });
+  for (const server of halo.servers) context.onEnd(() => server.stop());
+  if (!seeded) context.progress(`enrolling ${options.devices} devices`);
+  return { halo, devices: await enrollOnHalo(halo, known, seeded ? 0 : options.devices) };
 }
 
 function batchesOf({ servers }: HaloServers): Promise<ReadBatches[]> {
@@ -143,17 +168,16 @@ async function startTargets(
   const headers = await responseHeaders(firstOf(halo.servers).url, firstOf(devices.valid));
   writeFileSync(responseFile, JSON.stringify({ headers, body: constant.body }));
   const baselines = chooseBareBaselines(context);
-  const bare = await startBaseline(baselines.constant, ['--answer', responseFile], context);
+  const bareNames = new Set([baselines.constant]);
+  if (loggedFrontEnd(context.directory) === 'portable') bareNames.add(ON_NODE_HTTP.constant);
   const lookUps = [await startLookUp(baselines.lookUp, devices.valid, context)];
   if (databases !== undefined) lookUps.push(await startFastify(databases, devices.valid, context));
-  const targets: Target[] = [
-    { name: HALOS, servers: halo.servers, answers },
-    {
-      name: bare.name,
-      servers: [bare],
-      answers: answers.map(({ credential }) => ({ ...constant, credential })),
-    },
-  ];
+  const targets: Target[] = [{ name: HALOS, servers: halo.servers, answers }];
+  const constants = answers.map(({ credential }) => ({ ...constant, credential }));
+  for (const name of bareNames) {
+    const bare = await startBaseline(name, ['--answer', responseFile], context);
+    targets.push({ name, servers: [bare], answers: constants });
+  }
   for (const server of lookUps) {
     const own = await checkedResponses(server.url, devices.valid);
     targets.push({ name: server.name, servers: [server], answers: own });

@@ -61,6 +61,7 @@ export const RECORD_COLUMNS: Readonly<Record<Profile, readonly RecordColumn[]>> 
     ['p99 (ms)', halos('p99Ms')],
     ['Server CPU (µs)', halos('serverCpuUs')],
     ['Halos CPU / bare uWebSockets.js', fact('cpuOfBare')],
+    ['Portable CPU / bare `node:http`', fact('cpuOfNodeHttp')],
     ['Actor overhead (µs)', fact('hopAndCatchUpUs')],
     ['Fastify CPU / Halos', fact('fastifyCpuOfHalos')],
     otherCores,

@@ -46,7 +46,7 @@ export function chooseBareBaselines(
   return ON_NODE_HTTP;
 }
 
-/** Server CPU per request relative to a bare baseline. Exactly one is present. */
+/** Server CPU per request relative to a bare baseline. At least one is present. */
 export type BareRatio = {
   /** Relative to bare uWebSockets.js. */
   readonly cpuOfBare?: number;

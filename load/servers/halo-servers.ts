@@ -7,11 +7,16 @@ import { ServerProcess } from './server-process.js';
 
 let script = fileURLToPath(new URL('../../src/cli/halo-server.js', import.meta.url));
 
+/** The server program of another built checkout. */
+export function serverOf(checkout: string): string {
+  const other = resolve(checkout, 'dist/src/cli/halo-server.js');
+  if (!existsSync(other)) throw new Error(`${other} does not exist: build that checkout first.`);
+  return other;
+}
+
 /** From now on, starts the server of another built checkout instead of this one's. */
 export function useCheckout(directory: string): void {
-  const other = resolve(directory, 'dist/src/cli/halo-server.js');
-  if (!existsSync(other)) throw new Error(`${other} does not exist: build that checkout first.`);
-  script = other;
+  script = serverOf(directory);
 }
 
 /** The path of another program of the measured checkout. */
@@ -32,6 +37,8 @@ export interface HaloSpec {
   readonly storage: HaloStorage;
   readonly replicas: number;
   readonly extraArgs: readonly string[];
+  /** Default: the server of the measured checkout. */
+  readonly script?: string;
   /** Default: `READY_WITHIN_MS`. */
   readonly readyWithinMs?: number;
   /** A module that each server thread imports first. */
@@ -72,7 +79,7 @@ export async function startHalo(spec: HaloSpec): Promise<HaloServers> {
     Array.from({ length: spec.replicas }, (_, index) =>
       ServerProcess.start({
         name: spec.replicas === 1 ? spec.name : `${spec.name}-${index + 1}`,
-        script,
+        script: spec.script ?? script,
         args,
         preload: spec.preload,
         env: spec.env,

@@ -1,6 +1,6 @@
 /**
  * The HTTP server of one thread: it turns requests into actor calls, and owns only sockets and
- * caches. The thread must not exit while its app is open.
+ * caches. The thread must not exit while its server is open.
  */
 
 import { gateways } from '../actors/control/gateways/contract.js';
@@ -44,13 +44,9 @@ import {
   CROWDED_SHARE,
 } from '../http/front/connection-limit.js';
 import { idle } from '../http/front/drain.js';
-import type {
-  FrontLibrary,
-  HttpResponse,
-  ListenSocket,
-  TemplatedApp,
-} from '../http/front/front-library.js';
+import type { CreateHttpServer, HttpServer } from '../http/front/http-server.js';
 import { LoadShedding } from '../http/front/load-shedding.js';
+import { serverHost } from '../http/front/server-host.js';
 import { FrontMetrics, type FrontSnapshot } from '../http/metrics/front-metrics.js';
 import { catalogOf } from '../http/problems/catalog.js';
 import { errorsPage } from '../http/problems/errors-page.js';
@@ -80,7 +76,7 @@ type State = 'new' | 'listening' | 'not-accepting' | 'closed';
 
 /** One per HTTP thread. Call in this order: `listen`, `stopAccepting`, `drain`, `close`. */
 export class FrontServer {
-  private readonly app: TemplatedApp;
+  private readonly http: HttpServer;
   private readonly metrics = new FrontMetrics();
   private readonly host: ExchangeHost;
   private readonly connectionLimit: ConnectionLimit;
@@ -90,7 +86,6 @@ export class FrontServer {
   private readonly forwardAuths: ReadonlyMap<string, AnyForwardAuth>;
   private readonly agentTokens: AgentTokens;
   private state: State = 'new';
-  private listenSocket: ListenSocket | undefined;
   private port = 0;
   private adminTokens: AdminTokens;
   private directoryTokens: AdminTokens;
@@ -100,10 +95,9 @@ export class FrontServer {
   constructor(
     private readonly options: FrontOptions,
     private readonly services: FrontServices,
-    private readonly library: FrontLibrary,
+    createServer: CreateHttpServer,
     private readonly routes: readonly Route[],
   ) {
-    this.app = library.App();
     this.adminTokens = new AdminTokens(options.adminTokens);
     this.directoryTokens = new AdminTokens(options.directoryTokens);
     const { metrics } = this;
@@ -116,7 +110,7 @@ export class FrontServer {
         clock,
         log,
         open: () => this.connections,
-        stop: () => this.stopListening(),
+        stop: () => this.http.stopListening(),
         resume: () => this.resume(),
       },
       connectionsMax,
@@ -139,10 +133,10 @@ export class FrontServer {
         return isDraining() || connectionLimit.isCrowded;
       },
     };
+    this.http = createServer(serverHost(this.host, () => connectionLimit.opened()));
     const { ask, random } = services;
     this.push = new PushServer({
       host: this.host,
-      library,
       ask,
       random,
       failures: ask(limiter),
@@ -170,48 +164,31 @@ export class FrontServer {
   }
 
   /** Resolves with the port, or rejects if it cannot be bound. Call it only once. */
-  listen(): Promise<{ port: number }> {
-    if (this.state !== 'new') return Promise.reject(new Error('listen() was called before'));
+  async listen(): Promise<{ port: number }> {
+    if (this.state !== 'new') throw new Error('listen() was called before');
     this.state = 'listening';
-    const { host, port } = this.options;
-    return new Promise((resolve, reject) => {
-      this.app.listen(host, port, (socket) => {
-        if (socket === false) {
-          reject(new Error(`cannot listen on ${host}:${port}`));
-          return;
-        }
-        this.listenSocket = socket;
-        this.port = this.library.portOf(socket);
-        this.push.start();
-        for (const forwardAuth of this.forwardAuths.values()) forwardAuth.start();
-        resolve({ port: this.port });
-      });
-    });
-  }
-
-  private stopListening(): void {
-    if (this.listenSocket === undefined) return;
-    this.library.stopListening(this.listenSocket);
-    this.listenSocket = undefined;
+    const { host } = this.options;
+    const port = await this.http.listen(host, this.options.port);
+    if (port === undefined) throw new Error(`cannot listen on ${host}:${this.options.port}`);
+    this.port = port;
+    this.push.start();
+    for (const forwardAuth of this.forwardAuths.values()) forwardAuth.start();
+    return { port };
   }
 
   /** Listens again after a pause, unless shutdown has begun. */
-  private resume(): Promise<boolean> {
-    return new Promise((resolve) => {
-      if (this.state !== 'listening') return resolve(false);
-      this.app.listen(this.options.host, this.port, (socket) => {
-        if (socket !== false) this.listenSocket = socket;
-        if (this.state !== 'listening') this.stopListening();
-        resolve(socket !== false);
-      });
-    });
+  private async resume(): Promise<boolean> {
+    if (this.state !== 'listening') return false;
+    const port = await this.http.listen(this.options.host, this.port);
+    if (this.state !== 'listening') this.http.stopListening();
+    return port !== undefined;
   }
 
   /** Existing connections are still served. Idempotent. */
   stopAccepting(): void {
     if (this.state === 'listening') this.state = 'not-accepting';
     this.connectionLimit.close();
-    this.stopListening();
+    this.http.stopListening();
   }
 
   /**
@@ -232,7 +209,7 @@ export class FrontServer {
     this.state = 'closed';
     this.push.stop();
     for (const forwardAuth of this.forwardAuths.values()) forwardAuth.stop();
-    this.app.close();
+    this.http.close();
   }
 
   setReadiness(readiness: Readiness): void {
@@ -264,14 +241,9 @@ export class FrontServer {
   }
 
   private register(): void {
-    const onConnectionChange = (_res: HttpResponse, change: number): void => {
-      this.metrics.connectionsChanged(change);
-      if (change > 0) this.connectionLimit.opened();
-    };
-    this.app.filter(onConnectionChange as Parameters<TemplatedApp['filter']>[0]);
     const { services, options } = this;
-    this.push.register(this.app);
-    for (const forwardAuth of this.forwardAuths.values()) forwardAuth.register(this.app);
+    this.push.register(this.http);
+    for (const forwardAuth of this.forwardAuths.values()) forwardAuth.register(this.http);
     let document: unknown;
     const server = new RouteServer({
       routes: [...this.routes, ...scimRoutes],
@@ -328,7 +300,7 @@ export class FrontServer {
       ),
       failures: services.ask(limiter),
     });
-    this.app.get('/api/*', (res, req) => server.serveRead(res, req));
-    this.app.any('/*', (res, req) => server.serve(res, req));
+    this.http.route('/api/*', (request) => server.serveApi(request));
+    this.http.route('/*', (request) => server.serve(request));
   }
 }

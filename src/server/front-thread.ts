@@ -56,7 +56,7 @@ const pool = openCpuPool(programFile('actors/identity/devices/cpu-tasks.js'), PR
 let status: StatusDocument | undefined;
 let updatedAtMs = systemClock.monotonicMs();
 
-const library = await openFront(data.options.front);
+const createServer = await openFront(data.options.front);
 const server = new FrontServer(
   data.options,
   {
@@ -70,7 +70,7 @@ const server = new FrontServer(
     random: systemRandom,
     log,
   },
-  library,
+  createServer,
   ROUTES,
 );
 
@@ -117,6 +117,6 @@ const control: FrontControl = {
 /** Enough for the response to `close` to reach the supervisor. */
 const EXIT_DELAY_MS = 10;
 
-// An app that is still open when its thread ends would abort the whole process.
+// A native server that is still open when its thread ends would abort the whole process.
 process.on('exit', () => server.close());
 serveControl(control);

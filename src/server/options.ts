@@ -89,6 +89,7 @@ export interface ServeOptions {
   readonly frontThreads: number | null;
   readonly actorThreads: number | null;
   readonly front: FrontChoice;
+  readonly uWebSocketsDir: string | undefined;
   /** CIDR networks whose forwarded client addresses are trusted. */
   readonly trustedProxies: readonly string[];
   /** How long a lease outlives its holder. */
@@ -209,6 +210,12 @@ export const SERVE_OPTIONS = [
     help: 'HTTP implementation: native, portable (any platform, slower), or auto (default)',
   },
   {
+    name: 'uwebsockets-dir',
+    value: 'DIR',
+    group: RUNNING,
+    help: 'Your own copy of uWebSockets.js, for the native front end (default: the bundled one)',
+  },
+  {
     name: 'actor-threads',
     value: 'N',
     group: RUNNING,
@@ -281,6 +288,7 @@ export function readServeOptions(given: Given): ServeOptions {
     frontThreads: readThreads(given, 'front-threads'),
     actorThreads: readThreads(given, 'actor-threads'),
     front: parseChoice(given.origin('front'), given.text('front') ?? 'auto', FRONT_CHOICES),
+    uWebSocketsDir: readPath(given, 'uwebsockets-dir'),
     trustedProxies: readNetworks(given),
     leaseTtlMs: readDuration(given, 'lease-ttl', '15s', LEASE_TTL_BOUNDS),
     shutdownGraceMs: readDuration(given, 'shutdown-grace', '8s', SHUTDOWN_GRACE_BOUNDS),

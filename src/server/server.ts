@@ -21,7 +21,7 @@ import { limiterFamilies } from '../actors/replicas/limiter/metrics.js';
 import { announceDevServer } from '../command-line/local-server.js';
 import { packageVersion } from '../command-line/version.js';
 import type { ForgeSettings } from '../effects/forge/forge.js';
-import { type ChosenFront, chooseFront } from '../http/front/choose-front.js';
+import { type ChosenFront, chooseFront, logFront } from '../http/front/choose-front.js';
 import {
   clockFamily,
   connectionFamilies,
@@ -121,7 +121,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
 
   protected async open(): Promise<void> {
     const { options, log } = this;
-    const front = chooseFront(options.front);
+    const front = chooseFront(options.front, options.uWebSocketsDir);
     openDataDirectory(options, log);
     const counts = serverThreadCounts(options, usableCores(), front.sharesPort);
     this.front = front;
@@ -132,10 +132,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
         'The policy directory does not exist; the server is not ready until it does.',
       );
     }
-    log.info(
-      { front: front.kind, threads: counts.front, why: front.why },
-      'HTTP front end selected.',
-    );
+    logFront(log, front, counts.front);
     const { replica, version } = this;
     this.auditSinks = await readSinks(options, log);
     this.forge = await readForge(options);

@@ -4,13 +4,9 @@ import { limiter } from '../actors/replicas/limiter/contract.js';
 import { adminAuthenticator } from '../http/callers/authenticators.js';
 import { type AdminToken, AdminTokens } from '../http/callers/authorization.js';
 import { idle } from '../http/front/drain.js';
-import type {
-  FrontLibrary,
-  HttpResponse,
-  ListenSocket,
-  TemplatedApp,
-} from '../http/front/front-library.js';
+import type { CreateHttpServer, HttpServer } from '../http/front/http-server.js';
 import { LoadShedding } from '../http/front/load-shedding.js';
+import { serverHost } from '../http/front/server-host.js';
 import { FrontMetrics, type FrontSnapshot } from '../http/metrics/front-metrics.js';
 import { catalogOf } from '../http/problems/catalog.js';
 import { ClientAddresses } from '../http/request/client-address.js';
@@ -30,7 +26,7 @@ const UPDATE_AGE_MAX_MS = 3_000;
 export interface ShadowFrontOptions {
   readonly host: string;
   readonly port: number;
-  readonly library: FrontLibrary;
+  readonly createServer: CreateHttpServer;
   readonly actors: FrontActors;
   readonly routes: readonly Route[];
   readonly clock: Clock;
@@ -40,24 +36,22 @@ export interface ShadowFrontOptions {
 
 /** Call in this order: `listen`, `drain`, `close`. */
 export class ShadowFront {
-  private readonly app: TemplatedApp;
+  private readonly http: HttpServer;
   private readonly metrics = new FrontMetrics();
   private readonly host: ExchangeHost & { draining: boolean; closesConnections: boolean };
   private readonly routes: readonly Route[];
-  private socket: ListenSocket | undefined;
   private tokens = new AdminTokens([]);
   private readiness: Readiness = { ready: false, reasons: ['starting'] };
   private updatedAtMs: number;
   private isClosed = false;
 
   constructor(private readonly options: ShadowFrontOptions) {
-    const { library, actors, clock, random, log } = options;
+    const { createServer, actors, clock, random, log } = options;
     const { metrics } = this;
     const requestIds = new RequestIds(random);
     this.updatedAtMs = clock.monotonicMs();
     const sendAsks = (): void => actors.sendNow();
     this.routes = [...options.routes, ...probeRoutes];
-    this.app = library.App();
     this.host = {
       metrics,
       log,
@@ -70,26 +64,21 @@ export class ShadowFront {
       addresses: new ClientAddresses([]),
       catalog: catalogOf(this.routes),
     };
+    this.http = createServer(serverHost(this.host));
     this.register();
   }
 
-  listen(): Promise<void> {
+  async listen(): Promise<void> {
     const { host, port } = this.options;
-    return new Promise((resolve, reject) => {
-      this.app.listen(host, port, (socket) => {
-        if (socket === false) return reject(new Error(`cannot listen on ${host}:${port}`));
-        this.socket = socket;
-        resolve();
-      });
-    });
+    const bound = await this.http.listen(host, port);
+    if (bound === undefined) throw new Error(`cannot listen on ${host}:${port}`);
   }
 
   /**
    * Stops accepting connections. Resolves when all requests have completed, or after `withinMs`.
    */
   async drain(withinMs: number): Promise<void> {
-    if (this.socket !== undefined) this.options.library.stopListening(this.socket);
-    this.socket = undefined;
+    this.http.stopListening();
     this.host.draining = true;
     this.host.closesConnections = true;
     await idle(this.metrics, this.options.clock, withinMs);
@@ -99,7 +88,7 @@ export class ShadowFront {
   close(): void {
     if (this.isClosed) return;
     this.isClosed = true;
-    this.app.close();
+    this.http.close();
   }
 
   update(readiness: Readiness, tokens: readonly AdminToken[]): void {
@@ -120,10 +109,6 @@ export class ShadowFront {
 
   private register(): void {
     const { actors, clock, random, log } = this.options;
-    const onConnectionChange = (_res: HttpResponse, change: number): void => {
-      this.metrics.connectionsChanged(change);
-    };
-    this.app.filter(onConnectionChange as Parameters<TemplatedApp['filter']>[0]);
     const context = {
       ask: actors.ask,
       clock,
@@ -141,6 +126,6 @@ export class ShadowFront {
       hmacKey: Buffer.from(random.bytes(32)),
       failures: actors.ask(limiter),
     });
-    this.app.any('/*', (res, req) => server.serve(res, req));
+    this.http.route('/*', (request) => server.serve(request));
   }
 }

@@ -29,6 +29,7 @@ export interface ShadowOptions {
   readonly metricsListen: ListenAddress;
   readonly readyFile: string | null;
   readonly front: FrontChoice;
+  readonly uWebSocketsDir: string | undefined;
   readonly shutdownGraceMs: number;
   readonly logLevel: LogLevel;
 }
@@ -113,6 +114,12 @@ export const SHADOW_OPTIONS = [
     help: 'HTTP front end: native, portable (any platform, slower) or auto (default)',
   },
   {
+    name: 'uwebsockets-dir',
+    value: 'DIR',
+    group: RUNNING,
+    help: 'Your own copy of uWebSockets.js, for the native front end (default: the bundled one)',
+  },
+  {
     name: 'shutdown-grace',
     value: 'DURATION',
     group: RUNNING,
@@ -152,6 +159,7 @@ export function readShadowOptions(given: Given): ShadowOptions {
     metricsListen: parseListenAddress(given.origin('metrics-listen'), metrics),
     readyFile: readPath(given, 'ready-file') ?? null,
     front: parseChoice(given.origin('front'), given.text('front') ?? 'auto', FRONT_CHOICES),
+    uWebSocketsDir: readPath(given, 'uwebsockets-dir'),
     shutdownGraceMs: parseDurationMs(
       given.origin('shutdown-grace'),
       given.text('shutdown-grace') ?? '8s',

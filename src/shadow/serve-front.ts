@@ -75,10 +75,10 @@ export async function serveShadowFront(make: (options: WorkerOptions) => Worker)
       : followKilled(follows.url, () => readText(follows.tokenFile), { clock, log });
   const budget = actors.ask(shadowBudget);
   const worker = make({ ...config, key: key ?? undefined, budget, killed, clock, random, log });
-  const library = await openFront(data.front);
+  const createServer = await openFront(data.front);
   const routes = jobRoutes(worker, killed);
-  const front = new ShadowFront({ host, port, library, actors, routes, clock, random, log });
-  // An app that is still open when its thread ends would abort the whole process.
+  const front = new ShadowFront({ host, port, createServer, actors, routes, clock, random, log });
+  // A native server that is still open when its thread ends would abort the whole process.
   process.on('exit', () => front.close());
   serveControl(controlOf({ front, worker, actors, killed }));
 }

@@ -3,7 +3,7 @@ import { limiterFamilies } from '../actors/replicas/limiter/metrics.js';
 import type { ShadowBudgetStatus } from '../actors/spending/shadow-budget/contract.js';
 import { shadowBudget } from '../actors/spending/shadow-budget/contract.js';
 import type { AdminToken } from '../http/callers/authorization.js';
-import { chooseFront } from '../http/front/choose-front.js';
+import { chooseFront, logFront } from '../http/front/choose-front.js';
 import { type MetricFamily, storeFamilies } from '../http/metrics/families.js';
 import type { MetricsSnapshot } from '../http/metrics/text-format.js';
 import type { Readiness } from '../http/routes/probe-routes.js';
@@ -123,7 +123,8 @@ export class ShadowService extends ThreadedService<ShadowOptions, ShadowFrontCon
         return { data, transferList };
       },
     };
-    const front = chooseFront(options.front);
+    const front = chooseFront(options.front, options.uWebSocketsDir);
+    logFront(this.log, front, 1);
     const data: ShadowFrontData = {
       host: listen.host,
       port,

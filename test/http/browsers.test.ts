@@ -12,11 +12,7 @@ import { startFront } from '../fixtures/http/http-front.js';
 import { containing, matches, throwsWith } from '../fixtures/match.js';
 
 t.test('cookies are read as browsers and proxies send them', (t) => {
-  const cookies = cookiesIn([
-    ['cookie', 'a=1; b="x y";c=d=e; ; =z; f'],
-    ['host', 'g=h'],
-    ['cookie', 'a=2; i='],
-  ]);
+  const cookies = cookiesIn(['a=1; b="x y";c=d=e; ; =z; f', 'a=2; i=']);
   t.strictSame(Object.fromEntries(cookies), { a: '1', b: '"x y"', c: 'd=e', i: '' });
   t.end();
 });

@@ -3,12 +3,10 @@
  * they read, so closing the connection during the upload would discard the response.
  */
 
-import type { HttpResponse } from 'uWebSockets.js';
 import { connect } from 'node:net';
 import t from 'tap';
+import { IncomingBody, type WaitingResponse } from '../../src/http/front/incoming-body.js';
 import { MetricsListener } from '../../src/http/metrics/exposition.js';
-import { FrontMetrics } from '../../src/http/metrics/front-metrics.js';
-import { IncomingBody } from '../../src/http/request/incoming-body.js';
 import { hasCompleteResponse } from '../fixtures/http/http-client.js';
 import {
   ADMIN_TOKEN,
@@ -17,6 +15,7 @@ import {
   freshSecret,
   startFront,
 } from '../fixtures/http/http-front.js';
+import { parseResponse } from '../fixtures/http/wire-response.js';
 import { SimulatedClock } from '../simulation/simulated-clock.js';
 
 const PIECES = 8;
@@ -73,8 +72,9 @@ t.test('a response reaches a client that sends its whole body before reading', a
     const send = async (how: string, sent: string, end: string): Promise<void> => {
       const text = await sendThenRead(front.port, `${head}${how}\r\n\r\n`, sent, end);
       t.match(text, new RegExp(`^HTTP/1\\.1 ${status} `), `${line}, ${how}`);
-      t.ok(hasCompleteResponse(text));
-      t.doesNotThrow(() => JSON.parse(text.slice(text.indexOf('\r\n\r\n'))));
+      const parsed = parseResponse(Buffer.from(text, 'latin1'), 'GET');
+      t.ok(parsed?.isComplete);
+      t.doesNotThrow(() => JSON.parse(String(parsed?.body)));
     };
     return [
       send(length, piece, ''),
@@ -137,34 +137,19 @@ t.test('Expect: 100-continue is honored in any letter case', async (t) => {
 class Incoming {
   readonly clock = new SimulatedClock();
   readonly events: string[] = [];
-  private take: (chunk: ArrayBuffer, isLast: boolean) => void = () => undefined;
-  private readonly body: IncomingBody;
+  private readonly body = new IncomingBody(this.clock);
 
   constructor() {
-    const note = (event: string) => (text?: string) => {
-      this.events.push(text === undefined ? event : `${event} ${text.slice(0, 3)}`);
+    const note = (event: string) => () => {
+      this.events.push(event);
+      if (event === 'end' || event === 'cut') this.body.abort();
     };
-    const res = {
-      onData: (handler: typeof this.take) => {
-        this.take = handler;
-      },
-      cork: (work: () => void) => work(),
-      writeStatus: note('status'),
-      writeHeader: () => undefined,
-      end: note('end'),
-      close: () => {
-        note('close')();
-        this.body.abort();
-      },
-    };
-    const host = { clock: this.clock, metrics: new FrontMetrics() };
-    this.body = new IncomingBody(res as unknown as HttpResponse, host, '');
-    const response = { status: 404, headers: '', body: '{}', head: false, close: false };
-    this.body.answer(response, note('sent'));
+    const [write, writeEarly, endEarly, cut] = ['usual', 'early', 'end', 'cut'].map(note);
+    this.body.delay({ write, writeEarly, endEarly, cut } as WaitingResponse);
   }
 
   receive(bytes: number, isLast = false): void {
-    this.take(new ArrayBuffer(bytes), isLast);
+    this.body.receive(Buffer.alloc(bytes), isLast);
   }
 }
 
@@ -172,17 +157,17 @@ t.test('a response waits up to two seconds for a flowing body, then drops the re
   const kept = new Incoming();
   kept.receive(1, true);
   await kept.clock.advance(0);
-  t.strictSame(kept.events, ['status 404', 'end {}', 'sent'], 'the connection is kept');
+  t.strictSame(kept.events, ['usual'], 'the connection is kept');
 
   const silent = new Incoming();
   await silent.clock.advance(49);
   t.strictSame(silent.events, []);
   await silent.clock.advance(1);
-  t.strictSame(silent.events, ['status 404', 'sent'], 'no body: immediate response');
+  t.strictSame(silent.events, ['early'], 'no body: immediate response');
   await silent.clock.advance(9_999);
-  t.equal(silent.events.length, 2);
+  t.equal(silent.events.length, 1);
   await silent.clock.advance(1);
-  t.equal(silent.events.at(-1), 'close');
+  t.equal(silent.events.at(-1), 'cut');
 
   const endless = new Incoming();
   for (let ms = 0; ms < 1_990; ms += 10) {
@@ -195,18 +180,18 @@ t.test('a response waits up to two seconds for a flowing body, then drops the re
     'a large body delays the response until it ends, or for two seconds',
   );
   await endless.clock.advance(10);
-  t.strictSame(endless.events, ['status 404', 'sent']);
+  t.strictSame(endless.events, ['early']);
   endless.receive(64 * 1024 * 1024);
   await endless.clock.advance(1);
-  t.equal(endless.events.length, 2);
+  t.equal(endless.events.length, 1);
   endless.receive(1);
-  t.equal(endless.events.length, 2, 'no close inside a library callback');
+  t.equal(endless.events.length, 1, 'no close inside a library callback');
   await endless.clock.advance(0);
-  t.equal(endless.events.at(-1), 'close');
+  t.equal(endless.events.at(-1), 'cut');
 
   const late = new Incoming();
   await late.clock.advance(50);
   late.receive(5, true);
   await late.clock.advance(0);
-  t.strictSame(late.events, ['status 404', 'sent', 'close'], 'closed after the whole body');
+  t.strictSame(late.events, ['early', 'end'], 'closed after the whole body');
 });

@@ -11,7 +11,7 @@ import { isValidRequestId, RequestIds } from '../../src/http/request/request-id.
 import { traceIdOf } from '../../src/http/request/trace-context.js';
 import { entityTag, matchesEntityTag } from '../../src/http/response/entity-tag.js';
 import { headerEncoded } from '../../src/http/response/header-encoding.js';
-import { headerText, writeResponse } from '../../src/http/response/response.js';
+import { ResponseHead } from '../../src/http/response/response.js';
 import { cursorText, parseCursor } from '../../src/http/routes/page-cursor.js';
 import { Router } from '../../src/http/routes/router.js';
 import { canonicalUser } from '../../src/policy/request/user-name.js';
@@ -235,44 +235,11 @@ t.test('JSON that is valid and unambiguous is read as JSON.parse reads it', (t) 
 
 t.test('a header value with a line break is never written', (t) => {
   for (const value of ['a\r\nb: c', 'a\nb', 'a\rb', 'ä', '\u0000']) {
-    t.throws(() => headerText({ x: value }), /header value/);
-    t.throws(() => headerText({ x: ['a', value] }), /header value/);
+    t.throws(() => new ResponseHead(200, { x: value }), /header value/);
+    t.throws(() => new ResponseHead(200, { x: ['a', value] }), /header value/);
   }
-  t.equal(headerText({ x: 'a', y: ['b', 'c'] }), '\r\nx: a\r\ny: b\r\ny: c');
-  t.end();
-});
-
-t.test('a long response is written in pieces and resumes after backpressure', (t) => {
-  const written: number[] = [];
-  let accepted = 0;
-  let resume = (_offset: number): boolean => false;
-  const body = 'é'.repeat(50_000);
-  const res = {
-    cork: (write: () => void) => write(),
-    writeStatus: () => res,
-    writeHeader: () => res,
-    getWriteOffset: () => accepted,
-    onWritable: (handler: (offset: number) => boolean) => {
-      resume = handler;
-    },
-    tryEnd: (piece: Buffer, total: number) => {
-      t.equal(total, 100_000);
-      t.ok(piece.length <= 16 * 1024, 'no piece is larger than the cork buffer');
-      // Every other piece, the socket takes only a part.
-      const taken = written.length % 2 === 0 ? piece.length : 1000;
-      written.push(taken);
-      accepted += taken;
-      return [taken === piece.length, accepted === total];
-    },
-  };
-  let sent = 0;
-  const response = { status: 200, headers: '', body, head: false, close: false };
-  writeResponse(res as never, response, () => {
-    sent += 1;
-  });
-  for (let turns = 0; sent === 0 && turns < 50; turns += 1) resume(accepted);
-  t.equal(sent, 1);
-  t.equal(accepted, 100_000);
+  const { fields } = new ResponseHead(200, { x: 'a' }, { y: ['b', 'c'] });
+  t.strictSame(fields, ['x', 'a', 'y', 'b', 'y', 'c']);
   t.end();
 });
 

@@ -5,7 +5,7 @@ import { catalogOf, problemFor } from '../../src/http/problems/catalog.js';
 import {
   problemDetails,
   problemHeaders,
-  statusLine,
+  reasonPhrase,
 } from '../../src/http/problems/problem-details.js';
 import { httpProblems, INTERNAL_CODES } from '../../src/http/problems/problems.js';
 import { RUNTIME_CODES } from '../../src/runtime/failure.js';
@@ -146,7 +146,7 @@ t.test('an error response has the RFC 9457 members and Halos’ extensions', (t)
       requestId: 'r-1',
       retryable: retryAfterSeconds !== undefined,
     });
-    t.match(statusLine(status), /^\d{3} [A-Z]/, 'the status has a phrase');
+    t.match(reasonPhrase(status), /^[A-Z]/, 'the status has a phrase');
   }
   t.end();
 });

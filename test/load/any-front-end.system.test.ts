@@ -17,6 +17,8 @@ import { BARE, BARE_RATIO, checkedReport, folder, runWith } from './fixtures/loa
 const device = { id: 'dev_1', user: 'ann', credential: mintSecret('device', systemRandom) };
 
 /** Each entry of `files` is an option whose value is a file with that JSON. */
+const CHECKOUT = fileURLToPath(new URL('../../../', import.meta.url));
+
 async function start(t: Test, name: string, files: Record<string, unknown> = {}): Promise<string> {
   const directory = folder(t);
   const args = Object.entries(files).flatMap(([option, content]) => {
@@ -39,7 +41,8 @@ t.test('a short device-auth run reports its p95, front end and baselines', async
   const directory = folder(t);
   const json = join(directory, 'report.json');
   const short = ['--duration', '0.5', '--rounds', '1', '--devices', '20', '--connections', '4'];
-  const ended = await runWith({ HOME: directory }, ['device-auth', ...short, '--json', json]);
+  const args = ['device-auth', ...short, '--against', CHECKOUT, '--json', json];
+  const ended = await runWith({ HOME: directory }, args);
   const { front, measured, facts } = checkedReport(t, ended, json);
   t.match(ended.stdout, /halos p95: [\d.]+ ms, target below 50 ms/);
   t.ok(measured[0]!.p95Ms > 0);
@@ -47,9 +50,10 @@ t.test('a short device-auth run reports its p95, front end and baselines', async
   matches(t, ended.stdout, containing(`HTTP front end: ${front}`));
   t.strictSame(
     measured.map(({ name }) => name),
-    ['halos', BARE.constant, BARE.lookUp, 'fastify-pg'],
+    ['halos', BARE.constant, BARE.lookUp, 'fastify-pg', 'other'],
   );
   t.ok(facts[BARE_RATIO]! > 0);
+  t.ok(facts['cpuOfOtherCheckout']! > 0);
 });
 
 t.test('bare node:http returns the constant response with only its headers', async (t) => {

@@ -84,6 +84,8 @@ t.test('invalid load options are one-line usage errors', async (t) => {
     'device-auth --generator ab',
     'device-auth --unknown',
     'device-auth --checkout ../other --record',
+    'device-auth --against ../other --record',
+    'holds --against ../other',
     'device-auth --streams 5',
     'idle-streams --streams 0',
     'holds --subjects 50',

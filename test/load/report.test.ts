@@ -214,7 +214,7 @@ t.test('targets and columns for absent baselines are neither applied nor recorde
   t.strictSame(report.facts, { cpuOfNodeHttp: 2, cpuOfNodeHttpLookUp: 1.25 });
   t.strictSame(
     report.verdicts.filter(({ mandatory }) => !mandatory).map(({ what }) => what),
-    ['halos p99'],
+    ['CPU / bare node:http'],
   );
   t.strictSame(
     RECORD_COLUMNS['device-auth']
@@ -225,6 +225,20 @@ t.test('targets and columns for absent baselines are neither applied nor recorde
   t.strictSame(
     RECORD_COLUMNS.holds.find(([title]) => title === '`UPDATE` CPU / Halos')?.[1](report),
     undefined,
+  );
+});
+
+t.test('the portable front end and another checkout each have a ratio and a target', async (t) => {
+  const bare = [measured('bare-uws', 2), measured('bare-look-up', 4), measured('node-http', 8)];
+  const all = [measured('halos', 10), ...bare, measured('other', 8)];
+  const { facts, verdicts } = await reportWith(t.testdir({}), all);
+  matches(t, facts, { cpuOfBare: 5, cpuOfNodeHttp: 1.25, cpuOfOtherCheckout: 1.25 });
+  t.strictSame(
+    verdicts.filter(({ mandatory }) => !mandatory).map(({ what, met }) => [what, met]),
+    [
+      ['CPU / other checkout', false],
+      ['CPU / bare node:http', true],
+    ],
   );
 });
 

@@ -5,6 +5,8 @@ export const MORE_ROUNDS: Readonly<Record<string, Readonly<Record<string, string
   'faults/model-gateway.system': { ROUNDS: '6' },
   'faults/spend-report.system': { ROUNDS: '12' },
   'faults/short-run.system': { ROUNDS: '30' },
+  'http/front/every-listener.system': { ROUNDS: '5' },
+  'http/front/random-sequences': { ROUNDS: '20' },
   'policy/classes.system': { ROUNDS: '100' },
   'policy/slices.system': { ROUNDS: '150' },
   'runtime/elector': { ROUNDS: '100' },

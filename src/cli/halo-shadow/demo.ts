@@ -83,6 +83,7 @@ async function demoOptions(folder: string, providerUrl: string): Promise<ShadowO
     metricsListen: free,
     readyFile: null,
     front: 'auto',
+    uWebSocketsDir: undefined,
     shutdownGraceMs: 2_000,
     logLevel: 'silent',
   };

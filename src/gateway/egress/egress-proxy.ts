@@ -3,6 +3,7 @@
 import { createServer, type IncomingMessage, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 import type { ListenAddress } from '../../command-line/option-values.js';
+import { ConnectionWatch } from '../../http/front/connection-watch.js';
 import { canonicalHost } from '../../policy/request/egress.js';
 import { hostGroups } from '../../policy/request/resource-groups.js';
 import { describe } from '../../runtime/failure.js';
@@ -18,6 +19,7 @@ import { quoted, Rejection } from '../errors.js';
 import { listenOn } from '../http/listen.js';
 import { newRequestId, REQUEST_ID_HEADER, withRequestId } from '../http/request-id.js';
 import { sendJson } from '../http/respond.js';
+import { CONNECTION_TIMEOUTS } from '../http/timeouts.js';
 import type { Limits } from '../limits.js';
 import type { GatewayMetrics } from '../metrics.js';
 import { allowedAddresses, connectTo, type Resolver } from './destination.js';
@@ -56,16 +58,19 @@ interface Attempt {
 /** Order: `listen`, `drain`, `close`. */
 export class EgressProxy {
   private readonly server = createServer();
+  private readonly watch = new ConnectionWatch(this.server, CONNECTION_TIMEOUTS);
   private readonly attempts = new Set<Attempt>();
   private readonly counts = new Map<string, number>();
 
   constructor(private readonly options: EgressOptions) {
     this.server.on('connect', (request: IncomingMessage, client: Socket, head: Buffer) => {
       client.on('error', () => undefined);
+      this.watch.release(client);
       if (head.length > 0) client.unshift(head);
       void this.serve({ request, client, requestId: newRequestId(options.random) });
     });
     this.server.on('request', (_request, response) => {
+      this.watch.began(response);
       const code = 'method_not_allowed';
       const message = 'This proxy accepts only CONNECT. Use an https URL.';
       options.metrics.rejected(code);
@@ -250,5 +255,7 @@ function reject(client: Socket, rejection: Rejection, requestId: string): void {
     ...headers,
   }).map(([name, value]) => `${name}: ${value}\r\n`);
   const head = `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${lines.join('')}\r\n`;
+  // The write is blocked if the client has not read the responses to its earlier requests.
+  client.setTimeout(CONNECTION_TIMEOUTS.sendingMs, () => client.destroy());
   client.resume().end(head + body, () => client.destroy());
 }

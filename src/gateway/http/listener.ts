@@ -2,6 +2,7 @@
 
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { ListenAddress } from '../../command-line/option-values.js';
+import { ConnectionWatch } from '../../http/front/connection-watch.js';
 import type { Dialect } from '../../pricing/usage.js';
 import { describe } from '../../runtime/failure.js';
 import type { Log } from '../../runtime/log/log.js';
@@ -11,13 +12,10 @@ import { type ErrorCode, Rejection } from '../errors.js';
 import { listenOn } from './listen.js';
 import { forCaller, IdentifiedResponse, newRequestId } from './request-id.js';
 import { sendError, sendJson } from './respond.js';
+import { CONNECTION_TIMEOUTS, KEEP_ALIVE_MS } from './timeouts.js';
 
-/** Longer than the 60 seconds of most load balancers, so that they close idle connections first. */
-const KEEP_ALIVE_MS = 75_000;
 /** An agent token of 6 KB may come in two headers. */
 const HEADER_BYTES_MAX = 32 * 1024;
-/** A client that reads nothing of a finished response for this long is disconnected. */
-const STALLED_MS = 60_000;
 const IDLE_POLL_MS = 20;
 
 /** Resolves when the call has ended and is recorded. A thrown `Rejection` is sent to the client. */
@@ -43,6 +41,7 @@ export class Listener {
     maxHeaderSize: HEADER_BYTES_MAX,
     ServerResponse: IdentifiedResponse as typeof ServerResponse,
   });
+  private readonly watch = new ConnectionWatch(this.server, CONNECTION_TIMEOUTS);
   /** Handlers that are running, plus responses that are not yet flushed. */
   private busy = 0;
   private isDraining = false;
@@ -69,10 +68,11 @@ export class Listener {
 
   close(): void {
     this.server.close();
-    this.server.closeAllConnections();
+    this.watch.cutAll();
   }
 
   private async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    this.watch.began(response);
     const identified = response as IdentifiedResponse;
     identified.requestId = newRequestId(this.options.random);
     identified.serverUrl = this.options.serverUrl();
@@ -96,7 +96,7 @@ export class Listener {
       this.busy -= 1;
       return;
     }
-    response.setTimeout(STALLED_MS).once('close', () => {
+    response.once('close', () => {
       this.busy -= 1;
     });
   }

@@ -1,6 +1,7 @@
 /** The gateway's own responses, with errors in the format that each dialect's clients read. */
 
 import type { ServerResponse } from 'node:http';
+import { cutResponse } from '../../http/front/cut-connection.js';
 import type { Dialect } from '../../pricing/usage.js';
 import type { Rejection } from '../errors.js';
 import { codingAgentOf, statusFor } from './coding-agents.js';
@@ -61,7 +62,7 @@ function send(
 /** Sends the error, or closes the connection if a response has already begun. */
 export function sendError(response: ServerResponse, dialect: Dialect, error: Rejection): void {
   if (response.headersSent) {
-    if (!response.writableEnded) response.destroy();
+    if (!response.writableEnded) cutResponse(response);
     return;
   }
   const { req: request } = response;

@@ -3,6 +3,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Decision, Intent } from '../../client/admissions/admission-types.js';
 import type { Admissions } from '../../client/gateway.js';
+import { cutResponse } from '../../http/front/cut-connection.js';
 import type { Log } from '../../runtime/log/log.js';
 import type { Clock } from '../../runtime/time/clock.js';
 import type { Admission } from '../admission/admission.js';
@@ -279,7 +280,7 @@ export class McpRoutes {
       (rejection.status === 403 && codingAgentOf(call.request) !== undefined);
     if (response.headersSent) {
       // What a slow client has not read yet must not be delivered after a kill.
-      if (response.writableNeedDrain) response.destroy();
+      if (response.writableNeedDrain) cutResponse(response);
       else if (id === undefined || (isListening(call) && status >= 500)) response.end();
       else response.end(`event: message\ndata: ${JSON.stringify(errorMessage(id, rejection))}\n\n`);
     } else if (message?.tool && isToolError) {

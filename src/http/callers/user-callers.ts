@@ -46,7 +46,7 @@ export class UserCallers {
    * `cross_site_request`, or `sessionOver` for a malformed secret.
    */
   sessionDigest(exchange: Exchange, route: Route): string | undefined {
-    const cookies = cookiesIn(exchange.headers);
+    const cookies = cookiesIn(exchange.headers('cookie'));
     const secret = this.names.map((name) => cookies.get(name)).find((value) => value);
     if (secret === undefined) return undefined;
     const sent = {

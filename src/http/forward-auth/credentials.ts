@@ -1,7 +1,7 @@
 /** The hooks with which an actor module reads credentials and builds forward-auth responses. */
 import type { Problem } from '../../runtime/problem.js';
 import type { ProblemResponse } from '../callers/failed-attempts.js';
-import type { HttpRequest } from '../front/front-library.js';
+import type { HttpRequest } from '../front/http-server.js';
 import type { Allowed } from './response.js';
 
 export interface KnownCredentials {
@@ -17,10 +17,10 @@ export interface Credentials<Answer extends Allowed, RequestData> {
   readonly paths: readonly string[];
 
   /** The digest of the first credential to check; '' if the request has no plausible one. */
-  digest(req: HttpRequest, known: KnownCredentials): string;
+  digest(request: HttpRequest, known: KnownCredentials): string;
 
   /** Captures the request data for later use. Called after `digest`. */
-  capture(method: string, req: HttpRequest): RequestData;
+  capture(request: HttpRequest): RequestData;
 
   /** The error for a request whose `digest` was ''. */
   missingCredentialError(): ProblemResponse;

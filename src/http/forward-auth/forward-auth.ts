@@ -19,12 +19,10 @@ import {
   type ProblemResponse,
 } from '../callers/failed-attempts.js';
 import type { CachedClock } from '../front/cached-clock.js';
-import type { HttpRequest, HttpResponse, TemplatedApp } from '../front/front-library.js';
-import { OTHER_METHOD, type RequestCounter } from '../metrics/front-metrics.js';
+import type { HttpRequest, HttpServer } from '../front/http-server.js';
+import { METHODS, OTHER_METHOD, type RequestCounter } from '../metrics/front-metrics.js';
 import { problemFor } from '../problems/catalog.js';
 import { httpProblems } from '../problems/problems.js';
-import { IncomingBody, writeAnswer } from '../request/incoming-body.js';
-import { isValidRequestId } from '../request/request-id.js';
 import { traceIdOf } from '../request/trace-context.js';
 import type { ExchangeHost } from '../routes/exchange.js';
 import {
@@ -36,13 +34,12 @@ import {
 import type { Credentials } from './credentials.js';
 import { errorResponse, redirection } from './rejection.js';
 import { currentHeaders, readHeaders } from './request.js';
-import { type Allowed, corkAllowed, writeAllowed } from './response.js';
+import type { Allowed } from './response.js';
 
 /** Data shared by all requests with the same path and method. */
 interface Endpoint {
   readonly template: string;
   readonly method: string;
-  readonly head: boolean;
   readonly allowed: RequestCounter;
   readonly shed: RequestCounter;
   readonly durationMs: Histogram;
@@ -57,7 +54,7 @@ class Pending<Answer extends Allowed, RequestData> implements PendingAuthenticat
   constructor(
     private readonly forwardAuth: ForwardAuth<Answer, RequestData>,
     readonly endpoint: Endpoint,
-    readonly res: HttpResponse,
+    readonly http: HttpRequest,
     readonly startedMs: number,
     readonly request: RequestData,
     public digest: string,
@@ -65,8 +62,6 @@ class Pending<Answer extends Allowed, RequestData> implements PendingAuthenticat
     readonly traceparent: string,
     readonly forwarded: string,
     readonly xForwardedFor: string,
-    /** Undefined if the request has no body. */
-    readonly incoming: IncomingBody | undefined,
   ) {}
 
   answered(answer: unknown, freshSinceMs: number): void {
@@ -116,80 +111,72 @@ export class ForwardAuth<Answer extends Allowed, RequestData> {
     this.cache.evict(broadcast);
   }
 
-  /** Registers one handler per method, which saves a native call to read the method. */
-  register(app: TemplatedApp): void {
+  register(server: HttpServer): void {
     for (const path of this.credentials.paths) {
-      app.get(path, this.handler(path, 'GET'));
-      app.head(path, this.handler(path, 'HEAD'));
-      app.post(path, this.handler(path, 'POST'));
-      app.put(path, this.handler(path, 'PUT'));
-      app.patch(path, this.handler(path, 'PATCH'));
-      app.del(path, this.handler(path, 'DELETE'));
-      app.options(path, this.handler(path, 'OPTIONS'));
-      app.any(path, this.handler(path, OTHER_METHOD));
+      const endpoints = new Map([...METHODS].map((one) => [one, this.endpoint(path, one)]));
+      const other = this.endpoint(path, OTHER_METHOD);
+      server.route(path, (http) => this.handleRequest(endpoints.get(http.method) ?? other, http));
     }
   }
 
-  private handler(template: string, method: string): (res: HttpResponse, req: HttpRequest) => void {
+  private endpoint(template: string, method: string): Endpoint {
     const { metrics } = this.host;
-    const endpoint: Endpoint = {
+    return {
       template,
       method,
-      head: method === 'HEAD',
       allowed: metrics.counter(template, method, 200),
       shed: metrics.counter(template, method, 503),
       durationMs: metrics.duration(template),
     };
-    return (res, req) => this.handleRequest(endpoint, res, req);
   }
 
-  private handleRequest(endpoint: Endpoint, res: HttpResponse, req: HttpRequest): void {
-    try {
-      const { credentials, cache } = this;
-      readHeaders(req);
-      const digest = credentials.digest(req, cache);
-      const known = this.mayRespondNow() ? cache.now(digest) : undefined;
-      if (known !== undefined && credentials.authorize?.(known) === undefined) {
-        this.allowNow(endpoint, res, known);
-        return;
-      }
-      // Requests with a body are too rare to need the fast rejection path.
-      const isCached = cache.has(digest);
-      if (!isCached && !this.host.shedding.take(1) && !endpoint.head && !currentHeaders.hasBody) {
-        endpoint.shed.count += 1;
-        this.host.shedding.reject(res, currentHeaders.requestId, this.host.closesConnections);
-        return;
-      }
-      const pending = new Pending(
-        this,
-        endpoint,
-        res,
-        this.clock.nowMs(),
-        credentials.capture(endpoint.method, req),
-        digest,
-        currentHeaders.requestId,
-        currentHeaders.traceparent,
-        currentHeaders.forwarded,
-        currentHeaders.xForwardedFor,
-        currentHeaders.hasBody
-          ? new IncomingBody(res, this.host, req.getHeader('expect'))
-          : undefined,
-      );
-      res.onAborted(() => this.abort(pending));
-      this.host.metrics.inFlight += 1;
-      if (currentHeaders.lengths > 1) {
-        // A proxy may disagree about where the next request starts (RFC 9112 §6.3).
-        res.close();
-      } else if (known !== undefined) {
-        this.allow(pending, known);
-      } else if (digest === '') {
-        this.deny(pending, credentials.missingCredentialError());
-      } else {
-        pending.isCached = isCached;
-        cache.ask(pending);
-      }
-    } catch (error) {
-      this.fault(res, error);
+  private handleRequest(endpoint: Endpoint, http: HttpRequest): void {
+    const { credentials, cache } = this;
+    readHeaders(http);
+    const digest = credentials.digest(http, cache);
+    const known = this.mayRespondNow(http) ? cache.now(digest) : undefined;
+    if (known !== undefined && credentials.authorize?.(known) === undefined) {
+      http.send(known, this.host.requestIds.for(currentHeaders.requestId));
+      endpoint.allowed.count += 1;
+      endpoint.durationMs.observe(0);
+    } else this.authenticate(endpoint, http, digest, known);
+  }
+
+  private authenticate(
+    endpoint: Endpoint,
+    http: HttpRequest,
+    digest: string,
+    known: Answer | undefined,
+  ): void {
+    const { credentials, cache, host } = this;
+    const isCached = cache.has(digest);
+    // Requests with a body are too rare to need the fast rejection path.
+    if (!isCached && !host.shedding.take(1) && http.method !== 'HEAD' && !http.hasBody) {
+      endpoint.shed.count += 1;
+      host.shedding.reject(http);
+      return;
+    }
+    const pending = new Pending(
+      this,
+      endpoint,
+      http,
+      this.clock.nowMs(),
+      credentials.capture(http),
+      digest,
+      currentHeaders.requestId,
+      currentHeaders.traceparent,
+      currentHeaders.forwarded,
+      currentHeaders.xForwardedFor,
+    );
+    http.onAbort(() => this.abort(pending));
+    host.metrics.inFlight += 1;
+    if (known !== undefined) {
+      this.allow(pending, known);
+    } else if (digest === '') {
+      this.deny(pending, credentials.missingCredentialError());
+    } else {
+      pending.isCached = isCached;
+      cache.ask(pending);
     }
   }
 
@@ -205,7 +192,7 @@ export class ForwardAuth<Answer extends Allowed, RequestData> {
       if (allowed === 'stale') this.deny(pending, STALE);
       else if (allowed !== undefined) this.allow(pending, allowed);
     } catch (error) {
-      this.fault(pending.res, error);
+      this.fault(pending.http, error);
     }
   }
 
@@ -228,19 +215,8 @@ export class ForwardAuth<Answer extends Allowed, RequestData> {
     }
   }
 
-  private mayRespondNow(): boolean {
-    const { logAllowed, closesConnections } = this.host;
-    return (
-      currentHeaders.lengths <= 1 && !currentHeaders.hasBody && !logAllowed && !closesConnections
-    );
-  }
-
-  /** Must run inside the request's handler, where the library has corked the response. */
-  private allowNow(endpoint: Endpoint, res: HttpResponse, allowed: Answer): void {
-    const headers = allowed.headers + this.host.requestIds.for(currentHeaders.requestId);
-    writeAllowed(res, headers, allowed.body, endpoint.head, false);
-    endpoint.allowed.count += 1;
-    endpoint.durationMs.observe(0);
+  private mayRespondNow({ hasBody }: HttpRequest): boolean {
+    return !hasBody && !this.host.logAllowed && !this.host.closesConnections;
   }
 
   private allow(pending: Pending<Answer, RequestData>, allowed: Answer): void {
@@ -249,19 +225,12 @@ export class ForwardAuth<Answer extends Allowed, RequestData> {
       this.deny(pending, objection);
       return;
     }
-    const { endpoint, res, incoming } = pending;
-    const requestId = this.requestIdOf(pending);
+    const { endpoint, http } = pending;
+    const requestId = this.host.requestIds.for(pending.requestId);
     // The client address is unavailable once the response is written.
     const fields = this.host.logAllowed ? this.logFields(pending, 200, requestId) : undefined;
     this.settle(pending);
-    const { body } = allowed;
-    const written = { body, head: endpoint.head, close: this.host.closesConnections };
-    if (incoming === undefined) {
-      corkAllowed({ res, headers: allowed.headers + requestId, ...written });
-    } else {
-      const headers = `\r\ncontent-type: ${allowed.headers}${requestId}`;
-      incoming.answer({ status: 200, headers, ...written }, () => undefined);
-    }
+    http.send(allowed, requestId);
     endpoint.allowed.count += 1;
     endpoint.durationMs.observe(this.clock.nowMs() - pending.startedMs);
     if (fields !== undefined) this.host.log.debug(fields, 'Request authenticated.');
@@ -278,27 +247,24 @@ export class ForwardAuth<Answer extends Allowed, RequestData> {
       try {
         this.writeDenial(pending, counted);
       } catch (error) {
-        this.fault(pending.res, error);
+        this.fault(pending.http, error);
       }
     });
   }
 
   private writeDenial(pending: Pending<Answer, RequestData>, denial: ProblemResponse): void {
     const { code } = denial.problem;
-    const { endpoint, res, incoming, request } = pending;
-    const requestId = this.requestIdOf(pending);
+    const { endpoint, http, request } = pending;
+    const requestId = this.host.requestIds.for(pending.requestId);
     const location = this.credentials.redirectUrl?.(request, denial.problem);
-    const response = {
-      ...(location === undefined
+    const response =
+      location === undefined
         ? errorResponse(denial, requestId, pending.accept)
-        : redirection(location, requestId)),
-      head: endpoint.head,
-      close: this.host.closesConnections,
-    };
-    const { status } = response;
+        : redirection(location);
+    const { status } = response.head;
     const fields = { ...this.logFields(pending, status, requestId), code, ...aboutOf(denial) };
     this.settle(pending);
-    writeAnswer(res, incoming, response, () => undefined);
+    http.send(response, requestId);
     const { metrics, log } = this.host;
     metrics.failed(code);
     metrics.counter(endpoint.template, endpoint.method, status).count += 1;
@@ -307,7 +273,6 @@ export class ForwardAuth<Answer extends Allowed, RequestData> {
   }
 
   private abort(pending: Pending<Answer, RequestData>): void {
-    pending.incoming?.abort();
     if (pending.isDone) return;
     this.settle(pending);
     this.host.metrics.aborted += 1;
@@ -319,20 +284,10 @@ export class ForwardAuth<Answer extends Allowed, RequestData> {
   }
 
   /** Logs a bug and closes the connection, because the state of the response is unknown. */
-  private fault(res: HttpResponse, error: unknown): void {
+  private fault(http: HttpRequest, error: unknown): void {
     this.host.log.error({ error: describe(error) }, 'Unexpected error in forward authentication.');
     this.host.metrics.failed(httpProblems.internal_error.code);
-    try {
-      res.close();
-    } catch {
-      // The response had already ended.
-    }
-  }
-
-  private requestIdOf({ requestId }: Pending<Answer, RequestData>): string {
-    return requestId !== '' && isValidRequestId(requestId)
-      ? requestId
-      : this.host.requestIds.next();
+    http.cut();
   }
 
   private logFields(
@@ -354,9 +309,9 @@ export class ForwardAuth<Answer extends Allowed, RequestData> {
     };
   }
 
-  /** Call this before responding. Afterward the library no longer has the address. */
-  private clientOf({ res, forwarded, xForwardedFor }: Pending<Answer, RequestData>): string {
-    return this.host.addresses.of(res.getRemoteAddress(), { forwarded, xForwardedFor });
+  /** Call this before responding. Afterward the front end no longer has the address. */
+  private clientOf({ http, forwarded, xForwardedFor }: Pending<Answer, RequestData>): string {
+    return this.host.addresses.of(http.address(), { forwarded, xForwardedFor });
   }
 }
 

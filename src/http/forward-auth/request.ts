@@ -1,5 +1,4 @@
-import type { HttpRequest } from '../front/front-library.js';
-import { announcesBody } from '../request/incoming-body.js';
+import type { HttpRequest } from '../front/http-server.js';
 
 /** The current request's headers, filled by `readHeaders`. Valid only until its handler returns. */
 export const currentHeaders = {
@@ -10,8 +9,6 @@ export const currentHeaders = {
    */
   cookie: '',
   accept: '',
-  lengths: 0,
-  hasBody: false,
   requestId: '',
   traceparent: '',
   forwarded: '',
@@ -30,15 +27,6 @@ function noteHeader(name: string, value: string): void {
     case 6:
       if (name === 'cookie') currentHeaders.cookie = joined(currentHeaders.cookie, '; ', value);
       else if (name === 'accept') currentHeaders.accept = value;
-      break;
-    case 14:
-      if (name === 'content-length') {
-        currentHeaders.lengths += 1;
-        currentHeaders.hasBody ||= announcesBody(value, '');
-      }
-      break;
-    case 17:
-      if (name === 'transfer-encoding') currentHeaders.hasBody = true;
       break;
     case 12:
       if (name === 'x-request-id') currentHeaders.requestId = value;
@@ -62,16 +50,16 @@ function joined(before: string, separator: string, value: string): string {
   return before === '' ? value : before + separator + value;
 }
 
-export function readHeaders(req: HttpRequest): void {
+export function readHeaders({ headers }: HttpRequest): void {
   currentHeaders.authorization = '';
   currentHeaders.authorizations = 0;
   currentHeaders.cookie = '';
   currentHeaders.accept = '';
-  currentHeaders.lengths = 0;
-  currentHeaders.hasBody = false;
   currentHeaders.requestId = '';
   currentHeaders.traceparent = '';
   currentHeaders.forwarded = '';
   currentHeaders.xForwardedFor = '';
-  req.forEach(noteHeader);
+  for (let at = 0; at < headers.length; at += 2) {
+    noteHeader(headers[at] as string, headers[at + 1] as string);
+  }
 }

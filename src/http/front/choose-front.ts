@@ -1,73 +1,83 @@
 /** Selects the HTTP front end: uWebSockets.js where it loads, the portable one elsewhere. */
 
-import type * as uWebSockets from 'uWebSockets.js';
-import { createRequire } from 'node:module';
-import { fileURLToPath } from 'node:url';
+import { resolve } from 'node:path';
 import { CodedError } from '../../runtime/failure.js';
-import { programFile } from '../../runtime/program-file.js';
-import { raiseHeadLimit } from '../request/head-limit.js';
-import type { FrontLibrary, TemplatedApp } from './front-library.js';
+import type { Log } from '../../runtime/log/log.js';
+import type { CreateHttpServer } from './http-server.js';
+import { ENTRY_FILE, hasLibrary, loadLibrary } from './native/library.js';
 
 export const FRONT_CHOICES = ['auto', 'native', 'portable'] as const;
 export type FrontChoice = (typeof FRONT_CHOICES)[number];
+export type FrontKind = Exclude<FrontChoice, 'auto'>;
 
 /** Chosen once for all threads of a process. */
 export interface ChosenFront {
-  readonly kind: FrontLibrary['kind'];
+  readonly kind: FrontKind;
   /** The reason for the choice, as a phrase without a final period. */
   readonly why: string;
   /** Whether several threads can listen on one port. */
   readonly sharesPort: boolean;
+  /** The user's copy of uWebSockets.js. With the portable front end, it failed to load. */
+  readonly libraryDir?: string | undefined;
 }
 
 /** From this major version on, every Node release can share a port between threads. */
 const REUSE_PORT_SINCE = 24;
 
-export function chooseFront(choice: FrontChoice): ChosenFront {
+/** `directory` holds a copy of uWebSockets.js that replaces the bundled one. */
+export function chooseFront(choice: FrontChoice, directory?: string): ChosenFront {
+  const libraryDir = directory === undefined ? undefined : resolve(directory);
   const major = Number(process.versions.node.split('.')[0]);
   // On other systems, one of the listeners on a shared port gets all connections.
   const isLinux = process.platform === 'linux';
   const sharesPort = isLinux && major >= REUSE_PORT_SINCE;
   if (choice === 'portable') return { kind: 'portable', why: 'selected with --front', sharesPort };
+  if (libraryDir !== undefined && !hasLibrary(libraryDir)) {
+    throw new CodedError(
+      'usage',
+      `--uwebsockets-dir must name a copy of uWebSockets.js, but ${libraryDir} has no readable ` +
+        `${ENTRY_FILE}.`,
+    );
+  }
   try {
-    nativeLibrary();
-    return { kind: 'native', why: 'supported on this system', sharesPort: isLinux };
+    loadLibrary(libraryDir);
+    const why = libraryDir === undefined ? 'supported on this system' : `loaded from ${libraryDir}`;
+    return { kind: 'native', why, sharesPort: isLinux, libraryDir };
   } catch (error) {
-    const why = whyNotNative(String(error));
+    const why = whyNotNative(error, libraryDir);
     if (choice === 'native')
       throw new CodedError('usage', `--front native is unavailable: ${why}.`);
-    return { kind: 'portable', why, sharesPort };
+    return { kind: 'portable', why, sharesPort, libraryDir };
   }
 }
 
 /** A readable reason to replace Node's load error, which lists only paths and symbols. */
-function whyNotNative(message: string): string {
+function whyNotNative(error: unknown, libraryDir: string | undefined): string {
   const { platform, arch, version } = process;
-  const libraryVersion = /GLIBC_([\d.]+)/.exec(message)?.[1];
-  return libraryVersion === undefined
-    ? `no native library exists for Node ${version} on ${platform} (${arch})`
-    : `the native library for Node ${version} needs glibc ${libraryVersion} or newer`;
+  const message = error instanceof Error ? error.message : String(error);
+  const library = libraryDir === undefined ? 'the native library' : `the library in ${libraryDir}`;
+  const libcVersion = /GLIBC_([\d.]+)/.exec(message)?.[1];
+  if (libcVersion !== undefined) {
+    return `${library} for Node ${version} needs glibc ${libcVersion} or newer`;
+  }
+  const system = `Node ${version} on ${platform} (${arch})`;
+  if (libraryDir === undefined) return `no native library exists for ${system}`;
+  const cause = (message.split('\n')[0] ?? '').replace(/\.$/, '');
+  return `${library} does not load with ${system}: ${cause}`;
 }
 
-export async function openFront({ kind, sharesPort }: ChosenFront): Promise<FrontLibrary> {
-  if (kind === 'native') return nativeLibrary();
-  const { portableLibrary } = await import('./portable/app.js');
-  return portableLibrary(sharesPort);
+/** Warns if the user's own library is not what runs. */
+export function logFront(log: Log, { kind, why, libraryDir }: ChosenFront, threads: number): void {
+  const level = kind === 'portable' && libraryDir !== undefined ? 'warn' : 'info';
+  log[level]({ front: kind, threads, why }, 'HTTP front end selected.');
 }
 
-/** Loads uWebSockets.js; throws Node's own error if no binary fits this system. */
-function nativeLibrary(): FrontLibrary {
-  const { platform, arch, versions } = process;
-  // There is one binary per platform, architecture and Node ABI version.
-  const name = `uws_${platform}_${arch}_${versions.modules}.node`;
-  raiseHeadLimit();
-  const uWS: typeof uWebSockets = createRequire(import.meta.url)(
-    fileURLToPath(programFile(`native/${name}`)),
-  );
-  return {
-    kind: 'native',
-    App: () => uWS.App() as unknown as TemplatedApp,
-    portOf: (socket) => uWS.us_socket_local_port(socket as never),
-    stopListening: (socket) => uWS.us_listen_socket_close(socket as never),
-  };
+export async function openFront(front: ChosenFront): Promise<CreateHttpServer> {
+  if (front.kind === 'portable') {
+    const { PortableServer } = await import('./portable/server.js');
+    return (host) => new PortableServer(host, front.sharesPort);
+  }
+  const { NativeServer } = await import('./native/server.js');
+  const library = loadLibrary(front.libraryDir);
+  return (host) => new NativeServer(library, host);
 }

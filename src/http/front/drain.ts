@@ -18,12 +18,12 @@ export async function idle(metrics: FrontMetrics, clock: Clock, deadlineMs: numb
   let sinceMs = clock.monotonicMs();
   for (;;) {
     const nowMs = clock.monotonicMs();
-    if (open !== metrics.connections) {
+    if (open !== metrics.connections || metrics.inFlight > 0) {
       open = metrics.connections;
       sinceMs = nowMs;
     }
     const lingerEndMs = open > 0 ? sinceMs + LINGER_MS : nowMs;
-    const untilMs = metrics.inFlight > 0 ? endMs : Math.min(endMs, lingerEndMs);
+    const untilMs = Math.min(endMs, metrics.inFlight > 0 ? nowMs + LINGER_MS : lingerEndMs);
     if (nowMs >= untilMs) return;
     await connectionEnded(metrics, clock, untilMs - nowMs);
   }

@@ -16,15 +16,11 @@
 import type { Log } from '../../runtime/log/log.js';
 import type { Clock } from '../../runtime/time/clock.js';
 import type { FrontMetrics } from '../metrics/front-metrics.js';
-import {
-  PROBLEM_MEDIA_TYPE,
-  problemDetails,
-  problemHeaders,
-  statusLine,
-} from '../problems/problem-details.js';
+import { PROBLEM_MEDIA_TYPE, problemDetails, problemHeaders } from '../problems/problem-details.js';
 import { httpProblems } from '../problems/problems.js';
-import { isValidRequestId, type RequestIds } from '../request/request-id.js';
-import type { HttpResponse } from './front-library.js';
+import type { RequestIds } from '../request/request-id.js';
+import { ResponseHead } from '../response/response.js';
+import type { HttpRequest } from './http-server.js';
 
 /**
  * For this long, an iteration accepts requests even beyond its allowance. It shrinks in proportion
@@ -173,11 +169,10 @@ export class LoadShedding {
     this.unlogged = 0;
   }
 
-  /** Sends a precomputed 503. Call within the request's handler, where the response is corked. */
-  reject(res: HttpResponse, requestId: string, close: boolean): void {
-    const id = isValidRequestId(requestId) ? requestId : this.host.requestIds.next();
-    res.writeStatus(HEAD + id);
-    res.end(BODY_BEGIN + id + BODY_END, close);
+  /** Sends a precomputed 503. */
+  reject(request: HttpRequest): void {
+    const id = this.host.requestIds.for(request.header('x-request-id') ?? '');
+    request.send({ head: HEAD, body: BODY_BEGIN + id + BODY_END }, id);
     this.host.metrics.failed(httpProblems.overloaded.code);
     this.countRejection();
   }
@@ -187,12 +182,8 @@ export class LoadShedding {
 const ID = '{id}';
 const DETAILS = problemDetails(httpProblems.overloaded, ID);
 const [BODY_BEGIN = '', BODY_END = ''] = JSON.stringify(DETAILS).split(ID);
-/** Status and headers in one native call instead of five: the library adds only the line's end. */
-const HEAD = [
-  statusLine(DETAILS.status),
-  `content-type: ${PROBLEM_MEDIA_TYPE}`,
-  ...Object.entries(problemHeaders(httpProblems.overloaded)).map(
-    ([name, value]) => `${name}: ${value}`,
-  ),
-  'x-request-id: ',
-].join('\r\n');
+const HEAD = new ResponseHead(
+  DETAILS.status,
+  { 'content-type': PROBLEM_MEDIA_TYPE },
+  problemHeaders(httpProblems.overloaded),
+);

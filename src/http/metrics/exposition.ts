@@ -4,6 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { describe } from '../../runtime/failure.js';
 import type { Log } from '../../runtime/log/log.js';
 import { createServer } from '../../runtime/node-http.js';
+import { type ConnectionTimeouts, ConnectionWatch } from '../front/connection-watch.js';
 import type { MetricsSnapshot } from './text-format.js';
 
 /** Called for every scrape. If it rejects, the scrape gets 503. */
@@ -11,6 +12,11 @@ export type CollectMetrics = () => Promise<MetricsSnapshot> | MetricsSnapshot;
 
 /** The timeout for receiving a request, which is normally one packet. */
 const REQUEST_MAX_MS = 10_000;
+const TIMEOUTS: ConnectionTimeouts = {
+  receivingMs: REQUEST_MAX_MS,
+  bodyBytesMin: Number.POSITIVE_INFINITY,
+  sendingMs: REQUEST_MAX_MS,
+};
 
 export class MetricsListener {
   private constructor(
@@ -25,7 +31,10 @@ export class MetricsListener {
     collect: CollectMetrics,
     log: Log,
   ): Promise<MetricsListener> {
-    const server = createServer({ requestTimeout: REQUEST_MAX_MS }, scrapeHandler(collect, log));
+    const server = createServer();
+    const watch = new ConnectionWatch(server, TIMEOUTS);
+    server.on('request', (_request, response) => watch.began(response));
+    server.on('request', scrapeHandler(collect, log));
     return new Promise((resolve, reject) => {
       server.once('error', reject);
       server.listen(port, host, () => {
@@ -65,6 +74,8 @@ function scrapeHandler(collect: CollectMetrics, log: Log): RequestListener {
       sendError(405, { allow: 'GET, HEAD' });
       return;
     }
+    // Of a flood of pipelined scrapes, Node still reports those that it had read before the cut.
+    if (request.socket.destroyed) return;
     sendMetrics(response, collect).catch((error: unknown) => {
       log.error({ error: describe(error) }, 'Failed to collect metrics.');
       response.writeHead(503, { 'retry-after': '1' }).end();
@@ -75,5 +86,7 @@ function scrapeHandler(collect: CollectMetrics, log: Log): RequestListener {
 async function sendMetrics(response: ServerResponse, collect: CollectMetrics): Promise<void> {
   const { METRICS_TYPE, renderMetrics } = await import('./text-format.js');
   const text = await renderMetrics(await collect());
-  response.writeHead(200, { 'content-type': METRICS_TYPE }).end(text);
+  // With a length, an HTTP/1.0 client can also tell a cut scrape from a whole one.
+  const headers = { 'content-type': METRICS_TYPE, 'content-length': Buffer.byteLength(text) };
+  response.writeHead(200, headers).end(text);
 }

@@ -1,7 +1,7 @@
 import type { ActorSnapshot } from '../../runtime/actors/actor-metrics.js';
 import type { HistogramSnapshot } from '../../runtime/histogram.js';
+import type { FrontKind } from '../front/choose-front.js';
 import type { ConnectionCounts } from '../front/connection-limit.js';
-import type { FrontLibrary } from '../front/front-library.js';
 import type { FrontSnapshot } from './front-metrics.js';
 
 export type Labels = Readonly<Record<string, string>>;
@@ -96,7 +96,7 @@ export function connectionFamilies(fronts: readonly ConnectionCounts[]): MetricF
   ];
 }
 
-export function frontThreadFamily(front: FrontLibrary['kind'], threads: number): MetricFamily {
+export function frontThreadFamily(front: FrontKind, threads: number): MetricFamily {
   const help = 'HTTP threads, by front end.';
   return gauge('halo_http_threads', help, [{ labels: { front }, value: threads }]);
 }

@@ -25,7 +25,7 @@ export interface FrontSnapshot {
 }
 
 /** Other methods share one label, so that clients cannot create unbounded label values. */
-const METHODS = new Set(['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS']);
+export const METHODS = new Set(['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS']);
 export const OTHER_METHOD = 'OTHER';
 
 export class FrontMetrics {

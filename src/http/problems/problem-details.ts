@@ -132,8 +132,7 @@ const REASON_PHRASES: Readonly<Record<number, string>> = {
   503: 'Service Unavailable',
 };
 
-/** The status line's text, such as `404 Not Found`. */
-export function statusLine(status: number): string {
-  const phrase = REASON_PHRASES[status];
-  return phrase === undefined ? String(status) : `${status} ${phrase}`;
+/** Such as `Not Found`. A status line may leave it empty (RFC 9112 §4). */
+export function reasonPhrase(status: number): string {
+  return REASON_PHRASES[status] ?? '';
 }

@@ -4,12 +4,9 @@
  * If a name is repeated, the first cookie wins, which is the one with the longer path. HTTP/2
  * proxies may send one header per cookie.
  */
-export function cookiesIn(
-  headers: readonly (readonly [name: string, value: string])[],
-): ReadonlyMap<string, string> {
+export function cookiesIn(headerValues: readonly string[]): ReadonlyMap<string, string> {
   const cookies = new Map<string, string>();
-  for (const [name, value] of headers) {
-    if (name !== 'cookie') continue;
+  for (const value of headerValues) {
     for (const pair of value.split(';')) {
       const equals = pair.indexOf('=');
       const key = pair.slice(0, Math.max(0, equals)).trim();

@@ -5,9 +5,9 @@
 
 import { CodedError, describe } from '../../runtime/failure.js';
 import type { Log } from '../../runtime/log/log.js';
-import type { Clock } from '../../runtime/time/clock.js';
+import { type Clock, repeat } from '../../runtime/time/clock.js';
 import type { ProblemResponse } from '../callers/failed-attempts.js';
-import type { HttpRequest, HttpResponse } from '../front/front-library.js';
+import type { HttpRequest, StreamedResponse } from '../front/http-server.js';
 import type { LoadShedding } from '../front/load-shedding.js';
 import type { FrontMetrics } from '../metrics/front-metrics.js';
 import { type Catalog, problemFor } from '../problems/catalog.js';
@@ -20,11 +20,9 @@ import {
 import { isNavigation, type PageLink, prefersPage, problemPage } from '../problems/problem-page.js';
 import { httpProblems } from '../problems/problems.js';
 import type { ClientAddresses } from '../request/client-address.js';
-import { announcesBody, IncomingBody, writeAnswer } from '../request/incoming-body.js';
 import type { RequestIds } from '../request/request-id.js';
 import { traceIdOf } from '../request/trace-context.js';
-import { headerText, type ResponseHeaders, writeHead } from '../response/response.js';
-import { ResponseStream } from '../response/response-stream.js';
+import { ResponseHead, type ResponseHeaders } from '../response/response.js';
 import type { Dialect } from './dialect.js';
 import type { AnswerStream } from './route.js';
 
@@ -50,19 +48,18 @@ const SWITCHING_PROTOCOLS = 101;
 
 /** These must not be repeated, because a proxy might act on a different copy. */
 const SINGLE_HEADERS = new Map(
-  [
-    'authorization',
-    'content-type',
-    'content-length',
-    'host',
-    'idempotency-key',
-    'if-none-match',
-  ].map((name, at) => [name, 1 << at]),
+  ['authorization', 'content-type', 'host', 'idempotency-key', 'if-none-match'].map((name, at) => [
+    name,
+    1 << at,
+  ]),
 );
-/** Tab is the only control character that RFC 9110 §5.5 allows in a value. */
-const CONTROL = /[^\t -~\xa0-\uffff]/;
+/** Tab is the only ASCII control character that RFC 9110 §5.5 allows in a value. */
+const CONTROL = /[^\t -~\x80-\uffff]/;
 const START_PAGE: PageLink = { href: '/', text: 'Go to the start page' };
 const NO_HEADERS: ResponseHeaders = {};
+const NO_STORE: ResponseHeaders = { 'cache-control': 'no-store' };
+/** How often a streamed response checks whether the server is shutting down. */
+const DRAIN_POLL_MS = 250;
 
 /** The creator must eventually call `answer`, `stream`, `reject` or `markUpgraded`. */
 export class Exchange {
@@ -70,22 +67,11 @@ export class Exchange {
   /** As received, still percent-encoded, without the query. */
   readonly path: string;
   readonly query: string;
-  /** In order; names in lower case. */
-  readonly headers: readonly (readonly [string, string])[];
   readonly requestId: string;
-  /**
-   * With two `content-length` headers, a proxy may disagree about where the next request starts
-   * (RFC 9112 §6.3), which allows request smuggling. Reject in a later event-loop iteration:
-   * pipelined data then closes the connection, whereas an immediate response would let it be
-   * served.
-   */
-  hasTwoLengths = false;
-  headerFault: string | undefined;
+  readonly headerFault: string | undefined;
   /** 0 if the header is absent. */
   readonly contentLength: number;
   readonly isChunked: boolean;
-  /** Undefined if the request has no body. */
-  readonly incoming: IncomingBody | undefined;
   /** The route's template, once it is known. */
   template = NO_ROUTE;
   isFrequent = false;
@@ -95,47 +81,28 @@ export class Exchange {
   ref: string | undefined;
   private about: string | undefined;
   private readonly startedMs: number;
-  /** Copied early: the library cannot report it once the client has disconnected. */
+  /** Copied early: the front end cannot report it once the client has disconnected. */
   private readonly address: ArrayBuffer;
   private ended = false;
   private settled = false;
   /** Shed requests are not logged individually, because a log line costs as much as serving one. */
   private shed = false;
-  private sending: ResponseStream | undefined;
 
   constructor(
     private readonly host: ExchangeHost,
-    private readonly res: HttpResponse,
-    req: HttpRequest,
+    readonly request: HttpRequest,
   ) {
-    host.metrics.inFlight += 1;
     this.startedMs = host.clock.monotonicMs();
-    const method = req.getMethod();
-    this.method = method === 'post' ? 'POST' : method === 'get' ? 'GET' : method.toUpperCase();
-    this.path = req.getUrl();
-    this.query = req.getQuery() ?? '';
-    const headers: [string, string][] = [];
-    let seen = 0;
-    req.forEach((name, value) => {
-      headers.push([name, value]);
-      if (CONTROL.test(value)) this.headerFault ??= 'A header contains control characters.';
-      const bit = SINGLE_HEADERS.get(name) ?? 0;
-      if ((seen & bit) !== 0) {
-        this.headerFault ??= `${name} must not be repeated.`;
-        this.hasTwoLengths ||= name === 'content-length';
-      }
-      seen |= bit;
-    });
-    this.headers = headers;
+    this.method = request.method;
+    this.path = request.path();
+    this.query = request.query();
+    this.headerFault = faultIn(request.headers);
     this.requestId = host.requestIds.for(this.header('x-request-id') ?? '');
-    this.address = res.getRemoteAddress();
-    const length = this.header('content-length') ?? '';
-    const encoding = this.header('transfer-encoding') ?? '';
-    this.contentLength = Number(length);
-    this.isChunked = encoding !== '';
-    if (announcesBody(length, encoding)) {
-      this.incoming = new IncomingBody(res, host, this.header('expect') ?? '');
-    }
+    this.address = request.address();
+    this.contentLength = Number(this.header('content-length') ?? '');
+    this.isChunked = (this.header('transfer-encoding') ?? '') !== '';
+    host.metrics.inFlight += 1;
+    request.onAbort(() => this.abort());
   }
 
   /** The client's address, taking trusted proxies into account. */
@@ -147,27 +114,12 @@ export class Exchange {
   }
 
   header(name: string): string | undefined {
-    for (const header of this.headers) if (header[0] === name) return header[1];
-    return undefined;
+    return this.request.header(name);
   }
 
-  /** The comma-separated values of all headers with this name, in lowercase. */
-  headerTokens(name: string): string[] {
-    return this.headers
-      .filter(([candidate]) => candidate === name)
-      .flatMap(([, value]) => value.toLowerCase().split(','))
-      .map((word) => word.trim())
-      .filter((word) => word !== '');
-  }
-
-  /** Call this when the client disconnects. */
-  abort(): void {
-    this.incoming?.abort();
-    if (this.settled) return;
-    this.ended = true;
-    this.sending?.abort();
-    this.host.metrics.aborted += 1;
-    this.settle(0, 'aborted');
+  /** The values of all headers with this name. */
+  headers(name: string): string[] {
+    return this.request.headers.filter((_value, at, all) => at % 2 === 1 && all[at - 1] === name);
   }
 
   get hasEnded(): boolean {
@@ -185,8 +137,6 @@ export class Exchange {
   markUpgraded(): void {
     if (this.ended) return;
     this.ended = true;
-    // The native library does not report the close of an upgraded connection.
-    this.host.metrics.connectionsChanged(-1);
     this.settle(SWITCHING_PROTOCOLS, undefined);
   }
 
@@ -195,12 +145,12 @@ export class Exchange {
    * sent.
    */
   answer(status: number, headers = NO_HEADERS, body: string | Buffer = ''): void {
-    let text = '';
-    if (status !== 204 && !isRedirection(status) && headers['content-type'] === undefined) {
-      text = `\r\ncontent-type: ${this.dialect?.mediaType ?? 'application/json'}`;
-    }
-    if (headers['cache-control'] === undefined) text += '\r\ncache-control: no-store';
-    this.write(status, text + headerText(headers), body, undefined);
+    const needsType =
+      status !== 204 && !isRedirection(status) && headers['content-type'] === undefined;
+    const mediaType = this.dialect?.mediaType ?? 'application/json';
+    const type = needsType ? { 'content-type': mediaType } : NO_HEADERS;
+    const caching = headers['cache-control'] === undefined ? NO_STORE : NO_HEADERS;
+    this.write(new ResponseHead(status, type, caching, headers), body, undefined);
   }
 
   /**
@@ -208,23 +158,19 @@ export class Exchange {
    * failure, or `host.draining`, closes the connection.
    */
   async stream(status: number, { headers, pieces }: AnswerStream): Promise<void> {
-    const text = headerText({ ...headers, 'cache-control': 'no-store' });
+    const head = new ResponseHead(status, { ...headers, ...NO_STORE });
     if (this.method === 'HEAD') {
-      this.write(status, text, undefined, undefined);
+      this.write(head, undefined, undefined);
       return;
     }
     try {
       const first = await pieces.next();
       if (this.ended) return;
-      const sending = new ResponseStream(this.res, this.host.clock, () => this.host.draining);
-      this.sending = sending;
       this.ended = true;
-      const named = `${text}\r\nx-request-id: ${this.requestId}`;
-      this.res.cork(() => writeHead(this.res, { status, headers: named }));
-      const isComplete = await this.sendAll(sending, first, pieces);
-      this.settle(status, isComplete ? undefined : 'aborted');
-      if (isComplete) sending.end();
-      else sending.cut();
+      const sending = this.request.stream(head, this.requestId);
+      if (await this.sendAll(status, sending, first, pieces)) {
+        sending.end(() => this.settle(status, undefined));
+      } else this.cut(status);
     } finally {
       await pieces.return(undefined);
     }
@@ -232,19 +178,27 @@ export class Exchange {
 
   /** Whether everything was sent. */
   private async sendAll(
-    sending: ResponseStream,
+    status: number,
+    sending: StreamedResponse,
     first: IteratorResult<Buffer, unknown>,
     pieces: AsyncGenerator<Buffer>,
   ): Promise<boolean> {
+    const { host } = this;
+    // A write can be blocked for longer than a shutdown should wait.
+    const timer = repeat(host.clock, DRAIN_POLL_MS, () => {
+      if (host.draining) this.cut(status);
+    });
     try {
       for (let piece = first; piece.done !== true; piece = await pieces.next()) {
-        if (!(await sending.write(piece.value))) return false;
+        if (host.draining || !(await sending.write(piece.value))) return false;
       }
       return true;
     } catch (error) {
       const fields = { requestId: this.requestId, route: this.template, error: describe(error) };
-      this.host.log.error(fields, 'A streamed response was cut off.');
+      host.log.error(fields, 'A streamed response was cut off.');
       return false;
+    } finally {
+      timer.cancel();
     }
   }
 
@@ -265,31 +219,36 @@ export class Exchange {
     const wantsPage = this.problemLink === undefined ? isNavigation : prefersPage;
     if (this.dialect === undefined && wantsPage(this.header('accept') ?? '')) {
       const page = problemPage(details, this.problemLink ?? START_PAGE);
-      this.write(details.status, headerText({ ...headers, ...page.headers }), page.text, code);
+      const head = new ResponseHead(details.status, { ...headers, ...page.headers });
+      this.write(head, page.text, code);
       return;
     }
     const { dialect } = this;
     const { status, body } = dialect?.problem(details) ?? { status: details.status, body: details };
     const typed = { 'content-type': dialect?.mediaType ?? PROBLEM_MEDIA_TYPE, ...headers };
-    this.write(status, headerText(typed), JSON.stringify(body), code);
+    this.write(new ResponseHead(status, typed), JSON.stringify(body), code);
   }
 
   private write(
-    status: number,
-    headers: string,
+    head: ResponseHead,
     body: string | Buffer | undefined,
     code: string | undefined,
   ): void {
     if (this.ended) return;
-    const response = {
-      status,
-      headers: `${headers}\r\nx-request-id: ${this.requestId}`,
-      body,
-      head: this.method === 'HEAD',
-      close: this.hasTwoLengths || this.host.closesConnections,
-    };
-    writeAnswer(this.res, this.incoming, response, () => this.settle(status, code));
     this.ended = true;
+    this.request.send({ head, body }, this.requestId, () => this.settle(head.status, code));
+  }
+
+  private cut(status: number): void {
+    this.settle(status, 'aborted');
+    this.request.cut();
+  }
+
+  private abort(): void {
+    if (this.settled) return;
+    this.ended = true;
+    this.host.metrics.aborted += 1;
+    this.settle(0, 'aborted');
   }
 
   private settle(status: number, code: string | undefined): void {
@@ -316,12 +275,21 @@ export class Exchange {
   }
 
   private joinedHeader(name: string): string {
-    if (!this.host.addresses.trustsHeaders) return '';
-    return this.headers
-      .filter(([candidate]) => candidate === name)
-      .map(([, value]) => value)
-      .join(', ');
+    return this.host.addresses.trustsHeaders ? this.headers(name).join(', ') : '';
   }
+}
+
+/** The first reason to reject these headers. */
+function faultIn(headers: readonly string[]): string | undefined {
+  let seen = 0;
+  for (let at = 0; at < headers.length; at += 2) {
+    const name = headers[at] as string;
+    if (CONTROL.test(headers[at + 1] as string)) return 'A header contains control characters.';
+    const bit = SINGLE_HEADERS.get(name) ?? 0;
+    if ((seen & bit) !== 0) return `${name} must not be repeated.`;
+    seen |= bit;
+  }
+  return undefined;
 }
 
 /** Excludes 304, which does not redirect. */

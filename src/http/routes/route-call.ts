@@ -86,7 +86,7 @@ export class RouteCall implements RouteInput<unknown, unknown, unknown> {
   }
 
   cookies(): ReadonlyMap<string, string> {
-    return cookiesIn(this.exchange.headers);
+    return cookiesIn(this.exchange.headers('cookie'));
   }
 
   setProblemLink(href: string, text = this.route.problemLink?.text): void {

@@ -18,12 +18,11 @@ import {
   type ProblemResponse,
 } from '../callers/failed-attempts.js';
 import type { UserCallers } from '../callers/user-callers.js';
-import type { HttpRequest, HttpResponse } from '../front/front-library.js';
+import type { HttpRequest } from '../front/http-server.js';
 import { NEVER_SHED_BYTES_MAX, ROUTE_WEIGHT } from '../front/load-shedding.js';
 import type { RequestCounter } from '../metrics/front-metrics.js';
 import { HttpProblem } from '../problems/problem-details.js';
 import { httpProblems } from '../problems/problems.js';
-import { announcesBody, bodyTooLarge } from '../request/incoming-body.js';
 import { askWithRefs, reportsAuditRef } from './audit-ref.js';
 import type { Dialect } from './dialect.js';
 import { Exchange, type ExchangeHost, problemOf } from './exchange.js';
@@ -68,41 +67,29 @@ export class RouteServer {
     this.prefixed = [...new Set(dialects)];
   }
 
-  /** Handles any request. Never throws. */
-  serve(res: HttpResponse, req: HttpRequest): void {
-    this.start(res, req, undefined);
+  serve(request: HttpRequest): void {
+    this.start(request, undefined);
   }
 
   /**
-   * Handles a GET under `/api/`. Unlike kills and revocations, these reads are not exempt from load
-   * shedding, so one without a body is shed before parsing, which is much cheaper. Never throws.
+   * Handles a request under `/api/`. Unlike kills and revocations, reads are not exempt from load
+   * shedding, so a GET without a body is shed before parsing, which is much cheaper.
    */
-  serveRead(res: HttpResponse, req: HttpRequest): void {
-    const { shedding, closesConnections } = this.options.host;
-    const isTaken = shedding.take(ROUTE_WEIGHT);
-    if (
-      isTaken ||
-      announcesBody(req.getHeader('content-length'), req.getHeader('transfer-encoding'))
-    ) {
-      this.start(res, req, isTaken);
+  serveApi(request: HttpRequest): void {
+    const { shedding } = this.options.host;
+    const isTaken = request.method === 'GET' ? shedding.take(ROUTE_WEIGHT) : undefined;
+    if (isTaken !== false || request.hasBody) {
+      this.start(request, isTaken);
       return;
     }
     this.shed.count += 1;
-    shedding.reject(res, req.getHeader('x-request-id'), closesConnections);
+    shedding.reject(request);
   }
 
   /** `isTaken` is the load shedding decision, if it has already been made. */
-  private start(res: HttpResponse, req: HttpRequest, isTaken: boolean | undefined): void {
+  private start(request: HttpRequest, isTaken: boolean | undefined): void {
     const { host } = this.options;
-    let exchange: Exchange | undefined;
-    res.onAborted(() => exchange?.abort());
-    try {
-      exchange = new Exchange(host, res, req);
-    } catch (error) {
-      host.log.error({ error: describe(error) }, 'Failed to read a request.');
-      res.close();
-      return;
-    }
+    const exchange = new Exchange(host, request);
     let accepted: AcceptedCall | undefined;
     try {
       accepted = this.accept(exchange);
@@ -113,8 +100,7 @@ export class RouteServer {
     } catch (error) {
       // An invalid request uses up the iteration's capacity like any other.
       if (accepted === undefined && isTaken === undefined) host.shedding.take(ROUTE_WEIGHT);
-      if (exchange.hasTwoLengths) host.clock.afterTurn(() => this.reject(exchange, error));
-      else this.reject(exchange, error);
+      this.reject(exchange, error);
     }
   }
 
@@ -124,7 +110,6 @@ export class RouteServer {
       exchange.path.startsWith(pathPrefix),
     );
     exchange.dialect = dialect;
-    if (exchange.hasTwoLengths) throw headersInvalid('content-length must not be repeated.');
     const path = dialect?.pathOf?.(exchange.path) ?? exchange.path;
     const matched = this.router.match(exchange.method, path);
     if (matched === undefined) throw new HttpProblem(httpProblems.route_unknown);
@@ -148,14 +133,14 @@ export class RouteServer {
 
   private receive(accepted: AcceptedCall): void {
     const { exchange, route } = accepted.call;
-    if (route.body === undefined || exchange.incoming === undefined) {
+    if (route.body === undefined) {
       void this.handle(accepted, NO_BODY);
       return;
     }
     const { bytesMax = BODY_BYTES_MAX } = route.body;
     if (exchange.contentLength > bytesMax) throw bodyTooLarge(bytesMax);
-    exchange.incoming.read(bytesMax, (bytes) => {
-      if (bytes instanceof Error) this.reject(exchange, bytes);
+    exchange.request.readBody(bytesMax, (bytes) => {
+      if (bytes === undefined) this.reject(exchange, bodyTooLarge(bytesMax));
       else void this.handle(accepted, bytes);
     });
   }
@@ -208,6 +193,7 @@ export class RouteServer {
         exchange.reject(response, error);
       } catch (fault) {
         host.log.error({ error: describe(fault) }, 'Failed to send an error response.');
+        exchange.request.cut();
       }
     };
     const response = problemOf(error, host.catalog);
@@ -236,6 +222,12 @@ function mayEndOverload({ call: { route }, bearer, session }: AcceptedCall): boo
   // The session is not verified yet, so an invalid one is exempt too. It costs one actor call.
   const mayAdminister = kind === 'admin' || kind === 'scim' || session !== undefined;
   return route.callers[0] === 'anyone' || (mayAdminister && route.method !== 'GET');
+}
+
+function bodyTooLarge(bytesMax: number): HttpProblem {
+  return new HttpProblem(httpProblems.body_too_large, {
+    detail: `The limit is ${bytesMax} bytes.`,
+  });
 }
 
 function headersInvalid(detail: string): HttpProblem {

@@ -7,7 +7,7 @@ import type { ProblemResponse } from '../../../http/callers/failed-attempts.js';
 import type { Credentials, KnownCredentials } from '../../../http/forward-auth/credentials.js';
 import { currentHeaders } from '../../../http/forward-auth/request.js';
 import { type Allowed, allowedResponse } from '../../../http/forward-auth/response.js';
-import type { HttpRequest } from '../../../http/front/front-library.js';
+import type { HttpRequest } from '../../../http/front/http-server.js';
 import { headerEncoded } from '../../../http/response/header-encoding.js';
 import type { Problem } from '../../../runtime/problem.js';
 import {
@@ -67,18 +67,19 @@ export class SessionCredentials implements Credentials<AllowedPerson, SessionChe
     this.cookies = sessionCookies(publicUrl);
   }
 
-  digest(req: HttpRequest, known: KnownCredentials): string {
-    this.readQuery(req.getQuery() ?? '');
+  digest(request: HttpRequest, known: KnownCredentials): string {
+    this.readQuery(request.query());
     // On a subpath, the path and the query belong to the protected page.
-    this.isQueryInvalid = this.wanted.hasUnknown && req.getUrl() === this.paths[0];
+    this.isQueryInvalid = this.wanted.hasUnknown && request.path() === this.paths[0];
     this.first = this.isQueryInvalid ? '' : this.firstDigest(currentHeaders.cookie, known);
     return this.first;
   }
 
-  capture(method: string, req: HttpRequest): SessionCheck {
+  capture(request: HttpRequest): SessionCheck {
     const { wanted, publicUrl } = this;
-    const shouldRedirect = wanted.redirects && method === 'GET' && isPageNavigation(req);
-    const signIn = shouldRedirect ? signInAddress(publicUrl, req) : undefined;
+    const shouldRedirect =
+      wanted.redirects && request.method === 'GET' && isPageNavigation(request);
+    const signIn = shouldRedirect ? signInAddress(publicUrl, request) : undefined;
     return { cookie: currentHeaders.cookie, wanted, signIn, tried: [this.first], isKilled: false };
   }
 

@@ -1,27 +1,28 @@
 /**
  * Builds the sign-in URL and its return address from the proxy's headers about the requested page.
  */
-import type { HttpRequest } from '../../../http/front/front-library.js';
+import type { HttpRequest } from '../../../http/front/http-server.js';
 
 /** Encoding can triple the length, and proxies accept only a few KB of upstream headers. */
 const RETURN_LENGTH_MAX = 2_000;
 
 /** Only page navigations are redirected. Scripts need the 401. */
-export function isPageNavigation(req: HttpRequest): boolean {
+export function isPageNavigation(request: HttpRequest): boolean {
   // Traefik and Caddy always send GET, and pass the original method in this header.
-  const method = req.getHeader('x-forwarded-method');
+  const method = request.header('x-forwarded-method') ?? '';
   if (method !== '' && method !== 'GET') return false;
-  const mode = req.getHeader('sec-fetch-mode');
-  return mode === '' ? req.getHeader('accept').includes('text/html') : mode === 'navigate';
+  const mode = request.header('sec-fetch-mode') ?? '';
+  const accept = request.header('accept') ?? '';
+  return mode === '' ? accept.includes('text/html') : mode === 'navigate';
 }
 
 /**
  * The sign-in URL. The sign-in route validates `return`, so here the untrusted value only has to be
  * bounded and encoded.
  */
-export function signInAddress(publicUrl: string | undefined, req: HttpRequest): string {
+export function signInAddress(publicUrl: string | undefined, request: HttpRequest): string {
   const home = publicUrl?.replace(/\/+$/, '') ?? '';
-  const { origin, path } = originalAddress(req);
+  const { origin, path } = originalAddress(request);
   // Without a public URL, the sign-in is on the page's own host. There a path is enough, and unlike
   // a full URL it is accepted without `--cookie-domain`.
   const isSameHost = home === '' || origin.toLowerCase() === home.toLowerCase();
@@ -37,11 +38,11 @@ interface Address {
 }
 
 /** Reads `x-original-url` (ingress-nginx and similar) or `x-forwarded-*` (Traefik, Caddy). */
-function originalAddress(req: HttpRequest): Address {
-  const whole = /^(https?:\/\/[^/?#]*)(.*)$/i.exec(req.getHeader('x-original-url'));
+function originalAddress(request: HttpRequest): Address {
+  const whole = /^(https?:\/\/[^/?#]*)(.*)$/i.exec(request.header('x-original-url') ?? '');
   if (whole !== null) return { origin: whole[1] ?? '', path: whole[2] || '/' };
-  const path = req.getHeader('x-forwarded-uri') || req.getHeader('x-original-uri');
-  const scheme = req.getHeader('x-forwarded-proto');
-  const host = req.getHeader('x-forwarded-host');
+  const path = request.header('x-forwarded-uri') || request.header('x-original-uri') || '';
+  const scheme = request.header('x-forwarded-proto') ?? '';
+  const host = request.header('x-forwarded-host') ?? '';
   return { origin: path !== '' && scheme !== '' && host !== '' ? `${scheme}://${host}` : '', path };
 }

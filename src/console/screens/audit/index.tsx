@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { useLocation } from 'preact-iso/router';
-import { request, withQuery } from '../../api/client.js';
+import { withQuery } from '../../api/client.js';
 import { POLL_MS, useResource } from '../../api/resource.js';
 import type { AuditRecord } from '../../api/types.js';
 import { Dialog, openDialog } from '../../components/dialog.js';
@@ -11,6 +11,7 @@ import { Badge, Card, Code, Empty, Page } from '../../components/layout.js';
 import { type Listed, PAGE_ROWS, Table } from '../../components/table.js';
 import { counted } from '../../text/format.js';
 import { RECORD_COLUMNS } from './activity.js';
+import { wholeExport } from './export.js';
 import { SENTENCES } from './sentences.js';
 
 const FILE_NAME = 'halos-audit.jsonl';
@@ -37,8 +38,6 @@ function midnight(date: string | undefined, days: number): string | undefined {
 }
 
 function ExportDialog(): VNode {
-  const load = async (): Promise<Blob> =>
-    (await request('/audit/export', { isUnbounded: true })).blob();
   return (
     <Dialog title="Export the audit log">
       <div class="dialog-body">
@@ -49,7 +48,7 @@ function ExportDialog(): VNode {
         </p>
         <Code label="Verify the export" text={`halo-verify --key chain-key ${FILE_NAME}`} />
         <div class="dialog-foot">
-          <DownloadButton name={FILE_NAME} load={load} look="primary">
+          <DownloadButton name={FILE_NAME} load={wholeExport} look="primary">
             Download
           </DownloadButton>
         </div>

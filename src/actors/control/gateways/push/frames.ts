@@ -77,9 +77,9 @@ export function heartbeatFrame(version: number, asOfMs: number, ageMs: number): 
   return Buffer.from(JSON.stringify(frame), 'utf8');
 }
 
-export function acknowledgedVersion(frame: ArrayBuffer, isBinary: boolean): number | undefined {
+export function acknowledgedVersion(frame: Buffer, isBinary: boolean): number | undefined {
   if (isBinary || frame.byteLength > CLIENT_FRAME_BYTES_MAX) return undefined;
-  const { type, version } = parseObject(Buffer.from(frame).toString('utf8')) ?? {};
+  const { type, version } = parseObject(frame.toString('utf8')) ?? {};
   if (type !== 'ack' || !Number.isSafeInteger(version) || (version as number) < 0) return undefined;
   return version as number;
 }

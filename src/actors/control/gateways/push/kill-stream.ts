@@ -1,5 +1,5 @@
 /** One kill list WebSocket connection: what was sent to its client and what it acknowledged. */
-import type { WebSocket } from '../../../../http/front/front-library.js';
+import type { WebSocketConnection } from '../../../../http/front/http-server.js';
 import type { Snapshot } from './frames.js';
 
 /**
@@ -14,17 +14,9 @@ const FRAMES_EARNED_MAX = 1_024;
 const PINGS_PER_SECOND = 2;
 const PINGS_AT_ONCE_MAX = 64;
 
-/**
- * The socket's user data. uWebSockets.js copies own properties and drops the prototype, so the
- * class instance must be nested.
- */
-export interface StreamSocketData {
-  readonly stream: PushConnection;
-}
-
-/** Created before the upgrade. `socket` is set from `open` until `close`. */
+/** Created before the upgrade. `socket` is set while the connection is open. */
 export class PushConnection {
-  socket: WebSocket<StreamSocketData> | undefined;
+  socket: WebSocketConnection | undefined;
   /** The version sent so far; -1 until the first snapshot is complete. */
   version = -1;
   /** The newest version that the client has acknowledged. */

@@ -7,7 +7,7 @@
  * frame; no client sees a version twice or out of order.
  */
 
-import type { WebSocket } from '../../../../http/front/front-library.js';
+import type { WebSocketConnection } from '../../../../http/front/http-server.js';
 import type { Random } from '../../../../runtime/random.js';
 import type { Clock } from '../../../../runtime/time/clock.js';
 import type { PushMetrics } from './counts.js';
@@ -24,7 +24,7 @@ import {
 import { GatewayIndex } from './gateway-index.js';
 import type { KillListFeed } from './kill-list-feed.js';
 import type { KillListMirror } from './kill-list-mirror.js';
-import type { PushConnection, StreamSocketData } from './kill-stream.js';
+import type { PushConnection } from './kill-stream.js';
 
 const HEARTBEAT_PERIOD_MS = 5_000;
 /** Spreads heartbeats over the period, so that they do not fall into one event-loop iteration. */
@@ -78,13 +78,7 @@ export class PushConnections {
     return this.feed.mirror;
   }
 
-  anySocket(): WebSocket<StreamSocketData> | undefined {
-    const [stream] = this.all;
-    return stream?.socket;
-  }
-
-  open(socket: WebSocket<StreamSocketData>): void {
-    const { stream } = socket.getUserData();
+  open(stream: PushConnection, socket: WebSocketConnection): void {
     stream.socket = socket;
     stream.lastReceivedAtMs = this.clock.monotonicMs();
     stream.progressAtMs = stream.lastReceivedAtMs;
@@ -99,6 +93,7 @@ export class PushConnections {
 
   /** Called when the socket has closed. Nothing may be sent on it afterward. */
   closed(stream: PushConnection): void {
+    if (stream.socket === undefined) return;
     stream.socket = undefined;
     stream.snapshot = undefined;
     this.all.delete(stream);
@@ -108,7 +103,7 @@ export class PushConnections {
   }
 
   /** Handles a client frame. Anything but a valid acknowledgment closes the connection. */
-  received(stream: PushConnection, frame: ArrayBuffer, isBinary: boolean): void {
+  received(stream: PushConnection, frame: Buffer, isBinary: boolean): void {
     stream.lastReceivedAtMs = this.clock.monotonicMs();
     this.metrics.received += 1;
     if (!stream.spend()) {
@@ -121,7 +116,7 @@ export class PushConnections {
     else if (version > stream.acknowledged) stream.acknowledged = version;
   }
 
-  /** Rate-limits pings: uWebSockets.js responds to each, so a flood would keep the thread busy. */
+  /** Rate-limits pings: the front end responds to each, so a flood would keep the thread busy. */
   pinged(stream: PushConnection): void {
     const nowMs = this.clock.monotonicMs();
     stream.lastReceivedAtMs = nowMs;
@@ -163,23 +158,13 @@ export class PushConnections {
       else if (stream.snapshot !== undefined) {
         this.watchProgress(stream, nowMs);
         if (pinging) stream.socket?.ping();
-      } else if (this.serveChanges(stream)) this.heartbeat(stream, frame, pinging);
+      } else if (this.serveChanges(stream)) this.send(stream, frame, pinging);
     }
   }
 
   private heartbeatFrame(): Buffer {
     const { mirror, silentMs } = this.feed;
     return heartbeatFrame(mirror.version, mirror.asOfMs, silentMs);
-  }
-
-  /** Corks the heartbeat and the ping into one write, because writes dominate the cost. */
-  private heartbeat(stream: PushConnection, frame: Buffer, pinging: boolean): void {
-    if (!pinging) this.send(stream, frame);
-    else {
-      stream.socket?.cork(() => {
-        if (this.send(stream, frame)) stream.socket?.ping();
-      });
-    }
   }
 
   /** Extends client deadlines after a process stall, during which nothing could be received. */
@@ -274,7 +259,7 @@ export class PushConnections {
     if (snapshot === undefined || socket === undefined) return 0;
     let sent = 0;
     for (; snapshot.next < snapshot.pages.length; snapshot.next += 1) {
-      if (socket.getBufferedAmount() > PAGE_BUFFER_BYTES_MAX) return sent;
+      if (socket.bufferedBytes > PAGE_BUFFER_BYTES_MAX) return sent;
       if (sent === TURN_PAGES_MAX) {
         this.due.add(stream);
         return sent;
@@ -315,10 +300,10 @@ export class PushConnections {
   }
 
   /** Returns false if the connection was already closed, or is closed now for being slow. */
-  private send(stream: PushConnection, frame: Buffer): boolean {
+  private send(stream: PushConnection, frame: Buffer, ping = false): boolean {
     const { socket } = stream;
     if (socket === undefined) return false;
-    if (socket.getBufferedAmount() > BUFFER_BYTES_MAX || socket.send(frame) === 2) {
+    if (socket.bufferedBytes > BUFFER_BYTES_MAX || !socket.send(frame, ping)) {
       this.end(stream, CLOSE.slow, 'too slow');
       return false;
     }
@@ -336,14 +321,14 @@ export class PushConnections {
   /** Closes without a close frame, because the peer is gone. */
   private drop(stream: PushConnection): void {
     this.metrics.closed('silent');
-    stream.socket?.close();
+    stream.socket?.cut();
   }
 
   private end(stream: PushConnection, code: CloseCode, reason: string): void {
     const { socket } = stream;
     if (socket === undefined) return;
     this.metrics.closed(String(code));
-    // The library calls `close` before this returns.
+    // The front end calls `closed` before this returns.
     socket.end(code, reason);
   }
 }

@@ -4,7 +4,7 @@
  */
 
 import type { FailureCounter } from '../../../../http/callers/failed-attempts.js';
-import type { FrontLibrary, TemplatedApp } from '../../../../http/front/front-library.js';
+import type { HttpServer } from '../../../../http/front/http-server.js';
 import type { ExchangeHost } from '../../../../http/routes/exchange.js';
 import type { Ask, BroadcastOf } from '../../../../runtime/actors/contract.js';
 import { describe } from '../../../../runtime/failure.js';
@@ -13,13 +13,12 @@ import { repeat, type Timer } from '../../../../runtime/time/clock.js';
 import { killList } from '../../kill-list/contract.js';
 import { gateways } from '../contract.js';
 import { PushMetrics, type PushSnapshot } from './counts.js';
-import { CLOSE } from './frames.js';
+import { CLOSE, SUBPROTOCOL } from './frames.js';
 import { KillListDocument, type KillListResponse } from './kill-list-document.js';
 import { KillListFeed } from './kill-list-feed.js';
-import type { StreamSocketData } from './kill-stream.js';
+import type { PushConnection } from './kill-stream.js';
 import { PushConnections, TICK_MS } from './kill-streams.js';
 import { STREAM_PATH } from './routes.js';
-import { SpareResponse } from './spare-response.js';
 import { WebSocketUpgrade } from './stream-upgrade.js';
 
 /** A replica closes its connections when its list has not been confirmed for this long. */
@@ -28,7 +27,7 @@ export const SILENT_MAX_MS = 10_000;
 const TICK_LATE_MAX_MS = 1_000;
 const REPORT_PERIOD_MS = 1_000;
 /**
- * uWebSockets.js drops the connection above this message size. It exceeds the protocol's limit, so
+ * The front end drops the connection above this message size. It exceeds the protocol's limit, so
  * that an oversized frame can get a close frame with a reason.
  */
 const MESSAGE_BYTES_MAX = 4 * 1024;
@@ -36,13 +35,12 @@ const MESSAGE_BYTES_MAX = 4 * 1024;
 const IDLE_TIMEOUT_SECONDS = 60;
 /**
  * A backstop far above `BUFFER_BYTES_MAX`, where we close the connection with a code. At its own
- * limit, the library would drop the close frame too.
+ * limit, the front end would drop the close frame too.
  */
-const LIBRARY_BUFFER_BYTES_MAX = 64 * 1024 * 1024;
+const FRONT_BUFFER_BYTES_MAX = 64 * 1024 * 1024;
 
 export interface PushServices {
   readonly host: ExchangeHost;
-  readonly library: FrontLibrary;
   readonly ask: Ask;
   readonly random: Random;
   readonly failures: FailureCounter;
@@ -54,7 +52,6 @@ export interface PushServices {
 export class PushServer {
   private readonly feed: KillListFeed;
   private readonly streams: PushConnections;
-  private readonly spare: SpareResponse;
   private readonly metrics = new PushMetrics();
   private readonly document: KillListDocument;
   /** Identifies this HTTP thread in reports to the gateways actor. */
@@ -72,13 +69,11 @@ export class PushServer {
       changed: () => this.streams.changed(),
       replaced: () => this.streams.replaced(),
     });
-    this.spare = new SpareResponse(services.library, host.clock);
     this.document = new KillListDocument(this.feed);
     this.streams = new PushConnections(this.feed, host.clock, random, this.metrics);
   }
 
-  /** Call before registering any other route that matches the path. */
-  register(app: TemplatedApp): void {
+  register(server: HttpServer): void {
     const { feed, streams } = this;
     const { host, ask, failures, streamsMax } = this.services;
     const isRejecting = (): boolean => this.ending || feed.silentMs > SILENT_MAX_MS;
@@ -87,28 +82,30 @@ export class PushServer {
       host,
       feed,
       streams,
-      spare: this.spare,
       ...asked,
       isRejecting,
       streamsMax,
     });
-    app.ws<StreamSocketData>(STREAM_PATH, {
-      maxPayloadLength: MESSAGE_BYTES_MAX,
-      idleTimeout: IDLE_TIMEOUT_SECONDS,
-      sendPingsAutomatically: true,
-      maxBackpressure: LIBRARY_BUFFER_BYTES_MAX,
-      closeOnBackpressureLimit: 1,
-      upgrade: (res, req, context) => upgrade.serve(res, req, context),
-      subscription: () => upgrade.subscribed(),
-      open: (socket) => streams.open(socket),
-      message: (socket, frame, isBinary) =>
-        streams.received(socket.getUserData().stream, frame, isBinary),
-      ping: (socket) => streams.pinged(socket.getUserData().stream),
-      pong: (socket) => {
-        socket.getUserData().stream.lastReceivedAtMs = host.clock.monotonicMs();
+    server.webSocket<PushConnection>(STREAM_PATH, {
+      subprotocol: SUBPROTOCOL,
+      messageBytesMax: MESSAGE_BYTES_MAX,
+      bufferedBytesMax: FRONT_BUFFER_BYTES_MAX,
+      idleSeconds: IDLE_TIMEOUT_SECONDS,
+      requested: (request) => upgrade.serve(request),
+      opened: (stream, socket) => {
+        upgrade.settled(stream);
+        streams.open(stream, socket);
       },
-      drain: (socket) => streams.drained(socket.getUserData().stream),
-      close: (socket) => streams.closed(socket.getUserData().stream),
+      received: (stream, frame, isBinary) => streams.received(stream, frame, isBinary),
+      pinged: (stream) => streams.pinged(stream),
+      ponged: (stream) => {
+        stream.lastReceivedAtMs = host.clock.monotonicMs();
+      },
+      drained: (stream) => streams.drained(stream),
+      closed: (stream) => {
+        upgrade.settled(stream);
+        streams.closed(stream);
+      },
     });
   }
 
@@ -141,7 +138,6 @@ export class PushServer {
   stop(): void {
     this.ending = true;
     this.feed.stop();
-    this.spare.close();
     this.tickTimer?.cancel();
     this.tickTimer = undefined;
   }

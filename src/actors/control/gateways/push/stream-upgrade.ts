@@ -12,11 +12,7 @@ import {
   failureClassOf,
   TokenUnknown,
 } from '../../../../http/callers/failed-attempts.js';
-import type {
-  HttpRequest,
-  HttpResponse,
-  UpgradeContext,
-} from '../../../../http/front/front-library.js';
+import type { UpgradeRequest } from '../../../../http/front/http-server.js';
 import { HttpProblem } from '../../../../http/problems/problem-details.js';
 import { httpProblems } from '../../../../http/problems/problems.js';
 import { decodedQuery } from '../../../../http/request/url.js';
@@ -31,8 +27,6 @@ import type { KillListFeed } from './kill-list-feed.js';
 import { PushConnection } from './kill-stream.js';
 import type { PushConnections } from './kill-streams.js';
 import { STREAM_PATH } from './routes.js';
-import type { SpareResponse } from './spare-response.js';
-import { type Handshake, UpgradeBatch } from './upgrade-batch.js';
 
 /**
  * Connections per token and HTTP thread. A hundred gateway processes can share a token, but a
@@ -46,7 +40,6 @@ export interface UpgradeServices {
   readonly host: ExchangeHost;
   readonly feed: KillListFeed;
   readonly streams: PushConnections;
-  readonly spare: SpareResponse;
   readonly gateways: GatewaysClient;
   readonly failures: FailureCounter;
   /** True while the list is stale or the server is shutting down. */
@@ -56,47 +49,36 @@ export interface UpgradeServices {
 }
 
 export class WebSocketUpgrade {
-  private readonly upgrades: UpgradeBatch;
+  /** Upgrades that have not opened yet. They already count toward the connection limits. */
+  private readonly pending = new Set<PushConnection>();
+  private readonly pendingByCredential = new Map<string, number>();
 
-  constructor(private readonly services: UpgradeServices) {
-    this.upgrades = new UpgradeBatch(() => services.streams.anySocket(), services.spare);
+  constructor(private readonly services: UpgradeServices) {}
+
+  serve(request: UpgradeRequest<PushConnection>): void {
+    const exchange = new Exchange(this.services.host, request);
+    exchange.template = STREAM_PATH;
+    void this.begin(exchange, request);
   }
 
-  /** The `subscription` handler for uWebSockets.js. */
-  subscribed(): void {
-    this.upgrades.subscribed();
+  /** Call when a connection has opened or closed. */
+  settled(stream: PushConnection): void {
+    if (this.pending.delete(stream)) this.countPending(stream.credential, -1);
   }
 
-  /** The library's `upgrade` handler. Never throws. */
-  serve(res: HttpResponse, req: HttpRequest, context: UpgradeContext): void {
-    let exchange: Exchange | undefined;
-    res.onAborted(() => exchange?.abort());
-    try {
-      const handshake = {
-        key: req.getHeader('sec-websocket-key'),
-        extensions: req.getHeader('sec-websocket-extensions'),
-        context,
-      };
-      exchange = new Exchange(this.services.host, res, req);
-      exchange.template = STREAM_PATH;
-      void this.begin(exchange, res, handshake);
-    } catch (error) {
-      this.services.host.log.error(
-        { error: describe(error) },
-        'An upgrade request could not be read.',
-      );
-      res.close();
-    }
+  private countPending(credential: string, change: number): void {
+    const count = (this.pendingByCredential.get(credential) ?? 0) + change;
+    if (count === 0) this.pendingByCredential.delete(credential);
+    else this.pendingByCredential.set(credential, count);
   }
 
   /** Never rejects. */
-  private async begin(exchange: Exchange, res: HttpResponse, handshake: Handshake): Promise<void> {
+  private async begin(exchange: Exchange, request: UpgradeRequest<PushConnection>): Promise<void> {
     try {
-      const since = parseHandshake(exchange);
+      const since = parseHandshake(exchange, request.canUpgrade);
       const credential = bearerCredential(exchange.header('authorization') ?? '');
       if (credential === undefined) throw new HttpProblem(httpProblems.credential_missing);
       this.checkOpen();
-      if (this.services.streams.anySocket() === undefined) await this.services.spare.open();
       await this.services.feed.caughtUp();
       if (exchange.hasEnded) return;
       const digest = digestOf(credential);
@@ -106,7 +88,9 @@ export class WebSocketUpgrade {
           if (gateway === undefined) return;
           const stream = new PushConnection(gateway, digest, since);
           exchange.markUpgraded();
-          this.upgrades.add(res, handshake, { stream });
+          this.pending.add(stream);
+          this.countPending(digest, 1);
+          request.upgrade(stream);
         },
       });
     } catch (error) {
@@ -118,7 +102,7 @@ export class WebSocketUpgrade {
     const { streams, isRejecting, streamsMax = STREAMS_MAX } = this.services;
     if (isRejecting())
       throw problemError(httpProblems.store_unavailable, 'The kill list is stale.');
-    if (streams.size + this.upgrades.size >= Math.min(streamsMax, STREAMS_MAX))
+    if (streams.size + this.pending.size >= Math.min(streamsMax, STREAMS_MAX))
       throw problemError(httpProblems.overloaded, 'Too many WebSocket connections.');
   }
 
@@ -143,8 +127,8 @@ export class WebSocketUpgrade {
       if (feed.mirror.position === undefined) {
         throw problemError(httpProblems.store_unavailable, 'The kill list is not fully loaded.');
       }
-      const own = streams.gateways.withCredential(digest).size + this.upgrades.sizeOf(digest);
-      if (own >= STREAMS_PER_TOKEN_MAX) {
+      const open = streams.gateways.withCredential(digest).size;
+      if (open + (this.pendingByCredential.get(digest) ?? 0) >= STREAMS_PER_TOKEN_MAX) {
         throw new HttpProblem(httpProblems.too_many_streams);
       }
       return answer as string;
@@ -163,6 +147,7 @@ export class WebSocketUpgrade {
           { error: describe(fault) },
           'An error response could not be sent.',
         );
+        exchange.request.cut();
       }
     };
     const response = problemOf(error, this.services.host.catalog);
@@ -172,34 +157,9 @@ export class WebSocketUpgrade {
   }
 }
 
-/** Only for ASCII does the string length equal the header's length in bytes. */
-const ASCII = /^[\t -~]*$/;
-
-function isOnly(words: readonly string[], word: string): boolean {
-  return words.length > 0 && words.every((each) => each === word);
-}
-
-/**
- * The library upgrades any request with a key. If the request also asks to close, the library
- * closes it mid-upgrade and crashes the process. It treats any first `Connection` header of five
- * bytes as `close`.
- */
-function isUpgrade(exchange: Exchange): boolean {
-  const first = exchange.header('connection') ?? '';
-  const connection = exchange.headerTokens('connection');
-  return (
-    isOnly(exchange.headerTokens('upgrade'), 'websocket') &&
-    isOnly(exchange.headerTokens('sec-websocket-version'), '13') &&
-    connection.includes('upgrade') &&
-    !connection.includes('close') &&
-    ASCII.test(first) &&
-    first.length !== 'close'.length
-  );
-}
-
 /** Validates the handshake and returns the client's `since`. Throws `HttpProblem`. */
-function parseHandshake(exchange: Exchange): PushConnection['since'] {
-  if (!isUpgrade(exchange)) {
+function parseHandshake(exchange: Exchange, canUpgrade: boolean): PushConnection['since'] {
+  if (!canUpgrade) {
     throw new HttpProblem(httpProblems.upgrade_required, {
       detail:
         'Upgrade must be websocket, Connection upgrade without close, Sec-WebSocket-Version 13.',

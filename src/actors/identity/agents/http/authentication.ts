@@ -10,7 +10,7 @@ import type { AuthenticatingActor } from '../../../../http/forward-auth/credenti
 import type { Credentials } from '../../../../http/forward-auth/credentials.js';
 import { currentHeaders } from '../../../../http/forward-auth/request.js';
 import { type Allowed, allowedResponse } from '../../../../http/forward-auth/response.js';
-import type { HttpRequest } from '../../../../http/front/front-library.js';
+import type { HttpRequest } from '../../../../http/front/http-server.js';
 import { httpProblems } from '../../../../http/problems/problems.js';
 import { headerEncoded } from '../../../../http/response/header-encoding.js';
 import type { Client } from '../../../../runtime/actors/contract.js';
@@ -74,8 +74,8 @@ export class AgentCredentials implements Credentials<AllowedAgent, Required> {
   private query = '';
   private required = NOTHING;
 
-  digest(req: HttpRequest): string {
-    const query = req.getQuery() ?? '';
+  digest(request: HttpRequest): string {
+    const query = request.query();
     if (query !== this.query) {
       this.query = query;
       this.required = requiredBy(query);

@@ -1,15 +1,5 @@
-/**
- * A WebSocket upgrade never runs inside the cork of its own response, because this build of the
- * library then closes some connections immediately
- * (src/actors/control/gateways/push/upgrade-batch.ts).
- */
-import type { HttpResponse, us_socket_context_t, WebSocket } from 'uWebSockets.js';
+/** Many WebSocket upgrades at once. */
 import t from 'tap';
-import type {
-  PushConnection,
-  StreamSocketData,
-} from '../../../../../src/actors/control/gateways/push/kill-stream.js';
-import { UpgradeBatch } from '../../../../../src/actors/control/gateways/push/upgrade-batch.js';
 import { systemClock } from '../../../../../src/runtime/time/clock.js';
 import { type MockCall, startFront, until } from '../../../../fixtures/http/http-front.js';
 import { GATEWAY_TOKEN, PushFront } from '../../../../fixtures/http/push-front.js';
@@ -18,64 +8,6 @@ import { type NotUpgraded, StreamClient } from '../../../../fixtures/http/stream
 /** The limit per token and HTTP thread (`STREAMS_PER_TOKEN_MAX`). */
 const STREAMS = 100;
 const WAVES = 10;
-
-const HANDSHAKE = { key: 'k', extensions: '', context: {} as us_socket_context_t };
-const DATA: StreamSocketData = { stream: { credential: 'c' } as PushConnection };
-
-t.test('a response is upgraded outside its cork, in another connection’s callback', async (t) => {
-  const events: string[] = [];
-  const noted = (name: string): HttpResponse => {
-    const res = {
-      upgrade: () => events.push(`upgrade ${name}`),
-      cork: (work: () => void) => {
-        events.push(`cork ${name}`);
-        work();
-        return res;
-      },
-    };
-    return res as unknown as HttpResponse;
-  };
-  const spare = {
-    cork: (work: () => void) => {
-      events.push('cork spare');
-      work();
-    },
-  };
-  const helperOf = (of: UpgradeBatch): WebSocket<StreamSocketData> => {
-    const subscribe = (): void => {
-      events.push('subscribing');
-      of.subscribed();
-      events.push('subscribed');
-    };
-    return { subscribe, unsubscribe: () => undefined } as never;
-  };
-  const batch: UpgradeBatch = new UpgradeBatch(() => helperOf(batch), spare);
-  for (const name of ['a', 'b']) batch.add(noted(name), HANDSHAKE, DATA);
-  t.strictSame(events, [], 'deferred to the end of the iteration');
-  await Promise.resolve();
-  t.strictSame(events, ['subscribing', 'upgrade a', 'upgrade b', 'subscribed']);
-  events.length = 0;
-  let open: WebSocket<StreamSocketData> | undefined;
-  const single: UpgradeBatch = new UpgradeBatch(() => open, spare);
-  const opening = {
-    upgrade: () => {
-      open = helperOf(single);
-      events.push('upgrade first');
-    },
-  };
-  single.add(opening as unknown as HttpResponse, HANDSHAKE, DATA);
-  for (const name of ['second', 'third']) single.add(noted(name), HANDSHAKE, DATA);
-  await Promise.resolve();
-  t.strictSame(
-    events,
-    ['cork spare', 'upgrade first', 'subscribing', 'upgrade second', 'upgrade third', 'subscribed'],
-    'the batch is upgraded in the first callback',
-  );
-  events.length = 0;
-  new UpgradeBatch(() => undefined, spare).add(noted('first'), HANDSHAKE, DATA);
-  await Promise.resolve();
-  t.strictSame(events, ['cork spare', 'upgrade first'], 'a single upgrade has no batch');
-});
 
 t.test('none of 1,000 connections opened in waves of 100 is lost', async (t) => {
   const push = await PushFront.start();

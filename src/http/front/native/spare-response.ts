@@ -3,14 +3,10 @@
  * (see `upgrade-batch.ts`). The thread obtains it by sending itself a request on a temporary
  * loopback port.
  */
+import type { HttpResponse, TemplatedApp, us_listen_socket } from 'uWebSockets.js';
 import { connect, type Socket } from 'node:net';
-import type {
-  FrontLibrary,
-  HttpResponse,
-  ListenSocket,
-  TemplatedApp,
-} from '../../../../http/front/front-library.js';
-import type { Clock } from '../../../../runtime/time/clock.js';
+import type { Clock } from '../../../runtime/time/clock.js';
+import type { NativeLibrary } from './library.js';
 
 const LOOPBACK = '127.0.0.1';
 /** Timeout of `open`, which normally takes 1 ms. Without a spare, uWebSockets.js only warns. */
@@ -24,16 +20,18 @@ export class SpareResponse {
   private isClosed = false;
 
   constructor(
-    private readonly library: FrontLibrary,
+    private readonly library: NativeLibrary,
     private readonly clock: Clock,
   ) {}
 
   /** Obtains the spare response. Resolves even on failure. */
   async open(): Promise<void> {
-    if (this.library.kind !== 'native' || this.isClosed || this.res !== undefined) return;
+    if (this.isClosed || this.res !== undefined) return;
     this.app ??= this.library.App().get('/*', (res) => this.keep(res));
     if (this.opening === undefined) {
-      this.app.listen(LOOPBACK, 0, (listener) => listener && this.request(listener));
+      this.app.listen(LOOPBACK, 0, (listener) => {
+        if (listener) this.request(listener);
+      });
     }
     await this.opening?.ended;
   }
@@ -58,7 +56,7 @@ export class SpareResponse {
     this.app = undefined;
   }
 
-  private request(listener: ListenSocket): void {
+  private request(listener: us_listen_socket): void {
     let resolve = (): void => undefined;
     const ended = new Promise<void>((done) => {
       resolve = done;
@@ -67,13 +65,14 @@ export class SpareResponse {
       if (this.opening?.ended !== ended) return;
       this.opening = undefined;
       timer.cancel();
-      this.library.stopListening(listener);
+      this.library.us_listen_socket_close(listener);
       resolve();
     };
     const timer = this.clock.schedule(end, OPEN_MAX_MS);
     this.opening = { ended, end };
     this.client?.destroy();
-    this.client = connect(this.library.portOf(listener), LOOPBACK).on('error', end).unref();
+    const port = this.library.us_socket_local_port(listener);
+    this.client = connect(port, LOOPBACK).on('error', end).unref();
     this.client.write('GET / HTTP/1.1\r\nhost: spare\r\n\r\n');
   }
 

@@ -1,0 +1,181 @@
+/** What both front ends' requests share: one response, one outcome, and the timing of the body. */
+
+import type { CompleteResponse, ResponseHead } from '../response/response.js';
+import type { HttpRequest, HttpServerHost, StreamedResponse } from './http-server.js';
+import { IncomingBody } from './incoming-body.js';
+
+export const NO_BYTES = Buffer.alloc(0);
+export const NO_ADDRESS = new ArrayBuffer(0);
+
+const ABORTED_STREAM: StreamedResponse = { write: async () => false, end: () => undefined };
+
+/** The part of a streamed response that depends on the library. */
+export interface StreamWriter {
+  /** Calls `onWritable` when there is room for more, unless the connection ends first. */
+  write(bytes: Buffer, onWritable: () => void): void;
+  /** Must lead to `sent`, unless the connection ends first. */
+  end(): void;
+}
+
+export abstract class BaseRequest implements HttpRequest {
+  /** Undefined if the request has no body. */
+  protected readonly body: IncomingBody | undefined;
+  protected isAborted = false;
+  private isAnswered = false;
+  /** Either `onSent` or the abort handler has had its turn. */
+  private isSettled = false;
+  private abortHandler: (() => void) | undefined;
+  private onSent: (() => void) | undefined;
+  private failBlockedWrite: (() => void) | undefined;
+
+  constructor(
+    protected readonly host: HttpServerHost,
+    readonly method: string,
+    readonly headers: readonly string[],
+  ) {
+    this.body = announcesBody(headers) ? new IncomingBody(host.clock) : undefined;
+  }
+
+  abstract path(): string;
+  abstract query(): string;
+  abstract address(): ArrayBuffer;
+  /** Must lead to `sent`, unless the connection ends first. */
+  protected abstract write(response: CompleteResponse, requestId: string): void;
+  /** See `WaitingResponse`. */
+  protected abstract writeEarly(response: CompleteResponse, requestId: string): void;
+  protected abstract endEarly(): void;
+  protected abstract beginStream(head: ResponseHead, requestId: string): StreamWriter;
+  protected abstract closeConnection(): void;
+
+  get hasBody(): boolean {
+    return this.body !== undefined;
+  }
+
+  header(lowerCaseName: string): string | undefined {
+    const { headers } = this;
+    for (let at = 0; at < headers.length; at += 2) {
+      if (headers[at] === lowerCaseName) return headers[at + 1];
+    }
+    return undefined;
+  }
+
+  readBody(bytesMax: number, done: (body: Buffer | undefined) => void): void {
+    if (this.body === undefined) done(NO_BYTES);
+    else this.body.read(bytesMax, done);
+  }
+
+  onAbort(handler: () => void): void {
+    this.abortHandler = handler;
+  }
+
+  send(response: CompleteResponse, requestId: string, onSent?: () => void): void {
+    if (!this.beginAnswer()) return;
+    this.onSent = onSent;
+    if (this.body === undefined || this.body.isComplete) this.write(response, requestId);
+    else this.sendAfterBody(this.body, response, requestId);
+  }
+
+  stream(head: ResponseHead, requestId: string): StreamedResponse {
+    if (!this.beginAnswer()) return ABORTED_STREAM;
+    const writer = this.beginStream(head, requestId);
+    return {
+      write: (bytes) =>
+        new Promise((resolve) => {
+          if (this.isAborted) return resolve(false);
+          this.failBlockedWrite = () => resolve(false);
+          writer.write(bytes, () => resolve(true));
+        }),
+      end: (onSent) => {
+        if (this.isAborted) return;
+        this.onSent = onSent;
+        if (this.body === undefined || this.body.isComplete) writer.end();
+        else this.endAfterBody(this.body, writer);
+      },
+    };
+  }
+
+  cut(): void {
+    if (this.isAborted) return;
+    this.closeConnection();
+    this.aborted();
+  }
+
+  /** Runs a handler, so that a bug in it ends one connection rather than the thread. */
+  dispatch(handler: (request: this) => void): void {
+    try {
+      handler(this);
+    } catch (error) {
+      this.failed(error);
+    }
+  }
+
+  /** Call this when the connection has closed. Idempotent. */
+  aborted(): void {
+    this.isAborted = true;
+    this.body?.abort();
+    this.failBlockedWrite?.();
+    this.settle(this.abortHandler);
+  }
+
+  /** False if the request already has a response, or can no longer get one. */
+  protected beginAnswer(): boolean {
+    if (this.isAnswered || this.isAborted) return false;
+    this.isAnswered = true;
+    return true;
+  }
+
+  protected received(chunk: Buffer, isLast: boolean): void {
+    this.host.bodyReceived(chunk.length);
+    try {
+      this.body?.receive(chunk, isLast);
+    } catch (error) {
+      this.failed(error);
+    }
+  }
+
+  protected sent(): void {
+    this.settle(this.onSent);
+  }
+
+  private sendAfterBody(body: IncomingBody, response: CompleteResponse, requestId: string): void {
+    body.delay({
+      write: () => this.write(response, requestId),
+      writeEarly: () => {
+        this.writeEarly(response, requestId);
+        this.sent();
+      },
+      endEarly: () => this.endEarly(),
+      cut: () => this.cut(),
+    });
+  }
+
+  /** The native library never times out a connection whose body ends after its response. */
+  private endAfterBody(body: IncomingBody, writer: StreamWriter): void {
+    const end = (): void => writer.end();
+    body.delay({ write: end, writeEarly: () => undefined, endEarly: end, cut: () => this.cut() });
+  }
+
+  private settle(handler: (() => void) | undefined): void {
+    if (this.isSettled) return;
+    this.isSettled = true;
+    try {
+      handler?.();
+    } catch (error) {
+      this.host.handlerFailed(error);
+    }
+  }
+
+  private failed(error: unknown): void {
+    this.host.handlerFailed(error);
+    this.cut();
+  }
+}
+
+function announcesBody(headers: readonly string[]): boolean {
+  for (let at = 0; at < headers.length; at += 2) {
+    const name = headers[at];
+    if (name === 'transfer-encoding' && headers[at + 1] !== '') return true;
+    if (name === 'content-length' && Number(headers[at + 1]) !== 0) return true;
+  }
+  return false;
+}

@@ -1,0 +1,124 @@
+/**
+ * Halos's own HTTP interface: a request, a complete response, a streamed response and a WebSocket.
+ * `native/` implements it on uWebSockets.js, and `portable/` on `node:http` and `ws`.
+ */
+
+import type { Clock } from '../../runtime/time/clock.js';
+import type { CompleteResponse, ResponseHead } from '../response/response.js';
+
+/**
+ * One request, and the means to answer it. The handler must eventually call `send`, `stream` or
+ * `cut`. Only the first response counts, and after an abort every call is ignored.
+ */
+export interface HttpRequest {
+  /** In upper case. */
+  readonly method: string;
+  /** Names and values alternate, in the order received. Names are in lower case. */
+  readonly headers: readonly string[];
+  readonly hasBody: boolean;
+  /** The first header of that name. */
+  header(lowerCaseName: string): string | undefined;
+  /** Still percent-encoded, without the query. Call it before the handler returns. */
+  path(): string;
+  /** Without the `?`. Call it before the handler returns. */
+  query(): string;
+  /** The peer's 4 or 16 bytes. Call it before responding; it is empty after an abort. */
+  address(): ArrayBuffer;
+
+  /**
+   * Calls `done` with the body, or with undefined as soon as it exceeds `bytesMax`. The bytes are
+   * valid only during that call. Call it before the handler returns.
+   */
+  readBody(bytesMax: number, done: (body: Buffer | undefined) => void): void;
+  /** `handler` runs if the connection ends before the whole response is on its way. */
+  onAbort(handler: () => void): void;
+
+  /**
+   * A HEAD request gets only the head. `onSent` runs when the operating system has the whole
+   * response, so that a shutdown can no longer cut it.
+   */
+  send(response: CompleteResponse, requestId: string, onSent?: () => void): void;
+  /** Begins a response of unknown length. Not for HEAD. */
+  stream(head: ResponseHead, requestId: string): StreamedResponse;
+  /** Closes the connection, so that the client cannot take what it received as complete. */
+  cut(): void;
+}
+
+export interface StreamedResponse {
+  /** Resolves when there is room for more, or with false after an abort. */
+  write(bytes: Buffer): Promise<boolean>;
+  end(onSent: () => void): void;
+}
+
+/** A GET request with a `Sec-WebSocket-Key`. Unless it is upgraded, it is an ordinary request. */
+export interface UpgradeRequest<Data> extends HttpRequest {
+  /** Whether the headers form a valid handshake. If not, `upgrade` must not be called. */
+  readonly canUpgrade: boolean;
+  /**
+   * Answers with 101. Before any other socket or message port is served, the route's `opened` is
+   * called, or only its `closed` if the handshake fails.
+   */
+  upgrade(data: Data): void;
+}
+
+/** Must not be used after the route's `closed`. */
+export interface WebSocketConnection {
+  /** Sent, but not yet accepted by the operating system. */
+  readonly bufferedBytes: number;
+  /** Sends a text message, and with `ping` a ping in the same write. False if it was dropped. */
+  send(text: Buffer, ping?: boolean): boolean;
+  ping(): void;
+  /** Sends a close frame. Calls the route's `closed` before it returns. */
+  end(code: number, reason: string): void;
+  /** Closes without a close frame. Calls the route's `closed` before it returns. */
+  cut(): void;
+}
+
+/** `Data` is what the route knows about one connection. */
+export interface WebSocketRoute<Data> {
+  readonly subprotocol: string;
+  /** A larger message closes the connection. */
+  readonly messageBytesMax: number;
+  /** A connection with more buffered is cut. */
+  readonly bufferedBytesMax: number;
+  /** A connection that sends nothing for this long, not even a pong, is cut. From 16 to 960. */
+  readonly idleSeconds: number;
+  requested(request: UpgradeRequest<Data>): void;
+  opened(data: Data, connection: WebSocketConnection): void;
+  /** `message` is valid only during the call. */
+  received(data: Data, message: Buffer, isBinary: boolean): void;
+  pinged(data: Data): void;
+  ponged(data: Data): void;
+  /** Buffered bytes were sent. */
+  drained(data: Data): void;
+  closed(data: Data): void;
+}
+
+export type RequestHandler = (request: HttpRequest) => void;
+
+export interface HttpServer {
+  /** `pattern` is a path, or a prefix followed by `/*`. The most specific one serves any method. */
+  route(pattern: string, handler: RequestHandler): void;
+  /** Requests to `path` that are not an `UpgradeRequest` go to the other routes. */
+  webSocket<Data>(path: string, route: WebSocketRoute<Data>): void;
+  /** Resolves with the port, or with undefined if it cannot be bound. */
+  listen(host: string, port: number): Promise<number | undefined>;
+  /** Existing connections are still served, and `listen` can be called again. Idempotent. */
+  stopListening(): void;
+  /** Cuts every connection. Must be called before the thread exits. */
+  close(): void;
+}
+
+/** What a server needs from its owner. */
+export interface HttpServerHost {
+  readonly clock: Clock;
+  /** While this is true, every response tells the client to close its connection. */
+  closesConnections(): boolean;
+  /** 1 for an opened connection, and -1 for a closed or upgraded one. */
+  connectionsChanged(by: number): void;
+  bodyReceived(bytes: number): void;
+  /** A handler threw. Its connection is cut, and the thread goes on. */
+  handlerFailed(error: unknown): void;
+}
+
+export type CreateHttpServer = (host: HttpServerHost) => HttpServer;

@@ -1,0 +1,196 @@
+/** A request of uWebSockets.js. Using its response after the end throws, or ends the process. */
+
+import type { HttpResponse, HttpRequest as LibraryRequest } from 'uWebSockets.js';
+import type { CompleteResponse, ResponseHead } from '../../response/response.js';
+import { BaseRequest, NO_ADDRESS, type StreamWriter } from '../base-request.js';
+import type { HttpServerHost } from '../http-server.js';
+import { CLOSE_LINE, closingBytes, headText, lengthLine } from './response-text.js';
+import { NativeStreamWriter } from './streamed-response.js';
+
+/** The size of the library's cork buffer. Larger writes are copied and buffered without limit. */
+const PIECE_BYTES_MAX = 16 * 1024;
+/** The library handles `Expect` itself, but only in this exact spelling. */
+const CONTINUE = '100-continue';
+/** The library accepts a repeated length, and rejects a malformed one only after the handler. */
+const LENGTH = /^\d{0,18}$/;
+
+/** The head that is being read. It is shared, so that reading one needs no closure. */
+const reading = { headers: [] as string[], length: undefined as string | undefined, expect: '' };
+
+function readHeader(name: string, value: string): void {
+  reading.headers.push(name, value);
+  if (name === 'content-length') {
+    reading.length = reading.length === undefined ? value : `${reading.length},${value}`;
+  } else if (name === 'expect') reading.expect ||= value;
+}
+
+function readHeaders(req: LibraryRequest): string[] {
+  reading.headers = [];
+  reading.length = undefined;
+  reading.expect = '';
+  req.forEach(readHeader);
+  return reading.headers;
+}
+
+/** Create it in the library's handler, and call `serve` there. */
+export class NativeRequest extends BaseRequest {
+  /** The library has invalidated `res`. */
+  protected isOver = false;
+  /** The library corks the response while its handler runs. */
+  private isCorked = true;
+  /** `100 Continue` has used up the library's one status line. */
+  private readonly isContinued: boolean;
+  private readonly hasBadLength = reading.length !== undefined && !LENGTH.test(reading.length);
+  private earlyBytes = 0;
+
+  constructor(
+    host: HttpServerHost,
+    protected readonly res: HttpResponse,
+    private readonly req: LibraryRequest,
+    method: string,
+  ) {
+    super(host, method, readHeaders(req));
+    const { expect } = reading;
+    // Java's HttpClient sends `100-Continue`, and would otherwise wait forever.
+    this.isContinued = expect !== '' && expect !== CONTINUE && expect.toLowerCase() === CONTINUE;
+    if (this.isContinued) res.writeStatus('100 Continue\r\n');
+    if (this.hasBody) res.onData((chunk, isLast) => this.received(Buffer.from(chunk), isLast));
+  }
+
+  serve(handler: (request: this) => void): void {
+    if (this.hasBadLength) this.rejectBadLength();
+    else this.dispatch(handler);
+    this.isCorked = false;
+    if (!this.isOver) this.watchForAbort();
+  }
+
+  path(): string {
+    return this.req.getUrl();
+  }
+
+  query(): string {
+    return this.req.getQuery() ?? '';
+  }
+
+  address(): ArrayBuffer {
+    return this.isOver ? NO_ADDRESS : this.res.getRemoteAddress();
+  }
+
+  protected write(response: CompleteResponse, requestId: string): void {
+    if (this.isCorked) this.writeCorked(response, requestId);
+    else this.corkAndWrite(response, requestId);
+    if (this.isOver) this.sent();
+  }
+
+  /** The library does not treat raw text as the end of the response, and so keeps reading. */
+  protected writeEarly(response: CompleteResponse, id: string): void {
+    const isHead = this.method === 'HEAD';
+    const bytes = closingBytes(response, { id, isHead, wallMs: this.host.clock.wallMs() });
+    this.earlyBytes = bytes.length;
+    this.res.cork(() => this.writeHead(bytes));
+  }
+
+  /** A long response may still be buffered, so the client closes, as that response requests. */
+  protected endEarly(): void {
+    if (this.earlyBytes <= PIECE_BYTES_MAX) this.cut();
+  }
+
+  protected beginStream(head: ResponseHead, requestId: string): StreamWriter {
+    const text = headText(head, requestId) + (this.host.closesConnections() ? CLOSE_LINE : '');
+    this.res.cork(() => this.writeHead(text));
+    return new NativeStreamWriter(this.res, {
+      isOpen: () => !this.isAborted,
+      ended: () => {
+        this.isOver = true;
+        this.sent();
+      },
+    });
+  }
+
+  /** Deferred, because the library keeps using a socket that one of its callbacks has closed. */
+  protected closeConnection(): void {
+    this.host.clock.afterTurn(() => {
+      if (!this.isOver) this.res.close();
+    });
+  }
+
+  private watchForAbort(): void {
+    this.res.onAborted(() => {
+      this.isOver = true;
+      this.aborted();
+    });
+  }
+
+  /**
+   * A proxy may disagree about where the next request starts (RFC 9112 §6.3), which allows request
+   * smuggling. While the response is pending, a pipelined request closes the connection.
+   */
+  private rejectBadLength(): void {
+    this.host.clock.afterTurn(() => {
+      if (this.isOver) return;
+      this.isOver = true;
+      this.res.cork(() => {
+        this.writeHead('400 Bad Request\r\ncache-control: no-store');
+        this.res.end('', true);
+      });
+    });
+  }
+
+  private corkAndWrite(response: CompleteResponse, requestId: string): void {
+    this.res.cork(() => this.writeCorked(response, requestId));
+  }
+
+  /**
+   * The library closes the connection only after a response that `end` writes at once. After the
+   * others, the client closes it.
+   */
+  private writeCorked(response: CompleteResponse, requestId: string): void {
+    const { res } = this;
+    const { head, body = '' } = response;
+    const closes = this.host.closesConnections();
+    const text = headText(head, requestId);
+    if (this.method === 'HEAD' || head.forbidsBody) {
+      // In the bundled build, `endWithoutBody(length)` leaves the response open.
+      this.writeHead(text + lengthLine(response) + (closes ? CLOSE_LINE : ''));
+      res.endWithoutBody();
+    } else if (body.length > PIECE_BYTES_MAX / 4 && Buffer.byteLength(body) > PIECE_BYTES_MAX) {
+      this.writeHead(closes ? text + CLOSE_LINE : text);
+      this.writeInPieces(Buffer.isBuffer(body) ? body : Buffer.from(body));
+      return;
+    } else {
+      this.writeHead(text);
+      if (closes) res.end(body, true);
+      else res.end(body);
+    }
+    this.isOver = true;
+  }
+
+  private writeHead(text: string | Buffer): void {
+    if (!this.isContinued) {
+      this.res.writeStatus(text);
+      return;
+    }
+    // The library ignores a second status, but writes any header name verbatim.
+    const bytes = Buffer.from(text);
+    const at = bytes.indexOf(': ');
+    this.res.writeHeader(`HTTP/1.1 ${bytes.subarray(0, at)}`, bytes.subarray(at + 2));
+  }
+
+  private writeInPieces(bytes: Buffer): void {
+    const { res } = this;
+    const writeFrom = (offset: number): boolean => {
+      for (let at = offset; ; at = res.getWriteOffset()) {
+        const piece = bytes.subarray(at, at + PIECE_BYTES_MAX);
+        const [isAccepted, isDone] = res.tryEnd(piece, bytes.length);
+        this.isOver = isDone;
+        if (isDone || !isAccepted) return isDone;
+      }
+    };
+    res.onWritable((offset) => {
+      if (this.isAborted || !writeFrom(offset)) return false;
+      this.sent();
+      return true;
+    });
+    writeFrom(0);
+  }
+}

@@ -1,0 +1,61 @@
+/** Writes a response of unknown length in chunked encoding (RFC 9112 §7.1), with backpressure. */
+
+import type { HttpResponse } from 'uWebSockets.js';
+import { NO_BYTES, type StreamWriter } from '../base-request.js';
+
+/**
+ * Twice the library's cork buffer. A write that fits that buffer always reports success, so only a
+ * larger one reveals backpressure from the kernel.
+ */
+const PIECE_BYTES = 32 * 1024;
+
+/**
+ * The head must already be written. The library closes a connection whose write stays blocked for
+ * about 12 s.
+ */
+export class NativeStreamWriter implements StreamWriter {
+  /** Not yet given to the library. Less than a piece, unless a write is blocked. */
+  private rest: Buffer = NO_BYTES;
+  private onWritable: (() => void) | undefined;
+
+  constructor(
+    private readonly res: HttpResponse,
+    private readonly request: { isOpen(): boolean; ended(): void },
+  ) {
+    res.onWritable(() => {
+      if (this.onWritable !== undefined && request.isOpen()) this.writePieces();
+      return true;
+    });
+  }
+
+  write(bytes: Buffer, onWritable: () => void): void {
+    this.rest = this.rest.length === 0 ? bytes : Buffer.concat([this.rest, bytes]);
+    this.onWritable = onWritable;
+    this.writePieces();
+  }
+
+  end(): void {
+    const { res, rest } = this;
+    res.cork(() => {
+      if (rest.length > 0) res.write(rest);
+      res.end();
+    });
+    this.request.ended();
+  }
+
+  private writePieces(): void {
+    const { res } = this;
+    let isAccepted = true;
+    while (isAccepted && this.rest.length >= PIECE_BYTES) {
+      const piece = this.rest.subarray(0, PIECE_BYTES);
+      this.rest = this.rest.subarray(PIECE_BYTES);
+      res.cork(() => {
+        isAccepted = res.write(piece);
+      });
+    }
+    if (!isAccepted) return;
+    const { onWritable } = this;
+    this.onWritable = undefined;
+    onWritable?.();
+  }
+}

@@ -1,0 +1,152 @@
+/** One WebSocket route on uWebSockets.js. */
+
+import type {
+  HttpResponse,
+  HttpRequest as LibraryRequest,
+  us_socket_context_t,
+  WebSocket,
+  WebSocketBehavior,
+} from 'uWebSockets.js';
+import type {
+  HttpServerHost,
+  UpgradeRequest,
+  WebSocketConnection,
+  WebSocketRoute,
+} from '../http-server.js';
+import { isValidHandshake } from '../web-socket-handshake.js';
+import { NativeRequest } from './request.js';
+import type { SpareResponse } from './spare-response.js';
+import { UpgradeBatch } from './upgrade-batch.js';
+
+/** What the library's `send` returns for a message that it dropped. */
+const DROPPED = 2;
+
+/** The library copies the own properties of a socket's data and drops its prototype. */
+interface SocketData<Data> {
+  readonly data: Data;
+}
+
+export class NativeWebSockets<Data> {
+  private readonly open = new Set<WebSocket<SocketData<Data>>>();
+  readonly batch: UpgradeBatch;
+
+  constructor(
+    readonly host: HttpServerHost,
+    readonly route: WebSocketRoute<Data>,
+    private readonly spare: SpareResponse,
+  ) {
+    this.batch = new UpgradeBatch(() => this.open.values().next().value, spare);
+  }
+
+  behavior(): WebSocketBehavior<SocketData<Data>> {
+    const { route } = this;
+    return {
+      maxPayloadLength: route.messageBytesMax,
+      idleTimeout: route.idleSeconds,
+      sendPingsAutomatically: true,
+      maxBackpressure: route.bufferedBytesMax,
+      closeOnBackpressureLimit: 1,
+      upgrade: (res, req, context) => {
+        new NativeUpgradeRequest(this, res, req, context).serve((one) => this.requested(one));
+      },
+      subscription: () => this.batch.subscribed(),
+      open: (socket) => {
+        this.open.add(socket);
+        route.opened(socket.getUserData().data, new NativeConnection(socket));
+      },
+      message: (socket, message, isBinary) =>
+        route.received(socket.getUserData().data, Buffer.from(message), isBinary),
+      ping: (socket) => route.pinged(socket.getUserData().data),
+      pong: (socket) => route.ponged(socket.getUserData().data),
+      drain: (socket) => route.drained(socket.getUserData().data),
+      close: (socket) => {
+        this.open.delete(socket);
+        route.closed(socket.getUserData().data);
+      },
+    };
+  }
+
+  /** The first upgrade needs a spare response; see `upgrade-batch.ts`. */
+  private requested(request: NativeUpgradeRequest<Data>): void {
+    if (this.open.size > 0 || !request.canUpgrade) this.route.requested(request);
+    else void this.spare.open().then(() => request.resume((one) => this.route.requested(one)));
+  }
+}
+
+class NativeUpgradeRequest<Data> extends NativeRequest implements UpgradeRequest<Data> {
+  readonly canUpgrade = isValidHandshake(this);
+  /** Copied, because the route may get this request after the library's handler has returned. */
+  private readonly target: { readonly path: string; readonly query: string };
+
+  constructor(
+    private readonly sockets: NativeWebSockets<Data>,
+    res: HttpResponse,
+    req: LibraryRequest,
+    private readonly context: us_socket_context_t,
+  ) {
+    super(sockets.host, res, req, 'GET');
+    this.target = { path: super.path(), query: super.query() };
+  }
+
+  override path(): string {
+    return this.target.path;
+  }
+
+  override query(): string {
+    return this.target.query;
+  }
+
+  resume(handler: (request: this) => void): void {
+    if (!this.isAborted) this.dispatch(handler);
+  }
+
+  upgrade(data: Data): void {
+    const { route, batch } = this.sockets;
+    if (!this.canUpgrade || !this.beginAnswer()) {
+      this.cut();
+      route.closed(data);
+      return;
+    }
+    batch.add(() => {
+      if (this.isAborted) return route.closed(data);
+      this.isOver = true;
+      // The library does not report the close of an upgraded connection.
+      this.host.connectionsChanged(-1);
+      const key = this.header('sec-websocket-key') ?? '';
+      this.res.upgrade<SocketData<Data>>({ data }, key, route.subprotocol, '', this.context);
+    });
+  }
+}
+
+class NativeConnection implements WebSocketConnection {
+  constructor(private readonly socket: WebSocket<unknown>) {}
+
+  get bufferedBytes(): number {
+    return this.socket.getBufferedAmount();
+  }
+
+  send(text: Buffer, ping = false): boolean {
+    return ping ? this.sendWithPing(text) : this.socket.send(text) !== DROPPED;
+  }
+
+  ping(): void {
+    this.socket.ping();
+  }
+
+  end(code: number, reason: string): void {
+    this.socket.end(code, reason);
+  }
+
+  cut(): void {
+    this.socket.close();
+  }
+
+  private sendWithPing(text: Buffer): boolean {
+    let isSent = false;
+    this.socket.cork(() => {
+      isSent = this.send(text);
+      if (isSent) this.ping();
+    });
+    return isSent;
+  }
+}

@@ -1,0 +1,24 @@
+import { describe } from '../../runtime/failure.js';
+import { httpProblems } from '../problems/problems.js';
+import type { ExchangeHost } from '../routes/exchange.js';
+import type { HttpServerHost } from './http-server.js';
+
+/** Connects a server to the clock, metrics and log of its thread. */
+export function serverHost(thread: ExchangeHost, onOpened?: () => void): HttpServerHost {
+  const { clock, metrics, log } = thread;
+  return {
+    clock,
+    closesConnections: () => thread.closesConnections,
+    connectionsChanged: (by) => {
+      metrics.connectionsChanged(by);
+      if (by > 0) onOpened?.();
+    },
+    bodyReceived: (bytes) => {
+      metrics.bodyBytes += bytes;
+    },
+    handlerFailed: (error) => {
+      log.error({ error: describe(error) }, 'Unexpected error in a request.');
+      metrics.failed(httpProblems.internal_error.code);
+    },
+  };
+}
