@@ -301,3 +301,21 @@ tests:
             exp_annotations:
               summary: Audit events are pending, and no replica is appending them to the audit log.
               runbook_url: docs/operations/monitoring.md#haloschainbehind
+
+  - name: a broken audit log alerts once, although only one replica has found it
+    interval: 15s
+    input_series:
+      - series: halo_chain_broken{job="halos",instance="a"}
+        values: 0x8 1x8
+      - series: halo_chain_broken{job="halos",instance="b"}
+        values: 0x16
+    alert_rule_test:
+      - alertname: HalosChainBroken
+        eval_time: 1m
+      - alertname: HalosChainBroken
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { job: halos }
+            exp_annotations:
+              summary: An audit record was changed or removed. The overview names it.
+              runbook_url: docs/operations/monitoring.md#haloschainbroken

@@ -191,6 +191,12 @@ groups:
           summary: A replica cannot append to the audit log. Run `halo status` for the reason.
           runbook_url: docs/operations/monitoring.md#haloschainstopped
 
+      - alert: HalosChainBroken
+        expr: max by (job, namespace) (halo_chain_broken{job="halos"}) > 0
+        annotations:
+          summary: An audit record was changed or removed. The overview names it.
+          runbook_url: docs/operations/monitoring.md#haloschainbroken
+
       - alert: HalosAuditSinkBehind
         expr: |
           min by (job, namespace, sink) (halo_audit_sink_lag_records{job="halos"}) > 0

@@ -20,7 +20,7 @@ export function replicaStatusOf(
 ): ReplicaStatus {
   const actors = status.actors.map((facts) => ({ name: facts.name, facts }));
   const { digest, issues = [] } = policyFacts(actors) ?? {};
-  const { lagRecords, stopped } = auditFacts(actors) ?? {};
+  const { lagRecords, stopped, verification } = auditFacts(actors) ?? {};
   const [, high = '0', low = ''] = ID_TIME.exec(status.replica) ?? [];
   return {
     id: status.replica,
@@ -33,6 +33,7 @@ export function replicaStatusOf(
     policy: { ...(digest ? { digest } : {}), issues: issues.slice(0, ISSUES_MAX) },
     ...(typeof lagRecords === 'number' ? { auditBacklog: lagRecords } : {}),
     ...(stopped ? { auditError: stopped } : {}),
+    ...(verification ? { auditVerification: verification } : {}),
   };
 }
 

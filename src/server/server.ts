@@ -2,7 +2,12 @@
 
 import { existsSync } from 'node:fs';
 import { auditChainer } from '../actors/audit/chain/contract.js';
-import { auditFacts, evidenceFamilies, evidenceProblems } from '../actors/audit/chain/metrics.js';
+import {
+  auditFacts,
+  evidenceFamilies,
+  evidenceProblems,
+  verificationStatus,
+} from '../actors/audit/chain/metrics.js';
 import { auditExportFamilies } from '../actors/audit/export/metrics.js';
 import type { SinkSettings } from '../actors/audit/export/sink-settings.js';
 import {
@@ -272,6 +277,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
       push: this.hintsListening ? 'listen' : 'poll',
       ...leaderStatus(this.leadership?.inspect() ?? [], clock.monotonicMs()),
       chain_lag_records: auditFacts(actors)?.lagRecords ?? null,
+      ...verificationStatus(actors),
       policy: { digest: policyFacts(actors)?.digest ?? null, threads: this.settingsDigests },
       actors: actors.map(({ name, thread, state, readDepth, writeDepth, restarts, facts }) => ({
         name,

@@ -70,6 +70,8 @@ export interface StatusDocument {
   readonly leases?: readonly LeaseStatus[];
   /** Events waiting to be appended to the audit log; null if currently unknown. */
   readonly chain_lag_records?: number | null;
+  /** This replica's verification of the audit log; absent while it is unknown. */
+  readonly auditVerification?: unknown;
   /** The digest of the active policy (null if none), and of the settings that each thread uses. */
   readonly policy?: {
     readonly digest: string | null;

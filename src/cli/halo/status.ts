@@ -9,10 +9,11 @@ import { isRecord } from '../../runtime/json.js';
 export async function showStatus(api: Api): Promise<CommandOutput> {
   const value = await api.get('/v1/status');
   if (!isRecord(value)) return { value, text: `${JSON.stringify(value)}\n` };
-  const { readiness, actors, leader, leases, ...rest } = value;
+  const { readiness, actors, leader, leases, auditVerification, ...rest } = value;
   const fields = { ...readinessFacts(readiness), ...rest, ...leadershipFacts(leader, leases) };
   if (isRecord(rest['policy']) && rest['policy']['digest'] === null) fields['policy'] = 'none';
   if (fields['chain_lag_records'] === null) fields['chain_lag_records'] = 'unknown';
+  if (isRecord(auditVerification)) fields['audit log'] = verificationText(auditVerification);
   const facts = Object.entries(fields).map(([name, fact]) => [name, oneLine(fact)] as const);
   const rows = Array.isArray(actors) ? actors.filter(isRecord) : [];
   const deliveries = deliveriesOf(rows).map(deliveryFact);
@@ -21,6 +22,15 @@ export async function showStatus(api: Api): Promise<CommandOutput> {
     hasFailed: isRecord(readiness) && readiness['ready'] === false,
     text: factsText([...facts, ...deliveries, ...rows.flatMap(sinkFacts)]) + actorsText(rows),
   };
+}
+
+function verificationText({ status, completedAt, failure, nextStep }: Row): string {
+  if (isRecord(failure)) {
+    const { seq, check } = failure;
+    return `BROKEN: record ${oneLine(seq)} fails the check ${oneLine(check)}. ${oneLine(nextStep)}`;
+  }
+  const state = status === 'unverified' ? 'unverified: a signing key is missing' : oneLine(status);
+  return completedAt === undefined ? state : `${state}; last full pass ${oneLine(completedAt)}`;
 }
 
 function sinkFacts({ sinks }: Row): (readonly [string, string])[] {
@@ -73,7 +83,14 @@ const SHARED: ReadonlyArray<readonly [heading: string, name: string]> = [
   ['RESTARTS', 'restarts'],
 ];
 /** Fields that are already shown above the table, or are useful only to programs. */
-const OMITTED = new Set(['epoch', 'cursors', 'replayedRecords', 'digest', 'deliveries']);
+const OMITTED = new Set([
+  'epoch',
+  'cursors',
+  'replayedRecords',
+  'digest',
+  'deliveries',
+  'verification',
+]);
 
 /** One line per actor: common fields in columns, and the rest as `name value` pairs. */
 function actorsText(rows: readonly Row[]): string {

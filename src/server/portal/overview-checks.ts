@@ -13,6 +13,7 @@ import type { Role } from '../../credentials/roles.js';
 import type { RouteContext } from '../../http/routes/route.js';
 import type { View } from '../../http/schema/view.js';
 import { replicaStatusOf } from '../replica-status.js';
+import { verificationProblems } from './audit-check.js';
 import { checkCatalogs } from './catalog-check.js';
 import { checkFleet } from './fleet-check.js';
 import { type GatewayState, gatewayStates } from './gateway-states.js';
@@ -43,7 +44,7 @@ const APPROVALS_COUNTED_MAX = 100;
 /** Gateways reported individually; the counts cover the rest. */
 const GATEWAYS_NAMED_MAX = 10;
 
-async function checkReplicas({ ask, status, readiness }: RouteContext): Promise<Findings> {
+async function checkReplicas({ ask, status, readiness, clock }: RouteContext): Promise<Findings> {
   const own = replicaStatusOf(await status(), readiness());
   const others = (await ask(leader).replicas()).filter(({ id }) => id !== own.id);
   const all = [own, ...others].sort((one, other) => (one.id < other.id ? -1 : 1));
@@ -54,7 +55,8 @@ async function checkReplicas({ ask, status, readiness }: RouteContext): Promise<
     if (!distinct.has(key)) distinct.set(key, problem);
   }
   const replicas = all.map((replica) => ({ ...replica, current: replica === own }));
-  return { replicas, problems: [...distinct.values()] };
+  const problems = [...verificationProblems(all, clock.wallMs()), ...distinct.values()];
+  return { replicas, problems };
 }
 
 function* problemsOfReplica(replica: ReplicaStatus): Generator<Problem> {

@@ -6,7 +6,8 @@
  * leader: each drain tries the lock on the log's head, and gives up if another replica has it. With
  * the file backend, commits chain their own events, which leaves only the signed statements.
  *
- * Calls: `contract.ts`. Reads are served from storage, not from memory.
+ * Calls: `contract.ts`. Reads are served from storage, not from memory. It also verifies the log
+ * (`verification.ts`).
  *
  * A crash loses nothing, because pending events stay in the outbox. An event that cannot be chained
  * stops the drain, is reported with its row and is retried on each tick; it is never skipped.
@@ -15,7 +16,6 @@
  */
 
 import { type CheckpointState, isCheckpointDue } from '../../../audit-format/chain.js';
-import { KIND_CHECKPOINT } from '../../../audit-format/format.js';
 import type { WriteAsk } from '../../../runtime/actors/actor.js';
 import {
   type ActorDefinition,
@@ -31,14 +31,14 @@ import { requireKey, type StatementRequest } from '../../../storage/chain-linker
 import {
   type ChainedRecord,
   DRAIN_BATCH_MAX,
-  type EvidencePage,
   type EvidenceStore,
-  type StoredHead,
 } from '../../../storage/evidence-store.js';
 import { SERVER } from '../../../writes/audit-event-kinds.js';
 import {
+  type AuditPage,
   type AuditStatement,
   auditChainer,
+  type CheckedEvidence,
   type EvidenceName,
   type ReadAudit,
   type ReadRecords,
@@ -48,14 +48,16 @@ import {
 } from './contract.js';
 import type { AuditChainerEnvironment } from './environment.js';
 import { Indexing } from './indexing.js';
+import { newestCheckpoint } from './newest-checkpoint.js';
 import { auditProblems } from './problems.js';
 import { isAnotherChain, publishedAs, requirePublished, rewound } from './published.js';
-import { find, readPage, readTail } from './reading.js';
+import { find, isUnfiltered, type Page, readPage, readTail } from './reading.js';
+import { isChanged } from './record-checks.js';
 import { ReplicaAuditor } from './replica-auditor.js';
 import { SameRequests } from './same-requests.js';
 import { settle } from './settle.js';
 import { AuditState } from './state.js';
-import { VerifiedPrefix } from './verified-prefix.js';
+import { LogVerification } from './verification.js';
 
 /** The writes that append a statement: a checkpoint, a key rotation or an accepted restore. */
 type StatementName = Exclude<KindsOf<typeof auditChainer, 'write'>, 'noteTokens'>;
@@ -90,7 +92,7 @@ export function auditChainerActor(environment: AuditChainerEnvironment): ActorDe
 
 class AuditChainer implements ActorHandlers {
   private readonly chain: EvidenceStore;
-  private readonly verified: VerifiedPrefix;
+  private readonly verified: LogVerification;
   private readonly indexing: Indexing;
   private wake: Timer | undefined;
   private seen = 0;
@@ -110,16 +112,19 @@ class AuditChainer implements ActorHandlers {
     const { store, log, chaining, clock } = environment;
     this.chain = store.evidence;
     this.indexing = new Indexing(store.evidence, clock, log);
-    this.verified = new VerifiedPrefix(store.evidence, chaining.pool, chaining.keyring, log);
+    const { pool, keyring } = chaining;
+    this.verified = new LogVerification({ store: store.evidence, pool, keyring, clock, log });
   }
 
   async open(): Promise<void> {
     const { chaining, clock, log } = this.environment;
     chaining.allow(false);
-    await this.requireKey();
+    await this.requireKey().catch(async (error: unknown) => {
+      // Start anyway, because kills must work with a broken log. Their events wait in the outbox.
+      if (!hasCode(error, 'damaged') && !(await this.isKeyHidden(error))) throw error;
+    });
     await this.startRecording().catch((error: unknown) => {
-      if (!(error instanceof CodedError) || error.code !== auditProblems.chain_rewound.code)
-        throw error;
+      if (!hasCode(error, auditProblems.chain_rewound.code)) throw error;
       // Start anyway, because `acceptRestore` is a call to this actor.
       this.failed(error);
     });
@@ -131,6 +136,7 @@ class AuditChainer implements ActorHandlers {
     }
     await this.refreshBacklog();
     this.wake = repeat(clock, WAKE_MS, () => this.drainIfEnqueued());
+    this.verified.start();
   }
 
   /** No state is cached: this only ends the sharing of results between identical reads. */
@@ -145,15 +151,15 @@ class AuditChainer implements ActorHandlers {
   private query(kind: string, payload: unknown): unknown {
     switch (kind as KindsOf<typeof auditChainer, 'read'>) {
       case 'find':
-        return find(this.chain, payload as EvidenceName);
+        return this.findChecked(payload as EvidenceName);
       case 'page':
-        return this.withVerified(readPage(this.chain, payload as ReadAudit));
+        return this.checkedPage(readPage, payload as ReadAudit);
       case 'records': {
         const { afterSeq, limit } = payload as ReadRecords;
         return this.chain.page(afterSeq, limit);
       }
       case 'tail':
-        return this.withVerified(readTail(this.chain, payload as TailAudit));
+        return this.checkedPage(readTail, payload as TailAudit);
       default:
         throw new RangeError(`Unknown audit chainer message kind: ${kind}.`);
     }
@@ -185,7 +191,7 @@ class AuditChainer implements ActorHandlers {
       await this.tick().finally(() => this.refreshBacklog());
       await this.indexing.indexForTick(() => this.closed);
     } catch (error) {
-      if (error instanceof CodedError && error.code === 'signing_key_missing') {
+      if (hasCode(error, 'signing_key_missing') && !(await this.isKeyHidden(error))) {
         this.environment.chaining.allow(false);
         throw new MustReopen('This replica lacks the audit log’s signing key.', error);
       }
@@ -198,7 +204,10 @@ class AuditChainer implements ActorHandlers {
     if (head.hash !== this.keyKnownAt) await this.requireKey();
     if (!this.isRecording) await this.startRecording();
     // After a restore, the newest checkpoint may be gone and another one due.
-    if (await this.auditor.noticeRestore()) this.lastCheckpoint = undefined;
+    if (await this.auditor.noticeRestore()) {
+      this.lastCheckpoint = undefined;
+      this.verified.startOver();
+    }
     await this.drain();
     this.known.stopped = '';
   }
@@ -247,11 +256,33 @@ class AuditChainer implements ActorHandlers {
   }
 
   inspect(): Readonly<Record<string, unknown>> {
-    return { ...this.known.facts(this.chain.mode, this.verified.upTo) };
+    return { ...this.known.facts(this.chain.mode, this.verified.upTo, this.verified.state) };
   }
 
-  private async withVerified<T>(page: Promise<T>): Promise<T & { verifiedUpTo: number }> {
-    return { ...(await page), verifiedUpTo: await this.verified.refresh() };
+  private async findChecked(name: EvidenceName): Promise<CheckedEvidence | null> {
+    const found = await find(this.chain, name);
+    if (found === null || found.pending) return found;
+    const [failed] = await this.verified.recheck([found.record], false);
+    return failed === undefined ? found : { ...found, failedCheck: failed.check };
+  }
+
+  private async checkedPage<Read extends ReadAudit | TailAudit>(
+    read: (chain: EvidenceStore, input: Read) => Promise<Page>,
+    input: Read,
+  ): Promise<AuditPage> {
+    const { verified } = this;
+    const page = await read(this.chain, input);
+    await verified.extend();
+    const failed = await verified.recheck(page.records, isUnfiltered(input));
+    const failedSeqs = failed.map(({ seq }) => seq);
+    return { ...page, verifiedUpTo: verified.upTo, verification: verified.state, failedSeqs };
+  }
+
+  /** Whether the key only seems to be missing, because the record that names it was changed. */
+  private async isKeyHidden(error: unknown): Promise<boolean> {
+    if (!hasCode(error, 'signing_key_missing')) return false;
+    const [newest] = await this.chain.pageBack(Number.MAX_SAFE_INTEGER, 1).catch(() => []);
+    return isChanged(newest);
   }
 
   private async drainIfEnqueued(): Promise<void> {
@@ -291,24 +322,8 @@ class AuditChainer implements ActorHandlers {
     const isDue = (lastCheckpoint: CheckpointState['lastCheckpoint']): boolean =>
       isCheckpointDue({ head, lastCheckpoint }, nowMs);
     if (this.lastCheckpoint !== undefined && !isDue(this.lastCheckpoint)) return;
-    this.lastCheckpoint = await this.newestCheckpoint(head);
+    this.lastCheckpoint = await newestCheckpoint(this.chain, head);
     if (isDue(this.lastCheckpoint)) await this.appendStatement('checkpoint', { by: SERVER });
-  }
-
-  /**
-   * Reads storage, since another replica may have added a checkpoint. Without one, returns the
-   * oldest record.
-   */
-  private async newestCheckpoint(head: StoredHead): Promise<{ seq: number; atMs: number }> {
-    const search = { filter: { kind: KIND_CHECKPOINT }, isBack: true, limit: 1 };
-    for (let from: number | undefined = head.seq + 1; from !== undefined; ) {
-      const page: EvidencePage = await this.chain.search({ ...search, from });
-      const [found] = page.records;
-      if (found !== undefined) return seqAndTime(found);
-      from = page.next;
-    }
-    const [oldest] = await this.chain.page(-1, 1);
-    return oldest === undefined ? { seq: 0, atMs: 0 } : seqAndTime(oldest);
   }
 
   private async appendStatement(
@@ -373,8 +388,8 @@ class AuditChainer implements ActorHandlers {
   }
 }
 
-function seqAndTime({ seq, text }: ChainedRecord): { seq: number; atMs: number } {
-  return { seq, atMs: Date.parse((JSON.parse(text) as { at: string }).at) };
+function hasCode(error: unknown, code: string): boolean {
+  return error instanceof CodedError && error.code === code;
 }
 
 function statementOf(kind: StatementName, input: AuditStatement): StatementRequest {

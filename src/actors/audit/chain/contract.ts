@@ -1,8 +1,12 @@
 import type { Party } from '../../../audit-format/event.js';
 import type { EvidenceFilter } from '../../../audit-format/lookup.js';
+import type { View } from '../../../http/schema/view.js';
 import { actor, read, write } from '../../../runtime/actors/contract.js';
 import type { ChainedRecord, FoundEvidence, StoredHead } from '../../../storage/evidence-store.js';
 import type { PartyFilter } from './party-filter.js';
+import type { verification } from './schemas.js';
+
+export type Verification = View<typeof verification>;
 
 export interface AuditPage {
   readonly records: readonly ChainedRecord[];
@@ -13,7 +17,13 @@ export interface AuditPage {
   readonly head: StoredHead;
   /** The highest sequence number that this replica has verified; -1 for none. */
   readonly verifiedUpTo: number;
+  readonly verification: Verification;
+  /** The records of this page that fail verification. */
+  readonly failedSeqs: readonly number[];
 }
+
+/** `failedCheck` is set if the record fails verification. */
+export type CheckedEvidence = FoundEvidence & { readonly failedCheck?: string };
 
 /** Matching records, oldest first. */
 export interface ReadAudit extends EvidenceFilter, PartyFilter {
@@ -55,6 +65,7 @@ export interface AuditFacts {
   readonly lagRecords: number | null;
   readonly headSeq: number;
   readonly verifiedUpTo: number;
+  readonly verification: Verification;
   /** The batches that this replica chained, and the records in them. */
   readonly drains: number;
   readonly drained: number;
@@ -69,7 +80,7 @@ export const auditChainer = actor(
   { threadIndex: 4 },
   {
     /** A chained record or a pending event; null if there is neither. */
-    find: read<EvidenceName, FoundEvidence | null>(),
+    find: read<EvidenceName, CheckedEvidence | null>(),
     page: read<ReadAudit, AuditPage>(),
     records: read<ReadRecords, readonly ChainedRecord[]>(),
     tail: read<TailAudit, AuditPage>(),

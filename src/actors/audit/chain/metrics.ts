@@ -1,7 +1,9 @@
 import type { MetricFamily, Sample } from '../../../http/metrics/families.js';
+import { bodyOf } from '../../../http/schema/view.js';
 import type { ActorSnapshot } from '../../../runtime/actors/actor-metrics.js';
 import { type AuditFacts, auditChainer } from './contract.js';
-import { auditProblems } from './problems.js';
+import { auditProblems, BROKEN_LOG_NEXT_STEP } from './problems.js';
+import { verification } from './schemas.js';
 
 /** Undefined while the chainer's thread does not respond. */
 export function auditFacts(
@@ -10,6 +12,16 @@ export function auditFacts(
   const chainer = actors.find(({ name }) => name === auditChainer.name);
   const facts = chainer?.facts as AuditFacts | undefined;
   return facts !== undefined && 'lagRecords' in facts ? facts : undefined;
+}
+
+/** The status field, in the form of `verified` in a page of the audit log. */
+export function verificationStatus(actors: readonly ActorSnapshot[]): {
+  auditVerification?: object;
+} {
+  const facts = auditFacts(actors);
+  if (facts === undefined) return {};
+  const body = { upTo: facts.verifiedUpTo, ...bodyOf(verification)(facts.verification) };
+  return { auditVerification: body.failure ? { ...body, nextStep: BROKEN_LOG_NEXT_STEP } : body };
 }
 
 /** With lost records, the file backend cannot record events and so rejects every write. */
@@ -63,6 +75,18 @@ export function evidenceFamilies(actors: readonly ActorSnapshot[]): MetricFamily
         'reason.',
       type: 'gauge',
       samples: one(facts.stopped === '' ? 0 : 1),
+    },
+    {
+      name: 'halo_chain_broken',
+      help: '1 while this replica knows of a changed or missing audit record.',
+      type: 'gauge',
+      samples: one(facts.verification.status === 'broken' ? 1 : 0),
+    },
+    {
+      name: 'halo_chain_verified_timestamp_seconds',
+      help: 'When this replica last finished verifying the whole audit log; 0 if it has not yet.',
+      type: 'gauge',
+      samples: one(Math.floor((facts.verification.completedAtMs ?? 0) / 1_000)),
     },
   ];
 }

@@ -7,6 +7,7 @@ import type {
   PublishedCheckpoints,
 } from '../../../storage/published-checkpoints.js';
 import { auditProblems } from './problems.js';
+import { isChanged } from './record-checks.js';
 
 export type ReadableChain = Pick<EvidenceStore, 'head' | 'page'>;
 
@@ -83,7 +84,10 @@ async function has(
   checkpoint: PublishedCheckpoint | undefined,
 ): Promise<boolean> {
   if (checkpoint === undefined) return false;
-  if ((await hashAt(store, checkpoint.seq)) === checkpoint.hash) return true;
+  const record = await recordAt(store, checkpoint.seq);
+  if (record?.hash === checkpoint.hash) return true;
+  // Verification reports a changed record. As a lost one, it would stop the file backend's writes.
+  if (isChanged(record)) return true;
   // A replica that was stopped for long can find its newest checkpoint archived.
   const [oldest] = await store.page(-1, 1);
   return oldest !== undefined && oldest.seq > checkpoint.seq;
@@ -94,11 +98,11 @@ async function isReplaced(
   store: ReadableChain,
   { seq, hash }: PublishedCheckpoint,
 ): Promise<boolean> {
-  const found = await hashAt(store, seq);
-  return found !== undefined && found !== hash;
+  const found = await recordAt(store, seq);
+  return found !== undefined && found.hash !== hash;
 }
 
-async function hashAt(store: ReadableChain, seq: number): Promise<string | undefined> {
+async function recordAt(store: ReadableChain, seq: number): Promise<ChainedRecord | undefined> {
   const [record] = await store.page(seq - 1, 1);
-  return record?.seq === seq ? record.hash : undefined;
+  return record?.seq === seq ? record : undefined;
 }

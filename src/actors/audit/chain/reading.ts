@@ -8,7 +8,7 @@ import type {
 import type { AuditPage, EvidenceName, ReadAudit, TailAudit } from './contract.js';
 import { type PartyFilter, partyMatcher } from './party-filter.js';
 
-type Page = Omit<AuditPage, 'verifiedUpTo'>;
+export type Page = Omit<AuditPage, 'verifiedUpTo' | 'verification' | 'failedSeqs'>;
 
 /** Records that one call scans for a filter without an index, and their total size. */
 const SCAN_MAX = 10_000;
@@ -22,6 +22,11 @@ export async function find(
   if ('ref' in name) return (await store.find(name.ref)) ?? null;
   const [record] = await store.page(name.seq - 1, 1);
   return record?.seq === name.seq ? { pending: false, record } : null;
+}
+
+/** Whether the read selects every record in its range. */
+export function isUnfiltered(read: ReadAudit | TailAudit): boolean {
+  return Object.keys(read).every((name) => ['afterSeq', 'beforeSeq', 'limit'].includes(name));
 }
 
 export async function readPage(

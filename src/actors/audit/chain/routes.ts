@@ -16,16 +16,22 @@ import {
   nameWithText,
   textLike,
 } from '../../../http/schema/schema.js';
+import { bodyOf } from '../../../http/schema/view.js';
 import { ENTITY_NAME, entityNamed } from '../../../policy/request/entity-name.js';
 import { canonicalEntity } from '../../../policy/request/user-name.js';
 import type { Ask, Client } from '../../../runtime/actors/contract.js';
 import { parseJson } from '../../../runtime/json.js';
 import type { Problem } from '../../../runtime/problem.js';
-import type { ChainedRecord, FoundEvidence } from '../../../storage/evidence-store.js';
+import type { ChainedRecord } from '../../../storage/evidence-store.js';
 import { chainLines } from './chain-lines.js';
-import { type AuditPage, auditChainer, type EvidenceName } from './contract.js';
-import { auditProblems } from './problems.js';
-import { auditPage, recordShape, statementRecord } from './schemas.js';
+import {
+  type AuditPage,
+  auditChainer,
+  type CheckedEvidence,
+  type EvidenceName,
+} from './contract.js';
+import { auditProblems, BROKEN_LOG_NEXT_STEP } from './problems.js';
+import { auditPage, recordShape, statementRecord, verification } from './schemas.js';
 
 const PAGE_LIMIT_MAX = 500;
 const PAGE_LIMIT_DEFAULT = 100;
@@ -61,6 +67,7 @@ function byRef(path: string, operationId: string, locate: LocateArchived): Route
           ),
           pending: boolean(),
           record: optional(recordShape()),
+          failedCheck: optional(name('Set if the record fails this check: it was changed.')),
         }),
       },
     ],
@@ -82,10 +89,10 @@ function nameOf(text: string): EvidenceName {
   return { seq: number };
 }
 
-function foundBody(found: FoundEvidence): object {
+function foundBody(found: CheckedEvidence): object {
   if (found.pending) return { ref: found.event.ref, seq: null, pending: true };
   const { ref, seq } = found.record;
-  const facts = JSON.stringify({ ref, seq, pending: false });
+  const facts = JSON.stringify({ ref, seq, pending: false, failedCheck: found.failedCheck });
   return Buffer.from(`${facts.slice(0, -1)},"record":${recordText(found.record)}}`);
 }
 
@@ -141,7 +148,8 @@ const readAudit = defineRoute({
     {
       status: 200,
       description:
-        'Records as stored in the audit log. `verified` shows what this replica has verified.',
+        'Records as stored in the audit log. `verified` shows what this replica has verified, ' +
+        'and whether it has found a changed record.',
       body: auditPage,
     },
   ],
@@ -186,12 +194,15 @@ function pageBody(page: AuditPage, nextSeq: number | undefined): Buffer {
   const records = fitting(page.records);
   const cutAfter = records.length < page.records.length ? records.at(-1)?.seq : undefined;
   const next = cutAfter ?? nextSeq;
-  const facts = JSON.stringify({
-    next,
-    head: page.head,
-    verified: { upTo: page.verifiedUpTo },
-  });
+  const facts = JSON.stringify({ next, head: page.head, verified: verifiedBody(page, records) });
   return Buffer.from(`{"items":[${records.map(recordText).join(',')}],${facts.slice(1)}`);
+}
+
+function verifiedBody(page: AuditPage, returned: readonly ChainedRecord[]): object {
+  const body = { upTo: page.verifiedUpTo, ...bodyOf(verification)(page.verification) };
+  if (body.status !== 'broken') return body;
+  const failedItems = returned.map(({ seq }) => seq).filter((seq) => page.failedSeqs.includes(seq));
+  return { ...body, failedItems, nextStep: BROKEN_LOG_NEXT_STEP };
 }
 
 /** The records that fit in a response, and at least one. */

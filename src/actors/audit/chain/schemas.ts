@@ -1,5 +1,5 @@
 import { array, optional, record, string, unknown } from 'superstruct';
-import { count, fields, integerBetween, name, time } from '../../../http/schema/schema.js';
+import { count, fields, integerBetween, name, time, word } from '../../../http/schema/schema.js';
 
 export const recordShape = (): ReturnType<typeof record<string, unknown>> =>
   record(string(), unknown());
@@ -9,6 +9,23 @@ export const statementRecord = fields({
   hash: name('The record’s hash.'),
   at: time('When it happened.'),
   record: recordShape(),
+});
+
+/** A replica's own verification of the live log. */
+export const verification = fields({
+  status: word(
+    ['verifying', 'verified', 'unverified', 'broken'],
+    '`unverified`: a key is missing, so some signatures cannot be checked. `broken`: see `failure`.',
+  ),
+  from: optional(count('The oldest live record. Archives are not verified.')),
+  completedAt: optional(time('When this replica last finished verifying the whole log.')),
+  failure: optional(
+    fields({
+      seq: count('The first record that is known to be changed or missing.'),
+      check: name('The check that it fails, as `halo-verify` names it.'),
+      foundAt: time('When this replica found it.'),
+    }),
+  ),
 });
 
 export const auditPage = fields({
@@ -30,5 +47,9 @@ export const auditPage = fields({
       Number.MAX_SAFE_INTEGER,
       'All records up to this sequence number are verified.',
     ),
+    ...verification.schema,
+    status: optional(verification.schema.status),
+    failedItems: optional(array(count('A record of this page that fails verification.'))),
+    nextStep: optional(string()),
   }),
 });

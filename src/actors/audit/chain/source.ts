@@ -30,6 +30,8 @@ export interface Page {
   /** The next page's `after`, or its `before` for a tail. Absent on the last page. */
   readonly next?: number;
   readonly headSeq: number;
+  /** Set if the server has found a changed or missing record. */
+  readonly warning?: string;
 }
 
 export interface ExportedChain {
@@ -52,8 +54,15 @@ export const PAGE_LIMIT = 500;
 export function serverSource(api: Api): AuditSource {
   const page = async (query: PageQuery): Promise<Page> => {
     const value = await api.get(`/api/v1/audit?${queryText(query)}`);
-    const { items, next, head } = readAs(auditPage, value);
-    return { items, headSeq: head.seq, ...(next === undefined ? {} : { next }) };
+    const { items, next, head, verified } = readAs(auditPage, value);
+    const { failure, nextStep = '' } = verified;
+    const warning = failure && `audit record ${failure.seq} was changed or removed. ${nextStep}`;
+    return {
+      items,
+      headSeq: head.seq,
+      ...(next === undefined ? {} : { next }),
+      ...(warning === undefined ? {} : { warning }),
+    };
   };
   return {
     page,

@@ -1,5 +1,5 @@
 import type { StoredHead } from '../../../storage/evidence-store.js';
-import type { AuditFacts } from './contract.js';
+import type { AuditFacts, Verification } from './contract.js';
 
 /** The chainer's in-memory status and counters. A crash resets them. */
 export class AuditState {
@@ -32,8 +32,18 @@ export class AuditState {
     return isNew;
   }
 
-  facts(mode: AuditFacts['mode'], verifiedUpTo: number): AuditFacts {
+  facts(mode: AuditFacts['mode'], verifiedUpTo: number, verification: Verification): AuditFacts {
     const { head, lagRecords, drains, drained, errors, stopped } = this;
-    return { mode, lagRecords, headSeq: head.seq, verifiedUpTo, drains, drained, errors, stopped };
+    return {
+      mode,
+      lagRecords,
+      headSeq: head.seq,
+      verifiedUpTo,
+      verification,
+      drains,
+      drained,
+      errors,
+      stopped,
+    };
   }
 }

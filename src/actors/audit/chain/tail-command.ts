@@ -27,6 +27,7 @@ export async function tailAudit(
 ): Promise<undefined> {
   const newest = await readNewest(source, lines, filter);
   await showAll([...newest.items].reverse(), output);
+  if (newest.warning !== undefined) output.err(`halo: warning: ${printable(newest.warning)}\n`);
   if (followMs === undefined) return undefined;
   const endMs = clock.monotonicMs() + followMs;
   const release = keepProcessAlive();
@@ -49,12 +50,13 @@ async function readNewest(
 ): Promise<Page> {
   const newest = await source.page({ tail: lines, filter });
   const items = [...newest.items];
+  let last = newest;
   for (let before = newest.next; before !== undefined && items.length < lines; ) {
-    const page = await source.page({ tail: lines - items.length, before, filter });
-    items.push(...page.items);
-    before = page.next;
+    last = await source.page({ tail: lines - items.length, before, filter });
+    items.push(...last.items);
+    before = last.next;
   }
-  return { items, headSeq: newest.headSeq };
+  return { ...last, items, headSeq: newest.headSeq };
 }
 
 /** Prints new records and returns the next `after`, which a transient error preserves. */

@@ -1,156 +1,152 @@
-/**
- * Tracks how much of the audit log this replica has verified. Verification starts on the first
- * read, and its result is kept only while the last hash reads back unchanged.
- */
+/** One pass over the audit log, from its oldest live record to the head, in small steps. */
+import { KIND_ARCHIVED } from '../../../audit-format/format.js';
 import type { Keyring } from '../../../audit-format/keyring.js';
-import type { Log } from '../../../runtime/log/log.js';
+import { parseJson } from '../../../runtime/json.js';
 import type { CpuPool } from '../../../runtime/threads/cpu-pool.js';
-import type { ChainedRecord, EvidenceStore } from '../../../storage/evidence-store.js';
+import type { ChainedRecord, EvidenceStore, StoredHead } from '../../../storage/evidence-store.js';
 import { ChainVerifier, type Pins, type SignatureClaim } from '../../../verify/chain-verifier.js';
 import { isFault, readRecordLine } from '../../../verify/record-line.js';
-import { CLAIM_BYTES, type SignatureBatch } from '../../../verify/signatures.js';
+import { badSignatures, type FailedRecord } from './record-checks.js';
 
-/** About 5 ms of CPU time, which bounds how long one step delays other work. */
-const STEP_RECORDS = 64;
+/** About 2 ms on this thread and 8 ms in the pool, which bounds how long other work waits. */
+export const STEP_RECORDS = 64;
 
-interface Taken {
-  readonly claims: readonly SignatureClaim[];
-  readonly last: ChainedRecord;
+/**
+ * - `more`: there are further records, or they cannot be read yet.
+ * - `end`: the head was reached.
+ * - `moved`: retention or a restore removed the last verified record. This ends the pass, as does a
+ *   failed record.
+ */
+export type StepResult = 'more' | 'end' | 'moved' | FailedRecord;
+
+/** What a replica has learned in earlier passes. It is void after a restore. */
+export class LogHistory {
+  /** The public keys that the log has introduced, by ID. */
+  readonly keys = new Map<string, string>();
+  /** The newest record that any pass has read. */
+  seenTo = -1;
 }
 
+/** Records that passed the chain checks and still await their signature check. */
+interface Taken {
+  readonly records: readonly ChainedRecord[];
+  readonly claims: readonly SignatureClaim[];
+  readonly failed: FailedRecord | undefined;
+}
+
+/** Steps must not overlap. One that rejects can be repeated. */
 export class VerifiedPrefix {
-  /** The highest verified sequence number; -1 before the first. */
-  upTo = -1;
-  private hash = '';
+  /** The first record; undefined before the first step. */
+  from: number | undefined;
+  /** The last record that passed. */
+  last: StoredHead = { seq: -1, hash: '' };
+  /** Whether some signatures were not checked, because their key is unknown. */
+  lacksKey = false;
+  /** The head when the pass began. */
+  private endSeq: number | undefined;
   private verifier: ChainVerifier | undefined;
-  /** Records that passed the chain checks and still await their signature check. */
   private taken: Taken | undefined;
-  /** Set at an invalid or unverifiable record. Nothing after it is verified. */
-  private isBroken = false;
-  private running: Promise<void> | undefined;
-  private stepping: Promise<number> | undefined;
-  private closed = false;
+  private isRemovalNamed = false;
 
   constructor(
     private readonly store: EvidenceStore,
     private readonly pool: CpuPool,
     private readonly keyring: Keyring,
-    private readonly log: Log,
+    private readonly history: LogHistory,
   ) {}
 
-  /** Confirms that the verified prefix is intact, and keeps verifying in the background. */
-  async refresh(): Promise<number> {
-    // A step in progress read the log before this call, so wait for it and run another.
-    await this.stepping;
-    await this.step();
-    this.continueInBackground();
-    return this.upTo;
+  /** Whether it covers all that the log held when it began. A busy log has no other end. */
+  get isComplete(): boolean {
+    return this.endSeq !== undefined && this.last.seq >= this.endSeq;
   }
 
-  close(): void {
-    this.closed = true;
+  async step(): Promise<StepResult> {
+    const result = await this.advance();
+    if (typeof result === 'string') return result;
+    // Segments that retention removes during a read can look like a gap.
+    const [oldest] = await this.store.page(-1, 1);
+    const isArchived = oldest !== undefined && oldest.seq > result.seq;
+    return isArchived && result.check !== 'beginning' ? 'moved' : result;
   }
 
-  private continueInBackground(): void {
-    if (this.running !== undefined) return;
-    this.running = this.verifyToHead()
-      .catch(() => undefined)
-      .finally(() => {
-        this.running = undefined;
-      });
+  private async advance(): Promise<StepResult> {
+    // The verifier accepts each record only once, so its output is reused after a pool failure.
+    if (this.taken !== undefined) return (await this.checkSignatures(this.taken)) ?? 'more';
+    const records = await this.nextRecords();
+    if (records === undefined) return 'moved';
+    const head = await this.store.head();
+    this.endSeq ??= head.seq;
+    if (records.length === 0) return this.atEnd(head);
+    this.taken = this.take(records);
+    const failed = await this.checkSignatures(this.taken);
+    if (failed !== undefined) return failed;
+    return this.last.seq < head.seq ? 'more' : this.atEnd(head);
   }
 
-  private async verifyToHead(): Promise<void> {
-    while (!this.closed && (await this.step()) > 0);
+  /** Rereads the last verified record with them. Undefined if it is no longer the same. */
+  private async nextRecords(): Promise<readonly ChainedRecord[] | undefined> {
+    const { seq, hash } = this.last;
+    if (seq < 0) return this.store.page(-1, STEP_RECORDS);
+    const [own, ...next] = await this.store.page(seq - 1, STEP_RECORDS + 1);
+    return own?.seq === seq && own.hash === hash ? next : undefined;
   }
 
-  /** Returns the number of records verified. */
-  private step(): Promise<number> {
-    this.stepping ??= this.verifyNext().finally(() => {
-      this.stepping = undefined;
-    });
-    return this.stepping;
-  }
-
-  /** Rereads the last verified record along with the next ones, to detect a changed log. */
-  private async verifyNext(): Promise<number> {
-    const { upTo } = this;
-    if (upTo < 0) return this.verify(await this.store.page(-1, STEP_RECORDS));
-    const page = await this.store.page(upTo - 1, STEP_RECORDS + 1);
-    const [own] = page;
-    if (own?.seq === upTo && own.hash === this.hash) return this.verify(page.slice(1));
-    if (own !== undefined && own.seq > upTo && (await this.startsAt(own))) {
-      this.log.info(
-        { upTo },
-        'Verified audit records were archived; verifying the remaining records.',
-      );
-    } else {
-      this.log.warn({ upTo }, 'Verified audit records have changed; verifying again.');
-    }
-    this.upTo = -1;
-    this.isBroken = false;
-    this.verifier = undefined;
-    this.taken = undefined;
-    return this.verifyNext();
-  }
-
-  private async startsAt({ seq }: ChainedRecord): Promise<boolean> {
-    return this.store.mode === 'direct' || (await this.store.page(-1, 1))[0]?.seq === seq;
-  }
-
-  private async verify(records: readonly ChainedRecord[]): Promise<number> {
-    // The verifier accepts each record only once, so reuse its output after a pool failure.
-    const taken = this.taken ?? this.take(records);
-    if (taken === undefined) return 0;
-    this.taken = taken;
-    const { claims, last } = taken;
-    const bad = await this.firstBad(claims);
-    this.taken = undefined;
-    if (bad !== undefined) {
-      this.reportFailure(bad, 'signature');
-      return 0;
-    }
-    this.upTo = last.seq;
-    this.hash = last.hash;
-    return claims.length;
-  }
-
-  private take(records: readonly ChainedRecord[]): Taken | undefined {
-    const last = records.at(-1);
-    if (this.isBroken || last === undefined) return undefined;
+  private take(records: readonly ChainedRecord[]): Taken {
     const claims: SignatureClaim[] = [];
-    for (const { text } of records) {
-      this.verifier ??= new ChainVerifier(ownPins(this.keyring, text));
-      const step = this.verifier.accept(text);
-      if (step === undefined) return this.unknownKey();
-      if ('status' in step) return this.reportFailure(step.seq, step.check);
-      claims.push(step);
+    for (const [index, record] of records.entries()) {
+      this.from ??= record.seq;
+      this.verifier ??= new ChainVerifier(ownPins(this.keyring, record.text));
+      const step = this.verifier.accept(record.text, record);
+      if (step !== undefined && 'status' in step) {
+        // The verifier does not know the position of an unreadable first record.
+        const failed = { seq: record.seq === this.from ? record.seq : step.seq, check: step.check };
+        return { records: records.slice(0, index), claims, failed };
+      }
+      if (step === undefined) this.lacksKey = true;
+      else claims.push(step);
+      if (step !== undefined && step.publicKey !== claims.at(-2)?.publicKey) {
+        this.history.keys.set(fieldsOf(record).key_id, step.publicKey);
+      }
+      this.isRemovalNamed ||= namesRemoval(record, this.from - 1);
     }
-    return { claims, last };
+    return { records, claims, failed: undefined };
   }
 
-  private unknownKey(): undefined {
-    this.isBroken = true;
-    this.log.info(
-      { upTo: this.upTo },
-      'The audit log starts with a signing key that this replica does not have.',
-    );
-    return undefined;
+  private async checkSignatures(taken: Taken): Promise<FailedRecord | undefined> {
+    const [bad] = await badSignatures(this.pool, taken.claims);
+    this.taken = undefined;
+    const last = taken.records.findLast(({ seq }) => bad === undefined || seq < bad);
+    if (last !== undefined) this.last = { seq: last.seq, hash: last.hash };
+    this.history.seenTo = Math.max(this.history.seenTo, this.last.seq);
+    if (bad !== undefined) return { seq: bad, check: 'signature' };
+    return taken.failed ?? this.beginningFailure();
   }
 
-  private reportFailure(seq: number, check: string): undefined {
-    this.isBroken = true;
-    this.log.error({ seq, check }, 'Audit log verification failed. Run halo-verify.');
-    return undefined;
+  /**
+   * Only retention removes rows from a database, and it records that first. With the file backend,
+   * an operator may move segments.
+   */
+  private beginningFailure(): FailedRecord | undefined {
+    const { from = 0, isComplete, isRemovalNamed, store } = this;
+    const isMissing = isComplete && from > 0 && store.mode === 'deferred' && !isRemovalNamed;
+    return isMissing ? { seq: from - 1, check: 'beginning' } : undefined;
   }
 
-  /** The lowest sequence number with an invalid signature. */
-  private async firstBad(claims: readonly SignatureClaim[]): Promise<number | undefined> {
-    for (const batch of groupByKey(claims)) {
-      const index = await this.pool.run<number>('firstBadSignature', signatureBatch(batch));
-      if (index >= 0) return batch[index]?.seq;
-    }
-    return undefined;
+  /** Compares the last record with the head. */
+  private async atEnd(head: StoredHead): Promise<StepResult> {
+    const { last, store } = this;
+    if (last.seq === head.seq && last.hash === head.hash) return 'end';
+    // Records may have been appended or restored between the reads.
+    const next = await this.nextRecords();
+    if (next === undefined) return 'moved';
+    if (next.length > 0 || (await store.head()).hash !== head.hash) return 'more';
+    if (last.seq >= head.seq) return { seq: Math.max(0, head.seq), check: 'head' };
+    const seq = last.seq + 1;
+    if (store.removal?.segments?.starts().some((start) => start > seq))
+      return { seq, check: 'seq' };
+    // On a full disk, the file backend's newest records are only in its commit log.
+    const isUnwritten = store.mode === 'direct' && seq > this.history.seenTo;
+    return isUnwritten ? 'end' : { seq, check: 'head' };
   }
 }
 
@@ -165,20 +161,19 @@ export function ownPins(keyring: Keyring, firstLine: string): Pins {
   return { key: { id: key.id, publicKey: Buffer.from(key.publicKey).toString('hex') } };
 }
 
-function groupByKey(claims: readonly SignatureClaim[]): SignatureClaim[][] {
-  const batches: SignatureClaim[][] = [];
-  for (const claim of claims) {
-    const last = batches.at(-1);
-    if (last?.[0]?.publicKey === claim.publicKey) last.push(claim);
-    else batches.push([claim]);
-  }
-  return batches;
+interface Fields {
+  readonly key_id: string;
+  readonly kind: string;
+  readonly data: { readonly to?: unknown };
 }
 
-function signatureBatch(claims: readonly SignatureClaim[]): SignatureBatch {
-  const bytes = new Uint8Array(claims.length * CLAIM_BYTES);
-  for (const [index, { hash, signature }] of claims.entries()) {
-    bytes.set(Buffer.from(hash + signature, 'hex'), index * CLAIM_BYTES);
-  }
-  return { publicKey: claims[0]?.publicKey ?? '', claims: bytes, count: claims.length };
+/** Only for a record that the verifier has accepted. */
+function fieldsOf({ text }: ChainedRecord): Fields {
+  return parseJson(text) as Fields;
+}
+
+function namesRemoval(record: ChainedRecord, toSeq: number): boolean {
+  if (!record.text.includes(KIND_ARCHIVED)) return false;
+  const { kind, data } = fieldsOf(record);
+  return kind === KIND_ARCHIVED && data.to === toSeq;
 }

@@ -1,5 +1,6 @@
 import { array, boolean, optional, string } from 'superstruct';
 import { count, fields, name, textLike, time } from '../../../http/schema/schema.js';
+import { verification } from '../../audit/chain/schemas.js';
 
 export const leaseName = textLike(
   /^[a-z][a-z0-9-]{0,127}$/,
@@ -49,4 +50,5 @@ export const replicaStatus = fields({
   }),
   auditBacklog: optional(count('Audit events waiting to be appended to the audit log.')),
   auditError: optional(string()),
+  auditVerification: optional(verification),
 });

@@ -7,7 +7,7 @@ import type { AuditRecord } from '../../api/types.js';
 import { Dialog, openDialog } from '../../components/dialog.js';
 import { DownloadButton } from '../../components/download-button.js';
 import { SelectFilter, TextFilter } from '../../components/filters.js';
-import { Badge, Card, Code, Empty, Page } from '../../components/layout.js';
+import { Badge, Card, Code, Empty, Notice, Page } from '../../components/layout.js';
 import { type Listed, PAGE_ROWS, Table } from '../../components/table.js';
 import { counted } from '../../text/format.js';
 import { RECORD_COLUMNS } from './activity.js';
@@ -26,7 +26,13 @@ const DECISIONS = [
 ] as const;
 
 interface AuditPage extends Listed<AuditRecord> {
-  readonly verified: { readonly upTo: number };
+  readonly verified: {
+    readonly upTo: number;
+    readonly from?: number;
+    readonly status?: string;
+    readonly failure?: { readonly seq: number };
+    readonly nextStep?: string;
+  };
 }
 
 /** Local midnight, `days` after the date of a date input. */
@@ -34,6 +40,11 @@ function midnight(date: string | undefined, days: number): string | undefined {
   const time = new Date(`${date}T00:00`);
   time.setDate(time.getDate() + days);
   return Number.isNaN(time.getTime()) ? undefined : time.toISOString();
+}
+
+function verifiedText({ upTo, from = 0, status }: AuditPage['verified']): string {
+  if (status === 'unverified') return 'This replica lacks the key to verify the oldest records.';
+  return `This replica has verified ${counted(Math.max(0, upTo + 1 - from), 'record')}.`;
 }
 
 function ExportDialog(): VNode {
@@ -100,7 +111,8 @@ export function AuditLog(): VNode {
       </button>
     </>
   );
-  const size = data && ` This replica has verified ${counted(data.verified.upTo + 1, 'record')}.`;
+  const size = data && ` ${verifiedText(data.verified)}`;
+  const failure = data?.verified.failure;
   return (
     <Page
       title="Audit log"
@@ -108,6 +120,11 @@ export function AuditLog(): VNode {
       badge={isLive && !page.error && <Badge tone="ok">Live</Badge>}
       actions={actions}
     >
+      {failure && (
+        <Notice tone="danger" title={`Record ${failure.seq} was changed or removed`}>
+          {data?.verified.nextStep}
+        </Notice>
+      )}
       <Card>
         <Filters />
         <Table

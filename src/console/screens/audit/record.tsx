@@ -20,6 +20,7 @@ import { fieldOf, initiator, sentenceOf } from './sentences.js';
 interface Found {
   readonly pending: boolean;
   readonly record?: AuditRecord;
+  readonly failedCheck?: string;
 }
 
 /** Explanations of built-in reasons, which are not policy IDs. */
@@ -139,6 +140,11 @@ export function RecordScreen({ params: { ref = '' } }: { readonly params: Params
         {() =>
           record ? (
             <>
+              {found.data?.failedCheck && (
+                <Notice tone="danger" title="This record was changed after it was written">
+                  Do not rely on its content. The overview shows what to do.
+                </Notice>
+              )}
               <Summary record={record} />
               {record.kind === 'decision.made' && <Explanation record={record} />}
               <Card title={`Record ${record.seq}`} note="As stored in the signed audit log.">

@@ -45,6 +45,15 @@ const REPLICAS: readonly Column<Replica>[] = [
     ({ auditBacklog, auditError }) =>
       auditError ?? (auditBacklog === undefined ? '—' : counted(auditBacklog, 'record')),
   ],
+  [
+    'Audit log verified',
+    ({ auditVerification }) => {
+      const { status, completedAt } = auditVerification ?? {};
+      if (status === 'broken') return <Badge tone="danger">Broken</Badge>;
+      if (status === 'unverified') return 'No: a key is missing';
+      return completedAt === undefined ? 'Not yet' : <Time at={completedAt} />;
+    },
+  ],
   ['Started', ({ startedAt }) => <Time at={startedAt} />],
 ];
 

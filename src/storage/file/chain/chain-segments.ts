@@ -38,6 +38,11 @@ export interface ChainSegmentsOptions {
   readonly log: Log;
   /** For tests. Default: `SEGMENT_RECORDS_MAX`. */
   readonly segmentRecordsMax?: number;
+  /**
+   * Open even if a record was edited in its segment, and leave it for verification to report. A
+   * server must start with a broken audit log, so that kills work.
+   */
+  readonly keepsEditedRecords?: boolean;
 }
 
 /** Appends to the newest segment. Used only by the storage thread. */
@@ -210,7 +215,7 @@ export class ChainLoad {
     this.lastHash = hash;
     if (seq === 0) this.chainId = hash;
     this.tail = { seq, hash, record: text, chainId: this.chainId };
-    if (!this.isAppending && !this.isInSegments(seq, text)) {
+    if (!this.isAppending && !this.isInSegments(seq, ref, text)) {
       this.chain.tail = { ...this.tail, seq: seq - 1 };
       this.isAppending = true;
     }
@@ -250,11 +255,14 @@ export class ChainLoad {
   }
 
   /** False if the segments end before this record, or a crash tore them there. */
-  private isInSegments(seq: number, text: string): boolean {
+  private isInSegments(seq: number, ref: string, text: string): boolean {
     const oldest = this.segments[0];
     // The operator archived its segment.
     if (oldest !== undefined && seq < oldest) return true;
-    if (this.line(seq) === text) return true;
+    const line = this.line(seq);
+    if (line === text) return true;
+    // Another ref means another history, and zeros mean a torn write.
+    if (this.options.keepsEditedRecords && line?.includes(ref) && !line.includes('\0')) return true;
     this.resumeAt(seq);
     return false;
   }

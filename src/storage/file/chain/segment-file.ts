@@ -51,7 +51,7 @@ export class SegmentFile {
   async read(lines: readonly number[]): Promise<ChainedRecord[]> {
     const { index } = this;
     const { from, to, count } = this.step(lines);
-    const bytes = await this.reader.read(this.path, from, to);
+    const bytes = await this.readAvailable(from, to);
     return lines.slice(0, count).map((line) => {
       const start = index.offset(line) - from;
       const end = index.offset(line + 1) - from;
@@ -72,6 +72,15 @@ export class SegmentFile {
     }
     fileSystem.rename(draft, this.indexPath);
     this.isIndexSaved = true;
+  }
+
+  /** If the file was shortened after it was indexed, its lost lines become damaged records. */
+  private readAvailable(from: number, to: number): Promise<Buffer> {
+    const { reader, path } = this;
+    return reader.read(path, from, to).catch((error: unknown) => {
+      if (!(error instanceof RangeError)) throw error;
+      return reader.read(path, from, Math.max(from, reader.size(path)));
+    });
   }
 
   private step(lines: readonly number[]): Step {
@@ -103,7 +112,7 @@ export class SegmentFile {
     if (this.index.count === 0) await this.loadSavedIndex();
     const to = what === 'count' ? this.reader.size(this.path) : this.index.offset(this.index.count);
     for (let from = this.index.offset(this.index[what]); from < to; ) {
-      const bytes = await this.reader.read(this.path, from, Math.min(to, from + STEP_BYTES));
+      const bytes = await this.readAvailable(from, Math.min(to, from + STEP_BYTES));
       let start = 0;
       for (let end = bytes.indexOf(LINE_FEED); end >= 0; end = bytes.indexOf(LINE_FEED, start)) {
         if (what === 'count') this.index.add(from + end + 1);

@@ -52,6 +52,7 @@ async function start(): Promise<void> {
     ...environment,
     clock: systemClock,
     log,
+    keepsEditedRecords: true,
     ...(signingKeyPem === undefined ? {} : { linker: linkerOf(signingKeyPem) }),
   });
   parentPort?.on('message', (message: ToWorker) => {

@@ -17,6 +17,8 @@ import {
 import { keepAlive } from '../../../fixtures/keep-alive.js';
 import { containing, matches } from '../../../fixtures/match.js';
 
+const NOT_VERIFIED = { verifiedUpTo: -1, verification: { status: 'verifying' }, failedSeqs: [] };
+
 keepAlive(t);
 
 /** Records scanned by one tail request. */
@@ -36,7 +38,7 @@ function auditOf(chain: ChainBuilder): (call: MockCall) => { answer: unknown } {
         const page = records.filter((one) => one.seq > afterSeq && isWanted(one)).slice(0, limit);
         const last = page.at(-1)?.seq ?? head.seq;
         const next = ofKind === undefined && last < head.seq ? { nextAfterSeq: last } : {};
-        return { answer: { records: page, head, verifiedUpTo: -1, ...next } };
+        return { answer: { records: page, head, ...NOT_VERIFIED, ...next } };
       }
       case 'records':
         return { answer: records.filter((one) => one.seq > afterSeq).slice(0, limit) };
@@ -46,7 +48,7 @@ function auditOf(chain: ChainBuilder): (call: MockCall) => { answer: unknown } {
         const page = scanned.filter(isWanted).slice(0, limit);
         const last = (page.length === limit ? page : scanned).at(-1)?.seq ?? 0;
         const next = last > 0 ? { nextBeforeSeq: last } : {};
-        return { answer: { records: page, head, verifiedUpTo: -1, ...next } };
+        return { answer: { records: page, head, ...NOT_VERIFIED, ...next } };
       }
       case 'checkpoint':
         return { answer: chain.checkpoint().records.at(-1) };

@@ -131,14 +131,16 @@ t.test('pagination reaches the head, and the kind filter searches the whole log'
   t.equal((await get('/api/v1/audit', 'x'.repeat(40))).status, 401);
 });
 
-t.test('a replica’s verified prefix grows to the head and resets on tampering', async (t) => {
+t.test('a replica’s verified prefix grows to the head and ends at a changed record', async (t) => {
   const { get, database } = await server(t, 20);
   const verified = async (): Promise<number> => (await get('/api/v1/audit')).json.verified.upTo;
   await until('all is verified', async () => (await verified()) === 21);
   await database.sql(`UPDATE halo_audit SET record = replace(record, '"n":"5"', '"n":"6"')`);
-  t.equal(await verified(), 21, 'only the last record is read again, by its hash');
-  await database.sql(`UPDATE halo_audit SET hash = repeat('0', 64) WHERE seq = 21`);
-  t.ok((await verified()) < 21, 'the prefix ends before the change');
+  const broken = { upTo: 6, status: 'broken', failure: { seq: 7, check: 'hash' } };
+  matches(t, (await get('/api/v1/audit')).json.verified, { ...broken, failedItems: [7] });
+  matches(t, (await get('/api/v1/audit?tail=1')).json.verified, { ...broken, failedItems: [] });
+  t.equal((await get('/v1/evidence/by-ref/7')).json.failedCheck, 'hash');
+  t.equal((await get('/v1/evidence/by-ref/8')).json.failedCheck, undefined);
 });
 
 async function verifyFile(t: Test, text: string, { pem }: { pem: string }): Promise<any> {
