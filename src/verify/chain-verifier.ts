@@ -57,7 +57,8 @@ export interface RecordColumns {
 export class ChainVerifier {
   private firstSeq: number | undefined;
   private firstPrevHash: string | undefined;
-  private isRemovalSeen = false;
+  /** Whether a record so far names a removal that ends where the input starts. */
+  isRemovalSeen = false;
   private last: ReadRecord | undefined;
   private records = 0;
   private chain: string | undefined;

@@ -15,7 +15,7 @@ export const statementRecord = fields({
 export const verification = fields({
   status: word(
     ['verifying', 'verified', 'unverified', 'broken'],
-    '`unverified`: a key is missing, so some signatures cannot be checked. `broken`: see `failure`.',
+    '`unverified`: a key is missing, so some signatures are not checked. `broken`: see `failure`.',
   ),
   from: optional(count('The oldest live record. Archives are not verified.')),
   completedAt: optional(time('When this replica last finished verifying the whole log.')),

@@ -1,11 +1,11 @@
 /** One pass over the audit log, from its oldest live record to the head, in small steps. */
-import { KIND_ARCHIVED } from '../../../audit-format/format.js';
+import { KEY_ID_CHARACTERS, KIND_ARCHIVED } from '../../../audit-format/format.js';
 import type { Keyring } from '../../../audit-format/keyring.js';
-import { parseJson } from '../../../runtime/json.js';
 import type { CpuPool } from '../../../runtime/threads/cpu-pool.js';
 import type { ChainedRecord, EvidenceStore, StoredHead } from '../../../storage/evidence-store.js';
 import { ChainVerifier, type Pins, type SignatureClaim } from '../../../verify/chain-verifier.js';
 import { isFault, readRecordLine } from '../../../verify/record-line.js';
+import { keyIdOf } from '../../../verify/signatures.js';
 import { badSignatures, type FailedRecord } from './record-checks.js';
 
 /** About 2 ms on this thread and 8 ms in the pool, which bounds how long other work waits. */
@@ -46,7 +46,6 @@ export class VerifiedPrefix {
   private endSeq: number | undefined;
   private verifier: ChainVerifier | undefined;
   private taken: Taken | undefined;
-  private isRemovalNamed = false;
 
   constructor(
     private readonly store: EvidenceStore,
@@ -95,7 +94,7 @@ export class VerifiedPrefix {
     const claims: SignatureClaim[] = [];
     for (const [index, record] of records.entries()) {
       this.from ??= record.seq;
-      this.verifier ??= new ChainVerifier(ownPins(this.keyring, record.text));
+      this.verifier ??= new ChainVerifier(ownPins(this.keyring, record.text), KIND_ARCHIVED);
       const step = this.verifier.accept(record.text, record);
       if (step !== undefined && 'status' in step) {
         // The verifier does not know the position of an unreadable first record.
@@ -105,9 +104,8 @@ export class VerifiedPrefix {
       if (step === undefined) this.lacksKey = true;
       else claims.push(step);
       if (step !== undefined && step.publicKey !== claims.at(-2)?.publicKey) {
-        this.history.keys.set(fieldsOf(record).key_id, step.publicKey);
+        this.history.keys.set(keyIdOf(step.publicKey, KEY_ID_CHARACTERS), step.publicKey);
       }
-      this.isRemovalNamed ||= namesRemoval(record, this.from - 1);
     }
     return { records, claims, failed: undefined };
   }
@@ -127,8 +125,9 @@ export class VerifiedPrefix {
    * an operator may move segments.
    */
   private beginningFailure(): FailedRecord | undefined {
-    const { from = 0, isComplete, isRemovalNamed, store } = this;
-    const isMissing = isComplete && from > 0 && store.mode === 'deferred' && !isRemovalNamed;
+    const { from = 0, isComplete, verifier, store } = this;
+    const isMissing =
+      isComplete && from > 0 && store.mode === 'deferred' && !verifier?.isRemovalSeen;
     return isMissing ? { seq: from - 1, check: 'beginning' } : undefined;
   }
 
@@ -159,21 +158,4 @@ export function ownPins(keyring: Keyring, firstLine: string): Pins {
   const key = isFault(read) ? undefined : keyring.find(read.keyId);
   if (key === undefined) return {};
   return { key: { id: key.id, publicKey: Buffer.from(key.publicKey).toString('hex') } };
-}
-
-interface Fields {
-  readonly key_id: string;
-  readonly kind: string;
-  readonly data: { readonly to?: unknown };
-}
-
-/** Only for a record that the verifier has accepted. */
-function fieldsOf({ text }: ChainedRecord): Fields {
-  return parseJson(text) as Fields;
-}
-
-function namesRemoval(record: ChainedRecord, toSeq: number): boolean {
-  if (!record.text.includes(KIND_ARCHIVED)) return false;
-  const { kind, data } = fieldsOf(record);
-  return kind === KIND_ARCHIVED && data.to === toSeq;
 }

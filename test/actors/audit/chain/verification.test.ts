@@ -208,7 +208,9 @@ t.test('concurrent reads of a growing log and a failing pool raise no alarm', as
 
 t.test('retention and a key rotation raise no alarm, also during a pass', async (t) => {
   const chain = new ChainBuilder().addSome(100).rotate(TEST_KEYS[1]).addSome(60);
-  chain.add(KIND_ARCHIVED, { from: 0, to: 89 }).add(KIND_ARCHIVED, { from: 90, to: 119 });
+  for (const to of [89, 119]) {
+    chain.add(KIND_ARCHIVED, { to, lastHash: chain.records[to]?.hash ?? '' });
+  }
   const keys = [TEST_KEYS[0], TEST_KEYS[1]];
   const site = await new Site(t, chain.records, { keys }).advance(FIRST_PASS_MS);
   site.records = chain.records.slice(90);
