@@ -1,4 +1,4 @@
-import { boolean, optional, string } from 'superstruct';
+import { optional, string } from 'superstruct';
 import type { Party } from '../../../audit-format/event.js';
 import { KIND_CHARACTERS_MAX, KIND_PATTERN } from '../../../audit-format/format.js';
 import type { EvidenceFilter } from '../../../audit-format/lookup.js';
@@ -11,27 +11,20 @@ import {
   instant,
   instantMs,
   integerBetween,
-  integerOrNull,
-  name,
   nameWithText,
   textLike,
 } from '../../../http/schema/schema.js';
 import { bodyOf } from '../../../http/schema/view.js';
 import { ENTITY_NAME, entityNamed } from '../../../policy/request/entity-name.js';
 import { canonicalEntity } from '../../../policy/request/user-name.js';
-import type { Ask, Client } from '../../../runtime/actors/contract.js';
-import { parseJson } from '../../../runtime/json.js';
+import type { Client } from '../../../runtime/actors/contract.js';
 import type { Problem } from '../../../runtime/problem.js';
 import type { ChainedRecord } from '../../../storage/evidence-store.js';
+import { byRefRoutes, type LocateArchived, recordText } from './by-ref-routes.js';
 import { chainLines } from './chain-lines.js';
-import {
-  type AuditPage,
-  auditChainer,
-  type CheckedEvidence,
-  type EvidenceName,
-} from './contract.js';
+import { type AuditPage, auditChainer } from './contract.js';
 import { auditProblems, BROKEN_LOG_NEXT_STEP } from './problems.js';
-import { auditPage, recordShape, statementRecord, verification } from './schemas.js';
+import { auditPage, statementRecord, verification } from './schemas.js';
 
 const PAGE_LIMIT_MAX = 500;
 const PAGE_LIMIT_DEFAULT = 100;
@@ -39,67 +32,6 @@ const PAGE_LIMIT_DEFAULT = 100;
 const PAGE_BYTES_MAX = 1024 * 1024;
 /** Concurrent exports per thread. Each reads the whole log, so more would starve requests. */
 const EXPORTS_MAX = 2;
-const ALL_DIGITS = /^\d{1,16}$/;
-
-/** Explains where retention has put a record; null if it has not moved it. */
-export type LocateArchived = (ask: Ask, name: EvidenceName) => Promise<string | null>;
-
-function byRef(path: string, operationId: string, locate: LocateArchived): Route {
-  return defineRoute({
-    operationId,
-    summary: 'Get an audit record by ref or sequence number',
-    method: 'GET',
-    path,
-    callers: ['auditor'],
-    pathParameters: fields({
-      ref: name('A ref, or a sequence number if it consists only of digits.'),
-    }),
-    answers: [
-      {
-        status: 200,
-        description:
-          'The record, or confirmation that the event is durable and waiting to be chained.',
-        body: fields({
-          ref: name('The ref.'),
-          seq: integerOrNull(
-            0,
-            'The record’s sequence number; null while it is waiting to be chained.',
-          ),
-          pending: boolean(),
-          record: optional(recordShape()),
-          failedCheck: optional(name('Set if the record fails this check: it was changed.')),
-        }),
-      },
-    ],
-    problems: [auditProblems.evidence_unknown, auditProblems.evidence_archived],
-    handle: async ({ path: { ref } }, { ask }) => {
-      const found = await ask(auditChainer).find(nameOf(ref));
-      if (found !== null) return { status: 200, body: foundBody(found) };
-      const detail = await locate(ask, nameOf(ref));
-      if (detail === null) throw new HttpProblem(auditProblems.evidence_unknown);
-      throw new HttpProblem(auditProblems.evidence_archived, { detail });
-    },
-  });
-}
-
-function nameOf(text: string): EvidenceName {
-  if (!ALL_DIGITS.test(text)) return { ref: text };
-  const number = Number(text);
-  if (!Number.isSafeInteger(number)) throw new HttpProblem(auditProblems.evidence_unknown);
-  return { seq: number };
-}
-
-function foundBody(found: CheckedEvidence): object {
-  if (found.pending) return { ref: found.event.ref, seq: null, pending: true };
-  const { ref, seq } = found.record;
-  const facts = JSON.stringify({ ref, seq, pending: false, failedCheck: found.failedCheck });
-  return Buffer.from(`${facts.slice(0, -1)},"record":${recordText(found.record)}}`);
-}
-
-/** The record's exact stored text, or a `damaged` placeholder if it is not valid JSON. */
-function recordText({ seq, ref, text }: ChainedRecord): string {
-  return parseJson(text) === undefined ? JSON.stringify({ seq, ref, damaged: true }) : text;
-}
 
 type AuditQuery = {
   readonly [Name in 'kind' | 'principal' | 'decision' | 'since' | 'until']?: string | undefined;
@@ -348,8 +280,7 @@ function statementResponse({ seq, ref, hash, text }: ChainedRecord): Answer {
 }
 
 export const auditRoutes = (locate: LocateArchived): readonly Route[] => [
-  byRef('/v1/evidence/by-ref/{ref}', 'evidenceByRef', locate),
-  byRef('/api/v1/evidence/by-ref/{ref}', 'evidenceByRefUnderApi', locate),
+  ...byRefRoutes(locate),
   readAudit,
   exportAudit,
   checkpoint,

@@ -1,6 +1,6 @@
 import { defineRoute, type Route } from '../../../http/routes/route.js';
 import { fields } from '../../../http/schema/schema.js';
-import type { LocateArchived } from '../chain/routes.js';
+import type { LocateArchived } from '../chain/by-ref-routes.js';
 import { retention } from './contract.js';
 import { archiveList, pages } from './schemas.js';
 
