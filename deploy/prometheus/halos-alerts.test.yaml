@@ -319,3 +319,21 @@ tests:
             exp_annotations:
               summary: An audit record was changed or removed. The overview names it.
               runbook_url: docs/operations/monitoring.md#haloschainbroken
+
+  - name: a lasting problem alerts once for all replicas, and a brief one does not
+    interval: 15s
+    input_series:
+      - series: halo_problems{job="halos",instance="a",code="disk_nearly_full",severity="critical"}
+        values: 1x40
+      - series: halo_problems{job="halos",instance="b",code="disk_nearly_full",severity="critical"}
+        values: 2x40
+      - series: halo_problems{job="halos",instance="a",code="gateway_lagging",severity="warning"}
+        values: 1x4 stale
+    alert_rule_test:
+      - alertname: HalosProblem
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { job: halos, code: disk_nearly_full, severity: critical }
+            exp_annotations:
+              summary: The overview reports disk_nearly_full. It also shows the next step.
+              runbook_url: docs/operations/monitoring.md#halosproblem

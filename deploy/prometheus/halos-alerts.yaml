@@ -11,6 +11,13 @@ groups:
           summary: Prometheus cannot scrape a Halos replica.
           runbook_url: docs/operations/monitoring.md#halosreplicagone
 
+      - alert: HalosProblem
+        expr: max by (job, namespace, code, severity) (halo_problems{job="halos"}) > 0
+        for: 5m
+        annotations:
+          summary: "The overview reports {{ $labels.code }}. It also shows the next step."
+          runbook_url: docs/operations/monitoring.md#halosproblem
+
       - alert: HalosActorDown
         expr: min by (instance, actor) (halo_actor_up{job="halos"}) == 0
         for: 30s

@@ -18,6 +18,8 @@ import { repeat, systemClock } from '../runtime/time/clock.js';
 import { AcceptedSettings, type SharedSettings } from '../writes/accepted-settings.js';
 import { isActorWrite } from './contracts.js';
 import { FrontServer, type ThreadSnapshot } from './front-server.js';
+import { currentProblems } from './portal/overview-routes.js';
+import type { ProblemKind } from './portal/problem-metric.js';
 import { ROUTES } from './routes.js';
 import type { FrontOptions, StatusDocument } from './services.js';
 import type { KnownTokens } from './token-files.js';
@@ -36,6 +38,8 @@ export interface FrontUpdate extends KnownTokens {
 export interface FrontControl extends FrontThreadControl {
   update(update: FrontUpdate): void;
   snapshot(): ThreadSnapshot;
+  /** Runs the overview's checks, for the metrics. */
+  problems(): Promise<readonly ProblemKind[]>;
   stopAccepting(): void;
   /** Resolves when all requests have completed, or after `withinMs`. */
   drain(withinMs: number): Promise<void>;
@@ -54,6 +58,7 @@ const actors = new FrontActors(systemClock, isActorWrite, (actor, broadcast) =>
 );
 const pool = openCpuPool(programFile('actors/identity/devices/cpu-tasks.js'), PROOF_WORKERS_MAX);
 let status: StatusDocument | undefined;
+let readiness: Readiness = { ready: false, reasons: ['starting'] };
 let updatedAtMs = systemClock.monotonicMs();
 
 const library = await openFront(data.options.front);
@@ -99,10 +104,20 @@ const control: FrontControl = {
   update: (update: FrontUpdate) => {
     updatedAtMs = systemClock.monotonicMs();
     status = update.status;
+    readiness = update.readiness;
     server.setReadiness(update.readiness);
     server.setTokens(update);
   },
   snapshot: () => server.snapshot(),
+  problems: () =>
+    currentProblems({
+      ask: actors.ask,
+      clock: systemClock,
+      status: async () => status ?? startingStatus(),
+      readiness: () => readiness,
+      settings,
+      policyDir: data.options.policyDir,
+    }),
   stopAccepting: () => server.stopAccepting(),
   drain: (withinMs: number) => server.drain(withinMs),
   close: async () => {

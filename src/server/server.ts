@@ -60,6 +60,7 @@ import { type FrontResources, resolveFrontResources } from './front-resources.js
 import type { FrontControl, FrontUpdate } from './front-thread.js';
 import { Leadership } from './leadership.js';
 import type { ServeOptions } from './options.js';
+import { type ProblemKind, ProblemMetric } from './portal/problem-metric.js';
 import { replicaStatusOf, StatusPublisher } from './replica-status.js';
 import type { StatusDocument } from './services.js';
 import {
@@ -72,6 +73,8 @@ import { TokenFiles } from './token-files.js';
 
 const clock = systemClock;
 const random = systemRandom;
+/** Longer than an actor call's deadline, so that checks which time out still leave a result. */
+const CHECKS_WITHIN_MS = 20_000;
 
 /** For the main thread only. */
 export class Server extends ThreadedService<ServeOptions, FrontControl> {
@@ -90,6 +93,10 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
   private readonly version = packageVersion();
   private readonly publisher = new StatusPublisher(
     async (publish) => this.supervisor?.ask(leader.name, 'publishStatus', publish),
+    clock,
+  );
+  private readonly problemMetric = new ProblemMetric(
+    () => overviewProblems(this.supervisor),
     clock,
   );
 
@@ -175,7 +182,8 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
     const metricsUrl = await this.openMetrics(async () => {
       const leases = this.leadership?.inspect() ?? [];
       const own = await collectMetrics(this.supervisor, leases, this.front, storage);
-      return { ...own, others: [...own.others, ...(await this.moreMetrics())] };
+      const more = [await this.problemMetric.family(), ...(await this.moreMetrics())];
+      return { ...own, others: [...own.others, ...more] };
     });
     const found = await resolveFrontResources(options, evidence.keyring);
     const supervisor = this.makeSupervisor(storage, leadership, evidence.data, counts, found);
@@ -322,6 +330,18 @@ async function readForge({ forgeFile }: ServeOptions): Promise<ForgeSettings | u
   if (forgeFile === null) return undefined;
   const { readForgeFile } = await import('../actors/delivery/pull-requests/forge-file.js');
   return await readForgeFile(forgeFile);
+}
+
+/** All HTTP threads would find the same, so only the first one runs the checks. */
+async function overviewProblems(
+  supervisor: Supervisor<FrontControl> | undefined,
+): Promise<readonly ProblemKind[] | undefined> {
+  let checked: Promise<readonly ProblemKind[]> | undefined;
+  const results = await supervisor?.eachFront((front) => {
+    checked ??= front.problems();
+    return checked;
+  }, CHECKS_WITHIN_MS);
+  return results?.[0];
 }
 
 async function collectMetrics(

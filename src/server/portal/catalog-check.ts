@@ -3,9 +3,9 @@ import { type Catalog, catalogs } from '../../actors/control/catalog/contract.js
 import { decisions } from '../../actors/control/decisions/contract.js';
 import { matches } from '../../client/admissions/hold-plan.js';
 import { ALIAS_SUFFIX } from '../../client/catalog.js';
-import type { RouteContext } from '../../http/routes/route.js';
 import type { View } from '../../http/schema/view.js';
 import type { Ask } from '../../runtime/actors/contract.js';
+import type { OverviewContext } from './overview-context.js';
 import { failingProviders } from './provider-check.js';
 import type { overviewProblem } from './schemas.js';
 
@@ -14,7 +14,7 @@ type Problem = View<typeof overviewProblem>;
 /** The most gateways or models to name per kind of problem. */
 const NAMED_MAX = 3;
 
-export async function checkCatalogs({ ask }: RouteContext): Promise<{ problems: Problem[] }> {
+export async function checkCatalogs({ ask }: OverviewContext): Promise<{ problems: Problem[] }> {
   const all = await ask(catalogs).list();
   const ignored = all.flatMap(ignoredConfig).slice(0, NAMED_MAX);
   const aliases = await unusedAliases(all, ask);

@@ -2,8 +2,8 @@
 import { fleet } from '../../actors/identity/fleet/contract.js';
 import type { FleetFacts } from '../../actors/identity/fleet/metrics.js';
 import type { PointerStatus } from '../../actors/identity/fleet/pointer/contract.js';
-import type { RouteContext } from '../../http/routes/route.js';
 import type { View } from '../../http/schema/view.js';
+import type { OverviewContext } from './overview-context.js';
 import type { overviewProblem } from './schemas.js';
 
 type Problem = View<typeof overviewProblem>;
@@ -18,7 +18,7 @@ export async function checkFleet({
   ask,
   status,
   clock,
-}: RouteContext): Promise<{ problems: Problem[] }> {
+}: OverviewContext): Promise<{ problems: Problem[] }> {
   const [pointer, { actors }] = await Promise.all([ask(fleet).pointer(), status()]);
   const facts = actors.find(({ name }) => name === fleet.name) as Partial<FleetFacts> | undefined;
   const failing = facts?.posture?.noncompliant ?? 0;

@@ -1,7 +1,7 @@
 /** Overview problems about devices whose coding agents run without their hook. */
 import { decisions } from '../../actors/control/decisions/contract.js';
-import type { RouteContext } from '../../http/routes/route.js';
 import type { View } from '../../http/schema/view.js';
+import type { OverviewContext } from './overview-context.js';
 import type { overviewProblem } from './schemas.js';
 
 type Problem = View<typeof overviewProblem>;
@@ -9,7 +9,7 @@ type Problem = View<typeof overviewProblem>;
 /** Devices reported individually. One summary problem covers the rest. */
 const NAMED_MAX = 10;
 
-export async function checkHooks({ ask }: RouteContext): Promise<{ problems: Problem[] }> {
+export async function checkHooks({ ask }: OverviewContext): Promise<{ problems: Problem[] }> {
   const missing = await ask(decisions).missingHooks();
   const shared = { code: 'hook_missing', severity: 'warning' } as const;
   const problems: Problem[] = missing.slice(0, NAMED_MAX).map(({ device, user, agent }) => ({

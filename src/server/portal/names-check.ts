@@ -1,12 +1,12 @@
 /** Overview problems about names in kills, limits and the policy directory that match nothing. */
 import { killList } from '../../actors/control/kill-list/contract.js';
 import { budgets } from '../../actors/spending/budgets/contract.js';
-import type { RouteContext } from '../../http/routes/route.js';
 import type { View } from '../../http/schema/view.js';
 import { type NameResult, nounOf } from '../../policy/names/name-check.js';
 import { isNameKind, type Named } from '../../policy/names/references.js';
 import type { Ask } from '../../runtime/actors/contract.js';
 import { checkTarget, type KnownNames, knownNames } from '../names/known-names.js';
+import type { OverviewContext } from './overview-context.js';
 import type { overviewProblem } from './schemas.js';
 
 type Problem = View<typeof overviewProblem>;
@@ -19,7 +19,7 @@ const SUBJECTS_MAX = 1_000;
 export async function checkNames({
   ask,
   settings,
-}: RouteContext): Promise<{ problems: Problem[] }> {
+}: OverviewContext): Promise<{ problems: Problem[] }> {
   // Without its policy, a replica would report every team.
   if (settings.isAwaited) return { problems: [] };
   const known = await knownNames(ask);

@@ -1,4 +1,7 @@
-/** The checks behind `GET /overview`. A feature reports its problems with one entry here. */
+/**
+ * The checks behind `GET /overview`. A feature reports its problems with one entry here, and
+ * they appear in `halo_problems` too.
+ */
 
 import { auditExport } from '../../actors/audit/export/contract.js';
 import { decisions } from '../../actors/control/decisions/contract.js';
@@ -10,7 +13,6 @@ import { requests } from '../../actors/identity/requests/contract.js';
 import { leader, type ReplicaStatus } from '../../actors/replicas/leader/contract.js';
 import { type BudgetSummary, budgets } from '../../actors/spending/budgets/contract.js';
 import type { Role } from '../../credentials/roles.js';
-import type { RouteContext } from '../../http/routes/route.js';
 import type { View } from '../../http/schema/view.js';
 import { replicaStatusOf } from '../replica-status.js';
 import { verificationProblems } from './audit-check.js';
@@ -19,6 +21,7 @@ import { checkFleet } from './fleet-check.js';
 import { type GatewayState, gatewayStates } from './gateway-states.js';
 import { checkHooks } from './hooks-check.js';
 import { checkNames } from './names-check.js';
+import type { OverviewContext } from './overview-context.js';
 import { checkPolicyOrigin } from './policy-origin-check.js';
 import { checkRetention } from './retention-check.js';
 import type { overview, overviewProblem } from './schemas.js';
@@ -33,7 +36,9 @@ export interface OverviewCheck {
   readonly name: string;
   /** The role needed to see the findings. */
   readonly role: Role;
-  readonly run: (context: RouteContext) => Promise<Findings>;
+  /** It never finds a problem, so the metrics skip it. */
+  readonly onlyCounts?: true;
+  readonly run: (context: OverviewContext) => Promise<Findings>;
 }
 
 /** A healthy replica appends this many audit events within a second. */
@@ -44,7 +49,12 @@ const APPROVALS_COUNTED_MAX = 100;
 /** Gateways reported individually; the counts cover the rest. */
 const GATEWAYS_NAMED_MAX = 10;
 
-async function checkReplicas({ ask, status, readiness, clock }: RouteContext): Promise<Findings> {
+async function checkReplicas({
+  ask,
+  status,
+  readiness,
+  clock,
+}: OverviewContext): Promise<Findings> {
   const own = replicaStatusOf(await status(), readiness());
   const others = (await ask(leader).replicas()).filter(({ id }) => id !== own.id);
   const all = [own, ...others].sort((one, other) => (one.id < other.id ? -1 : 1));
@@ -107,7 +117,7 @@ function replicaProblems(replica: ReplicaStatus): Problem[] {
   return [...problemsOfReplica(replica)].map((problem) => ({ ...problem, subject }));
 }
 
-async function checkGateways({ ask }: RouteContext): Promise<Findings> {
+async function checkGateways({ ask }: OverviewContext): Promise<Findings> {
   const [all, { entries }] = await Promise.all([gatewayStates(ask), ask(killList).list()]);
   const lagging = all.filter(({ state }) => state === 'lagging');
   const disconnected = all.filter(({ state }) => state === 'disconnected');
@@ -145,7 +155,7 @@ function gatewayProblem({ id, name, state, behind }: GatewayState): Problem {
   };
 }
 
-async function checkBudgets({ ask }: RouteContext): Promise<Findings> {
+async function checkBudgets({ ask }: OverviewContext): Promise<Findings> {
   const spend = await ask(budgets).summaries();
   return { spend, counts: { budgets: spend.length }, problems: spend.flatMap(budgetProblems) };
 }
@@ -176,7 +186,7 @@ function budgetProblems({ budget, exhausted, nearlyExhausted }: BudgetSummary): 
   return [...(exhausted.count > 0 ? [over] : []), ...(nearlyExhausted.count > 0 ? [near] : [])];
 }
 
-async function checkSinks({ ask }: RouteContext): Promise<Findings> {
+async function checkSinks({ ask }: OverviewContext): Promise<Findings> {
   const problems = (await ask(auditExport).sinks()).flatMap(({ name, lastError }): Problem[] => {
     if (lastError === null) return [];
     return [
@@ -193,7 +203,7 @@ async function checkSinks({ ask }: RouteContext): Promise<Findings> {
   return { problems };
 }
 
-async function checkDeliveries({ status }: RouteContext): Promise<Findings> {
+async function checkDeliveries({ status }: OverviewContext): Promise<Findings> {
   const problems = deliveriesOf((await status()).actors)
     .filter((one) => one.lastError !== undefined || one.oldestSeconds > DELIVERY_WAIT_MAX_SECONDS)
     .map(
@@ -208,7 +218,7 @@ async function checkDeliveries({ status }: RouteContext): Promise<Findings> {
   return { problems };
 }
 
-async function checkReleases({ ask }: RouteContext): Promise<Findings> {
+async function checkReleases({ ask }: OverviewContext): Promise<Findings> {
   const all = await Promise.all([ask(releases).list('experiment'), ask(releases).list('rollout')]);
   const problems = all
     .flat()
@@ -226,7 +236,7 @@ async function checkReleases({ ask }: RouteContext): Promise<Findings> {
   return { problems };
 }
 
-async function countApprovals({ ask }: RouteContext): Promise<Findings> {
+async function countApprovals({ ask }: OverviewContext): Promise<Findings> {
   const { items } = await ask(decisions).waiting({ limit: APPROVALS_COUNTED_MAX, after: '' });
   return { counts: { pendingApprovals: items.length } };
 }
@@ -245,15 +255,17 @@ export const OVERVIEW_CHECKS: readonly OverviewCheck[] = [
   { name: 'audit sinks', role: 'auditor', run: checkSinks },
   { name: 'retention and disks', role: 'viewer', run: checkRetention },
   { name: 'webhooks', role: 'viewer', run: checkDeliveries },
-  { name: 'pending approvals', role: 'approver', run: countApprovals },
+  { name: 'pending approvals', role: 'approver', onlyCounts: true, run: countApprovals },
   {
     name: 'devices',
     role: 'viewer',
+    onlyCounts: true,
     run: async ({ ask }) => ({ counts: await ask(devices).counts() }),
   },
   {
     name: 'access requests',
     role: 'viewer',
+    onlyCounts: true,
     run: async ({ ask }) => ({ counts: { pendingRequests: await ask(requests).countPending() } }),
   },
 ];

@@ -6,6 +6,8 @@ import { defineRoute, type Route, type RouteContext } from '../../http/routes/ro
 import { toFailure } from '../../runtime/failure.js';
 import { rolesOf } from './me-routes.js';
 import { type Findings, OVERVIEW_CHECKS, type OverviewCheck } from './overview-checks.js';
+import type { OverviewContext } from './overview-context.js';
+import type { ProblemKind } from './problem-metric.js';
 import { overview } from './schemas.js';
 
 /** All open consoles share one run of the checks for this long. */
@@ -32,21 +34,33 @@ function currentRun(context: RouteContext): Run {
 }
 
 /** A check that fails becomes a problem, so that it hides no others. A storage outage is a 503. */
-async function findingsOf({ name, run }: OverviewCheck, context: RouteContext): Promise<Findings> {
+async function findingsOf(check: OverviewCheck, context: OverviewContext): Promise<Findings> {
   try {
-    return await run(context);
+    return await check.run(context);
   } catch (error) {
-    const code = toFailure(error).failure;
-    if (code === httpProblems.store_unavailable.code) throw error;
-    const problem = {
-      code: 'check_failed',
-      severity: 'warning',
-      title: `Could not check ${name}`,
-      detail: `The check failed with the error ${code}.`,
-      nextStep: 'If this persists, look up the error code and check the server log.',
-    } as const;
-    return { problems: [problem] };
+    if (toFailure(error).failure === httpProblems.store_unavailable.code) throw error;
+    return failedCheck(check, error);
   }
+}
+
+function failedCheck({ name }: OverviewCheck, error: unknown): Findings {
+  const problem = {
+    code: 'check_failed',
+    severity: 'warning',
+    title: `Could not check ${name}`,
+    detail: `The check failed with the error ${toFailure(error).failure}.`,
+    nextStep: 'If this persists, look up the error code and check the server log.',
+  } as const;
+  return { problems: [problem] };
+}
+
+/** The problems that an admin sees. During a storage outage, those that can still be checked. */
+export async function currentProblems(context: OverviewContext): Promise<ProblemKind[]> {
+  const findings = OVERVIEW_CHECKS.filter(({ onlyCounts }) => !onlyCounts).map((check) =>
+    check.run(context).catch((error: unknown) => failedCheck(check, error)),
+  );
+  const problems = (await Promise.all(findings)).flatMap((found) => found.problems ?? []);
+  return problems.map(({ code, severity }) => ({ code, severity }));
 }
 
 const getOverview = defineRoute({

@@ -1,7 +1,7 @@
-import type { RouteContext } from '../../http/routes/route.js';
 import type { View } from '../../http/schema/view.js';
 import { type PolicyOrigin, readOrigin } from '../policy/policy-origin.js';
 import { replicaStatusOf } from '../replica-status.js';
+import type { OverviewContext } from './overview-context.js';
 import type { overview, overviewProblem } from './schemas.js';
 
 declare module '../../http/routes/route.js' {
@@ -19,7 +19,7 @@ export async function checkPolicyOrigin({
   status,
   readiness,
   clock,
-}: RouteContext): Promise<Partial<Pick<View<typeof overview>, 'problems' | 'policyCommit'>>> {
+}: OverviewContext): Promise<Partial<Pick<View<typeof overview>, 'problems' | 'policyCommit'>>> {
   const origin = policyDir ? await readOrigin(policyDir) : undefined;
   if (origin === undefined) return {};
   const { branch, commit, digest, checkedAtMs } = origin;

@@ -1,7 +1,7 @@
 /** The overview's checks of audit retention and of free disk space. */
 import { type DiskSpace, retention } from '../../actors/audit/retention/contract.js';
-import type { RouteContext } from '../../http/routes/route.js';
 import type { View } from '../../http/schema/view.js';
+import type { OverviewContext } from './overview-context.js';
 import type { overviewProblem } from './schemas.js';
 
 type Problem = View<typeof overviewProblem>;
@@ -10,7 +10,7 @@ type Problem = View<typeof overviewProblem>;
 const URGENT_DAYS = 2;
 const MEGABYTE = 1_000_000;
 
-export async function checkRetention({ ask }: RouteContext): Promise<{ problems: Problem[] }> {
+export async function checkRetention({ ask }: OverviewContext): Promise<{ problems: Problem[] }> {
   const [obstacle, disks] = await Promise.all([
     ask(retention).obstacle(),
     ask(retention).fullDisks(),
