@@ -63,6 +63,9 @@ if (requirePrograms(t, 'git')) {
       [() => rmSync(file('hooks.cedar')), /\d+ passed, [1-9]\d* failed|^test \d+/m],
       [() => symlinkSync('/etc/hostname', file('link.cedar')), /link.cedar is not a regular file/],
       [() => git('mv', 'policy/budgets.yaml', 'policy/budgets.yml'), /move it to budgets.yaml/],
+      [() => git('mv', 'policy/tests.yaml', 'policy/tests.yml'), /tests.yml is not run/],
+      [() => git('mv', 'policy/tests.yaml', 'policy/test.yaml'), /test.yaml is not run/],
+      [() => writeFileSync(file('tests.yml'), 'tests: []'), /tests.yml is not run/],
       [() => git('rm', '--quiet', 'policy/*.cedar*', 'policy/*.yaml'), /no policy files/],
       [() => git('rm', '--quiet', '-r', 'policy'), /git ls-tree failed/],
     ];
@@ -93,14 +96,26 @@ if (requirePrograms(t, 'git')) {
       out: /git fetch failed.*missing/,
     });
     await untilOverview(({ problems }) => /cannot be fetched/.test(problems[0]?.title));
+    const isExported = async (): Promise<boolean> => {
+      const text = await (await fetch(`${setup.ready.metricsUrl}/metrics`)).text();
+      return text.includes('halo_problems{code="policy_sync_failing",severity="warning"} 1\n');
+    };
+    await eventually(isExported, WITHIN_MS, 'the metric');
     git('reset', '--quiet', '--hard', good);
     matches(t, await sync(), { exitCode: 0, out: /^unchanged/ });
     await untilOverview(({ problems }) => problems.length === 0);
+    await eventually(async () => !(await isExported()), WITHIN_MS, 'the end of the metric');
   });
 
   t.test('files that were edited on the server are not shown as that commit', async (t) => {
     setup.edit('halos/data/policy/current/budgets.yaml', (text) => text.replace('$7', '$8'));
     const { problems } = await untilOverview(({ policyCommit }) => policyCommit === undefined);
     t.strictSame(problems, []);
+  });
+
+  t.test('a policy without examples is deployed with a note', async (t) => {
+    git('rm', '--quiet', 'policy/tests.yaml');
+    commit();
+    matches(t, await sync(), { exitCode: 0, out: /^deployed.*\nno examples were run/ });
   });
 }

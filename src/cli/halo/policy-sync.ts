@@ -43,6 +43,7 @@ import { testPolicy } from './policy-tests.js';
 
 const LINK = 'current';
 const TESTS = 'tests.yaml';
+const TESTS_BY_ANOTHER_SPELLING = /^tests\.ya?ml$/i;
 /** Enough for the first errors, which the console shows. */
 const REASON_LENGTH_MAX = 2_000;
 
@@ -78,8 +79,10 @@ async function syncLocked(directory: string, source: Source): Promise<CommandOut
     const isSame = deployed?.commit === commit && deployed.folder === folder;
     if (isSame) await saveOrigin(current, { ...source, commit, digest: deployed.digest });
     else await deploy(directory, git, { branch, folder, commit });
-    const text = `${isSame ? 'unchanged' : 'deployed'}: commit ${commit}\n`;
-    return { value: { commit, deployed: !isSame }, text };
+    const tested = existsSync(join(current, TESTS));
+    const note = tested ? '' : `no examples were run: the policy directory has no ${TESTS}\n`;
+    const text = `${isSame ? 'unchanged' : 'deployed'}: commit ${commit}\n${note}`;
+    return { value: { commit, deployed: !isSame, tested }, text };
   } catch (error) {
     const reason = (error as Error).message.trim().slice(0, REASON_LENGTH_MAX);
     const failure = { ...(commit && { commit }), reason };
@@ -126,6 +129,8 @@ function policyEntries(all: readonly Entry[]): Entry[] {
     const intended = intendedFileName(path, paths, SETTINGS_NAMES);
     if (intended !== undefined) throw new Error(`${path} is not loaded: move it to ${intended}`);
   }
+  const misnamed = own.find(({ path }) => isMisnamedTests(path, paths));
+  if (misnamed !== undefined) throw new Error(`${misnamed.path} is not run: move it to ${TESTS}`);
   const files = own.filter(({ path }) => isPolicyFile(path, SETTINGS_NAMES));
   // An empty policy is valid, but would remove every budget.
   if (files.length === 0) throw new Error('the folder has no policy files; check --folder');
@@ -137,6 +142,12 @@ function policyEntries(all: readonly Entry[]): Entry[] {
     throw new Error(`a policy can have ${FILES_MAX} files and ${POLICY_BYTES_MAX} bytes`);
   }
   return wanted;
+}
+
+/** Next to `tests.yaml`, a similar name can be another file, for `halo policy test DIR FILE`. */
+function isMisnamedTests(path: string, all: ReadonlySet<string>): boolean {
+  if (intendedFileName(path, all, [TESTS]) !== TESTS) return false;
+  return !all.has(TESTS) || TESTS_BY_ANOTHER_SPELLING.test(path);
 }
 
 async function removeOldVersions(directory: string): Promise<void> {
