@@ -119,7 +119,7 @@ function buildProgram(console: Console, end: ExitStatus): Command {
   const setExitCode = (exitCode: number): void => {
     end.exitCode = exitCode;
   };
-  declareInit(program, console);
+  declareInit(program, console, setExitCode);
   declareUp(program, console, setExitCode);
   declareBackup(program, console, setExitCode);
   const commands = [

@@ -1,6 +1,7 @@
 /** Declares `halo init`. */
 import type { Command } from 'commander';
 import type { Console } from '../../command-line/console.js';
+import { UsageError } from '../../command-line/exit-codes.js';
 import { DEFAULT_SETUP_DIR } from '../../command-line/local-server.js';
 import { declareOptions, gatherOptions } from '../../command-line/option-table.js';
 import { CLOUD_OPTIONS } from './cloud-options.js';
@@ -31,9 +32,18 @@ const OPTIONS = [
     help: 'Public host name; adds a Caddyfile for TLS, systemd units and a Compose file',
   },
   { name: 'user', value: 'USER', help: 'The first administrator (default: your login name)' },
+  {
+    name: 'check',
+    help: 'Write nothing; list the files and keys that an existing setup lacks (exit code 1)',
+  },
+  { name: 'print', value: 'FILE', help: 'With --check: print this file as it would be written' },
 ] as const;
 
-export function declareInit(program: Command, console: Console): void {
+export function declareInit(
+  program: Command,
+  console: Console,
+  setExitCode: (exitCode: number) => void,
+): void {
   const command = program
     .command('init [dir]')
     .description(
@@ -41,8 +51,16 @@ export function declareInit(program: Command, console: Console): void {
     )
     .copyInheritedSettings(program);
   declareOptions(command, OPTIONS);
-  command.action(async (directory: string = DEFAULT_SETUP_DIR) => {
+  command.action(async (directory?: string) => {
+    const given = gatherOptions(command, OPTIONS, {});
+    if (given.on('check')) {
+      const { setupPath } = await import('../up/options.js');
+      const { checkSetup } = await import('./check.js');
+      setExitCode(checkSetup(setupPath(directory), given, console));
+      return;
+    }
+    if (given.text('print') !== undefined) throw new UsageError('--print requires --check');
     const { init } = await import('./init.js');
-    await init(directory, gatherOptions(command, OPTIONS, {}), console);
+    await init(directory ?? DEFAULT_SETUP_DIR, given, console);
   });
 }

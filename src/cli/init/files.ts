@@ -79,6 +79,8 @@ HALO_DATA_DIR=data/server
 HALO_ADMIN_TOKEN_FILE=secrets/admin-token
 HALO_SIGNING_KEY_FILE=secrets/signing-key.pem
 HALO_TOKEN_KEY_FILE=secrets/token-key.pem
+
+# For MCP servers that act as each user: the key that encrypts their tokens, and client secrets.
 HALO_CONNECTION_KEY_FILE=secrets/connection-keys
 HALO_CONNECTION_FILES_DIR=secrets/connections
 
@@ -87,6 +89,7 @@ ${prefix}HALO_PUBLIC_URL=https://${domain ?? 'halo.example.com'}
 ${prefix}HALO_TRUSTED_PROXIES=127.0.0.1/32
 
 # How long running responses get to finish at shutdown. New calls are rejected meanwhile.
+# Without it, streams are cut after 25 seconds.
 ${prefix}HALO_SHUTDOWN_GRACE=${SHUTDOWN_GRACE}
 
 # Older audit records move to compressed files in data/server/archive. PostgreSQL needs a directory
@@ -140,7 +143,7 @@ ${providers.join('')}
 # A pattern also covers future models. Prices and context windows come from the bundled catalog.
 # providerTools: [web_search] allows the provider's web search, which bypasses egress policy.
 models:
-${models.join('')}pricesFile: prices.yaml
+${models.join('')}pricesFile: prices.yaml # your own prices
 
 decide: true # policy/ decides each call, and the audit log records it
 requireAgent: true # programs use an agent token or an API key, not the device's credential

@@ -37,14 +37,8 @@ type Given = GivenOptions<string>;
 
 export async function init(directory: string, given: Given, console: Console): Promise<void> {
   parsePath('the directory', directory);
-  const domain = given.text('domain')?.toLowerCase();
-  if (domain !== undefined && !HOST_NAME.test(domain.replace(/:\d{1,5}$/, ''))) {
-    throw new UsageError(
-      '--domain must be a host name such as halo.example.com, with an optional port',
-    );
-  }
-  const user = given.text('user') ?? systemUser();
-  if (!userName().is(user)) throw new UsageError('--user must be a user name');
+  const domain = readDomain(given);
+  const user = readUser(given);
   const providers = await readProviders(given);
   const installation = installationIn(directory);
   // Checked before the prompt, so that the user does not enter a key for nothing.
@@ -77,8 +71,22 @@ ${steps.map((step) => `  ${step}\n`).join('')}`);
   if (domain) console.out('\nFor a service, use systemd/halos.service or compose.yaml.\n');
 }
 
+export function readDomain(given: Given): string | undefined {
+  const domain = given.text('domain')?.toLowerCase();
+  if (domain === undefined || HOST_NAME.test(domain.replace(/:\d{1,5}$/, ''))) return domain;
+  throw new UsageError(
+    '--domain must be a host name such as halo.example.com, with an optional port',
+  );
+}
+
+export function readUser(given: Given): string {
+  const user = given.text('user') ?? systemUser();
+  if (!userName().is(user)) throw new UsageError('--user must be a user name');
+  return user;
+}
+
 /** A service must not run as root, so root's setup names an account that is created later. */
-function installationIn(directory: string): Installation {
+export function installationIn(directory: string): Installation {
   const uid = process.getuid?.() ?? 0;
   const isNamed = uid !== 0 && /^[\w.-]+$/.test(systemUser());
   return {

@@ -41,16 +41,19 @@ permit (principal, action == Action::"tool:call", resource is Tool);
 // forbid (principal in Team::"contractors", action, resource == Model::"claude-opus-4-1");
 `;
 
-const HALOS = `version: 1
+const HALOS = `# Settings of the policy as a whole.
+version: 1
 # An agent is in the user whom it acts for, so rules about users and teams cover their agents.
 agents: {actAsUser: true}
 `;
 
 const BUDGETS = `# Every model call is charged to these. Without a zone, days are in UTC.
 budgets:
+  # What each user may spend per day. With leadsMayAdd, a team's leads can grant that much more.
   - {name: spend, per: user, unit: microusd, period: day, limit: $100, leadsMayAdd: $200}
   # Stops a runaway loop. The user's next message continues, and users can raise their own cap.
   - {name: prompt, per: prompt, unit: microusd, limit: $40}
+  # Limits programs that act for no user, such as CI jobs.
   - {name: workloads, per: agent, callers: workloads, unit: microusd, period: day, limit: $100}
   # - {name: team, per: team, unit: microusd, period: month, limit: $5000}
 `;
