@@ -12,6 +12,7 @@ import { startReplicas } from '../../../fixtures/programs/halo-cluster.js';
 import { eventually, HaloServer } from '../../../fixtures/programs/halo-server.js';
 import { runInProcess, urlFileOf } from '../../../fixtures/programs/run-in-process.js';
 import { RELEASE_1_0, testWithRelease } from '../../../server/fixtures/released-build.js';
+import { untilVerified } from '../fixtures/no-alarm.js';
 import { RetentionSite, WITHIN_MS } from '../fixtures/retention-site.js';
 
 const FIRST = '0000000000000000.jsonl.gz';
@@ -186,6 +187,7 @@ t.test('a data directory with archives is imported into PostgreSQL', async (t) =
   const replica = await HaloServer.start(site.installation, replicas.storage(), options);
   replicas.servers.push(replica);
   await site.untilArchived(replica, ref);
+  await untilVerified(replica);
   await site.untilArchived(replica, (await site.act(replica)).ref);
   await replica.stop();
   const args = ['audit', 'verify', ...replicas.storage(), '--key', site.keyFile, ...archiveDir];
