@@ -87,7 +87,20 @@ async function explainDenial(t: Test, { server, admin }: Scene): Promise<void> {
   t.equal(await admin.page.getByLabel('Target').inputValue(), 'intruder', 'filters are in the URL');
   await admin.press('Export');
   await admin.sees('halo-verify --key chain-key halos-audit.jsonl');
-  matches(t, await admin.download('Download'), containing(ref));
+  const exported = await admin.download('Download');
+  matches(t, exported, containing(ref));
+  // A proxy can deliver a cut export as a complete response.
+  const lines = exported.split('\n');
+  const earlierCheckpoint = `${JSON.stringify({ kind: 'chain.checkpoint', seq: 0 })}\n`;
+  for (const body of [
+    `${lines.slice(0, -2).join('\n')}\n`,
+    exported.slice(0, -1),
+    earlierCheckpoint,
+  ]) {
+    await admin.page.route(/audit\/export/, (route) => route.fulfill({ body }), { times: 1 });
+    await Promise.all([admin.page.waitForResponse(/audit\/export/), admin.press('Download')]);
+    await admin.sees('The export was cut off, so nothing was saved.');
+  }
   await admin.press('Close');
 }
 

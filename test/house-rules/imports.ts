@@ -172,7 +172,7 @@ const OWNERS: ReadonlyArray<readonly [library: RegExp, owners: readonly string[]
   [/^pg($|-|\/)/, ['src/storage/postgres/']],
   [/^preact($|-|\/)/, ['src/console/']],
   [/^uplot$/, ['src/console/chart.ts']],
-  [/^uWebSockets\.js$/, ['src/http/']],
+  [/^uWebSockets\.js$/, ['src/http/front/native/']],
   [/^ws$/, ['src/client/', 'src/http/front/portable/', 'src/cli/demo/']],
   // Log files belong to the file backend. Migrations, configuration and exports are read elsewhere.
   // `log-lines.ts` and `fsync.ts` only use descriptors that are already open.

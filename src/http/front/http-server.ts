@@ -65,7 +65,7 @@ export interface UpgradeRequest<Data> extends HttpRequest {
 export interface WebSocketConnection {
   /** Sent, but not yet accepted by the operating system. */
   readonly bufferedBytes: number;
-  /** Sends a text message, and with `ping` a ping in the same write. False if it was dropped. */
+  /** Sends a text message, and with `ping` a ping after it. False if it was dropped. */
   send(text: Buffer, ping?: boolean): boolean;
   ping(): void;
   /** Sends a close frame. Calls the route's `closed` before it returns. */

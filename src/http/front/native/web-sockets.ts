@@ -141,6 +141,7 @@ class NativeConnection implements WebSocketConnection {
     this.socket.close();
   }
 
+  /** In one write, because writes dominate the cost of a heartbeat. */
   private sendWithPing(text: Buffer): boolean {
     let isSent = false;
     this.socket.cork(() => {

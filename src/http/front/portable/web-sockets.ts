@@ -101,7 +101,7 @@ class PortableWebSocket<Data> implements WebSocketConnection {
 
   constructor(
     private readonly webSocket: WebSocket,
-    private readonly socket: Socket,
+    socket: Socket,
     private readonly route: WebSocketRoute<Data>,
     private readonly data: Data,
   ) {
@@ -121,14 +121,11 @@ class PortableWebSocket<Data> implements WebSocketConnection {
   }
 
   send(text: Buffer, ping = false): boolean {
-    const { webSocket, socket } = this;
     if (this.bufferedBytes > this.route.bufferedBytesMax) this.cut();
     if (this.isClosed) return false;
     // A connection that the peer is closing ignores this, and reports its close soon.
-    socket.cork();
-    webSocket.send(text, { binary: false });
-    if (ping) webSocket.ping();
-    socket.uncork();
+    this.webSocket.send(text, { binary: false });
+    if (ping) this.ping();
     return true;
   }
 

@@ -1,0 +1,68 @@
+/**
+ * `--uwebsockets-dir`. Upstream's package is not in the npm registry, so stand-ins take its place:
+ * folders whose `uws.js` throws, or exports the library that this system can load.
+ */
+import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { join, relative } from 'node:path';
+import t, { type Test } from 'tap';
+import { chooseFront, logFront } from '../../../src/http/front/choose-front.js';
+import { CapturedLog } from '../../fixtures/http/http-front.js';
+import { containing, matches, throwsWith } from '../../fixtures/match.js';
+import { HaloServer, newInstallation } from '../../fixtures/programs/halo-server.js';
+import { appliesHere } from '../../fixtures/restricted.js';
+
+function standIn(t: Test, entry: string): string {
+  return join(t.testdir({ 'my copy': { 'package.json': '{}', 'uws.js': entry } }), 'my copy');
+}
+
+t.test('a library that loads is chosen, also by a relative path', (t) => {
+  const folder = standIn(
+    t,
+    'module.exports = { App() {}, us_socket_local_port() {}, us_listen_socket_close() {} };',
+  );
+  matches(t, chooseFront('auto', relative('.', folder)), { kind: 'native', libraryDir: folder });
+  t.equal(chooseFront('portable', folder).kind, 'portable');
+  t.end();
+});
+
+t.test('a folder without the library is a usage error, whatever would load instead', (t) => {
+  const folder = t.testdir({});
+  const message = containing(`${folder} has no readable uws.js`);
+  throwsWith(t, () => chooseFront('auto', folder), { code: 'usage', message });
+  t.end();
+});
+
+for (const [entry, reason] of [
+  ["throw new Error('Only Node 12 is supported.\\n\\nMore.');", /: Only Node 12 is supported$/],
+  ['throw new Error("version `GLIBC_2.99\' not found");', /needs glibc 2\.99 or newer$/],
+  ['module.exports = { App() {} };', /it has no function us_socket_local_port$/],
+] as const) {
+  t.test(`a library that does not load is reported: ${reason.source}`, (t) => {
+    const folder = standIn(t, entry);
+    const log = new CapturedLog();
+    logFront(log, chooseFront('auto', folder), 1);
+    matches(t, log.lines, [{ level: 'warn', front: 'portable', why: reason }]);
+    throwsWith(t, () => chooseFront('native', folder), { message: containing(folder) });
+    t.end();
+  });
+}
+
+t.test('every HTTP thread of a server uses the named library', async (t) => {
+  if (!appliesHere(t, 'a server on a stand-in for upstream’s library')) return;
+  const real = JSON.stringify(createRequire(import.meta.url).resolve('uWebSockets.js'));
+  const folder = standIn(
+    t,
+    `const real = require(${real});
+    const note = () => require('node:fs').appendFileSync(__dirname + '/apps', 'app\\n');
+    module.exports = { ...real, App: () => (note(), real.App()) };`,
+  );
+  const installation = newInstallation();
+  const storage = ['--data-dir', join(installation.directory, 'data')];
+  const options = ['--uwebsockets-dir', folder, '--front-threads', '2'];
+  const server = await HaloServer.start(installation, storage, options);
+  t.teardown(() => server.stop());
+  t.equal((await server.call('GET', '/healthz')).status, 200);
+  t.equal(readFileSync(join(folder, 'apps'), 'utf8'), 'app\napp\n');
+  matches(t, server.output, containing(`loaded from ${folder}`));
+});
