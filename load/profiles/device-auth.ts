@@ -1,8 +1,8 @@
 /**
  * Device authentication at saturation. Compares Halos with the upper bound (bare uWebSockets.js),
  * with the same plus an in-thread lookup, and with a conventional baseline (Fastify with one query
- * per request). Where uWebSockets.js cannot load, `node:http` replaces it. The portable front end is
- * always compared with bare `node:http`, and `--against` adds the server of another checkout.
+ * per request). Where uWebSockets.js cannot load, `node:http` replaces it. The portable front end
+ * is always compared with bare `node:http`, and `--against` adds the server of another checkout.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

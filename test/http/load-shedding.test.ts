@@ -215,8 +215,8 @@ t.test('shed requests are counted individually and logged in aggregate', async (
   await exhaustAllowance(front, clock);
   for (let more = 0; more < 20; more += 1) await authenticate(front);
   await call(front.url, 'GET', DEVICE, { bearer: ADMIN_TOKEN });
-  // Without a body, for which the response would wait until the held iteration ends.
-  const enrolling = await call(front.url, 'POST', '/api/v1/enroll');
+  const body = { token: freshSecret('enroll'), name: 'laptop', platform: 'linux' };
+  const enrolling = await call(front.url, 'POST', '/api/v1/enroll', { body });
   matches(t, enrolling, { status: 503, json: { code: 'overloaded' } }, 'enrollment is shed');
   const { requests, failures, inFlight } = front.server.snapshot();
   const shed = requests.filter(({ status }) => status === 503);

@@ -1,5 +1,6 @@
 /** What both front ends' requests share: one response, one outcome, and the timing of the body. */
 
+import { systemClock } from '../../runtime/time/clock.js';
 import type { CompleteResponse, ResponseHead } from '../response/response.js';
 import type { HttpRequest, HttpServerHost, StreamedResponse } from './http-server.js';
 import { IncomingBody } from './incoming-body.js';
@@ -33,7 +34,7 @@ export abstract class BaseRequest implements HttpRequest {
     readonly method: string,
     readonly headers: readonly string[],
   ) {
-    this.body = announcesBody(headers) ? new IncomingBody(host.clock) : undefined;
+    this.body = announcesBody(headers) ? new IncomingBody(systemClock) : undefined;
   }
 
   abstract path(): string;

@@ -3,7 +3,6 @@
  * `native/` implements it on uWebSockets.js, and `portable/` on `node:http` and `ws`.
  */
 
-import type { Clock } from '../../runtime/time/clock.js';
 import type { CompleteResponse, ResponseHead } from '../response/response.js';
 
 /**
@@ -111,7 +110,6 @@ export interface HttpServer {
 
 /** What a server needs from its owner. */
 export interface HttpServerHost {
-  readonly clock: Clock;
   /** While this is true, every response tells the client to close its connection. */
   closesConnections(): boolean;
   /** 1 for an opened connection, and -1 for a closed or upgraded one. */

@@ -3,11 +3,10 @@ import { httpProblems } from '../problems/problems.js';
 import type { ExchangeHost } from '../routes/exchange.js';
 import type { HttpServerHost } from './http-server.js';
 
-/** Connects a server to the clock, metrics and log of its thread. */
+/** Connects a server to the metrics and log of its thread. */
 export function serverHost(thread: ExchangeHost, onOpened?: () => void): HttpServerHost {
-  const { clock, metrics, log } = thread;
+  const { metrics, log } = thread;
   return {
-    clock,
     closesConnections: () => thread.closesConnections,
     connectionsChanged: (by) => {
       metrics.connectionsChanged(by);

@@ -1,5 +1,5 @@
 /** Overview problems from the replicas' own verification of the audit log. */
-import { BROKEN_LOG_NEXT_STEP } from '../../actors/audit/chain/problems.js';
+import { BROKEN_LOG_NEXT_STEP } from '../../actors/audit/chain/broken-log.js';
 import type { ReplicaStatus } from '../../actors/replicas/leader/contract.js';
 import type { View } from '../../http/schema/view.js';
 import type { overviewProblem } from './schemas.js';

@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import t from 'tap';
 import { until } from '../../fixtures/http/http-front.js';
 import { headOf, type WireClient } from '../../fixtures/http/wire-client.js';
-import { matches } from '../../fixtures/match.js';
+import { matches, rejectsWith } from '../../fixtures/match.js';
 import { startProbe } from './fixtures/probe-client.js';
 import { BODY_BYTES_MAX, bytesOf, echoOf, H2C_OFFER, textOf } from './fixtures/probe-server.js';
 
@@ -318,7 +318,7 @@ t.test('a server can stop listening and listen again, and keeps its connections'
   const client = await connect();
   t.ok(await isReusable(client));
   probe.http.stopListening();
-  await t.rejects(connect(), { code: 'ECONNREFUSED' });
+  await rejectsWith(t, connect(), { code: 'ECONNREFUSED' });
   t.ok(await isReusable(client));
   t.equal(await probe.http.listen('127.0.0.1', probe.port), probe.port);
   t.ok(await isReusable(await connect()));

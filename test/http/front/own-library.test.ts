@@ -54,8 +54,12 @@ t.test('every HTTP thread of a server uses the named library', async (t) => {
   const folder = standIn(
     t,
     `const real = require(${real});
-    const note = () => require('node:fs').appendFileSync(__dirname + '/apps', 'app\\n');
-    module.exports = { ...real, App: () => (note(), real.App()) };`,
+    exports.us_socket_local_port = real.us_socket_local_port;
+    exports.us_listen_socket_close = real.us_listen_socket_close;
+    exports.App = () => {
+      require('node:fs').appendFileSync(__dirname + '/apps', 'app\\n');
+      return real.App();
+    };`,
   );
   const installation = newInstallation();
   const storage = ['--data-dir', join(installation.directory, 'data')];

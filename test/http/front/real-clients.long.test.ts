@@ -51,7 +51,8 @@ const CASES: readonly Case[] = [
 const EXPECTED = CASES.map(([, , , expected]) => expected);
 
 async function byCurl(folder: string, port: number): Promise<string[]> {
-  const [sent, received] = [`@${join(folder, 'body')}`, join(folder, 'received')];
+  const sent = `@${join(folder, 'body')}`;
+  const received = join(folder, 'received');
   const results: string[] = [];
   for (const [method, target, how] of CASES) {
     const body = {

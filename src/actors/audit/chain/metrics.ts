@@ -1,8 +1,9 @@
 import type { MetricFamily, Sample } from '../../../http/metrics/families.js';
 import { bodyOf } from '../../../http/schema/view.js';
 import type { ActorSnapshot } from '../../../runtime/actors/actor-metrics.js';
+import { BROKEN_LOG_NEXT_STEP } from './broken-log.js';
 import { type AuditFacts, auditChainer } from './contract.js';
-import { auditProblems, BROKEN_LOG_NEXT_STEP } from './problems.js';
+import { auditProblems } from './problems.js';
 import { verification } from './schemas.js';
 
 /** Undefined while the chainer's thread does not respond. */

@@ -20,10 +20,11 @@ import { canonicalEntity } from '../../../policy/request/user-name.js';
 import type { Client } from '../../../runtime/actors/contract.js';
 import type { Problem } from '../../../runtime/problem.js';
 import type { ChainedRecord } from '../../../storage/evidence-store.js';
+import { BROKEN_LOG_NEXT_STEP } from './broken-log.js';
 import { byRefRoutes, type LocateArchived, recordText } from './by-ref-routes.js';
 import { chainLines } from './chain-lines.js';
 import { type AuditPage, auditChainer } from './contract.js';
-import { auditProblems, BROKEN_LOG_NEXT_STEP } from './problems.js';
+import { auditProblems } from './problems.js';
 import { auditPage, statementRecord, verification } from './schemas.js';
 
 const PAGE_LIMIT_MAX = 500;

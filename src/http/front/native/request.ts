@@ -1,6 +1,7 @@
 /** A request of uWebSockets.js. Using its response after the end throws, or ends the process. */
 
 import type { HttpResponse, HttpRequest as LibraryRequest } from 'uWebSockets.js';
+import { systemClock } from '../../../runtime/time/clock.js';
 import type { CompleteResponse, ResponseHead } from '../../response/response.js';
 import { BaseRequest, NO_ADDRESS, type StreamWriter } from '../base-request.js';
 import type { HttpServerHost } from '../http-server.js';
@@ -85,7 +86,7 @@ export class NativeRequest extends BaseRequest {
   /** The library does not treat raw text as the end of the response, and so keeps reading. */
   protected writeEarly(response: CompleteResponse, id: string): void {
     const isHead = this.method === 'HEAD';
-    const bytes = closingBytes(response, { id, isHead, wallMs: this.host.clock.wallMs() });
+    const bytes = closingBytes(response, { id, isHead, wallMs: systemClock.wallMs() });
     this.earlyBytes = bytes.length;
     this.res.cork(() => this.writeHead(bytes));
   }
@@ -109,7 +110,7 @@ export class NativeRequest extends BaseRequest {
 
   /** Deferred, because the library keeps using a socket that one of its callbacks has closed. */
   protected closeConnection(): void {
-    this.host.clock.afterTurn(() => {
+    systemClock.afterTurn(() => {
       if (!this.isOver) this.res.close();
     });
   }
@@ -126,7 +127,7 @@ export class NativeRequest extends BaseRequest {
    * smuggling. While the response is pending, a pipelined request closes the connection.
    */
   private rejectBadLength(): void {
-    this.host.clock.afterTurn(() => {
+    systemClock.afterTurn(() => {
       if (this.isOver) return;
       this.isOver = true;
       this.res.cork(() => {

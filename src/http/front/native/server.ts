@@ -1,6 +1,7 @@
 /** The native front end, on uWebSockets.js. */
 
 import type { TemplatedApp, us_listen_socket } from 'uWebSockets.js';
+import { systemClock } from '../../../runtime/time/clock.js';
 import type { HttpServer, HttpServerHost, RequestHandler, WebSocketRoute } from '../http-server.js';
 import type { NativeLibrary } from './library.js';
 import { NativeRequest } from './request.js';
@@ -28,7 +29,7 @@ export class NativeServer implements HttpServer {
     private readonly host: HttpServerHost,
   ) {
     this.app = library.App();
-    this.spare = new SpareResponse(library, host.clock);
+    this.spare = new SpareResponse(library, systemClock);
     this.app.filter((_res, change) => host.connectionsChanged(Number(change)));
   }
 
