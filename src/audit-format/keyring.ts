@@ -65,6 +65,12 @@ export function parseKeyring(pem: string): Keyring {
   return keyringOf(keys, keys[0] ?? readKey(pem, 1));
 }
 
+/** Each key's PEM block by its ID, in file order. Throws as `parseKeyring` does. */
+export function pemBlocks(pem: string): Map<string, string> {
+  const blocks = withoutComments(pem).match(PEM_BLOCK) ?? [];
+  return new Map(parseKeyring(pem).keys.map(({ id }, at) => [id, `${blocks[at]}\n`]));
+}
+
 /** Exports a new key as PEM. The caller supplies the generator, and thus the randomness. */
 export function signingKeyPem(generate: () => { readonly privateKey: KeyObject }): string {
   return generate().privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();

@@ -6,7 +6,7 @@
  */
 import type { Json } from '../audit-format/canonical-json.js';
 import type { Party } from '../audit-format/event.js';
-import type { RedoEvent } from './redo.js';
+import type { RestoreRule } from './redo.js';
 
 export interface AuditEventKind {
   readonly when: string;
@@ -16,11 +16,8 @@ export interface AuditEventKind {
   readonly data: Readonly<Record<string, string>>;
   /** The console's wording. `{by}` is the initiator; any other `{path}` is a field of `data`. */
   readonly sentence: string;
-  /**
-   * How `halo audit redo` reapplies the event after a restore has lost it, or why it need not. An
-   * event that removes access must be reapplied.
-   */
-  readonly restore: RedoEvent | string;
+  /** Whether a restore that loses the event repeats it, reports it, or need not do either. */
+  readonly restore: RestoreRule;
 }
 
 export type AuditEventTable = Readonly<Record<string, AuditEventKind>>;

@@ -1,49 +1,100 @@
-/** How `halo audit redo` reapplies an audit event that a restore lost. */
+/**
+ * What a restore does about an audit event that it loses. The rule is that nothing which was
+ * forbidden just before a restore is allowed after it, unless the operator accepts that
+ * (docs/internals/adr/0045-restore-rule.md).
+ */
+
+type Body = Readonly<Record<string, unknown>>;
 
 export interface RedoCall {
   readonly method: 'post' | 'put' | 'delete';
   readonly path: string;
-  readonly body: Readonly<Record<string, unknown>>;
+  /** A function if the body depends on when the call is made. */
+  readonly body: Body | ((nowMs: number) => Body);
 }
 
-export interface Redo {
-  /** Identifies what was changed, so that a later event replaces an earlier one. */
+interface Change {
+  /** Identifies what was changed. */
   readonly target: string;
-  /** Empty if the event cancels the earlier ones and needs no change itself. */
   readonly what: string;
-  /** Absent if only the target's owner can repair it. */
-  readonly call?: RedoCall;
-  /** What the owner must do. */
+  /** The event gave access, so it is repeated only if it is known to be the latest decision. */
+  readonly grants?: boolean;
+}
+
+/** A change that is repeated through the API. */
+export interface Repeat extends Change {
+  readonly calls: readonly RedoCall[];
+  /** What the target's owner must do afterward. */
   readonly advice?: string;
+  /** What the operator must do if the restored data lacks the target. */
+  readonly ifGone?: string;
+  /** Two equal events have twice the effect of one. */
+  readonly isCumulative?: boolean;
 }
 
-export interface LostEvent {
-  readonly data: Readonly<Record<string, unknown>>;
-  /** A field of `data`; empty unless it is text. */
-  readonly text: (field: string) => string;
-  /** Whether the server made the change automatically. */
-  readonly isByServer: boolean;
+/** A change that cannot be repeated. */
+export interface Report extends Change {
+  /** Empty if the event only cancels the earlier reports on its target. */
+  readonly advice: string;
+  /** Losing the change gives access back. */
+  readonly needsAcceptance?: boolean;
+}
+
+export type Redo = Repeat | Report;
+
+export interface RedoContext {
   readonly nowMs: number;
+  /** Whether the restore also lost the grant that has this ref, or that concerns this ID. */
+  readonly isLost: (id: string) => boolean;
+  /** The digest of the policy, if its files are those of the backup. */
+  readonly backupPolicy?: string | undefined;
+  /** Whether the admin tokens are those of the backup, and one of them has this name. */
+  readonly isBackupToken?: (name: string) => boolean;
 }
 
-/** Returns undefined to ignore the event. */
-export type RedoEvent = (event: LostEvent) => Redo | undefined;
+export interface LostEvent extends RedoContext {
+  readonly data: Body;
+  /** A field of `data`, with dots for a nested one; empty unless it is text. */
+  readonly text: (path: string) => string;
+  readonly by: { readonly type: string; readonly id: string };
+  readonly ageMs: number;
+}
 
-/** The reason for events that only grant access, which is safe to lose. */
+export type RedoEvent<Result extends Redo = Redo> = (event: LostEvent) => readonly Result[];
+
+/** A `repeated` event may also report the part of it that cannot be repeated. */
+export type RestoreRule =
+  | { readonly repeated: RedoEvent }
+  | { readonly reported: RedoEvent<Report> }
+  /** The reason why losing the event gives no access back. */
+  | { readonly harmless: string };
+
+/** The reason for events that only grant access. A restore names those that it brings back. */
 export const ONLY_GRANTS = 'Losing it removes access, which can be granted again.';
 /** The reason for events that report something. */
 export const CHANGES_NOTHING = 'It changes no stored state.';
+/** The reason of a repeated change whose event has none. */
+export const REDO_REASON = 'Repeated after a restore.';
 
-export function apiPath(...segments: readonly string[]): string {
-  return `/api/v1/${segments.map(encodeURIComponent).join('/')}`;
+export function isRepeat(redo: Redo): redo is Repeat {
+  return 'calls' in redo;
 }
 
-/** Repeats `POST /api/v1/COLLECTION/ID/VERB` with the event's reason. `field` holds the ID. */
-export function postWithReason(collection: string, field: string, verb: string): RedoEvent {
-  return ({ text }) => {
-    const id = text(field);
-    const path = apiPath(collection, id, verb);
-    const body = { reason: text('reason') };
-    return { target: id, what: `${verb} ${id}`, call: { method: 'post', path, body } };
-  };
+export function apiCall(
+  method: RedoCall['method'],
+  segments: readonly string[],
+  body: RedoCall['body'] = {},
+): RedoCall {
+  return { method, path: `/api/v1/${segments.map(encodeURIComponent).join('/')}`, body };
+}
+
+/** `POST /api/v1/COLLECTION/ID/VERB`. */
+export function postVerb(collection: string, id: string, verb: string, reason: string): Repeat {
+  const calls = [apiCall('post', [collection, id, verb], { reason })];
+  return { target: id, what: `${verb} ${id}`, calls };
+}
+
+/** Repeats `postVerb` with the event's reason. `field` holds the ID. */
+export function postWithReason(collection: string, field: string, verb: string): RestoreRule {
+  return { repeated: ({ text }) => [postVerb(collection, text(field), verb, text('reason'))] };
 }

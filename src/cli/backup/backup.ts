@@ -1,7 +1,7 @@
 /** `halo backup`: copies a setup and its data to a new folder, and verifies the copy. */
 import { existsSync, lstatSync, statSync } from 'node:fs';
 import { rename, rm } from 'node:fs/promises';
-import { basename, dirname, join, resolve, sep } from 'node:path';
+import { basename, dirname, join, relative, resolve } from 'node:path';
 import { type Console, printable } from '../../command-line/console.js';
 import { EXIT_DONE, EXIT_FAILED, UsageError } from '../../command-line/exit-codes.js';
 import { ENVIRONMENT_FILE } from '../../command-line/local-server.js';
@@ -13,10 +13,12 @@ import { chainDirectory } from '../../storage/file/chain/chain-files.js';
 import { syncFolder } from '../../storage/file/directory/atomic-file.js';
 import { makeFolder } from '../../storage/file/directory/make-folder.js';
 import { setupPath } from '../up/options.js';
-import { copyTree, namesIn, syncTree } from './copy-files.js';
+import { copyTree, isBelow, namesIn, syncTree } from './copy-files.js';
 import { copyData } from './live-copy.js';
-import { DATA, SETUP, writeManifest } from './manifest.js';
-import { keyFilesOf, readSetup, type Setup } from './setup.js';
+import { DATA, ELSEWHERE, POLICY, SETUP, writeManifest } from './manifest.js';
+import { type NamedFile, namedFiles, SECRETS } from './named-files.js';
+import { readSetup, type Setup } from './setup.js';
+import { SigningKeys } from './signing-keys.js';
 import { type VerifiedData, verifyData } from './verify-data.js';
 
 export interface BackupRequest {
@@ -25,7 +27,7 @@ export interface BackupRequest {
   readonly withKeys: boolean;
 }
 
-/** Only known names, because any other file in a setup could be a key. */
+/** With these, only the files that they name are copied, because any other could be a key. */
 const SETTINGS = [
   ENVIRONMENT_FILE,
   'gateway.yaml',
@@ -36,19 +38,21 @@ const SETTINGS = [
   'systemd',
   '.gitignore',
 ];
-const SECRETS = 'secrets';
 const DRAFT_NAME = /^\..+\.\d+\.part$/;
 
 /** Returns the exit code. */
 export async function runBackup(request: BackupRequest, console: Console): Promise<number> {
   const setup = await readSetup(setupPath(request.directory), console);
   const folder = resolve(request.folder);
-  await requireUsable(folder, setup);
+  const named: NamedFile[] = [];
+  for await (const file of namedFiles(setup)) named.push(file);
+  await requireUsable(folder, setup, named);
+  const present = named.filter(({ path }) => existsSync(path));
   // Under another name until it is verified, so that no script takes a part for a backup.
   const draft = join(dirname(folder), `.${basename(folder)}.${process.pid}.part`);
   let verified: VerifiedData;
   try {
-    verified = await writeBackup(setup, draft, request.withKeys);
+    verified = await writeBackup(setup, present, draft, request.withKeys);
     await syncTree(draft);
     await rename(draft, folder);
     await syncFolder(dirname(folder));
@@ -57,15 +61,26 @@ export async function runBackup(request: BackupRequest, console: Console): Promi
   }
   const lines = [
     `Backed up to ${folder}, and verified through audit record ${numberText(verified.head.seq)}.`,
-    ...keyNotes(setup, request.withKeys),
+    ...keyNotes(setup, present, request.withKeys),
+    ...verified.notes,
     ...(await draftNotes(dirname(folder))),
   ];
   console.out(lines.map((line) => `${printable(line)}\n`).join(''));
-  for (const gap of verified.gaps) console.err(`halo: ${printable(gap)}\n`);
-  return verified.gaps.length === 0 ? EXIT_DONE : EXIT_FAILED;
+  const absent = named.filter((file) => !file.isOptional && !present.includes(file));
+  // A secret that is left out anyway can belong to another user, or appear only with the service.
+  const gaps = absent
+    .filter(({ isSecret }) => request.withKeys || !isSecret)
+    .map(({ path }) => `The settings name ${path}, which is missing.`)
+    .concat(verified.gaps);
+  for (const gap of gaps) console.err(`halo: ${printable(gap)}\n`);
+  return gaps.length === 0 ? EXIT_DONE : EXIT_FAILED;
 }
 
-async function requireUsable(folder: string, setup: Setup): Promise<void> {
+async function requireUsable(
+  folder: string,
+  setup: Setup,
+  named: readonly NamedFile[],
+): Promise<void> {
   if (!existsSync(chainDirectory(setup.dataDir))) {
     throw new CodedError('data_missing', `${setup.dataDir} has no data: run \`halo up\` first`);
   }
@@ -76,9 +91,12 @@ async function requireUsable(folder: string, setup: Setup): Promise<void> {
     throw new UsageError(`${folder} is not empty: name a new folder`);
   }
   const copied = [SECRETS, ...SETTINGS].map((name) => join(setup.directory, name));
-  const parent = [setup.dataDir, setup.server.policyDir, ...copied].find(
-    (one) => one !== null && isBelow(folder, one),
-  );
+  const parent = [
+    setup.dataDir,
+    setup.server.policyDir,
+    ...copied,
+    ...named.map(({ path }) => path),
+  ].find((one) => one !== null && isBelow(folder, one));
   if (parent) throw new UsageError(`${folder} is inside ${parent}: name a folder outside it`);
 }
 
@@ -98,32 +116,48 @@ async function draftNotes(parent: string): Promise<string[]> {
     .map((path) => `${path} is an unfinished backup. Delete it, unless that is still running.`);
 }
 
-async function writeBackup(setup: Setup, folder: string, withKeys: boolean): Promise<VerifiedData> {
-  const { directory, dataDir, server } = setup;
+async function writeBackup(
+  setup: Setup,
+  files: readonly NamedFile[],
+  folder: string,
+  withKeys: boolean,
+): Promise<VerifiedData> {
+  const { directory, server } = setup;
+  const omitted = withKeys ? [] : files.filter(({ isSecret }) => isSecret);
+  const skipped = new Set(omitted.map(({ path }) => path));
   makeFolder(folder);
   for (const name of withKeys ? [...SETTINGS, SECRETS] : SETTINGS) {
-    await copyTree(join(directory, name), join(folder, SETUP, name));
+    await copyTree(join(directory, name), join(folder, SETUP, name), skipped);
   }
-  if (server.policyDir !== null) await copyTree(server.policyDir, join(folder, SETUP, 'policy'));
-  for (const path of withKeys ? keyFilesOf(setup) : []) {
-    if (dirname(path) === dataDir) await copyTree(path, join(folder, DATA, basename(path)));
+  if (server.policyDir !== null) await copyTree(server.policyDir, join(folder, POLICY), skipped);
+  const named: Record<string, string> = {};
+  for (const [number, { id, path }] of files.entries()) {
+    if (skipped.has(path)) continue;
+    named[id] = placeOf(setup, path) ?? join(ELSEWHERE, String(number), basename(path));
+    await copyTree(path, join(folder, named[id]), skipped);
   }
   await copyData(setup, join(folder, DATA));
-  const manifest = await writeManifest(folder, new Date(systemClock.wallMs()).toISOString());
-  return verifyData(folder, manifest, server.signingKeyFile);
+  const createdAt = new Date(systemClock.wallMs()).toISOString();
+  const facts = { createdAt, named, omitted: omitted.map(({ id }) => id) };
+  const manifest = await writeManifest(folder, facts);
+  return verifyData(folder, await SigningKeys.read(server.signingKeyFile), manifest);
 }
 
-function keyNotes(setup: Setup, withKeys: boolean): string[] {
-  if (!withKeys) return ['It has no keys. A restore needs them, so keep secrets/ somewhere safe.'];
-  const elsewhere = keyFilesOf(setup).filter(
-    (path) => dirname(path) !== setup.dataDir && !isBelow(path, join(setup.directory, SECRETS)),
-  );
+/** A named file's path in the backup, if it has a place among the data or the settings. */
+function placeOf({ directory, dataDir }: Setup, path: string): string | undefined {
+  if (isBelow(path, dataDir)) return join(DATA, relative(dataDir, path));
+  const [top = ''] = relative(directory, path).split('/');
+  // The backup's `policy` is the active policy, and a restore must not create `data` for one file.
+  const hasPlace =
+    isBelow(path, directory) && top !== 'policy' && !isBelow(dataDir, join(directory, top));
+  return hasPlace ? join(SETUP, relative(directory, path)) : undefined;
+}
+
+function keyNotes(setup: Setup, files: readonly NamedFile[], withKeys: boolean): string[] {
+  if (withKeys) return ['It contains keys: protect it as you protect secrets/.'];
+  const secrets = files.filter(({ isSecret }) => isSecret).map(({ path }) => path);
   return [
-    'It contains keys: protect it as you protect secrets/.',
-    ...elsewhere.map((path) => `It lacks ${path}, which is outside secrets/.`),
+    `It has no keys. A restore needs them, so keep ${join(setup.directory, SECRETS)} somewhere safe. Left out:`,
+    ...[...new Set(secrets)].map((path) => `  ${path}`),
   ];
-}
-
-function isBelow(path: string, folder: string): boolean {
-  return (path + sep).startsWith(folder + sep);
 }

@@ -12,11 +12,12 @@ const RESTORE_OPTIONS = [
   {
     name: 'audit-log',
     value: 'FILE',
-    help: 'Export or sink file with the changes since the backup (default: the replaced data)',
+    repeats: true,
+    help: 'Export, sink file or archive directory with the changes since the backup; repeatable',
   },
   {
     name: 'accept-lost-changes',
-    help: 'Restore even if later kills and revocations cannot be reapplied',
+    help: 'Restore even if some later changes cannot be reapplied',
   },
   { name: 'dry-run', help: 'Verify the backup and list what would be reapplied' },
 ] as const;
@@ -47,11 +48,11 @@ export function declareBackup(
   restore.action(async (folder: string, directory?: string) => {
     const { runRestore } = await import('./restore.js');
     const given = gatherOptions(restore, RESTORE_OPTIONS, {});
-    const auditLog = given.text('audit-log');
+    const auditLogs = given.text('audit-log')?.split('\n') ?? [];
     const request = {
       folder: parsePath('FOLDER', folder),
       directory,
-      auditLog: auditLog === undefined ? undefined : parsePath('--audit-log', auditLog),
+      auditLogs: auditLogs.map((path) => parsePath('--audit-log', path)),
       acceptsLoss: given.on('accept-lost-changes'),
       isDry: given.on('dry-run'),
     };

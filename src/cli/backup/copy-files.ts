@@ -1,12 +1,17 @@
 /** File copies for backups. They are private, and belong to the owner of their folder. */
 import { constants } from 'node:fs';
 import { chmod, copyFile, open, readdir, rm, stat } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { dirname, join, sep } from 'node:path';
 import { hasCode } from '../../command-line/private-file.js';
 import { fsyncHandle } from '../../runtime/fsync.js';
 import { syncFolder } from '../../storage/file/directory/atomic-file.js';
 import { giveToFolderOwner } from '../../storage/file/directory/folder-owner.js';
 import { makeFolder } from '../../storage/file/directory/make-folder.js';
+
+/** Also true for the folder itself. */
+export function isBelow(path: string, folder: string): boolean {
+  return (path + sep).startsWith(folder + sep);
+}
 
 /** Empty if the folder does not exist. */
 export async function namesIn(folder: string): Promise<string[]> {
@@ -32,7 +37,12 @@ export async function copyOne(from: string, to: string): Promise<boolean> {
 }
 
 /** Copies a file, or a folder's files. Follows links, and skips sockets and the like. */
-export async function copyTree(from: string, to: string): Promise<void> {
+export async function copyTree(
+  from: string,
+  to: string,
+  skipped: ReadonlySet<string> = new Set(),
+): Promise<void> {
+  if (skipped.has(from)) return;
   const found = await stat(from).catch((error: unknown) => {
     if (!hasCode(error, 'ENOENT')) throw error;
   });
@@ -40,7 +50,7 @@ export async function copyTree(from: string, to: string): Promise<void> {
   if (!found?.isDirectory()) return;
   makeFolder(to);
   for (const name of await namesIn(from)) {
-    if (name !== '.git') await copyTree(join(from, name), join(to, name));
+    if (name !== '.git') await copyTree(join(from, name), join(to, name), skipped);
   }
 }
 

@@ -1,13 +1,16 @@
-/** Gives a setup the settings and the policy that it lacks, from a backup. */
-import { existsSync } from 'node:fs';
-import { rm, symlink } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+/** Gives a setup the settings and the policy that it lacks, from a backup. It replaces nothing. */
+import { existsSync, lstatSync, readlinkSync } from 'node:fs';
+import { rename, rm, symlink } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import { retiredKeyPath } from '../../server/audit/retired-keys.js';
 import { ORIGIN_FILE, VERSION_PREFIX } from '../../server/policy/policy-origin.js';
+import { syncFolder } from '../../storage/file/directory/atomic-file.js';
 import { giveToFolderOwner } from '../../storage/file/directory/folder-owner.js';
-import { copyOne } from './copy-files.js';
-import { filesIn, type Manifest, SETUP } from './manifest.js';
-
-const POLICY = `${SETUP}/policy`;
+import { makeFolder } from '../../storage/file/directory/make-folder.js';
+import { copyOne, isBelow, syncTree } from './copy-files.js';
+import { filesIn, type Manifest, POLICY, SETUP } from './manifest.js';
+import { namedFiles, RETIRED_KEY_ID } from './named-files.js';
+import type { Setup } from './setup.js';
 
 /**
  * Returns the names that it added. A folder that exists is left alone, so that a removed policy
@@ -18,12 +21,12 @@ export async function addMissingSettings(
   manifest: Manifest,
   directory: string,
 ): Promise<string[]> {
-  const topOf = (path: string): string => path.split('/', 1)[0] ?? '';
-  const missing = filesIn(manifest, SETUP).filter(
-    (one) => !existsSync(join(directory, topOf(one))),
-  );
-  for (const path of missing) await copyOne(join(folder, SETUP, path), join(directory, path));
-  return [...new Set(missing.map(topOf))];
+  const added: string[] = [];
+  for (const name of new Set(filesIn(manifest, SETUP).map((path) => path.split('/')[0] ?? ''))) {
+    if (await addMissing(folder, manifest, join(SETUP, name), join(directory, name)))
+      added.push(name);
+  }
+  return added;
 }
 
 /** For a policy outside `policy/`, which the server needs to get ready. True if it is added. */
@@ -32,17 +35,63 @@ export async function addMissingPolicy(
   manifest: Manifest,
   policyDir: string,
 ): Promise<boolean> {
-  const paths = filesIn(manifest, POLICY);
-  if (existsSync(policyDir) || paths.length === 0) return false;
-  // `halo policy sync` can replace only a link.
-  const isLink = paths.includes(ORIGIN_FILE);
-  const version = `${VERSION_PREFIX}restored`;
-  const target = isLink ? join(dirname(policyDir), version) : policyDir;
-  for (const path of paths) await copyOne(join(folder, POLICY, path), join(target, path));
-  if (isLink) {
-    await rm(policyDir, { force: true });
-    await symlink(version, policyDir);
-    giveToFolderOwner(policyDir);
+  if (!filesIn(manifest, POLICY).includes(ORIGIN_FILE)) {
+    return addMissing(folder, manifest, POLICY, policyDir);
   }
+  // `halo policy sync` can replace only a link. One whose folder is lost is its own to replace.
+  if (existsSync(policyDir)) return false;
+  const version = `${VERSION_PREFIX}restored`;
+  if (isTaken(policyDir) && !readlinkSync(policyDir).startsWith(VERSION_PREFIX)) return false;
+  await rm(join(dirname(policyDir), version), { recursive: true, force: true });
+  await addMissing(folder, manifest, POLICY, join(dirname(policyDir), version));
+  await rm(policyDir, { force: true });
+  await symlink(version, policyDir);
+  giveToFolderOwner(policyDir);
   return true;
+}
+
+/** Puts the files that the setup's settings name where they name them. Returns the added paths. */
+export async function addMissingFiles(
+  folder: string,
+  manifest: Manifest,
+  setup: Setup,
+): Promise<string[]> {
+  const { named = {} } = manifest;
+  const added: string[] = [];
+  const add = async (id: string, path: string): Promise<void> => {
+    const copy = named[id];
+    // What is in the data directory comes with the data.
+    if (copy === undefined || isBelow(path, setup.dataDir)) return;
+    if (await addMissing(folder, manifest, copy, path)) added.push(path);
+  };
+  for await (const { id, path } of namedFiles(setup)) await add(id, path);
+  for (const id of Object.keys(named).filter((one) => one.startsWith(RETIRED_KEY_ID))) {
+    await add(id, retiredKeyPath(setup.server.signingKeyFile, id.slice(RETIRED_KEY_ID.length)));
+  }
+  return added;
+}
+
+/** A file or folder appears whole, so that a restore which follows a crash takes no part for it. */
+async function addMissing(
+  folder: string,
+  manifest: Manifest,
+  copy: string,
+  path: string,
+): Promise<boolean> {
+  const files = copy in manifest.files ? [''] : filesIn(manifest, copy);
+  if (files.length === 0 || isTaken(path)) return false;
+  const draft = join(dirname(path), `.${basename(path)}.restoring`);
+  await rm(draft, { recursive: true, force: true });
+  makeFolder(draft);
+  for (const file of files) await copyOne(join(folder, copy, file), join(draft, 'copy', file));
+  await syncTree(draft);
+  await rename(join(draft, 'copy'), path);
+  await syncFolder(dirname(path));
+  await rm(draft, { recursive: true });
+  return true;
+}
+
+/** A link is a setting too, even while its target is not mounted. */
+function isTaken(path: string): boolean {
+  return lstatSync(path, { throwIfNoEntry: false }) !== undefined;
 }

@@ -1,8 +1,8 @@
 /** Makes restored data safe to serve, before any client can reach it. */
-import { basename, dirname, join, resolve } from 'node:path';
+import { join, relative, resolve } from 'node:path';
 import { rewound } from '../../actors/audit/chain/published.js';
-import { type RedoOutcome, redoOne } from '../../actors/audit/chain/redo-command.js';
 import { Api } from '../../command-line/api.js';
+import { CHECKPOINTS_NAME } from '../../command-line/data-location.js';
 import { systemUser } from '../../command-line/system-user.js';
 import { CodedError } from '../../runtime/failure.js';
 import { silentLog } from '../../runtime/log/log.js';
@@ -14,8 +14,12 @@ import type { ReadyFacts } from '../../service/ready-file.js';
 import { startNewEpoch } from '../../storage/file/directory/stopped-changes.js';
 import { adminParty } from '../../writes/audit-event-kinds.js';
 import type { Redo } from '../../writes/redo.js';
-import { commandEvidence } from '../halo/one-shot.js';
+import { evidenceWithKeys } from '../halo/one-shot.js';
+import { isBelow } from './copy-files.js';
+import { type RedoOutcome, redoOne } from './redo/outcomes.js';
+import type { RestorePlan } from './restore-plan.js';
 import type { Setup } from './setup.js';
+import type { SigningKeys } from './signing-keys.js';
 
 /** Loading a million devices takes about ten seconds. */
 const READY_WITHIN_MS = 120_000;
@@ -25,8 +29,8 @@ const LOOPBACK = { host: '127.0.0.1', port: 0 };
 export function privateOptions(setup: Setup, dataDir: string, policyDir: string): ServeOptions {
   const { server } = setup;
   const moved = (path: string): string =>
-    dirname(resolve(path)) === setup.dataDir ? join(dataDir, basename(path)) : path;
-  const { scimTokenFile, agents } = server;
+    isBelow(resolve(path), setup.dataDir) ? join(dataDir, relative(setup.dataDir, path)) : path;
+  const { scimTokenFile, agents, connections } = server;
   return {
     ...server,
     listen: LOOPBACK,
@@ -34,9 +38,10 @@ export function privateOptions(setup: Setup, dataDir: string, policyDir: string)
     backend: { kind: 'file', dataDir },
     signingKeyFile: moved(server.signingKeyFile),
     adminTokenFile: moved(server.adminTokenFile),
-    checkpointFile: moved(server.checkpointFile),
+    checkpointFile: join(dataDir, CHECKPOINTS_NAME),
     scimTokenFile: scimTokenFile && moved(scimTokenFile),
     agents: { ...agents, keyFile: agents.keyFile && moved(agents.keyFile) },
+    connections: { ...connections, keyFile: connections.keyFile && moved(connections.keyFile) },
     policyDir,
     auditSinksFile: null,
     auditRetention: undefined,
@@ -45,15 +50,21 @@ export function privateOptions(setup: Setup, dataDir: string, policyDir: string)
   };
 }
 
-/** Starts a new epoch, and records the restore and any published records that it lost. */
-export async function recordRestore(dataDir: string, options: ServeOptions): Promise<void> {
+/** Starts a new epoch, and records any handover, the lost records and the restore. */
+export async function recordRestore(
+  dataDir: string,
+  options: ServeOptions,
+  keys: SigningKeys,
+  { keyId, nextKeyId }: RestorePlan,
+): Promise<void> {
   const { before, epoch } = await startNewEpoch({ dataDir });
-  const evidence = await commandEvidence(options.signingKeyFile, options.checkpointFile);
+  const evidence = evidenceWithKeys(keys.pem(keyId, [nextKeyId ?? keyId]), options.checkpointFile);
   const { store, close } = await openData({ dataDir }, evidence);
   try {
     const by = adminParty(systemUser());
     const { published } = evidence.chaining;
     const lost = await rewound(store.evidence, published);
+    if (nextKeyId !== undefined) await store.evidence.append({ kind: 'rotation', by, nextKeyId });
     if (lost !== undefined) {
       await store.evidence.append({ kind: 'restore', by, lost: lost.range });
       await published.forget(lost.checkpoints);

@@ -1,43 +1,43 @@
 /**
- * `halo restore`. The data is prepared in a folder of its own, so the setup is unchanged until the
- * last step, and no client ever sees data that lacks a later kill.
+ * `halo restore`. The data is prepared in a folder of its own, so the setup's data is unchanged
+ * until the last step, and no client ever sees data that lacks a later kill.
  */
 import { existsSync } from 'node:fs';
-import { rename, rm } from 'node:fs/promises';
-import { basename, dirname, join, relative, resolve } from 'node:path';
-import {
-  hasFailed,
-  type RedoOutcome,
-  redoLine,
-  redoOne,
-} from '../../actors/audit/chain/redo-command.js';
-import { ARCHIVE_FOLDER, ARCHIVE_NAME_PATTERN } from '../../audit-format/format.js';
-import { parseKeyring } from '../../audit-format/keyring.js';
+import { rm } from 'node:fs/promises';
+import { join, relative, resolve } from 'node:path';
 import { type Console, printable } from '../../command-line/console.js';
-import { CHECKPOINTS_NAME } from '../../command-line/data-location.js';
 import { DEFAULT_SETUP_DIR, ENVIRONMENT_FILE } from '../../command-line/local-server.js';
-import { readText } from '../../command-line/private-file.js';
 import { CodedError } from '../../runtime/failure.js';
 import { systemRandom } from '../../runtime/random.js';
-import { systemClock } from '../../runtime/time/clock.js';
 import { keepProcessAlive } from '../../runtime/time/keep-alive.js';
-import { checkpointFile } from '../../storage/file/chain/checkpoint-file.js';
-import { syncFolder } from '../../storage/file/directory/atomic-file.js';
-import { lockDirectory } from '../../storage/file/directory/directory-lock.js';
+import { type DirectoryLock, lockDirectory } from '../../storage/file/directory/directory-lock.js';
 import { systemFileSystem } from '../../storage/file/directory/file-system.js';
+import { isRepeat } from '../../writes/redo.js';
 import { setupPath } from '../up/options.js';
-import { copyNew, copyOne, syncTree } from './copy-files.js';
-import { type LaterChanges, readLaterChanges } from './later-changes.js';
-import { DATA, filesIn, type Manifest, readVerified, SETUP } from './manifest.js';
-import { addMissingPolicy, addMissingSettings } from './missing-settings.js';
+import { isBelow } from './copy-files.js';
+import { DataSwap } from './data-swap.js';
+import { DATA, type Manifest, POLICY, readVerified, SETUP } from './manifest.js';
+import { addMissingFiles, addMissingPolicy, addMissingSettings } from './missing-settings.js';
+import { namedFiles, RETIRED_KEY_ID, SIGNING_KEY_ID } from './named-files.js';
 import { privateOptions, reapply, recordRestore } from './prepare-data.js';
-import { keyFilesOf, readSetup, type Setup } from './setup.js';
+import {
+  ACCEPT,
+  historyLines,
+  outcomeLine,
+  type RedoOutcome,
+  redoOne,
+  riskText,
+} from './redo/outcomes.js';
+import { planRestore, type RestorePlan } from './restore-plan.js';
+import { readSetup, type Setup } from './setup.js';
+import { SigningKeys } from './signing-keys.js';
+import { publishArchives, publishCheckpoints, stageFiles } from './stage-files.js';
 import { verifyData } from './verify-data.js';
 
 export interface RestoreRequest {
   readonly folder: string;
   readonly directory: string | undefined;
-  readonly auditLog: string | undefined;
+  readonly auditLogs: readonly string[];
   readonly acceptsLoss: boolean;
   readonly isDry: boolean;
 }
@@ -45,10 +45,9 @@ export interface RestoreRequest {
 interface Restore extends RestoreRequest {
   readonly manifest: Manifest;
   readonly setup: Setup;
+  readonly swap: DataSwap;
   readonly print: (line: string) => void;
 }
-
-const ACCEPT = 'add --accept-lost-changes and repeat them yourself';
 
 export async function runRestore(request: RestoreRequest, console: Console): Promise<void> {
   process.umask(0o077);
@@ -56,26 +55,22 @@ export async function runRestore(request: RestoreRequest, console: Console): Pro
   const folder = resolve(request.folder);
   const manifest = await readVerified(folder);
   const path = targetPath(request.directory);
-  const added = request.isDry ? [] : await addMissingSettings(folder, manifest, path);
-  if (added.length > 0) print(`Added to ${path} from the backup: ${added.join(', ')}.`);
   const settings = existsSync(join(path, ENVIRONMENT_FILE)) ? path : join(folder, SETUP);
   const setup = await readSetup(path, console, join(settings, ENVIRONMENT_FILE));
-  const { policyDir } = setup.server;
-  if (!request.isDry && policyDir && (await addMissingPolicy(folder, manifest, policyDir))) {
-    print(`Added the policy in ${policyDir} from the backup.`);
-  }
-  const restore = { ...request, folder, manifest, setup, print };
+  const swap = new DataSwap(setup.dataDir);
+  const restore = { ...request, folder, manifest, setup, swap, print };
   const allowExit = keepProcessAlive();
-  const isLocked = !request.isDry && existsSync(setup.dataDir);
-  const environment = {
-    dataDir: setup.dataDir,
-    fileSystem: systemFileSystem,
-    random: systemRandom,
-  };
+  let lock: DirectoryLock | undefined;
   try {
-    const lock = isLocked ? await lockDirectory(environment).catch(withAdvice) : undefined;
-    await restoreData(restore).finally(() => lock?.release());
+    if (!request.isDry) {
+      lock = await lockData(swap.dataDir);
+      await swap.recover();
+      lock ??= await lockData(swap.dataDir);
+      await addSettings(restore, path);
+    }
+    await restoreData(restore);
   } finally {
+    lock?.release();
     allowExit();
   }
 }
@@ -86,110 +81,99 @@ function targetPath(named: string | undefined): string {
   return setupPath(named ?? (isHere ? '.' : undefined));
 }
 
-function withAdvice(error: unknown): never {
-  if (!(error instanceof CodedError) || error.code !== 'directory_held') throw error;
-  throw new CodedError(error.code, `${error.message} Stop \`halo up\` first.`);
+async function lockData(dataDir: string): Promise<DirectoryLock | undefined> {
+  if (!existsSync(dataDir)) return undefined;
+  const environment = { dataDir, fileSystem: systemFileSystem, random: systemRandom };
+  return lockDirectory(environment).catch((error: unknown) => {
+    if (!(error instanceof CodedError) || error.code !== 'directory_held') throw error;
+    throw new CodedError(error.code, `${error.message} Stop \`halo up\` first.`);
+  });
+}
+
+async function addSettings({ folder, manifest, setup, print }: Restore, path: string) {
+  const added = await addMissingSettings(folder, manifest, path);
+  if (added.length > 0) print(`Added to ${path} from the backup: ${added.join(', ')}.`);
+  const { policyDir } = setup.server;
+  const isApart = policyDir !== null && !isBelow(policyDir, setup.dataDir);
+  if (isApart && (await addMissingPolicy(folder, manifest, policyDir))) {
+    print(`Added the policy in ${policyDir} from the backup.`);
+  }
+  for (const file of await addMissingFiles(folder, manifest, setup)) {
+    print(`Added ${file} from the backup.`);
+  }
 }
 
 async function restoreData(restore: Restore): Promise<void> {
-  const { folder, manifest, setup, print } = restore;
-  const keyFile = signingKeyOf(restore);
-  const { head, gaps } = await verifyData(folder, manifest, keyFile);
+  const { folder, manifest, setup, swap, print } = restore;
+  const keys = await signingKeysOf(restore);
+  const { head, gaps, notes } = await verifyData(folder, keys, manifest);
   print(`The backup of ${manifest.createdAt} is intact.`);
-  for (const gap of gaps) print(gap);
-  const keyring = parseKeyring(await readText(keyFile));
-  const later = await readLaterChanges(setup, restore.auditLog, head, keyring);
-  if (later.doubt !== undefined) {
-    const risk = `Kills and revocations since the backup may be undone: ${later.doubt}.`;
-    if (!restore.acceptsLoss && !restore.isDry) {
-      const advice = `Name a log that continues the backup with --audit-log, or ${ACCEPT}.`;
-      throw new CodedError('changes_unknown', `${risk} ${advice}`);
-    }
-    print(risk);
-    print('Every device that has enrolled or rotated its credential since then must enroll again.');
+  for (const line of [...gaps, ...notes, ...(await lackingFiles(restore))]) print(line);
+  const plan = await planRestore({ ...restore, head, keys, replaced: await swap.replaced() });
+  for (const line of historyLines(plan.history)) print(line);
+  if (plan.nextKeyId !== undefined) {
+    print(`The retired signing key ${plan.keyId} signs only the handover to ${plan.nextKeyId}.`);
   }
-  if (later.until !== undefined) print(`The audit log has the later changes until ${later.until}.`);
-  if (restore.isDry) {
-    for (const redo of later.redos) print(redoLine(await redoOne(redo)));
-    return;
-  }
-  const staged = `${setup.dataDir}.restoring`;
+  const foreseen = await Promise.all(plan.redos.map((redo) => redoOne(redo)));
+  const isStopped = riskText(plan.history, foreseen) !== undefined && !restore.acceptsLoss;
+  if (restore.isDry || isStopped) return report(restore, plan, foreseen);
   try {
-    await stage(restore, staged, later);
-    await swap(restore, staged);
-  } finally {
-    await rm(staged, { recursive: true, force: true });
+    await stageFiles(restore, swap.staged, plan.history.doubts.length === 0);
+    const { policyDir } = setup.server;
+    const policy = policyDir && existsSync(policyDir) ? policyDir : join(folder, POLICY);
+    const options = privateOptions(setup, swap.staged, policy);
+    await recordRestore(swap.staged, options, keys, plan);
+    const hasCalls = plan.redos.some(isRepeat);
+    report(restore, plan, hasCalls ? await reapply(options, plan.redos) : foreseen);
+    await publishArchives(setup, swap.staged);
+  } catch (error) {
+    await rm(swap.staged, { recursive: true, force: true });
+    throw error;
   }
+  const replaced = await swap.swap();
+  await publishCheckpoints(setup);
+  if (replaced !== undefined) print(`The replaced data is in ${replaced}.`);
+  print('Restored. Start Halos again.');
 }
 
-function signingKeyOf({ folder, setup, isDry }: Restore): string {
-  const own = setup.server.signingKeyFile;
-  // A dry run has not added the backup's secrets/ to the setup.
-  const notAdded = isDry ? [join(folder, SETUP, relative(setup.directory, own))] : [];
-  const found = [own, join(folder, DATA, basename(own)), ...notAdded].find(existsSync);
-  if (found !== undefined) return found;
+/** Throws if the restore would allow something that the operator has not accepted. */
+function report(restore: Restore, { history }: RestorePlan, outcomes: readonly RedoOutcome[]) {
+  const { print } = restore;
+  for (const outcome of outcomes) print(outcomeLine(outcome));
+  const risk = riskText(history, outcomes);
+  if (risk === undefined) return;
+  const hasDoubts = history.doubts.length > 0;
+  if (!restore.acceptsLoss && !restore.isDry) {
+    const advice = hasDoubts ? 'Name a log that has them with --audit-log, or add' : 'Add';
+    const message = `${risk} Nothing was restored. ${advice} ${ACCEPT} and repeat them yourself.`;
+    throw new CodedError('changes_unknown', message);
+  }
+  print(risk);
+  if (!hasDoubts) return;
+  print('Every device that has enrolled or rotated its credential since then must enroll again.');
+}
+
+async function signingKeysOf({ folder, manifest, setup }: Restore): Promise<SigningKeys> {
+  const own = resolve(setup.server.signingKeyFile);
+  const named = Object.entries(manifest.named ?? {});
+  const copies = [
+    ...named.flatMap(([id, copy]) => (id === SIGNING_KEY_ID ? copy : [])),
+    // Where release 1.1 has put it.
+    join(DATA, relative(setup.dataDir, own)),
+    join(SETUP, relative(setup.directory, own)),
+  ].filter((copy) => copy in manifest.files);
+  const retired = named.flatMap(([id, copy]) => (id.startsWith(RETIRED_KEY_ID) ? copy : []));
+  const inBackup = (copy: string): string => join(folder, copy);
+  const file = [own, ...copies.map(inBackup)].find(existsSync);
+  if (file !== undefined) return SigningKeys.read(file, [...copies, ...retired].map(inBackup));
   const message = `the backup has no keys, and ${own} is missing: put back your copy of secrets/`;
   throw new CodedError('signing_key_missing', message);
 }
 
-async function stage(restore: Restore, staged: string, later: LaterChanges): Promise<void> {
-  const { folder, manifest, setup, print } = restore;
-  await rm(staged, { recursive: true, force: true });
-  for (const path of filesIn(manifest, DATA)) {
-    await copyOne(join(folder, DATA, path), join(staged, path));
+async function lackingFiles({ manifest, setup }: Restore): Promise<string[]> {
+  const lacking = new Set<string>();
+  for await (const { id, path } of namedFiles(setup)) {
+    if (manifest.omitted?.includes(id) && !existsSync(path)) lacking.add(path);
   }
-  await keepOwnFiles(setup, staged, later);
-  const { policyDir } = setup.server;
-  const policy = policyDir && existsSync(policyDir) ? policyDir : join(folder, SETUP, 'policy');
-  const options = privateOptions(setup, staged, policy);
-  await recordRestore(staged, options);
-  const outcomes: RedoOutcome[] =
-    later.redos.length === 0 ? [] : await reapply(options, later.redos);
-  for (const outcome of outcomes) print(redoLine(outcome));
-  if (outcomes.some(hasFailed) && !restore.acceptsLoss) {
-    throw new CodedError(
-      'changes_unknown',
-      `some changes failed, so nothing was restored: ${ACCEPT}`,
-    );
-  }
-  if (setup.archiveDir === join(setup.dataDir, ARCHIVE_FOLDER)) return;
-  await copyNew(join(staged, ARCHIVE_FOLDER), setup.archiveDir, ARCHIVE_NAME_PATTERN);
-  if (existsSync(setup.archiveDir)) await syncTree(setup.archiveDir);
-  await rm(join(staged, ARCHIVE_FOLDER), { recursive: true, force: true });
-}
-
-/** Current keys win over the backup's, and later checkpoints show which records are lost. */
-async function keepOwnFiles(setup: Setup, staged: string, later: LaterChanges): Promise<void> {
-  const { dataDir } = setup;
-  const published = join(dataDir, CHECKPOINTS_NAME);
-  const isReadable = await checkpointFile(published)
-    .read()
-    .then(
-      () => true,
-      () => false,
-    );
-  const kept = [
-    ...keyFilesOf(setup),
-    ...(isReadable && later.doubt === undefined ? [published] : []),
-  ];
-  for (const path of kept) {
-    if (dirname(path) === dataDir && existsSync(path))
-      await copyOne(path, join(staged, basename(path)));
-  }
-}
-
-async function swap({ setup: { dataDir }, print }: Restore, staged: string): Promise<void> {
-  await syncTree(staged);
-  if (existsSync(dataDir)) {
-    const time = new Date(systemClock.wallMs()).toISOString().replaceAll(/[-:.]/g, '');
-    const kept = `${dataDir}.replaced-${time}`;
-    await rename(dataDir, kept).catch(({ code }: NodeJS.ErrnoException) => {
-      const message = `${dataDir} cannot be renamed (${code}): it must not be a mount point`;
-      throw new CodedError('data_dir_unusable', message);
-    });
-    print(`The replaced data is in ${kept}.`);
-  }
-  await rename(staged, dataDir);
-  await syncFolder(dirname(dataDir));
-  print('Restored. Start Halos again.');
+  return [...lacking].map((path) => `${path} is missing, and the backup has no keys: put it back.`);
 }

@@ -4,32 +4,30 @@ import { ARCHIVE_FOLDER } from '../../audit-format/format.js';
 import type { Console } from '../../command-line/console.js';
 import { UsageError } from '../../command-line/exit-codes.js';
 import type { ServeOptions } from '../../server/options.js';
-import { readUpOptions } from '../up/options.js';
+import { readUpOptions, type UpOptions } from '../up/options.js';
 
 export interface Setup {
   readonly directory: string;
   readonly dataDir: string;
   readonly archiveDir: string;
+  /** The archives are not in their default place. */
+  readonly hasOwnArchiveDir: boolean;
   readonly server: ServeOptions;
+  readonly paths: UpOptions['paths'];
 }
 
 const NO_FLAGS = { text: () => undefined, origin: (name: string) => name, on: () => false };
 
-/** The keys that the server creates, by default in the data directory. */
-export function keyFilesOf({ server }: Setup): string[] {
-  const { signingKeyFile, adminTokenFile, scimTokenFile, agents, connections } = server;
-  const files = [
-    signingKeyFile,
-    adminTokenFile,
-    scimTokenFile,
-    agents.keyFile,
-    connections.keyFile,
-  ];
-  return files.flatMap((path) => (path === null ? [] : resolve(path)));
+/** For a setup on either backend. */
+export async function readServerOptions(
+  path: string,
+  environment: Console['environment'],
+): Promise<ServeOptions> {
+  return (await readUpOptions(path, NO_FLAGS, { environment })).server;
 }
 
 export async function readSetup(path: string, console: Console, file?: string): Promise<Setup> {
-  const { directory, server } = await readUpOptions(path, NO_FLAGS, console, file);
+  const { directory, server, paths } = await readUpOptions(path, NO_FLAGS, console, file);
   if (server.backend.kind !== 'file') {
     throw new UsageError(
       'this setup stores its data in PostgreSQL: back up and restore the database with its own ' +
@@ -37,6 +35,7 @@ export async function readSetup(path: string, console: Console, file?: string): 
     );
   }
   const dataDir = resolve(server.backend.dataDir);
-  const archiveDir = server.auditRetention?.directory ?? join(dataDir, ARCHIVE_FOLDER);
-  return { directory, dataDir, archiveDir, server };
+  const usual = join(dataDir, ARCHIVE_FOLDER);
+  const archiveDir = resolve(paths['audit-archive-dir'] ?? usual);
+  return { directory, dataDir, archiveDir, hasOwnArchiveDir: archiveDir !== usual, server, paths };
 }

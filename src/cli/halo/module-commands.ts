@@ -1,5 +1,9 @@
 /** The `halo` commands of each module. */
-import { auditCommands, type WithChain } from '../../actors/audit/chain/commands.js';
+import {
+  type AuditTools,
+  auditCommands,
+  type WithChain,
+} from '../../actors/audit/chain/commands.js';
 import { ARCHIVES_COMMAND } from '../../actors/audit/retention/commands.js';
 import { decisionCommands, type WithDecisions } from '../../actors/control/decisions/commands.js';
 import { mandateCommands } from '../../actors/control/decisions/mandates/commands.js';
@@ -34,7 +38,11 @@ const withChain: WithChain = async (where, key, output, work) => {
   return oneShot.withChain(where, key, output, work);
 };
 
-const loadEventKinds = async () => (await import('../../server/modules.js')).AUDIT_EVENT_KINDS;
+const AUDIT_TOOLS: AuditTools = {
+  withChain,
+  handOver: async (...input) => (await import('../backup/signing-keys.js')).handOver(...input),
+  runRedo: async (...input) => (await import('../backup/redo/redo.js')).runRedo(...input),
+};
 
 /** In the order of the help text. Keyed by name, so that a missing module is a compile error. */
 export const MODULE_COMMANDS: Readonly<
@@ -54,7 +62,7 @@ export const MODULE_COMMANDS: Readonly<
   budgets: [BUDGET_COMMANDS],
   leader: [LEADER_COMMANDS],
   releases: [EXP_COMMANDS],
-  'audit-chainer': [auditCommands(withChain, loadEventKinds, [ARCHIVES_COMMAND])],
+  'audit-chainer': [auditCommands(AUDIT_TOOLS, [ARCHIVES_COMMAND])],
   // `halo audit sinks` and `halo audit archives` are in the audit group.
   'audit-export': [],
   retention: [],

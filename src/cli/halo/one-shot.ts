@@ -151,6 +151,10 @@ export async function commandEvidence(
     const message = `cannot read a signing key from ${signingKeyFile} (${whyUnreadable(error)})`;
     throw new CodedError('signing_key_missing', message);
   });
+  return evidenceWithKeys(signingKeyPem, checkpointFile);
+}
+
+export function evidenceWithKeys(signingKeyPem: string, checkpointFile: string): CommandEvidence {
   const data = {
     signingKeyPem,
     checkpointFile,

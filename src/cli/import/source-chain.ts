@@ -24,10 +24,19 @@ export async function requireWholeChain(
   options: Pick<ImportOptions, 'signingKeyFile' | 'checkpointFile'>,
   onProgress?: (progress: Progress) => void,
 ): Promise<void> {
-  const { head } = source;
-  if (head.seq < 0) return;
+  if (source.head.seq < 0) return;
   const keyring = await requireSigningKey(source, options.signingKeyFile);
-  const published = checkpointFile(options.checkpointFile);
+  await requireSignedChain(source, keyring, options.checkpointFile, onProgress);
+}
+
+export async function requireSignedChain(
+  source: StoppedStore,
+  keyring: Keyring,
+  checkpointPath: string,
+  onProgress?: (progress: Progress) => void,
+): Promise<void> {
+  const { head } = source;
+  const published = checkpointFile(checkpointPath);
   const chain = new ChainReader(source, await published.read());
   const pins = livePins(source, keyring);
   const verified = { pins, endsAtHead: true, head, removalKind: KIND_ARCHIVED };

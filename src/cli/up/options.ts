@@ -30,6 +30,8 @@ export interface UpOptions {
   readonly server: ServeOptions;
   /** The server's URL is known only once it listens. */
   readonly gateway: Omit<GatewayOptions, 'serverUrls'>;
+  /** The files and directories that options name, by option. */
+  readonly paths: Readonly<Record<string, string>>;
   readonly readyFile: string | null;
   /** Whether the setup has run before, and `--new-storage` is not given. */
   readonly needsData: boolean;
@@ -45,7 +47,7 @@ export function setupPath(named: string | undefined): string {
 export async function readUpOptions(
   path: string,
   flags: GivenOptions<string>,
-  { environment }: Console,
+  { environment }: Pick<Console, 'environment'>,
   file = join(path, ENVIRONMENT_FILE),
 ): Promise<UpOptions> {
   const directory = resolve(path);
@@ -81,8 +83,12 @@ export async function readUpOptions(
   const { readyFile } = server;
   // The first `halo up` writes the gateway's token, outside the storage.
   const needsData = !flags.on('new-storage') && existsSync(gateway.gatewayTokenFile);
+  const paths = SPECS.flatMap(({ name }) =>
+    /-(file|dir)$/.test(name) && text(name) !== undefined ? [[name, text(name)]] : [],
+  );
   return {
     directory,
+    paths: Object.fromEntries(paths),
     server: { ...server, dev: false, readyFile: null },
     gateway,
     readyFile,

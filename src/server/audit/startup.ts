@@ -26,7 +26,7 @@ export async function openServerEvidence(
   const { keyring, pem } = await openSigningKeyFile(signingKeyFile, makeSigningKey, random);
   await requireWritable(checkpointFile);
   const shared = sharedEvidenceNumbers();
-  return { keyring, data: { signingKeyPem: pem, checkpointFile, shared, replica } };
+  return { keyring, data: { signingKeyPem: pem, signingKeyFile, checkpointFile, shared, replica } };
 }
 
 /** Published checkpoints must be stored, so this fails at startup, not at the first checkpoint. */

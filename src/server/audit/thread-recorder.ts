@@ -21,11 +21,14 @@ import type { StoreEvidence } from '../../storage/open-store.js';
 import { StoreError } from '../../storage/store-error.js';
 import { ALLOWED, ENQUEUED } from '../../writes/audit-counters.js';
 import { type EvidenceRecorder, evidenceRecorder } from '../../writes/audit-recorder.js';
+import { keepRetiredKey } from './retired-keys.js';
 
 /** Plain data, which the main thread passes to each actor thread. */
 export interface ThreadEvidenceData {
   /** The text of `--signing-key-file`. */
   readonly signingKeyPem: string;
+  /** Where a rotation keeps the old key. A command, which keeps it itself, has none. */
+  readonly signingKeyFile?: string;
   readonly checkpointFile: string;
   /** Shared memory from `sharedEvidenceNumbers`. */
   readonly shared: Int32Array;
@@ -66,6 +69,9 @@ export function threadEvidence(
     chaining: {
       recorder,
       keyring,
+      keepKey: async (keyId) => {
+        if (data.signingKeyFile) await keepRetiredKey(data.signingKeyFile, pem, keyId, random);
+      },
       published: checkpointFile(data.checkpointFile),
       pool,
       enqueued: () => Atomics.load(shared, ENQUEUED),

@@ -48,6 +48,7 @@ import {
 } from './contract.js';
 import type { AuditChainerEnvironment } from './environment.js';
 import { Indexing } from './indexing.js';
+import { keepOldKey } from './old-key.js';
 import { auditProblems } from './problems.js';
 import { isAnotherChain, publishedAs, requirePublished, rewound } from './published.js';
 import { find, readPage, readTail } from './reading.js';
@@ -318,6 +319,7 @@ class AuditChainer implements ActorHandlers {
     const { published } = this.environment.chaining;
     if (kind === 'acceptRestore') return this.acceptRestore(input);
     await this.requirePublished();
+    if (kind === 'rotateKey') await keepOldKey(this.chain, this.environment);
     const record = await this.append(statementOf(kind, input));
     if (kind === 'checkpoint') {
       await published.add(publishedAs(record));

@@ -12,21 +12,31 @@ export const replicaAuditEvents = {
       removed: 'names of removed tokens',
     },
     sentence: 'Replica {replica} loaded changed admin tokens',
-    restore: CHANGES_NOTHING,
+    restore: {
+      reported: ({ data, isBackupToken = () => false }) => {
+        const names = [data['removed'] ?? [], data['replaced'] ?? []].flat().map(String);
+        return names.filter(isBackupToken).map((name) => ({
+          target: `admin token ${name}`,
+          what: `the old admin token ${name}`,
+          advice: 'is in the backup’s token file: remove it',
+          needsAcceptance: true,
+        }));
+      },
+    },
   },
   'server.started': {
     when: 'A replica started serving.',
     by: ['replica'],
     data: { replica: 'replica ID', version: 'Halos version', backend: '`file` or `postgres`' },
     sentence: 'Replica {replica} started with version {version}',
-    restore: CHANGES_NOTHING,
+    restore: { harmless: CHANGES_NOTHING },
   },
   'server.stopped': {
     when: 'A replica shut down gracefully. A killed replica records nothing.',
     by: ['replica'],
     data: { replica: 'replica ID', version: 'Halos version', backend: '`file` or `postgres`' },
     sentence: 'Replica {replica} stopped',
-    restore: CHANGES_NOTHING,
+    restore: { harmless: CHANGES_NOTHING },
   },
   'store.restored': {
     when: 'A running replica detected that storage was restored, or `halo restore` did that.',
@@ -37,7 +47,7 @@ export const replicaAuditEvents = {
       epoch: 'new epoch',
     },
     sentence: 'Storage was restored, as {replica} reported',
-    restore: CHANGES_NOTHING,
+    restore: { harmless: CHANGES_NOTHING },
   },
 } as const satisfies AuditEventTable;
 

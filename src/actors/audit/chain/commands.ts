@@ -32,9 +32,9 @@ import { isRecord } from '../../../runtime/json.js';
 import { systemClock } from '../../../runtime/time/clock.js';
 import { SINKS_COMMAND } from '../export/commands.js';
 import { exportAudit, fileSink } from './export-command.js';
-import { type LoadEventKinds, redoCommand } from './redo-command.js';
+import { type RunRedo, redoCommand } from './redo-command.js';
 import { statementRecord } from './schemas.js';
-import { type AuditSource, serverSource } from './source.js';
+import { type AuditSource, type Fields, serverSource } from './source.js';
 import { type TailRequest, tailAudit } from './tail-command.js';
 
 /** Opens the audit log without a server. Injected, so that this module does not load storage. */
@@ -44,6 +44,16 @@ export type WithChain = (
   output: Output,
   work: (source: AuditSource) => Promise<CommandOutput | undefined>,
 ) => Promise<CommandOutput | undefined>;
+
+/** Rotates the signing key without a server, and returns the record of that. */
+export type HandOver = (where: DataLocation, key: AuditKey, to?: string) => Promise<Fields>;
+
+/** The parts of the commands that need more than this module. */
+export interface AuditTools {
+  readonly withChain: WithChain;
+  readonly handOver: HandOver;
+  readonly runRedo: RunRedo;
+}
 
 /** Up to the server's maximum page size. */
 const TAIL_BOUNDS = { min: 1, max: 500 };
@@ -175,17 +185,37 @@ const CHECKPOINT: CommandSpec = {
   },
 };
 
-const ROTATE_KEY: CommandSpec = {
+const rotateKeyCommand = (handOver: HandOver): CommandSpec => ({
   usage: 'rotate-key',
   description: 'Switch to the next key in the signing key file, once every replica has it',
   options: [
     { name: 'to', value: 'KEY-ID', help: 'The key to switch to, if the file contains several' },
+    ...DATA_OPTIONS,
+    KEY_OPTION,
   ],
   prepare: ({ given }) => {
     const to = given.text('to');
-    return (api) => requestStatement(api, 'rotate-key', to === undefined ? {} : { nextKeyId: to });
+    const where = dataLocation(given);
+    if (where === undefined) {
+      if (given.text(KEY_OPTION.name) !== undefined) {
+        throw new UsageError('--signing-key-file requires direct access to storage');
+      }
+      return (api) =>
+        requestStatement(api, 'rotate-key', to === undefined ? {} : { nextKeyId: to });
+    }
+    const key = auditKey(where, given);
+    if (key === undefined) throw new UsageError('specify the keys with --signing-key-file');
+    return new Offline(async () => {
+      const record = await handOver(where, key, to);
+      return statementOutput({
+        seq: record['seq'],
+        hash: record['hash'],
+        at: record['at'],
+        record,
+      });
+    });
   },
-};
+});
 
 const ACCEPT_RESTORE: CommandSpec = {
   usage: 'accept-restore',
@@ -210,8 +240,7 @@ const ROTATE: CommandSpec = {
 
 /** `others` are the commands that modules which depend on this one add to the group. */
 export function auditCommands(
-  withChain: WithChain,
-  loadKinds: LoadEventKinds,
+  { withChain, handOver, runRedo }: AuditTools,
   others: readonly CommandSpec[],
 ): CommandGroup {
   return {
@@ -223,20 +252,26 @@ export function auditCommands(
       SINKS_COMMAND,
       ...others,
       CHECKPOINT,
-      ROTATE_KEY,
+      rotateKeyCommand(handOver),
       ACCEPT_RESTORE,
-      redoCommand(loadKinds),
+      redoCommand(runRedo),
       ROTATE,
     ],
   };
 }
 
+type StatementOutput = CommandOutput & { readonly value: { readonly record: unknown } };
+
 async function requestStatement(
   api: Api,
   name: string,
   body: Readonly<Record<string, unknown>> | undefined,
-): Promise<CommandOutput & { readonly value: { readonly record: unknown } }> {
-  const value = readAs(statementRecord, await api.post(`/api/v1/audit/${name}`, body ?? {}));
+): Promise<StatementOutput> {
+  return statementOutput(await api.post(`/api/v1/audit/${name}`, body ?? {}));
+}
+
+function statementOutput(response: unknown): StatementOutput {
+  const value = readAs(statementRecord, response);
   const { seq, hash, at, record } = value;
   const data = isRecord(record['data']) ? record['data'] : {};
   const facts: (readonly [string, string])[] = [

@@ -10,6 +10,8 @@ import type { EvidenceRecorder } from '../../../writes/audit-recorder.js';
 export interface ChainingEnvironment {
   readonly recorder: EvidenceRecorder;
   readonly keyring: Keyring;
+  /** Stores a key that is about to be replaced, for earlier backups. */
+  readonly keepKey?: (keyId: string) => Promise<void>;
   readonly published: PublishedCheckpoints;
   /** Checks signatures (`src/verify/signatures.ts`). */
   readonly pool: CpuPool;

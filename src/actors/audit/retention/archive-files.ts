@@ -71,7 +71,7 @@ export async function publishDraft(directory: string, archive: WrittenArchive): 
     const path = join(directory, name);
     const other = await hashFile(path);
     if (other === archive.sha256) continue;
-    await rename(path, `${path}.replaced-${other.slice(0, SUFFIX_DIGITS)}`);
+    await rename(path, replacedName(path, other));
   }
   await rename(draft, join(directory, archiveName(archive.from)));
 }
@@ -85,6 +85,10 @@ export async function isIntact(
   if (!existsSync(path) || (await hashFile(path)) !== sha256) return false;
   await syncFolder(directory);
   return true;
+}
+
+export function replacedName(path: string, sha256: string): string {
+  return `${path}.replaced-${sha256.slice(0, SUFFIX_DIGITS)}`;
 }
 
 export async function hashFile(path: string): Promise<string> {

@@ -15,14 +15,14 @@ export const retentionAuditEvents = {
     by: ['server'],
     data: range,
     sentence: 'Audit records {from} to {to} were archived in {file}',
-    restore: REPEATED,
+    restore: { harmless: REPEATED },
   },
   'audit.archive-deleted': {
     when: 'An archive reached the age at which it is deleted.',
     by: ['server'],
     data: range,
     sentence: 'Audit records {from} to {to} were deleted',
-    restore: REPEATED,
+    restore: { harmless: REPEATED },
   },
 } as const satisfies AuditEventTable;
 

@@ -1,5 +1,57 @@
 import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
-import { CHANGES_NOTHING, ONLY_GRANTS, postWithReason } from '../../../writes/redo.js';
+import {
+  apiCall,
+  CHANGES_NOTHING,
+  ONLY_GRANTS,
+  postVerb,
+  postWithReason,
+  type Redo,
+  type RedoEvent,
+  type Report,
+} from '../../../writes/redo.js';
+
+/** From the denial: enough to sign in, confirm and tell the agent. */
+export const CONFIRMATION_TTL_MS = 600_000;
+
+/** What an allowed call has used up must not be used again. */
+const useUpAgain: RedoEvent = ({ text, ageMs, isLost }) => {
+  if (text('decision') !== 'allow') return [];
+  const isRestored = (path: string): boolean => text(path) !== '' && !isLost(text(path));
+  const redos: Redo[] = [];
+  if (isRestored('approval')) {
+    redos.push(postVerb('decisions', text('approval'), 'withdraw', 'Redeemed before a restore.'));
+  }
+  if (isRestored('mandate.id')) {
+    const revocation = postVerb(
+      'mandates',
+      text('mandate.id'),
+      'revoke',
+      'A restore lost its uses.',
+    );
+    redos.push({ ...revocation, advice: 'done, because its uses are lost; sign it again' });
+  }
+  if (isRestored('hook.confirmation') && ageMs < CONFIRMATION_TTL_MS) {
+    const target = text('hook.confirmation');
+    const advice = 'allows its call once more, until it expires';
+    redos.push({ target, what: `the used confirmation ${target}`, advice, needsAcceptance: true });
+  }
+  return redos;
+};
+
+const eraseAgain: RedoEvent = ({ text }) => {
+  const filter = ['decision', 'user', 'session'].filter(text).map((name) => [name, text(name)]);
+  const what = `erase the commands of ${filter.map((pair) => pair.join(' ')).join(', ')}`;
+  const body = { reason: text('reason'), ...Object.fromEntries(filter) };
+  return [{ target: what, what, calls: [apiCall('post', ['commands', 'erase'], body)] }];
+};
+
+/** A restore keeps the policy directory, so this concerns a setup that has lost it. */
+const reportOldPolicy: RedoEvent<Report> = ({ text, backupPolicy }) => {
+  if (backupPolicy === undefined) return [];
+  const isOutdated = backupPolicy !== text('digest');
+  const advice = isOutdated ? 'is that of the backup, and was changed later: deploy it again' : '';
+  return [{ target: 'policy', what: 'the policy', advice, needsAcceptance: isOutdated }];
+};
 
 export const decisionAuditEvents = {
   'decision.made': {
@@ -30,7 +82,7 @@ export const decisionAuditEvents = {
         '`repository`; if it was confirmed in the console, the `confirmation`; otherwise null',
     },
     sentence: '{principal.id} asked to {action} on {resource.id}',
-    restore: 'The call has already run, or has been denied.',
+    restore: { repeated: useUpAgain },
   },
   'hook.missing': {
     when: 'A coding agent ran tools without its hook. Not repeated while the device is flagged.',
@@ -42,7 +94,7 @@ export const decisionAuditEvents = {
       session: 'the client’s session ID',
     },
     sentence: '{agent} ran tools without its hook on a device of {user}',
-    restore: 'The next check flags the device again.',
+    restore: { harmless: 'The next check flags the device again.' },
   },
   'commands.erased': {
     when: 'The text of commands is about to be erased from the activity log.',
@@ -54,21 +106,21 @@ export const decisionAuditEvents = {
       reason: 'stated reason',
     },
     sentence: '{by} erased commands from the activity log',
-    restore: 'The backup can contain the text. Run `halo command erase` again.',
+    restore: { repeated: eraseAgain },
   },
   'decision.approved': {
     when: 'A decision that required approval was approved.',
     by: ['admin', 'user'],
     data: { decision: 'decision ref', reason: 'stated reason' },
     sentence: '{by} approved an agent’s action',
-    restore: ONLY_GRANTS,
+    restore: { harmless: ONLY_GRANTS },
   },
   'decision.denied': {
     when: 'A decision that required approval was denied.',
     by: ['admin', 'user'],
     data: { decision: 'decision ref', reason: 'stated reason' },
     sentence: '{by} denied an agent’s action',
-    restore: 'The approval is pending again, which allows nothing.',
+    restore: { harmless: 'The approval is pending again, which allows nothing.' },
   },
   'decision.withdrawn': {
     when: 'An unredeemed approval or a pending approval request was withdrawn.',
@@ -82,14 +134,14 @@ export const decisionAuditEvents = {
     by: ['user'],
     data: { decision: 'ref of the denial', device: 'device ID' },
     sentence: '{by} confirmed a call of their coding agent',
-    restore: ONLY_GRANTS,
+    restore: { harmless: ONLY_GRANTS },
   },
   'decision.revealed': {
     when: 'An approver read the unmasked request of an approval.',
     by: ['admin', 'user'],
     data: { decision: 'decision ref' },
     sentence: '{by} revealed the masked values of an approval request',
-    restore: CHANGES_NOTHING,
+    restore: { harmless: CHANGES_NOTHING },
   },
   'policy.accepted': {
     when: 'A replica accepted a policy, at startup or after a change.',
@@ -100,7 +152,7 @@ export const decisionAuditEvents = {
       policies: 'number of policies',
     },
     sentence: 'Replica {replica} accepted a policy',
-    restore: 'Replicas read the policy directory again.',
+    restore: { reported: reportOldPolicy },
   },
   'policy.refused': {
     when: 'A replica rejected a policy. The last valid one stays active.',
@@ -112,7 +164,7 @@ export const decisionAuditEvents = {
       issues: 'up to 20 issues: `severity`, `code`, `file`, `line`, `column`, `message`',
     },
     sentence: 'Replica {replica} rejected a policy',
-    restore: CHANGES_NOTHING,
+    restore: { harmless: CHANGES_NOTHING },
   },
 } as const satisfies AuditEventTable;
 

@@ -1,15 +1,20 @@
 import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
-import { apiPath, type RedoEvent } from '../../../writes/redo.js';
+import { apiCall, type RedoEvent } from '../../../writes/redo.js';
 
 const GATEWAY = 'gateway ID';
 const GATEWAY_NAME = 'gateway name';
 const OLD_UNTIL = 'end of the overlap; null if there was none';
 
-const needsToken: RedoEvent = ({ text }) => ({
-  target: text('gateway'),
-  what: `gateway ${text('gateway')}`,
-  advice: 'needs a new token: halo gateway rotate',
-});
+/** The new token is lost, but the replaced one must not work again. */
+const rotateAgain: RedoEvent = ({ text }) => [
+  {
+    target: text('gateway'),
+    what: `gateway ${text('gateway')}`,
+    calls: [apiCall('post', ['gateways', text('gateway'), 'rotate'], { overlapSeconds: 0 })],
+    advice: 'needs a new token: halo gateway rotate',
+    ifGone: 'must be created again',
+  },
+];
 
 export const gatewayAuditEvents = {
   'gateway.created': {
@@ -17,39 +22,52 @@ export const gatewayAuditEvents = {
     by: ['admin', 'user'],
     data: { gateway: GATEWAY, name: GATEWAY_NAME },
     sentence: '{by} created gateway {name}',
-    restore: needsToken,
+    restore: {
+      reported: ({ text }) => [
+        {
+          target: text('gateway'),
+          what: `gateway ${text('gateway')}`,
+          advice: 'must be created again',
+          grants: true,
+        },
+      ],
+    },
   },
   'gateway.rotated': {
     when: 'A gateway’s token was rotated.',
     by: ['admin', 'user'],
     data: { gateway: GATEWAY, name: GATEWAY_NAME, oldWorksUntil: OLD_UNTIL },
     sentence: '{by} rotated the token of gateway {name}',
-    restore: needsToken,
+    restore: { repeated: rotateAgain },
   },
   'gateway.reissued': {
     when: 'A retried request replaced the token from the first response.',
     by: ['admin', 'user'],
     data: { gateway: GATEWAY, name: GATEWAY_NAME },
     sentence: '{by} replaced the token of gateway {name}',
-    restore: needsToken,
+    restore: { repeated: rotateAgain },
   },
   'gateway.voided': {
     when: 'An unused token was voided: its creator was deprovisioned or their admin role expired.',
     by: ['server'],
     data: { gateway: GATEWAY, name: GATEWAY_NAME, createdBy: 'the user who created the token' },
     sentence: 'Halos voided the unused token of gateway {name}',
-    restore: 'The server voids an unused token again.',
+    restore: { harmless: 'The server voids an unused token again.' },
   },
   'gateway.removed': {
     when: 'A gateway was permanently removed.',
     by: ['admin', 'user'],
     data: { gateway: GATEWAY, name: GATEWAY_NAME },
     sentence: '{by} removed gateway {name}',
-    restore: ({ text }) => ({
-      target: text('gateway'),
-      what: `remove gateway ${text('gateway')}`,
-      call: { method: 'delete', path: apiPath('gateways', text('gateway')), body: {} },
-    }),
+    restore: {
+      repeated: ({ text }) => [
+        {
+          target: text('gateway'),
+          what: `remove gateway ${text('gateway')}`,
+          calls: [apiCall('delete', ['gateways', text('gateway')])],
+        },
+      ],
+    },
   },
 } as const satisfies AuditEventTable;
 

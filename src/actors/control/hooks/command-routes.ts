@@ -73,9 +73,11 @@ const eraseCommands = defineRoute({
     let erased = 0;
     for (;;) {
       const count = await ask(calls).eraseCommands({ requestId: decision, user, session });
-      if (count === 0) return { status: 200, body: { erased, ref }, ref };
+      if (count === 0) break;
       erased += count;
     }
+    const { damagedFiles } = await ask(calls).reach();
+    return { status: 200, body: { erased, ref, damagedFiles }, ref };
   },
 });
 

@@ -1,5 +1,6 @@
 /** `halo command verify | erase`, for the text of allowed commands in the activity log. */
 import type { CommandGroup, CommandSpec } from '../../../command-line/command.js';
+import { printable } from '../../../command-line/console.js';
 import { UsageError } from '../../../command-line/exit-codes.js';
 import { readAs } from '../../../command-line/read-response.js';
 import { REASON_OPTION, reasonOf } from '../../../command-line/reason-option.js';
@@ -40,8 +41,11 @@ const ERASE: CommandSpec = {
     const body = { decision, user, session, reason: reasonOf(given) };
     return async (api) => {
       const value = readAs(erasedCommands, await api.post('/api/v1/commands/erase', body));
+      const damage = (value.damagedFiles ?? []).map(
+        (file) => `${printable(file)} is damaged, and can still contain the text: remove it.\n`,
+      );
       const text =
-        `Commands erased from the activity log: ${value.erased}.\n` +
+        `Commands erased from the activity log: ${value.erased}.\n${damage.join('')}` +
         'Text in the audit log and in backups stays, so rotate any secret that it contained.\n';
       return { value, text };
     };

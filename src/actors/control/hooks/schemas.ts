@@ -22,6 +22,7 @@ import {
   word,
   yesOrNo,
 } from '../../../http/schema/schema.js';
+import { damagedFiles } from '../../spending/calls/schemas.js';
 import { APPROVERS_MAX } from '../decisions/hooks/approvers.js';
 import { madeDecision } from '../decisions/schemas.js';
 import { actionFacts, project } from './facts.js';
@@ -102,4 +103,5 @@ export const verifiedCommand = fields({
 export const erasedCommands = fields({
   erased: count('The number of calls whose text was erased.'),
   ref: name('The ref of the erasure’s audit record.'),
+  damagedFiles,
 });

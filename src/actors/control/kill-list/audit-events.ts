@@ -1,29 +1,31 @@
-import { isRecord } from '../../../runtime/json.js';
 import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
-import { apiPath, type LostEvent, type RedoEvent } from '../../../writes/redo.js';
+import { apiCall, type LostEvent, type RedoEvent } from '../../../writes/redo.js';
 
 const TARGET = '`kind` and `id`';
 const VERSION = 'resulting kill list version';
 const EPOCH = 'epoch of that version';
 const KILL = 'the removed entry: `reason`, `by`, `at`, `expiresAt`';
 
-function killOf({ data }: LostEvent): { readonly target: string; readonly path: string } {
-  const { kind, id } = isRecord(data['target']) ? data['target'] : {};
-  const words = [kind, id].map((word) => (typeof word === 'string' ? word : ''));
-  return { target: words.join('/'), path: apiPath('kill-list', ...words) };
+function killOf({ text }: LostEvent): { readonly target: string; readonly path: string[] } {
+  const words = [text('target.kind'), text('target.id')];
+  return { target: words.join('/'), path: ['kill-list', ...words] };
 }
 
 const killAgain: RedoEvent = (event) => {
   const { target, path } = killOf(event);
-  const expiresAt = event.text('expiresAt');
-  if (Date.parse(expiresAt) <= event.nowMs) return { target, what: '' };
-  const body = { reason: event.data['reason'], ...(expiresAt === '' ? {} : { expiresAt }) };
-  return { target, what: `kill ${target}`, call: { method: 'put', path, body } };
+  const reason = event.text('reason');
+  const expiresAt = event.text('expiresAt') || undefined;
+  if (Date.parse(expiresAt ?? '') <= event.nowMs) {
+    // Even a kill that has ended voids the mandates from before it.
+    const calls = [apiCall('put', path, { reason }), apiCall('delete', path)];
+    return [{ target, what: `repeat the expired kill of ${target}`, calls, grants: true }];
+  }
+  return [{ target, what: `kill ${target}`, calls: [apiCall('put', path, { reason, expiresAt })] }];
 };
 
 const liftAgain: RedoEvent = (event) => {
   const { target, path } = killOf(event);
-  return { target, what: `lift ${target}`, call: { method: 'delete', path, body: {} } };
+  return [{ target, what: `lift ${target}`, calls: [apiCall('delete', path)], grants: true }];
 };
 
 export const killListAuditEvents = {
@@ -41,21 +43,21 @@ export const killListAuditEvents = {
       epoch: EPOCH,
     },
     sentence: '{by} killed {target.kind} {target.id}',
-    restore: killAgain,
+    restore: { repeated: killAgain },
   },
   'kill-list.lifted': {
     when: 'A kill was lifted.',
     by: ['admin', 'user'],
     data: { target: TARGET, lifted: KILL, version: VERSION, epoch: EPOCH },
     sentence: '{by} lifted the kill of {target.kind} {target.id}',
-    restore: liftAgain,
+    restore: { repeated: liftAgain },
   },
   'kill-list.expired': {
     when: 'A kill expired.',
     by: ['server'],
     data: { target: TARGET, lifted: KILL, version: VERSION, epoch: EPOCH },
     sentence: 'The kill of {target.kind} {target.id} expired',
-    restore: liftAgain,
+    restore: { repeated: liftAgain },
   },
 } as const satisfies AuditEventTable;
 

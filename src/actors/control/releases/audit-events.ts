@@ -1,4 +1,29 @@
 import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
+import { apiCall, REDO_REASON, type RedoEvent } from '../../../writes/redo.js';
+
+/** The command that has each effect. The controller repeats the other steps of a run. */
+const COMMANDS: Readonly<Record<string, string>> = {
+  'rolled-back': 'rollback',
+  paused: 'pause',
+  resumed: 'resume',
+  restarted: 'restart',
+};
+
+const commandAgain: RedoEvent = ({ text }) => {
+  const command = COMMANDS[text('event')];
+  if (command === undefined) return [];
+  const target = `${text('kind')} ${text('name')}`;
+  const body = { reason: text('reason') || REDO_REASON };
+  return [
+    {
+      target,
+      what: `${command} ${target}`,
+      calls: [apiCall('post', [`${text('kind')}s`, text('name'), command], body)],
+      grants: command === 'resume' || command === 'restart',
+      ifGone: 'must be repeated if releases.yaml starts it again',
+    },
+  ];
+};
 
 export const releaseAuditEvents = {
   'release.configured': {
@@ -6,7 +31,7 @@ export const releaseAuditEvents = {
     by: ['server'],
     data: { release: 'release ID', current: 'its `current`; null if it was removed' },
     sentence: 'Halos applied the configuration of release {release}',
-    restore: 'The controller applies `releases.yaml` again.',
+    restore: { harmless: 'The controller applies `releases.yaml` again.' },
   },
   'release.changed': {
     when: 'An experiment or rollout changed state, automatically or on command.',
@@ -26,7 +51,7 @@ export const releaseAuditEvents = {
       reason: 'stated reason, or the controller’s',
     },
     sentence: '{by} changed {kind} {name}: {event}',
-    restore: 'The controller resumes the run from its restored state.',
+    restore: { repeated: commandAgain },
   },
 } as const satisfies AuditEventTable;
 

@@ -1,7 +1,7 @@
 /** Audit events for agent tokens. They hold token IDs, never tokens. */
 
 import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
-import { apiPath } from '../../../writes/redo.js';
+import { apiCall } from '../../../writes/redo.js';
 
 export const agentAuditEvents = {
   'agent-token.issued': {
@@ -19,22 +19,22 @@ export const agentAuditEvents = {
       renewal: 'whether a holder proof renewed an earlier token',
     },
     sentence: '{by} obtained a token for agent {agent}',
-    restore: 'A token is verified by its signature, and is not stored.',
+    restore: { harmless: 'A token is verified by its signature, and is not stored.' },
   },
   'agent-token.revoked': {
     when: 'An agent token and its descendants were revoked.',
     by: ['admin', 'user'],
     data: { jti: 'token ID', reason: 'reason' },
     sentence: '{by} revoked agent token {jti}',
-    restore: ({ text }) => ({
-      target: `agent token ${text('jti')}`,
-      what: `revoke agent token ${text('jti')}`,
-      call: {
-        method: 'put',
-        path: apiPath('revocations', text('jti')),
-        body: { reason: text('reason') },
-      },
-    }),
+    restore: {
+      repeated: ({ text }) => [
+        {
+          target: `agent token ${text('jti')}`,
+          what: `revoke agent token ${text('jti')}`,
+          calls: [apiCall('put', ['revocations', text('jti')], { reason: text('reason') })],
+        },
+      ],
+    },
   },
 } as const satisfies AuditEventTable;
 

@@ -1,7 +1,7 @@
 /** Audit events for API keys. They hold key IDs, never keys. */
 
 import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
-import { apiPath } from '../../../writes/redo.js';
+import { apiCall } from '../../../writes/redo.js';
 
 export const apiKeyAuditEvents = {
   'api-key.created': {
@@ -16,22 +16,31 @@ export const apiKeyAuditEvents = {
       expiresAt: 'expiration time',
     },
     sentence: '{by} created the API key {name} for {user}',
-    restore: ({ text }) => ({
-      target: text('key'),
-      what: `${text('key')} of ${text('user')}`,
-      advice: 'must be created again',
-    }),
+    restore: {
+      reported: ({ text }) => [
+        {
+          target: text('key'),
+          what: `${text('key')} of ${text('user')}`,
+          advice: 'must be created again',
+          grants: true,
+        },
+      ],
+    },
   },
   'api-key.revoked': {
     when: 'An API key was revoked.',
     by: ['admin', 'user'],
     data: { key: 'key ID', user: 'its user', name: 'name' },
     sentence: '{by} revoked the API key {name} of {user}',
-    restore: ({ text }) => ({
-      target: text('key'),
-      what: `revoke ${text('key')}`,
-      call: { method: 'delete', path: apiPath('api-keys', text('key')), body: {} },
-    }),
+    restore: {
+      repeated: ({ text }) => [
+        {
+          target: text('key'),
+          what: `revoke ${text('key')}`,
+          calls: [apiCall('delete', ['api-keys', text('key')])],
+        },
+      ],
+    },
   },
 } as const satisfies AuditEventTable;
 

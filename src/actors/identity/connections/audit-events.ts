@@ -1,6 +1,6 @@
 /** Audit events for connections to MCP servers. They hold names and URLs, never tokens. */
 import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
-import { apiPath } from '../../../writes/redo.js';
+import { apiCall } from '../../../writes/redo.js';
 
 export const connectionAuditEvents = {
   'connection.created': {
@@ -14,11 +14,16 @@ export const connectionAuditEvents = {
       scope: 'the granted scopes, if known',
     },
     sentence: '{by} connected to {server}',
-    restore: ({ text }) => ({
-      target: `connection ${text('server')} ${text('user')}`,
-      what: `the connection of ${text('user')} to ${text('server')}`,
-      advice: 'must be made again',
-    }),
+    restore: {
+      reported: ({ text }) => [
+        {
+          target: `connection ${text('server')} ${text('user')}`,
+          what: `the connection of ${text('user')} to ${text('server')}`,
+          advice: 'must be made again',
+          grants: true,
+        },
+      ],
+    },
   },
   'connection.ended': {
     when: 'A user’s tokens for an MCP server were deleted.',
@@ -29,15 +34,15 @@ export const connectionAuditEvents = {
       cause: '`disconnected`, `deprovisioned`, `rejected` or `expired`',
     },
     sentence: '{by} ended the connection of {user} to {server} ({cause})',
-    restore: ({ text }) => ({
-      target: `connection ${text('server')} ${text('user')}`,
-      what: `disconnect ${text('user')} from ${text('server')}`,
-      call: {
-        method: 'delete',
-        path: apiPath('users', text('user'), 'connections', text('server')),
-        body: {},
-      },
-    }),
+    restore: {
+      repeated: ({ text }) => [
+        {
+          target: `connection ${text('server')} ${text('user')}`,
+          what: `disconnect ${text('user')} from ${text('server')}`,
+          calls: [apiCall('delete', ['users', text('user'), 'connections', text('server')])],
+        },
+      ],
+    },
   },
 } as const satisfies AuditEventTable;
 

@@ -1,16 +1,50 @@
 import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
-import { apiPath, ONLY_GRANTS, postWithReason, type RedoEvent } from '../../../writes/redo.js';
+import {
+  apiCall,
+  type LostEvent,
+  ONLY_GRANTS,
+  postWithReason,
+  type Redo,
+  type RedoEvent,
+  type Repeat,
+} from '../../../writes/redo.js';
 
 const DEVICE = 'device ID';
 const USER = 'device owner';
 const MINTED_IN = 'ref of the `enrollment-token.minted` event that identifies the token';
 const OLD_UNTIL = 'end of the overlap; null if there was none';
 
-const enrollAgain: RedoEvent = ({ text }) => ({
-  target: text('device'),
-  what: `${text('device')} of ${text('user')}`,
-  advice: 'must enroll again',
-});
+const ENROLL_AGAIN = 'must enroll again';
+/** One day: enough to hand a token over, but a forgotten one soon expires. */
+export const TOKEN_TTL_SECONDS_MAX = 86_400;
+
+function voidTokens(user: string): Repeat {
+  return {
+    target: `tokens of ${user}`,
+    what: `void the enrollment tokens of ${user}`,
+    calls: [apiCall('post', ['enrollment-tokens', 'void'], { user })],
+  };
+}
+
+function deviceOf({ text }: LostEvent): Pick<Redo, 'target' | 'what'> {
+  return { target: text('device'), what: `${text('device')} of ${text('user')}` };
+}
+
+/** A token that the restored data has is unused there. */
+const undoEnrollment: RedoEvent = (event) => {
+  const { text, by, ageMs, isLost } = event;
+  const report = { ...deviceOf(event), advice: ENROLL_AGAIN, grants: true };
+  const isTokenGone = isLost(by.id) || ageMs > TOKEN_TTL_SECONDS_MAX * 1_000;
+  return isTokenGone ? [report] : [report, voidTokens(text('user'))];
+};
+
+/** The new credential is lost, but the replaced one must not work again. */
+const rotateAgain: RedoEvent = (event) => {
+  const rotation = apiCall('post', ['devices', event.text('device'), 'rotate'], {
+    overlapSeconds: 0,
+  });
+  return [{ ...deviceOf(event), calls: [rotation], advice: ENROLL_AGAIN }];
+};
 
 export const deviceAuditEvents = {
   'enrollment-token.minted': {
@@ -18,7 +52,7 @@ export const deviceAuditEvents = {
     by: ['admin', 'user'],
     data: { user: 'user who can enroll a device with it', expiresAt: 'expiration time' },
     sentence: '{by} created an enrollment token for {user}',
-    restore: ONLY_GRANTS,
+    restore: { harmless: ONLY_GRANTS },
   },
   'enrollment-token.reissued': {
     when: 'A retried request replaced the token from the first response.',
@@ -29,22 +63,14 @@ export const deviceAuditEvents = {
       mintedIn: MINTED_IN,
     },
     sentence: '{by} replaced an enrollment token for {user}',
-    restore: ONLY_GRANTS,
+    restore: { harmless: ONLY_GRANTS },
   },
   'enrollment-tokens.voided': {
     when: 'All of a user’s enrollment tokens were voided.',
     by: ['admin', 'user'],
     data: { user: 'user name', voidedUpTo: 'tokens issued up to this time are void' },
     sentence: '{by} voided the enrollment tokens of {user}',
-    restore: ({ text }) => ({
-      target: `tokens of ${text('user')}`,
-      what: `void the enrollment tokens of ${text('user')}`,
-      call: {
-        method: 'post',
-        path: apiPath('enrollment-tokens', 'void'),
-        body: { user: text('user') },
-      },
-    }),
+    restore: { repeated: ({ text }) => [voidTokens(text('user'))] },
   },
   'device.enrolled': {
     when: 'A device enrolled with an enrollment token.',
@@ -57,14 +83,14 @@ export const deviceAuditEvents = {
       deviceKey: 'public key in base64url, if provided',
     },
     sentence: '{user} enrolled device {name}',
-    restore: enrollAgain,
+    restore: { repeated: undoEnrollment },
   },
   'device.enrolled-again': {
     when: 'A retried enrollment replaced the credential from the first response.',
     by: ['enrollment-token'],
     data: { device: DEVICE, user: USER },
     sentence: 'A retried enrollment replaced the credential of a device of {user}',
-    restore: 'The enrollment that it repeats is reported.',
+    restore: { harmless: 'The enrollment that it repeats is reported.' },
   },
   'device.revoked': {
     when: 'A device was permanently revoked, directly or by deprovisioning its user.',
@@ -78,14 +104,14 @@ export const deviceAuditEvents = {
     by: ['admin', 'user', 'device'],
     data: { device: DEVICE, user: USER, oldWorksUntil: OLD_UNTIL },
     sentence: '{by} rotated the credential of a device of {user}',
-    restore: enrollAgain,
+    restore: { repeated: rotateAgain },
   },
   'device.reissued': {
     when: 'A retried rotation replaced the credential from the first response.',
     by: ['admin', 'user', 'device'],
     data: { device: DEVICE, user: USER },
     sentence: '{by} retried a credential rotation for a device of {user}',
-    restore: enrollAgain,
+    restore: { repeated: rotateAgain },
   },
 } as const satisfies AuditEventTable;
 

@@ -18,6 +18,7 @@ import {
 import { fieldProblem } from '../../../http/schema/validation.js';
 import { idempotencyProblems } from '../../../writes/idempotency-problems.js';
 import { directoryProblems } from '../directory/problems.js';
+import { TOKEN_TTL_SECONDS_MAX } from './audit-events.js';
 import { devices } from './contract.js';
 import { enrollmentProofMessage } from './ed25519-proof.js';
 import { deviceProblems } from './problems.js';
@@ -30,8 +31,6 @@ declare module '../../../http/routes/route.js' {
   }
 }
 
-/** One day: enough to hand a token over, but a forgotten one soon expires. */
-const TOKEN_TTL_SECONDS_MAX = 86_400;
 /** One hour, enough to set up a device right away. */
 const TOKEN_TTL_SECONDS_DEFAULT = 3600;
 

@@ -1,5 +1,12 @@
 import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
-import { apiPath, CHANGES_NOTHING, type RedoEvent } from '../../../writes/redo.js';
+import {
+  apiCall,
+  CHANGES_NOTHING,
+  postVerb,
+  type RedoEvent,
+  type Report,
+  type RestoreRule,
+} from '../../../writes/redo.js';
 
 const BY_SERVICE = ['directory-service'];
 const ID = 'SCIM ID';
@@ -7,23 +14,37 @@ const GENERATION = 'the user’s generation; credentials from older generations 
 
 const BY_SCIM = 'The identity provider provisions it again.';
 
-function changeUser(verb: 'deprovision' | 'reinstate'): RedoEvent {
-  return ({ text }) => ({
-    target: `user/${text('user')}`,
-    what: `${verb} ${text('user')}`,
-    call: {
-      method: 'post',
-      path: apiPath('users', text('user'), verb),
-      body: { reason: text('reason') },
+function changeUser(verb: 'deprovision' | 'reinstate'): RestoreRule {
+  return {
+    repeated: ({ text }) => {
+      const change = postVerb('users', text('user'), verb, text('reason'));
+      return [{ ...change, target: `user/${text('user')}`, grants: verb === 'reinstate' }];
     },
-  });
+  };
 }
 
-const provisionAgain: RedoEvent = ({ text }) => ({
-  target: `group/${text('id')}`,
-  what: `group ${text('group')}`,
-  advice: 'must be provisioned again by the identity provider',
-});
+const relinkAgain: RedoEvent = ({ text, data }) => {
+  const body = { reason: text('reason'), to: data['to'] ?? undefined };
+  return [
+    {
+      target: `identity of ${text('user')}`,
+      what: `relink ${text('user')}`,
+      calls: [apiCall('post', ['users', text('user'), 'relink'], body)],
+      ifGone: 'must be relinked again: halo user relink',
+    },
+  ];
+};
+
+/** Only a SCIM client can change a group. Joining one can forbid something, as can leaving it. */
+const provisionAgain: RedoEvent<Report> = ({ text, data }) => {
+  const changes = ['added', 'removed'].flatMap((field) => {
+    const users = [data[field] ?? []].flat();
+    return users.length === 0 ? [] : ` (${field}: ${users.join(', ')})`;
+  });
+  const what = `group ${text('group')}${changes.join('')}`;
+  const advice = 'must be provisioned again by the identity provider';
+  return [{ target: what, what, advice, needsAcceptance: true }];
+};
 
 export const directoryAuditEvents = {
   'user.deprovisioned': {
@@ -45,32 +66,36 @@ export const directoryAuditEvents = {
     by: ['admin', 'user'],
     data: { user: 'user name', signedOut: 'sign-out counter; older sessions are invalid' },
     sentence: '{by} signed {user} out everywhere',
-    restore: ({ text }) => ({
-      target: `sessions of ${text('user')}`,
-      what: `end the sessions of ${text('user')}`,
-      call: { method: 'post', path: apiPath('sessions', 'revoke'), body: { user: text('user') } },
-    }),
+    restore: {
+      repeated: ({ text }) => [
+        {
+          target: `sessions of ${text('user')}`,
+          what: `end the sessions of ${text('user')}`,
+          calls: [apiCall('post', ['sessions', 'revoke'], { user: text('user') })],
+        },
+      ],
+    },
   },
   'user.provisioned': {
     when: 'A SCIM client created a user.',
     by: BY_SERVICE,
     data: { user: 'user name', id: 'SCIM ID' },
     sentence: '{by} provisioned {user}',
-    restore: BY_SCIM,
+    restore: { harmless: BY_SCIM },
   },
   'user.renamed': {
     when: 'A SCIM client renamed a user. The old name is deprovisioned.',
     by: BY_SERVICE,
     data: { user: 'user name', before: 'previous name' },
     sentence: '{by} renamed {before} to {user}',
-    restore: BY_SCIM,
+    restore: { harmless: 'Deprovisioning the old name is an event of its own.' },
   },
   'user.name-linked': {
     when: 'A known identity appeared under another name. Revocations now apply to all its names.',
     by: ['user', 'directory-service', 'server'],
     data: { user: 'the new name', names: 'the names that the identity already had' },
     sentence: '{user} was linked to a known identity',
-    restore: 'The next sign-in links the name again.',
+    restore: { harmless: 'The next sign-in links the name again.' },
   },
   'user.relinked': {
     when: 'A user name was released from its identity, and its sessions and devices were ended.',
@@ -82,24 +107,21 @@ export const directoryAuditEvents = {
       reason: 'the reason given',
     },
     sentence: '{by} released {user} from its identity',
-    restore: ({ text }) => {
-      const target = `the sign-in of ${text('user')}`;
-      return { target, what: target, advice: 'must be relinked again: halo user relink' };
-    },
+    restore: { repeated: relinkAgain },
   },
   'directory-group.created': {
     when: 'A SCIM client created a group.',
     by: BY_SERVICE,
     data: { group: 'group name', id: ID },
     sentence: '{by} created group {group}',
-    restore: BY_SCIM,
+    restore: { harmless: BY_SCIM },
   },
   'directory-group.renamed': {
     when: 'A SCIM client renamed a group.',
     by: BY_SERVICE,
     data: { group: 'group name', id: ID, before: 'previous name' },
     sentence: '{by} renamed group {before} to {group}',
-    restore: provisionAgain,
+    restore: { reported: provisionAgain },
   },
   'directory-group.members-changed': {
     when: 'A SCIM client added or removed group members.',
@@ -111,28 +133,37 @@ export const directoryAuditEvents = {
       removed: 'up to 100 users per record',
     },
     sentence: '{by} changed the members of {group}',
-    restore: provisionAgain,
+    restore: { reported: provisionAgain },
   },
   'directory-group.deleted': {
     when: 'A SCIM client deleted a group.',
     by: BY_SERVICE,
     data: { group: 'group name', id: ID },
     sentence: '{by} deleted group {group}',
-    restore: provisionAgain,
+    restore: { reported: provisionAgain },
   },
   'directory.required-set': {
     when: 'The requirement that users be provisioned through SCIM was turned on or off.',
     by: ['admin', 'user'],
     data: { required: 'whether unprovisioned users are denied' },
     sentence: '{by} set the SCIM provisioning requirement to {required}',
-    restore: 'It is a setting, which an administrator sets again.',
+    restore: {
+      repeated: ({ data: { required } }) => [
+        {
+          target: 'SCIM requirement',
+          what: `${required ? 'require' : 'stop requiring'} SCIM provisioning`,
+          calls: [apiCall('put', ['directory'], { required })],
+          grants: !required,
+        },
+      ],
+    },
   },
   'directory.mass-removal': {
     when: 'SCIM clients removed over 10% of a directory of 50 or more users in 10 minutes.',
     by: ['server'],
     data: { removed: 'number of removed users', of: 'total number of users' },
     sentence: 'SCIM clients removed {removed} of {of} users within 10 minutes',
-    restore: CHANGES_NOTHING,
+    restore: { harmless: CHANGES_NOTHING },
   },
 } as const satisfies AuditEventTable;
 

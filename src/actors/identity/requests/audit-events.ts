@@ -1,5 +1,5 @@
 import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
-import { apiPath, ONLY_GRANTS, type RedoEvent } from '../../../writes/redo.js';
+import { ONLY_GRANTS, postVerb, type RedoEvent } from '../../../writes/redo.js';
 
 const WHAT = {
   request: 'request ID',
@@ -8,15 +8,11 @@ const WHAT = {
   item: 'requested item',
 } as const;
 
-const endAgain: RedoEvent = ({ text, isByServer }) => {
-  // The server applies the same limits again.
-  if (isByServer) return undefined;
-  const path = apiPath('requests', text('request'), 'end');
-  return {
-    target: text('request'),
-    what: `revoke ${text('kind')} ${text('item')} from ${text('user')}`,
-    call: { method: 'post', path, body: { reason: text('reason') } },
-  };
+const endAgain: RedoEvent = ({ text, by }) => {
+  // The cause is repeated, so the server ends it again.
+  if (by.type === 'server') return [];
+  const ending = postVerb('requests', text('request'), 'end', text('reason'));
+  return [{ ...ending, what: `revoke ${text('kind')} ${text('item')} from ${text('user')}` }];
 };
 
 export const requestAuditEvents = {
@@ -30,28 +26,28 @@ export const requestAuditEvents = {
       raise: 'for more budget: `subject`, `amount` and `unit`; otherwise null',
     },
     sentence: '{user} requested {kind} {item}',
-    restore: ONLY_GRANTS,
+    restore: { harmless: ONLY_GRANTS },
   },
   'access-request.approved': {
     when: 'An access request was approved.',
     by: ['user', 'admin'],
     data: { ...WHAT, endsAt: 'expiration time', reason: 'stated reason' },
     sentence: '{by} approved {kind} {item} for {user}',
-    restore: ONLY_GRANTS,
+    restore: { harmless: ONLY_GRANTS },
   },
   'access-request.denied': {
     when: 'An access request was denied.',
     by: ['user', 'admin'],
     data: { ...WHAT, reason: 'stated reason' },
     sentence: '{by} denied {kind} {item} to {user}',
-    restore: 'The request is pending again, which grants nothing.',
+    restore: { harmless: 'The request is pending again, which grants nothing.' },
   },
   'access-request.ended': {
     when: 'Temporary access was revoked, expired, or ended by deprovisioning the user.',
     by: ['user', 'device', 'admin', 'server'],
     data: { ...WHAT, reason: 'stated reason' },
     sentence: '{by} ended the access of {user} to {kind} {item}',
-    restore: endAgain,
+    restore: { repeated: endAgain },
   },
 } as const satisfies AuditEventTable;
 

@@ -1,17 +1,39 @@
 import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
-import { apiPath, ONLY_GRANTS, type RedoEvent } from '../../../writes/redo.js';
+import { apiCall, ONLY_GRANTS, type RedoEvent, type Report } from '../../../writes/redo.js';
 
 const SESSION = 'session ID';
 
-const endAgain: RedoEvent = ({ text, isByServer }) => {
-  // The server applies the same limits again.
-  if (isByServer) return undefined;
+/** Long enough to copy a sign-in link to a browser. */
+export const LINK_MS = 10 * 60_000;
+
+const endAgain: RedoEvent = ({ text }) => {
   const sessionId = text('session');
-  return {
-    target: sessionId,
-    what: `end ${sessionId} of ${text('user')}`,
-    call: { method: 'post', path: apiPath('sessions', 'revoke'), body: { sessionId } },
-  };
+  const calls = [apiCall('post', ['sessions', 'revoke'], { sessionId })];
+  return [{ target: sessionId, what: `end ${sessionId} of ${text('user')}`, calls }];
+};
+
+/** An extension replaces the one before it, which can have been longer. */
+const extendAgain: RedoEvent = ({ text }) => {
+  const body = (nowMs: number) => ({
+    seconds: Math.max(0, Math.floor((Date.parse(text('until')) - nowMs) / 1_000)),
+    reason: text('reason'),
+  });
+  const calls = [apiCall('post', ['sessions', 'extend'], body)];
+  const what = `extend the sign-ins until ${text('until')}`;
+  return [{ target: 'sign-ins', what, calls, grants: true }];
+};
+
+const reportUsedLink: RedoEvent<Report> = ({ text, ageMs, isLost }) => {
+  if (ageMs > LINK_MS || isLost(text('link'))) return [];
+  const what = `a used sign-in link of ${text('user')}`;
+  const advice = 'works once more, until it expires';
+  return [{ target: text('link'), what, advice, needsAcceptance: true }];
+};
+
+const reportSignIn: RedoEvent<Report> = ({ text }) => {
+  const what = `the sign-in of ${text('user')}`;
+  const advice = 'is lost, and the groups of the one before it apply until the next';
+  return [{ target: what, what, advice, grants: true }];
 };
 
 export const sessionAuditEvents = {
@@ -24,14 +46,14 @@ export const sessionAuditEvents = {
       expiresAt: 'expiration time',
     },
     sentence: '{by} created a sign-in link for {user}',
-    restore: ONLY_GRANTS,
+    restore: { harmless: ONLY_GRANTS },
   },
   'login-link.used': {
     when: 'A user signed in with a link.',
     by: ['user'],
     data: { link: 'ref of its `login-link.created` event', session: SESSION, user: 'user name' },
     sentence: '{user} used a sign-in link',
-    restore: ONLY_GRANTS,
+    restore: { reported: reportUsedLink },
   },
   'session.started': {
     when: 'A user signed in.',
@@ -42,14 +64,14 @@ export const sessionAuditEvents = {
       provider: 'issuer of the identity provider, or null',
     },
     sentence: '{user} signed in',
-    restore: ONLY_GRANTS,
+    restore: { reported: reportSignIn },
   },
   'sign-ins.extended': {
     when: 'All devices were allowed to work without a new sign-in for a time.',
     by: ['admin', 'user', 'server'],
     data: { until: 'expiration time', reason: 'stated reason' },
     sentence: '{by} extended the sign-ins of all users',
-    restore: ONLY_GRANTS,
+    restore: { repeated: extendAgain },
   },
   'session.ended': {
     when: 'A session was ended before it expired.',
@@ -60,7 +82,7 @@ export const sessionAuditEvents = {
       how: '`signed-out`, `revoked`, `at-the-provider`, or `too-many` (oldest session evicted)',
     },
     sentence: '{by} ended a session of {user}',
-    restore: endAgain,
+    restore: { repeated: endAgain },
   },
 } as const satisfies AuditEventTable;
 

@@ -6,7 +6,7 @@ export const leaderAuditEvents = {
     by: ['admin', 'user'],
     data: { lease: 'lease name', holder: 'lease holder', term: 'fencing token of the term to end' },
     sentence: '{by} asked the holder of lease {lease} to step down',
-    restore: 'It applied to one term, which has ended.',
+    restore: { harmless: 'It applied to one term, which has ended.' },
   },
 } as const satisfies AuditEventTable;
 

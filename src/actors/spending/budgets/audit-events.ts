@@ -1,5 +1,6 @@
-import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
-import { CHANGES_NOTHING } from '../../../writes/redo.js';
+import { isRecord } from '../../../runtime/json.js';
+import { type AuditEventTable, eventTime } from '../../../writes/audit-event-kinds.js';
+import { apiCall, CHANGES_NOTHING, type LostEvent, type RedoEvent } from '../../../writes/redo.js';
 
 const BUDGET = 'budget name';
 const SUBJECT = 'budget subject';
@@ -13,8 +14,52 @@ const BUDGET_STANDING = {
   resetAt: 'when the oldest usage expires; null if it never does',
 };
 
-const OVERRIDE = 'It is a setting, which an administrator sets again.';
-const COUNTERS = 'The usage that it changed is lost too.';
+/** An override must expire in the future, also on a server whose clock is somewhat ahead. */
+const SHORTEST_OVERRIDE_MS = 10_000;
+
+function limitOf({ text }: LostEvent): { readonly target: string; readonly path: string[] } {
+  const target = `the limit of ${text('subject')} in ${text('budget')}`;
+  return { target, path: ['budgets', text('budget'), 'limits', text('subject')] };
+}
+
+function limitIn(override: unknown): number | undefined {
+  return isRecord(override) ? Number(override['limit']) : undefined;
+}
+
+const setAgain: RedoEvent = (event) => {
+  const { data, text, nowMs } = event;
+  const { target, path } = limitOf(event);
+  const limit = Number(data['limit']);
+  const reason = text('reason');
+  const until = text('until') || undefined;
+  // Without an earlier override, the event does not show whether it raised the limit.
+  const grants = limit > (limitIn(data['replaced']) ?? 0);
+  if (until === undefined || Date.parse(until) > nowMs) {
+    const calls = [apiCall('put', path, { limit, until, reason })];
+    return [{ target, what: `set ${target} to ${limit}`, calls, grants }];
+  }
+  // It has expired, but the longer raise that it replaced has not.
+  if (grants || !(Date.parse(text('replaced.until')) > nowMs)) return [];
+  const body = (atMs: number) => ({ limit, reason, until: eventTime(atMs + SHORTEST_OVERRIDE_MS) });
+  return [{ target, what: `end the raise of ${target}`, calls: [apiCall('put', path, body)] }];
+};
+
+const removeAgain: RedoEvent = (event) => {
+  const { target, path } = limitOf(event);
+  const grants = Number(event.data['limit']) > (limitIn(event.data['removed']) ?? 0);
+  return [{ target, what: `reset ${target}`, calls: [apiCall('delete', path)], grants }];
+};
+
+const adjustAgain: RedoEvent = ({ data, text }) => {
+  const amount = Number(data['applied']);
+  const target = `the usage of ${text('subject')} in ${text('budget')}`;
+  const what = `adjust ${target} by ${amount}`;
+  // A refund can be for spend that is lost too.
+  if (amount <= 0) return [{ target: what, what, advice: 'must be repeated if it still applies' }];
+  const body = { subject: text('subject'), amount, reason: text('reason') };
+  const calls = [apiCall('post', ['budgets', text('budget'), 'adjust'], body)];
+  return [{ target, what, calls, isCumulative: true }];
+};
 
 export const budgetAuditEvents = {
   'budget.nearly-used': {
@@ -24,7 +69,7 @@ export const budgetAuditEvents = {
     by: ['server'],
     data: BUDGET_STANDING,
     sentence: '{subject} has nearly used up {budget}',
-    restore: CHANGES_NOTHING,
+    restore: { harmless: CHANGES_NOTHING },
   },
   'budget.refused': {
     when:
@@ -34,7 +79,7 @@ export const budgetAuditEvents = {
     by: ['server'],
     data: BUDGET_STANDING,
     sentence: '{subject} was rejected because {budget} is exhausted',
-    restore: CHANGES_NOTHING,
+    restore: { harmless: CHANGES_NOTHING },
   },
   'budget.limit-set': {
     when: 'A subject’s limit override was set or changed.',
@@ -48,7 +93,7 @@ export const budgetAuditEvents = {
       replaced: 'the previous override (`limit`, `until`), or null',
     },
     sentence: '{by} overrode the limit of {subject} in {budget}',
-    restore: OVERRIDE,
+    restore: { repeated: setAgain },
   },
   'budget.limit-removed': {
     when: 'A subject’s limit override was removed.',
@@ -60,7 +105,7 @@ export const budgetAuditEvents = {
       removed: 'the removed override: `limit`, `until`',
     },
     sentence: '{by} removed the limit override of {subject} in {budget}',
-    restore: OVERRIDE,
+    restore: { repeated: removeAgain },
   },
   'budget.hold-released': {
     when: 'An administrator released a hold. Recorded for each of its unsettled items.',
@@ -75,7 +120,7 @@ export const budgetAuditEvents = {
       reason: 'stated reason',
     },
     sentence: '{by} released a hold of {subject} in {budget}',
-    restore: 'The hold expires automatically.',
+    restore: { harmless: 'The hold expires automatically.' },
   },
   'budget.purged': {
     when: 'Counters of a `total` budget were deleted. Recorded for up to 1,000 subjects at a time.',
@@ -89,7 +134,7 @@ export const budgetAuditEvents = {
       reason: 'stated reason',
     },
     sentence: '{by} purged idle counters of {budget}',
-    restore: COUNTERS,
+    restore: { harmless: 'The counters return, which allows nothing.' },
   },
   'budget.adjusted': {
     when: 'A subject’s usage was adjusted.',
@@ -103,7 +148,7 @@ export const budgetAuditEvents = {
       reason: 'stated reason',
     },
     sentence: '{by} adjusted the usage of {subject} in {budget}',
-    restore: COUNTERS,
+    restore: { repeated: adjustAgain },
   },
 } as const satisfies AuditEventTable;
 

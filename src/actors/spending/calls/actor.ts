@@ -16,6 +16,7 @@ import {
   type WriteAsk,
 } from '../../../runtime/actors/actor.js';
 import { isWriteOf } from '../../../runtime/actors/contract.js';
+import type { Log } from '../../../runtime/log/log.js';
 import { problemError } from '../../../runtime/problem.js';
 import type { Clock } from '../../../runtime/time/clock.js';
 import type { Store } from '../../../storage/store.js';
@@ -61,6 +62,7 @@ export interface CallsEnvironment {
   readonly store: Store;
   readonly settings: AcceptedSettings;
   readonly evidence: EvidenceRecorder;
+  readonly log?: Log;
   readonly callRetention?: CallRetention | undefined;
 }
 
@@ -73,8 +75,8 @@ export function callsActor(environment: CallsEnvironment): ActorDefinition {
   };
 }
 
-export function openCallStore(store: Store, clock: Clock): CallStore {
-  return store.sql ? new CallTables(store.sql) : new CallDocuments(store, clock);
+export function openCallStore(store: Store, clock: Clock, log?: Log): CallStore {
+  return store.sql ? new CallTables(store.sql) : new CallDocuments(store, clock, undefined, log);
 }
 
 class CallsActor implements ActorHandlers {
@@ -95,7 +97,7 @@ class CallsActor implements ActorHandlers {
     private readonly clock: Clock,
   ) {
     const { store, callRetention } = environment;
-    this.store = openCallStore(store, clock);
+    this.store = openCallStore(store, clock, environment.log);
     this.sessions = new SessionRepositories(store);
     this.origins = new CallOrigins(this.store, this.sessions);
     this.recordsMax = callRetention?.recordsMax ?? RECORDS_MAX_DEFAULT;
@@ -168,9 +170,9 @@ class CallsActor implements ActorHandlers {
 
   /** Records that have expired may not be pruned yet. */
   private async reach(): Promise<Reach> {
-    const { okSinceMs, failedSinceMs } = await this.store.reach();
+    const { okSinceMs, failedSinceMs, ...others } = await this.store.reach();
     const kept = (atMs: number | undefined) => atMs && Math.max(atMs, Math.floor(this.keptSinceMs));
-    return { okSinceMs: kept(okSinceMs), failedSinceMs: kept(failedSinceMs) };
+    return { okSinceMs: kept(okSinceMs), failedSinceMs: kept(failedSinceMs), ...others };
   }
 
   /** A record from a clock that is ahead counts at the current time. */

@@ -14,6 +14,8 @@ export type TextField = (typeof CALL_FILTERS)[number];
 
 /** Unpacking a page takes about half a millisecond. */
 const PAGE_RECORDS = 100;
+/** A longer read is first checked against the file's size. */
+const PAGE_BYTES_TRUSTED = 1_048_576;
 const AMOUNT_BYTES = Float64Array.BYTES_PER_ELEMENT;
 const WORD_BYTES = Uint32Array.BYTES_PER_ELEMENT;
 
@@ -39,12 +41,21 @@ export async function encodeBlock(calls: readonly StoredCall[]): Promise<Buffer>
     pages.push(page);
     ends.push((ends.at(-1) ?? 0) + page.length);
   }
+  return Buffer.concat([columnsOf(calls), Buffer.from(Uint32Array.from(ends).buffer), ...pages]);
+}
+
+function columnsOf(calls: readonly StoredCall[]): Buffer {
   const columns = [
     ...AMOUNTS.map((name) => Float64Array.from(calls, (call) => Number(call[name] ?? 0))),
     ...CALL_FILTERS.map((name) => Uint32Array.from(calls, (call) => checksumOf(call[name]))),
-    Uint32Array.from(ends),
   ];
-  return Buffer.concat([...columns.map(({ buffer }) => Buffer.from(buffer)), ...pages]);
+  return Buffer.concat(columns.map(({ buffer }) => Buffer.from(buffer)));
+}
+
+/** Whether the error is about the file's contents. Any other can pass. */
+export function isDamage(error: unknown): boolean {
+  const { syscall, code } = error as NodeJS.ErrnoException;
+  return syscall === undefined || code === 'EIO';
 }
 
 /** All records as one JSON array. It blocks, so it is for an import. */
@@ -107,13 +118,33 @@ export class BlockFile {
     }
   }
 
-  async all(): Promise<StoredCall[]> {
+  /** The records of the pages that can be read. */
+  async readable(): Promise<StoredCall[]> {
     const calls: StoredCall[] = [];
-    for await (const call of this.records(Array(this.count).keys())) calls.push(call);
+    for (let from = 0; from < this.count; from += PAGE_RECORDS) {
+      const length = Math.min(PAGE_RECORDS, this.count - from);
+      try {
+        const positions = Array.from({ length }, (_, at) => from + at);
+        for await (const call of this.records(positions)) calls.push(call);
+      } catch (error) {
+        if (!isDamage(error)) throw error;
+      }
+    }
     return calls;
   }
 
+  /** Gzip has a checksum for each page, and the columns must follow from the pages. */
+  async isIntact(): Promise<boolean> {
+    const calls = await this.readable();
+    if (calls.length !== this.count) return false;
+    return columnsOf(calls).equals(Buffer.from(await this.read(0, layoutOf(this.count).ends)));
+  }
+
   private async read(position: number, length: number): Promise<ArrayBuffer> {
+    // A damaged page table can name any length.
+    if (length > PAGE_BYTES_TRUSTED && length > (await this.file.stat()).size) {
+      throw new RangeError('The block is truncated.');
+    }
     const bytes = new Uint8Array(length);
     const { bytesRead } = await this.file.read(bytes, 0, length, position);
     if (bytesRead < length) throw new RangeError('The block is truncated.');

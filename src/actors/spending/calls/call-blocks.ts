@@ -3,15 +3,16 @@
  *
  * A block exists once its document is committed, in the same commit that deletes what it replaces.
  * Its file is durable before that, so a crash leaves at most a file without a document, which the
- * next start removes.
+ * next start removes. A damaged file is named and skipped, so that the others stay usable.
  */
 import { hash } from 'node:crypto';
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { Log } from '../../../runtime/log/log.js';
 import { writeWhole } from '../../../storage/module-files.js';
 import type { DocumentChange } from '../../../storage/store.js';
 import { StoreError } from '../../../storage/store-error.js';
-import { BlockFile, encodeBlock } from './block-file.js';
+import { BlockFile, encodeBlock, isDamage } from './block-file.js';
 import { callsIn, hasCommand, sumSessions } from './block-queries.js';
 import { BLOCK_KIND, type BlockSummary, callerOf, summaryOf } from './block-summary.js';
 import { compare, type SessionSums, withoutCommand } from './call-index.js';
@@ -35,11 +36,15 @@ export class CallBlocks {
   /** The blocks that have no command for the latest erasure’s filter. */
   private erased = { key: '', ids: new Set<string>() };
 
+  /** The IDs of the blocks that could not be read. */
+  private readonly damaged = new Set<string>();
+
   /** `commit` changes documents atomically. */
   private constructor(
     private readonly folder: string,
     private blocks: readonly BlockSummary[],
     private readonly commit: (documents: readonly DocumentChange[]) => Promise<void>,
+    private readonly log: Log,
   ) {
     this.adopt(blocks);
   }
@@ -48,15 +53,21 @@ export class CallBlocks {
     folder: string,
     blocks: readonly BlockSummary[],
     commit: CallBlocks['commit'],
+    log: Log,
   ): Promise<CallBlocks> {
     const known = new Set(blocks.map(({ id }) => id));
     const names = await readdir(folder).catch(() => []);
     for (const name of names) if (!known.has(name)) await rm(join(folder, name), { force: true });
-    return new CallBlocks(folder, blocks, commit);
+    return new CallBlocks(folder, blocks, commit, log);
   }
 
   get recordCount(): number {
     return this.blocks.reduce((sum, { count }) => sum + count, 0);
+  }
+
+  /** The paths of the damaged files that have been noticed. */
+  get damagedFiles(): string[] {
+    return this.blocks.flatMap(({ id }) => (this.damaged.has(id) ? join(this.folder, id) : []));
   }
 
   hasPrompt(key: string): boolean {
@@ -105,11 +116,12 @@ export class CallBlocks {
     if (this.erased.key !== key) this.erased = { key, ids: new Set() };
     const { ids } = this.erased;
     for (const summary of this.blocks.filter(({ id }) => !ids.has(id))) {
-      if (await this.read(summary, (block) => hasCommand(block, filter))) {
-        const before = (await this.read(summary, (block) => block.all())) ?? [];
+      // The intact pages of a damaged block can have the text too.
+      if ((await this.read(summary, (block) => hasCommand(block, filter))) ?? true) {
+        const before = await this.readable(summary);
         const after = before.map((call) => withoutCommand(call, filter));
-        await this.replace(summary, after);
-        return after.filter((call, at) => call !== before[at]).length;
+        const count = after.filter((call, at) => call !== before[at]).length;
+        if (count > 0) return this.replace(summary, after).then(() => count);
       }
       ids.add(summary.id);
     }
@@ -150,8 +162,20 @@ export class CallBlocks {
     summary: BlockSummary,
     isKept: (call: StoredCall) => boolean,
   ): Promise<void> {
-    const calls = (await this.read(summary, (block) => block.all())) ?? [];
-    await this.replace(summary, calls.filter(isKept));
+    await this.replace(summary, (await this.readable(summary)).filter(isKept));
+  }
+
+  private async readable(summary: BlockSummary): Promise<StoredCall[]> {
+    const calls = await this.read(summary, (block) => block.readable());
+    if (calls !== undefined && calls.length < summary.count) this.noteDamage(summary.id);
+    return calls ?? [];
+  }
+
+  private noteDamage(id: string): void {
+    if (this.damaged.has(id)) return;
+    this.damaged.add(id);
+    const message = 'An activity file is damaged, and its calls are skipped. Remove it.';
+    this.log.error({ file: join(this.folder, id) }, message);
   }
 
   private async replace(
@@ -187,7 +211,7 @@ export class CallBlocks {
     return summaryOf(id, calls);
   }
 
-  /** Undefined if the file is gone, so that removing a damaged one repairs the log. */
+  /** Undefined if the file is damaged, or gone because an operator has removed it. */
   private async read<Result>(
     { id, count }: BlockSummary,
     work: (block: BlockFile) => Promise<Result>,
@@ -196,9 +220,10 @@ export class CallBlocks {
     try {
       return await BlockFile.use(path, count, work);
     } catch (cause) {
-      if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-      const message = `The call records in ${path} cannot be read. If it is damaged, remove it.`;
-      throw new StoreError('store_unavailable', message, { cause });
+      if ((cause as NodeJS.ErrnoException).code === 'ENOENT') this.damaged.delete(id);
+      else if (isDamage(cause)) this.noteDamage(id);
+      else throw new StoreError('store_unavailable', `${path} cannot be read.`, { cause });
+      return undefined;
     }
   }
 

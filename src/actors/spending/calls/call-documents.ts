@@ -4,6 +4,7 @@
  * directory, all but the newest records move on to `call-blocks.ts`.
  */
 import { CodedError } from '../../../runtime/failure.js';
+import { silentLog } from '../../../runtime/log/log.js';
 import { problemError } from '../../../runtime/problem.js';
 import type { Clock } from '../../../runtime/time/clock.js';
 import {
@@ -65,6 +66,7 @@ export class CallDocuments implements CallStore {
     private readonly store: Store,
     private readonly clock: Clock,
     private readonly originTotalsMax = ORIGIN_TOTALS_MAX,
+    private readonly log = silentLog,
   ) {}
 
   async add({ batchId, records, totals }: NewCalls): Promise<boolean> {
@@ -132,7 +134,9 @@ export class CallDocuments implements CallStore {
 
   async reach(): Promise<Reach> {
     const parts = [(await this.loaded()).reach(), this.blocks?.reach()];
+    const damagedFiles = this.blocks?.damagedFiles ?? [];
     return {
+      ...(damagedFiles.length > 0 && { damagedFiles }),
       okSinceMs: earliest(parts.map((part) => part?.okSinceMs)),
       failedSinceMs: earliest(parts.map((part) => part?.failedSinceMs)),
     };
@@ -196,7 +200,12 @@ export class CallDocuments implements CallStore {
     if (dataDir === undefined) return undefined;
     const summaries: BlockSummary[] = [];
     for await (const { body } of this.all(BLOCK_KIND)) summaries.push(JSON.parse(body));
-    return CallBlocks.open(activityFolder(dataDir), summaries, (changes) => this.commit(changes));
+    return CallBlocks.open(
+      activityFolder(dataDir),
+      summaries,
+      (changes) => this.commit(changes),
+      this.log,
+    );
   }
 
   private async *all(kind: string): AsyncGenerator<StoredDocument> {

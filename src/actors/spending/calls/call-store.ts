@@ -115,6 +115,7 @@ export interface Retention {
 export interface Reach {
   readonly okSinceMs?: number | undefined;
   readonly failedSinceMs?: number | undefined;
+  readonly damagedFiles?: string[];
 }
 
 /** Methods reject with a `CodedError`. */

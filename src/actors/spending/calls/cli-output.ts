@@ -104,12 +104,16 @@ export function callsText(items: readonly ShownCall[], requestId: string | undef
   return items.map((one) => factsText(factsOf(one))).join('\n');
 }
 
-export function reachText({ okSince, failedSince }: Received<typeof callReach>): string {
+export function reachText(reach: Received<typeof callReach>): string {
+  const { okSince, failedSince, damagedFiles = [] } = reach;
+  const damage = damagedFiles.map(
+    (file) => `${printable(file)} is damaged, and its calls are skipped.\n`,
+  );
   const since = okSince ?? failedSince;
   if (since === undefined) return '';
   const isLonger = failedSince !== undefined && failedSince < since;
   const others = isLonger ? `, and denied or failed calls to ${timeText(failedSince)}` : '';
-  return `The records reach back to ${timeText(since)}${others} (UTC).\n`;
+  return `The records reach back to ${timeText(since)}${others} (UTC).\n${damage.join('')}`;
 }
 
 export function callsCsv(items: readonly ShownCall[]): string {

@@ -121,6 +121,7 @@ const { user: _, provider, repository, client, ...shared } = dimensions;
 function scopeOf(isOwn: boolean) {
   const user = { user: optional(userName()) };
   return {
+    isOwn,
     id: isOwn ? 'My' : '',
     whose: isOwn ? 'the caller’s ' : '',
     path: isOwn ? '/api/v1/me' : '/api/v1',
@@ -256,7 +257,10 @@ const getReach = (scope: Scope): Route =>
     callers: scope.callers('auditor'),
     answers: [{ status: 200, description: 'Empty if there are no records.', body: callReach }],
     problems: [httpProblems.stale],
-    handle: async (_call, { ask }) => ({ status: 200, view: await ask(calls).reach() }),
+    handle: async (_call, { ask }) => {
+      const { damagedFiles, ...reach } = await ask(calls).reach();
+      return { status: 200, view: scope.isOwn ? reach : { damagedFiles, ...reach } };
+    },
   });
 
 export const callRoutes: readonly Route[] = [

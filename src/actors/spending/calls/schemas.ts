@@ -88,9 +88,14 @@ export const callSession = fields({
   estimatedMicrousd: optional(count('The part of the cost that is estimated, if any.')),
 });
 
+export const damagedFiles = optional(
+  array(opaque(4_096, 'A damaged activity file on the server, whose calls are skipped.')),
+);
+
 export const callReach = fields({
   okSince: optional(time('The oldest successful call that is kept.')),
   failedSince: optional(time('The oldest other call. At the limit, these are kept for longer.')),
+  damagedFiles,
 });
 
 const measures = {

@@ -67,7 +67,9 @@ export class StoppedStore implements CopySource {
    * Rejects with `directory_held`, `damaged` or `incompatible`, as server startup does, and with
    * `data_dir_unusable` if the directory has no server data or is unreadable.
    */
-  static async open(options: StoppedStoreOptions): Promise<StoppedStore> {
+  static async open(
+    options: StoppedStoreOptions & { readonly holdsLock?: boolean },
+  ): Promise<StoppedStore> {
     const { dataDir, fileSystem = systemFileSystem, random = systemRandom } = options;
     requireStore(fileSystem, dataDir);
     const all = { dataDir, fileSystem, random };
@@ -78,7 +80,7 @@ export class StoppedStore implements CopySource {
     };
     const state = new StoppedState();
     try {
-      const useCount = await requireUnused(all);
+      const useCount = options.holdsLock ? 0 : await requireUnused(all);
       const loaded = loadStore({ ...all, fileSystem: readOnlyFileSystem(fileSystem), log }, state);
       loaded.log.close();
       return new StoppedStore(all, sourceOf(dataDir, loaded), state, torn, useCount);

@@ -1,17 +1,19 @@
 /** Which call records are kept, and that older ones are found on disk as they were in memory. */
-import { readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import t from 'tap';
 import { openCallStore } from '../../../../src/actors/spending/calls/actor.js';
+import { BlockFile } from '../../../../src/actors/spending/calls/block-file.js';
 import { compare } from '../../../../src/actors/spending/calls/call-index.js';
 import type { CallStore, StoredCall } from '../../../../src/actors/spending/calls/call-store.js';
 import { Days } from '../../../../src/actors/spending/calls/days.js';
 import { excessOf } from '../../../../src/actors/spending/calls/eviction.js';
 import { dailyTotals } from '../../../../src/actors/spending/calls/state.js';
+import { type LogFields, silentLog } from '../../../../src/runtime/log/log.js';
 import { seededRandom } from '../../../../src/runtime/random.js';
 import { systemClock } from '../../../../src/runtime/time/clock.js';
-import { matches, rejectsWith } from '../../../fixtures/match.js';
+import { matches } from '../../../fixtures/match.js';
 import { onEachBackend } from '../../../fixtures/replicas/each-backend.js';
 
 const WANTED = { actors: ['calls'] } as const;
@@ -124,12 +126,8 @@ onEachBackend('old records are listed, summed and erased', WANTED, async (one, _
   t.equal(ids(await store.calls(ALL)), ids(newest.filter(({ atMs }) => atMs >= START_MS + 7_000)));
 
   if (dataDir === undefined) return;
-  const [block = '', ...others] = readdirSync(join(dataDir, 'activity'));
+  const [, ...others] = readdirSync(join(dataDir, 'activity'));
   t.strictSame(others, [], 'replaced, expired and unknown files are removed');
-  writeFileSync(join(dataDir, 'activity', block), 'damaged');
-  await rejectsWith(t, store.calls(ALL), { message: new RegExp(block) });
-  rmSync(join(dataDir, 'activity', block));
-  t.ok((await store.calls(ALL)).length > 0, 'removing a damaged block restores the rest');
 });
 
 onEachBackend(
@@ -146,3 +144,40 @@ onEachBackend(
     matches(t, await openCallStore(one.store, systemClock).spend(query), [{ prompts: 2 }]);
   },
 );
+
+onEachBackend('a damaged block is named, and the rest stays usable', WANTED, async (one, _, t) => {
+  const { dataDir } = one.store;
+  const all = Array.from({ length: 11_000 }, (_, at) => call(at, at % 50 ? {} : { command: 'ls' }));
+  const logged: unknown[] = [];
+  const log = { ...silentLog, error: ({ file }: LogFields) => void logged.push(file) };
+  const store = openCallStore(one.store, systemClock, log);
+  await add(store, dataDir === undefined ? all.slice(0, 1) : all);
+  await prune(store);
+  t.equal((await store.reach()).damagedFiles, undefined);
+  if (dataDir === undefined) return;
+  const folder = join(dataDir, 'activity');
+  const [ruined = '', cut = ''] = readdirSync(folder).map((name) => join(folder, name));
+  const isIntact = (path: string) => BlockFile.use(path, 5_000, (block) => block.isIntact());
+  t.equal(await isIntact(ruined), true);
+  writeFileSync(ruined, readFileSync(ruined).fill(7, 9, 10));
+  t.equal(await isIntact(ruined), false, 'also for a changed column');
+
+  writeFileSync(ruined, 'damaged');
+  t.equal((await store.calls(ALL)).length, 6_000);
+  t.strictSame((await store.reach()).damagedFiles, [ruined]);
+  t.strictSame(logged, [ruined]);
+
+  writeFileSync(cut, readFileSync(cut).subarray(0, -10));
+  t.equal(await isIntact(cut), false);
+  while ((await store.eraseCommands({ user: 'ann' })) > 0);
+  const left = await store.calls(ALL);
+  t.equal(left.length, 5_900, 'the intact pages are kept');
+  t.strictSame(
+    left.filter(({ command }) => command),
+    [],
+  );
+  t.strictSame((await store.reach()).damagedFiles, [ruined]);
+  rmSync(ruined);
+  await store.calls(ALL);
+  t.equal((await store.reach()).damagedFiles, undefined);
+});

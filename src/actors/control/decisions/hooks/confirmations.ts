@@ -3,12 +3,14 @@
  * under its ref. Confirming that stores a permission under the call's HMAC, and the identical call
  * deletes it under a lock. Release 1.0 knows neither kind of document, and so keeps denying.
  */
+
 import { canonicalJson } from '../../../../audit-format/canonical-json.js';
 import { canonicalUser } from '../../../../policy/request/user-name.js';
 import { problemError } from '../../../../runtime/problem.js';
 import { type DocumentKey, documentName, type Store } from '../../../../storage/store.js';
 import type { EvidenceRecorder } from '../../../../writes/audit-recorder.js';
 import type { OpenUnitOfWork } from '../../../../writes/unit-of-work.js';
+import { CONFIRMATION_TTL_MS } from '../audit-events.js';
 import type { DecisionOutcome, NormalizedDecide } from '../contract.js';
 import { decisionProblems } from '../problems.js';
 import type { DecisionsState } from '../state.js';
@@ -16,8 +18,6 @@ import type { CallToConfirm, Confirm, Confirmation, HookCall, OwnRef } from './c
 
 const REQUEST_KIND = 'confirmation';
 export const PERMISSION_KIND = 'confirmed-call';
-/** From the denial: enough to sign in, confirm and tell the agent. */
-const CONFIRMATION_TTL_MS = 600_000;
 /** Above this fill ratio of the file backend, a denial gets no link. */
 const FILL_MAX = 0.5;
 

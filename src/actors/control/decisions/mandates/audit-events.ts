@@ -21,7 +21,7 @@ export const mandateAuditEvents = {
       expiresAt: 'when it expires',
     },
     sentence: '{signer} signed a mandate for {principal.id}',
-    restore: ONLY_GRANTS,
+    restore: { harmless: ONLY_GRANTS },
   },
   'mandate.revoked': {
     when: 'A mandate was revoked.',

@@ -15,21 +15,21 @@ export const pointerAuditEvents = {
       signer: 'public key that signed it',
     },
     sentence: 'Halos accepted release {version} on channel {channel}',
-    restore: 'The pointer is fetched again.',
+    restore: { harmless: 'The pointer is fetched again.' },
   },
   'release-pointer.rejected': {
     when: 'The registry served a pointer that was rejected. A repeated rejection is recorded once.',
     by: ['server'],
     data: { channel: 'release channel', code: 'cause, such as `bad_signature`', detail: 'message' },
     sentence: 'Halos rejected a release pointer: {code}',
-    restore: CHANGES_NOTHING,
+    restore: { harmless: CHANGES_NOTHING },
   },
   'release-pointer.discarded': {
     when: 'A key was removed from `posture.yaml`, so its pointer and sequence were discarded.',
     by: ['server'],
     data: { channel: 'release channel', signer: 'the public key', sequence: 'its last sequence' },
     sentence: 'Halos discarded the release pointer of a removed key',
-    restore: 'The server discards it again.',
+    restore: { harmless: 'The server discards it again.' },
   },
 } as const satisfies AuditEventTable;
 

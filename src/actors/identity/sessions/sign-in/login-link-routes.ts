@@ -23,6 +23,7 @@ import {
 } from '../../../../http/schema/schema.js';
 import { problemError } from '../../../../runtime/problem.js';
 import { directoryProblems } from '../../directory/problems.js';
+import { LINK_MS } from '../audit-events.js';
 import { sessions } from '../contract.js';
 import { sessionProblems } from '../problems.js';
 import { signedInCookies } from './cookies.js';
@@ -31,8 +32,6 @@ import { creatorOf, isStillAdmin, type LinkCreator } from './link-creator.js';
 import { signInProblems } from './problems.js';
 import { loginLink } from './schemas.js';
 
-/** Long enough to copy it to a browser. */
-const LINK_MS = 10 * 60_000;
 const PATH = '/auth/link';
 const GROUPS_MAX = 100;
 
