@@ -136,6 +136,13 @@ t.test('a backup from an abandoned history names the grants that it brings back'
   });
 });
 
+t.test('an adjustment is counted as often as it was made', async (t) => {
+  const adjust: Event = ['budget.adjusted', { budget: 'b', subject: 's', applied: 1 }];
+  const newer = continued(BACKUP, [adjust]);
+  const current = source('current', continued(BACKUP, [adjust, adjust, adjust]));
+  t.equal((await restoring(newer, [current])).repeated.length, 2);
+});
+
 t.test('a source that can be out of date does not prove that nothing followed', async (t) => {
   const log = continued(BACKUP, [kill('a')]);
   const expected = { repeated: ['kill agent/a'], doubts: [containing(`after ${now()}`)] };

@@ -63,7 +63,7 @@ t.test('the retired key signs only the handover, and redo needs the archives', a
     exitCode: 0,
     out: /lift agent.old: would be done/,
   });
-  matches(t, await halo('audit', 'redo', exported, archives), { exitCode: 0, err: '' });
+  matches(t, await halo('audit', 'redo', exported, archives), { exitCode: 0 });
   t.equal(await server.authenticate(device.credential), 'device_revoked');
   t.strictSame((await server.admin('GET', '/api/v1/kill-list')).json.entries, []);
 

@@ -29,9 +29,11 @@ export function planRedo(history: LostHistory, options: PlanOptions): Redo[] {
   const lostRefs = new Set<unknown>(chained.map(({ ref }) => ref));
   const own = afterFork.filter(({ ref }) => !lostRefs.has(ref));
   const changes = [...abandonedRestrictions(history, lost, changesIn), ...changesIn(lost)];
-  const revived = revivedGrants(changesIn(own.filter((one) => !isNew(one))), changes);
-  const remaining = withoutDone(condensed(changes), condensed(changesIn(own.filter(isNew))));
-  return [...remaining, ...revived];
+  const revived = changesIn(own.filter((one) => !isNew(one)));
+  // The lost history can have repeated an adjustment that the backup has too.
+  const counted = revived.filter((redo) => isRepeat(redo) && redo.isCumulative);
+  const since = [...counted, ...condensed(changesIn(own.filter(isNew)))];
+  return [...withoutDone(condensed(changes), since), ...revivedGrants(revived, changes)];
 }
 
 /** Turns the repeated grants into reports, for a history that may lack their revocation. */

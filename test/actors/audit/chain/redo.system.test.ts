@@ -96,7 +96,7 @@ t.test('redo reapplies from an export the changes that a restore undid', async (
 
   await halo('kill', 'agent', 'old', '--reason', 'after the restore', '--yes');
   const again = await halo('audit', 'redo', file);
-  matches(t, again, { code: 0, out: /lift agent.old: skipped/ });
+  matches(t, again, { code: 0, out: /must enroll again/ });
   t.notMatch(again.out, /: done/, 'a second run repeats nothing');
   writeFileSync(file, 'a shopping list\n');
   matches(t, await halo('audit', 'redo', file), { code: 1, err: /line 1 .* not an audit/ });
