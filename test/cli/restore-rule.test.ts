@@ -166,9 +166,13 @@ t.test('records that the log’s key did not sign are not repeated', async (t) =
 t.test('a server that has archived the restore point needs its archives', async (t) => {
   const lost = source('named', continued(BACKUP, [kill('a'), START, START, START]));
   const log = continued(BACKUP, [START, START, START]);
-  matches(t, await redoing(log, [lost], 5), { doubts: [/cannot be compared/] });
+  matches(t, await redoing(log, [lost], () => 5), { doubts: [/cannot be compared/] });
   const archive = source('part', log.slice(0, 5));
-  t.strictSame(await redoing(log, [lost, archive], 5), { repeated: ['kill agent/a'], ...CLEAN });
+  for (let before = 0; before < 8; before += 1) {
+    let requests = 0;
+    const plan = await redoing(log, [lost, archive], () => (requests++ < before ? 0 : 5));
+    t.strictSame(plan, { repeated: ['kill agent/a'], ...CLEAN }, `after ${before} requests`);
+  }
 });
 
 t.test('a second redo continues the first, and undoes no later decision', async (t) => {

@@ -144,9 +144,30 @@ t.test('a backup has the files that the settings name, and a restore replaces no
   t.match(await setup.must('halo', 'restore', 'whole', '--accept-lost-changes'), /runaway: done/);
   t.match(setup.read('halos/gateway.yaml'), /# edited/);
   await setup.up();
+
+  const { token } = await setup.admin('POST', '/gateways', { name: 'edge' });
+  const call = { at: new Date(), kind: 'model', outcome: 'ok', user: 'bob' };
+  for (let batch = 0; batch < 11; batch += 1) {
+    const records = Array.from({ length: 500 }, (_, n) => ({
+      requestId: `r${batch}-${n}`,
+      ...call,
+    }));
+    await post(setup, '/calls', { batchId: `batch-${batch}`, records }, token);
+  }
+  const activity = at('halos/data/server/activity');
+  const block = () =>
+    (existsSync(activity) ? readdirSync(activity) : []).find((name) => /^\w+$/.test(name));
+  await eventually(() => block() !== undefined, 30_000, 'an activity file');
+  writeFileSync(join(activity, block() ?? ''), 'damaged');
+  const damage = containing(`activity/${block()} is damaged`);
+  matches(
+    t,
+    await setup.must('halo', 'command', 'erase', '--user', 'bob', '--reason', reason),
+    damage,
+  );
+  matches(t, await setup.must('halo', 'calls'), damage);
   rmSync(at('etc/list.yaml'));
-  matches(t, await setup.run('halo', 'backup', 'late'), {
-    code: 1,
-    err: /list.yaml, which is missing/,
-  });
+  const late = await setup.run('halo', 'backup', 'late');
+  matches(t, late, { code: 1, err: /list.yaml, which is missing/ });
+  matches(t, late.err, damage);
 });

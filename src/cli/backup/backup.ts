@@ -61,7 +61,7 @@ export async function runBackup(request: BackupRequest, console: Console): Promi
   }
   const lines = [
     `Backed up to ${folder}, and verified through audit record ${numberText(verified.head.seq)}.`,
-    ...keyNotes(setup, present, request.withKeys),
+    ...keyNotes(present, request.withKeys),
     ...verified.notes,
     ...(await draftNotes(dirname(folder))),
   ];
@@ -153,11 +153,11 @@ function placeOf({ directory, dataDir }: Setup, path: string): string | undefine
   return hasPlace ? join(SETUP, relative(directory, path)) : undefined;
 }
 
-function keyNotes(setup: Setup, files: readonly NamedFile[], withKeys: boolean): string[] {
+function keyNotes(files: readonly NamedFile[], withKeys: boolean): string[] {
   if (withKeys) return ['It contains keys: protect it as you protect secrets/.'];
   const secrets = files.filter(({ isSecret }) => isSecret).map(({ path }) => path);
   return [
-    `It has no keys. A restore needs them, so keep ${join(setup.directory, SECRETS)} somewhere safe. Left out:`,
+    'It has no keys. A restore needs them, so keep secrets/ and these somewhere safe:',
     ...[...new Set(secrets)].map((path) => `  ${path}`),
   ];
 }

@@ -34,6 +34,9 @@ const NOT_SETTINGS = [
 /** Every other option and key is taken to name a secret, so that a new one is safe. */
 const NOT_SECRET = ['forge-file', 'audit-sinks-file', 'pricesFile', 'jwksFile', 'caFile'];
 
+const FILE_KEY = /File$/;
+const WEBHOOK_SECRET_KEY = /^(secret|previousSecret)File$/;
+
 /** A file is read only after it has been yielded, so a restore can put it in place first. */
 export async function* namedFiles(setup: Setup): AsyncGenerator<NamedFile> {
   const secrets = join(setup.directory, SECRETS);
@@ -69,13 +72,16 @@ async function* allNamed({ directory, server, paths }: Setup): AsyncGenerator<Na
     'connections.yaml': connections.filesDir,
   };
   for (const name of existsSync(policyDir) ? await namesIn(policyDir) : []) {
-    if (/\.ya?ml$/.test(name)) yield* namedIn(name, join(policyDir, name), folders[name] ?? null);
+    if (!name.endsWith('.yaml')) continue;
+    // The others can hold keys that are not Halos's, and name only the secrets of webhooks.
+    const keys = name in folders ? FILE_KEY : WEBHOOK_SECRET_KEY;
+    yield* namedIn(name, join(policyDir, name), folders[name] ?? null, keys);
   }
 }
 
-async function* namedIn(parent: string, file: string, folder: string | null) {
+async function* namedIn(parent: string, file: string, folder: string | null, keys = FILE_KEY) {
   for (const [key, value] of await entriesOf(file)) {
-    if (!key.endsWith('File') || (folder === null && !isAbsolute(value))) continue;
+    if (!keys.test(key) || (folder === null && !isAbsolute(value))) continue;
     const id = `${parent}: ${value}`;
     const path = resolve(folder ?? '/', value);
     yield { id, path, isSecret: !NOT_SECRET.includes(key) };

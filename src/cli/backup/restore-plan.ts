@@ -13,7 +13,7 @@ import { checkpointFile } from '../../storage/file/chain/checkpoint-file.js';
 import type { Redo, RedoContext } from '../../writes/redo.js';
 import { DATA, type Manifest, POLICY, SETUP } from './manifest.js';
 import { SECRETS, sinkFiles } from './named-files.js';
-import type { KeptLog } from './redo/branches.js';
+import { backupLog } from './redo/branches.js';
 import { keyIdAfter } from './redo/changes.js';
 import { findLostHistory, type LostHistory } from './redo/lost-history.js';
 import { planRedo } from './redo/plan.js';
@@ -47,15 +47,7 @@ export interface RestorePlan {
 export async function planRestore(input: PlanInput): Promise<RestorePlan> {
   const { keys } = input;
   const last = parseFields(input.head.record);
-  const head = keptRecord(last);
-  const kept: KeptLog = {
-    isServing: false,
-    head,
-    oldest: head,
-    keys: keys.publicKeys,
-    at: async (seq) => (seq === head.seq ? head : undefined),
-    eventsAfter: async () => [],
-  };
+  const kept = backupLog(keptRecord(last), keys.publicKeys);
   const published = await checkpointFile(input.setup.server.checkpointFile)
     .read()
     .catch(() => []);

@@ -1,5 +1,5 @@
 /** The files that a restore moves into the new data directory, and out of it. */
-import { existsSync } from 'node:fs';
+import { chownSync, existsSync, statSync } from 'node:fs';
 import { readFile, rename, rm } from 'node:fs/promises';
 import { dirname, join, relative, resolve } from 'node:path';
 import { hashFile, replacedName } from '../../actors/audit/retention/archive-files.js';
@@ -32,6 +32,10 @@ export async function stageFiles(
 ): Promise<void> {
   const { dataDir, server } = setup;
   await rm(staged, { recursive: true, force: true });
+  makeFolder(staged);
+  // A link can lead to a volume that belongs to root, unlike the data on it.
+  const replaced = statSync(dataDir, { throwIfNoEntry: false });
+  if (replaced && process.getuid?.() === 0) chownSync(staged, replaced.uid, replaced.gid);
   for (const path of filesIn(manifest, DATA)) {
     await copyOne(join(folder, DATA, path), join(staged, path));
   }

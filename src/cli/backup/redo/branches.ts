@@ -27,6 +27,18 @@ export interface KeptLog {
   eventsAfter(seq: number): Promise<Fields[]>;
 }
 
+/** The records before a backup's last are read from its files, as one of the sources. */
+export function backupLog(head: KeptRecord, keys: KeptLog['keys']): KeptLog {
+  return {
+    isServing: false,
+    head,
+    oldest: head,
+    keys,
+    at: async (seq) => (seq === head.seq ? head : undefined),
+    eventsAfter: async () => [],
+  };
+}
+
 /** The records that lead from the kept log to the end of one run. */
 export interface Branch {
   readonly end: Run;

@@ -1,6 +1,7 @@
 /** `halo audit redo`: applies the restore rule to a server that already runs on restored data. */
 import { join } from 'node:path';
 import type { RedoRequest } from '../../../actors/audit/chain/redo-command.js';
+import { serverSource } from '../../../actors/audit/chain/source.js';
 import { ARCHIVE_FOLDER, KIND_KEY_ROTATED } from '../../../audit-format/format.js';
 import type { Api } from '../../../command-line/api.js';
 import type { CommandOutput, Output } from '../../../command-line/command.js';
@@ -22,7 +23,7 @@ import {
 } from './outcomes.js';
 import { planRedo, withoutGrants } from './plan.js';
 import { timeOf } from './runs.js';
-import { openServerLog, type ServerLog } from './server-log.js';
+import { type ServerLog, withServerLog } from './server-log.js';
 import { fileSource, folderSources, type LogSource, namedSources } from './sources.js';
 
 /**
@@ -34,14 +35,16 @@ export async function runRedo(
   api: Api,
   output: Output,
 ): Promise<CommandOutput> {
-  const kept = await openServerLog(api);
-  const named = await Promise.all(paths.map(namedSources));
-  const history = await findLostHistory(kept, [...named.flat(), ...(await localSources(api))]);
+  const { history, rotation } = await withServerLog(serverSource(api), async (kept) => {
+    const named = await Promise.all(paths.map(namedSources));
+    const history = await findLostHistory(kept, [...named.flat(), ...(await localSources(api))]);
+    return { history, rotation: lostRotation(history, kept) };
+  });
   const plan = planRedo(history, { nowMs: systemClock.wallMs(), isServing: true });
   const isHeld = history.doubts.length > 0 && !acceptsLoss;
   const redos = isHeld ? withoutGrants(plan, `waits for ${ACCEPT}`) : plan;
   const outcomes: RedoOutcome[] = [];
-  for (const redo of [...lostRotation(history, kept), ...redos]) {
+  for (const redo of [...rotation, ...redos]) {
     const outcome = await redoOne(redo, isDry ? undefined : api);
     outcomes.push(outcome);
     if (!output.isJson) await output.write(`${printable(outcomeLine(outcome))}\n`);
