@@ -101,6 +101,9 @@ t.test('a restore repeats every restriction, and hands over to the current key',
   await setup.stop();
   matches(t, await setup.run('halo-verify', '--data-dir', 'halos/data/server'), { code: 0 });
 
+  // A power loss has cut off the segment, and the commit log no longer loads.
+  setup.edit('volume/server/chain/0000000000000000.jsonl', (text) => text.replace(/\n.*/s, '\n'));
+  setup.edit('volume/server/log-0000000001.jsonl', (text) => text.replace(/\n./, '\n?'));
   renameSync(at('volume/server'), at('volume/server.replacing'));
   t.match(await setup.must('halo', 'restore', 'monday'), /relink carl: done/, 'after a crash');
   rmSync(at(`${KEY_FILE}.retired-${oldKey}`));

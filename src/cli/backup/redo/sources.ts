@@ -9,6 +9,7 @@ import { ARCHIVE_FOLDER } from '../../../audit-format/format.js';
 import { textLines } from '../../../command-line/text-lines.js';
 import { chainDirectory } from '../../../storage/file/chain/chain-files.js';
 import { StoppedStore } from '../../../storage/file/directory/stopped-store.js';
+import { isIntact, lineJson, type Operation } from '../../../storage/file/log/line-format.js';
 import { namesIn } from '../copy-files.js';
 
 export interface LogSource {
@@ -31,6 +32,7 @@ export interface LogSource {
 const LOG_FILE = /^\d{16}\.jsonl(\.gz)?$/;
 /** An archive that one with the same numbers took the place of, after a restore. */
 const REPLACED_ARCHIVE = /^\d{16}\.jsonl\.gz\.replaced-/;
+const COMMIT_LOG = /^log-\d+\.jsonl$/;
 const COMPRESSED = /\.gz(\.replaced-\w+)?$/;
 
 export function fileSource(path: string, role: LogSource['role']): LogSource {
@@ -61,7 +63,7 @@ export async function folderSources(folder: string, role: LogSource['role']): Pr
   return [...sources, ...replaced.map((name) => fileSource(join(folder, name), partRole))];
 }
 
-/** If the directory no longer loads, its segments still have all but the last moment. */
+/** A directory that no longer loads still has its segments, and the intact commits. */
 export async function dataSources(
   dataDir: string,
   role: LogSource['role'],
@@ -71,7 +73,14 @@ export async function dataSources(
   const store = await StoppedStore.open({ dataDir, holdsLock }).catch(() => undefined);
   const isPart = store !== undefined && role !== 'kept';
   const segments = await folderSources(chainDirectory(dataDir), isPart ? 'part' : role);
-  if (store === undefined) return [...archives, ...segments];
+  if (store === undefined) {
+    const commits = {
+      name: `the commit logs in ${dataDir}`,
+      role,
+      lines: () => committed(dataDir),
+    };
+    return [...archives, ...segments, ...(role === 'current' ? [commits] : [])];
+  }
   const lastSegmentFrom = Math.max(0, ...segments.map(({ endsBefore = 0 }) => endsBefore));
   function* lines(): Generator<string> {
     for (const { texts, firstSeq } of store?.chain() ?? []) {
@@ -80,6 +89,19 @@ export async function dataSources(
   }
   const end = { name: `the audit log in ${dataDir}`, role, isWhole: role === 'current', lines };
   return [...archives, ...segments, end];
+}
+
+/** After a power loss, the newest audit records can be only in the commit logs. */
+async function* committed(dataDir: string): AsyncGenerator<string> {
+  for (const name of (await namesIn(dataDir)).filter((one) => COMMIT_LOG.test(one)).sort()) {
+    for await (const line of textLines(join(dataDir, name))) {
+      const bytes = Buffer.from(line);
+      const commit = isIntact(bytes, 0, bytes.length) && lineJson(bytes, 0, bytes.length);
+      for (const operation of Array.isArray(commit) ? (commit.slice(2) as Operation[]) : []) {
+        if (operation[0] === 'e') yield operation[4];
+      }
+    }
+  }
 }
 
 async function* linesOf(path: string): AsyncGenerator<string> {
