@@ -1,5 +1,8 @@
 /** Nothing that was forbidden just before a restore is allowed after it, unless it is named. */
+import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
 import t from 'tap';
+import { namedSources } from '../../src/cli/backup/redo/sources.js';
 import { AUDIT_EVENT_KINDS } from '../../src/server/modules.js';
 import { TEST_KEYS, timeOf } from '../fixtures/audit/chains.js';
 import { containing, matches } from '../fixtures/match.js';
@@ -134,6 +137,18 @@ t.test('a backup from an abandoned history names the grants that it brings back'
     toAccept: ['k2 of bob'],
     doubts: [],
   });
+});
+
+t.test('a record is read whole from any kind of file, whatever its text', async (t) => {
+  const text = continued(BACKUP, [kill('a\u2028é')]).join('\r\n');
+  const folder = t.testdir({
+    'utf-16': Buffer.from(`\ufeff${text}`, 'utf16le'),
+    'packed.gz': gzipSync(text),
+  });
+  for (const name of ['utf-16', 'packed.gz']) {
+    const plan = await restoring(BACKUP, await namedSources(join(folder, name)));
+    t.strictSame(plan, { repeated: ['kill agent/a\u2028é'], ...CLEAN }, name);
+  }
 });
 
 t.test('an adjustment is counted as often as it was made', async (t) => {

@@ -2,11 +2,10 @@
 import { createReadStream, existsSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { pipeline } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { ARCHIVE_FOLDER } from '../../../audit-format/format.js';
-import { textLines } from '../../../command-line/text-lines.js';
+import { splitLines, textLines } from '../../../command-line/text-lines.js';
 import { chainDirectory } from '../../../storage/file/chain/chain-files.js';
 import { StoppedStore } from '../../../storage/file/directory/stopped-store.js';
 import { isIntact, lineJson, type Operation } from '../../../storage/file/log/line-format.js';
@@ -111,5 +110,5 @@ async function* linesOf(path: string): AsyncGenerator<string> {
   const file = createReadStream(path);
   // The reader receives the error of either stream.
   const input = isCompressed ? pipeline(file, createGunzip(), () => undefined) : file;
-  yield* createInterface({ input, crlfDelay: Infinity });
+  yield* splitLines(input.setEncoding('utf8'));
 }
