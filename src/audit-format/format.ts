@@ -91,3 +91,4 @@ export const ARCHIVE_FOLDER = 'archive';
 /** Ordinary events that name a range of records, which left the live log or the archive. */
 export const KIND_ARCHIVED = 'audit.archived';
 export const KIND_ARCHIVE_DELETED = 'audit.archive-deleted';
+export const KIND_ARCHIVES_MOVED = 'audit.archives-moved';

@@ -112,6 +112,14 @@ export function unavailable(check: string): Rejection {
   });
 }
 
+/** During an outage, the call does not fit what the gateway last knew to be left of a budget. */
+export function allowanceUsed({ budget, subject }: { budget: string; subject: string }): Rejection {
+  const message =
+    'Halos is unavailable, and this call exceeds what was last known to be left of the budget ' +
+    `${budget} of ${subject}.`;
+  return new Rejection('control_plane_unavailable', message, { 'retry-after': '1' });
+}
+
 /** Quotes text from a request in a message, at a bounded length. */
 export function quoted(text: string): string {
   return JSON.stringify(text.length > 100 ? `${text.slice(0, 100)}…` : text);

@@ -90,7 +90,7 @@ export class Gateway {
     this.budgets = openUsage(parts);
     const config = following(() => this.config);
     const client = this.budgets;
-    const admission = new Admission({ client, config, urls, token, limits, clock, log });
+    const admission = new Admission({ ...parts, client, config, urls });
     const recorder = new CallRecorder({
       client,
       kills: admission.kills,
@@ -234,7 +234,8 @@ export class Gateway {
     this.listener.close();
     this.egress.close();
     const reported = Promise.race([this.releases?.close(), delay(systemClock, FLUSH_MS)]);
-    await Promise.all([this.budgets.close({ timeoutMs: FLUSH_MS }), reported]);
+    const recorded = this.admission.outageReports.close(FLUSH_MS);
+    await Promise.all([this.budgets.close({ timeoutMs: FLUSH_MS }), reported, recorded]);
     this.admission.close();
     await Promise.all([...this.generations].map(closeGeneration));
   }

@@ -44,6 +44,7 @@ import { threadHeapMaxMib, usableMemoryBytes } from '../service/heap.js';
 import type { ReadyFacts } from '../service/ready-file.js';
 import type { ServerStorage } from '../service/storage.js';
 import { type ReadinessHooks, ThreadedService } from '../service/threaded-service.js';
+import { RESERVE_BYTES } from '../storage/file/directory/reserve.js';
 import { AUDIT_ARCHIVE_LEASE, auditExportLease, CONTROLLER_LEASE } from '../writes/lease-names.js';
 import { AdminTokenAuditor } from './audit/admin-token-events.js';
 import { openServerEvidence } from './audit/startup.js';
@@ -147,6 +148,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
       random,
       log,
       signingKeyPem: evidence.data.signingKeyPem,
+      reserveBytes: RESERVE_BYTES,
       onDeath: (reason) => this.reportFatal(reason),
     });
     this.storage = storage;

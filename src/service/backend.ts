@@ -17,11 +17,12 @@ export async function openServerStorage(
 
 async function openFiles(
   { dataDir }: FileBackendOptions,
-  { log, signingKeyPem, onDeath }: ServerStorageEnvironment,
+  { log, signingKeyPem, reserveBytes, onDeath }: ServerStorageEnvironment,
 ): Promise<ServerStorage> {
   const thread = await startStorageThread({
     dataDir,
     log,
+    reserveBytes,
     ...(signingKeyPem === undefined ? {} : { signingKeyPem }),
   });
   thread.onDeath((cause) => {
@@ -33,6 +34,7 @@ async function openFiles(
       return { source: { backend: 'file', connection }, transferList: [connection.port] };
     },
     leases: thread.leases,
+    reserve: thread.reserve,
     probe: () => thread.probe(),
     clockAheadMs: () => 0,
     close: () => thread.close(),

@@ -4,6 +4,7 @@
  */
 
 import type { Readiness } from '../http/routes/probe-routes.js';
+import { DISK_FULL } from '../runtime/disk-full.js';
 import { toFailure } from '../runtime/failure.js';
 import { FaultSeries } from '../runtime/log/fault-series.js';
 import type { Log } from '../runtime/log/log.js';
@@ -70,7 +71,8 @@ export class ReadinessWatch {
   private repeat(work: () => Promise<void>): void {
     if (this.stopped) return;
     void work().finally(() => {
-      const pauseMs = this.seenReady ? POLL_PERIOD_MS : STARTING_PERIOD_MS;
+      const isSlow = this.seenReady || this.storeProblem?.endsWith(DISK_FULL);
+      const pauseMs = isSlow ? POLL_PERIOD_MS : STARTING_PERIOD_MS;
       this.clock.schedule(() => this.repeat(work), pauseMs);
     });
   }

@@ -13,8 +13,13 @@ export interface ReadyFacts {
 /** Readers never see a partial file, and a FIFO without a reader does not block. */
 export async function writeReadyFile(path: string, facts: ReadyFacts): Promise<void> {
   const file = await replaceFile(path, 0o666, constants.O_NONBLOCK);
-  await file.write(`${JSON.stringify(facts)}\n`);
-  await file.keep();
+  try {
+    await file.write(`${JSON.stringify(facts)}\n`);
+    await file.keep();
+  } catch (error) {
+    await file.drop();
+    throw error;
+  }
 }
 
 /** Idempotent. */

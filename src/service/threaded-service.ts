@@ -7,12 +7,14 @@ import type { ListenAddress } from '../command-line/option-values.js';
 import { MetricsListener } from '../http/metrics/exposition.js';
 import type { MetricsSnapshot } from '../http/metrics/text-format.js';
 import type { Readiness } from '../http/routes/probe-routes.js';
+import { DISK_FULL } from '../runtime/disk-full.js';
 import { CodedError, describe } from '../runtime/failure.js';
 import type { Log } from '../runtime/log/log.js';
 import { listenFailure, proveFreePort } from '../runtime/threads/exclusive-port.js';
 import type { Supervisor } from '../runtime/threads/supervisor.js';
 import type { FrontThreadControl } from '../runtime/threads/thread-control.js';
 import { systemClock as clock, delay } from '../runtime/time/clock.js';
+import { withReserve } from '../storage/disk-reserve.js';
 import { ReadinessWatch } from './readiness.js';
 import { type ReadyFacts, removeReadyFile, writeReadyFile } from './ready-file.js';
 import { type RunOptions, type Service, STOP_RESERVE_MS } from './run-service.js';
@@ -37,7 +39,7 @@ export interface ReadinessHooks {
   problems(): Promise<readonly string[]>;
   /** Passes the result of each check to the HTTP threads. */
   publish(readiness: Readiness): Promise<void>;
-  /** Called once, when the program first becomes ready. */
+  /** Called once, when the program first becomes ready, or would be but for a full disk. */
   onReady(facts: ReadyFacts): void;
 }
 
@@ -135,8 +137,11 @@ export abstract class ThreadedService<
     let isAnnounced = false;
     const onCheck = async (readiness: Readiness): Promise<void> => {
       await hooks.publish(readiness);
-      if (!readiness.ready || isAnnounced) return;
+      // A server on a full disk is not ready, but operators must find it to send it a kill.
+      const isOnlyFull = readiness.reasons.every((reason) => reason.endsWith(DISK_FULL));
+      if (isAnnounced || !(readiness.ready || isOnlyFull)) return;
       isAnnounced = true;
+      this.log.info({ ...facts }, readiness.ready ? 'Ready.' : 'Started on a full disk.');
       await this.announce(facts);
       hooks.onReady(facts);
     };
@@ -148,9 +153,9 @@ export abstract class ThreadedService<
 
   private async announce(facts: ReadyFacts): Promise<void> {
     const { readyFile } = this.options;
-    this.log.info({ ...facts }, 'Ready.');
     if (readyFile === null) return;
-    await writeReadyFile(readyFile, facts).catch((error: unknown) => {
+    const write = (): Promise<void> => writeReadyFile(readyFile, facts);
+    await withReserve(this.storage, { path: readyFile }, write).catch((error: unknown) => {
       this.log.warn({ readyFile, error: describe(error) }, 'Failed to write the ready file.');
     });
   }

@@ -19,6 +19,8 @@ const CHECKPOINTS_KEPT_MAX = 16;
 const ALL_KEPT_MAX = 512;
 
 export interface PublishedCheckpoints {
+  /** The file that holds them, if any. */
+  readonly path?: string;
   /**
    * Each log's checkpoints are in `seq` order. Entries of older files have no `chain`. Throws
    * `damaged`.

@@ -4,6 +4,7 @@
  * owns a journal record encodes it in the envelope from `envelope.ts`.
  */
 import type { Fence, LeaseRow } from '../runtime/leases/lease.js';
+import type { DiskReserve } from './disk-reserve.js';
 import type { EvidenceEvent, EvidenceStore } from './evidence-store.js';
 import type { Sql } from './sql.js';
 
@@ -197,6 +198,11 @@ export interface Changes {
    * notification may be lost. Use it only for rare changes.
    */
   readonly hints?: readonly string[];
+  /**
+   * On a full disk, the changes may use the `DiskReserve`. Only for changes that remove access,
+   * free space or are needed to start, and that ordinary traffic cannot cause without a bound.
+   */
+  readonly usesReserve?: boolean;
 }
 
 /** The entry of `Changes.hints` that notifies electors. */
@@ -268,6 +274,8 @@ export interface Store {
   readonly sql?: Sql;
   /** Only with the file backend. A module may keep files in a folder of its own there. */
   readonly dataDir?: string;
+  /** Only with the file backend. */
+  readonly reserve?: DiskReserve;
   /** All leases, including expired ones, sorted by name. */
   leases(): Promise<LeaseRow[]>;
   documents(keys: readonly DocumentKey[]): Promise<StoredDocument[]>;

@@ -6,6 +6,7 @@
 
 import {
   GENESIS_PREV_HASH,
+  KIND_ARCHIVES_MOVED,
   KIND_CHECKPOINT,
   KIND_RESTORE_ACCEPTED,
 } from '../audit-format/format.js';
@@ -190,7 +191,8 @@ export class ChainVerifier {
 
   /** Whether the record names a removal that ends exactly where the input starts. */
   private namesRemoval({ kind, data }: ReadRecord): boolean {
-    if (kind !== this.removalKind) return false;
+    const isMoved = kind === KIND_ARCHIVES_MOVED && this.removalKind !== undefined;
+    if (kind !== this.removalKind && !isMoved) return false;
     return data['to'] === (this.firstSeq ?? 0) - 1 && data['lastHash'] === this.firstPrevHash;
   }
 

@@ -11,6 +11,8 @@ import type { EvidenceRecorder } from './audit-recorder.js';
  */
 export class BatchEvidence {
   readonly events: EvidenceEvent[] = [];
+  /** The kind of each event. */
+  readonly kinds: string[] = [];
 
   /** `nowMs` is the storage clock under the lock. */
   constructor(
@@ -22,6 +24,7 @@ export class BatchEvidence {
   record(auditEvent: AuditEvent): string {
     const event = this.eventOf(auditEvent);
     this.events.push(event);
+    this.kinds.push(auditEvent.kind);
     return event.ref;
   }
 
@@ -29,6 +32,7 @@ export class BatchEvidence {
   recordAll(auditEvents: readonly AuditEvent[]): void {
     const events = auditEvents.map((auditEvent) => this.eventOf(auditEvent));
     for (const event of events) this.events.push(event);
+    for (const { kind } of auditEvents) this.kinds.push(kind);
   }
 
   /** Masks free text for storage. Not for IDs or user names, which must stay comparable. */

@@ -187,9 +187,11 @@ function behaviorOf<C extends ActorContract, State, Draft, Settings>(
           const decide = typeof write === 'object' ? write.decide : write;
           work.beginWrite();
           const { idempotency } = (payload ?? {}) as { readonly idempotency?: Idempotency };
-          const answer = contract.calls[kind]?.facts.replaysItself
+          const facts = contract.calls[kind]?.facts;
+          const answer = facts?.replaysItself
             ? decide(draft, payload)
             : work.once(idempotency, () => decide(draft, payload));
+          if (facts?.usesReserve !== undefined) work.useReserve(facts.usesReserve);
           return withAuditRef(payload, answer, work.auditRef);
         },
         changes: () => {

@@ -30,6 +30,7 @@ export class OpenUnitOfWork {
   /** The position of the current write's first audit event. */
   private firstEvent = 0;
   private repeatedRef: string | undefined;
+  private usesReserve = false;
 
   /** `hinted`: streams whose commits notify other replicas immediately. */
   constructor(
@@ -74,6 +75,12 @@ export class OpenUnitOfWork {
   /** The first audit event of the current write, or of the earlier call that it repeats. */
   get auditRef(): string | undefined {
     return this.repeatedRef ?? this.evidence.events[this.firstEvent]?.ref;
+  }
+
+  /** Called after a write with `CallFacts.usesReserve` is decided. It covers the whole batch. */
+  useReserve(when: true | readonly string[]): void {
+    const kinds = this.evidence.kinds.slice(this.firstEvent);
+    this.usesReserve ||= when === true || kinds.some((kind) => when.includes(kind));
   }
 
   /** Adds to a counter without reading or locking it first. */
@@ -130,6 +137,7 @@ export class OpenUnitOfWork {
       evidence: this.evidence.events,
       ...(this.counters.length === 0 ? {} : { counters: this.counters }),
       ...(hints.length === 0 ? {} : { hints }),
+      ...(this.usesReserve && { usesReserve: true }),
     };
   }
 }

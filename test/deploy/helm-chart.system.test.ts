@@ -198,6 +198,35 @@ function optionsOf({ spec }: Manifest): any {
 }
 
 function testPods(charts: ChartRenderer): void {
+  t.test('audit retention gets its ages, and one volume for all replicas', async (t) => {
+    const render = (example: string, auditRetention: object) =>
+      charts.render(join(CHART, `ci/${example}-values.yaml`), { server: { auditRetention } });
+    const ages = { archiveAfter: '1d', deleteAfter: '2d' };
+    const inMs = { archiveAfterMs: 86_400_000, deleteAfterMs: 172_800_000 };
+    const single = only(render('files', ages).manifests, 'StatefulSet');
+    const directory = '/halos/data/store/archive';
+    t.strictSame(optionsOf(single).auditRetention, { ...inMs, directory });
+    const { manifests } = render('cluster', { ...ages, existingClaim: 'archives' });
+    const replicas = only(manifests, 'StatefulSet');
+    t.strictSame(optionsOf(replicas).auditRetention, { ...inMs, directory: '/halos/archive' });
+    const { containers, volumes } = replicas.spec.template.spec;
+    const { name } = containers[0].volumeMounts.find((one: any) => /archive$/.test(one.mountPath));
+    const volume = volumes.find((one: any) => one.name === name);
+    t.strictSame(volume.persistentVolumeClaim, { claimName: 'archives' });
+    throwsWith(t, () => render('cluster', ages), { message: /PVC that all replicas mount/ });
+    throwsWith(t, () => render('files', { deleteAfter: '2d' }), {
+      message: /requires archiveAfter/,
+    });
+  });
+
+  t.test('a single server stays reachable while a full disk makes it unready', async (t) => {
+    const published = ['files', 'cluster'].map((example) => {
+      const { manifests } = charts.render(join(CHART, `ci/${example}-values.yaml`));
+      return manifests.find(({ kind }) => kind === 'Service')?.spec.publishNotReadyAddresses;
+    });
+    t.strictSame(published, [true, undefined]);
+  });
+
   t.test('the programs accept the options that the chart passes', async (t) => {
     const expectations: ReadonlyArray<readonly [string, string, object]> = [
       ['files', 'StatefulSet', { backend: { kind: 'file' }, frontThreads: 1, actorThreads: 2 }],

@@ -106,6 +106,14 @@ server:
     size: 1Gi
     storageClass: ""
 
+  # Moves old audit records to archives, and deletes old archives. See docs/guides/audit-retention.md.
+  auditRetention:
+    archiveAfter: "" # such as 7d; empty keeps all records in the live log
+    deleteAfter: "" # such as 400d; empty keeps archives permanently
+    # A PVC for the archives. Required with a database; several replicas need ReadWriteMany. Without it,
+    # the file backend keeps them in its data directory.
+    existingClaim: ""
+
   # Networks of your reverse proxies or ingress controller, such as [10.0.0.0/8].
   trustedProxies: []
   # Set explicitly, because a pod without a CPU limit sees all of the node's cores.

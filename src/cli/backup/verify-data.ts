@@ -36,9 +36,9 @@ export async function verifyData(
     gaps.push('The oldest segments of the audit log were moved out of the data directory.');
   });
   const [liveFrom = 0] = listSegments(systemFileSystem, dataDir);
-  for (const { from, sha256, isDeleted } of archivesOf(store)) {
+  for (const { from, sha256, isDeleted, isMoved } of archivesOf(store)) {
     const found = manifest.files[join(DATA, ARCHIVE_FOLDER, archiveName(from))];
-    if (isDeleted || from >= liveFrom || found === sha256) continue;
+    if (isDeleted || isMoved || from >= liveFrom || found === sha256) continue;
     gaps.push(`The archive ${archiveName(from)} is ${found ? 'damaged' : 'missing'}.`);
   }
   return { head: store.head, gaps };

@@ -1,6 +1,6 @@
 /** The `halo` commands of each module. */
 import { auditCommands, type WithChain } from '../../actors/audit/chain/commands.js';
-import { ARCHIVES_COMMAND } from '../../actors/audit/retention/commands.js';
+import { ACCEPT_MOVED_COMMAND, ARCHIVES_COMMAND } from '../../actors/audit/retention/commands.js';
 import { decisionCommands, type WithDecisions } from '../../actors/control/decisions/commands.js';
 import { mandateCommands } from '../../actors/control/decisions/mandates/commands.js';
 import { GATEWAY_COMMANDS } from '../../actors/control/gateways/commands.js';
@@ -54,7 +54,9 @@ export const MODULE_COMMANDS: Readonly<
   budgets: [BUDGET_COMMANDS],
   leader: [LEADER_COMMANDS],
   releases: [EXP_COMMANDS],
-  'audit-chainer': [auditCommands(withChain, loadEventKinds, [ARCHIVES_COMMAND])],
+  'audit-chainer': [
+    auditCommands(withChain, loadEventKinds, [ARCHIVES_COMMAND, ACCEPT_MOVED_COMMAND]),
+  ],
   // `halo audit sinks` and `halo audit archives` are in the audit group.
   'audit-export': [],
   retention: [],

@@ -5,7 +5,8 @@
 import { join } from 'node:path';
 import { isIntact, requireChain } from '../../actors/audit/retention/archive-files.js';
 import { ageMs } from '../../actors/audit/retention/due-records.js';
-import { OLD_FORMAT } from '../../actors/audit/retention/obstacles.js';
+import { MissingArchives } from '../../actors/audit/retention/missing-archives.js';
+import { archivesMissing, OLD_FORMAT } from '../../actors/audit/retention/obstacles.js';
 import {
   archiveKey,
   archiveName,
@@ -38,6 +39,11 @@ async function trim(store: Store, directory: string, archiveAfterMs: number): Pr
   const chain = store.evidence;
   if ((await chain.removal?.obstacle()) === 'format') {
     throw new CodedError('incompatible', `${OLD_FORMAT.detail} ${OLD_FORMAT.nextStep}`);
+  }
+  const missing = await new MissingArchives(store, directory).find();
+  if (missing.length > 0) {
+    const { detail, nextStep } = archivesMissing(missing, directory);
+    throw new CodedError('damaged', `${detail} ${nextStep}`);
   }
   for (let removed = 0; ; ) {
     const [oldest] = await chain.page(-1, 1);

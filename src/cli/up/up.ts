@@ -23,6 +23,7 @@ import { YamlReader } from '../../config/yaml-reader.js';
 import { type GatewayConfig, readGatewayConfig } from '../../gateway/config/config.js';
 import { STOP_EXTRA_MS } from '../../gateway/gateway.js';
 import type { MetricFamily } from '../../http/metrics/families.js';
+import { isDiskFull } from '../../runtime/disk-full.js';
 import { CodedError, describe } from '../../runtime/failure.js';
 import type { Log } from '../../runtime/log/log.js';
 import { programFile } from '../../runtime/program-file.js';
@@ -31,12 +32,16 @@ import { proveFreePort } from '../../runtime/threads/exclusive-port.js';
 import { Server } from '../../server/server.js';
 import { type ReadyFacts, removeReadyFile, writeReadyFile } from '../../service/ready-file.js';
 import { runService } from '../../service/run-service.js';
+import type { ServerStorage } from '../../service/storage.js';
+import { withReserve } from '../../storage/disk-reserve.js';
 import { chainDirectory } from '../../storage/file/chain/chain-files.js';
 import { bannerText } from './banner.js';
 import type { GatewayControl } from './gateway-thread.js';
 import { readUpOptions, setupPath, type UpOptions } from './options.js';
 
 const GATEWAY_NAME = 'local';
+const DISK_FULL_WARNING =
+  'halo: warning: The disk is full. Only kills, revocations and retention work.\n';
 
 /** Runs until a signal or a fatal fault; resolves with the exit code. */
 export async function runUp(
@@ -132,7 +137,7 @@ class UpServer extends Server {
     const adminTokenFile = resolve(options.adminTokenFile);
     const api = await Api.open({ url: facts.url, tokenFile: adminTokenFile });
     if (up.needsData && !('dataDir' in options.backend)) await requireDatabase(api);
-    await registerGateway(api, up.gateway.gatewayTokenFile);
+    await registerGateway(api, up.gateway.gatewayTokenFile, this.storage);
     if (this.isStopping) return;
     const workerData = { ...up.gateway, serverUrls: [facts.url] };
     const worker = new Worker(programFile('cli/up/gateway-thread.js'), { workerData });
@@ -152,9 +157,11 @@ class UpServer extends Server {
     const wantsLink = isatty(1) && options.signIn.allowsLinks && user !== undefined;
     const link = wantsLink ? await signInLink(api, user) : undefined;
     const warnings = await unmatchedNamesText(api);
+    const reserve = await this.storage?.reserve?.status();
     if (this.isStopping) return;
     await this.writeReadyFiles(ready);
     const { config, console } = this;
+    if (reserve?.isDiskFull) console.err(DISK_FULL_WARNING);
     console.out(bannerText({ up, config, ready, link }));
     if (warnings !== '') console.err(warnings);
   }
@@ -162,10 +169,19 @@ class UpServer extends Server {
   private async writeReadyFiles(ready: ReadyFacts): Promise<void> {
     const { directory, readyFile } = this.up;
     const running = join(directory, RUNNING_FILE);
-    await mkdir(dirname(running), { recursive: true });
     for (const path of readyFile === null ? [running] : [running, readyFile]) {
       this.written.push(path);
-      await writeReadyFile(path, ready);
+      const write = async (): Promise<void> => {
+        if (path === running) await mkdir(dirname(running), { recursive: true });
+        await writeReadyFile(path, ready);
+      };
+      await withReserve(this.storage, { path }, write).catch((error: unknown) => {
+        if (!isDiskFull(error)) throw error;
+        this.log.warn(
+          { readyFile: path, error: describe(error) },
+          'Failed to write the ready file.',
+        );
+      });
     }
   }
 }
@@ -174,7 +190,11 @@ class UpServer extends Server {
  * Keeps a token that the server accepts, so that restarts use one gateway. Otherwise the gateway's
  * token is rotated, or the gateway is created.
  */
-async function registerGateway(admin: Api, tokenFile: string): Promise<void> {
+async function registerGateway(
+  admin: Api,
+  tokenFile: string,
+  storage?: ServerStorage,
+): Promise<void> {
   try {
     await (await Api.open({ url: admin.url, tokenFile })).get('/api/v1/kill-list');
     return;
@@ -186,8 +206,10 @@ async function registerGateway(admin: Api, tokenFile: string): Promise<void> {
   const { token } = (await (id === undefined
     ? admin.post('/api/v1/gateways', { name: GATEWAY_NAME })
     : admin.post(`/api/v1/gateways/${id}/rotate`, { overlapSeconds: 0 }))) as { token: string };
-  await mkdir(dirname(tokenFile), { recursive: true });
-  await replacePrivateFile(tokenFile, `${token}\n`, systemRandom);
+  await withReserve(storage, { path: tokenFile }, async () => {
+    await mkdir(dirname(tokenFile), { recursive: true });
+    await replacePrivateFile(tokenFile, `${token}\n`, systemRandom);
+  });
 }
 
 async function firstAdministrator(policyDir: string | null): Promise<string | undefined> {
@@ -197,6 +219,12 @@ async function firstAdministrator(policyDir: string | null): Promise<string | un
   return [...ofUsers].find(([, roles]) => roles.includes('admin'))?.[0];
 }
 
-async function signInLink(api: Api, user: string): Promise<string> {
-  return ((await api.post('/api/v1/login-links', { user })) as { url: string }).url;
+/** Undefined if storage cannot record the link, as on a full disk. */
+async function signInLink(api: Api, user: string): Promise<string | undefined> {
+  try {
+    return ((await api.post('/api/v1/login-links', { user })) as { url: string }).url;
+  } catch (error) {
+    if (error instanceof ApiError && error.problem.status === 503) return undefined;
+    throw error;
+  }
 }

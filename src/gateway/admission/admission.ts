@@ -20,10 +20,12 @@ import {
   type KillListEvent,
 } from '../../client/gateway.js';
 import type { Log } from '../../runtime/log/log.js';
+import type { Random } from '../../runtime/random.js';
 import { type Clock, delay, repeat, type Timer } from '../../runtime/time/clock.js';
 import type { GatewayConfig } from '../config/config.js';
-import { Rejection, unavailable } from '../errors.js';
+import { allowanceUsed, Rejection, unavailable } from '../errors.js';
 import type { Limits } from '../limits.js';
+import { Balances } from './balances.js';
 import {
   AcceptedCredentials,
   GATEWAY_AUDIENCE,
@@ -33,6 +35,7 @@ import {
 } from './credentials.js';
 import { KillRejections } from './kills.js';
 import { ObserveMode, REPEATABLE_MS } from './observe-mode.js';
+import { OutageReports } from './outage-reports.js';
 import { OutageWatch } from './outage-watch.js';
 import { Pass } from './pass.js';
 import { BudgetBusy, rejectionOf, rejectsCredential } from './rejections.js';
@@ -53,8 +56,10 @@ export interface AdmissionOptions {
     GatewayConfig,
     'budgets' | 'onOutage' | 'requireAgent' | 'requirePosture' | 'showKillReasons'
   >;
+  readonly usageDir: string;
   readonly limits: Limits;
   readonly clock: Clock;
+  readonly random: Random;
   readonly log: Log;
 }
 
@@ -67,12 +72,19 @@ export type Grant = Admitted & { readonly unheld?: readonly HoldItem[] };
 /** Sends an admission request to a route of its own. Never rejects. */
 type Send = (request: AdmissionRequest) => Promise<Admitted | NotAdmitted>;
 
+/** A pass, or a caller that has none yet. */
+interface Asker extends Pick<Pass, 'presented' | 'key'>, Partial<Pick<Pass, 'claims'>> {
+  readonly identified: Identified | undefined;
+}
+
 /** Follows the kill list from construction until `close`. */
 export class Admission {
   readonly outage: OutageWatch;
   readonly kills: KillList;
   readonly waiting: WaitingCalls;
   readonly observeMode: ObserveMode;
+  readonly outageReports: OutageReports;
+  private readonly balances: Balances;
   private readonly killRejections: KillRejections;
   private readonly accepted: AcceptedCredentials;
   private readonly passes = new Set<Pass>();
@@ -85,6 +97,9 @@ export class Admission {
   constructor(private readonly options: AdmissionOptions) {
     const { urls, token, clock, log, limits } = options;
     this.outage = new OutageWatch(urls, clock, log);
+    const access = { url: urls, token };
+    this.outageReports = new OutageReports({ ...options, access, outage: this.outage });
+    this.balances = new Balances(options.client, clock);
     this.waiting = new WaitingCalls(clock, limits);
     this.accepted = new AcceptedCredentials(clock);
     this.kills = followKillList({
@@ -95,7 +110,7 @@ export class Admission {
     });
     this.killRejections = new KillRejections(this.kills, options.config);
     const isAuto = (): boolean => options.config.onOutage.isAuto;
-    this.observeMode = new ObserveMode({ url: urls, token }, isAuto, clock);
+    this.observeMode = new ObserveMode(access, isAuto, clock);
     this.sweeping = repeat(clock, limits.sweepMs, () => this.sweep());
   }
 
@@ -121,7 +136,7 @@ export class Admission {
       identified === undefined ||
       identified.watch.some(({ kind, id }) => this.kills.find(kind, id))
     ) {
-      identified = await this.request(presented, key, {}, identified);
+      identified = await this.request({ presented, key, identified }, {});
     }
     if (this.closedBy !== undefined) throw this.closedBy;
     // Checked and registered in one step, so that no kill falls in between.
@@ -136,7 +151,7 @@ export class Admission {
   /** The caller must settle the grant's hold exactly once. Throws `Rejection`. */
   async admit(pass: Pass, needs: Needs, send?: Send): Promise<Grant> {
     pass.throwIfEnded();
-    const grant = await this.request(pass.presented, pass.key, needs, pass.identified, send);
+    const grant = await this.request(pass, needs, send);
     // This also ends the pass for a kill that arrived while the request was in flight.
     pass.identify(grant);
     pass.checkedAtMs = this.options.clock.monotonicMs();
@@ -190,6 +205,7 @@ export class Admission {
   release(pass: Pass): void {
     pass.onEnd = undefined;
     pass.onSweep = undefined;
+    for (const claim of pass.claims) claim.end();
     this.passes.delete(pass);
   }
 
@@ -226,17 +242,26 @@ export class Admission {
   }
 
   private async request(
-    presented: Presented,
-    key: string,
+    asker: Asker,
     needs: Needs,
-    last?: Identified,
-    send: Send = (request) => this.options.client.admit(request, last),
+    send: Send = (request) => this.options.client.admit(request, asker.identified),
   ): Promise<Grant> {
-    const { config, clock } = this.options;
-    const request = { budgets: config.budgets, ...this.credentialChecks(presented), ...needs };
-    const result = this.outage.isUp ? await send(request) : undefined;
+    const { client, config, clock } = this.options;
+    const { presented, key, identified: last } = asker;
+    const checks = { budgets: config.budgets, ...this.credentialChecks(presented) };
+    const { isUp, isDiskFull } = this.outage;
+    const sentBefore = this.balances.sent;
+    let result: Admitted | NotAdmitted | undefined;
+    if (isUp) result = await send({ ...checks, ...needs });
+    // A server on a full disk records revocations, so it is still asked about the credential.
+    else if (isDiskFull) result = await client.admit(checks);
     if (result?.admitted) {
       this.accepted.add(key, result);
+      if (!isUp) return this.duringOutage(asker, needs, undefined);
+      if (result.hold !== undefined && config.onOutage.isAuto) {
+        this.balances.learn(result.hold.items, result.usage ?? [], sentBefore);
+        asker.claims?.push(this.balances.claim(result.hold.items));
+      }
       // An approval or a mandate covers only a counted number of calls.
       const { approval, mandate } = result.decision ?? {};
       this.observeMode.note(result, needs, (approval ?? mandate) === undefined);
@@ -244,8 +269,9 @@ export class Admission {
     }
     if (result === undefined || (result.retryable && result.code !== 'server_outdated')) {
       if (result !== undefined) this.outage.suspect();
-      return this.duringOutage(presented, key, needs, result);
+      return this.duringOutage(asker, needs, result);
     }
+    this.balances.learnDenial(result.refusedBy ?? [], sentBefore);
     if (rejectsCredential(result)) this.accepted.delete(key);
     // A denied caller may have new teams and budgets too.
     else if (result.caller !== undefined) this.accepted.add(key, result as Identified);
@@ -264,8 +290,7 @@ export class Admission {
 
   /** Applies `onOutage`. A posture check always needs a server. */
   private duringOutage(
-    { audience }: Presented,
-    key: string,
+    { presented: { audience }, key, claims }: Asker,
     needs: Needs,
     result: NotAdmitted | undefined,
   ): Grant {
@@ -285,12 +310,20 @@ export class Admission {
     if (lacking !== undefined) throw new Rejection('budget_subject_missing', lacking);
     const mayBeUnbudgeted = isObserved || onOutage.allowsUnbudgeted;
     if (unheld.length > 0 && !mayBeUnbudgeted) throw unavailable('budgets');
+    const exceeded = onOutage.allowsUnbudgeted ? undefined : this.balances.exceeded(unheld);
+    if (exceeded !== undefined) throw allowanceUsed(exceeded);
+    // Claimed in the same step as the check, so that concurrent calls share one allowance.
+    if (needs.hold !== undefined) {
+      const report = this.outageReports.add(caller, needs.hold.amounts.microusd ?? 0);
+      claims?.push(this.balances.claim(unheld), report);
+    }
     return { admitted: true, caller, identity, watch, budgets, unheld };
   }
 
   private sweep(): void {
     const { clock, limits } = this.options;
     const nowMs = clock.monotonicMs();
+    const canRecheck = this.outage.isUp || this.outage.isDiskFull;
     const due: Pass[] = [];
     for (const pass of this.passes) {
       if (pass.hasMoved) pass.movedAtMs = nowMs;
@@ -300,7 +333,7 @@ export class Admission {
         pass.end(new Rejection('call_timeout', 'The call reached the maximum duration.'));
       } else if (nowMs - pass.movedAtMs >= (pass.silenceMs ?? limits.silenceMs)) {
         pass.end(new Rejection('call_timeout', 'The call was silent for too long.'));
-      } else if (nowMs - pass.checkedAtMs >= limits.recheckMs && this.outage.isUp) {
+      } else if (nowMs - pass.checkedAtMs >= limits.recheckMs && canRecheck) {
         pass.checkedAtMs = nowMs;
         due.push(pass);
       }

@@ -5,6 +5,7 @@
 import type { Identified } from '../../client/admissions/admission-types.js';
 import type { Caller, KillTarget } from '../../client/gateway.js';
 import type { Rejection } from '../errors.js';
+import type { Claim } from './balances.js';
 import type { Presented } from './credentials.js';
 import type { KillRejections } from './kills.js';
 
@@ -25,6 +26,8 @@ export class Pass {
   private readonly targets: KillTarget[] = [];
   /** The kill targets of the provider that is serving the call. They change with a failover. */
   providerTargets: readonly KillTarget[] = [];
+  /** Where a model call counts: in the budgets' balances, and in the report of an outage. */
+  readonly claims: Claim[] = [];
   private endedBy: Rejection | undefined;
 
   constructor(

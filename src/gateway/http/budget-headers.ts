@@ -8,6 +8,7 @@ const WINDOWS = ['primary', 'secondary'];
 const DAY_MINUTES = 1_440;
 /** Codex names a bar after this length, such as `weekly`. A `total` budget has none. */
 const PERIOD_MINUTES: Readonly<Record<string, number>> = {
+  '1m': 1,
   '1h': 60,
   '1d': DAY_MINUTES,
   day: DAY_MINUTES,
@@ -17,6 +18,10 @@ const PERIOD_MINUTES: Readonly<Record<string, number>> = {
   month: 30 * DAY_MINUTES,
   '90d': 90 * DAY_MINUTES,
 };
+
+export function periodMinutes(period: string): number | undefined {
+  return PERIOD_MINUTES[period];
+}
 
 /** Shows the two fullest budgets. One of a minute is a rate limit, which needs no warning. */
 export function setBudgetHeaders(response: ServerResponse, usage: readonly BudgetUse[]): void {

@@ -184,7 +184,8 @@ export class ModelRoutes {
     const { held, hold } = firstHold(request, call.model?.candidates, isMetered);
     const resource = this.resourceOf(call.model ?? request.model);
     const { prompt } = call;
-    const withUsage = codingAgentOf(call.request) === 'codex' || undefined;
+    const isCodex = codingAgentOf(call.request) === 'codex';
+    const withUsage = isCodex || config.onOutage.isAuto || undefined;
     const needs = {
       decision: config.decide ? { action: MODEL_ACTION, resource, approval } : undefined,
       hold: hold && { aliases: resource.aliases, prompt, withUsage, ...hold },
@@ -196,7 +197,7 @@ export class ModelRoutes {
       settle(this.options.budgets, grant, NO_CHARGE);
       throw excluded;
     }
-    if (grant.usage !== undefined) setBudgetHeaders(call.response, grant.usage);
+    if (isCodex && grant.usage !== undefined) setBudgetHeaders(call.response, grant.usage);
     const last = this.options.state.lastCalls.get(call.session);
     const cachedShare = last === undefined ? 0 : last.cachedTokens / last.inputTokens;
     // Without a session, the previous call may belong to another conversation.
@@ -274,6 +275,7 @@ export class ModelRoutes {
           settle(budgets, grant, charge);
           meter.close();
         });
+        for (const claim of pass.claims) claim.end(charge);
         admission.waiting.onSettled(grant.hold?.items ?? []);
         this.learn(call, request, reader);
       };

@@ -12,6 +12,11 @@ export interface CallFacts extends AskOptions {
   /** A write that may revoke access: see `COMMIT_WAIT_MS`. */
   readonly revokes?: boolean;
   /**
+   * The write may use storage's disk reserve (`Changes.usesReserve`): always, or if it records one
+   * of these kinds of audit event.
+   */
+  readonly usesReserve?: true | readonly string[];
+  /**
    * The handler deals with a repeated `Idempotency-Key` itself, because it issues a secret or must
    * evaluate the call again. Other writes return the stored first response.
    */

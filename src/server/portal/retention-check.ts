@@ -2,6 +2,7 @@
 import { type DiskSpace, retention } from '../../actors/audit/retention/contract.js';
 import type { RouteContext } from '../../http/routes/route.js';
 import type { View } from '../../http/schema/view.js';
+import { reserveProblems } from './reserve-check.js';
 import type { overviewProblem } from './schemas.js';
 
 type Problem = View<typeof overviewProblem>;
@@ -16,6 +17,7 @@ export async function checkRetention({ ask }: RouteContext): Promise<{ problems:
     ask(retention).fullDisks(),
   ]);
   const problems = disks.map(diskProblem);
+  problems.push(...reserveProblems(await ask(retention).reserve()));
   if (obstacle !== null) {
     const title = 'Audit retention is held up';
     problems.push({ code: 'audit_retention_held_up', severity: 'warning', title, ...obstacle });

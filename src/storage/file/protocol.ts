@@ -5,6 +5,7 @@
 
 import type { MessagePort } from 'node:worker_threads';
 import type { ClaimedLease, Fence, LeaseClaim, LeaseRow } from '../../runtime/leases/lease.js';
+import type { ReserveStatus } from '../disk-reserve.js';
 import type {
   ChainedRecord,
   ChainStatement,
@@ -99,6 +100,7 @@ export interface WriteBody {
   readonly documents: readonly DocumentChange[];
   readonly counters: readonly CounterChange[];
   readonly evidence: readonly EvidenceEvent[];
+  readonly usesReserve?: boolean;
 }
 
 export interface Calls {
@@ -135,6 +137,9 @@ export interface Calls {
   /** Makes the next audit record start a new segment. */
   closeSegment: { request: object; answer: undefined };
   chainHead: { request: object; answer: StoredHead };
+  reserve: { request: object; answer: ReserveStatus };
+  /** Releases part of the disk reserve, until `endLoan`. */
+  lend: { request: { readonly bytes: number }; answer: undefined };
   /** Returns once an empty commit is durable, which shows that storage is writable. */
   probe: { request: object; answer: undefined };
 }
@@ -148,6 +153,7 @@ export type Request =
   | CallRequest
   /** Releases the locks of a unit of work without writing. */
   | { readonly type: 'abort'; readonly unit: number }
+  | { readonly type: 'endLoan' }
   | { readonly type: 'unpin'; readonly pin: number };
 
 export type Answer =
@@ -169,5 +175,6 @@ export function writeBody(unit: number, changes: Changes): WriteBody {
     documents: changes.documents ?? [],
     counters: changes.counters ?? [],
     evidence: changes.evidence ?? [],
+    usesReserve: changes.usesReserve === true,
   };
 }

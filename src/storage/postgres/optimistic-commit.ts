@@ -134,7 +134,7 @@ function readsFirst({ streams, kv = [], documents = [], rows = [], fence }: Unit
   return streams.length + kv.length + documents.length + rows.length > 0 || fence !== undefined;
 }
 
-function onlyRecords({ evidence = [], ...others }: Changes): boolean {
+function onlyRecords({ evidence = [], usesReserve: _, ...others }: Changes): boolean {
   return evidence.length > 0 && Object.values(others).every((list) => list.length === 0);
 }
 

@@ -17,6 +17,10 @@
 
 {{- define "halos.service-spec" -}}
 type: {{ .values.service.type }}
+{{- if and (eq .component "server") (not .values.database.existingSecret) }}
+{{- /* The only replica is not ready on a full disk, but must still be reachable for kills. */}}
+publishNotReadyAddresses: true
+{{- end }}
 selector:
   {{- include "halos.selector-labels" . | nindent 2 }}
 ports:

@@ -39,6 +39,14 @@ Repeats the validation in values.schema.json, because some tools render without 
 {{- end -}}
 {{- end -}}
 {{- end -}}
+{{- with .Values.server.auditRetention -}}
+{{- if and .deleteAfter (not .archiveAfter) -}}
+{{- fail "server.auditRetention.deleteAfter: requires archiveAfter" -}}
+{{- end -}}
+{{- if and .archiveAfter $.Values.server.database.existingSecret (not .existingClaim) -}}
+{{- fail "server.auditRetention.existingClaim: with a database, archives need a PVC that all replicas mount" -}}
+{{- end -}}
+{{- end -}}
 {{- with .Values.server.policy -}}
 {{- if and .existingConfigMap .directory -}}
 {{- fail "server.policy: existingConfigMap and directory are mutually exclusive" -}}

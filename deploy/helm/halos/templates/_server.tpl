@@ -17,6 +17,15 @@
 {{- else if ($values.policy.gitSync).repository }}
 - {{ printf "--policy-dir=/halos/policy/current/%s" (default "" $values.policy.gitSync.directory) | clean | toYaml }}
 {{- end }}
+{{- with ($values.auditRetention).archiveAfter }}
+- {{ printf "--audit-archive-after=%s" . | toYaml }}
+{{- end }}
+{{- with ($values.auditRetention).deleteAfter }}
+- {{ printf "--audit-delete-after=%s" . | toYaml }}
+{{- end }}
+{{- if ($values.auditRetention).existingClaim }}
+- --audit-archive-dir=/halos/archive
+{{- end }}
 {{- if $values.trustedProxies }}
 - {{ printf "--trusted-proxies=%s" (join "," $values.trustedProxies) | toYaml }}
 {{- end }}
@@ -44,6 +53,10 @@
 {{ include "halos.store.mounts" . }}
 - name: checkpoints
   mountPath: /halos/checkpoints
+{{- if (.values.auditRetention).existingClaim }}
+- name: audit-archive
+  mountPath: /halos/archive
+{{- end }}
 {{- if .values.secrets.existingSecret }}
 - name: secrets
   mountPath: /halos/secrets
@@ -58,6 +71,11 @@
 
 {{- define "halos.server.volumes" -}}
 {{ include "halos.store.volumes" . }}
+{{- with (.values.auditRetention).existingClaim }}
+- name: audit-archive
+  persistentVolumeClaim:
+    claimName: {{ quote . }}
+{{- end }}
 {{- with .values.secrets.existingSecret }}
 - name: secrets
   secret:

@@ -24,10 +24,12 @@ import {
   MustReopen,
 } from '../../../runtime/actors/actor.js';
 import { isWriteOf, type KindsOf } from '../../../runtime/actors/contract.js';
+import { DISK_FULL, isDiskFull } from '../../../runtime/disk-full.js';
 import { CodedError, toFailure } from '../../../runtime/failure.js';
 import { problemError } from '../../../runtime/problem.js';
 import { repeat, type Timer } from '../../../runtime/time/clock.js';
 import { requireKey, type StatementRequest } from '../../../storage/chain-linker.js';
+import { withReserve } from '../../../storage/disk-reserve.js';
 import {
   type ChainedRecord,
   DRAIN_BATCH_MAX,
@@ -35,6 +37,7 @@ import {
   type EvidenceStore,
   type StoredHead,
 } from '../../../storage/evidence-store.js';
+import { StoreError } from '../../../storage/store-error.js';
 import { SERVER } from '../../../writes/audit-event-kinds.js';
 import {
   type AuditStatement,
@@ -118,9 +121,10 @@ class AuditChainer implements ActorHandlers {
     chaining.allow(false);
     await this.requireKey();
     await this.startRecording().catch((error: unknown) => {
-      if (!(error instanceof CodedError) || error.code !== auditProblems.chain_rewound.code)
+      if (!(error instanceof CodedError)) throw error;
+      // Start anyway: `acceptRestore` is a call to this actor, and a full disk may get space.
+      if (error.code !== auditProblems.chain_rewound.code && error.message !== DISK_FULL)
         throw error;
-      // Start anyway, because `acceptRestore` is a call to this actor.
       this.failed(error);
     });
     if (await isAnotherChain(this.chain, chaining.published)) {
@@ -320,7 +324,7 @@ class AuditChainer implements ActorHandlers {
     await this.requirePublished();
     const record = await this.append(statementOf(kind, input));
     if (kind === 'checkpoint') {
-      await published.add(publishedAs(record));
+      await this.publishing(() => published.add(publishedAs(record)));
       this.lastCheckpoint = { seq: record.seq, atMs: this.environment.clock.wallMs() };
     }
     return record;
@@ -333,9 +337,18 @@ class AuditChainer implements ActorHandlers {
       throw problemError(auditProblems.chain_not_rewound);
     }
     const record = await this.append({ kind: 'restore', by, lost: lost.range });
-    await published.forget(lost.checkpoints);
+    await this.publishing(() => published.forget(lost.checkpoints));
     await this.startRecording();
     return record;
+  }
+
+  /** The file of published checkpoints is usually on the disk of the data. */
+  private async publishing(write: () => Promise<void>): Promise<void> {
+    const { store, chaining } = this.environment;
+    const path = chaining.published.path ?? '';
+    await withReserve(store, { path }, write).catch((cause: unknown) => {
+      throw isDiskFull(cause) ? new StoreError('store_unavailable', DISK_FULL, { cause }) : cause;
+    });
   }
 
   private async append(request: StatementRequest): Promise<ChainedRecord> {

@@ -68,7 +68,7 @@ export class ReplicaAuditor {
     await this.store.commit({ streams: [], position }, ({ storeTimeMs: atMs }) => {
       const event = this.recorder.event({ ...auditEvent, atMs });
       ({ ref } = event);
-      return { evidence: [event] };
+      return { evidence: [event], usesReserve: true };
     });
     return ref;
   }

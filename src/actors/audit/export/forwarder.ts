@@ -135,7 +135,7 @@ export class Forwarder {
 
   /** Writes the cursor, fenced by the term and conditional on the version that was read. */
   private async save(
-    { position, version }: LoadedCursor,
+    { position, version, cursor: before }: LoadedCursor,
     { fence }: ActiveTerm,
     change: (atMs: number) => SinkCursor,
   ): Promise<LoadedCursor> {
@@ -147,7 +147,9 @@ export class Forwarder {
       if (stored !== version) throw cursorMoved();
       cursor = change(storeTimeMs);
       const body = JSON.stringify(cursor);
-      return { documents: [{ op: 'put', ...key, body, expiresAtMs: null }] };
+      // Retention waits for the cursor. A failure can repeat without end, so it gets no reserve.
+      const usesReserve = cursor.seq !== before.seq;
+      return { documents: [{ op: 'put', ...key, body, expiresAtMs: null }], usesReserve };
     });
     if (cursor === undefined) throw cursorMoved();
     return { cursor, version: version + 1, position: committed.position };

@@ -11,9 +11,10 @@ import {
   type ActorDefinition,
   type ActorHandlers,
   BURST_DEPTH,
+  type WriteAsk,
 } from '../../../runtime/actors/actor.js';
 import { isWriteOf, type KindsOf } from '../../../runtime/actors/contract.js';
-import { CodedError } from '../../../runtime/failure.js';
+import { CodedError, toFailure } from '../../../runtime/failure.js';
 import { untilAborted } from '../../../runtime/leases/term-waiting.js';
 import { type ActiveTerm, FENCED, type ThreadTerms } from '../../../runtime/leases/thread-terms.js';
 import type { Log } from '../../../runtime/log/log.js';
@@ -21,11 +22,19 @@ import type { DocumentChange } from '../../../storage/store.js';
 import { AUDIT_ARCHIVE_LEASE } from '../../../writes/lease-names.js';
 import type { EvidenceName } from '../chain/contract.js';
 import { Archiver, type ArchiverEnvironment, type ArchiverSettings } from './archiver.js';
-import { type Archive, type DiskSpace, type Obstacle, retention } from './contract.js';
+import {
+  type AcceptMoved,
+  type Archive,
+  type DiskSpace,
+  type Obstacle,
+  retention,
+} from './contract.js';
 import { freeBytesOf, nearlyFull, type Sample, withSample } from './disk-watch.js';
 import { ageMs } from './due-records.js';
 import { locate } from './locate.js';
-import { NO_DIRECTORY, obstacleOf } from './obstacles.js';
+import { MissingArchives } from './missing-archives.js';
+import { acceptMoved } from './moved-archives.js';
+import { archivesMissing, FIND_ARCHIVES, NO_DIRECTORY, obstacleOf } from './obstacles.js';
 import type { AuditRetention } from './options.js';
 import {
   ARCHIVE_KIND,
@@ -45,11 +54,13 @@ export interface RetentionEnvironment extends ArchiverEnvironment {
 const ROUND_PERIOD_MAX_MS = 60_000;
 /** An event is chained within about 50 ms. */
 const CHAINING_WAIT_MS = 200;
+/** So that a volume that is mounted again, or an accepted move, soon clears the obstacle. */
+const MISSING_PERIOD_MS = 5_000;
 const SAMPLES_KEY = { kind: 'retention', id: 'free-space' };
 /** Requests are rare, so batches are small. */
 const BOUNDS = {
   readLane: { depthMax: BURST_DEPTH, operatorReserve: 0 },
-  writeLane: { depthMax: 1, operatorReserve: 0 },
+  writeLane: { depthMax: BURST_DEPTH, operatorReserve: 0 },
   readBatchMax: 4,
   writeBatchMax: 1,
   backgroundPeriodMs: ROUND_PERIOD_MAX_MS,
@@ -71,8 +82,13 @@ class Retention implements ActorHandlers {
   /** Set during a term, because a full disk keeps the obstacle from being stored. */
   private ownObstacle: Obstacle | null | undefined;
   private samples: Samples | undefined;
+  /** Undefined without an archive directory. */
+  private readonly missing: MissingArchives | undefined;
 
-  constructor(private readonly environment: RetentionEnvironment) {}
+  constructor(private readonly environment: RetentionEnvironment) {
+    const directory = environment.auditRetention?.directory;
+    if (directory !== undefined) this.missing = new MissingArchives(environment.store, directory);
+  }
 
   async open(): Promise<void> {
     const { auditRetention, terms } = this.environment;
@@ -99,13 +115,20 @@ class Retention implements ActorHandlers {
         return locate(this.environment.store, payload as EvidenceName);
       case 'fullDisks':
         return this.fullDisks();
+      case 'reserve':
+        return this.environment.store.reserve?.status() ?? Promise.resolve(null);
       default:
         throw new RangeError(`Unknown retention message kind: ${kind}.`);
     }
   }
 
-  async write(): Promise<readonly unknown[]> {
-    throw new RangeError('Retention has no writes.');
+  write(batch: readonly WriteAsk[]): Promise<readonly unknown[]> {
+    const accept = async ({ payload }: WriteAsk): Promise<string[]> => {
+      const missing = (await this.missing?.find()) ?? [];
+      const accepted = await acceptMoved(this.environment, missing, payload as AcceptMoved);
+      return accepted.map(({ from }) => archiveName(from));
+    };
+    return Promise.all(batch.map((ask) => accept(ask).catch(toFailure)));
   }
 
   /** Replicas have disks of their own, so only a single server stores its samples. */
@@ -150,6 +173,7 @@ class Retention implements ActorHandlers {
       } catch (error) {
         if (error instanceof CodedError && error.code === FENCED) throw error;
         obstacle = obstacleOf(error, settings.directory);
+        if (obstacle.nextStep === FIND_ARCHIVES) pauseMs = Math.min(pauseMs, MISSING_PERIOD_MS);
       }
       if (term.isTrusted()) await this.report(obstacle, term);
     }
@@ -173,7 +197,10 @@ class Retention implements ActorHandlers {
 
   private async obstacle(): Promise<Obstacle | null> {
     const { store, clock, auditRetention } = this.environment;
-    if (this.ownObstacle !== undefined) return this.ownObstacle;
+    const missing = await this.missingObstacle();
+    if (missing !== null) return missing;
+    const own = this.ownObstacle;
+    if (own !== undefined) return own?.nextStep === FIND_ARCHIVES ? null : own;
     const leases = await store.leases();
     if (leases.some(({ lease, remainingMs }) => lease === AUDIT_ARCHIVE_LEASE && remainingMs > 0)) {
       return (await readDocument<Obstacle | null>(store, OBSTACLE_KEY)) ?? null;
@@ -184,15 +211,43 @@ class Retention implements ActorHandlers {
     return (age ?? 0) > auditRetention.archiveAfterMs ? NO_DIRECTORY : null;
   }
 
+  /** Every replica looks for itself, so a wrong directory shows before its replica leads. */
+  private async missingObstacle(): Promise<Obstacle | null> {
+    if (this.missing === undefined) return null;
+    const { directory } = this.missing;
+    try {
+      const missing = await this.missing.find();
+      return missing.length === 0 ? null : archivesMissing(missing, directory);
+    } catch (error) {
+      if (error instanceof CodedError) throw error;
+      return obstacleOf(error, directory);
+    }
+  }
+
   private async archives({ after, limit }: KeyPage): Promise<Archive[]> {
     const { store } = this.environment;
     const documents = await store.listDocuments(ARCHIVE_KIND, after, limit);
     const [oldest] = await store.evidence.page(-1, 1);
+    // `obstacle` reports a directory that cannot be read.
+    const found = await this.missing?.find().catch(() => undefined);
+    const missing = new Set(found?.map(({ from }) => from));
     return documents.map(({ body }) => {
-      const { from, to, lastAtMs, bytes, sha256, isDeleted } = JSON.parse(body) as StoredArchive;
+      const stored = JSON.parse(body) as StoredArchive;
+      const { from, to, lastAtMs, bytes, sha256, isDeleted, isMoved } = stored;
+      const moved = isMoved && !isDeleted ? 'moved' : undefined;
+      const absence = missing.has(from) ? 'missing' : moved;
       const kept = to < (oldest?.seq ?? 0) ? 'archived' : 'copied';
       const state = isDeleted ? 'deleted' : kept;
-      return { file: archiveName(from), from, to, lastAtMs, bytes, sha256, state };
+      return {
+        file: archiveName(from),
+        from,
+        to,
+        lastAtMs,
+        bytes,
+        sha256,
+        state,
+        ...(absence && { absence }),
+      };
     });
   }
 

@@ -87,6 +87,20 @@ export async function isIntact(
   return true;
 }
 
+/** Empty if the directory does not exist, as below a volume that is not mounted. */
+export async function archiveNames(directory: string): Promise<Set<string>> {
+  const names = await readdir(directory).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENOENT') throw error;
+    return [];
+  });
+  return new Set(names.filter((name) => ARCHIVE_NAME_PATTERN.test(name)));
+}
+
+/** Undefined if the file cannot be reached. */
+export async function sizeOf(directory: string, name: string): Promise<number | undefined> {
+  return (await stat(join(directory, name)).catch(() => undefined))?.size;
+}
+
 export async function hashFile(path: string): Promise<string> {
   const hash = createHash('sha256');
   for await (const chunk of createReadStream(path)) hash.update(chunk as Buffer);

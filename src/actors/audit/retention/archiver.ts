@@ -7,6 +7,8 @@
  * 2. Its document and its event are committed together, fenced by the term.
  * 3. The draft gets its final name. A former leader cannot commit, so it never replaces a file.
  * 4. Once the event is chained and the file still matches it, the records leave the live log.
+ *
+ * Nothing is written, removed or deleted while an earlier archive is missing from the directory.
  */
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
@@ -15,12 +17,15 @@ import {
   ARCHIVE_FOLDER,
   KIND_ARCHIVE_DELETED,
   KIND_ARCHIVED,
+  KIND_CHECKPOINT,
 } from '../../../audit-format/format.js';
 import type { Ask } from '../../../runtime/actors/contract.js';
 import { CodedError } from '../../../runtime/failure.js';
+import { parseObject } from '../../../runtime/json.js';
 import type { ActiveTerm } from '../../../runtime/leases/thread-terms.js';
 import type { Random } from '../../../runtime/random.js';
 import type { Clock } from '../../../runtime/time/clock.js';
+import { withReserve } from '../../../storage/disk-reserve.js';
 import type { ChainRemoval } from '../../../storage/evidence-store.js';
 import { makeFolder } from '../../../storage/module-files.js';
 import type { Store } from '../../../storage/store.js';
@@ -31,7 +36,8 @@ import { auditChainer } from '../chain/contract.js';
 import { cursorKey, cursorOf } from '../export/state.js';
 import { draftName, isIntact, publishDraft, removeDrafts, writeDraft } from './archive-files.js';
 import { type Ages, ageMs, collectingMs, dueEnd, recordPages } from './due-records.js';
-import { HeldUp, NO_PRIVILEGE, OLD_FORMAT, sinkBehind } from './obstacles.js';
+import { MissingArchives } from './missing-archives.js';
+import { archivesMissing, HeldUp, NO_PRIVILEGE, OLD_FORMAT, sinkBehind } from './obstacles.js';
 import type { AuditRetention } from './options.js';
 import {
   archiveKey,
@@ -57,21 +63,30 @@ export type ArchiverSettings = AuditRetention & { readonly directory: string };
 const DRAFT_RANDOM_BYTES = 8;
 /** Usually the first archive that is not deleted ends the search. */
 const DELETION_PAGE = 16;
+/** A full segment of 16 MiB compresses to less than this. */
+const DRAFT_BYTES_MAX = 8 * 1024 * 1024;
+/** The records that archiving itself causes, and how many of them are worth an archive. */
+const OWN_KINDS: readonly unknown[] = [KIND_CHECKPOINT, KIND_ARCHIVED, KIND_ARCHIVE_DELETED];
+const OWN_RECORDS_MAX = 100;
 
 /** One for each term. */
 export class Archiver {
   /** The archives up to this name are deleted, including their files. */
   private deletedThrough = '';
+  private readonly missing: MissingArchives;
 
   constructor(
     private readonly environment: ArchiverEnvironment,
     private readonly settings: ArchiverSettings,
     private readonly removal: ChainRemoval,
     private readonly term: ActiveTerm,
-  ) {}
+  ) {
+    this.missing = new MissingArchives(environment.store, settings.directory);
+  }
 
   /** Does all that is due. Returns true if it waits for an event to be chained. */
   async round(): Promise<boolean> {
+    await this.requireEarlier();
     await this.closeOldSegment();
     // First, because it frees the space that archiving may lack.
     const isDeleting = await this.deleteDue();
@@ -82,6 +97,20 @@ export class Archiver {
     return { nowMs: this.environment.clock.wallMs(), archiveAfterMs: this.settings.archiveAfterMs };
   }
 
+  private async requireEarlier(): Promise<void> {
+    const missing = await this.missing.find();
+    if (missing.length > 0) throw new HeldUp(archivesMissing(missing, this.settings.directory));
+  }
+
+  /** On a full disk, archiving only its own records again and again would use up the reserve. */
+  private async wouldWasteReserve(start: number): Promise<boolean> {
+    const { store } = this.environment;
+    if (!(await store.reserve?.status())?.isDiskFull) return false;
+    const records = await store.evidence.page(start - 1, OWN_RECORDS_MAX);
+    const isOwn = records.every(({ text }) => OWN_KINDS.includes(parseObject(text)?.['kind']));
+    return isOwn && records.length < OWN_RECORDS_MAX;
+  }
+
   /** A quiet server would otherwise keep old records until their segment is full. */
   private async closeOldSegment(): Promise<void> {
     const { segments } = this.removal;
@@ -89,6 +118,7 @@ export class Archiver {
     if (segments === undefined || start === undefined) return;
     const age = await ageMs(this.environment.store.evidence, start, this.ages.nowMs);
     if (age === undefined || age < collectingMs(this.settings)) return;
+    if (await this.wouldWasteReserve(start)) return;
     await segments.closeNewest();
     await this.checkpoint();
   }
@@ -98,6 +128,7 @@ export class Archiver {
     const obstacle = await this.removal.obstacle();
     let from = await this.oldestSeq();
     let isTrimLate = false;
+    let previous: StoredArchive | undefined;
     while (this.term.isTrusted()) {
       const archive = await this.archiveAt(from, obstacle);
       if (archive === undefined) break;
@@ -105,7 +136,11 @@ export class Archiver {
         if (!(await this.isChained(archive))) return true;
         await this.requireSinks(archive.to);
         await this.checkpoint();
+        // A round can be long, and the volume may have gone since it began.
+        if (!this.isPresent(previous ?? archive)) await this.requireEarlier();
+        if (!this.isPresent(archive)) return false;
         await this.removal.remove(archive);
+        previous = archive;
       } else {
         const age = (await ageMs(store.evidence, archive.to, this.ages.nowMs)) ?? 0;
         isTrimLate ||= age > this.settings.archiveAfterMs + 2 * collectingMs(this.settings);
@@ -114,6 +149,10 @@ export class Archiver {
     }
     if (isTrimLate) throw new HeldUp(NO_PRIVILEGE);
     return false;
+  }
+
+  private isPresent({ from }: StoredArchive): boolean {
+    return existsSync(join(this.settings.directory, archiveName(from)));
   }
 
   /** The intact archive that starts at `from`, written now if needed; undefined if none is due. */
@@ -127,7 +166,7 @@ export class Archiver {
     if (stored !== undefined && !stored.isDeleted) {
       await publishDraft(directory, stored);
       // The owner's command checks the file itself, so it is not reread in every round.
-      const isLeftToOwner = obstacle && existsSync(join(directory, archiveName(from)));
+      const isLeftToOwner = obstacle && this.isPresent(stored);
       if (isLeftToOwner || (await isIntact(directory, stored))) return stored;
     }
     const to = stored?.to ?? (await dueEnd(store.evidence, from, this.ages));
@@ -140,11 +179,14 @@ export class Archiver {
   private async write(from: number, to: number): Promise<StoredArchive> {
     const { store, random } = this.environment;
     const { directory } = this.settings;
-    // Another directory that is missing may be a disk that is not mounted.
-    if (store.dataDir && directory === join(store.dataDir, ARCHIVE_FOLDER)) makeFolder(directory);
-    await removeDrafts(directory);
+    const bytes = store.reserve === undefined ? 0 : await this.draftBytes(from, to);
     const draft = draftName(from, Buffer.from(random.bytes(DRAFT_RANDOM_BYTES)).toString('hex'));
-    const written = await writeDraft(directory, draft, recordPages(store.evidence, from, to));
+    const written = await withReserve(store, { path: directory, bytes }, async () => {
+      // Another directory that is missing may be a disk that is not mounted.
+      if (store.dataDir && directory === join(store.dataDir, ARCHIVE_FOLDER)) makeFolder(directory);
+      await removeDrafts(directory);
+      return writeDraft(directory, draft, recordPages(store.evidence, from, to));
+    });
     if (written.from !== from || written.to !== to) {
       throw new CodedError('damaged', `Some of the audit records ${from} to ${to} are missing.`);
     }
@@ -158,6 +200,16 @@ export class Archiver {
     );
   }
 
+  /** A program that is filling the disk can take what is borrowed, so it must not be much more. */
+  private async draftBytes(from: number, to: number): Promise<number> {
+    let bytes = 0;
+    for await (const page of recordPages(this.environment.store.evidence, from, to)) {
+      for (const { text } of page) bytes += Buffer.byteLength(text);
+      if (bytes >= DRAFT_BYTES_MAX) return DRAFT_BYTES_MAX;
+    }
+    return bytes;
+  }
+
   /** The event comes first, so that a file is never missing without a signed reason. */
   private async deleteDue(): Promise<boolean> {
     const { deleteAfterMs, directory } = this.settings;
@@ -168,10 +220,13 @@ export class Archiver {
       const isDue = stored.to < liveFrom && this.ages.nowMs - stored.lastAtMs >= deleteAfterMs;
       if (!isDue || !this.term.isTrusted()) break;
       const name = archiveName(stored.from);
-      const deleted = stored.isDeleted ? stored : await this.commit(KIND_ARCHIVE_DELETED, stored);
-      if (existsSync(join(directory, name))) {
+      if (this.isPresent(stored)) {
+        const deleted = stored.isDeleted ? stored : await this.commit(KIND_ARCHIVE_DELETED, stored);
         if (!(await this.isChained(deleted))) return true;
         await rm(join(directory, name));
+      } else if (!stored.isDeleted && !stored.isMoved) {
+        // It has gone since the round began, and the next one reports that.
+        break;
       }
       this.deletedThrough = name;
     }
@@ -190,7 +245,8 @@ export class Archiver {
     await store.commit(work, ({ storeTimeMs }) => {
       const event = evidence.event({ kind, by: SERVER, atMs: storeTimeMs, data });
       stored = { ...stored, ref: event.ref };
-      return { documents: [putDocument(archiveKey(from), stored)], evidence: [event] };
+      const documents = [putDocument(archiveKey(from), stored)];
+      return { documents, evidence: [event], usesReserve: true };
     });
     return stored;
   }

@@ -24,6 +24,19 @@ export const retentionAuditEvents = {
     sentence: 'Audit records {from} to {to} were deleted',
     restore: REPEATED,
   },
+  'audit.archives-moved': {
+    when: 'An operator accepted that consecutive archives are no longer in the archive directory.',
+    by: ['admin', 'user'],
+    data: {
+      from: range.from,
+      to: range.to,
+      lastHash: range.lastHash,
+      archives: 'number of archives',
+      reason: 'where they are now',
+    },
+    sentence: '{by} moved the archives of audit records {from} to {to}: {reason}',
+    restore: 'Retention reports the archives as missing until they are accepted again.',
+  },
 } as const satisfies AuditEventTable;
 
 declare module '../../../writes/audit-event-kinds.js' {

@@ -1,9 +1,10 @@
 import type { Api } from '../../../command-line/api.js';
 import type { CommandOutput, CommandSpec } from '../../../command-line/command.js';
 import { type Column, printable, tableText } from '../../../command-line/console.js';
+import { UsageError } from '../../../command-line/exit-codes.js';
 import { numberText } from '../../../command-line/progress-line.js';
 import { type Received, readAs } from '../../../command-line/read-response.js';
-import { type archive, archiveList } from './schemas.js';
+import { type archive, archiveList, movedArchives } from './schemas.js';
 
 type Row = Received<typeof archive>;
 
@@ -14,7 +15,7 @@ const COLUMNS: readonly Column<Row>[] = [
   { heading: 'RECORDS', value: ({ from, to }) => `${from} to ${to}` },
   { heading: 'UNTIL', value: ({ lastAt }) => lastAt },
   { heading: 'BYTES', value: ({ bytes }) => numberText(bytes) },
-  { heading: 'STATE', value: ({ state }) => state },
+  { heading: 'STATE', value: ({ state, absence }) => absence ?? state },
 ];
 
 export const ARCHIVES_COMMAND: CommandSpec = {
@@ -22,6 +23,26 @@ export const ARCHIVES_COMMAND: CommandSpec = {
   description: 'List the archives of old records; exits with code 1 if retention is held up',
   prepare: () => (api) => showArchives(api),
 };
+
+export const ACCEPT_MOVED_COMMAND: CommandSpec = {
+  usage: 'accept-moved',
+  description: 'Accept that the missing archives were moved on purpose, so that retention resumes',
+  options: [
+    { name: 'reason', value: 'TEXT', help: 'Where the archives are now (required)' },
+    { name: 'through', value: 'FILE', help: 'Name of the last archive to accept (default: all)' },
+  ],
+  prepare: ({ given }) => {
+    const reason = given.text('reason');
+    if (reason === undefined) throw new UsageError('specify with --reason where they are now');
+    return (api) => acceptMoved(api, { reason, through: given.text('through') });
+  },
+};
+
+async function acceptMoved(api: Api, body: Record<string, unknown>): Promise<CommandOutput> {
+  const value = readAs(movedArchives, await api.post('/api/v1/audit/accept-moved', body));
+  const lines = value.files.map((file) => `Accepted as moved: ${file}\n`);
+  return { value, text: lines.join('') || 'No missing archive was found to accept.\n' };
+}
 
 async function showArchives(api: Api): Promise<CommandOutput> {
   let page = readAs(archiveList, await api.get(PATH));

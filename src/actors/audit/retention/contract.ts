@@ -1,6 +1,8 @@
+import type { Party } from '../../../audit-format/event.js';
 import type { KeyPage } from '../../../http/routes/paging.js';
 import type { View } from '../../../http/schema/view.js';
-import { actor, read } from '../../../runtime/actors/contract.js';
+import { actor, read, write } from '../../../runtime/actors/contract.js';
+import type { ReserveStatus } from '../../../storage/disk-reserve.js';
 import type { EvidenceName } from '../chain/contract.js';
 import type { archive, obstacle } from './schemas.js';
 
@@ -15,7 +17,14 @@ export interface DiskSpace {
   readonly daysLeft?: number;
 }
 
-/** There are no write calls: the holder of the lease writes directly to storage. */
+export interface AcceptMoved {
+  readonly by: Party;
+  readonly reason: string;
+  /** The name of the last archive to accept. Default: all that are missing. */
+  readonly through?: string | undefined;
+}
+
+/** The holder of the lease writes directly to storage. */
 export const retention = actor(
   'retention',
   { threadIndex: 4 },
@@ -27,5 +36,9 @@ export const retention = actor(
     locate: read<EvidenceName, string | null>(),
     /** This replica's disks that are nearly full. */
     fullDisks: read<void, readonly DiskSpace[]>(),
+    /** Null with PostgreSQL. */
+    reserve: read<void, ReserveStatus | null>(),
+    /** Accepts the archives that this replica misses, and returns their file names. */
+    acceptMoved: write<AcceptMoved, readonly string[]>(),
   },
 );

@@ -23,7 +23,8 @@ function mayHave({ from, to, refs }: StoredArchive, name: EvidenceName): boolean
   return refs[0] <= name.ref && name.ref <= refs[1];
 }
 
-function placeOf({ from, isDeleted }: StoredArchive): string {
+function placeOf({ from, isDeleted, isMoved }: StoredArchive): string {
   const place = `the archive ${archiveName(from)}`;
-  return isDeleted ? `${place}, which retention has since deleted` : place;
+  if (isDeleted) return `${place}, which retention has since deleted`;
+  return isMoved ? `${place}, which an operator has since moved elsewhere` : place;
 }

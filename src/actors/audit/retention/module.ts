@@ -7,5 +7,5 @@ export const retentionModule = defineModule({
   settings: [],
   stored: { documents: ['audit-archive', 'retention'] },
   auditEvents: retentionAuditEvents,
-  writes: {},
+  writes: { acceptMoved: ['audit.archives-moved'] },
 });

@@ -1,6 +1,8 @@
 /** What can hold up retention, as the overview explains it. */
+import { DISK_FULL } from '../../../runtime/disk-full.js';
 import { CodedError } from '../../../runtime/failure.js';
 import type { Obstacle } from './contract.js';
+import { archiveName, type StoredArchive } from './state.js';
 
 /** Ends a round of the archiver. The next round tries again. */
 export class HeldUp extends Error {
@@ -31,9 +33,27 @@ export function sinkBehind(name: string, seq: number): Obstacle {
   };
 }
 
+export const FIND_ARCHIVES =
+  'Mount its volume, and give every replica the same directory. If you moved the archives on ' +
+  'purpose, run `halo audit accept-moved`.';
+
+/** `missing` is not empty. */
+export function archivesMissing(missing: readonly StoredArchive[], directory: string): Obstacle {
+  const [first, ...others] = missing.map(({ from }) => archiveName(from));
+  const which =
+    others.length === 0
+      ? `The archive ${first} is`
+      : `${missing.length} archives, from ${first} to ${others.at(-1)}, are`;
+  return {
+    detail: `${which} missing or truncated in ${directory}, so no record is removed.`,
+    nextStep: FIND_ARCHIVES,
+  };
+}
+
 export function obstacleOf(error: unknown, directory: string): Obstacle {
   if (error instanceof HeldUp) return error.obstacle;
   if (error instanceof CodedError) {
+    if (error.message === DISK_FULL) return { detail: DISK_FULL, nextStep: 'Free up space.' };
     const nextStep =
       error.code === 'damaged'
         ? 'Run `halo-verify`. Nothing is removed until the records are restored.'

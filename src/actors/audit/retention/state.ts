@@ -25,6 +25,8 @@ export interface StoredArchive extends WrittenArchive {
   /** The ref of its latest event. */
   readonly ref: string;
   readonly isDeleted?: boolean;
+  /** An operator has accepted that the file is no longer in the directory. */
+  readonly isMoved?: boolean;
 }
 
 export function archiveName(from: number): string {

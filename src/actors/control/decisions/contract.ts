@@ -235,11 +235,11 @@ export const decisions = actor(
     /** Takes no `Idempotency-Key`, which would store the response. */
     reveal: write<{ readonly ref: string; readonly by: Party }, ExactRequest>(),
     approve: write<DecideApproval, Settled>(),
-    deny: write<DecideApproval, Settled>(),
+    deny: write<DecideApproval, Settled>({ usesReserve: true }),
     /** Withdraws an unredeemed approval or a pending approval request. */
-    withdraw: write<Settle, Settled>(),
+    withdraw: write<Settle, Settled>({ usesReserve: true }),
     /** Internal: audits a change of the policy directory, and then activates it. */
-    notePolicy: write<void, true>(),
+    notePolicy: write<void, true>({ usesReserve: true }),
     ...mandateCalls,
     ...hookCalls,
   },

@@ -1,5 +1,5 @@
 import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
-import { apiPath, type RedoEvent } from '../../../writes/redo.js';
+import { apiPath, CHANGES_NOTHING, type RedoEvent } from '../../../writes/redo.js';
 
 const GATEWAY = 'gateway ID';
 const GATEWAY_NAME = 'gateway name';
@@ -39,6 +39,24 @@ export const gatewayAuditEvents = {
     data: { gateway: GATEWAY, name: GATEWAY_NAME, createdBy: 'the user who created the token' },
     sentence: 'Halos voided the unused token of gateway {name}',
     restore: 'The server voids an unused token again.',
+  },
+  'gateway.outage': {
+    when: 'A gateway process admitted model calls without a server, under its `onOutage` settings.',
+    by: ['gateway'],
+    data: {
+      gateway: GATEWAY,
+      name: GATEWAY_NAME,
+      report: 'ID of the report',
+      from: 'start of the first call, on the gateway’s clock',
+      to: 'end of the last call',
+      callers:
+        'up to 100 callers, each with `user`, `agent`, `device`, `workload`, `apiKeyId`, `calls` ' +
+        'and `microusd`',
+      calls: 'number of calls',
+      microusd: 'their cost, in millionths of a dollar',
+    },
+    sentence: 'Gateway {name} admitted {calls} model calls during an outage',
+    restore: CHANGES_NOTHING,
   },
   'gateway.removed': {
     when: 'A gateway was permanently removed.',

@@ -1,8 +1,9 @@
+import type { OutageReport } from '../../../client/usage/outage-files.js';
 import type { TemporaryRoles } from '../../../credentials/roles.js';
 import type { View } from '../../../http/schema/view.js';
 import { actor, broadcast, type Client, read, write } from '../../../runtime/actors/contract.js';
 import type { AllowsStale } from '../../../runtime/streams/stream-behavior.js';
-import type { ByAdmin } from '../../../writes/idempotency.js';
+import type { ByAdmin, Idempotency } from '../../../writes/idempotency.js';
 import type { CreatedCredential } from '../../identity/directory/receipt.js';
 import type { gateway } from './schemas.js';
 
@@ -43,6 +44,12 @@ export interface RemoveGateway extends ByAdmin {
 export interface RemovedGateway {
   readonly id: string;
   readonly removedAtMs: number;
+}
+
+export interface ReportOutage {
+  readonly gateway: string;
+  readonly report: OutageReport;
+  readonly idempotency: Idempotency;
 }
 
 /** A gateway's sort key. It stays usable as a cursor after the gateway is removed. */
@@ -121,10 +128,12 @@ export const gateways = actor(
     /** Gateways with a working token that this user created. */
     createdBy: read<string, readonly CreatedCredential[]>(),
     /** Internal: marks tokens as used, and voids unused ones that have lapsed (`creators.ts`). */
-    settleTokens: write<void, void>(),
+    settleTokens: write<void, void>({ usesReserve: true }),
+    /** Returns the event's ref. A gateway that stops on a full disk has no other place for it. */
+    reportOutage: write<ReportOutage, string>({ usesReserve: true }),
     create: write<CreateGateway, CreatedGateway>({ replaysItself: true }),
-    rotate: write<RotateGateway, RotatedGateway>({ replaysItself: true }),
-    remove: write<RemoveGateway, RemovedGateway>({ operator: true }),
+    rotate: write<RotateGateway, RotatedGateway>({ replaysItself: true, usesReserve: true }),
+    remove: write<RemoveGateway, RemovedGateway>({ operator: true, usesReserve: true }),
   },
 );
 

@@ -14,6 +14,7 @@ import type {
   gateways,
   RemovedGateway,
   RemoveGateway,
+  ReportOutage,
   RotatedGateway,
   RotateGateway,
 } from './contract.js';
@@ -82,7 +83,39 @@ export const decideGateways: Writes<typeof gateways, GatewaysDraft> = {
   rotate,
   remove,
   settleTokens,
+  reportOutage,
 };
+
+function reportOutage({ state, unit }: GatewaysDraft, { gateway, report }: ReportOutage): string {
+  const callers = report.callers.map(({ user, agent, device, workload, key, calls, microusd }) => ({
+    user: user ?? null,
+    agent: agent ?? null,
+    device: device ?? null,
+    workload: workload ?? null,
+    apiKeyId: key ?? null,
+    calls,
+    microusd,
+  }));
+  const sum = (field: 'calls' | 'microusd'): number =>
+    Math.min(
+      callers.reduce((total, caller) => total + caller[field], 0),
+      Number.MAX_SAFE_INTEGER,
+    );
+  return unit.evidence.record({
+    kind: 'gateway.outage',
+    by: { type: 'gateway', id: gateway },
+    data: {
+      gateway,
+      name: state.byId.get(gateway)?.name ?? null,
+      report: report.id,
+      from: report.from,
+      to: report.to,
+      callers,
+      calls: sum('calls'),
+      microusd: sum('microusd'),
+    },
+  });
+}
 
 function settleTokens(draft: GatewaysDraft): void {
   const { state, unit } = draft;

@@ -11,6 +11,7 @@ export const gatewaysModule = defineModule({
     create: ['gateway.created', 'gateway.reissued'],
     rotate: ['gateway.rotated', 'gateway.reissued'],
     remove: ['gateway.removed'],
+    reportOutage: ['gateway.outage'],
     settleTokens: ['gateway.voided'],
   },
 });

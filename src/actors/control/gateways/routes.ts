@@ -7,6 +7,7 @@ import { fields, integerBetween, name, textLike } from '../../../http/schema/sch
 import { idempotencyProblems } from '../../../writes/idempotency-problems.js';
 import type { ListCreated } from '../../identity/directory/receipt.js';
 import { type GatewayPosition, gateways } from './contract.js';
+import { reportOutage } from './outage-routes.js';
 import { gatewayProblems } from './problems.js';
 import {
   createdGateway,
@@ -163,4 +164,5 @@ export const gatewayRoutes: readonly Route[] = [
   listGateways,
   rotateGateway,
   removeGateway,
+  reportOutage,
 ];

@@ -81,12 +81,12 @@ export const killList = actor(
     list: read<void, KillListView>(),
     /** The kill of the first of these targets that has one. */
     firstOf: read<readonly KillTarget[], KillEntry | null>(),
-    kill: write<Kill, Killed>({ operator: true, revokes: true }),
+    kill: write<Kill, Killed>({ operator: true, revokes: true, usesReserve: true }),
     lift: write<Lift, Lifted>({ operator: true }),
     /** Internal: copies each kill of a user to names that the identity has gained since. */
-    followRenames: write<void, Lifted>({ operator: true, revokes: true }),
+    followRenames: write<void, Lifted>({ operator: true, revokes: true, usesReserve: true }),
     /** Internal: updates the members that are stored with the kills of teams. */
-    followTeams: write<void, Lifted>({ operator: true }),
+    followTeams: write<void, Lifted>({ operator: true, usesReserve: true }),
     /** Internal: lifts the kills that have expired by the storage clock. */
     liftExpired: write<void, Lifted>(),
   },

@@ -133,8 +133,8 @@ export const releases = actor(
     get: read<TrialName, TrialDetails>(),
     snapshot: read<void, Snapshot>(),
     /** Returns the trial as it is afterward. */
-    command: write<Command, { readonly trial: Trial }>({ operator: true }),
+    command: write<Command, { readonly trial: Trial }>({ operator: true, usesReserve: true }),
     configure: write<Configure, boolean>({ fenced: true }),
-    conclude: write<Conclude, boolean>({ fenced: true, operator: true }),
+    conclude: write<Conclude, boolean>({ fenced: true, operator: true, usesReserve: true }),
   },
 );

@@ -123,6 +123,6 @@ export const agents = actor(
     /** Returns the claims to sign. */
     exchange: write<Exchange, Claims>(),
     issuePersonal: write<IssuePersonal, Claims>(),
-    revoke: write<Revoke, Revocation>({ operator: true, revokes: true }),
+    revoke: write<Revoke, Revocation>({ operator: true, revokes: true, usesReserve: true }),
   },
 );

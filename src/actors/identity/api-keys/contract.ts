@@ -45,6 +45,6 @@ export const apiKeys = actor(
     /** How many keys the user's last deprovisioning ended. New keys replace those over time. */
     endedOf: read<string, number>(),
     create: write<CreateKey, View<typeof createdApiKey>>({ replaysItself: true }),
-    revoke: write<RevokeKey, ApiKey>({ operator: true, revokes: true }),
+    revoke: write<RevokeKey, ApiKey>({ operator: true, revokes: true, usesReserve: true }),
   },
 );

@@ -112,9 +112,10 @@ export const connections = actor(
     /** Returns what it deleted, for revocation. */
     disconnect: write<ConnectionKey & { readonly by: Party }, StoredConnection | null>({
       operator: true,
+      usesReserve: true,
     }),
     /** Deletes and returns the user's connections that a deprovisioning has ended. */
-    purge: write<{ readonly user: string }, readonly StoredConnection[]>(),
+    purge: write<{ readonly user: string }, readonly StoredConnection[]>({ usesReserve: true }),
     /** Whether the caller may now use the refresh token. */
     claim: write<NewClaim, boolean>(),
     /** Gives up a claim. With a `reason`, no refresh begins for a few seconds. */

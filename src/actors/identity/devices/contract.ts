@@ -207,13 +207,13 @@ export const devices = actor(
     /** Users who have devices but are not provisioned through SCIM. */
     unprovisioned: read<void, readonly string[]>(),
     mintToken: write<MintToken, MintedToken>({ replaysItself: true }),
-    voidTokens: write<VoidTokens, VoidedTokens>({ operator: true }),
+    voidTokens: write<VoidTokens, VoidedTokens>({ operator: true, usesReserve: true }),
     enroll: write<Enroll, Enrolled>({ replaysItself: true }),
-    revoke: write<Revoke, DeviceView>({ operator: true, revokes: true }),
+    revoke: write<Revoke, DeviceView>({ operator: true, revokes: true, usesReserve: true }),
     rotate: write<Rotate, Rotated>({ revokes: true, replaysItself: true }),
     /** Internal: see `Device.unconfirmed`. */
     confirmFirstUse: write<ConfirmFirstUse, string>(),
     /** Internal: see `generations.ts`. Returns the number of devices revoked. */
-    revokeEnded: write<void, number>(),
+    revokeEnded: write<void, number>({ usesReserve: true }),
   },
 );

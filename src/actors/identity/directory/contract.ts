@@ -115,15 +115,23 @@ export const directory = actor(
   {
     get: read<string, DirectoryUser>(),
     userNames: read<PrefixPage, readonly string[]>(),
-    deprovision: write<Deprovision, DirectoryUser>({ operator: true, revokes: true }),
+    deprovision: write<Deprovision, DirectoryUser>({
+      operator: true,
+      revokes: true,
+      usesReserve: true,
+    }),
     reinstate: write<Reinstate, DirectoryUser>(),
-    signOut: write<SignOutUser, SignedOutUser>({ operator: true, revokes: true }),
+    signOut: write<SignOutUser, SignedOutUser>({
+      operator: true,
+      revokes: true,
+      usesReserve: true,
+    }),
     identityOf: read<string, UserIdentity>(),
     /** The result includes the audit record's ref. */
-    relink: write<Relink, StatusChange>({ revokes: true }),
+    relink: write<Relink, StatusChange>({ revokes: true, usesReserve: true }),
     relinkAll: write<RelinkAll, RelinkedPage>({ revokes: true }),
     /** Binds SCIM users that an earlier release stored. Returns whether some remain. */
-    seedBindings: write<void, boolean>(),
+    seedBindings: write<void, boolean>({ usesReserve: true }),
     isRequired: read<void, boolean>(),
     require: write<RequireDirectory, RequiredDirectory>({ revokes: true }),
     /** The SCIM reads. Code: `directory_entry_not_found`. */
@@ -133,11 +141,17 @@ export const directory = actor(
     findGroups: read<FindGroups, Found<GroupView>>(),
     /** Revokes nothing, so unlike the following writes it has no commit wait. */
     createPerson: write<CreatePerson, PersonView>(),
-    createInactivePerson: write<CreatePerson, PersonView>({ revokes: true }),
-    changePerson: write<ChangePerson, PersonView>({ revokes: true }),
-    deletePerson: write<DeleteEntry, void>({ revokes: true }),
+    createInactivePerson: write<CreatePerson, PersonView>({ revokes: true, usesReserve: true }),
+    changePerson: write<ChangePerson, PersonView>({
+      revokes: true,
+      usesReserve: ['user.deprovisioned', 'user.renamed'],
+    }),
+    deletePerson: write<DeleteEntry, void>({ revokes: true, usesReserve: true }),
     createGroup: write<CreateGroup, GroupView>({ revokes: true }),
-    changeGroup: write<ChangeGroup, GroupView>({ revokes: true }),
-    deleteGroup: write<DeleteEntry, void>({ revokes: true }),
+    changeGroup: write<ChangeGroup, GroupView>({
+      revokes: true,
+      usesReserve: ['directory-group.members-changed'],
+    }),
+    deleteGroup: write<DeleteEntry, void>({ revokes: true, usesReserve: true }),
   },
 );

@@ -102,10 +102,10 @@ export const requests = actor(
     /** Waits for caches like a revocation, so that afterward no replica denies the new access. */
     approve: write<DecideRequest, DecidedRequest>({ revokes: true }),
     deny: write<DecideRequest, DecidedRequest>(),
-    end: write<EndRequest, DecidedRequest>({ operator: true, revokes: true }),
+    end: write<EndRequest, DecidedRequest>({ operator: true, revokes: true, usesReserve: true }),
     /**
      * Internal: records the end of grants that expired or were invalidated, and returns how many.
      */
-    endOver: write<void, number>(),
+    endOver: write<void, number>({ usesReserve: true }),
   },
 );

@@ -188,13 +188,17 @@ export const sessions = actor(
     /** Returns the end of the extension. */
     extendSignIns: write<ExtendSignIns, number>({ operator: true }),
     /** Internal: extends by that many ms, unless there has been an extension before. */
-    beginGrace: write<number, void>(),
+    beginGrace: write<number, void>({ usesReserve: true }),
     recordLink: write<RecordLink, string>(),
-    signOut: write<SignOut, SignedOut>({ operator: true, revokes: true }),
-    signOutByProvider: write<SignOutByProvider, Revoked>({ operator: true, revokes: true }),
-    revoke: write<RevokeSession, Revoked>({ operator: true, revokes: true }),
+    signOut: write<SignOut, SignedOut>({ operator: true, revokes: true, usesReserve: true }),
+    signOutByProvider: write<SignOutByProvider, Revoked>({
+      operator: true,
+      revokes: true,
+      usesReserve: true,
+    }),
+    revoke: write<RevokeSession, Revoked>({ operator: true, revokes: true, usesReserve: true }),
     noteUse: write<NoteUse, void>(),
     /** Binds names of sessions that an earlier release stored. Returns whether some remain. */
-    seedBindings: write<void, boolean>(),
+    seedBindings: write<void, boolean>({ usesReserve: true }),
   },
 );

@@ -154,7 +154,8 @@ export class CallDocuments implements CallStore {
     const isOver = index.recordCount + blocks.recordCount > retention.recordsMax;
     // A hundredth of the limit may stay in memory, or each new record would become a block.
     const weightMin = Math.min(isOver ? retention.recordsMax / 100 : Infinity, BLOCK_WEIGHT);
-    if (index.weight < weightMin) return blocks.prune(retention);
+    const isDiskFull = (await this.store.reserve?.status())?.isDiskFull === true;
+    if (index.weight < weightMin || isDiskFull) return blocks.prune(retention);
     const { ids, calls } = index.oldestChunks(BLOCK_WEIGHT);
     await blocks.add(calls, [...ids].map(deleteChunk));
     index.removeChunks(ids);
@@ -163,7 +164,8 @@ export class CallDocuments implements CallStore {
 
   private async commit(documents: readonly DocumentChange[]): Promise<void> {
     const work = { streams: [], position: await this.store.position() };
-    await this.reloadingIfUnknown(this.store.commit(work, () => ({ documents })));
+    const usesReserve = documents.every(({ op }) => op === 'delete');
+    await this.reloadingIfUnknown(this.store.commit(work, () => ({ documents, usesReserve })));
   }
 
   private async reloadingIfUnknown(commit: Promise<unknown>): Promise<void> {

@@ -36,6 +36,7 @@ export function checkpointFile(path: string): PublishedCheckpoints {
     return updated;
   };
   return {
+    path,
     read,
     add: (checkpoint) => update((kept) => withPublished(kept, checkpoint)),
     forget: (lost) => update((kept) => withoutLost(kept, lost)),

@@ -5,6 +5,7 @@
 
 import type { LeaseRow } from '../../../runtime/leases/lease.js';
 import type { Clock } from '../../../runtime/time/clock.js';
+import type { DiskReserve } from '../../disk-reserve.js';
 import type { EvidenceStore } from '../../evidence-store.js';
 import { advancePosition } from '../../journal-changes.js';
 import {
@@ -33,6 +34,7 @@ import { HeadsReader } from '../heads.js';
 import { type FileStoreConnection, type GrantedUnitOfWork, writeBody } from '../protocol.js';
 import { storeTime } from '../writer/store-clock.js';
 import { FileEvidence } from './file-evidence.js';
+import { fileReserve } from './file-reserve.js';
 import { readJournal } from './journal-reader.js';
 import { StorageCalls } from './storage-calls.js';
 
@@ -61,6 +63,7 @@ export class FileStore implements Store {
   readonly kv: KeyValue;
   readonly evidence: EvidenceStore;
   readonly dataDir: string;
+  readonly reserve: DiskReserve;
   private readonly calls: StorageCalls;
   private readonly heads: HeadsReader;
   private backlog: Backlog | undefined;
@@ -73,6 +76,7 @@ export class FileStore implements Store {
     const { port, dataDir } = connection;
     this.dataDir = dataDir;
     this.calls = new StorageCalls(port, clock);
+    this.reserve = fileReserve(this.calls, dataDir);
     this.heads = new HeadsReader(connection.heads);
     this.kv = { get: async (keys) => this.calls.call('values', { keys }) };
     this.evidence = new FileEvidence({ calls: this.calls, fileSystem, clock, dataDir });

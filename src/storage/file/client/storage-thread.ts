@@ -14,9 +14,11 @@ import type { LeaseStore } from '../../../runtime/leases/lease.js';
 import { type Log, type LogFields, silentLog } from '../../../runtime/log/log.js';
 import { programFile } from '../../../runtime/program-file.js';
 import { systemClock } from '../../../runtime/time/clock.js';
+import type { DiskReserve } from '../../disk-reserve.js';
 import { type StoreCode, StoreError } from '../../store-error.js';
 import type { FileStoreConnection } from '../protocol.js';
 import { fileLeases } from '../writer/file-leases.js';
+import { fileReserve } from './file-reserve.js';
 import { StorageCalls } from './storage-calls.js';
 
 export interface StorageThreadOptions {
@@ -25,11 +27,14 @@ export interface StorageThreadOptions {
   readonly log?: Log;
   /** The contents of the signing key file. Without it, storage rejects audit events. */
   readonly signingKeyPem?: string;
+  /** The disk space to hold back. Default: only what an earlier process has reserved. */
+  readonly reserveBytes?: number | undefined;
 }
 
 export interface StorageThreadData {
   readonly dataDir: string;
   readonly signingKeyPem?: string;
+  readonly reserveBytes?: number | undefined;
 }
 export type ToWorker =
   | { readonly type: 'connect'; readonly port: MessagePort }
@@ -51,6 +56,7 @@ export interface StorageThread {
   /** Resolves once an empty commit has been written and synced. */
   probe(): Promise<void>;
   readonly leases: LeaseStore;
+  readonly reserve: DiskReserve;
   /** Called once if the thread ends without `close`; every store on it is then unavailable. */
   onDeath(callback: (cause: unknown) => void): void;
   /** Idempotent. The directory is unlocked once it resolves. */
@@ -62,9 +68,10 @@ export interface StorageThread {
  * with 3), `store_unavailable`.
  */
 export async function startStorageThread(options: StorageThreadOptions): Promise<StorageThread> {
-  const { dataDir, log = silentLog, signingKeyPem } = options;
+  const { dataDir, log = silentLog, signingKeyPem, reserveBytes } = options;
   const data: StorageThreadData = {
     dataDir,
+    reserveBytes,
     ...(signingKeyPem === undefined ? {} : { signingKeyPem }),
   };
   const worker = new Worker(programFile('storage/file/writer/storage-worker.js'), {
@@ -126,6 +133,7 @@ function handle(
       await calls.call('probe', {});
     },
     leases: fileLeases(calls),
+    reserve: fileReserve(calls, shared.dataDir),
     onDeath: (callback) => {
       void exited.then(() => {
         if (closing === undefined) callback(cause());

@@ -17,6 +17,7 @@ import {
   readdirSync,
   readSync,
   renameSync,
+  statfsSync,
   statSync,
   unlinkSync,
   writeSync,
@@ -35,6 +36,8 @@ export interface FileSystem {
   /** Creates an empty file, accessible only to the owner. An existing one is unlinked first. */
   create(path: string): number;
   sizeBytes(descriptor: number): number;
+  /** The space that an ordinary user can still fill on the path's file system. */
+  freeBytes(path: string): number;
   /** Whether the path still refers to this file: it was not removed, moved or mounted over. */
   isAt(descriptor: number, path: string): boolean;
   /** Whether the path is a symbolic link or has other hard links, so others may have it open. */
@@ -79,6 +82,10 @@ export const systemFileSystem: FileSystem = {
     return descriptor;
   },
   sizeBytes: (descriptor) => fstatSync(descriptor).size,
+  freeBytes: (path) => {
+    const { bavail, bsize } = statfsSync(path);
+    return bavail * bsize;
+  },
   isAt: (descriptor, path) => {
     const named = statSync(path, { throwIfNoEntry: false });
     const { dev, ino } = fstatSync(descriptor);

@@ -9,6 +9,7 @@
  * - `chain/<seq>.jsonl`: audit log segments (`../chain/chain-files.ts`). A commit log is removed
  *   only when its audit records are durable in them.
  * - `chain-index/<seq>.index`: the search indexes of full segments; rebuilt if missing.
+ * - `reserve/`: disk space that is held back (`reserve.ts`); recreated if missing.
  * - `archive/`, `activity/`: files of the retention and calls modules.
  *
  * Other files are left untouched.

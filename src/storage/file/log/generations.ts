@@ -68,7 +68,7 @@ export class Generations {
   committed(shortLivedBytes: number): void {
     this.shortLivedBytesLeft -= shortLivedBytes;
     const isDue = this.group.log.endOffset >= this.rotateAtBytes || this.shortLivedBytesLeft <= 0;
-    if (this.running !== undefined || !isDue) return;
+    if (this.running !== undefined || !isDue || this.state.reserve.status.isDiskFull) return;
     try {
       this.begin();
     } catch (error) {

@@ -17,6 +17,7 @@ import type { Position, StoredRecord } from '../../store.js';
 import { StoreError } from '../../store-error.js';
 import type { SupersededRecords } from '../../superseded.js';
 import { ChainSegments, type ChainSegmentsOptions, headOf } from '../chain/chain-segments.js';
+import { Reserve, type ReserveOptions } from '../directory/reserve.js';
 import { HeadsWriter, makeSharedHeads } from '../heads.js';
 import { type GenerationOptions, Generations } from '../log/generations.js';
 import type { TableOperation } from '../log/line-format.js';
@@ -44,7 +45,8 @@ function documentBytesMax(): number {
 
 /** Without a linker, audit events are rejected. */
 export type FileDatabaseOptions = GenerationOptions &
-  ChainSegmentsOptions & { readonly linker?: DirectLinker };
+  ChainSegmentsOptions &
+  ReserveOptions & { readonly linker?: DirectLinker };
 
 /**
  * An open data directory. Hold its lock (`lockDirectory`) from before `open` until after `close`.
@@ -60,7 +62,10 @@ export class FileDatabase {
   private historyChanged = false;
   private closing: Promise<void> | undefined;
 
-  private constructor(private readonly options: FileDatabaseOptions) {
+  private constructor(
+    private readonly options: FileDatabaseOptions,
+    readonly reserve: Reserve,
+  ) {
     const { clock, random, log } = options;
     this.sharedHeads = makeSharedHeads();
     const heads = new HeadsWriter(this.sharedHeads);
@@ -68,7 +73,16 @@ export class FileDatabase {
     const storeClock = new StoreClock(clock, heads);
     const locks = new LockTable();
     const chain = new ChainSegments(options);
-    this.state = { tables: this.tables, heads, tail, locks, storeClock, chain, newestId: 0 };
+    this.state = {
+      tables: this.tables,
+      heads,
+      tail,
+      locks,
+      storeClock,
+      chain,
+      reserve,
+      newestId: 0,
+    };
     const loaded = loadStore(options, this.state);
     heads.setDocumentBytesMax(documentBytesMax());
     heads.setDocumentBytes(this.tables.bytes);
@@ -80,7 +94,11 @@ export class FileDatabase {
 
   /** Throws `damaged`, `incompatible` or a system call error. */
   static open(options: FileDatabaseOptions): FileDatabase {
-    return new FileDatabase(options);
+    const reserve = new Reserve(options);
+    const { fileSystem } = reserve;
+    const database = reserve.using(() => new FileDatabase({ ...options, fileSystem }, reserve));
+    reserve.maintain();
+    return database;
   }
 
   get nowMs(): number {
@@ -118,9 +136,20 @@ export class FileDatabase {
 
   /**
    * Writes a no-op commit to prove that the log is writable. A sync alone succeeds on a full disk.
+   * Also maintains the reserve.
    */
   probe(onDone: () => void, onFailed: (error: CodedError) => void): void {
-    this.writeStoreLine((draft) => ['store', draft.epoch, draft.writeFormat], onDone, onFailed);
+    const line = (draft: Tables): TableOperation => ['store', draft.epoch, draft.writeFormat];
+    const done = (): void => {
+      this.reserve.maintain();
+      onDone();
+    };
+    const failed = (error: CodedError): void => {
+      // After any other failure, the directory may no longer be this server's.
+      if (this.reserve.status.isDiskFull) this.reserve.maintain();
+      onFailed(error);
+    };
+    this.writeStoreLine(line, done, failed, false);
   }
 
   /** The records after the position, from the in-memory tail. Throws `history_changed`. */
@@ -211,10 +240,12 @@ export class FileDatabase {
     line: (draft: Tables) => TableOperation,
     onDone: () => void,
     onFailed: (error: CodedError) => void,
+    usesReserve = true,
   ): void {
     this.write({
       rows: [],
       lock: undefined,
+      usesReserve,
       evaluate: (draft) => {
         const operation = line(draft);
         draft.apply(operation);

@@ -30,6 +30,7 @@ type ReadRequest = Exclude<
 /** One per port. It ends when the port closes, so a dead thread leaves no locks behind. */
 export class FileSession {
   private readonly pins = new Set<number>();
+  private loans = 0;
 
   constructor(
     private readonly database: FileDatabase,
@@ -44,11 +45,17 @@ export class FileSession {
     }
   }
 
-  /** Releases the client's locks and pins. */
+  /** Releases the client's locks, pins and loans. */
   end(): void {
     this.database.units.endAllOf(this);
     for (const pin of this.pins) this.database.unpin(pin);
     this.pins.clear();
+    while (this.loans > 0) this.endLoan();
+  }
+
+  private endLoan(): void {
+    this.loans -= 1;
+    this.database.reserve.endLoan();
   }
 
   private handle(request: Request): void {
@@ -59,6 +66,9 @@ export class FileSession {
       case 'unpin':
         this.pins.delete(request.pin);
         this.database.unpin(request.pin);
+        break;
+      case 'endLoan':
+        this.endLoan();
         break;
       case 'lock':
         this.lock(request);
@@ -119,6 +129,12 @@ export class FileSession {
         return database.head;
       case 'closeSegment':
         database.closeSegment();
+        return undefined;
+      case 'reserve':
+        return database.reserve.status;
+      case 'lend':
+        this.loans += 1;
+        database.reserve.lend(request.bytes);
         return undefined;
       case 'sweep':
         return database.sweep(request.limit);
@@ -194,6 +210,7 @@ export class FileSession {
     database.write({
       rows: rowsOf(request),
       lock: work.lock,
+      usesReserve: request.usesReserve === true,
       ...(request.evidence.length === 0
         ? {}
         : { chain: (tail) => database.linker.link(tail, request.evidence) }),
@@ -234,6 +251,8 @@ export class FileSession {
     database.write({
       rows: [],
       lock: undefined,
+      // Retention needs checkpoints, and a restart may need an accepted restore.
+      usesReserve: true,
       chain: (tail) => database.linker.state(tail, statement),
       evaluate: () => ({
         appends: [],

@@ -4,6 +4,7 @@
  * is not durable.
  */
 
+import { DISK_FULL, isDiskFull } from '../../../runtime/disk-full.js';
 import { CodedError } from '../../../runtime/failure.js';
 import type { Log } from '../../../runtime/log/log.js';
 import type { Random } from '../../../runtime/random.js';
@@ -13,6 +14,7 @@ import { tailAfter } from '../../evidence-store.js';
 import type { Append, StoredRecord } from '../../store.js';
 import { StoreError } from '../../store-error.js';
 import type { ChainSegments } from '../chain/chain-segments.js';
+import type { Reserve } from '../directory/reserve.js';
 import type { HeadsWriter } from '../heads.js';
 import { type CommitLog, SyncFailure } from '../log/commit-log.js';
 import {
@@ -48,6 +50,8 @@ export interface PendingWrite {
   readonly rows: readonly string[];
   /** The writer's own locks. */
   readonly lock: LockRequest | undefined;
+  /** As in `Changes`. */
+  readonly usesReserve?: boolean;
   readonly evaluate: (draft: Tables, nowMs: number) => Evaluated;
   /** Builds the write's audit records. An exception fails only this write. */
   readonly chain?: (tail: ChainTail) => readonly ChainedRecord[];
@@ -71,6 +75,7 @@ export interface CommitState {
   readonly locks: LockTable;
   readonly storeClock: StoreClock;
   readonly chain: ChainSegments;
+  readonly reserve: Reserve;
   newestId: number;
 }
 
@@ -140,7 +145,8 @@ export class GroupCommit {
   }
 
   private flush(): void {
-    const group = this.takeFree();
+    const { reserve } = this.state;
+    const group = this.withRoom(this.takeFree());
     const draft = new Tables(this.state.tables);
     const timeMs = this.state.storeClock.nowMs();
     let nextId = this.state.newestId + 1;
@@ -170,16 +176,28 @@ export class GroupCommit {
       if (evaluated.appends[0]?.isShortLived) shortLivedBytes += line.length;
       decided.push({ write, evaluated, written });
     }
-    const failure = lines === '' ? this.broken : this.append(lines);
+    const append = () => (lines === '' ? this.broken : this.append(lines));
+    const failure = group.some((one) => one.usesReserve) ? reserve.using(append) : append();
     if (failure !== undefined) {
       for (const { write } of decided) write.onFailed(failure);
       return;
     }
-    for (const { evaluated, written } of decided) this.apply(evaluated, written);
+    // Audit records that are durable must be readable too, so their segment may use the reserve.
+    reserve.using(() => {
+      for (const { evaluated, written } of decided) this.apply(evaluated, written);
+    });
     for (const { evaluated, written } of decided) evaluated.onDurable(written);
     const { failure: segmentFailure } = this.state.chain;
     if (segmentFailure !== undefined) this.syncFailed(segmentFailure);
     if (lines !== '') this.generations().committed(shortLivedBytes);
+  }
+
+  /** On a full disk, fails the writes that may not use the reserve, and returns the others. */
+  private withRoom(group: PendingWrite[]): PendingWrite[] {
+    if (this.state.reserve.hasRoom()) return group;
+    const error = new StoreError('store_unavailable', DISK_FULL);
+    for (const write of group) if (!write.usesReserve) write.onFailed(error);
+    return group.filter((write) => write.usesReserve);
   }
 
   /** Returns undefined after failing the write. */
@@ -214,6 +232,9 @@ export class GroupCommit {
         { error: String((error as Error).cause ?? error) },
         (error as Error).message,
       );
+      if (isDiskFull((error as Error).cause ?? error)) {
+        return new StoreError('store_unavailable', DISK_FULL, { cause: error });
+      }
       return error instanceof StoreError
         ? error
         : new StoreError('store_unavailable', 'The commit log is not writable.', {

@@ -3,6 +3,7 @@ import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
 import { DEFAULT_MASKING } from '../../../audit-format/default-masking.js';
 import { parseKeyring } from '../../../audit-format/keyring.js';
 import { MASKING_LABEL, prepareMasking } from '../../../audit-format/masking.js';
+import { isDiskFull } from '../../../runtime/disk-full.js';
 import type { Log, LogFields } from '../../../runtime/log/log.js';
 import { systemRandom } from '../../../runtime/random.js';
 import { systemClock } from '../../../runtime/time/clock.js';
@@ -11,11 +12,15 @@ import { StoreError } from '../../store-error.js';
 import type { FromWorker, StorageThreadData, ToWorker } from '../client/storage-thread.js';
 import { type DirectoryLock, lockDirectory } from '../directory/directory-lock.js';
 import { systemFileSystem } from '../directory/file-system.js';
+import { releaseInodes } from '../directory/reserve.js';
 import type { Request } from '../protocol.js';
 import { FileDatabase } from './file-database.js';
 import { FileSession } from './file-session.js';
 
-const { dataDir, signingKeyPem } = workerData as StorageThreadData;
+/** The lock's socket, and its link, which tmpfs counts too. */
+const LOCK_INODES = 2;
+
+const { dataDir, signingKeyPem, reserveBytes } = workerData as StorageThreadData;
 
 function notifyParent(message: FromWorker): void {
   parentPort?.postMessage(message);
@@ -47,11 +52,16 @@ async function end(database: FileDatabase, lock: DirectoryLock): Promise<void> {
 
 async function start(): Promise<void> {
   const environment = { dataDir, fileSystem: systemFileSystem, random: systemRandom };
-  const lock = await lockDirectory(environment);
+  const lock = await lockDirectory(environment).catch((error: Error) => {
+    if (!isDiskFull(error.cause)) throw error;
+    releaseInodes(environment, LOCK_INODES);
+    return lockDirectory(environment);
+  });
   const database = FileDatabase.open({
     ...environment,
     clock: systemClock,
     log,
+    reserveBytes,
     ...(signingKeyPem === undefined ? {} : { linker: linkerOf(signingKeyPem) }),
   });
   parentPort?.on('message', (message: ToWorker) => {

@@ -61,5 +61,5 @@ export const mandateCalls = {
   /** Registering the same terms again changes nothing. */
   registerMandate: write<RegisterMandate, View<typeof registeredMandate>>(),
   /** Revoking again changes nothing. */
-  revokeMandate: write<RevokeMandate, MandateView>({ operator: true }),
+  revokeMandate: write<RevokeMandate, MandateView>({ operator: true, usesReserve: true }),
 };

@@ -1,0 +1,12 @@
+/** How a full disk appears in system call errors, and in the reasons of `/readyz`. */
+import { constants } from 'node:os';
+
+/** The message of a write that storage rejects. Gateways look for it in `/readyz`. */
+export const DISK_FULL = 'The disk is full.';
+
+/** A full quota counts too. */
+export function isDiskFull(error: unknown): boolean {
+  const { code, errno } = (error ?? {}) as NodeJS.ErrnoException;
+  // Not every version of Node has a code for a quota's error.
+  return code === 'ENOSPC' || code === 'EDQUOT' || errno === -constants.errno.EDQUOT;
+}
