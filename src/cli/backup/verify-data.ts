@@ -49,9 +49,9 @@ export async function verifyData(
   });
   const [liveFrom = 0] = listSegments(systemFileSystem, dataDir);
   const { archives, blocks } = storedFiles(store);
-  for (const { from, sha256, isDeleted } of archives) {
+  for (const { from, sha256, isDeleted, isMoved } of archives) {
     const found = manifest.files[join(DATA, ARCHIVE_FOLDER, archiveName(from))];
-    if (isDeleted || from >= liveFrom || found === sha256) continue;
+    if (isDeleted || isMoved || from >= liveFrom || found === sha256) continue;
     gaps.push(`The archive ${archiveName(from)} is ${found ? 'damaged' : 'missing'}.`);
   }
   for (const { id, count } of blocks) {

@@ -78,19 +78,23 @@ export abstract class BaseRequest implements HttpRequest {
 
   stream(head: ResponseHead, requestId: string): StreamedResponse {
     if (!this.beginAnswer()) return ABORTED_STREAM;
-    const writer = this.beginStream(head, requestId);
+    let writer: StreamWriter | undefined;
+    const withWriter = (use: (writer: StreamWriter) => void): void =>
+      this.afterBody(() => {
+        writer ??= this.beginStream(head, requestId);
+        use(writer);
+      });
     return {
       write: (bytes) =>
         new Promise((resolve) => {
           if (this.isAborted) return resolve(false);
           this.failBlockedWrite = () => resolve(false);
-          writer.write(bytes, () => resolve(true));
+          withWriter((one) => one.write(bytes, () => resolve(true)));
         }),
       end: (onSent) => {
         if (this.isAborted) return;
         this.onSent = onSent;
-        if (this.body === undefined || this.body.isComplete) writer.end();
-        else this.endAfterBody(this.body, writer);
+        withWriter((one) => one.end());
       },
     };
   }
@@ -150,10 +154,16 @@ export abstract class BaseRequest implements HttpRequest {
     });
   }
 
-  /** The native library never times out a connection whose body ends after its response. */
-  private endAfterBody(body: IncomingBody, writer: StreamWriter): void {
-    const end = (): void => writer.end();
-    body.delay({ write: end, writeEarly: () => undefined, endEarly: end, cut: () => this.cut() });
+  /**
+   * A stream begins only after the request's body. The native library would write its answer to a
+   * faulty body into the stream, and never times out a connection whose body ends last.
+   */
+  private afterBody(next: () => void): void {
+    if (this.body === undefined || this.body.isComplete) next();
+    else {
+      const cut = (): void => this.cut();
+      this.body.delay({ write: next, writeEarly: () => undefined, endEarly: next, cut });
+    }
   }
 
   private settle(handler: (() => void) | undefined): void {

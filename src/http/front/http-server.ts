@@ -44,7 +44,7 @@ export interface HttpRequest {
 }
 
 export interface StreamedResponse {
-  /** Resolves when there is room for more, or with false after an abort. */
+  /** Resolves when there is room for more, or with false after an abort. Await each call. */
   write(bytes: Buffer): Promise<boolean>;
   end(onSent: () => void): void;
 }

@@ -24,15 +24,18 @@ import {
   MustReopen,
 } from '../../../runtime/actors/actor.js';
 import { isWriteOf, type KindsOf } from '../../../runtime/actors/contract.js';
+import { DISK_FULL, isDiskFull } from '../../../runtime/disk-full.js';
 import { CodedError, toFailure } from '../../../runtime/failure.js';
 import { problemError } from '../../../runtime/problem.js';
 import { repeat, type Timer } from '../../../runtime/time/clock.js';
 import { requireKey, type StatementRequest } from '../../../storage/chain-linker.js';
+import { withReserve } from '../../../storage/disk-reserve.js';
 import {
   type ChainedRecord,
   DRAIN_BATCH_MAX,
   type EvidenceStore,
 } from '../../../storage/evidence-store.js';
+import { StoreError } from '../../../storage/store-error.js';
 import { SERVER } from '../../../writes/audit-event-kinds.js';
 import {
   type AuditPage,
@@ -125,8 +128,9 @@ class AuditChainer implements ActorHandlers {
       if (!hasCode(error, 'damaged') && !(await this.isKeyHidden(error))) throw error;
     });
     await this.startRecording().catch((error: unknown) => {
-      if (!hasCode(error, auditProblems.chain_rewound.code)) throw error;
-      // Start anyway, because `acceptRestore` is a call to this actor.
+      // Start anyway: `acceptRestore` is a call to this actor, and a full disk may get space.
+      const isDiskFull = error instanceof CodedError && error.message === DISK_FULL;
+      if (!isDiskFull && !hasCode(error, auditProblems.chain_rewound.code)) throw error;
       this.failed(error);
     });
     if (await isAnotherChain(this.chain, chaining.published)) {
@@ -337,7 +341,7 @@ class AuditChainer implements ActorHandlers {
     if (kind === 'rotateKey') await keepOldKey(this.chain, this.environment);
     const record = await this.append(statementOf(kind, input));
     if (kind === 'checkpoint') {
-      await published.add(publishedAs(record));
+      await this.publishing(() => published.add(publishedAs(record)));
       this.lastCheckpoint = { seq: record.seq, atMs: this.environment.clock.wallMs() };
     }
     return record;
@@ -350,9 +354,18 @@ class AuditChainer implements ActorHandlers {
       throw problemError(auditProblems.chain_not_rewound);
     }
     const record = await this.append({ kind: 'restore', by, lost: lost.range });
-    await published.forget(lost.checkpoints);
+    await this.publishing(() => published.forget(lost.checkpoints));
     await this.startRecording();
     return record;
+  }
+
+  /** The file of published checkpoints is usually on the disk of the data. */
+  private async publishing(write: () => Promise<void>): Promise<void> {
+    const { store, chaining } = this.environment;
+    const path = chaining.published.path ?? '';
+    await withReserve(store, { path }, write).catch((cause: unknown) => {
+      throw isDiskFull(cause) ? new StoreError('store_unavailable', DISK_FULL, { cause }) : cause;
+    });
   }
 
   private async append(request: StatementRequest): Promise<ChainedRecord> {
