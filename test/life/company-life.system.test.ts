@@ -1,0 +1,74 @@
+/**
+ * A company's life: drawn sequences of what operators do and what happens to them, played against
+ * real processes. After each step, access must equal the model's, and the audit log must verify.
+ *
+ * `SEED=7,8` plays those seeds, `MINUTES=30` random ones for that long, and `STEPS='init; …'` one
+ * sequence. `SHRINK_MINUTES` limits the search for a shorter sequence after each failure.
+ */
+import { randomInt } from 'node:crypto';
+import t, { type Test } from 'tap';
+import { requireInstalled, requirePrograms } from '../fixtures/installed.js';
+import { openDatabases, type TestDatabases } from '../fixtures/postgres/database.js';
+import { drawLife } from './draw.js';
+import { canMount } from './machine.js';
+import { onlyPossible, play, shrink } from './play.js';
+import { parseSteps, STEPS, type Step, textOf } from './steps.js';
+
+/** After a change to the steps or their odds, choose new ones that pass the first test below. */
+const FIXED_SEEDS = [374, 1824];
+const { SEED, MINUTES, STEPS: GIVEN_STEPS, SHRINK_MINUTES = '2' } = process.env;
+const PROGRAM = 'node dist/test/life/company-life.system.test.js';
+
+let opened: Promise<TestDatabases> | undefined;
+const databases = (): Promise<TestDatabases> => {
+  opened ??= openDatabases();
+  return opened;
+};
+t.teardown(async () => (await opened)?.stop());
+// Every wait has a deadline of its own.
+t.setTimeout(0);
+
+async function live(t: Test, steps: readonly Step[]): Promise<void> {
+  const found = await play(steps, databases);
+  if (found === undefined) {
+    t.pass(textOf(steps));
+    return;
+  }
+  t.comment(`${found.rule}, after: ${textOf(found.steps)}`);
+  const failure = await shrink(found, databases, Date.now() + Number(SHRINK_MINUTES) * 60_000);
+  t.fail(failure.rule, {
+    replay: `STEPS='${textOf(failure.steps)}' ${PROGRAM}`,
+    problem: failure.error.stack,
+    log: failure.log,
+  });
+}
+
+function* seeds(): Generator<number> {
+  if (MINUTES === undefined) {
+    yield* SEED?.split(',').map(Number) ?? FIXED_SEEDS;
+    return;
+  }
+  const endMs = Date.now() + Number(MINUTES) * 60_000;
+  while (Date.now() < endMs) yield randomInt(1_000_000);
+}
+
+await t.test('the fixed seeds cover every kind of step', async (t) => {
+  const steps = FIXED_SEEDS.flatMap(drawLife);
+  const words = new Set(steps.flat());
+  const variants = ['in-place', 'on-new-disk', 'database', 'export', 'sink', 'with-runaway'];
+  const missing = [...Object.keys(STEPS), ...variants].filter((word) => !words.has(word));
+  t.strictSame(missing, []);
+});
+
+if (requirePrograms(t, 'nsenter') && requireInstalled(t, 'a usable unshare', canMount())) {
+  if (GIVEN_STEPS === undefined) {
+    for (const seed of seeds()) {
+      await t.test(`access follows the model, with seed ${seed}`, (t) => live(t, drawLife(seed)));
+    }
+  } else {
+    await t.test('access follows the model, with the given steps', async (t) => {
+      const steps = parseSteps(GIVEN_STEPS);
+      if (t.strictSame(onlyPossible(steps), steps, 'each step is possible')) await live(t, steps);
+    });
+  }
+}

@@ -1,0 +1,103 @@
+/**
+ * The company's machine: a scratch home, and a mount namespace in which its commands run. There, a
+ * test can mount disks and fill them without privileges, and they vanish with the test.
+ */
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { programPath } from '../fixtures/programs/new-setup.js';
+import { Fault } from './fault.js';
+
+const PROGRAMS = ['halo', 'halod', 'halo-server', 'halo-verify'];
+/** Detects a command that hangs. */
+const COMMAND_MS_MAX = 120_000;
+
+export function canMount(): boolean {
+  return spawnSync('unshare', ['-Urm', 'mount', '-t', 'tmpfs', 'none', tmpdir()]).status === 0;
+}
+
+export class Running {
+  /** Both output streams. */
+  output = '';
+  /** Resolves with the exit code. */
+  readonly ended: Promise<number | null>;
+
+  constructor(readonly child: ChildProcess) {
+    for (const stream of [child.stdout!, child.stderr!]) {
+      stream.setEncoding('utf8').on('data', (text) => {
+        this.output += text;
+      });
+    }
+    this.ended = once(child, 'close').then(([code]) => code);
+  }
+
+  get hasEnded(): boolean {
+    return this.child.exitCode !== null || this.child.signalCode !== null;
+  }
+
+  stop(signal: NodeJS.Signals): Promise<number | null> {
+    this.child.kill(signal);
+    return this.ended;
+  }
+}
+
+export class Machine {
+  readonly home = realpathSync(mkdtempSync(join(tmpdir(), 'halos-life-')));
+  /** Keeps the namespace alive, until its input closes with this process at the latest. */
+  private readonly holder = new Running(spawn('unshare', ['-Urm', 'sh', '-c', 'echo; exec cat']));
+  private readonly started = new Set<Running>();
+
+  static async boot(): Promise<Machine> {
+    const machine = new Machine();
+    await once(machine.holder.child.stdout!, 'data');
+    mkdirSync(join(machine.home, 'bin'));
+    for (const name of PROGRAMS) {
+      const script = `#!/bin/sh\nexec '${process.execPath}' '${programPath(name)}' "$@"\n`;
+      writeFileSync(join(machine.home, 'bin', name), script, { mode: 0o700 });
+    }
+    return machine;
+  }
+
+  /** Starts a shell command in the home directory. Begin it with `exec` to signal the program. */
+  start(command: string, input = ''): Running {
+    const { home } = this;
+    const enter = ['-t', String(this.holder.child.pid), '-U', '-m', '--preserve-credentials'];
+    const env = { HOME: home, PATH: `${home}/bin:${process.env['PATH']}` };
+    const script = `cd && umask 077 && ${command}`;
+    const running = new Running(spawn('nsenter', [...enter, 'sh', '-c', script], { env }));
+    running.child.stdin!.on('error', () => undefined).end(input);
+    this.started.add(running);
+    void running.ended.then(() => this.started.delete(running));
+    return running;
+  }
+
+  async run(command: string, input = ''): Promise<{ code: number | null; output: string }> {
+    const running = this.start(command, input);
+    const limit = setTimeout(() => running.child.kill('SIGKILL'), COMMAND_MS_MAX);
+    const code = await running.ended.finally(() => clearTimeout(limit));
+    return { code, output: running.output };
+  }
+
+  /** Returns the output of a command that has to succeed. */
+  async must(command: string, input = ''): Promise<string> {
+    const { code, output } = await this.run(command, input);
+    if (code === 0) return output;
+    throw new Fault(`\`${command.split(' ', 2).join(' ')}\` fails`, `${command}\n${output}`);
+  }
+
+  /** Only for files that are not on a mounted disk, like `write`. */
+  read(path: string): string {
+    return readFileSync(join(this.home, path), 'utf8');
+  }
+
+  write(path: string, text: string): void {
+    writeFileSync(join(this.home, path), text, { mode: 0o600 });
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.started, this.holder].map((running) => running.stop('SIGKILL')));
+    rmSync(this.home, { recursive: true, force: true, maxRetries: 3 });
+  }
+}
