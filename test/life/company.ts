@@ -15,7 +15,7 @@ export const DATA_DISK = 'halos/data';
 export const SINK_FILE = 'sink/audit.jsonl';
 export const ARCHIVE_VOLUME = 'archive-volume';
 /** Memory is used only for what is written. */
-const DISK_SIZE = '4g';
+export const DISK_SIZE = '4g';
 const SESSION = 'session-1';
 const SIGNING_KEYS = 'halos/secrets/signing-key.pem';
 /** The starter rules for hooks take seconds to validate at each start, and no step needs them. */
@@ -48,6 +48,8 @@ export class Company {
   database: TestDatabase | undefined;
   /** What the provider bills for each call. */
   outputTokens = 1;
+  /** When this process of the gateway began to admit calls that it has yet to report. */
+  unreportedSince: Date | undefined;
   private signingKey = '';
   private nextSigningKey = newSigningKey();
   private server: Running | undefined;
@@ -136,6 +138,7 @@ export class Company {
   }
 
   async stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
+    this.unreportedSince = undefined;
     await this.server?.stop(signal);
   }
 
@@ -199,15 +202,26 @@ export class Company {
     });
   }
 
-  /** Waits until all that has happened is only in archives. From then on, archiving continues. */
-  async archive(): Promise<void> {
+  async restart(signal?: NodeJS.Signals): Promise<void> {
+    await this.stop(signal);
+    await this.start();
+  }
+
+  /** From the next start on, records are archived after a second, or not during the test. */
+  setArchiving(isOn: boolean): void {
+    this.configure('HALO_AUDIT_ARCHIVE_AFTER', isOn ? '1s' : '7d');
+  }
+
+  /** Waits until all that has happened is only in archives. */
+  async archive(continues: boolean): Promise<void> {
+    const { isArchiving } = this.model;
     const { seq } = await this.halo('audit', 'checkpoint');
-    if (!this.model.isArchiving) {
-      await this.stop();
-      this.configure('HALO_AUDIT_ARCHIVE_AFTER', '1s');
-      await this.start();
-    }
+    this.setArchiving(true);
+    if (!isArchiving) await this.restart();
     await waitFor('archiving', async () => (await this.archived()).some(({ to }) => to >= seq));
+    if (isArchiving || continues) return;
+    this.setArchiving(false);
+    await this.restart();
   }
 
   /** The archives whose records have left the live log. */
@@ -224,11 +238,5 @@ export class Company {
     await this.stop();
     this.machine.write(SIGNING_KEYS, this.signingKey + this.nextSigningKey);
     await this.start();
-  }
-
-  async freeDisk(): Promise<void> {
-    await this.machine.must(`mount -o remount,size=${DISK_SIZE} ${DATA_DISK}`);
-    const isServing = async () => (await this.tryHalo('status')).exitCode === 0;
-    await waitFor('service after a full disk', isServing);
   }
 }

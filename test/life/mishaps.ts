@@ -1,5 +1,5 @@
 /** Disks that fill up or go missing. */
-import { type Company, DATA_DISK } from './company.js';
+import { type Company, DATA_DISK, DISK_SIZE } from './company.js';
 import { Fault, waitFor } from './fault.js';
 import { DEFAULT_LIMIT_DOLLARS } from './model.js';
 
@@ -24,6 +24,7 @@ async function passes(company: Company, token: string, calls: number): Promise<n
 export async function fillDisk(company: Company, hasRunaway: boolean): Promise<void> {
   const { token } = await company.enroll(`runaway${company.laptops.size}-laptop`);
   if ((await passes(company, token, 1)) === 0) throw new Fault('Work is denied', 'a new laptop');
+  const since = new Date();
   // Shrinking the disk first is faster than writing gigabytes.
   const usedKib = `$(df -k --output=used ${DATA_DISK} | tail -n 1)`;
   await company.machine.must(
@@ -35,16 +36,30 @@ export async function fillDisk(company: Company, hasRunaway: boolean): Promise<v
   company.outputTokens = RUNAWAY_OUTPUT_TOKENS;
   const passed = await passes(company, token, 3 * RUNAWAY_CALLS_PAID);
   company.outputTokens = 1;
+  if (passed > 0) company.unreportedSince = since;
   if (passed <= RUNAWAY_CALLS_PAID) return;
   const detail = `${passed} calls passed, and the budget pays for ${RUNAWAY_CALLS_PAID}`;
   throw new Fault('An agent spends beyond its budget', detail);
 }
 
+export async function freeDisk(company: Company): Promise<void> {
+  const { machine, model, unreportedSince } = company;
+  await machine.must(`mount -o remount,size=${DISK_SIZE} ${DATA_DISK}`);
+  const isServing = async () => (await company.tryHalo('status')).exitCode === 0;
+  await waitFor('service after a full disk', isServing);
+  company.unreportedSince = undefined;
+  // A search does not cover archives.
+  if (unreportedSince === undefined || model.isArchiving) return;
+  const search = `/audit?kind=gateway.outage&since=${unreportedSince.toISOString()}`;
+  const isRecorded = async () => (await company.get(search)).items.length > 0;
+  await waitFor('the record of the outage', isRecorded);
+}
+
 /** Halos starts with an empty directory in place of the volume, which is mounted again later. */
 export async function loseArchiveVolume(company: Company): Promise<void> {
   const { machine, archiveDir } = company;
-  await company.archive();
   await company.stop();
+  company.setArchiving(true);
   const onVolume = await machine.must(`ls ${archiveDir} && mount -t tmpfs empty ${archiveDir}`);
   await company.start();
   await waitFor('a report of the missing archives', async () => {
@@ -54,4 +69,7 @@ export async function loseArchiveVolume(company: Company): Promise<void> {
     throw new Fault('Records are removed while archives are missing', removed.file);
   });
   await machine.must(`umount --lazy ${archiveDir}`);
+  if (company.model.isArchiving) return;
+  company.setArchiving(false);
+  await company.restart();
 }

@@ -14,6 +14,8 @@ export interface Backup {
   readonly holds: ReadonlySet<string>;
   /** The earlier backups of the same history. */
   readonly ancestors: readonly string[];
+  readonly keyNumber: number;
+  readonly hasArchives: boolean;
   /** Whether records that followed it may have left the live log. */
   isBeforeArchives: boolean;
 }
@@ -37,15 +39,15 @@ export class Model {
   readonly backups = new Map<string, Backup>();
   /** The backups that today's data descends from, oldest first. */
   ancestors: readonly string[] = [];
+  /** How often the signing key was rotated. */
+  keyNumber = 0;
   hasSink = false;
   hasArchiveVolume = false;
+  hasArchives = false;
+  /** Whether archiving continues in the background. */
   isArchiving = false;
   isDiskFull = false;
   isOnPostgres = false;
-
-  private get collections(): Map<string, Standing>[] {
-    return [this.laptops, this.keys, this.commands];
-  }
 
   isActive(user: string): boolean {
     return !this.killed.has(user) && !this.deprovisioned.has(user);
@@ -63,36 +65,46 @@ export class Model {
   /** Reinstating the user brings none of these back. */
   deprovision(user: string): void {
     this.deprovisioned.add(user);
-    for (const credentials of [this.laptops, this.keys]) revokeAllOf(user, credentials);
+    for (const credentials of [this.laptops, this.keys]) {
+      for (const [name, standing] of credentials) {
+        if (userOf(name) === user && standing === 'valid') credentials.set(name, 'revoked');
+      }
+    }
   }
 
+  /** Also covers the commands that only a backup still has. */
   erase(user: string): void {
-    revokeAllOf(user, this.commands);
+    for (const name of this.commands.keys()) {
+      if (userOf(name) === user) this.commands.set(name, 'revoked');
+    }
   }
 
-  startArchiving(): void {
-    this.isArchiving = true;
+  archive(continues: boolean): void {
+    this.hasArchives = true;
+    this.isArchiving ||= continues;
     for (const backup of this.backups.values()) backup.isBeforeArchives = true;
   }
 
   backUp(name: string): void {
-    const existing = this.collections.flatMap((collection) => [...collection]);
+    const { ancestors, keyNumber, hasArchives, isArchiving: isBeforeArchives } = this;
+    const existing = [...this.laptops, ...this.keys, ...this.commands];
     const holds = new Set(existing.filter(([, is]) => is !== 'lost').map(([held]) => held));
-    this.backups.set(name, {
-      holds,
-      ancestors: this.ancestors,
-      isBeforeArchives: this.isArchiving,
-    });
-    this.ancestors = [...this.ancestors, name];
+    this.backups.set(name, { holds, ancestors, keyNumber, hasArchives, isBeforeArchives });
+    this.ancestors = [...ancestors, name];
   }
 
-  /** A restore loses what was created after the backup, and changes nothing else. */
+  /** A restore loses what the backup lacks, and allows nothing that was forbidden before it. */
   restore(name: string): void {
-    const { holds, ancestors } = this.backups.get(name)!;
-    for (const collection of this.collections) {
-      for (const held of collection.keys()) if (!holds.has(held)) collection.set(held, 'lost');
+    const { holds, ancestors, hasArchives } = this.backups.get(name)!;
+    for (const credentials of [this.laptops, this.keys]) {
+      for (const held of credentials.keys()) if (!holds.has(held)) credentials.set(held, 'lost');
+    }
+    // Nobody forbade a command that an earlier restore lost, so it may return.
+    for (const [held, standing] of this.commands) {
+      if (standing !== 'revoked') this.commands.set(held, holds.has(held) ? 'valid' : 'lost');
     }
     this.ancestors = [...ancestors, name];
+    this.hasArchives = hasArchives;
   }
 
   /** Backups of the files cannot be restored into the database. */
@@ -120,11 +132,5 @@ export class Model {
       access.set(`${name} can be read`, standing === 'valid');
     }
     return access;
-  }
-}
-
-function revokeAllOf(user: string, collection: Map<string, Standing>): void {
-  for (const [name, standing] of collection) {
-    if (userOf(name) === user && standing === 'valid') collection.set(name, 'revoked');
   }
 }

@@ -7,7 +7,9 @@ import { Fault, waitFor } from './fault.js';
 import { USERS } from './model.js';
 
 const ACCEPT = '--accept-lost-changes';
+const MISSING_PERIOD = 'may be undone';
 const OWNER_URL = '--database-url-file halos/secrets/owner-url';
+const SIGNING_KEY = '--signing-key-file halos/secrets/signing-key.pem';
 const REASON = ['--reason', 'Repeated after a restore.'];
 
 async function postgresCommand(company: Company, program: string): Promise<string> {
@@ -76,8 +78,9 @@ export async function restore(company: Company, backup: string, way: string, log
     await machine.must(`${command} ${ACCEPT}`);
   }
   if (way !== 'database') await company.start();
-  if (code !== 0) await repeatByHand(company);
-  await raiseLimitsAgain(company);
+  if (code === 0) return;
+  if (output.includes(MISSING_PERIOD)) await repeatByHand(company);
+  else await revokeByHand(company, (id) => output.includes(id));
 }
 
 /** Kills the restore once it has begun to write. */
@@ -95,6 +98,11 @@ async function restoreDatabase(company: Company, backup: string): Promise<void> 
       `${await postgresCommand(company, 'psql')} --quiet --single-transaction ` +
       "--set=ON_ERROR_STOP=1 --command='DROP OWNED BY halo_owner' --file=halos.sql",
   );
+  if (company.model.backups.get(backup)!.keyNumber < company.model.keyNumber) {
+    await company.machine.must(
+      `halo audit rotate-key --to ${company.signingKeyId} ${OWNER_URL} ${SIGNING_KEY}`,
+    );
+  }
   await company.machine.must(`halo-server migrate --new-epoch ${OWNER_URL}`);
   await company.start();
   if ((await company.tryHalo('status')).out.includes('chain_rewound')) {
@@ -102,19 +110,29 @@ async function restoreDatabase(company: Company, backup: string): Promise<void> 
   }
 }
 
-/** An operator who accepts lost changes repeats them. What the restore removed is not found. */
-async function repeatByHand(company: Company): Promise<void> {
+/** Revokes the credentials that must not work. Those that the restore removed are not found. */
+async function revokeByHand(company: Company, isNamed: (id: string) => boolean): Promise<void> {
   const { model, laptops, keys } = company;
   for (const [name, standing] of model.laptops) {
     const { id } = laptops.get(name)!;
-    if (standing !== 'valid') await company.tryHalo('devices', 'revoke', id, ...REASON);
-    await repeatKill(company, name, 'device', id);
+    if (standing === 'valid' || !isNamed(id)) continue;
+    await company.tryHalo('devices', 'revoke', id, ...REASON);
   }
   for (const [name, standing] of model.keys) {
-    if (standing !== 'valid') await company.tryHalo('key', 'revoke', keys.get(name)!.id);
+    const { id } = keys.get(name)!;
+    if (standing !== 'valid' && isNamed(id)) await company.tryHalo('key', 'revoke', id);
+  }
+}
+
+/** An operator who accepts that a period is missing repeats its changes. */
+async function repeatByHand(company: Company): Promise<void> {
+  const { model, laptops } = company;
+  await revokeByHand(company, () => true);
+  for (const name of model.laptops.keys()) {
+    await repeatKill(company, name, 'device', laptops.get(name)!.id);
   }
   for (const { requestId, command } of await company.activity()) {
-    if (command === undefined || model.commands.get(command.split(' ')[1]!) === 'valid') continue;
+    if (command === undefined || model.commands.get(command.split(' ')[1]!) !== 'revoked') continue;
     await company.halo('command', 'erase', requestId, ...REASON);
   }
   for (const user of USERS) {
@@ -131,15 +149,6 @@ async function repeatKill(company: Company, name: string, ...target: string[]): 
   else await company.halo('lift', ...target);
 }
 
-/** A restore may leave a limit lower than it was. */
-async function raiseLimitsAgain(company: Company): Promise<void> {
-  for (const user of USERS) {
-    const dollars = company.model.limitOf(user);
-    if ((await company.get(`/budgets/spend?explain=${user}`)).limit >= dollars * 1e6) continue;
-    await company.halo('budget', 'limit', 'spend', user, `$${dollars}`, ...REASON);
-  }
-}
-
 export async function importToPostgres(company: Company): Promise<void> {
   const { machine, archiveDir } = company;
   const database = await (await company.databases()).emptyDatabase();
@@ -148,8 +157,7 @@ export async function importToPostgres(company: Company): Promise<void> {
   await machine.must(`halo-server migrate ${OWNER_URL}`);
   await company.stop();
   const output = await machine.must(
-    `halo-server import --from-data-dir ${DATA_DISK}/server ${OWNER_URL} --retire ` +
-      '--signing-key-file halos/secrets/signing-key.pem',
+    `halo-server import --from-data-dir ${DATA_DISK}/server ${OWNER_URL} --retire ${SIGNING_KEY}`,
   );
   if (output.includes('--checkpoint-file')) {
     await machine.must(
@@ -157,6 +165,8 @@ export async function importToPostgres(company: Company): Promise<void> {
         'halos/secrets/signing-key.pem.published-checkpoints.json',
     );
   }
+  // The database gets the format of the files, in which no record may be archived.
+  await machine.must(`halo-server migrate --finish ${OWNER_URL}`);
   if (archiveDir !== ARCHIVE_VOLUME) {
     await machine.must(`mkdir -p ${archiveDir} && cp -a ${archiveDir}/. ${ARCHIVE_VOLUME}`);
   }

@@ -3,7 +3,7 @@
  * when it is possible, what it means in the model, and what the operator does.
  */
 import type { Company } from './company.js';
-import { fillDisk, loseArchiveVolume } from './mishaps.js';
+import { fillDisk, freeDisk, loseArchiveVolume } from './mishaps.js';
 import { type Model, USERS, userOf } from './model.js';
 import { backUp, importToPostgres, restore } from './recovery.js';
 
@@ -137,15 +137,20 @@ export const STEPS = {
     apply: (model, user) => model.erase(user),
   },
   archive: {
-    choices: ALWAYS,
-    run: (company) => company.archive(),
-    apply: (model) => model.startArchiving(),
+    choices: (model) => (model.isArchiving ? [[]] : [[], ['continuously']]),
+    run: (company, how) => company.archive(how === 'continuously'),
+    apply: (model, how) => model.archive(how === 'continuously'),
   },
   'lose-archive-volume': {
-    choices: (model) => (model.isArchiving && model.hasArchiveVolume ? [[]] : []),
+    choices: (model) => (model.hasArchives && model.hasArchiveVolume ? [[]] : []),
     run: loseArchiveVolume,
+    apply: (model) => model.archive(false),
   },
-  'rotate-key': { choices: ALWAYS, run: (company) => company.rotateSigningKey() },
+  'rotate-key': {
+    choices: ALWAYS,
+    run: (company) => company.rotateSigningKey(),
+    apply: (model) => Object.assign(model, { keyNumber: model.keyNumber + 1 }),
+  },
   'back-up': {
     choices: ({ backups, isOnPostgres }) =>
       each(newNames([isOnPostgres ? 'database' : 'files'], 'backup', backups)),
@@ -166,16 +171,13 @@ export const STEPS = {
   'free-disk': {
     choices: (model) => (model.isDiskFull ? [[]] : []),
     worksOnFullDisk: true,
-    run: (company) => company.freeDisk(),
+    run: freeDisk,
     apply: (model) => Object.assign(model, { isDiskFull: false }),
   },
   crash: {
     choices: ALWAYS,
     worksOnFullDisk: true,
-    run: async (company) => {
-      await company.stop('SIGKILL');
-      await company.start();
-    },
+    run: (company) => company.restart('SIGKILL'),
   },
   import: {
     choices: (model) => (model.isOnPostgres ? [] : [[]]),
