@@ -15,7 +15,7 @@ import { onlyPossible, play, shrink } from './play.js';
 import { parseSteps, STEPS, type Step, textOf } from './steps.js';
 
 /** After a change to the steps or their odds, choose new ones that pass the first test below. */
-const FIXED_SEEDS = [374, 1824];
+const FIXED_SEEDS = [216, 239];
 const { SEED, MINUTES, STEPS: GIVEN_STEPS, SHRINK_MINUTES = '2' } = process.env;
 const PROGRAM = 'node dist/test/life/company-life.system.test.js';
 
@@ -60,7 +60,10 @@ await t.test('the fixed seeds cover every kind of step', async (t) => {
   t.strictSame(missing, []);
 });
 
-if (requirePrograms(t, 'nsenter') && requireInstalled(t, 'a usable unshare', canMount())) {
+if (
+  requirePrograms(t, 'nsenter', 'setpriv') &&
+  requireInstalled(t, 'a usable unshare', canMount())
+) {
   if (GIVEN_STEPS === undefined) {
     for (const seed of seeds()) {
       await t.test(`access follows the model, with seed ${seed}`, (t) => live(t, drawLife(seed)));

@@ -6,6 +6,7 @@ import { bodyFor } from '../fixtures/gateway/replies.js';
 import { StandIn } from '../fixtures/gateway/stand-in.js';
 import type { TestDatabase, TestDatabases } from '../fixtures/postgres/database.js';
 import { freePort } from '../fixtures/postgres/server.js';
+import { eventually, READY_WITHIN_MS } from '../fixtures/programs/halo-server.js';
 import { runInProcess } from '../fixtures/programs/run-in-process.js';
 import { Fault, waitFor } from './fault.js';
 import { Machine, type Running } from './machine.js';
@@ -133,7 +134,8 @@ export class Company {
         `--gateway-listen ${new URL(this.gatewayUrl).host} --metrics-listen 127.0.0.1:0`,
     );
     this.server = server;
-    await waitFor('the start', () => server.hasEnded || server.output.includes('Halos is ready.'));
+    const isSettled = () => server.hasEnded || server.output.includes('Halos is ready.');
+    await eventually(isSettled, READY_WITHIN_MS, 'the start');
     if (server.hasEnded) throw new Fault('Halos does not start', server.output);
   }
 

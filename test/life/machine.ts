@@ -65,8 +65,9 @@ export class Machine {
     const { home } = this;
     const enter = ['-t', String(this.holder.child.pid), '-U', '-m', '--preserve-credentials'];
     const env = { HOME: home, PATH: `${home}/bin:${process.env['PATH']}` };
-    const script = `cd && umask 077 && ${command}`;
-    const running = new Running(spawn('nsenter', [...enter, 'sh', '-c', script], { env }));
+    // The program dies with this process, however that ends.
+    const shell = ['setpriv', '--pdeathsig', 'KILL', 'sh', '-c', `cd && umask 077 && ${command}`];
+    const running = new Running(spawn('nsenter', [...enter, ...shell], { env }));
     running.child.stdin!.on('error', () => undefined).end(input);
     this.started.add(running);
     void running.ended.then(() => this.started.delete(running));
