@@ -92,6 +92,7 @@ async function interrupt({ machine }: Company, command: string): Promise<void> {
   await running.stop('SIGKILL');
 }
 
+/** No client calls until the redo that follows. */
 async function restoreDatabase(company: Company, backup: string): Promise<void> {
   await company.machine.must(
     `${await postgresCommand(company, 'pg_restore')} --file=halos.sql backups/${backup} && ` +
@@ -99,9 +100,7 @@ async function restoreDatabase(company: Company, backup: string): Promise<void> 
       "--set=ON_ERROR_STOP=1 --command='DROP OWNED BY halo_owner' --file=halos.sql",
   );
   if (company.model.backups.get(backup)!.keyNumber < company.model.keyNumber) {
-    await company.machine.must(
-      `halo audit rotate-key --to ${company.signingKeyId} ${OWNER_URL} ${SIGNING_KEY}`,
-    );
+    await company.machine.must(`halo audit rotate-key ${OWNER_URL} ${SIGNING_KEY}`);
   }
   await company.machine.must(`halo-server migrate --new-epoch ${OWNER_URL}`);
   await company.start();
