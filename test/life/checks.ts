@@ -58,7 +58,7 @@ export async function checkAccess(company: Company): Promise<void> {
     for (const [question, allowed] of expected) {
       const { result, detail } = observed.get(question)!;
       const text = `${question}: the model has ${allowed}, and Halos ${result} (${detail})`;
-      const subject = question.replace(/\b(bob|eve)\b-?|-\d/g, '').trim();
+      const subject = /limit|laptop|key|command/.exec(question)?.[0];
       if (Number(result) > Number(allowed)) throw new Fault(`Too much access (${subject})`, text);
       if (result !== allowed) denied ??= new Fault(`Too little access (${subject})`, text);
     }

@@ -9,12 +9,16 @@ import { randomInt } from 'node:crypto';
 import t, { type Test } from 'tap';
 import { requireInstalled, requirePrograms } from '../fixtures/installed.js';
 import { openDatabases, type TestDatabases } from '../fixtures/postgres/database.js';
+import { appliesHere } from '../fixtures/restricted.js';
 import { drawLife } from './draw.js';
 import { canMount } from './machine.js';
 import { onlyPossible, play, shrink } from './play.js';
 import { parseSteps, STEPS, type Step, textOf } from './steps.js';
 
-/** After a change to the steps or their odds, choose new ones that pass the first test below. */
+/**
+ * After a change to the steps or their odds, choose new ones that pass the first test below. Avoid
+ * `archive continuously`, with which a life depends on timing.
+ */
 const FIXED_SEEDS = [216, 239];
 const { SEED, MINUTES, STEPS: GIVEN_STEPS, SHRINK_MINUTES = '2' } = process.env;
 const PROGRAM = 'node dist/test/life/company-life.system.test.js';
@@ -36,11 +40,9 @@ async function live(t: Test, steps: readonly Step[]): Promise<void> {
   }
   t.comment(`${found.rule}, after: ${textOf(found.steps)}`);
   const failure = await shrink(found, databases, Date.now() + Number(SHRINK_MINUTES) * 60_000);
-  t.fail(failure.rule, {
-    replay: `STEPS='${textOf(failure.steps)}' ${PROGRAM}`,
-    problem: failure.error.stack,
-    log: failure.log,
-  });
+  // A comment stays on one line, so that it can be copied.
+  t.comment(`To replay: STEPS='${textOf(failure.steps)}' ${PROGRAM}`);
+  t.fail(failure.rule, { problem: failure.error.stack, log: failure.log });
 }
 
 function* seeds(): Generator<number> {
@@ -60,10 +62,12 @@ await t.test('the fixed seeds cover every kind of step', async (t) => {
   t.strictSame(missing, []);
 });
 
-if (
+const canRun =
+  appliesHere(t, 'a company’s life') &&
   requirePrograms(t, 'nsenter', 'setpriv') &&
-  requireInstalled(t, 'a usable unshare', canMount())
-) {
+  requireInstalled(t, 'an unshare that may mount', canMount());
+
+if (canRun) {
   if (GIVEN_STEPS === undefined) {
     for (const seed of seeds()) {
       await t.test(`access follows the model, with seed ${seed}`, (t) => live(t, drawLife(seed)));

@@ -13,6 +13,9 @@ export class Fault extends Error {
   }
 }
 
-export async function waitFor(what: string, condition: () => boolean | Promise<boolean>) {
+export async function waitFor(
+  what: string,
+  condition: () => boolean | Promise<boolean>,
+): Promise<void> {
   await eventually(condition, WITHIN_MS, what);
 }
