@@ -21,7 +21,7 @@ import { parseSteps, STEPS, type Step, textOf } from './steps.js';
  */
 const FIXED_SEEDS = [216, 239];
 const { SEED, MINUTES, STEPS: GIVEN_STEPS, SHRINK_MINUTES = '2' } = process.env;
-const PROGRAM = 'node dist/test/life/company-life.system.test.js';
+const PROGRAM = 'node dist/test/run.js company-life';
 
 let opened: Promise<TestDatabases> | undefined;
 const databases = (): Promise<TestDatabases> => {
@@ -29,8 +29,6 @@ const databases = (): Promise<TestDatabases> => {
   return opened;
 };
 t.teardown(async () => (await opened)?.stop());
-// Every wait has a deadline of its own.
-t.setTimeout(0);
 
 async function live(t: Test, steps: readonly Step[]): Promise<void> {
   const found = await play(steps, databases);

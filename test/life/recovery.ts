@@ -58,7 +58,12 @@ function isHistoryComplete({ model }: Company, backup: string, way: string, log:
   return log === 'export' && !lacksArchives;
 }
 
-export async function restore(company: Company, backup: string, way: string, log: string) {
+export async function restore(
+  company: Company,
+  backup: string,
+  way: string,
+  log: string,
+): Promise<void> {
   const { machine } = company;
   const path = await prepareLog(company, backup, log);
   await company.stop(way === 'on-new-disk' ? 'SIGKILL' : 'SIGTERM');
