@@ -40,7 +40,8 @@ async function live(t: Test, steps: readonly Step[]): Promise<void> {
   const failure = await shrink(found, databases, Date.now() + Number(SHRINK_MINUTES) * 60_000);
   // A comment stays on one line, so that it can be copied.
   t.comment(`To replay: STEPS='${textOf(failure.steps)}' ${PROGRAM}`);
-  t.fail(failure.rule, { problem: failure.error.stack, log: failure.log });
+  const { rule, error, log, restoreOutput } = failure;
+  t.fail(rule, { problem: error.stack, log, restoreOutput });
 }
 
 function* seeds(): Generator<number> {

@@ -51,6 +51,8 @@ export class Company {
   outputTokens = 1;
   /** When this process of the gateway began to admit calls that it has yet to report. */
   unreportedSince: Date | undefined;
+  /** What the latest `halo restore` or `halo audit redo` printed, before any acceptance. */
+  restoreOutput = '';
   private signingKey = '';
   private nextSigningKey = newSigningKey();
   private server: Running | undefined;

@@ -14,6 +14,7 @@ export interface Failure {
   readonly rule: string;
   readonly error: Error;
   readonly log: string;
+  readonly restoreOutput: string;
 }
 
 export async function play(
@@ -35,7 +36,7 @@ export async function play(
   } catch (thrown) {
     const error = thrown as Error;
     const rule = error instanceof Fault ? error.rule : error.message;
-    return { steps: played, rule, error, log: company.log };
+    return { steps: played, rule, error, log: company.log, restoreOutput: company.restoreOutput };
   } finally {
     await company.close();
   }

@@ -75,6 +75,7 @@ export async function restore(
     command = `halo audit redo ${path}`;
   }
   const { code, output } = await machine.run(command);
+  company.restoreOutput = output;
   if (code !== 0) {
     if (!output.includes(ACCEPT)) throw new Fault('A backup cannot be restored', output);
     if (isHistoryComplete(company, backup, way, log)) {
