@@ -77,7 +77,11 @@ export async function checkLog(company: Company): Promise<void> {
   const archives = archiveDir.startsWith(DATA_DISK) ? '' : `--audit-archive-dir ${archiveDir}`;
   const command = `halo-verify --key published-key ${storage} ${archives}`;
   const { code, output } = await machine.run(command);
-  if (code !== 0) throw new Fault('The audit log does not verify', output);
+  if (code !== 0) {
+    // Both fail the test, but a second run tells a fault of the verifier from one of the log.
+    const isIntact = (await machine.run(command)).code === 0;
+    throw new Fault(isIntact ? 'An intact audit log fails once' : 'The audit log is bad', output);
+  }
   const [record] = (await company.get('/audit?tail=1')).items;
   if (record.key_id === company.signingKeyId || record.kind === 'chain.key_rotated') return;
   throw new Fault('A retired key signs the audit log', JSON.stringify(record));
