@@ -179,6 +179,14 @@ t.test('pipelined requests are answered in order', async (t) => {
   );
 });
 
+t.test('a pipelined request gets its 100 Continue before its response', async (t) => {
+  const client = await (await startProbe(t)).connect();
+  client.write(headOf('GET /bytes') + headOf('GET /bytes?size=2', 'Expect: 100-continue'));
+  await client.next();
+  const response = await client.next();
+  t.strictSame([response?.continues, String(response?.body)], [1, 'ab']);
+});
+
 t.test('a pipelined request never overtakes one that is still being handled', async (t) => {
   const { probe, connect } = await startProbe(t);
   const client = await connect();

@@ -164,7 +164,10 @@ async function converse(client: WireClient, sequence: Drawn[], kind: FrontKind) 
 /** The native library may reject or ignore these, but never sends another request's response. */
 async function checkDiffering(client: WireClient, batch: [Drawn, number][]): Promise<void> {
   for (const [drawn, at] of batch) {
-    const response = await client.next(drawn.target.method, OPTIONAL_MS);
+    const response = await client.next(drawn.target.method, OPTIONAL_MS).catch((error: Error) => {
+      // Its error can interrupt a streamed response, which a client then cannot take as complete.
+      assert.match(error.message, /chunk/);
+    });
     if (!response?.isComplete || response.headers['x-request-id'] === undefined) return;
     assert.equal(response.headers['x-request-id'], `r${at}`);
     assert.ok(!isCut(drawn), 'a cut response does not look complete');

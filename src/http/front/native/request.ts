@@ -98,8 +98,8 @@ export class NativeRequest extends BaseRequest {
 
   protected beginStream(head: ResponseHead, requestId: string): StreamWriter {
     const text = headText(head, requestId) + (this.host.closesConnections() ? CLOSE_LINE : '');
-    this.res.cork(() => this.writeHead(text));
     return new NativeStreamWriter(this.res, {
+      writeHead: () => this.writeHead(text),
       isOpen: () => !this.isAborted,
       ended: () => {
         this.isOver = true;

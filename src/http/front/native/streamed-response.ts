@@ -9,18 +9,23 @@ import { NO_BYTES, type StreamWriter } from '../base-request.js';
  */
 const PIECE_BYTES = 32 * 1024;
 
-/**
- * The head must already be written. The library closes a connection whose write stays blocked for
- * about 12 s.
- */
+interface StreamedRequest {
+  isOpen(): boolean;
+  /** Must be called within a cork. */
+  writeHead(): void;
+  ended(): void;
+}
+
+/** The library closes a connection whose write stays blocked for about 12 s. */
 export class NativeStreamWriter implements StreamWriter {
   /** Not yet given to the library. Less than a piece, unless a write is blocked. */
   private rest: Buffer = NO_BYTES;
+  private hasHead = false;
   private onWritable: (() => void) | undefined;
 
   constructor(
     private readonly res: HttpResponse,
-    private readonly request: { isOpen(): boolean; ended(): void },
+    private readonly request: StreamedRequest,
   ) {
     res.onWritable(() => {
       if (this.onWritable !== undefined && request.isOpen()) this.writePieces();
@@ -36,11 +41,20 @@ export class NativeStreamWriter implements StreamWriter {
 
   end(): void {
     const { res, rest } = this;
-    res.cork(() => {
+    this.corked(() => {
       if (rest.length > 0) res.write(rest);
       res.end();
     });
     this.request.ended();
+  }
+
+  /** The library ends a head only with the first chunk, so the two are written together. */
+  private corked(write: () => void): void {
+    this.res.cork(() => {
+      if (!this.hasHead) this.request.writeHead();
+      this.hasHead = true;
+      write();
+    });
   }
 
   private writePieces(): void {
@@ -49,7 +63,7 @@ export class NativeStreamWriter implements StreamWriter {
     while (isAccepted && this.rest.length >= PIECE_BYTES) {
       const piece = this.rest.subarray(0, PIECE_BYTES);
       this.rest = this.rest.subarray(PIECE_BYTES);
-      res.cork(() => {
+      this.corked(() => {
         isAccepted = res.write(piece);
       });
     }

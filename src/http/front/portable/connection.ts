@@ -8,7 +8,7 @@ import { IncomingMessage, ServerResponse } from '../../../runtime/node-http.js';
 import { type BaseRequest, NO_ADDRESS } from '../base-request.js';
 import { holdInput } from './upgrade-offer.js';
 
-type Serve = (connection: Connection, response: ServerResponse) => void;
+export type Serve = (connection: Connection, response: ServerResponse) => void;
 
 export class Connection {
   /** The request whose turn it is, or the last one. */

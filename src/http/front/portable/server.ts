@@ -8,7 +8,7 @@ import { headBytesMax } from '../../request/head-limit.js';
 import { type ConnectionTimeouts, ConnectionWatch } from '../connection-watch.js';
 import type { HttpServer, HttpServerHost, RequestHandler, WebSocketRoute } from '../http-server.js';
 import { isUpgradeRequest } from '../web-socket-handshake.js';
-import { Connection, reject } from './connection.js';
+import { Connection, reject, type Serve } from './connection.js';
 import { PortableRequest } from './request.js';
 import { OfferingMessage } from './upgrade-offer.js';
 import { PortableWebSockets } from './web-sockets.js';
@@ -51,13 +51,14 @@ export class PortableServer implements HttpServer {
     this.watch = new ConnectionWatch(server, TIMEOUTS);
     // A client that half-closes (`shutdown`, `nc -N`) still expects the response.
     Object.assign(server, { httpAllowHalfOpen: true });
-    const enqueue = (message: IncomingMessage, response: ServerResponse): void => {
+    const enqueuing = (serve: Serve) => (message: IncomingMessage, response: ServerResponse) => {
       this.watch.began(response);
-      this.connections.get(message.socket)?.enqueue(response, this.serve);
+      this.connections.get(message.socket)?.enqueue(response, serve);
     };
     server.on('connection', (socket) => this.add(socket));
     // An expectation other than `100-continue` is ignored (RFC 9110 §10.1.1).
-    server.on('request', enqueue).on('checkExpectation', enqueue);
+    server.on('request', enqueuing(this.serve)).on('checkExpectation', enqueuing(this.serve));
+    server.on('checkContinue', enqueuing(this.continueAndServe));
     server.on('upgrade', (_message, socket, rest) => {
       this.connections.get(socket)?.hold(rest, () => server.emit('connection', socket));
     });
@@ -117,7 +118,7 @@ export class PortableServer implements HttpServer {
     if (this.connections.delete(socket)) this.host.connectionsChanged(-1);
   };
 
-  private readonly serve = (connection: Connection, response: ServerResponse): void => {
+  private readonly serve: Serve = (connection, response) => {
     const { httpVersion, headers } = response.req;
     if (httpVersion === '1.1' && headers.host === undefined) {
       reject(response, 400);
@@ -129,6 +130,12 @@ export class PortableServer implements HttpServer {
     if (webSockets !== undefined && isUpgradeRequest(request)) {
       webSockets.serve(connection, response);
     } else request.serve(this.handlerOf(path));
+  };
+
+  /** Node would queue `100 Continue` for a pipelined request, and then send the head before it. */
+  private readonly continueAndServe: Serve = (connection, response) => {
+    response.writeContinue();
+    this.serve(connection, response);
   };
 
   private handlerOf(path: string): RequestHandler {
