@@ -20,6 +20,7 @@ export function isValidHandshake(request: HttpRequest): boolean {
   const connection = tokensOf(request, 'connection');
   return (
     !request.hasBody &&
+    request.header('expect') === undefined &&
     KEY.test(request.header('sec-websocket-key') ?? '') &&
     isOnly(tokensOf(request, 'upgrade'), 'websocket') &&
     isOnly(tokensOf(request, 'sec-websocket-version'), '13') &&

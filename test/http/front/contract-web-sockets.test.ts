@@ -76,6 +76,7 @@ t.test('a declined handshake leaves an ordinary connection, which can upgrade la
     [headOf('GET /socket?decline&later=10', ...HANDSHAKE), 403],
     [headOf('GET /socket', ...HANDSHAKE.slice(1)), 426],
     [`${headOf('GET /socket', ...HANDSHAKE, 'Content-Length: 2')}{}`, 426],
+    [headOf('GET /socket', ...HANDSHAKE, 'Expect: 100-Continue'), 426],
     [headOf('POST /socket', ...HANDSHAKE), 404],
     [headOf('GET /elsewhere', ...HANDSHAKE), 404],
     [headOf('GET /socket', ...HANDSHAKE), 101],

@@ -236,6 +236,9 @@ t.test('a client that asks to close gets its response first', async (t) => {
     t.ok((await client.next())?.isComplete, target);
     t.ok(await client.closes());
   }
+  const listing = (await connect()).write(headOf('GET /bytes', 'Connection: TE, close'));
+  t.equal((await listing.next())?.headers['connection'], 'close', 'also among other options');
+  t.ok(await listing.closes());
 });
 
 t.test('invalid framing gets 400 and reaches no handler', async (t) => {
@@ -244,6 +247,7 @@ t.test('invalid framing gets 400 and reaches no handler', async (t) => {
     'GET /echo HTTP/1.1\r\nX-Request-Id: r\r\n\r\n',
     `${headOf('POST /echo', 'X-Request-Id: r', 'Content-Length: 2', 'Content-Length: 2')}{}`,
     headOf('DELETE /bytes', 'X-Request-Id: r', 'Content-Length: -1'),
+    `${headOf('POST /echo', 'Transfer-Encoding: identity')}0\r\n\r\n`,
     headOf('POST /echo', 'X-Request-Id: r', 'Content-Length: 2', 'Transfer-Encoding: chunked'),
   ]) {
     const client = (await connect()).write(request);

@@ -99,7 +99,7 @@ function expectedOf(drawn: Drawn, id: string): [status: number, body: string | B
   if (route === 'socket') {
     if (method !== 'GET' || drawn.offer !== 'websocket') return [404, 'not found'];
     const hasBody = drawn.framing === 'chunked' || body.length > 0;
-    return [hasBody || drawn.closes ? 426 : 403, 'declined'];
+    return [hasBody || drawn.closes || drawn.expect !== undefined ? 426 : 403, 'declined'];
   }
   if (route === 'empty') return [204, ''];
   return [200, route === 'text' ? textOf(size) : bytesOf(size)];

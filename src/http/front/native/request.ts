@@ -14,20 +14,35 @@ const PIECE_BYTES_MAX = 16 * 1024;
 const CONTINUE = '100-continue';
 /** The library accepts a repeated length, and rejects a malformed one only after the handler. */
 const LENGTH = /^\d{0,18}$/;
+/** The library reads any transfer coding as chunks (RFC 9112 §6.3). */
+const ENDS_CHUNKED = /(^|,\s*)chunked$|^$/i;
+/** The library finds `close` only if it stands alone. */
+const LISTS_CLOSE = /(^|,)\s*close\s*(,|$)/i;
 
 /** The head that is being read. It is shared, so that reading one needs no closure. */
-const reading = { headers: [] as string[], length: undefined as string | undefined, expect: '' };
+const reading = {
+  headers: [] as string[],
+  hasLength: false,
+  isMisframed: false,
+  asksToClose: false,
+  expect: '',
+};
 
 function readHeader(name: string, value: string): void {
   reading.headers.push(name, value);
   if (name === 'content-length') {
-    reading.length = reading.length === undefined ? value : `${reading.length},${value}`;
-  } else if (name === 'expect') reading.expect ||= value;
+    reading.isMisframed ||= reading.hasLength || !LENGTH.test(value);
+    reading.hasLength = true;
+  } else if (name === 'transfer-encoding') reading.isMisframed ||= !ENDS_CHUNKED.test(value);
+  else if (name === 'connection') reading.asksToClose ||= LISTS_CLOSE.test(value);
+  else if (name === 'expect') reading.expect ||= value;
 }
 
 function readHeaders(req: LibraryRequest): string[] {
   reading.headers = [];
-  reading.length = undefined;
+  reading.hasLength = false;
+  reading.isMisframed = false;
+  reading.asksToClose = false;
   reading.expect = '';
   req.forEach(readHeader);
   return reading.headers;
@@ -41,7 +56,8 @@ export class NativeRequest extends BaseRequest {
   private isCorked = true;
   /** `100 Continue` has used up the library's one status line. */
   private readonly isContinued: boolean;
-  private readonly hasBadLength = reading.length !== undefined && !LENGTH.test(reading.length);
+  private readonly isMisframed = reading.isMisframed;
+  private readonly asksToClose = reading.asksToClose;
   private earlyBytes = 0;
 
   constructor(
@@ -59,7 +75,7 @@ export class NativeRequest extends BaseRequest {
   }
 
   serve(handler: (request: this) => void): void {
-    if (this.hasBadLength) this.rejectBadLength();
+    if (this.isMisframed) this.rejectFraming();
     else this.dispatch(handler);
     this.isCorked = false;
     if (!this.isOver) this.watchForAbort();
@@ -126,7 +142,7 @@ export class NativeRequest extends BaseRequest {
    * A proxy may disagree about where the next request starts (RFC 9112 §6.3), which allows request
    * smuggling. While the response is pending, a pipelined request closes the connection.
    */
-  private rejectBadLength(): void {
+  private rejectFraming(): void {
     systemClock.afterTurn(() => {
       if (this.isOver) return;
       this.isOver = true;
@@ -148,7 +164,7 @@ export class NativeRequest extends BaseRequest {
   private writeCorked(response: CompleteResponse, requestId: string): void {
     const { res } = this;
     const { head, body = '' } = response;
-    const closes = this.host.closesConnections();
+    const closes = this.asksToClose || this.host.closesConnections();
     const text = headText(head, requestId);
     if (this.method === 'HEAD' || head.forbidsBody) {
       // In the bundled build, `endWithoutBody(length)` leaves the response open.
