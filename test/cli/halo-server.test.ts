@@ -50,6 +50,7 @@ const PUBLIC_OPTIONS = [
   'release-delay',
   'front-threads',
   'front',
+  'uwebsockets-dir',
   'actor-threads',
   'trusted-proxies',
   'lease-ttl',

@@ -11,6 +11,8 @@ const NOT_FOR_HALOD = [
   'getRequest',
   'endRequest',
   'makeDecision',
+  'evidenceByRef',
+  'evidenceByRefUnderApi',
   'registerMandate',
   'revokeMandate',
   'getMandateSigner',

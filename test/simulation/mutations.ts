@@ -158,8 +158,8 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: 'read lease: kills skip the commit wait',
     file: 'actors/control/kill-list/contract.js',
-    find: /kill: write\(\{ operator: true, revokes: true \}\)/,
-    put: 'kill: write({ operator: true })',
+    find: /kill: write\(\{ operator: true, revokes: true,/,
+    put: 'kill: write({ operator: true,',
   },
   {
     name: 'read lease: it starts when the response arrives',

@@ -93,7 +93,7 @@ async function neverReading({ port }: Listener, dripping: WireClient[]): Promise
 
 const listeners = await startListeners(t);
 
-for (const seed of seedsOf([1])) {
+for (const seed of seedsOf(Number(process.env['ROUNDS'] ?? 1))) {
   t.test(`${SEQUENCES} sequences for each listener with SEED=${seed}`, async (t) => {
     const dripping: WireClient[] = [];
     const timer = setInterval(() => {

@@ -190,7 +190,7 @@ t.test('the manual lists exactly the differences that the test allows', (t) => {
 
 const fronts = [chooseFront('portable'), ...(TESTED_FRONT.kind === 'native' ? [TESTED_FRONT] : [])];
 
-for (const seed of seedsOf([1])) {
+for (const seed of seedsOf(Number(process.env['ROUNDS'] ?? 1))) {
   t.test(`${SEQUENCES} sequences with SEED=${seed}`, async (t) => {
     const probes = await Promise.all(fronts.map((front) => ProbeServer.start(front)));
     const clients: WireClient[] = [];
