@@ -196,3 +196,16 @@ t.test('a second redo continues the first, and undoes no later decision', async 
   const log = continued(BACKUP, [user('deprovisioned'), kill('a')]);
   t.strictSame(await redoing(log, [lost]), { repeated: ['reinstate bob'], ...CLEAN });
 });
+
+t.test('records that a server writes during a redo are not taken for lost ones', async (t) => {
+  const lost = continued(BACKUP, [kill('a')]);
+  const log = [...continued(BACKUP, [START])];
+  function* lines(): Generator<string> {
+    log.push(...continued(log, [START, kill('b'), START]).slice(log.length));
+    yield* [...lost, ...log.slice(BACKUP.length)];
+  }
+  const expected = { repeated: ['kill agent/a'], ...CLEAN };
+  t.strictSame(await redoing(log, [source('named', [], { lines })]), expected);
+  const sources = [source('named', lost), source('sink', [], { lines })];
+  t.strictSame(await redoing(log, sources), expected, 'also in a sink that is not named');
+});

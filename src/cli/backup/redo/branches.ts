@@ -22,6 +22,8 @@ export interface KeptLog {
   readonly oldest: KeptRecord;
   /** The public keys that have signed it, by ID. */
   readonly keys: ReadonlyMap<string, string>;
+  /** Moves `head` to the newest record. */
+  catchUp(): Promise<void>;
   at(seq: number): Promise<KeptRecord | undefined>;
   /** The relevant records after one that is not older than `oldest`. */
   eventsAfter(seq: number): Promise<Fields[]>;
@@ -34,6 +36,7 @@ export function backupLog(head: KeptRecord, keys: KeptLog['keys']): KeptLog {
     head,
     oldest: head,
     keys,
+    catchUp: async () => undefined,
     at: async (seq) => (seq === head.seq ? head : undefined),
     eventsAfter: async () => [],
   };

@@ -42,6 +42,8 @@ export async function findLostHistory(
   // Archives can go back for years, so ever more of them are read until no gap is left.
   for (let batch = sources.filter((source) => !isOld(source)); ; ) {
     for (const source of batch) read.push(await readSource(source));
+    // A record beyond the head counts as lost, so the head must be newer than what was read.
+    await kept.catchUp();
     const search = new Search(kept, read);
     const latest = await search.latest();
     if (older.length === 0 || !latest?.gaps.length) return search.finish(latest, publishedSeq);

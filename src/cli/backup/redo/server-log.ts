@@ -8,6 +8,7 @@ import { timeOf } from './runs.js';
 
 /** A restored server archives all that is due within moments, and then seldom. */
 const ATTEMPTS_MAX = 10;
+const EMPTY = 'the server’s audit log is empty: is this the restored data?';
 
 export interface ServerLog extends KeptLog {
   /** The key that signs the next record. */
@@ -41,11 +42,9 @@ async function openServerLog(source: Pages): Promise<ServerLog> {
   // This page is the next to be archived, so it is read only once.
   const { items: firstPage } = await source.page({ after: -1, filter: {} });
   const [first] = firstPage;
-  const [last] = (await source.page({ tail: 1, filter: {} })).items;
-  if (first === undefined || last === undefined) {
-    throw new ApiError('the server’s audit log is empty: is this the restored data?');
-  }
-  const head = keptRecord(last);
+  if (first === undefined) throw new ApiError(EMPTY);
+  let last = await lastRecord(source);
+  let head = keptRecord(last);
   const oldest = { seq: Number(first['seq']) - 1, hash: textAt(first, 'prev_hash'), time: '' };
   const at = async (seq: number): Promise<KeptRecord | undefined> => {
     if (seq <= oldest.seq || seq > head.seq) return seq === oldest.seq ? oldest : undefined;
@@ -66,7 +65,29 @@ async function openServerLog(source: Pages): Promise<ServerLog> {
     return events;
   };
   const keys = await publicKeys(source, first);
-  return { isServing: true, head, oldest, keys, keyId: keyIdAfter(last), at, eventsAfter };
+  return {
+    isServing: true,
+    get head() {
+      return head;
+    },
+    get keyId() {
+      return keyIdAfter(last);
+    },
+    oldest,
+    keys,
+    async catchUp() {
+      last = await lastRecord(source);
+      head = keptRecord(last);
+    },
+    at,
+    eventsAfter,
+  };
+}
+
+async function lastRecord(source: Pages): Promise<Fields> {
+  const [last] = (await source.page({ tail: 1, filter: {} })).items;
+  if (last === undefined) throw new ApiError(EMPTY);
+  return last;
 }
 
 /** Empty if the first key is unknown, because lost records can be signed by it. */
