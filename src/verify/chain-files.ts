@@ -1,7 +1,7 @@
 /** Reads an audit log from files: one export, or a directory of segments or of archives. */
 import { isUtf8 } from 'node:buffer';
-import { createReadStream } from 'node:fs';
-import { readdir, stat } from 'node:fs/promises';
+import { createReadStream, existsSync } from 'node:fs';
+import { lstat, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { createGunzip } from 'node:zlib';
@@ -27,6 +27,14 @@ export interface ChainFiles {
   readonly endsAtHead: boolean;
 }
 
+/** Retention has removed a record that the reader had yet to reach. */
+export class RemovedMeanwhile extends Error {
+  /** `seq` is the first record that was not read. */
+  constructor(readonly seq: number) {
+    super('records were archived while they were being read: try again');
+  }
+}
+
 /** A few thousand records per read. */
 const READ_BYTES = 1_048_576;
 /** About 50 records, so that a server which rereads an archive is never held up for long. */
@@ -49,8 +57,12 @@ export async function findChainFiles(path: string): Promise<ChainFiles> {
 
 export type SegmentFile = Required<ChainFile> & { readonly size: number };
 
-/** The archives in a directory, in log order. One that was decompressed there counts too. */
+/**
+ * The archives in a directory, in log order. One that was decompressed there counts too. The default
+ * directory does not exist before the first archive.
+ */
 export async function findArchives(directory: string): Promise<SegmentFile[]> {
+  if (!existsSync(directory)) return [];
   const plain = await listFiles(directory, SEGMENT_NAME_PATTERN);
   const compressed = await listFiles(directory, ARCHIVE_NAME_PATTERN);
   const bySeq = new Map([...plain, ...compressed].map((file) => [file.segmentSeq, file]));
@@ -59,14 +71,40 @@ export async function findArchives(directory: string): Promise<SegmentFile[]> {
 
 async function listFiles(directory: string, pattern: RegExp): Promise<SegmentFile[]> {
   const names = (await readdir(directory)).filter((name) => pattern.test(name)).sort();
-  return Promise.all(
-    names.map(async (name) => {
-      const path = join(directory, name);
-      const { size } = await stat(path);
-      const isCompressed = pattern === ARCHIVE_NAME_PATTERN;
-      return { path, segmentSeq: Number.parseInt(name, 10), size, isCompressed };
-    }),
-  );
+  try {
+    return await Promise.all(
+      names.map(async (name) => {
+        const path = join(directory, name);
+        const { size } = await stat(path);
+        const isCompressed = pattern === ARCHIVE_NAME_PATTERN;
+        return { path, segmentSeq: Number.parseInt(name, 10), size, isCompressed };
+      }),
+    );
+  } catch (error) {
+    if ((await removedPath(error)) === undefined) throw error;
+    return listFiles(directory, pattern);
+  }
+}
+
+/** The listed file that the error is about, if it has gone since. A broken link has not. */
+async function removedPath(error: unknown): Promise<string | undefined> {
+  const { code, path } = error as NodeJS.ErrnoException;
+  if (code !== 'ENOENT' || path === undefined) return undefined;
+  return (await lstat(path).catch(() => undefined)) === undefined ? path : undefined;
+}
+
+/** As `readLines`, but throws `RemovedMeanwhile` for a segment that has gone since its listing. */
+export async function* readSegments(
+  files: readonly ChainFile[],
+  isBeingWritten = false,
+): AsyncGenerator<LineChunk> {
+  try {
+    yield* readLines(files, isBeingWritten);
+  } catch (error) {
+    const removed = await removedPath(error);
+    const seq = files.find(({ path }) => path === removed)?.segmentSeq;
+    throw seq === undefined ? error : new RemovedMeanwhile(seq);
+  }
 }
 
 /**

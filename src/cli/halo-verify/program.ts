@@ -191,8 +191,7 @@ function readRemoved(location: ChainLocation, given: GivenOptions<Name>): Remove
     throw new UsageError(`the archive directory ${archiveDir} does not exist`);
   }
   if (isSkipped || location.kind !== 'data-dir') return { isSkipped };
-  const archiveDir = join(location.dataDir, ARCHIVE_FOLDER);
-  return existsSync(archiveDir) ? { archiveDir } : {};
+  return { archiveDir: join(location.dataDir, ARCHIVE_FOLDER) };
 }
 
 async function findFormatProblem(

@@ -8,8 +8,14 @@ import { KIND_ARCHIVE_DELETED, KIND_ARCHIVED } from '../../audit-format/format.j
 import { programFile } from '../../runtime/program-file.js';
 import type { CpuPool } from '../../runtime/threads/cpu-pool.js';
 import { usableCores } from '../../service/cores.js';
-import type { ChainRow } from '../../storage/postgres/audit/auditor-reader.js';
-import { type ChainFile, findChainFiles, readLines } from '../../verify/chain-files.js';
+import type { EvidenceReader } from '../../storage/postgres/audit/auditor-reader.js';
+import {
+  type ChainFile,
+  findChainFiles,
+  RemovedMeanwhile,
+  readLines,
+  readSegments,
+} from '../../verify/chain-files.js';
 import type { Pins } from '../../verify/chain-verifier.js';
 import type { VerificationResult } from '../../verify/findings.js';
 import { OutboxVerifier } from '../../verify/outbox-rules.js';
@@ -34,6 +40,8 @@ type OnProgress = ((progress: Progress) => void) | undefined;
 
 /** One batch in progress and a few queued per worker, so that none idles. */
 const BATCHES_PER_WORKER = 4;
+/** Retention removes all that is due within moments, and then seldom. */
+const ATTEMPTS_MAX = 10;
 
 /** How to treat the records that retention has taken out of the live log. */
 export interface Removed {
@@ -46,6 +54,8 @@ export interface Removed {
 interface Source extends LiveLog, Pick<VerifyOptions, 'endsAtHead' | 'head'> {
   /** The final value of `bytesRead`. */
   readonly total: number;
+  /** Where it started before its end was determined, so it has the record of that removal. */
+  readonly openedFrom: number;
 }
 
 /** Rejects only if the log cannot be read. Verification failures are in the result. */
@@ -56,41 +66,42 @@ export async function verifyChain(
   removed: Removed = {},
 ): Promise<VerificationResult> {
   const verify = (source: Source) => verifySource(source, pins, removed, onProgress);
-  if (location.kind === 'database') return verifyDatabase(location, verify);
-  return verify(await fileSource(chainPath(location), location.kind === 'data-dir'));
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      if (location.kind === 'database') return await verifyDatabase(location, verify);
+      return await verify(await fileSource(chainPath(location), location.kind === 'data-dir'));
+    } catch (error) {
+      // The records are in no archive that can be read, so the log now has another beginning.
+      if (!(error instanceof RemovedMeanwhile) || attempt === ATTEMPTS_MAX) throw error;
+    }
+  }
 }
 
-async function verifySource(
+function verifySource(
   source: Source,
   pins: Pins,
   { archiveDir, isSkipped }: Removed,
   onProgress: OnProgress,
 ): Promise<VerificationResult> {
-  let liveFrom: number | undefined;
-  async function* lines(): AsyncGenerator<LineChunk> {
-    liveFrom = await source.firstSeq();
-    yield* source.lines();
-  }
-  const all = archiveDir === undefined ? lines() : withArchives(archiveDir, { ...source, lines });
+  const all =
+    archiveDir === undefined ? source.lines(source.openedFrom) : withArchives(archiveDir, source);
   // With archives, a missing one must have been deleted, not just archived.
   const removalKind = archiveDir === undefined ? KIND_ARCHIVED : KIND_ARCHIVE_DELETED;
   const options = { ...source, pins, removalKind: isSkipped ? removalKind : undefined };
-  const result = await withWorkers(all, options, onProgress, source.total);
-  const isGap = result.finding?.check === 'seq' || result.finding?.check === 'head';
-  if (isGap && liveFrom !== undefined && liveFrom !== (await source.firstSeq())) {
-    throw new Error('records were archived while they were being read: try again');
-  }
-  return result;
+  return withWorkers(all, options, onProgress, source.total);
 }
 
-export async function fileSource(path: string, isBeingWritten: boolean): Promise<Source> {
-  const { bytes, endsAtHead } = await findChainFiles(path);
+async function fileSource(path: string, isBeingWritten: boolean): Promise<Source> {
+  const { files, bytes, endsAtHead } = await findChainFiles(path);
   return {
     total: bytes,
     endsAtHead,
+    openedFrom: files[0]?.segmentSeq ?? 0,
     firstSeq: async () => firstSeqOf((await findChainFiles(path)).files),
-    async *lines() {
-      yield* readLines((await findChainFiles(path)).files, isBeingWritten);
+    async *lines(firstSeq) {
+      const { files } = await findChainFiles(path);
+      if ((files[0]?.segmentSeq ?? firstSeq) > firstSeq) throw new RemovedMeanwhile(firstSeq);
+      yield* readSegments(files, isBeingWritten);
     },
   };
 }
@@ -117,15 +128,18 @@ async function verifyDatabase(
   const reader = await EvidenceReader.open({ url, insecureTls });
   try {
     const outbox = new OutboxVerifier();
+    const openedFrom = await reader.firstSeq();
     const { head, lastSeq } = await reader.table((rows) => {
       for (const row of rows) outbox.accept(row);
     });
     const result = await verify({
-      total: lastSeq + 1 - (await reader.firstSeq()),
+      total: lastSeq + 1 - openedFrom,
       endsAtHead: true,
       head,
+      openedFrom,
+      lastSeq,
       firstSeq: () => reader.firstSeq(),
-      lines: () => tableLines(reader.rows(lastSeq)),
+      lines: (firstSeq) => tableLines(reader, firstSeq, lastSeq),
     });
     return { ...withOutbox(result, outbox), pending: outbox.pending };
   } finally {
@@ -143,9 +157,18 @@ function withOutbox(result: VerificationResult, outbox: OutboxVerifier): Verific
 }
 
 /** For a database, `bytesRead` counts records instead of bytes. */
-async function* tableLines(pages: AsyncGenerator<readonly ChainRow[]>): AsyncGenerator<LineChunk> {
+async function* tableLines(
+  reader: EvidenceReader,
+  firstSeq: number,
+  lastSeq: number,
+): AsyncGenerator<LineChunk> {
   let bytesRead = 0;
-  for await (const rows of pages) {
+  for await (const rows of reader.rows(lastSeq)) {
+    // Each page is one snapshot, so a removal can show only at its start.
+    const nextSeq = firstSeq + bytesRead;
+    if (rows[0]?.seq !== nextSeq && (await reader.firstSeq()) > firstSeq) {
+      throw new RemovedMeanwhile(nextSeq);
+    }
     bytesRead += rows.length;
     yield { lines: rows.map(({ record }) => record), columns: rows, bytesRead, isTorn: false };
   }
