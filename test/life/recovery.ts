@@ -170,8 +170,6 @@ export async function importToPostgres(company: Company): Promise<void> {
         'halos/secrets/signing-key.pem.published-checkpoints.json',
     );
   }
-  // The database gets the format of the files, in which no record may be archived.
-  await machine.must(`halo-server migrate --finish ${OWNER_URL}`);
   if (archiveDir !== ARCHIVE_VOLUME) {
     await machine.must(`mkdir -p ${archiveDir} && cp -a ${archiveDir}/. ${ARCHIVE_VOLUME}`);
   }

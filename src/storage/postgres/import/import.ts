@@ -13,6 +13,7 @@ import {
   type CopiedTable,
   type CopySource,
 } from '../../copied-rows.js';
+import { FORMAT_NEWEST } from '../../envelope.js';
 import type { StoredHead } from '../../evidence-store.js';
 import { StoreError } from '../../store-error.js';
 import { TRIMMED_FORMAT } from '../audit/removal.js';
@@ -107,7 +108,9 @@ const BY_INDEX = `
   SET LOCAL enable_seqscan = off; SET LOCAL enable_hashjoin = off;
   SET LOCAL enable_mergejoin = off; SET LOCAL jit = off; SET LOCAL work_mem = '64MB'`;
 const WHOLE_TABLES = 'SET LOCAL enable_seqscan = on';
-const WRITE_FORMAT = 'UPDATE halo_store SET write_format = $1';
+/** Files have no format beyond `FORMAT_NEWEST`, so those in it leave a database's newer one. */
+const WRITE_FORMAT = `
+  UPDATE halo_store SET write_format = $1 WHERE $1 < ${FORMAT_NEWEST} OR write_format < $1`;
 const MOVE_HEAD = 'UPDATE halo_audit_head SET seq = $1, hash = $2';
 /** For an audit log whose first records are archived. */
 const KEEP_CHAIN_ID = `
