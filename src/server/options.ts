@@ -335,7 +335,9 @@ function readAgents(given: Given, backend: ServeOptions['backend']): AgentOption
   const createsKey = given.on('dev') && backend.kind === 'file';
   if (named !== undefined && !createsKey && given.text('public-url') === undefined) {
     throw new UsageError(
-      `${given.origin('token-key-file')} requires --public-url, the issuer of agent tokens`,
+      `${given.origin('token-key-file')} requires --public-url, the issuer of agent tokens. ` +
+        'Set HALO_PUBLIC_URL to the URL at which clients reach this server. After an import, use ' +
+        `the old server’s URL, such as http://${DEFAULT_LISTEN}, so that its tokens stay valid`,
     );
   }
   return {

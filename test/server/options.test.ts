@@ -179,6 +179,7 @@ t.test('conflicting serve options are usage errors', async (t) => {
     ['--dev --database-direct-url-file f', /requires --database-url-file/],
     ['--database-url-file u --admin-token-file a', /requires --signing-key-file/],
     ['--database-url-file u --signing-key-file k', /requires --admin-token-file/],
+    [`${POSTGRES} --token-key-file t`, /Set HALO_PUBLIC_URL .* After an import/],
   ];
   for (const [line, message] of invalid) {
     throwsWith(t, () => read(line), UsageError, line);
