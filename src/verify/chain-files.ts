@@ -58,8 +58,8 @@ export async function findChainFiles(path: string): Promise<ChainFiles> {
 export type SegmentFile = Required<ChainFile> & { readonly size: number };
 
 /**
- * The archives in a directory, in log order. One that was decompressed there counts too. The default
- * directory does not exist before the first archive.
+ * The archives in a directory, in log order. One that was decompressed there counts too. The
+ * default directory does not exist before the first archive.
  */
 export async function findArchives(directory: string): Promise<SegmentFile[]> {
   if (!existsSync(directory)) return [];
