@@ -77,7 +77,7 @@ export class OpenUnitOfWork {
     return this.repeatedRef ?? this.evidence.events[this.firstEvent]?.ref;
   }
 
-  /** Called after a write with `CallFacts.usesReserve` is decided. It covers the whole batch. */
+  /** For `CallFacts.usesReserve`, or a write that decides it itself. It covers the whole batch. */
   useReserve(when: true | readonly string[]): void {
     const kinds = this.evidence.kinds.slice(this.firstEvent);
     this.usesReserve ||= when === true || kinds.some((kind) => when.includes(kind));

@@ -148,10 +148,8 @@ export const directory = actor(
     }),
     deletePerson: write<DeleteEntry, void>({ revokes: true, usesReserve: true }),
     createGroup: write<CreateGroup, GroupView>({ revokes: true }),
-    changeGroup: write<ChangeGroup, GroupView>({
-      revokes: true,
-      usesReserve: ['directory-group.members-changed'],
-    }),
+    /** Uses the disk reserve only if it removes a member. */
+    changeGroup: write<ChangeGroup, GroupView>({ revokes: true }),
     deleteGroup: write<DeleteEntry, void>({ revokes: true, usesReserve: true }),
   },
 );

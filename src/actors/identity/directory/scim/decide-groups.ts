@@ -140,6 +140,8 @@ function changeMembers(
     const name = scim.people.at(person)?.name;
     if (name !== undefined) changed[isIn ? 'added' : 'removed'].push(name);
   }
+  // A provider's routine additions must not spend the space that kills need.
+  if (changed.removed.length > 0) unit.useReserve(true);
   for (const [what, all] of Object.entries(changed)) {
     for (let at = 0; at < all.length; at += USERS_PER_EVENT) {
       const named = all.slice(at, at + USERS_PER_EVENT);
