@@ -1,12 +1,15 @@
 /** File copies for backups. They are private, and belong to the owner of their folder. */
 import { constants } from 'node:fs';
-import { chmod, copyFile, open, readdir, rm, stat } from 'node:fs/promises';
+import { chmod, copyFile, open, readdir, realpath, rm, stat } from 'node:fs/promises';
 import { dirname, join, sep } from 'node:path';
 import { hasCode } from '../../command-line/private-file.js';
 import { fsyncHandle } from '../../runtime/fsync.js';
 import { syncFolder } from '../../storage/file/directory/atomic-file.js';
 import { giveToFolderOwner } from '../../storage/file/directory/folder-owner.js';
 import { makeFolder } from '../../storage/file/directory/make-folder.js';
+
+/** Halos reads neither, and only root can read a volume's `lost+found`. */
+const NOT_COPIED = ['.git', 'lost+found'];
 
 /** Also true for the folder itself. */
 export function isBelow(path: string, folder: string): boolean {
@@ -36,21 +39,28 @@ export async function copyOne(from: string, to: string): Promise<boolean> {
   return true;
 }
 
-/** Copies a file, or a folder's files. Follows links, and skips sockets and the like. */
+/**
+ * Copies a file, or a folder's files. Follows links, except those that lead nowhere or back to one
+ * of the `parents` being copied, and skips sockets and the like.
+ */
 export async function copyTree(
   from: string,
   to: string,
   skipped: ReadonlySet<string> = new Set(),
+  parents: readonly string[] = [],
 ): Promise<void> {
   if (skipped.has(from)) return;
   const found = await stat(from).catch((error: unknown) => {
-    if (!hasCode(error, 'ENOENT')) throw error;
+    if (!hasCode(error, 'ENOENT') && !hasCode(error, 'ELOOP')) throw error;
   });
   if (found?.isFile()) await copyOne(from, to);
   if (!found?.isDirectory()) return;
+  const real = await realpath(from);
+  if (parents.includes(real)) return;
   makeFolder(to);
   for (const name of await namesIn(from)) {
-    if (name !== '.git') await copyTree(join(from, name), join(to, name), skipped);
+    if (NOT_COPIED.includes(name)) continue;
+    await copyTree(join(from, name), join(to, name), skipped, [...parents, real]);
   }
 }
 
