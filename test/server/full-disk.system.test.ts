@@ -1,13 +1,21 @@
 /** `halo up` on a small tmpfs that another program fills. */
+
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { appendFileSync, mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
+import {
+  appendFileSync,
+  mkdirSync,
+  readdirSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { WITHIN_MS } from '../fixtures/gateway/site.js';
 import { matches } from '../fixtures/match.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
-import { NewSetup } from '../fixtures/programs/new-setup.js';
+import { NewSetup, programPath } from '../fixtures/programs/new-setup.js';
 
 const canMount =
   spawnSync('unshare', ['-Urm', 'mount', '-t', 'tmpfs', 'none', '/mnt']).status === 0;
@@ -49,7 +57,14 @@ async function onSmallDisk(t: Test, size: string) {
     await eventually(isRejected, WITHIN_MS, 'a rejected write');
   };
   const free = (): void => rmSync(filler, { recursive: true });
-  return { setup, disk, fill, free, problems, untilFull };
+  /** A restore resolves links, so it runs where the mount has an ordinary path. */
+  const restore = (backup: string) => {
+    const inside = ['-t', `${holder.pid}`, '-U', '-m', '--preserve-credentials'];
+    const paths = [backup, 'halos'].map((name) => join(setup.home, name));
+    const halo = [process.execPath, programPath('halo')];
+    return setup.spawn('nsenter', [...inside, ...halo, 'restore', ...paths]);
+  };
+  return { setup, disk, fill, free, problems, untilFull, restore };
 }
 
 async function agentOf(setup: NewSetup, user: string) {
@@ -114,6 +129,75 @@ t.test('kills, revocations and a restart work on a full disk', { skip }, async (
   await eventually(isClear, WITHIN_MS, 'a complete reserve');
   await setup.stop();
   matches(t, await setup.run('halo-verify', '--data-dir', 'halos/data/server'), { code: 0 });
+});
+
+t.test('SCIM, sessions and mandates only lose access on a full disk', { skip }, async (t) => {
+  const { setup, fill, untilFull } = await onSmallDisk(t, '64m');
+  const scimSettings = 'HALO_SCIM_TOKEN_FILE=scim-token\nHALO_PUBLIC_URL=http://127.0.0.1:8080\n';
+  setup.edit('halos/server.env', (text) => text + scimSettings);
+  const key = (await setup.must('halo', 'mandate', 'keygen', 'ann.pem')).trim();
+  const write = (path: string, value: object): void =>
+    writeFileSync(join(setup.home, path), JSON.stringify(value));
+  write('halos/policy/mandates.yaml', { signers: [{ user: 'ann', key }] });
+  const terms = { agent: 'Agent::a', actions: ['tool:call'], resources: ['Tool::t'] };
+  write('terms.yaml', { ...terms, uses: 1, for: '1h' });
+  await setup.up();
+  const sign = ['mandate', 'sign', 'terms.yaml', '--key', 'ann.pem', '--json'];
+  const mandate = JSON.parse(await setup.must('halo', ...sign));
+  const link = new URL((await setup.must('halo', 'login-link', 'ann')).trim());
+  const signIn = { method: 'POST', headers: { origin: link.origin }, redirect: 'manual' } as const;
+  await fetch(`${setup.ready.url}${link.pathname}${link.search}`, signIn);
+  const sessions = async () => (await setup.admin('GET', '/sessions?user=ann')).items;
+  const [session] = await sessions();
+  const scim = (method: string, path: string, body?: object): Promise<Response> => {
+    const authorization = `Bearer ${setup.read('halos/scim-token').trim()}`;
+    const headers = { authorization, 'content-type': 'application/scim+json' };
+    const init = { method, headers, ...(body && { body: JSON.stringify(body) }) };
+    return fetch(`${setup.ready.url}/scim/v2${path}`, init);
+  };
+  const create = async (kind: string, fields: object): Promise<string> => {
+    const schemas = [`urn:ietf:params:scim:schemas:core:2.0:${kind}`];
+    return ((await (await scim('POST', `/${kind}s`, { schemas, ...fields })).json()) as any).id;
+  };
+  const patch = async (path: string, operation: object): Promise<number> => {
+    const schemas = ['urn:ietf:params:scim:api:messages:2.0:PatchOp'];
+    return (await scim('PATCH', path, { schemas, Operations: [operation] })).status;
+  };
+  const bob = await create('User', { userName: 'bob' });
+  const members = [{ value: bob }];
+  const group = `/Groups/${await create('Group', { displayName: 'eng', members })}`;
+  fill();
+  await untilFull();
+
+  t.equal(await patch(group, { op: 'remove', path: `members[value eq "${bob}"]` }), 204);
+  t.equal(await patch(group, { op: 'add', path: 'members', value: members }), 503);
+  t.equal(await patch(`/Users/${bob}`, { op: 'replace', path: 'active', value: false }), 200);
+  t.equal(await patch(`/Users/${bob}`, { op: 'replace', path: 'active', value: true }), 503);
+  t.equal((await scim('DELETE', `/Users/${bob}`)).status, 204);
+  t.equal((await scim('DELETE', group)).status, 204);
+  await setup.must('halo', 'session', 'revoke', session.id);
+  t.strictSame(await sessions(), []);
+  t.match(await setup.must('halo', 'mandate', 'revoke', mandate.id, '--reason', 'r'), /revoked/);
+});
+
+t.test('a backup or a restore that lacks space reports it', { skip }, async (t) => {
+  const { setup, disk, fill, free, problems, untilFull, restore } = await onSmallDisk(t, '64m');
+  await setup.up();
+  fill();
+  await untilFull();
+  await eventually(async () => (await problems()).includes('replica_unready'), WITHIN_MS);
+  const overview = await setup.admin('GET', '/overview');
+  const unready = overview.problems.find(({ code }: any) => code === 'replica_unready');
+  t.match(unready.detail, /The disk is full\.$/);
+  await setup.must('halo', 'backup', 'elsewhere');
+  const backup = await setup.run('halo', 'backup', join(disk, 'copy'));
+  t.equal(backup.code, 1);
+  t.match(backup.err, /no space for .*copy, so no backup was made/);
+  await setup.stop();
+  fill();
+  matches(t, await restore('elsewhere'), { code: 1, err: /no space for the restore/ });
+  free();
+  matches(t, await restore('elsewhere'), { code: 0, out: /Restored\./ });
 });
 
 t.test('retention that is turned on after the disk has filled frees space', { skip }, async (t) => {

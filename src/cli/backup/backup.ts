@@ -7,6 +7,7 @@ import { EXIT_DONE, EXIT_FAILED, UsageError } from '../../command-line/exit-code
 import { ENVIRONMENT_FILE } from '../../command-line/local-server.js';
 import { numberText } from '../../command-line/progress-line.js';
 import { CATALOG_FILE } from '../../pricing/catalog-file.js';
+import { isDiskFull } from '../../runtime/disk-full.js';
 import { CodedError } from '../../runtime/failure.js';
 import { systemClock } from '../../runtime/time/clock.js';
 import { chainDirectory } from '../../storage/file/chain/chain-files.js';
@@ -56,6 +57,10 @@ export async function runBackup(request: BackupRequest, console: Console): Promi
     await syncTree(draft);
     await rename(draft, folder);
     await syncFolder(dirname(folder));
+  } catch (error) {
+    if (!isDiskFull(error)) throw error;
+    const message = `there is no space for ${folder}, so no backup was made: free some up`;
+    throw new CodedError('disk_full', `${message}, or name a folder on another disk`);
   } finally {
     await rm(draft, { recursive: true, force: true });
   }

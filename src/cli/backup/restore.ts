@@ -7,6 +7,7 @@ import { rm } from 'node:fs/promises';
 import { join, relative, resolve } from 'node:path';
 import { type Console, printable } from '../../command-line/console.js';
 import { DEFAULT_SETUP_DIR, ENVIRONMENT_FILE } from '../../command-line/local-server.js';
+import { isDiskFull } from '../../runtime/disk-full.js';
 import { CodedError } from '../../runtime/failure.js';
 import { systemRandom } from '../../runtime/random.js';
 import { keepProcessAlive } from '../../runtime/time/keep-alive.js';
@@ -69,6 +70,14 @@ export async function runRestore(request: RestoreRequest, console: Console): Pro
       await addSettings(restore, path);
     }
     await restoreData(restore);
+  } catch (error) {
+    if (!isDiskFull(error)) throw error;
+    const advice = 'It keeps the replaced data, so free up as much as the backup takes';
+    const { message } = error as Error;
+    throw new CodedError(
+      'disk_full',
+      `there is no space for the restore (${message}). ${advice}, and run it again.`,
+    );
   } finally {
     lock?.release();
     allowExit();

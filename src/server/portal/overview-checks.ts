@@ -76,7 +76,7 @@ function* problemsOfReplica(replica: ReplicaStatus): Generator<Problem> {
       code: 'replica_unready',
       severity: 'critical',
       title: `Replica …${id.slice(-8)} is not ready`,
-      detail: `It reports: ${reasons.join('; ')}.`,
+      detail: `It reports: ${reasons.join('; ').replace(/\.$/, '')}.`,
       nextStep: 'Check its log and its connection to storage.',
     };
   }
