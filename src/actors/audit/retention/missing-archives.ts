@@ -3,9 +3,13 @@ import type { Store } from '../../../storage/store.js';
 import { archiveNames, sizeOf } from './archive-files.js';
 import { archiveName, type StoredArchive, storedArchives } from './state.js';
 
+/** Each search measures this many known files again, in turn. There can be many thousands. */
+const RECHECKED_MAX = 200;
+
 export class MissingArchives {
-  /** Files whose size was right. A listing suffices for them, as there can be many thousands. */
+  /** Files whose size was right, oldest first. A listing suffices for them until their turn. */
   private checked = new Set<string>();
+  private recheckFrom = 0;
 
   constructor(
     private readonly store: Store,
@@ -22,8 +26,10 @@ export class MissingArchives {
     if (oldest === undefined || oldest.seq === 0) return [];
     const sizes = new Map<string, number | undefined>();
     const names = await archiveNames(this.directory);
+    const due = this.takeTurn();
     for (const name of names) {
-      if (!this.checked.has(name)) sizes.set(name, await sizeOf(this.directory, name));
+      if (this.checked.has(name) && !due.has(name)) continue;
+      sizes.set(name, await sizeOf(this.directory, name));
     }
     const checked = new Set<string>();
     const missing: StoredArchive[] = [];
@@ -35,5 +41,11 @@ export class MissingArchives {
     }
     this.checked = checked;
     return missing;
+  }
+
+  private takeTurn(): ReadonlySet<string> {
+    const from = this.recheckFrom < this.checked.size ? this.recheckFrom : 0;
+    this.recheckFrom = from + RECHECKED_MAX;
+    return new Set([...this.checked].slice(from, this.recheckFrom));
   }
 }

@@ -72,6 +72,17 @@ for (const backend of ['file', 'postgres']) {
   });
 }
 
+t.test('an archive that is truncated while the server runs holds retention up', async (t) => {
+  const site = await RetentionSite.open(t, 'file');
+  const server = await site.start();
+  for (const _ of [1, 2]) await site.untilArchived(server, (await site.act(server)).ref);
+  matches(t, await audit(site, server, 'archives'), { exitCode: 0 });
+  truncateSync(join(site.archiveDir, FIRST), 10);
+  const listed = await audit(site, server, 'archives');
+  matches(t, listed, { exitCode: 1, out: new RegExp(`${FIRST} .* missing\n`) });
+  await untilHeldUp(server);
+});
+
 t.test('a replica or an owner with another directory removes nothing', async (t) => {
   const site = await RetentionSite.open(t, 'postgres');
   await withTwoArchives(site);
