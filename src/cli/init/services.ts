@@ -111,7 +111,8 @@ ${hardening(installation, 'data')}
 `;
 }
 
-const POLICY_TIMER = `# Copy it to /etc/systemd/system with its service, then:
+const POLICY_TIMER = `# Runs halos-policy.service every minute, to deploy the policy from Git.
+# Copy it to /etc/systemd/system with its service, then:
 # systemctl enable --now halos-policy.timer
 
 [Unit]
