@@ -195,6 +195,9 @@ t.test('a backup or a restore that lacks space reports it', { skip }, async (t) 
   t.match(backup.err, /no space for .*copy, so no backup was made/);
   await setup.stop();
   fill();
+  matches(t, await restore('elsewhere'), { code: 1, err: /cannot be locked: its disk has no/ });
+  // The lock needs inodes.
+  for (let n = 0; n < 10; n += 1) rmSync(join(disk, `filler/${n}`));
   matches(t, await restore('elsewhere'), { code: 1, err: /no space for the restore/ });
   free();
   matches(t, await restore('elsewhere'), { code: 0, out: /Restored\./ });

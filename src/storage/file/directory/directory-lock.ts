@@ -16,6 +16,7 @@ import { once } from 'node:events';
 import { accessSync, closeSync, constants, existsSync, openSync } from 'node:fs';
 import { connect, createServer, type Server } from 'node:net';
 import { join } from 'node:path';
+import { isDiskFull } from '../../../runtime/disk-full.js';
 import type { Random } from '../../../runtime/random.js';
 import { withSocketPath } from '../../../runtime/socket-path.js';
 import { StoreError } from '../../store-error.js';
@@ -121,7 +122,7 @@ class LockedDirectory {
     } catch (error) {
       server.close();
       if (isCode(error, 'EEXIST', 'ENOENT')) return undefined;
-      throw socketsUnsupported(dataDir, error);
+      throw lockFailure(dataDir, error);
     }
     this.remove(name);
     if (this.highest() === number) return server;
@@ -158,7 +159,7 @@ class LockedDirectory {
       withSocketPath(this.shortPath, name, (path) => server.listen({ path }));
       await once(server, 'listening');
     } catch (error) {
-      throw socketsUnsupported(this.options.dataDir, error);
+      throw lockFailure(this.options.dataDir, error);
     }
     giveToFolderOwner(join(this.options.dataDir, name));
     return server;
@@ -198,7 +199,11 @@ function heldError(dataDir: string): StoreError {
   );
 }
 
-function socketsUnsupported(dataDir: string, cause: unknown): StoreError {
+function lockFailure(dataDir: string, cause: unknown): StoreError {
+  if (isDiskFull(cause)) {
+    const message = `The data directory ${dataDir} cannot be locked: its disk has no space left.`;
+    return new StoreError('store_unavailable', message, { cause });
+  }
   return new StoreError(
     'store_unavailable',
     `The data directory ${dataDir} does not support Unix sockets and hard links, which are ` +
