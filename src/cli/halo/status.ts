@@ -1,9 +1,12 @@
 import { type DeliveryStatus, deliveriesOf } from '../../actors/delivery/outbox/status.js';
 import type { Api } from '../../command-line/api.js';
 import type { CommandOutput } from '../../command-line/command.js';
-import { type Column, factsText, tableText } from '../../command-line/console.js';
+import { type Column, factsText, printable, tableText } from '../../command-line/console.js';
 import { formatDuration } from '../../command-line/option-values.js';
 import { isRecord } from '../../runtime/json.js';
+
+/** Up to 80 columns that end with a whole word, or one longer word. */
+const WRAPPED_LINE = /\S.{0,79}(?= |$)|\S+/g;
 
 /** Also prints the fields that only a newer server returns. */
 export async function showStatus(api: Api): Promise<CommandOutput> {
@@ -20,17 +23,26 @@ export async function showStatus(api: Api): Promise<CommandOutput> {
   return {
     value,
     hasFailed: isRecord(readiness) && readiness['ready'] === false,
-    text: factsText([...facts, ...deliveries, ...rows.flatMap(sinkFacts)]) + actorsText(rows),
+    text:
+      factsText([...facts, ...deliveries, ...rows.flatMap(sinkFacts)]) +
+      adviceText(auditVerification) +
+      actorsText(rows),
   };
 }
 
-function verificationText({ status, completedAt, failure, nextStep }: Row): string {
+function verificationText({ status, completedAt, failure }: Row): string {
   if (isRecord(failure)) {
     const { seq, check } = failure;
-    return `BROKEN: record ${oneLine(seq)} fails the check ${oneLine(check)}. ${oneLine(nextStep)}`;
+    return `BROKEN: record ${oneLine(seq)} fails the check ${oneLine(check)}.`;
   }
   const state = status === 'unverified' ? 'unverified: a signing key is missing' : oneLine(status);
   return completedAt === undefined ? state : `${state}; last full pass ${oneLine(completedAt)}`;
+}
+
+function adviceText(verification: unknown): string {
+  const nextStep = isRecord(verification) ? verification['nextStep'] : undefined;
+  if (typeof nextStep !== 'string') return '';
+  return `\n${printable(nextStep).match(WRAPPED_LINE)?.join('\n') ?? ''}\n`;
 }
 
 function sinkFacts({ sinks }: Row): (readonly [string, string])[] {

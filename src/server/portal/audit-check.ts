@@ -1,5 +1,5 @@
 /** Overview problems from the replicas' own verification of the audit log. */
-import { BROKEN_LOG_NEXT_STEP } from '../../actors/audit/chain/broken-log.js';
+import { brokenLogNextStep } from '../../actors/audit/chain/broken-log.js';
 import type { ReplicaStatus } from '../../actors/replicas/leader/contract.js';
 import type { View } from '../../http/schema/view.js';
 import type { overviewProblem } from './schemas.js';
@@ -21,8 +21,11 @@ export function verificationProblems(all: readonly ReplicaStatus[], nowMs: numbe
         code: 'audit_broken',
         severity: 'critical',
         title: `Audit record ${first.seq} was changed or removed`,
-        detail: `It fails the check \`${first.check}\`. Later records are not verified.`,
-        nextStep: BROKEN_LOG_NEXT_STEP,
+        detail:
+          first.check === 'rewound'
+            ? 'The log was set back, and has lost records that a replica had seen in it.'
+            : `It fails the check \`${first.check}\`. Later records are not verified.`,
+        nextStep: brokenLogNextStep(first.check),
         subject: { kind: 'replica', id: first.id },
       },
     ];

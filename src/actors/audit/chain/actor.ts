@@ -55,7 +55,7 @@ import { newestCheckpoint } from './newest-checkpoint.js';
 import { keepOldKey } from './old-key.js';
 import { auditProblems } from './problems.js';
 import { isAnotherChain, publishedAs, requirePublished, rewound } from './published.js';
-import { find, isUnfiltered, type Page, readPage, readTail } from './reading.js';
+import { find, isUnfiltered, type Page, readPage, readTail, skippedSeq } from './reading.js';
 import { isChanged } from './record-checks.js';
 import { ReplicaAuditor } from './replica-auditor.js';
 import { SameRequests } from './same-requests.js';
@@ -213,6 +213,7 @@ class AuditChainer implements ActorHandlers {
       this.lastCheckpoint = undefined;
       this.verified.startOver();
     }
+    await this.verified.checkRewind();
     await this.drain();
     this.known.stopped = '';
   }
@@ -277,6 +278,8 @@ class AuditChainer implements ActorHandlers {
   ): Promise<AuditPage> {
     const { verified } = this;
     const page = await read(this.chain, input);
+    const skipped = skippedSeq(input, page);
+    if (skipped !== undefined) await verified.checkSkipped(skipped);
     await verified.extend();
     const failed = await verified.recheck(page.records, isUnfiltered(input));
     const failedSeqs = failed.map(({ seq }) => seq);
@@ -354,6 +357,7 @@ class AuditChainer implements ActorHandlers {
       throw problemError(auditProblems.chain_not_rewound);
     }
     const record = await this.append({ kind: 'restore', by, lost: lost.range });
+    this.verified.startOver();
     await this.publishing(() => published.forget(lost.checkpoints));
     await this.startRecording();
     return record;

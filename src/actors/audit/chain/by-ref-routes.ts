@@ -8,6 +8,7 @@ import { isRecord, parseJson, parseObject } from '../../../runtime/json.js';
 import type { ChainedRecord, FoundEvidence } from '../../../storage/evidence-store.js';
 import { DEVICE_REJECTIONS } from '../../identity/devices/problems.js';
 import { type Requester, requesterOf } from '../../identity/devices/requester.js';
+import { brokenLogNextStep } from './broken-log.js';
 import { auditChainer, type CheckedEvidence, type EvidenceName } from './contract.js';
 import { auditProblems } from './problems.js';
 import { recordShape } from './schemas.js';
@@ -57,10 +58,23 @@ function byRef(path: string, operationId: string, locate: LocateArchived): Route
       const found = await ask(auditChainer).find(nameOf(ref));
       if (found !== null) return { status: 200, body: foundBody(found) };
       const detail = await locate(ask, nameOf(ref));
-      if (detail === null) throw new HttpProblem(auditProblems.evidence_unknown);
+      if (detail === null) throw await notFound(ask, nameOf(ref));
       throw new HttpProblem(auditProblems.evidence_archived, { detail });
     },
   });
+}
+
+/** A read at the record's position makes the replica report a record that was deleted. */
+async function notFound(ask: Ask, name: EvidenceName): Promise<HttpProblem> {
+  if ('ref' in name) return new HttpProblem(auditProblems.evidence_unknown);
+  const { seq } = name;
+  const { records, verification } = await ask(auditChainer).page({ afterSeq: seq - 1, limit: 1 });
+  const isSkipped = (records[0]?.seq ?? seq) > seq;
+  if (!isSkipped || (verification.failure?.seq ?? Infinity) > seq) {
+    return new HttpProblem(auditProblems.evidence_unknown);
+  }
+  const detail = `Audit record ${seq} was removed. ${brokenLogNextStep()}`;
+  return new HttpProblem(auditProblems.evidence_unknown, { detail });
 }
 
 /** Any other record is unknown, including an archived one, whose caller cannot be checked. */

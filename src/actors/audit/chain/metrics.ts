@@ -1,7 +1,7 @@
 import type { MetricFamily, Sample } from '../../../http/metrics/families.js';
 import { bodyOf } from '../../../http/schema/view.js';
 import type { ActorSnapshot } from '../../../runtime/actors/actor-metrics.js';
-import { BROKEN_LOG_NEXT_STEP } from './broken-log.js';
+import { brokenLogNextStep } from './broken-log.js';
 import { type AuditFacts, auditChainer } from './contract.js';
 import { auditProblems } from './problems.js';
 import { verification } from './schemas.js';
@@ -22,7 +22,9 @@ export function verificationStatus(actors: readonly ActorSnapshot[]): {
   const facts = auditFacts(actors);
   if (facts === undefined) return {};
   const body = { upTo: facts.verifiedUpTo, ...bodyOf(verification)(facts.verification) };
-  return { auditVerification: body.failure ? { ...body, nextStep: BROKEN_LOG_NEXT_STEP } : body };
+  const { failure } = facts.verification;
+  if (failure === undefined) return { auditVerification: body };
+  return { auditVerification: { ...body, nextStep: brokenLogNextStep(failure.check) } };
 }
 
 /** With lost records, the file backend cannot record events and so rejects every write. */

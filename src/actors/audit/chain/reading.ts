@@ -29,6 +29,21 @@ export function isUnfiltered(read: ReadAudit | TailAudit): boolean {
   return Object.keys(read).every((name) => ['afterSeq', 'beforeSeq', 'limit'].includes(name));
 }
 
+/** The record that an unfiltered page should start with, if it exists and the page lacks it. */
+export function skippedSeq(
+  read: ReadAudit | TailAudit,
+  { records, head }: Page,
+): number | undefined {
+  if (!isUnfiltered(read)) return undefined;
+  const first = records[0]?.seq;
+  if ('afterSeq' in read) {
+    const seq = read.afterSeq + 1;
+    return seq <= head.seq && first !== seq ? seq : undefined;
+  }
+  const seq = Math.min((read.beforeSeq ?? Infinity) - 1, head.seq);
+  return seq > (first ?? -1) ? seq : undefined;
+}
+
 export async function readPage(
   store: EvidenceStore,
   { afterSeq: from, limit, ...filter }: ReadAudit,

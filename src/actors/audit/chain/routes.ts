@@ -20,7 +20,7 @@ import { canonicalEntity } from '../../../policy/request/user-name.js';
 import type { Client } from '../../../runtime/actors/contract.js';
 import type { Problem } from '../../../runtime/problem.js';
 import type { ChainedRecord } from '../../../storage/evidence-store.js';
-import { BROKEN_LOG_NEXT_STEP } from './broken-log.js';
+import { brokenLogNextStep } from './broken-log.js';
 import { byRefRoutes, type LocateArchived, recordText } from './by-ref-routes.js';
 import { chainLines } from './chain-lines.js';
 import { type AuditPage, auditChainer } from './contract.js';
@@ -135,7 +135,7 @@ function verifiedBody(page: AuditPage, returned: readonly ChainedRecord[]): obje
   const body = { upTo: page.verifiedUpTo, ...bodyOf(verification)(page.verification) };
   if (body.status !== 'broken') return body;
   const failedItems = returned.map(({ seq }) => seq).filter((seq) => page.failedSeqs.includes(seq));
-  return { ...body, failedItems, nextStep: BROKEN_LOG_NEXT_STEP };
+  return { ...body, failedItems, nextStep: brokenLogNextStep(page.verification.failure?.check) };
 }
 
 /** The records that fit in a response, and at least one. */

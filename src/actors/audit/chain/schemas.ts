@@ -22,7 +22,7 @@ export const verification = fields({
   failure: optional(
     fields({
       seq: count('The first record that is known to be changed or missing.'),
-      check: name('The check that it fails, as `halo-verify` names it.'),
+      check: name('The check that it fails, as `halo-verify` names it, or `rewound`.'),
       foundAt: time('When this replica found it.'),
     }),
   ),

@@ -12,6 +12,7 @@ import type { SignatureClaim } from '../../../verify/chain-verifier.js';
 import type { ReadRecord } from '../../../verify/record-line.js';
 import type { Verification } from './contract.js';
 import { badSignatures, type FailedRecord, readIntact } from './record-checks.js';
+import { RewindWatch } from './rewind-watch.js';
 import { LogHistory, STEP_RECORDS, type StepResult, VerifiedPrefix } from './verified-prefix.js';
 
 /** The first pass does not compete with startup. */
@@ -19,6 +20,8 @@ export const FIRST_PASS_MS = 2_000;
 export const PASS_PERIOD_MS = 24 * 3_600_000;
 /** After a failed record or a storage error. A repair clears the alarm about this soon. */
 export const RETRY_MS = 10_000;
+/** Replicas recognize a restore with a write, and learn of it on a tick, two seconds apart. */
+export const RESTORE_GRACE_MS = 5_000;
 /** A pass pauses nine times as long as each step took, so it uses at most a tenth of a core. */
 const PAUSE_FACTOR = 9;
 /** The largest page takes under 100 ms of CPU time. A longer step was waiting for storage. */
@@ -42,24 +45,31 @@ export class LogVerification {
   private completed: { readonly pass: VerifiedPrefix; readonly atMs: number } | undefined;
   /** The lowest failed record. Cleared when a pass gets beyond it. */
   private failure: Verification['failure'];
+  private watch: RewindWatch;
+  /** A rewind that no restore has explained. No pass clears it, since the rest is a valid log. */
+  private rewound: Verification['failure'];
   private stepping: Promise<StepResult> | undefined;
   private timer: Timer | undefined;
   private timerDueMs = Infinity;
   private lastError = '';
   private isClosed = false;
 
-  constructor(private readonly environment: VerificationEnvironment) {}
+  constructor(private readonly environment: VerificationEnvironment) {
+    this.watch = new RewindWatch(environment.store, environment.clock);
+  }
 
   /** The highest verified sequence number; -1 for none. */
   get upTo(): number {
-    const { reported, failure } = this;
+    const { reported } = this;
+    const failure = this.failure ?? this.watch.rewind;
     if (reported === undefined || reported.lacksKey) return -1;
     const upTo = Math.min(reported.last.seq, (failure?.seq ?? Infinity) - 1);
     return upTo < (reported.from ?? 0) ? -1 : upTo;
   }
 
   get state(): Verification {
-    const { failure, completed } = this;
+    const { completed } = this;
+    const failure = this.failure ?? this.rewound;
     const from = this.reported?.from;
     return {
       status: this.status,
@@ -70,7 +80,8 @@ export class LogVerification {
   }
 
   private get status(): Verification['status'] {
-    if (this.failure !== undefined) return 'broken';
+    if ((this.failure ?? this.rewound) !== undefined) return 'broken';
+    if (this.watch.rewind !== undefined) return 'verifying';
     if (this.reported?.lacksKey) return 'unverified';
     return this.reported?.isComplete ? 'verified' : 'verifying';
   }
@@ -87,6 +98,46 @@ export class LogVerification {
   /** Call after a restore, which replaces the log that was verified. */
   startOver(): void {
     this.history = new LogHistory();
+    this.watch = new RewindWatch(this.environment.store, this.environment.clock);
+    this.rewound = undefined;
+    this.pass = undefined;
+    this.reported = undefined;
+    this.runWithin(0);
+  }
+
+  /** Reports the loss of the newest records. Call on each tick, after looking for a restore. */
+  async checkRewind(): Promise<void> {
+    const { clock, log } = this.environment;
+    await this.watch.check();
+    const { rewind } = this.watch;
+    if (rewind === undefined) this.rewound = undefined;
+    if (rewind === undefined || this.rewound !== undefined) return;
+    if (clock.monotonicMs() - rewind.sinceMs < RESTORE_GRACE_MS) return;
+    const { seq, lost } = rewind;
+    this.rewound = { seq, check: 'rewound', foundAtMs: clock.wallMs() };
+    log.error(
+      { seq, check: 'rewound', lostSeq: lost.seq, lostHash: lost.hash },
+      'Audit log verification failed: the newest records are gone, and no restore explains it.',
+    );
+  }
+
+  /** Call when a read without a filter skipped this record, which is not beyond the head. */
+  async checkSkipped(seq: number): Promise<void> {
+    const { store } = this.environment;
+    // On a full disk, the file backend's newest records are only in its commit log.
+    if (store.mode === 'direct' && seq > this.history.seenTo) return;
+    const [found] = await store.page(seq - 1, 1);
+    if (found?.seq === seq) return;
+    const [oldest] = await store.page(-1, 1);
+    if (oldest === undefined) return;
+    if (seq > oldest.seq) {
+      // A restore may have shortened the log since the read.
+      if (found !== undefined) this.readFailed({ seq, check: 'seq' });
+      return;
+    }
+    // Only a pass can tell whether retention removed the beginning.
+    const { pass } = this;
+    if (store.mode === 'direct' || !pass?.isComplete || oldest.seq <= (pass.from ?? 0)) return;
     this.pass = undefined;
     this.reported = undefined;
     this.runWithin(0);
@@ -228,8 +279,10 @@ export class LogVerification {
       this.pass = new VerifiedPrefix(store, pool, keyring, this.history);
       this.passBeganMs = clock.monotonicMs();
     }
-    const { pass } = this;
+    const { pass, watch } = this;
     const result = await pass.step();
+    if (result === 'moved') await watch.check();
+    else if (pass === this.pass) watch.noteVerified(pass.last);
     // A read or a restore has ended this pass meanwhile.
     if (pass !== this.pass) return 'moved';
     if (result === 'moved') {

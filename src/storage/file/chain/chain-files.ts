@@ -87,16 +87,25 @@ export class Segment {
     const path = segmentPath(dataDir, firstSeq);
     const descriptor = fileSystem.openToRead(path);
     try {
-      const bytes = Buffer.alloc(fileSystem.sizeBytes(descriptor));
-      for (let filled = 0; filled < bytes.length; ) {
-        const read = fileSystem.read(descriptor, bytes, filled, filled);
-        if (read === 0) throw damaged(path, 1, filled, 'the file is truncated');
-        filled += read;
-      }
-      return new Segment(path, firstSeq, bytes);
+      return Segment.readOpen(fileSystem, dataDir, { firstSeq, descriptor });
     } finally {
       fileSystem.close(descriptor);
     }
+  }
+
+  static readOpen(
+    fileSystem: FileSystem,
+    dataDir: string,
+    { firstSeq, descriptor }: { readonly firstSeq: number; readonly descriptor: number },
+  ): Segment {
+    const path = segmentPath(dataDir, firstSeq);
+    const bytes = Buffer.alloc(fileSystem.sizeBytes(descriptor));
+    for (let filled = 0; filled < bytes.length; ) {
+      const read = fileSystem.read(descriptor, bytes, filled, filled);
+      if (read === 0) throw damaged(path, 1, filled, 'the file is truncated');
+      filled += read;
+    }
+    return new Segment(path, firstSeq, bytes);
   }
 
   get nextSeq(): number {
@@ -113,6 +122,12 @@ export class Segment {
   from(seq: number): { readonly bytes: Buffer; readonly offset: number } {
     const offset = this.offset(seq - this.firstSeq);
     return { bytes: this.bytes.subarray(offset), offset };
+  }
+
+  /** The lines from `fromSeq` up to but excluding `toSeq`, with their newlines. */
+  lines(fromSeq: number, toSeq: number): Buffer {
+    const { firstSeq } = this;
+    return this.bytes.subarray(this.offset(fromSeq - firstSeq), this.offset(toSeq - firstSeq));
   }
 
   private offset(line: number): number {

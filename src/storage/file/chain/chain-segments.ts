@@ -5,6 +5,7 @@
  * removed, and repaired from the remaining commit logs when storage opens.
  */
 
+import { parseObject } from '../../../runtime/json.js';
 import type { Log } from '../../../runtime/log/log.js';
 import type { ChainedRecord, ChainTail, StoredHead } from '../../evidence-store.js';
 import { SEGMENT_BYTES_MAX, SEGMENT_RECORDS_MAX, tailAfter } from '../../evidence-store.js';
@@ -19,6 +20,7 @@ import {
   type SnapshotTrailer,
 } from '../log/line-format.js';
 import { chainDirectory, listSegments, Segment, segmentPath, tidyChain } from './chain-files.js';
+import { recoverSegment } from './replaced-segment.js';
 
 export const NO_TAIL: ChainTail = { seq: -1, hash: '', record: '', chainId: '' };
 /** When this many records are waiting for a writable segment, new audit events are rejected. */
@@ -26,10 +28,12 @@ const UNWRITTEN_MAX = 10_000;
 
 interface OpenSegment {
   readonly firstSeq: number;
-  readonly descriptor: number;
+  descriptor: number;
   bytes: number;
   records: number;
   isClosed?: boolean;
+  /** Set after a failed write, which may have left bytes beyond `bytes`. */
+  isTorn?: boolean;
 }
 
 export interface ChainSegmentsOptions {
@@ -52,6 +56,7 @@ export class ChainSegments {
   /** Records that are durable in the commit log, but not yet in a segment. */
   private unwritten: ChainedRecord[] = [];
   private isUnsynced = false;
+  private hasRecoveryFailed = false;
   /** The number of syncs in flight. Closing a descriptor is deferred until they finish. */
   private syncs = 0;
   private readonly closing: number[] = [];
@@ -108,6 +113,26 @@ export class ChainSegments {
     }
   }
 
+  /**
+   * Recovers a replaced segment, so that readers find every record without waiting for a write.
+   * `requireOwnDirectory` throws if the whole data directory was replaced. Never throws.
+   */
+  recoverIfReplaced(requireOwnDirectory: () => void): void {
+    const { open } = this;
+    // A recovery copies the segment, so only writes repeat one that failed.
+    if (open === undefined || this.hasRecoveryFailed) return;
+    try {
+      if (!this.isReplaced(open)) return;
+      requireOwnDirectory();
+      this.recover(open);
+    } catch (error) {
+      if (error instanceof SyncFailure) this.syncFailure = error;
+      if (!this.hasRecoveryFailed) return;
+      const message = 'Failed to recover a replaced audit log segment.';
+      this.options.log.error({ error: String(error) }, message);
+    }
+  }
+
   /** Makes the next record start a new segment. */
   closeSegment(): void {
     if (this.open !== undefined) this.open.isClosed = true;
@@ -136,6 +161,7 @@ export class ChainSegments {
 
   private writeUnwritten(): void {
     if (this.syncFailure !== undefined) throw this.syncFailure;
+    if (this.open !== undefined) this.followEdits(this.open);
     while (this.unwritten.length > 0) {
       const open = this.segmentWithRoom(this.unwritten[0]?.seq ?? 0);
       let lines = '';
@@ -149,12 +175,41 @@ export class ChainSegments {
         count += 1;
       }
       const bytes = Buffer.from(lines);
+      open.isTorn = true;
       writeAll(this.options.fileSystem, open.descriptor, bytes, open.bytes);
+      open.isTorn = false;
       open.bytes += bytes.length;
       open.records += count;
       this.isUnsynced = true;
       this.unwritten.splice(0, count);
     }
+  }
+
+  /** Keeps records out of an unlinked file, and off an offset that an edit in place has moved. */
+  private followEdits(open: OpenSegment): void {
+    const { fileSystem, dataDir } = this.options;
+    if (this.isReplaced(open)) this.recover(open);
+    if (open.isTorn || fileSystem.sizeBytes(open.descriptor) === open.bytes) return;
+    const edited = Segment.readOpen(fileSystem, dataDir, open);
+    const nextSeq = open.firstSeq + open.records;
+    if (edited.nextSeq === nextSeq) open.bytes = edited.from(nextSeq).offset;
+  }
+
+  private isReplaced({ descriptor, firstSeq }: OpenSegment): boolean {
+    const { fileSystem, dataDir } = this.options;
+    return !fileSystem.isAt(descriptor, segmentPath(dataDir, firstSeq));
+  }
+
+  private recover(open: OpenSegment): void {
+    const { fileSystem, dataDir } = this.options;
+    this.hasRecoveryFailed = true;
+    const own = Segment.readOpen(fileSystem, dataDir, open);
+    const { descriptor, bytes } = recoverSegment(this.options, own, open.records);
+    this.release(open.descriptor);
+    open.descriptor = descriptor;
+    open.bytes = bytes;
+    syncOrFail(own.path, () => fileSystem.syncDirectory(chainDirectory(dataDir)));
+    this.hasRecoveryFailed = false;
   }
 
   private segmentWithRoom(nextSeq: number): OpenSegment {
@@ -215,7 +270,7 @@ export class ChainLoad {
     this.lastHash = hash;
     if (seq === 0) this.chainId = hash;
     this.tail = { seq, hash, record: text, chainId: this.chainId };
-    if (!this.isAppending && !this.isInSegments(seq, ref, text)) {
+    if (!this.isAppending && !this.isInSegments({ seq, ref, hash, text })) {
       this.chain.tail = { ...this.tail, seq: seq - 1 };
       this.isAppending = true;
     }
@@ -255,14 +310,16 @@ export class ChainLoad {
   }
 
   /** False if the segments end before this record, or a crash tore them there. */
-  private isInSegments(seq: number, ref: string, text: string): boolean {
+  private isInSegments({ seq, ref, hash, text }: Omit<ChainedRecord, 'prevHash'>): boolean {
     const oldest = this.segments[0];
     // The operator archived its segment.
     if (oldest !== undefined && seq < oldest) return true;
     const line = this.line(seq);
     if (line === text) return true;
-    // Another ref means another history, and zeros mean a torn write.
-    if (this.options.keepsEditedRecords && line?.includes(ref) && !line.includes('\0')) return true;
+    // Another ref and hash mean another history, and zeros mean a torn write.
+    if (this.options.keepsEditedRecords && line !== undefined && !line.includes('\0')) {
+      if (line.includes(ref) || parseObject(line)?.['hash'] === hash) return true;
+    }
     this.resumeAt(seq);
     return false;
   }

@@ -23,6 +23,8 @@ export class SegmentFile {
   isIndexSaved = false;
   private index = SegmentIndex.empty();
   private growing: Promise<void> | undefined;
+  /** The file's size when it last had fewer lines than the index, so it is scanned only once. */
+  private shortenedTo: number | undefined;
   private readonly path: string;
   private readonly indexPath: string;
 
@@ -49,14 +51,29 @@ export class SegmentFile {
 
   /** Reads as many of these lines as fit in one step, and at least one. */
   async read(lines: readonly number[]): Promise<ChainedRecord[]> {
+    const { records, isAligned } = await this.readIndexed(lines);
+    if (isAligned) return records;
+    while (this.growing !== undefined) await this.growing;
+    await this.runScan(() => this.reindex());
+    return (await this.readIndexed(lines)).records;
+  }
+
+  /** `isAligned` is false if an edit has moved the lines away from their indexed offsets. */
+  private async readIndexed(
+    lines: readonly number[],
+  ): Promise<{ records: ChainedRecord[]; isAligned: boolean }> {
     const { index } = this;
-    const { from, to, count } = this.step(lines);
-    const bytes = await this.readAvailable(from, to);
-    return lines.slice(0, count).map((line) => {
+    const step = this.step(lines);
+    const from = Math.max(0, step.from - 1);
+    const bytes = await this.readAvailable(from, step.to);
+    let isAligned = true;
+    const records = lines.slice(0, step.count).map((line) => {
       const start = index.offset(line) - from;
       const end = index.offset(line + 1) - from;
+      isAligned &&= (line === 0 || bytes[start - 1] === LINE_FEED) && bytes[end - 1] === LINE_FEED;
       return recordOf(this.firstSeq + line, bytes.toString('utf8', start, end - 1));
     });
+    return { records, isAligned };
   }
 
   /** Saves the index of a full segment. Callers may ignore errors, since it is only a cache. */
@@ -99,24 +116,49 @@ export class SegmentFile {
       const before = this.index[what];
       // A scan that another caller started may have read the file before the record was written.
       const isJoined = this.growing !== undefined;
-      this.growing ??= this.grow(what).finally(() => {
-        this.growing = undefined;
-      });
-      await this.growing;
+      await this.runScan(() => this.grow(what));
       if (!isJoined && this.index[what] === before) break;
     }
     return this.index;
   }
 
+  /** Scans never overlap: a caller joins the one in progress. */
+  private runScan(scan: () => Promise<void>): Promise<void> {
+    this.growing ??= scan().finally(() => {
+      this.growing = undefined;
+    });
+    return this.growing;
+  }
+
+  /** Keeps the old index if lines are gone, so that they are reported as damaged records. */
+  private async reindex(): Promise<void> {
+    const size = this.reader.size(this.path);
+    if (size === this.shortenedTo) return;
+    const index = SegmentIndex.empty();
+    await this.scan(index, 'count', size);
+    this.shortenedTo = index.count < this.index.count ? size : undefined;
+    if (this.shortenedTo !== undefined) return;
+    this.index = index;
+    this.isIndexSaved = false;
+  }
+
   private async grow(what: 'count' | 'marked'): Promise<void> {
     if (this.index.count === 0) await this.loadSavedIndex();
-    const to = what === 'count' ? this.reader.size(this.path) : this.index.offset(this.index.count);
-    for (let from = this.index.offset(this.index[what]); from < to; ) {
+    const end = this.index.offset(this.index.count);
+    const to = what === 'count' ? this.reader.size(this.path) : end;
+    if (end > 0 && to !== end && (await this.readAvailable(end - 1, end))[0] !== LINE_FEED) {
+      await this.reindex();
+    }
+    await this.scan(this.index, what, to);
+  }
+
+  private async scan(index: SegmentIndex, what: 'count' | 'marked', to: number): Promise<void> {
+    for (let from = index.offset(index[what]); from < to; ) {
       const bytes = await this.readAvailable(from, Math.min(to, from + STEP_BYTES));
       let start = 0;
       for (let end = bytes.indexOf(LINE_FEED); end >= 0; end = bytes.indexOf(LINE_FEED, start)) {
-        if (what === 'count') this.index.add(from + end + 1);
-        else this.index.mark(bytes.toString('utf8', start, end));
+        if (what === 'count') index.add(from + end + 1);
+        else index.mark(bytes.toString('utf8', start, end));
         start = end + 1;
       }
       // The last line is still being written, or is torn.

@@ -129,7 +129,7 @@ export class CommitLog {
    * Writes to an unlinked file succeed but vanish when the process exits, which would lose
    * acknowledged commits. The check costs two system calls per group.
    */
-  private requireLinked(): void {
+  requireLinked(): void {
     let isNamed: boolean;
     try {
       isNamed = this.fileSystem.isAt(this.descriptor, this.path);

@@ -105,6 +105,12 @@ export class FileDatabase {
     return this.state.storeClock.nowMs();
   }
 
+  /** Every read of the segments starts with this call. */
+  headForRead(): StoredHead {
+    this.state.chain.recoverIfReplaced(() => this.group.log.requireLinked());
+    return this.head;
+  }
+
   get head(): StoredHead {
     return headOf(this.state.chain.tail);
   }
@@ -232,6 +238,7 @@ export class FileDatabase {
   private async end(): Promise<void> {
     this.group.break(new StoreError('store_unavailable', 'Storage is closed.'));
     await this.generations.close();
+    this.state.chain.recoverIfReplaced(() => this.group.log.requireLinked());
     this.state.chain.close();
     this.group.log.close();
   }

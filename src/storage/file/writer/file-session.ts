@@ -126,7 +126,7 @@ export class FileSession {
       case 'leases':
         return database.leases.list(database.nowMs);
       case 'chainHead':
-        return database.head;
+        return database.headForRead();
       case 'closeSegment':
         database.closeSegment();
         return undefined;

@@ -301,9 +301,13 @@ function tailOf(row: Row | undefined): ChainTail {
   const head = headOf(row);
   const record = text(row ?? [], 2);
   const chainId = text(row ?? [], 3);
-  if (head.seq >= 0 && (record === '' || chainId === '')) {
+  if (head.seq >= 0 && record === '') {
     const message =
       'The newest audit record does not match the head of the audit log: restore halo_audit.';
+    throw new StoreError('damaged', message);
+  }
+  if (head.seq >= 0 && chainId === '') {
+    const message = 'Audit record 0 is missing, and was not archived: put it back in halo_audit.';
     throw new StoreError('damaged', message);
   }
   return { ...head, record, chainId };

@@ -4,6 +4,7 @@ import {
   FIRST_PASS_MS,
   LogVerification,
   PASS_PERIOD_MS,
+  RESTORE_GRACE_MS,
   RETRY_MS,
 } from '../../../../src/actors/audit/chain/verification.js';
 import { KIND_ARCHIVED } from '../../../../src/audit-format/format.js';
@@ -222,15 +223,31 @@ t.test('retention and a key rotation raise no alarm, also during a pass', async 
   t.strictSame(site.errors, []);
 });
 
-t.test('a restore raises no alarm, even before the replica has noticed it', async (t) => {
+t.test('a log that was set back is reported, until its records are put back', async (t) => {
   const site = await new Site(t, RECORDS).settle();
   site.records = new ChainBuilder().addSome(50).checkpoint().addSome(200).records;
   await site.verification.extend();
-  matches(t, (await site.settle()).state, { status: 'verified', upTo: 251 });
+  await (await site.advance(RESTORE_GRACE_MS)).verification.checkRewind();
+  const broken = { status: 'broken', failure: { seq: HEAD_SEQ, check: 'rewound' } };
+  matches(t, (await site.advance(PASS_PERIOD_MS)).state, broken);
+  await site.verification.checkRewind();
+  t.equal(site.errors.length, 1);
+  site.records = RECORDS;
+  await site.verification.checkRewind();
+  matches(t, site.state, { failure: undefined });
+});
+
+t.test('a restore raises no alarm while the replica has yet to notice it', async (t) => {
+  const site = await new Site(t, RECORDS).settle();
+  site.records = new ChainBuilder().addSome(50).checkpoint().addSome(200).records;
+  await site.verification.extend();
+  await (await site.advance(RESTORE_GRACE_MS - 1_000)).verification.checkRewind();
+  matches(t, site.state, { status: 'verifying' });
   site.records = RECORDS.slice(0, 20);
   site.verification.startOver();
   matches(t, site.state, { status: 'verifying', upTo: -1 });
-  matches(t, (await site.settle()).state, { status: 'verified', upTo: 19 });
+  await (await site.settle()).verification.checkRewind();
+  matches(t, site.state, { status: 'verified', upTo: 19 });
   t.strictSame(site.errors, []);
 });
 
