@@ -1,9 +1,10 @@
 /** Deleted rows of `halo_audit` that leave no gap inside a page are reported too. */
 import t, { type Test } from 'tap';
 import { runHalo } from '../../../../src/cli/halo/program.js';
+import { runHaloServer } from '../../../../src/cli/halo-server/program.js';
 import { matches } from '../../../fixtures/match.js';
 import { eventually } from '../../../fixtures/programs/halo-server.js';
-import { runInProcess } from '../../../fixtures/programs/run-in-process.js';
+import { runInProcess, urlFileOf } from '../../../fixtures/programs/run-in-process.js';
 import { RetentionSite, WITHIN_MS } from '../fixtures/retention-site.js';
 
 async function openSite(t: Test) {
@@ -25,7 +26,7 @@ async function openSite(t: Test) {
 }
 
 t.test('a read reports a deleted record at the edge of its page', async (t) => {
-  const { site, server, get, sql } = await openSite(t);
+  const { site, server, get, sql, untilStatus } = await openSite(t);
   const failureAt = async (query: string) => (await get(`/api/v1/audit${query}`)).verified.failure;
   await sql('DELETE FROM halo_audit WHERE seq = 5');
   matches(t, await failureAt('?after=4'), { seq: 5, check: 'seq' });
@@ -33,9 +34,10 @@ t.test('a read reports a deleted record at the edge of its page', async (t) => {
   matches(t, await failureAt('?tail=1&before=4'), { seq: 3, check: 'seq' });
   await sql('DELETE FROM halo_audit WHERE seq = 1');
   matches(t, await get('/v1/evidence/by-ref/1'), { status: 404, detail: /was removed/ });
-  matches(t, (await get('/v1/status')).auditVerification.failure, { seq: 1 });
+  matches(t, await failureAt('?after=6'), { seq: 1 });
   t.notMatch((await get('/v1/evidence/by-ref/999')).detail ?? '', /was removed/);
 
+  await untilStatus('broken');
   const flags = ['--url', server.url, '--token-file', site.installation.tokenFile];
   const { out } = await runInProcess(runHalo, ['status', ...flags]);
   const advice = out.split('\n').filter((line) => /incident|halo-verify|guide/.test(line));
@@ -63,6 +65,7 @@ t.test('a log that was set back is broken until a new epoch declares a restore',
   matches(t, await untilStatus('broken'), { failure, upTo: kept, nextStep: /--new-epoch/ });
   t.match(server.output, /verification failed/);
   t.equal((await server.call('GET', '/readyz')).status, 200);
-  await sql('UPDATE halo_store SET epoch = gen_random_uuid()');
+  const urlFile = urlFileOf(site.database?.url ?? '');
+  await runInProcess(runHaloServer, ['migrate', '--new-epoch', '--database-url-file', urlFile]);
   await untilStatus('verified');
 });
