@@ -130,5 +130,7 @@ function phaseOf(socket: Socket, response: ServerResponse | undefined): Phase {
   if (socket.writableLength > 0) return 'sending';
   if (response === undefined) return 'waiting';
   if (!response.req.complete) return 'receiving';
-  return response.writableEnded ? 'waiting' : 'handling';
+  if (response.writableEnded) return 'waiting';
+  // A client that has closed its side may be gone, which shows only when something is written.
+  return socket.readableEnded ? 'sending' : 'handling';
 }

@@ -48,6 +48,7 @@ t.test('no connection outlives its timeouts, and none that makes progress is cut
   await stuck(headOf(`GET /stream?size=${HUGE}`));
   await stuck(headOf('GET /bytes?size=4000').repeat(60), headOf('GET /bytes?size=4000000'));
   await stuck('not HTTP\r\n\r\n', 'a');
+  (await connect()).write(headOf('GET /never')).socket.end();
 
   const waiting = (await connect()).write(headOf(`GET /bytes?later=${TIMEOUT_PASSED_MS}`));
   let isSlow = true;

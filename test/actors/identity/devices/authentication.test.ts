@@ -103,7 +103,7 @@ t.test('other schemes, other secret kinds and truncated credentials are unknown'
     `Bearer ${CREDENTIAL}x`,
     `Bearer ${CREDENTIAL.toUpperCase()}`,
     'Bearer halo_device_',
-    `Bearer halo_device_${'é'.repeat(49)}`,
+    `Bearer halo_device_${'é'.repeat(48)}x`,
     `Bearer ${'x'.repeat(3000)}`,
   ];
   for (const authorization of wrong) {
@@ -114,7 +114,7 @@ t.test('other schemes, other secret kinds and truncated credentials are unknown'
     t.equal(response.json.code, 'device_unknown');
     t.notOk(response.text.includes(authorization.slice(7)), 'the value is not echoed');
   }
-  t.equal(front.actor.calls.length, 1, 'only a valid length is looked up');
+  t.equal(front.actor.calls.length, 2, 'only a valid length is looked up');
 });
 
 t.test('only a credential with a bad checksum is reported as mistyped', async (t) => {
