@@ -15,6 +15,7 @@ import type { StoppedStore } from '../../storage/file/directory/stopped-store.js
 import type { PublishedCheckpoints } from '../../storage/published-checkpoints.js';
 import type { Pins } from '../../verify/chain-verifier.js';
 import type { VerificationResult } from '../../verify/findings.js';
+import { isFault, readRecordLine } from '../../verify/record-line.js';
 import type { LineChunk } from '../../verify/verify-lines.js';
 import { type Progress, withWorkers } from '../halo-verify/verify-chain.js';
 import type { ImportOptions } from './options.js';
@@ -112,8 +113,9 @@ class ChainReader {
 
 /** Tolerates a malformed record, which the verifier reports. */
 function recordOf(seq: number, text: string): ChainedRecord {
-  const hash = /"hash":"([0-9a-f]{64})"/.exec(text)?.[1] ?? '';
-  return { seq, ref: '', prevHash: '', hash, text };
+  const read = readRecordLine(text);
+  if (isFault(read)) return { seq, ref: '', prevHash: '', hash: '', text };
+  return { seq, ref: read.ref, prevHash: read.prevHash, hash: read.hash, text };
 }
 
 function requireVerified(result: VerificationResult, missing: ChainReader['missing']): void {
