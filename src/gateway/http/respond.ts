@@ -49,14 +49,20 @@ function send(
   text: string,
   headers: Readonly<Record<string, string>>,
 ): void {
-  response
-    .writeHead(status, {
-      'content-type': 'application/json',
-      'content-length': Buffer.byteLength(text),
-      'cache-control': 'no-store',
-      ...headers,
-    })
-    .end(text);
+  const { req: request } = response;
+  // After a request that offers an upgrade, as Java's default client does, Node drops the rest of
+  // the same read. An early response would let the client's next request arrive in that read.
+  const isEarlyForOffer = request.headers.upgrade !== undefined && !request.complete;
+  const mayWithholdBody = request.headers.expect !== undefined;
+  if (isEarlyForOffer && mayWithholdBody) response.shouldKeepAlive = false;
+  response.writeHead(status, {
+    'content-type': 'application/json',
+    'content-length': Buffer.byteLength(text),
+    'cache-control': 'no-store',
+    ...headers,
+  });
+  if (isEarlyForOffer && !mayWithholdBody) request.resume().once('end', () => response.end(text));
+  else response.end(text);
 }
 
 /** Sends the error, or closes the connection if a response has already begun. */

@@ -59,19 +59,19 @@ export class MetricsListener {
   }
 }
 
+/**
+ * Answers only after the body. Most clients read the response only then, and after an offer to
+ * upgrade, Node would drop a next request that arrives together with the body's end.
+ */
 function scrapeHandler(collect: CollectMetrics, log: Log): RequestListener {
-  return (request, response) => {
+  const respond: RequestListener = (request, response) => {
     const path = request.url?.split('?')[0];
-    // Most clients read the response only after they have sent their body.
-    const sendError = (status: number, headers: Record<string, string> = {}): void => {
-      request.resume().once('end', () => response.writeHead(status, headers).end());
-    };
     if (path !== '/metrics' && path !== '/') {
-      sendError(404);
+      response.writeHead(404).end();
       return;
     }
     if (request.method !== 'GET' && request.method !== 'HEAD') {
-      sendError(405, { allow: 'GET, HEAD' });
+      response.writeHead(405, { allow: 'GET, HEAD' }).end();
       return;
     }
     // Of a flood of pipelined scrapes, Node still reports those that it had read before the cut.
@@ -81,6 +81,7 @@ function scrapeHandler(collect: CollectMetrics, log: Log): RequestListener {
       response.writeHead(503, { 'retry-after': '1' }).end();
     });
   };
+  return (request, response) => request.resume().once('end', () => respond(request, response));
 }
 
 async function sendMetrics(response: ServerResponse, collect: CollectMetrics): Promise<void> {

@@ -12,13 +12,17 @@ import {
   type DrawnRequest,
   drawnSequences,
   sendBatch,
+  type Target,
 } from './fixtures/drawn-requests.js';
 import { type Listener, startListeners } from './fixtures/listeners.js';
+import { H2C_OFFER } from './fixtures/probe-server.js';
 import { seedsOf } from './fixtures/rounds.js';
 
 const SEQUENCES = 40;
 /** A faulty request may get no response. A later one is still checked, before the test ends. */
 const RESPONSE_WAIT_MS = 100;
+/** For a response that comes before the request's body. */
+const EARLY_WAIT_MS = 300;
 /** Pipelined by a client that never reads. */
 const UNREAD_REQUESTS = 1_000;
 
@@ -79,7 +83,9 @@ async function exercise(listener: Listener, seed: number, dripping: WireClient[]
     if (ending === 'resets' && !socket.destroyed) socket.resetAndDestroy();
     if (ending === 'sends empty lines') dripping.push(conversation.client);
   });
-  await fc.assert(property, { seed, numRuns: SEQUENCES, includeErrorInReport: true });
+  // Shrinking would wait for the missing response again in each step, and never report the failure.
+  const report = { includeErrorInReport: true, endOnFailure: true };
+  await fc.assert(property, { seed, numRuns: SEQUENCES, ...report });
   return conversations;
 }
 
@@ -92,6 +98,25 @@ async function neverReading({ port }: Listener, dripping: WireClient[]): Promise
 }
 
 const listeners = await startListeners(t);
+
+t.test('a request that follows the body of an offer to upgrade is answered', async (t) => {
+  for (const { name, port, targets } of listeners) {
+    const { method, path } = targets.at(-1) as Target;
+    const line = method === 'CONNECT' ? 'POST /' : `${method} ${path}`;
+    const client = await WireClient.connect(port);
+    client.write(headOf(line, ...H2C_OFFER, 'Content-Length: 2'));
+    const next = headOf('PUT /nowhere');
+    // A client that already has its response sends the next request right after the body.
+    const early = await client.next('GET', EARLY_WAIT_MS);
+    client.write(early === undefined ? '{}' : `{}${next}`);
+    if (early === undefined) {
+      await client.next();
+      client.write(next);
+    }
+    t.ok((await client.next()) !== undefined || client.isClosed, name);
+    client.destroy();
+  }
+});
 
 for (const seed of seedsOf(Number(process.env['ROUNDS'] ?? 1))) {
   t.test(`${SEQUENCES} sequences for each listener with SEED=${seed}`, async (t) => {
