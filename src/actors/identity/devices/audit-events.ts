@@ -1,9 +1,9 @@
-import type { AuditEventTable } from '../../../writes/audit-event-kinds.js';
+import { type AuditEventTable, SERVER } from '../../../writes/audit-event-kinds.js';
 import {
   apiCall,
   type LostEvent,
   ONLY_GRANTS,
-  postWithReason,
+  postVerb,
   type Redo,
   type RedoEvent,
   type Repeat,
@@ -36,6 +36,17 @@ const undoEnrollment: RedoEvent = (event) => {
   const report = { ...deviceOf(event), advice: ENROLL_AGAIN, grants: true };
   const isTokenGone = isLost(by.id) || ageMs > TOKEN_TTL_SECONDS_MAX * 1_000;
   return isTokenGone ? [report] : [report, voidTokens(text('user'))];
+};
+
+/**
+ * The server records a deprovisioned user's revocations in the background. Repeating one changes
+ * nothing once the deprovisioning is repeated, so its outcome is a state rather than "done".
+ */
+const revokeAgain: RedoEvent = (event) => {
+  const { text, by } = event;
+  const revocation = postVerb('devices', text('device'), 'revoke', text('reason'));
+  if (by.type !== SERVER.type) return [revocation];
+  return [{ ...revocation, ...deviceOf(event), advice: 'stays revoked' }];
 };
 
 /** The new credential is lost, but the replaced one must not work again. */
@@ -97,7 +108,7 @@ export const deviceAuditEvents = {
     by: ['admin', 'user', 'server'],
     data: { device: DEVICE, user: USER, reason: 'stated reason' },
     sentence: '{by} revoked a device of {user}',
-    restore: postWithReason('devices', 'device', 'revoke'),
+    restore: { repeated: revokeAgain },
   },
   'device.rotated': {
     when: 'A device’s credential was rotated.',

@@ -4,7 +4,12 @@ import { join } from 'node:path';
 import t from 'tap';
 import { runHalo } from '../../../../src/cli/halo/program.js';
 import { containing, matches } from '../../../fixtures/match.js';
-import { HaloServer, newInstallation, pause } from '../../../fixtures/programs/halo-server.js';
+import {
+  eventually,
+  HaloServer,
+  newInstallation,
+  pause,
+} from '../../../fixtures/programs/halo-server.js';
 import { runInProcess } from '../../../fixtures/programs/run-in-process.js';
 
 const BOSS_TOKEN = 'another-token-for-tests-of-40-characters';
@@ -59,6 +64,11 @@ t.test('redo reapplies from an export the changes that a restore undid', async (
   await halo('lift', 'agent', 'old');
   await halo('request', 'end', request, '--reason', 'a mistake');
   const late = await server.enroll('dora');
+  // The server revokes carl's device in the background, and the export must have that event.
+  await eventually(async () => {
+    const { items } = (await server.admin('GET', '/api/v1/audit?kind=device.revoked')).json;
+    return items.length === 2;
+  }, 30_000);
   await halo('audit', 'export', file);
   await server.stop();
   rmSync(dataDir, { recursive: true });
@@ -76,6 +86,7 @@ t.test('redo reapplies from an export the changes that a restore undid', async (
   for (const line of [
     `revoke ${lost.id}: done`,
     'deprovision carl: done',
+    `${carls.id} of carl: stays revoked`,
     'kill agent/rogue: done',
     'lift agent/old: done',
     'revoke role viewer from ann: done',
