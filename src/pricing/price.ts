@@ -119,11 +119,32 @@ export class Price {
       // Another model's step does not run in the requested tier.
       tokens += price.tokenCost(step, price === this ? usage.tier : undefined, usage.region);
     }
-    let tools = 0;
-    for (const [name, calls] of Object.entries(usage.tools ?? {})) {
-      tools += calls * (this.tools.get(name) ?? this.estimatedTools.get(name) ?? 0);
-    }
-    return Math.ceil((tokens + tools * (MILLION / TOOL_CALLS_PRICED)) / MILLION);
+    return Math.ceil((tokens + this.toolFees(usage)) / MILLION);
+  }
+
+  /** The part of `cost` that is for tools, rounded up. */
+  toolCost(usage: Usage): number {
+    return Math.ceil(this.toolFees(usage) / MILLION);
+  }
+
+  /**
+   * Names the prices that `cost` applies to the tokens, such as `standard` or `fast+long-context`.
+   * Only names from the price file appear, because a caller can request any.
+   */
+  tierName(usage: Usage, priceOf?: (model: string) => Price | undefined): string {
+    const { tier, region, steps = [usage as UsageStep] } = usage;
+    const tiers = this.tiersFor(tier);
+    const isLong = (step: Usage): boolean =>
+      tiers.some((one) => ratesFor(one, inputTokens(step)) !== one.rates);
+    const isOwn = ({ model }: UsageStep): boolean =>
+      model === undefined || (priceOf?.(model) ?? this) === this;
+    if (!steps.every(isOwn) || steps.some(isLong) !== steps.every(isLong)) return 'mixed';
+    const isStandard = tiers.length === 1 && tiers[0] === this.standard;
+    let name = 'standard';
+    if (!isStandard) name = tier !== undefined && this.hasTier(tier) ? tier : 'other';
+    if (steps.some(isLong)) name += '+long-context';
+    if (region === undefined || this.regionFactor(region) === 1) return name;
+    return `${name}+${this.regions.has(region) ? region : 'other'}`;
   }
 
   /** The most that the call's tokens can cost. Providers may fall back to the standard tier. */
@@ -150,12 +171,22 @@ export class Price {
     return this.withSurcharge(Math.max(...costs), region);
   }
 
+  /** In millionths of a microusd. */
+  private toolFees({ tools = {} }: Usage): number {
+    let fees = 0;
+    for (const [name, calls] of Object.entries(tools)) {
+      fees += calls * (this.tools.get(name) ?? this.estimatedTools.get(name) ?? 0);
+    }
+    return fees * (MILLION / TOOL_CALLS_PRICED);
+  }
+
+  private regionFactor(region: string | undefined): number {
+    if (region === undefined || STANDARD_REGIONS.has(region)) return 1;
+    return this.regions.get(region) ?? Math.max(1, ...this.regions.values());
+  }
+
   private withSurcharge(cost: number, region: string | undefined): number {
-    const regional =
-      region === undefined || STANDARD_REGIONS.has(region)
-        ? 1
-        : (this.regions.get(region) ?? Math.max(1, ...this.regions.values()));
-    const factor = regional * this.factor;
+    const factor = this.regionFactor(region) * this.factor;
     return factor === 1
       ? cost
       : Math.round((cost / FACTOR_UNIT) * Math.round(factor * FACTOR_UNIT));

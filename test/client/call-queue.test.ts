@@ -26,12 +26,13 @@ const callOf = (microusd: number, user = 'ann'): CallRecord => ({
 /** Counts each batch once. Like an older replica, it has no calls route until `hasRoute` is set. */
 async function startServer(t: Test) {
   const batches = { usage: new Map<string, any[]>(), calls: new Map<string, any[]>() };
-  const state = { hasRoute: false, knowsOrigins: true };
+  const state = { hasRoute: false, knownFlags: ['hasOrigins', 'hasBilling'] };
   const server = createServer(async (request, response) => {
-    const { batchId, records, hasOrigins } = (await json(request)) as any;
+    const { batchId, records, ...flags } = (await json(request)) as any;
     const isCalls = request.url === '/api/v1/calls';
     if (isCalls && !state.hasRoute) return response.writeHead(404).end('{"code":"route_unknown"}');
-    if (hasOrigins && !state.knowsOrigins) return response.writeHead(422).end('{"code":"invalid"}');
+    const isKnown = Object.keys(flags).every((flag) => state.knownFlags.includes(flag));
+    if (isCalls && !isKnown) return response.writeHead(422).end('{"code":"invalid"}');
     const counted = batches[isCalls ? 'calls' : 'usage'];
     if (!counted.has(batchId)) counted.set(batchId, records);
     return response.end(JSON.stringify({ applied: true, ...(isCalls && { refused: 0 }) }));
@@ -122,28 +123,38 @@ t.test('earlier releases find only settlements in a spool file', async (t) => {
   await client.close();
 });
 
-t.test('origins survive a crash, and release 1.0.0 finds records without them', async (t) => {
-  const origin = { repository: 'github.com/acme/shop', client: 'codex/1.2.3', promptId: 'p' };
-  for (const knowsOrigins of [true, false]) {
-    for (const suffix of ['.jsonl', '.calls']) {
-      const { state, open, all } = await startServer(t);
-      const root = t.testdir();
-      const client = open(join(root, 'live'));
-      client.record({ ...callOf(1), ...origin });
-      client.record(callOf(2));
-      if (suffix === '.calls') await client.close();
-      const copy = crashCopy(join(root, 'live'), join(root, 'copy'));
-      await client.close();
-      const names = readdirSync(copy, { recursive: true }) as string[];
-      const text = readFileSync(join(copy, names.find((name) => name.endsWith(suffix))!), 'utf8');
-      const readable = text.split('\n').filter((line) => line.startsWith('{'));
-      t.notMatch(readable.join(), /acme|codex|promptId/);
-      Object.assign(state, { hasRoute: true, knowsOrigins });
-      await open(copy).close();
-      t.strictSame(all('calls'), [{ ...callOf(1), ...(knowsOrigins && origin) }, callOf(2)]);
+t.test(
+  'added fields survive a crash, and earlier releases get only those that they know',
+  async (t) => {
+    const origin = { repository: 'github.com/acme/shop', client: 'codex/1.2.3', promptId: 'p' };
+    const billing = { key: 'key_1', tier: 'fast', cacheWrite1hTokens: 4 };
+    const releases = [
+      [['hasOrigins', 'hasBilling'], { ...origin, ...billing }],
+      [['hasOrigins'], origin],
+      [[], {}],
+    ] as const;
+    for (const [knownFlags, known] of releases) {
+      for (const suffix of ['.jsonl', '.calls']) {
+        const { state, open, all } = await startServer(t);
+        const root = t.testdir();
+        const client = open(join(root, 'live'));
+        client.record({ ...callOf(1), ...origin, ...billing });
+        client.record(callOf(2));
+        if (suffix === '.calls') await client.close();
+        const copy = crashCopy(join(root, 'live'), join(root, 'copy'));
+        await client.close();
+        const names = readdirSync(copy, { recursive: true }) as string[];
+        const text = readFileSync(join(copy, names.find((name) => name.endsWith(suffix))!), 'utf8');
+        const readable = text.split('\n').filter((line) => line.startsWith('{'));
+        t.notMatch(readable.join(), /acme|codex|promptId|key_1|fast|cacheWrite/);
+        t.notMatch(text, /^\+.*(key_1|fast|cacheWrite)/m, 'release 1.1 reads these lines');
+        Object.assign(state, { hasRoute: true, knownFlags });
+        await open(copy).close();
+        t.strictSame(all('calls'), [{ ...callOf(1), ...known }, callOf(2)]);
+      }
     }
-  }
-});
+  },
+);
 
 t.test('a full queue keeps the totals of the records that it drops', async (t) => {
   const sent = new Map<string, any[]>();

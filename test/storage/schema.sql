@@ -195,6 +195,11 @@ CREATE TABLE halo_spend (
   client text COLLATE "C" NOT NULL DEFAULT ''::text,
   prompts bigint NOT NULL DEFAULT 0,
   prompt_microusd bigint NOT NULL DEFAULT 0,
+  api_key text COLLATE "C" NOT NULL DEFAULT ''::text,
+  tier text COLLATE "C" NOT NULL DEFAULT ''::text,
+  cache_write_tokens bigint NOT NULL DEFAULT 0,
+  cache_write1h_tokens bigint NOT NULL DEFAULT 0,
+  tool_microusd bigint NOT NULL DEFAULT 0,
   CONSTRAINT halo_spend_pkey PRIMARY KEY (day, key)
 );
 CREATE INDEX halo_spend_user ON public.halo_spend USING btree ("user", day);

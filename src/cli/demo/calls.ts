@@ -67,9 +67,11 @@ function recordsOf(demo: Demo, { caller, daysAgo, microusd }: DaySpend): CallRec
       model,
       provider,
       ...origin,
+      tier: 'standard',
       microusd: cost,
       inputTokens,
       cachedTokens: Math.round(inputTokens * (0.7 + 0.25 * demo.random())),
+      cacheWriteTokens: Math.round(inputTokens / 25),
       outputTokens: Math.round(inputTokens / 40),
     };
     if (!isDetailed)

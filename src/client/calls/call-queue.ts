@@ -8,7 +8,7 @@ import { keepProcessAlive } from '../../runtime/time/keep-alive.js';
 import { ReconnectPause } from '../kill-list/reconnect-pause.js';
 import type { ServerCalls } from '../transport/server-calls.js';
 import { AGE_MAX_MS, beganAtMs, bytesOf, PERMANENT_ERRORS } from '../usage/usage-batch.js';
-import { hasOrigin, splitOrigins } from './call-origin.js';
+import { ADDED_FIELDS, type AddedFields, withoutFields } from './added-fields.js';
 import { CALL_RECORDS_MAX, type CallCounts } from './call-record.js';
 import { totalsOf } from './call-totals.js';
 
@@ -103,12 +103,7 @@ export class CallQueue {
     if (clock.wallMs() - beganAtMs(batch) >= AGE_MAX_MS) return this.finish(batch.id, Infinity);
     batch.isInDoubt = true;
     const { signal } = this.closing;
-    const isNewer = batch.records.some(hasOrigin);
-    let outcome = await this.post(batch.id, batch.records, isNewer);
-    // Release 1.0.0 rejects the whole batch, and has then counted nothing of it.
-    if (isNewer && outcome.status === 422) {
-      outcome = await this.post(batch.id, splitOrigins(batch.records).plain, false);
-    }
+    const outcome = await this.postKnownFields(batch);
     if (signal.aborted) return false;
     if (!outcome.isAway && (outcome.status === 200 || PERMANENT_ERRORS.has(outcome.status))) {
       this.pause.ended(Infinity);
@@ -119,14 +114,25 @@ export class CallQueue {
     return false;
   }
 
+  /** An earlier release rejects a batch with newer fields, and has then counted nothing of it. */
+  private async postKnownFields({ id, records }: CallBatch): ReturnType<ServerCalls['post']> {
+    const added = ADDED_FIELDS.filter(({ pattern }) => records.some((one) => pattern.test(one)));
+    for (let sent = records; ; ) {
+      const outcome = await this.post(id, sent, added);
+      const newest = added.shift();
+      if (outcome.status !== 422 || newest === undefined) return outcome;
+      sent = sent.map((record) => withoutFields(record, newest));
+    }
+  }
+
   private post(
     id: string,
     records: readonly string[],
-    hasOrigins: boolean,
+    added: readonly AddedFields[],
   ): ReturnType<ServerCalls['post']> {
-    const flag = hasOrigins ? '"hasOrigins":true,' : '';
+    const flags = added.map(({ flag }) => `"${flag}":true,`).join('');
     return this.options.calls.post('/api/v1/calls', {
-      body: `{"batchId":"${id}",${flag}"records":[${records.join(',')}]}`,
+      body: `{"batchId":"${id}",${flags}"records":[${records.join(',')}]}`,
       withinMs: RESPONSE_TIMEOUT_MS,
       isValidBody: ({ refused }) => typeof refused === 'number',
       needsRoute: true,

@@ -1,5 +1,4 @@
 /** The activity record of one call. It never contains a prompt, a response or arguments. */
-import type { CallOrigin } from './call-origin.js';
 
 /** `total` stands for several model calls whose own records a gateway had no capacity for. */
 export const CALL_KINDS = ['model', 'tool', 'tunnel', 'hook', 'total'] as const;
@@ -19,12 +18,24 @@ export interface CallRecord extends Optional<CallDetails>, CallOrigin {
   readonly outcome: string;
 }
 
+/** What a client reports about itself. */
+export interface CallOrigin {
+  /** Such as `github.com/acme/shop`. */
+  readonly repository?: string | undefined;
+  /** The coding agent and its version, such as `codex/0.177.3`. */
+  readonly client?: string | undefined;
+  /** The client's own ID for the user's message that caused the call. */
+  readonly promptId?: string | undefined;
+}
+
 export interface CallDetails {
   user: string;
   /** The paying team. */
   team: string;
   agent: string;
   device: string;
+  /** The ID of the caller's API key. */
+  key: string;
   /** The client's own ID for the conversation, which it can choose freely. */
   session: string;
   model: string;
@@ -42,11 +53,19 @@ export interface CallDetails {
   subject: string;
   /** The kill that stopped the call, as `KIND:ID`. */
   kill: string;
-  /** Includes `cachedTokens`. */
+  /** Includes the tokens that were read from the provider's cache, or written to it. */
   inputTokens: number;
   cachedTokens: number;
+  /** Written with the default lifetime. */
+  cacheWriteTokens: number;
+  cacheWrite1hTokens: number;
   outputTokens: number;
+  /** Which of the model's prices applied, such as `standard` or `fast+long-context`. */
+  tier: string;
+  /** Includes `toolMicrousd`. */
   microusd: number;
+  /** The fees for tools that the provider ran, such as web search. */
+  toolMicrousd: number;
   /** The provider reported no final usage, or a price is estimated. */
   estimated: boolean;
   /** The model is charged at the fallback price. */

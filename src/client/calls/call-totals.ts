@@ -4,6 +4,10 @@ import { type CallRecord, isBilled } from './call-record.js';
 /** Midnight in every time zone is a multiple of this, so a total never spans two days. */
 const SLOT_MS = 15 * 60_000;
 const SUMMED = ['inputTokens', 'cachedTokens', 'outputTokens', 'microusd'] as const;
+/** Absent from a total if they are 0, as they are from a record. */
+const OPTIONAL = ['cacheWriteTokens', 'cacheWrite1hTokens', 'toolMicrousd'] as const;
+
+type Amount = (typeof SUMMED | typeof OPTIONAL)[number];
 
 /** The totals produce the same reports as the records, but count no prompts. Both are JSON. */
 export function totalsOf(records: Iterable<string>): string[] {
@@ -12,20 +16,22 @@ export function totalsOf(records: Iterable<string>): string[] {
     const call = JSON.parse(text) as CallRecord;
     if (!isBilled(call)) continue;
     const { requestId, at, user, team, agent, model, provider, estimated, fallback } = call;
-    const { repository, client } = call;
+    const { repository, client, key, tier } = call;
     // The server finds a missing repository by the session.
     const session = client && !repository ? call.session : undefined;
     const origin = { repository, client, session };
-    const group = { user, team, agent, model, provider, estimated, fallback, ...origin };
-    const key = JSON.stringify([Math.floor(Date.parse(at) / SLOT_MS), group]);
-    const sum = totals.get(key);
-    totals.set(key, {
+    const group = { user, team, agent, model, provider, key, tier, estimated, fallback, ...origin };
+    const id = JSON.stringify([Math.floor(Date.parse(at) / SLOT_MS), group]);
+    const sum = totals.get(id);
+    const sumOf = (name: Amount): number => (sum?.[name] ?? 0) + (call[name] ?? 0);
+    totals.set(id, {
       requestId,
       at,
       kind: 'total',
       outcome: 'ok',
       ...group,
-      ...Object.fromEntries(SUMMED.map((name) => [name, (sum?.[name] ?? 0) + (call[name] ?? 0)])),
+      ...Object.fromEntries(SUMMED.map((name) => [name, sumOf(name)])),
+      ...Object.fromEntries(OPTIONAL.map((name) => [name, sumOf(name) || undefined])),
       calls: (sum?.calls ?? 0) + (call.calls ?? 1),
     });
   }

@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { parseObject } from '../../runtime/json.js';
 import type { Random } from '../../runtime/random.js';
 import type { Clock, Timer } from '../../runtime/time/clock.js';
+import { BILLING_FIELDS, splitRecord } from '../calls/added-fields.js';
 import type { CallRecord } from '../calls/call-record.js';
 import { isLinked } from './spool-folder.js';
 import type { UsageRecord } from './usage-batch.js';
@@ -38,6 +39,12 @@ export interface RunningCallsOptions {
   readonly directory: () => string;
   readonly clock: Clock;
   readonly random: Random;
+}
+
+/** The line that ends a call has only `id`. */
+interface JournalLine extends RunningCall {
+  readonly id: number;
+  readonly billing?: Partial<CallRecord>;
 }
 
 interface JournalFile {
@@ -104,8 +111,11 @@ export class RunningCalls {
     }, delayMs);
   }
 
+  /** A gateway of release 1.1 ignores `billing`, and so sends a record that its server accepts. */
   private lineOf(source: RunningSource): string {
-    return `\n${JSON.stringify({ id: this.saved.get(source), ...source.snapshot() })}`;
+    const { call: whole, usage } = source.snapshot();
+    const [call, billing] = splitRecord(whole, BILLING_FIELDS);
+    return `\n${JSON.stringify({ id: this.saved.get(source), call, billing, usage })}`;
   }
 
   private linesOf(sources: Iterable<RunningSource>): string {
@@ -169,8 +179,9 @@ export function takeRunningCalls(path: string): RunningCall[] {
   for (const text of readFileSync(path, 'utf8').split('\n')) {
     const line = parseObject(text);
     if (line === undefined) continue;
-    if (Array.isArray(line['usage'])) calls.set(line['id'], line as unknown as RunningCall);
-    else calls.delete(line['id']);
+    const { id, call, billing, usage } = line as unknown as JournalLine;
+    if (Array.isArray(usage)) calls.set(id, { call: { ...call, ...billing }, usage });
+    else calls.delete(id);
   }
   rmSync(path);
   return [...calls.values()];

@@ -20,7 +20,7 @@ import { extname, join } from 'node:path';
 import { parseObject } from '../../runtime/json.js';
 import type { Random } from '../../runtime/random.js';
 import type { Clock } from '../../runtime/time/clock.js';
-import { joinOrigins, splitOrigins } from '../calls/call-origin.js';
+import { joinFromSpool, splitForSpool } from '../calls/added-fields.js';
 import type { CallBatch, CallSpool } from '../calls/call-queue.js';
 import {
   RUNNING_SUFFIX,
@@ -155,8 +155,8 @@ export class DiskSpool implements UsageSpool, CallSpool {
   }
 
   saveCalls({ id, records }: CallBatch): boolean {
-    const { plain, origins } = splitOrigins(records);
-    const text = [...plain, ...origins].join('\n');
+    const { plain, added } = splitForSpool(records);
+    const text = [...plain, ...added].join('\n');
     try {
       writeFileSync(this.pathOf(id, UNFINISHED_SUFFIX), text, { mode: 0o600 });
       renameSync(this.pathOf(id, UNFINISHED_SUFFIX), this.pathOf(id, CALLS_SUFFIX));
@@ -209,7 +209,7 @@ export class DiskSpool implements UsageSpool, CallSpool {
     const { records } = batch;
     let saved = this.savedCounts.get(batch) ?? records.length;
     const savedCalls = this.savedCalls.get(batch) ?? 0;
-    const { plain, origins } = splitOrigins((batch.calls ?? []).slice(savedCalls));
+    const { plain, added } = splitForSpool((batch.calls ?? []).slice(savedCalls));
     const calls = plain.map((call) => `${CALL_START}${call}}`);
     const onWritten = (lines: number): void => {
       const own = Math.min(lines, records.length - saved);
@@ -220,7 +220,7 @@ export class DiskSpool implements UsageSpool, CallSpool {
       const descriptor = this.descriptorOf(batch);
       // Probes with one record, so that a disk that is still full does not cost a whole batch.
       if (this.isFailing) write(descriptor, records.slice(saved, saved + 1), onWritten);
-      write(descriptor, [...records.slice(saved), ...calls, ...origins], onWritten);
+      write(descriptor, [...records.slice(saved), ...calls, ...added], onWritten);
     } catch (error) {
       this.savedCounts.set(batch, saved);
       this.fail(error);
@@ -252,7 +252,7 @@ export class DiskSpool implements UsageSpool, CallSpool {
     const plain = parsed.flatMap(({ text, value }) =>
       value && text.startsWith(CALL_START) ? [text.slice(CALL_START.length, -1)] : [],
     );
-    const calls = joinOrigins(plain, lines);
+    const calls = joinFromSpool(plain, lines);
     const since = head?.['refusedSinceMs'];
     const batch: UsageBatch = {
       id,
@@ -273,7 +273,7 @@ export class DiskSpool implements UsageSpool, CallSpool {
     const lines = readFileSync(this.pathOf(id, CALLS_SUFFIX), 'utf8').split('\n');
     const records = lines.filter((line) => parseObject(line) !== undefined);
     if (records.length === 0) this.discard(name);
-    else take?.({ id, records: joinOrigins(records, lines), isInDoubt: true });
+    else take?.({ id, records: joinFromSpool(records, lines), isInDoubt: true });
   }
 
   private descriptorOf({ id, refusedSinceMs }: UsageBatch): number {

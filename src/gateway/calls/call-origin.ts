@@ -1,6 +1,6 @@
 /** What a model call's headers reveal about its client, repository and prompt. All untrusted. */
 import type { IncomingMessage } from 'node:http';
-import type { CallOrigin } from '../../client/calls/call-origin.js';
+import type { CallOrigin } from '../../client/calls/call-record.js';
 import { remoteName, reportedName } from '../../hooks/remote-name.js';
 import { isRecord, parseObject } from '../../runtime/json.js';
 import { codingAgentOf } from '../http/coding-agents.js';

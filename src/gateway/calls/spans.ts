@@ -86,6 +86,7 @@ function operationOf({ kind }: CallRecord, route: string | undefined): string | 
 /** The reason of a denial is left out, because it is free text. */
 function attributesOf(record: CallRecord): Attributes {
   const { outcome, host, microusd } = record;
+  const cacheWrites = (record.cacheWriteTokens ?? 0) + (record.cacheWrite1hTokens ?? 0);
   const colon = host?.lastIndexOf(':');
   return {
     'gen_ai.request.model': record.model,
@@ -93,6 +94,7 @@ function attributesOf(record: CallRecord): Attributes {
     'gen_ai.tool.name': record.tool,
     'gen_ai.usage.input_tokens': record.inputTokens,
     'gen_ai.usage.cache_read.input_tokens': record.cachedTokens,
+    'gen_ai.usage.cache_creation.input_tokens': cacheWrites || undefined,
     'gen_ai.usage.output_tokens': record.outputTokens,
     'server.address': host?.slice(0, colon),
     'server.port': host && Number(host.slice((colon ?? 0) + 1)),

@@ -13,7 +13,14 @@ export interface Charge {
   readonly inputTokens: number;
   /** The part of `inputTokens` that was read from the provider's cache. */
   readonly cachedTokens: number;
+  /** The parts of `inputTokens` that were written to it, for the default lifetime or an hour. */
+  readonly cacheWriteTokens: number;
+  readonly cacheWrite1hTokens: number;
   readonly outputTokens: number;
+  /** Which prices applied: see `Price.tierName`. */
+  readonly tier?: string;
+  /** The part of `microusd` that is for the provider's tools. */
+  readonly toolMicrousd?: number;
   /** The provider reported no final usage. */
   readonly isEstimated: boolean;
   /** The model, tier or a tool has no price of its own, so `microusd` uses an estimated one. */
@@ -123,7 +130,10 @@ function priced(request: ModelRequest, usage: Usage, isEstimated: boolean): Char
   // A provider may report a model under its dated name.
   const priceOf = (model: string) =>
     otherPrices.get(model) ?? otherPrices.get(model.replace(/-\d{8}$/, ''));
-  const charge = chargeOf(price.cost(whole, priceOf), usage, isEstimated);
+  const charge = Object.assign(chargeOf(price.cost(whole, priceOf), usage, isEstimated), {
+    tier: price.tierName(whole, priceOf),
+    toolMicrousd: price.toolCost(whole),
+  });
   return price.isEstimate(whole, priceOf) ? { ...charge, isPriceEstimated: true } : charge;
 }
 
@@ -135,6 +145,8 @@ function chargeOf(microusd: number, usage: Usage, isEstimated: boolean): Charge 
     requests: 1,
     inputTokens: input,
     cachedTokens: usage.cacheRead,
+    cacheWriteTokens: usage.cacheWrite,
+    cacheWrite1hTokens: usage.cacheWrite1h,
     outputTokens: usage.output,
     isEstimated,
   };

@@ -75,6 +75,8 @@ const READS: Reads<typeof apiKeys, ApiKeysState> = {
       .filter((key) => isListed(state, key, storeTimeMs))
       .sort((one, other) => (one.id < other.id ? -1 : 1))
       .slice(0, limit),
+  names: (state, ids) =>
+    ids.flatMap((id) => state.byId.get(id) ?? []).map(({ id, name }) => [id, name] as const),
   createdBy: (state, creator, { storeTimeMs }) =>
     [...state.byId.values()]
       .filter((key) => key.creatorType === 'user' && key.createdBy === creator)

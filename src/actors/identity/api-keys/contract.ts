@@ -38,6 +38,8 @@ export const apiKeys = actor(
     authenticate: read<{ readonly digest: string; readonly allowsExpired: boolean }, KnownKey>(),
     /** Sorted by ID. Omits keys that are revoked, ended by a deprovisioning or long expired. */
     list: read<KeyPage & { readonly user?: string | undefined }, readonly ApiKey[]>(),
+    /** Includes keys that no longer work, until new ones replace them. */
+    names: read<readonly string[], readonly (readonly [id: string, name: string])[]>(),
     /** Working keys that this user created. */
     createdBy: read<string, readonly CreatedCredential[]>(),
     /** Users who have working keys but are not provisioned through SCIM. */

@@ -33,6 +33,7 @@ import {
   type NewCalls,
   type NewTotal,
   namesOf,
+  noMeasures,
   type Reach,
   type Retention,
   SESSION_CALLS_MAX,
@@ -50,11 +51,11 @@ const PAGE_MAX = 500;
 const ERASED_MAX = 100;
 /** The most daily totals: about 120 MB in the index, and as much again in the storage thread. */
 const TOTALS_MAX = 300_000;
-/** Above this, new totals have no repository or client, so that the rest lasts for every call. */
+/** Above this, new totals lack what callers can multiply, so that the rest lasts for every call. */
 const ORIGIN_TOTALS_MAX = 150_000;
-/** What the totals of release 1.0.0 lack. */
-const NO_ORIGIN = { repository: '', client: '' };
-const NO_PROMPTS = { prompts: 0, promptMicrousd: 0 };
+const NO_CALLER_CHOICES = { repository: '', client: '', apiKey: '' };
+/** What the totals of earlier releases can lack. */
+const TOTAL_DEFAULTS = { ...NO_CALLER_CHOICES, tier: '', ...noMeasures() };
 const CHUNK_ID_DIGITS = 12;
 
 export class CallDocuments implements CallStore {
@@ -186,7 +187,7 @@ export class CallDocuments implements CallStore {
     if (this.index !== undefined) return this.index;
     const index = new CallIndex();
     for await (const { body } of this.all(KINDS.total)) {
-      index.setTotal({ ...NO_ORIGIN, ...NO_PROMPTS, ...JSON.parse(body) });
+      index.setTotal({ ...TOTAL_DEFAULTS, ...JSON.parse(body) });
     }
     for await (const { id, body } of this.all(KINDS.records)) {
       index.addRecords(id, JSON.parse(body));
@@ -230,7 +231,7 @@ function sumsWith(
   for (const { promptKeys = [], ...sum } of totals) {
     sum.prompts += promptKeys.filter((prompt) => !isCounted(prompt)).length;
     if (!hasRoom && !index.total(sum)) {
-      Object.assign(sum, NO_ORIGIN);
+      Object.assign(sum, NO_CALLER_CHOICES);
       sum.key = digestOf(namesOf(sum));
     }
     const before = sums.get(sum.day + sum.key) ?? index.total(sum);

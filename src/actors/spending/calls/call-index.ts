@@ -16,6 +16,7 @@ import {
   type SpendQuery,
   type SpendRow,
   type StoredCall,
+  totalField,
   weightOf,
 } from './call-store.js';
 
@@ -105,10 +106,11 @@ export class CallIndex {
       for (const total of totals.values()) {
         seen += 1;
         if (seen % ROWS_PER_TURN === 0) await pause();
-        if (filtered.some((name) => total[name] !== filter[name])) continue;
-        const group = by.map((name) =>
-          name === only?.dimension && !only.values.includes(total[name]) ? null : total[name],
-        );
+        if (filtered.some((name) => total[totalField(name)] !== filter[name])) continue;
+        const group = by.map((name) => {
+          const value = total[totalField(name)];
+          return name === only?.dimension && !only.values.includes(value) ? null : value;
+        });
         const key = JSON.stringify(group);
         const row = groups.get(key) ?? { ...noMeasures(), group };
         groups.set(key, row);

@@ -9,9 +9,24 @@ import { parseNumberedId } from '../../../runtime/numbered-id.js';
 /** The dimensions that a client reports about itself. */
 export const ORIGINS = ['repository', 'client'] as const;
 export type Origin = (typeof ORIGINS)[number];
-export const DIMENSIONS = ['user', 'team', 'agent', 'model', 'provider', ...ORIGINS] as const;
+export const DIMENSIONS = [
+  'user',
+  'team',
+  'agent',
+  'key',
+  'model',
+  'provider',
+  'tier',
+  ...ORIGINS,
+] as const;
 export type Dimension = (typeof DIMENSIONS)[number];
 export type Grouping = Dimension | 'day';
+export type TotalField = Exclude<Grouping, 'key'> | 'apiKey';
+
+/** Where a total has a grouping's value. Its own `key` is something else. */
+export function totalField(name: Grouping): TotalField {
+  return name === 'key' ? 'apiKey' : name;
+}
 
 export const CALL_MEASURES = [
   'calls',
@@ -22,7 +37,14 @@ export const CALL_MEASURES = [
   'estimatedMicrousd',
   'fallbackMicrousd',
 ] as const;
-export const MEASURES = [...CALL_MEASURES, 'prompts', 'promptMicrousd'] as const;
+/** The other amounts that have prices of their own. Totals without a tier lack them. */
+export const BILLING_MEASURES = ['cacheWriteTokens', 'cacheWrite1hTokens', 'toolMicrousd'] as const;
+export const MEASURES = [
+  ...CALL_MEASURES,
+  'prompts',
+  'promptMicrousd',
+  ...BILLING_MEASURES,
+] as const;
 export type Measures = Record<(typeof MEASURES)[number], number>;
 
 export const CALL_FILTERS = [
@@ -53,7 +75,7 @@ export interface StoredCall extends CallFilter {
 }
 
 /** `day` is `YYYY-MM-DD`, and an absent dimension is ''. `key` is a digest of the dimensions. */
-export type DailyTotal = Record<Grouping | 'key', string> & Measures;
+export type DailyTotal = Record<TotalField | 'key', string> & Measures;
 
 export interface NewTotal extends DailyTotal {
   /** Each adds 1 to `prompts`, unless it has been counted. No two totals of a batch share one. */
@@ -157,10 +179,11 @@ export function digestOf(text: string): string {
   return hash('sha256', text, 'base64url').slice(0, KEY_LENGTH);
 }
 
-/** Without a repository and client, it is the text that release 1.0.0 derives `key` from. */
-export function namesOf(total: Record<Dimension, string>): string {
-  const { user, team, agent, model, provider, repository, client } = total;
+/** For a total that an earlier release can have, it is the text that it derives `key` from. */
+export function namesOf(total: Record<Exclude<TotalField, 'day'>, string>): string {
+  const { user, team, agent, model, provider, repository, client, apiKey, tier } = total;
   const names = `${user}\n${team}\n${agent}\n${model}\n${provider}`;
+  if (apiKey + tier !== '') return `${names}\n${repository}\n${client}\n${apiKey}\n${tier}`;
   return repository + client === '' ? names : `${names}\n${repository}\n${client}`;
 }
 
@@ -208,4 +231,7 @@ export function addMeasures(sum: Measures, more: Measures): void {
   sum.fallbackMicrousd += more.fallbackMicrousd;
   sum.prompts += more.prompts;
   sum.promptMicrousd += more.promptMicrousd;
+  sum.cacheWriteTokens += more.cacheWriteTokens;
+  sum.cacheWrite1hTokens += more.cacheWrite1hTokens;
+  sum.toolMicrousd += more.toolMicrousd;
 }

@@ -33,6 +33,7 @@ import {
   type SpendQuery,
   type SpendRow,
   type StoredCall,
+  totalField,
 } from './call-store.js';
 import { TableEviction } from './eviction-tables.js';
 
@@ -41,7 +42,7 @@ const PRUNE_MAX = 5_000;
 
 const columnOf = (name: string): string =>
   `"${name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)}"`;
-const TOTAL_TEXTS = ['day', 'key', ...DIMENSIONS];
+const TOTAL_TEXTS = ['day', 'key', ...DIMENSIONS.map(totalField)];
 const TOTAL_COLUMNS = [...TOTAL_TEXTS, ...MEASURES].map(columnOf).join(', ');
 const TOTAL_FIELDS = [
   ...TOTAL_TEXTS.map((name) => `"${name}" text`),
@@ -61,7 +62,7 @@ function insertCalls(source: string): string {
 
 /**
  * As `insertCalls`, for totals. They are locked in key order, to prevent deadlocks. A document of
- * release 1.0.0 lacks some fields. `newPrompts` is an expression on the total `t`.
+ * an earlier release lacks some fields. `newPrompts` is an expression on the total `t`.
  */
 function addTotals(source: string, newPrompts = '0'): string {
   const sums = MEASURES.map(columnOf).map((name) => `${name} = s.${name} + excluded.${name}`);
@@ -197,14 +198,15 @@ export class CallTables implements CallStore {
 
   async spend({ from, to, by, filter, only, limit }: SpendQuery): Promise<SpendRow[]> {
     const values = new Values();
-    const groups = by.map((name) =>
-      name === only?.dimension
-        ? `CASE WHEN "${name}" = ANY(${values.of(only.values)}::text[]) THEN "${name}" END`
-        : `"${name}"`,
-    );
+    const groups = by.map((name) => {
+      const column = columnOf(totalField(name));
+      if (name !== only?.dimension) return column;
+      return `CASE WHEN ${column} = ANY(${values.of(only.values)}::text[]) THEN ${column} END`;
+    });
     const conditions = [`day BETWEEN ${values.of(from)} AND ${values.of(to)}`];
     for (const name of DIMENSIONS) {
-      if (filter[name] !== undefined) conditions.push(`"${name}" = ${values.of(filter[name])}`);
+      if (filter[name] === undefined) continue;
+      conditions.push(`${columnOf(totalField(name))} = ${values.of(filter[name])}`);
     }
     const sums = MEASURES.map((name) => `sum(${columnOf(name)})`);
     const query = `

@@ -1,10 +1,11 @@
 /** The tables and CSV of `halo spend` and `halo calls`. */
+import { ADDED_FIELDS } from '../../../client/calls/added-fields.js';
 import { type Column, factsText, printable, tableText } from '../../../command-line/console.js';
 import { numberText } from '../../../command-line/progress-line.js';
 import type { Received } from '../../../command-line/read-response.js';
 import { csvLine } from '../../../runtime/text/csv.js';
 import { dollarsText } from '../budgets/dollars.js';
-import { CALL_MEASURES, ORIGINS } from './call-store.js';
+import { BILLING_MEASURES, CALL_MEASURES } from './call-store.js';
 import { call, type callReach, type spendReport } from './schemas.js';
 
 export type ShownCall = Received<typeof call>;
@@ -12,8 +13,10 @@ type Report = Received<typeof spendReport>;
 type Item = Report['items'][number];
 
 const CENT = 10_000;
+const DOLLAR = 1_000_000;
+const KEY_END_LENGTH = 6;
 /** Scripts rely on the columns, so the fields that came after release 1.0.0 are only in JSON. */
-const OMITTED_FIELDS = ['calls', 'promptId', ...ORIGINS];
+const OMITTED_FIELDS = ['calls', ...ADDED_FIELDS.flatMap(({ names }) => names)];
 const CALL_FIELDS = Object.keys(call.schema).filter((name) => !OMITTED_FIELDS.includes(name));
 const PROMPT_FIELDS = ['prompts', 'promptMicrousd', 'microusdPerPrompt', 'cachedShare'];
 const PROMPT_COLUMNS: readonly Column<Item>[] = [
@@ -24,6 +27,32 @@ const PROMPT_COLUMNS: readonly Column<Item>[] = [
       each === undefined ? '-' : markedCost(each, estimatedMicrousd > 0),
   },
 ];
+
+const USAGE_COLUMNS: readonly Column<Item>[] = [
+  { heading: 'CALLS', value: ({ calls }) => numberText(calls) },
+  { heading: 'INPUT', value: ({ inputTokens }) => numberText(inputTokens) },
+  {
+    heading: 'CACHED',
+    value: (item) => `${Math.round((100 * item.cachedTokens) / (item.inputTokens || 1))}%`,
+  },
+  { heading: 'OUTPUT', value: ({ outputTokens }) => numberText(outputTokens) },
+];
+/** One column for each price. A row without a tier is from a release that did not count writes. */
+const PRICED_COLUMNS: readonly Column<Item>[] = [
+  { heading: 'UNCACHED', value: (item) => numberText(uncachedTokens(item)) },
+  { heading: 'READ', value: ({ cachedTokens }) => numberText(cachedTokens) },
+  { heading: 'WRITE', value: ({ tier, cacheWriteTokens: n = 0 }) => (tier ? numberText(n) : '?') },
+  {
+    heading: 'WRITE 1H',
+    value: ({ tier, cacheWrite1hTokens: n = 0 }) => (tier ? numberText(n) : '?'),
+  },
+  { heading: 'OUTPUT', value: ({ outputTokens }) => numberText(outputTokens) },
+];
+
+function uncachedTokens(item: Item): number {
+  const { inputTokens, cachedTokens, cacheWriteTokens = 0, cacheWrite1hTokens = 0 } = item;
+  return inputTokens - cachedTokens - cacheWriteTokens - cacheWrite1hTokens;
+}
 
 const fieldOf = (row: object, name: string): unknown => (row as Record<string, unknown>)[name];
 
@@ -43,36 +72,48 @@ function markedCost(microusd: number, isEstimated: boolean | undefined): string 
   return (isEstimated ? '~' : '') + cost(microusd);
 }
 
+/** Newer columns come last, so that the others keep their positions. */
 export function spendCsv({ items, total }: Report, by: readonly string[]): string {
-  const names = [...by, ...CALL_MEASURES, ...(total.prompts === undefined ? [] : PROMPT_FIELDS)];
-  return csvLine(names) + items.map((item) => csvRow(item, names)).join('');
+  const names = [
+    ...by,
+    ...CALL_MEASURES,
+    ...(total.prompts === undefined ? [] : PROMPT_FIELDS),
+    ...BILLING_MEASURES,
+    'usd',
+    ...(by.includes('key') ? ['keyName'] : []),
+  ];
+  const rows = items.map((item) => csvRow({ ...item, usd: item.microusd / DOLLAR }, names));
+  return csvLine(names) + rows.join('');
+}
+
+function groupColumn(name: string): Column<Item> {
+  const value = (item: Item): string =>
+    (name === 'key' ? keyText(item) : undefined) ?? String(fieldOf(item, name) ?? '-');
+  return { heading: name.toUpperCase(), value };
+}
+
+/** Names are not unique, and a whole ID would fill half of a terminal. */
+function keyText({ key = '', keyName }: Item): string | undefined {
+  return keyName && `${keyName} (…${key.slice(-KEY_END_LENGTH)})`;
 }
 
 export function spendText({ from, to, zone, items, total }: Report, by: readonly string[]): string {
   const period = `from ${from} to ${to} (${printable(zone)})`;
   if (items.length === 0) return `No spend ${period}.\n`;
   const columns: Column<Item>[] = [
-    ...by.map((name) => ({
-      heading: name.toUpperCase(),
-      value: (item: Item) => String(fieldOf(item, name) ?? '-'),
-    })),
+    ...by.map(groupColumn),
     { heading: 'COST', value: (item) => markedCost(item.microusd, item.estimatedMicrousd > 0) },
     ...(total.prompts === undefined ? [] : PROMPT_COLUMNS),
-    { heading: 'CALLS', value: ({ calls }) => numberText(calls) },
-    { heading: 'INPUT', value: ({ inputTokens }) => numberText(inputTokens) },
-    {
-      heading: 'CACHED',
-      value: (item) => `${Math.round((100 * item.cachedTokens) / (item.inputTokens || 1))}%`,
-    },
-    { heading: 'OUTPUT', value: ({ outputTokens }) => numberText(outputTokens) },
+    ...(by.includes('tier') ? PRICED_COLUMNS : USAGE_COLUMNS),
   ];
-  const { microusd, estimatedMicrousd, fallbackMicrousd } = total;
+  const { microusd, estimatedMicrousd, fallbackMicrousd, toolMicrousd = 0 } = total;
   const repositories = new Set(items.flatMap(({ repository }) => repository ?? []));
   const isUnnamed = repositories.size === 1 && repositories.has('other');
   const lines = [
     `Total: ${cost(microusd)} ${period}.`,
     estimatedMicrousd > 0 && `${cost(estimatedMicrousd)} is estimated (~).`,
     fallbackMicrousd > 0 && `${cost(fallbackMicrousd)} is at a fallback price.`,
+    toolMicrousd > 0 && by.includes('tier') && `${cost(toolMicrousd)} is for providers’ tools.`,
     isUnnamed && 'To name repositories, list their organizations in repositories.yaml.',
   ];
   return `${tableText(columns, items)}${lines.filter(Boolean).join(' ')}\n`;

@@ -32,6 +32,7 @@ const FOLLOW_OVERLAP_MS = 30_000;
 const FOLLOW_MAX = 10_000;
 const FOLLOW_BOUNDS = { minMs: 100, maxMs: 24 * 3_600_000 };
 const CSV = { name: 'csv', help: 'Print CSV' };
+const KEY_FILTER = { name: 'key', value: 'ID', help: 'Only the API key with this ID' };
 
 const filterOption = (name: string) => ({ name, value: 'NAME', help: `Only this ${name}` });
 
@@ -59,12 +60,12 @@ function rangeOf(given: GivenOptions<string>): Query {
 
 const SPEND: CommandSpec = {
   usage: 'spend',
-  description: 'Report spend on models by user, team, model, repository, client, day and more',
+  description: 'Report spend on models by user, team, key, model, repository, client, day and more',
   options: [
     { name: 'by', value: 'LIST', help: `Group by any of ${GROUPINGS.join(', ')} (default user)` },
     { name: 'since', value: 'DAY', help: 'The first day, or a number of days (default 30d)' },
     { name: 'until', value: 'DAY', help: 'The last day (default: today)' },
-    ...DIMENSIONS.map(filterOption),
+    ...DIMENSIONS.map((name) => (name === 'key' ? KEY_FILTER : filterOption(name))),
     CSV,
   ],
   prepare: ({ given }) => {

@@ -19,9 +19,10 @@ import {
   yesOrNo,
 } from '../../../http/schema/schema.js';
 import type { Ask } from '../../../runtime/actors/contract.js';
+import { apiKeys } from '../../identity/api-keys/contract.js';
 import { budgetProblems } from '../budgets/problems.js';
 import { type CallPosition, DIMENSIONS, type Grouping, TOTALS_DAYS } from './call-store.js';
-import { calls, type RecordedCall } from './contract.js';
+import { calls, type RecordedCall, type SpendReport } from './contract.js';
 import { callProblems } from './problems.js';
 import {
   call,
@@ -78,6 +79,12 @@ const addCalls = defineRoute({
             'the batch, instead of skipping those records.',
         ),
       ),
+      hasBilling: optional(
+        yesOrNo(
+          'Set it if a record has `key`, `tier`, `toolMicrousd` or a count of cache writes, for ' +
+            'the same reason with release 1.1.',
+        ),
+      ),
       records: listOf(asGiven(sentCall), 1, CALL_RECORDS_MAX),
     }),
     example: {
@@ -115,7 +122,7 @@ const BY_TIME: CursorFormat<CallPosition> = {
 };
 const pages = paging('Calls', BY_TIME);
 
-const { user: _, provider, repository, client, ...shared } = dimensions;
+const { user: _, key, provider, tier, repository, client, ...shared } = dimensions;
 
 /** The differences between a route for all users and its `/me` variant for the signed-in user. */
 function scopeOf(isOwn: boolean) {
@@ -149,6 +156,17 @@ export function teamSpendRoute(requireLead: RequireLead): Route {
   return getSpend({ ...scopeOf(false), ...names, callers }, requireLead);
 }
 
+async function withKeyNames(report: SpendReport, ask: Ask): Promise<SpendReport> {
+  const ids = new Set(report.items.flatMap((item) => item.key ?? []));
+  if (ids.size === 0) return report;
+  const names = new Map(await ask(apiKeys).names([...ids]));
+  const items = report.items.map((item) => {
+    const keyName = names.get(item.key ?? '');
+    return keyName === undefined ? item : { ...item, keyName };
+  });
+  return { ...report, items };
+}
+
 const getSpend = (scope: Scope, requireLead?: RequireLead): Route =>
   defineRoute({
     operationId: `get${scope.id}Spend`,
@@ -171,7 +189,9 @@ const getSpend = (scope: Scope, requireLead?: RequireLead): Route =>
         integerBetween(1, TOP_MAX, 'Keeps the costliest values of the first dimension in `by`.'),
       ),
       ...scope.filters,
+      key,
       provider,
+      tier,
       repository,
       client,
     }),
@@ -187,7 +207,7 @@ const getSpend = (scope: Scope, requireLead?: RequireLead): Route =>
       await requireLead?.(ask, caller, given.team ?? '');
       const groups = [...new Set(by?.split(','))] as Grouping[];
       const request = { from, to, days, top, by: groups, filter: scope.limited(given, caller) };
-      return { status: 200, body: await ask(calls).spend(request) };
+      return { status: 200, body: await withKeyNames(await ask(calls).spend(request), ask) };
     },
   });
 

@@ -23,6 +23,11 @@ export const LISTED_COMMAND_MAX = 2_000;
 const AMOUNT_MAX = 1e11;
 const amount = (description: string) => optional(integerBetween(0, AMOUNT_MAX, description));
 
+const INPUT = 'Input tokens, including those read from or written to the provider’s cache.';
+const CACHE_WRITE = 'Input tokens that were written to the cache for its default lifetime.';
+const CACHE_WRITE_1H = 'Input tokens that were written to the cache for an hour.';
+const TOOL_FEES = 'The part of the cost that is for the provider’s tools, such as web search.';
+
 export const date = (description: string): Struct<string, Leaf> =>
   textLike(/^\d{4}-\d{2}-\d{2}$/, 'a date such as 2026-01-31', description);
 
@@ -30,8 +35,10 @@ export const dimensions = {
   user: optional(name('The user, or the user whom the agent acts for.')),
   team: optional(name('The paying team.')),
   agent: optional(name('The agent.')),
+  key: optional(name('The ID of the caller’s API key.')),
   model: optional(name('The model, as `gateway.yaml` names it.')),
   provider: optional(name('The model provider.')),
+  tier: optional(name('Which of the model’s prices applied, such as `standard` or `fast`.')),
   repository: optional(name('Such as `github.com/acme/shop`, or `other`. Untrusted.')),
   client: optional(name('The coding agent’s version, such as `codex/0.177.3`. Untrusted.')),
 };
@@ -53,10 +60,13 @@ export const sentCall = fields({
   budget: optional(name('The budget that was full.')),
   subject: optional(name('The subject of that budget.')),
   kill: optional(name('The kill that stopped the call, as KIND:ID.')),
-  inputTokens: amount('Input tokens, including cached ones.'),
+  inputTokens: amount(INPUT),
   cachedTokens: amount('Input tokens that were read from the provider’s cache.'),
+  cacheWriteTokens: amount(CACHE_WRITE),
+  cacheWrite1hTokens: amount(CACHE_WRITE_1H),
   outputTokens: amount('Output tokens.'),
   microusd: amount('The cost in millionths of a US dollar.'),
+  toolMicrousd: amount(TOOL_FEES),
   estimated: optional(yesOrNo('The provider reported no final usage, or a price is estimated.')),
   fallback: optional(yesOrNo('The model is charged at the fallback price.')),
   durationMs: amount('The duration of the call.'),
@@ -100,12 +110,15 @@ export const callReach = fields({
 
 const measures = {
   calls: count('Model calls that used tokens.'),
-  inputTokens: count('Input tokens, including cached ones.'),
+  inputTokens: count(INPUT),
   cachedTokens: count('Input tokens that were read from the provider’s cache.'),
   outputTokens: count('Output tokens.'),
   microusd: count('The cost in millionths of a US dollar.'),
   estimatedMicrousd: count('The part of the cost whose usage or price is estimated.'),
   fallbackMicrousd: count('The part of the cost that used a fallback price.'),
+  cacheWriteTokens: optional(count(CACHE_WRITE)),
+  cacheWrite1hTokens: optional(count(CACHE_WRITE_1H)),
+  toolMicrousd: optional(count(TOOL_FEES)),
   prompts: optional(
     count('Prompts that began here. Only by repository or client, as are the next.'),
   ),
@@ -122,6 +135,7 @@ export const spendReport = fields({
     fields({
       day: optional(date('The day.')),
       ...dimensions,
+      keyName: optional(name('The name of the API key, unless it has been forgotten.')),
       other: optional(yesOrNo('The item sums the values that `top` left out.')),
       ...measures,
     }),

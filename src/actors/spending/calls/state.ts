@@ -36,9 +36,9 @@ export function dailyTotals(records: readonly RecordedCall[], days: Days): NewTo
   for (const call of records) {
     if (!isBilled(call)) continue;
     const { user = '', team = '', agent = '', model = '', provider = '' } = call;
-    const { repository = '', client = '', microusd = 0 } = call;
+    const { repository = '', client = '', key: apiKey = '', tier = '', microusd = 0 } = call;
     const day = days.at(call.atMs);
-    const dimensions = { user, team, agent, model, provider, repository, client };
+    const dimensions = { user, team, agent, model, provider, repository, client, apiKey, tier };
     const names = namesOf(dimensions);
     let total = totals.get(day + names);
     if (total === undefined) {
@@ -54,8 +54,11 @@ export function dailyTotals(records: readonly RecordedCall[], days: Days): NewTo
     total.calls += call.kind === 'total' ? (call.calls ?? 1) : 1;
     total.inputTokens += call.inputTokens ?? 0;
     total.cachedTokens += call.cachedTokens ?? 0;
+    total.cacheWriteTokens += call.cacheWriteTokens ?? 0;
+    total.cacheWrite1hTokens += call.cacheWrite1hTokens ?? 0;
     total.outputTokens += call.outputTokens ?? 0;
     total.microusd += microusd;
+    total.toolMicrousd += call.toolMicrousd ?? 0;
     if (call.estimated) total.estimatedMicrousd += microusd;
     if (call.fallback) total.fallbackMicrousd += microusd;
   }

@@ -98,6 +98,7 @@ function columnsOf(isOwn: boolean, isTimeline: boolean): Column<ActivityCall>[] 
 function OneCall({ call, isOwn }: { readonly call: ActivityCall; readonly isOwn: boolean }): VNode {
   const { may } = useSession();
   const { device, gateway, inputTokens, cachedTokens = 0, outputTokens, firstByteMs } = call;
+  const cacheWrites = (call.cacheWriteTokens ?? 0) + (call.cacheWrite1hTokens ?? 0);
   const linked = (list: string, id: string | undefined) =>
     id && (may('viewer') ? <a href={path`/console/${list}/${id}`}>{id}</a> : id);
   return (
@@ -120,13 +121,16 @@ function OneCall({ call, isOwn }: { readonly call: ActivityCall; readonly isOwn:
             Provider: call.provider,
             'Provider’s status': call.status,
             Cost: costOf(call),
+            'Price tier': call.tier,
             Input: inputTokens
               ? `${counted(inputTokens, 'token')}, ${cachedTokens.toLocaleString('en-US')} cached`
               : undefined,
+            'Cache writes': cacheWrites > 0 && counted(cacheWrites, 'token'),
             Output: outputTokens ? counted(outputTokens, 'token') : undefined,
             'First byte': firstByteMs !== undefined && seconds(firstByteMs),
             Duration: call.durationMs !== undefined && seconds(call.durationMs),
             Device: linked('devices', device),
+            'API key': call.key,
             Gateway: gateway,
             'Allowed by': !call.reason && !!call.decision && <CauseLinks call={call} />,
           }}

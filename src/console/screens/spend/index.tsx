@@ -19,6 +19,7 @@ import {
   dollars,
   markedDollars,
   nameOf,
+  nounOf,
   type SpendItem,
   shortCount,
   useSpend,
@@ -34,15 +35,17 @@ const PERIODS: Choices = [
 ];
 const GROUPINGS: Choices = DIMENSIONS.map((name) => [
   name === 'user' ? '' : name,
-  sentenceCase(name),
+  sentenceCase(nounOf(name)),
 ]);
 /** Selecting a row shows its spend by this dimension. */
 const DRILL_DOWN: Readonly<Record<Dimension, Dimension>> = {
   user: 'model',
   team: 'user',
   agent: 'model',
+  key: 'model',
   model: 'user',
   provider: 'model',
+  tier: 'model',
   repository: 'user',
   client: 'user',
 };
@@ -51,6 +54,18 @@ const TOKEN_COLUMNS: readonly Column<SpendItem>[] = [
   ['Input tokens', ({ inputTokens }) => shortCount(inputTokens), 'number'],
   ['Cached', cacheHitRate, 'number'],
   ['Output tokens', ({ outputTokens }) => shortCount(outputTokens), 'number'],
+];
+const WRITE_COLUMNS: readonly Column<SpendItem>[] = [
+  [
+    'Cache writes',
+    ({ tier, cacheWriteTokens = 0 }) => tier && shortCount(cacheWriteTokens),
+    'number',
+  ],
+  [
+    '1-hour writes',
+    ({ tier, cacheWrite1hTokens = 0 }) => tier && shortCount(cacheWrite1hTokens),
+    'number',
+  ],
 ];
 const PROMPT_COLUMNS: readonly Column<SpendItem>[] = [
   ['Prompts', ({ prompts = 0 }) => prompts.toLocaleString('en-US'), 'number'],
@@ -109,24 +124,25 @@ function Ranking({ report, by }: { readonly report: SpendReport; readonly by: Di
         <span class="muted">{nameOf(item, by)}</span>
       ) : (
         <a href={changedUrl({ [by]: item[by], by: DRILL_DOWN[by].replace('user', '') })}>
-          {item[by]}
+          {nameOf(item, by)}
         </a>
       )}
     </Named>
   );
   // A prompt can use several models, and counts only for the first.
-  const hasPrompts = total.prompts !== undefined && by !== 'model' && by !== 'provider';
+  const hasPrompts = total.prompts !== undefined && !['model', 'provider', 'tier'].includes(by);
   const columns: Column<SpendItem>[] = [
-    [sentenceCase(by), nameCell],
+    [sentenceCase(nounOf(by)), nameCell],
     ['Spend', markedDollars, 'number'],
     ['Share', (item) => `${percent(item).toFixed(1)}%`, 'number'],
     ['Calls', ({ calls }) => calls.toLocaleString('en-US'), 'number'],
     ...(hasPrompts ? PROMPT_COLUMNS : TOKEN_COLUMNS),
+    ...(by === 'tier' ? WRITE_COLUMNS : []),
   ];
   const keyOf = (item: SpendItem): string => `${item.other} ${item[by]}`;
   return (
     <div class="rows">
-      <Rows label={`Spend by ${by}`} columns={columns} keyOf={keyOf} rows={items} />
+      <Rows label={`Spend by ${nounOf(by)}`} columns={columns} keyOf={keyOf} rows={items} />
     </div>
   );
 }
@@ -155,6 +171,8 @@ async function exported(filter: Query, by: Dimension): Promise<Blob> {
   const counts = ['calls', 'input_tokens', 'cached_tokens', 'output_tokens'];
   const hasPrompts = total.prompts !== undefined;
   if (hasPrompts) counts.push('prompts', 'usd_per_prompt', 'cached_share');
+  counts.push('cache_write_tokens', 'cache_write_1h_tokens', 'tool_usd');
+  if (by === 'key') counts.push('key_name');
   const rows = items.map((item) => [
     from,
     to,
@@ -165,6 +183,10 @@ async function exported(filter: Query, by: Dimension): Promise<Blob> {
     item.cachedTokens,
     item.outputTokens,
     ...(hasPrompts ? promptCells(item) : []),
+    item.cacheWriteTokens ?? 0,
+    item.cacheWrite1hTokens ?? 0,
+    (item.toolMicrousd ?? 0) / 1e6,
+    ...(by === 'key' ? [item.keyName ?? ''] : []),
   ]);
   return csv([['from', 'to', by, 'usd', 'estimated_usd', 'fallback_usd', ...counts], ...rows]);
 }
@@ -175,13 +197,12 @@ export function SpendScreen(): VNode {
   const by = DIMENSIONS.find((name) => name === query.by) ?? 'user';
   const chosen = DIMENSIONS.filter((name) => query[name]);
   const names = Object.fromEntries(chosen.map((name) => [name, query[name]]));
+  const { user, team, agent, model } = names;
   const filter = { ...names, ...(days === 'custom' ? { from, to } : { days }) };
   const ranking = useSpend({ filter }, { by, top: PAGE_ROWS });
   const actions = (
     <>
-      <ActivityLink
-        filter={{ ...names, provider: undefined, repository: undefined, client: undefined }}
-      />
+      <ActivityLink filter={{ user, team, agent, model }} />
       <DownloadButton name={`spend-by-${by}.csv`} load={() => exported(filter, by)}>
         Export CSV
       </DownloadButton>
@@ -201,14 +222,15 @@ export function SpendScreen(): VNode {
           {days === 'custom' && <TextFilter name="to" label="To" type="date" />}
           {chosen.map((name) => (
             <a key={name} class="button chosen" href={changedUrl({ [name]: undefined })}>
-              {sentenceCase(name)}: {query[name]} ×<span class="unseen"> (remove this filter)</span>
+              {sentenceCase(nounOf(name))}: {query[name]} ×
+              <span class="unseen"> (remove this filter)</span>
             </a>
           ))}
         </div>
         <DailySpend scope={{ filter }} by={by} />
       </Card>
       {ranking.data?.items.length !== 0 && ranking.error?.status !== 422 && (
-        <Card title={`By ${by}`}>
+        <Card title={`By ${nounOf(by)}`}>
           <View of={ranking} isFixed>
             {(report) => <Ranking report={report} by={by} />}
           </View>

@@ -8,8 +8,10 @@ export const DIMENSIONS = [
   'user',
   'team',
   'agent',
+  'key',
   'model',
   'provider',
+  'tier',
   'repository',
   'client',
 ] as const;
@@ -36,7 +38,14 @@ export function useSpend({ filter, isOwn, isLed }: Scope, query: Query): Resourc
 }
 
 export function nameOf(item: SpendItem, by: Dimension): string {
-  return item.other ? 'Others' : (item[by] ?? `No ${by}`);
+  if (item.other) return 'Others';
+  // Names are not unique, so the end of the ID tells keys apart.
+  if (by === 'key' && item.keyName) return `${item.keyName} (…${item.key?.slice(-6)})`;
+  return item[by] ?? `No ${nounOf(by)}`;
+}
+
+export function nounOf(by: Dimension): string {
+  return by === 'key' ? 'API key' : by;
 }
 
 export function dollars(microusd: number): string {

@@ -43,6 +43,11 @@ onEachBackend('a report equals the sum of its calls', WANTED, async ({ ask }, _,
       model: pick('mini', 'large'),
       atMs: NOW_MS - pick(0, 1, 40) * DAY_MS,
       microusd: pick(1, 77, 3e9),
+      key: pick('key_1', HOSTILE, undefined),
+      tier: pick('standard', 'fast'),
+      cacheWriteTokens: 3,
+      cacheWrite1hTokens: 1,
+      toolMicrousd: 1,
       estimated: pick(true, false),
       fallback: pick(true, false),
     }),
@@ -58,11 +63,19 @@ onEachBackend('a report equals the sum of its calls', WANTED, async ({ ask }, _,
       calls: own.length,
       inputTokens: 10 * own.length,
       cachedTokens: 4 * own.length,
+      cacheWriteTokens: 3 * own.length,
+      cacheWrite1hTokens: own.length,
+      toolMicrousd: own.length,
       outputTokens: 2 * own.length,
       microusd: sum(own),
       estimatedMicrousd: sum(own.filter((one) => one.estimated)),
       fallbackMicrousd: sum(own.filter((one) => one.fallback)),
     });
+  }
+  const fast = await ask(calls).spend({ ...RANGE, by: ['key'], filter: { tier: 'fast' } });
+  t.equal(fast.items.length, 3);
+  for (const { key, microusd } of fast.items) {
+    t.equal(microusd, sum(records.filter((one) => one.key === key && one.tier === 'fast')));
   }
   const costs = all.items.map(({ microusd }) => microusd);
   t.strictSame(

@@ -79,9 +79,9 @@ t.test('halo spend shows the cost per prompt by repository and client', async (t
   t.match(table, /\nother +codex\/1.2.3 +\$0.00007 +1 +\$0.00007 +1 /);
   t.match(table, /repositories\.yaml/);
   const [names, row] = (await spend('--client', 'codex/1.2.3', '--csv')).split(/\r?\n/);
-  t.match(names, /,"prompts","promptMicrousd","microusdPerPrompt","cachedShare"$/);
-  t.equal(row, '"bob",1,0,0,0,70,0,0,1,70,70,""');
-  t.match(await spend('--csv'), /,"fallbackMicrousd"\r?\n/, 'other reports keep their columns');
+  t.match(names, /Microusd","prompts","promptMicrousd","microusdPerPrompt","cachedShare",/);
+  t.equal(row, '"bob",1,0,0,0,70,0,0,1,70,70,"",0,0,0,0.00007');
+  t.match(await spend('--csv'), /,"fallbackMicrousd","cacheWrite/, 'newer columns come last');
 });
 
 /** Sends enough records that the earlier ones move into a block on disk. */

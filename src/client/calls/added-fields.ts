@@ -1,0 +1,81 @@
+/**
+ * The fields that later releases added to call records. An earlier server skips a record that has
+ * them, so they are removed for such a server, and spooled on lines that its gateways ignore.
+ */
+import { parseObject } from '../../runtime/json.js';
+
+export interface AddedFields {
+  /** The field of a batch that makes an earlier server reject it, instead of skipping records. */
+  readonly flag: string;
+  readonly names: readonly string[];
+  /** Inside a JSON string the quotes are escaped, so only the fields themselves match. */
+  readonly pattern: RegExp;
+  /** Makes a spooled line invalid JSON. */
+  readonly lineStart: string;
+}
+
+function added(flag: string, lineStart: string, names: readonly string[]): AddedFields {
+  return { flag, names, lineStart, pattern: new RegExp(`"(?:${names.join('|')})":`) };
+}
+
+/** Unknown to release 1.1. */
+export const BILLING_FIELDS = added('hasBilling', '*', [
+  'key',
+  'tier',
+  'cacheWriteTokens',
+  'cacheWrite1hTokens',
+  'toolMicrousd',
+]);
+/** Unknown to release 1.0. */
+export const ORIGIN_FIELDS = added('hasOrigins', '+', ['repository', 'client', 'promptId']);
+/** Newest first. */
+export const ADDED_FIELDS = [BILLING_FIELDS, ORIGIN_FIELDS];
+
+/** The record without these fields, and the fields that it had. */
+export function splitRecord(record: object, { names }: AddedFields): [rest: object, added: object] {
+  const rest: Record<string, unknown> = {};
+  const fields: Record<string, unknown> = {};
+  for (const [name, value] of Object.entries(record)) {
+    (names.includes(name) ? fields : rest)[name] = value;
+  }
+  return [rest, fields];
+}
+
+/** Records are serialized as JSON, here and below. */
+export function withoutFields(record: string, fields: AddedFields): string {
+  if (!fields.pattern.test(record)) return record;
+  return JSON.stringify(splitRecord(parseObject(record) ?? {}, fields)[0]);
+}
+
+/** The records as release 1.0 knows them, and lines with their other fields. */
+export function splitForSpool(records: readonly string[]): { plain: string[]; added: string[] } {
+  const added: string[] = [];
+  const plain = records.map((record) => {
+    const present = ADDED_FIELDS.filter(({ pattern }) => pattern.test(record));
+    if (present.length === 0) return record;
+    const call = parseObject(record) ?? {};
+    let rest: object = call;
+    for (const fields of present) {
+      const [others, own] = splitRecord(rest, fields);
+      added.push(fields.lineStart + JSON.stringify({ requestId: call['requestId'], ...own }));
+      rest = others;
+    }
+    return JSON.stringify(rest);
+  });
+  return { plain, added };
+}
+
+/** Reverses `splitForSpool`, with the fields that are among these lines of a file. */
+export function joinFromSpool(plain: readonly string[], lines: readonly string[]): string[] {
+  const added = new Map<unknown, object>();
+  for (const line of lines) {
+    const isAdded = ADDED_FIELDS.some(({ lineStart }) => line.startsWith(lineStart));
+    const fields = isAdded && parseObject(line.slice(1));
+    if (fields) added.set(fields['requestId'], { ...added.get(fields['requestId']), ...fields });
+  }
+  return plain.map((record) => {
+    const call = added.size > 0 && parseObject(record);
+    const fields = call && added.get(call['requestId']);
+    return fields ? JSON.stringify({ ...call, ...fields }) : record;
+  });
+}
