@@ -60,6 +60,7 @@ t.test('every documented command exists, with options that its help lists', asyn
         'session',
         'policy',
         'command',
+        'connection',
         'exp',
         'fleet',
         'key',

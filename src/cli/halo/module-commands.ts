@@ -15,6 +15,7 @@ import { EXP_COMMANDS } from '../../actors/control/releases/commands.js';
 import { TOKEN_COMMANDS } from '../../actors/identity/agents/commands.js';
 import { TEAMS_COMMAND } from '../../actors/identity/agents/teams-command.js';
 import { KEY_COMMANDS } from '../../actors/identity/api-keys/commands.js';
+import { CONNECTION_COMMANDS } from '../../actors/identity/connections/commands.js';
 import { DEVICE_COMMANDS, ENROLL_TOKEN_COMMAND } from '../../actors/identity/devices/commands.js';
 import { USER_COMMANDS } from '../../actors/identity/directory/commands.js';
 import { FLEET_COMMANDS } from '../../actors/identity/fleet/commands.js';
@@ -50,6 +51,7 @@ export const MODULE_COMMANDS: Readonly<
 > = {
   devices: [DEVICE_COMMANDS, ENROLL_TOKEN_COMMAND],
   'api-keys': [KEY_COMMANDS],
+  connections: [CONNECTION_COMMANDS],
   fleet: [FLEET_COMMANDS, PROFILE_COMMANDS],
   directory: [USER_COMMANDS],
   sessions: [LOGIN_LINK_COMMAND, SESSION_COMMANDS],
@@ -67,7 +69,6 @@ export const MODULE_COMMANDS: Readonly<
   'audit-export': [],
   retention: [],
   catalog: [],
-  connections: [],
   limiter: [],
   reports: [],
 };

@@ -37,10 +37,7 @@ export async function connectCommand(
       throw new Error('this Halos server is too old for connections');
     });
   if (name === undefined) {
-    const rows = items.map(({ server, status }): [string, string] => [
-      server,
-      STATUS_TEXTS[status],
-    ]);
+    const rows = items.map((one): [string, string] => [one.server, statusText(one)]);
     console.out(rows.length === 0 ? 'No MCP server needs your login.\n' : factsText(rows));
     return EXIT_DONE;
   }
@@ -51,11 +48,20 @@ export async function connectCommand(
       names ? `the server must be one of ${names}` : 'no MCP server needs a login',
     );
   }
-  const intro =
-    found.status === 'connected' ? `${name} is connected. Manage it` : `Connect ${name}`;
-  console.out(`${printable(`${intro} at ${found.page}`)}\n`);
+  console.out(`${printable(`${introOf(found)} at ${found.page}`)}\n`);
   if (!given.on('print')) openBrowser(found.page, console, host);
   return EXIT_DONE;
+}
+
+function statusText({ server, status, renewalError }: Connection): string {
+  if (status !== 'ended') return STATUS_TEXTS[status];
+  const cause = renewalError ? `renewal was rejected (${renewalError})` : STATUS_TEXTS.ended;
+  return `${cause}; to connect again, run \`halod connect ${server}\``;
+}
+
+function introOf({ server, status, renewalError }: Connection): string {
+  if (renewalError) return `Renewal was rejected (${renewalError}). Connect ${server} again`;
+  return status === 'connected' ? `${server} is connected. Manage it` : `Connect ${server}`;
 }
 
 /** A failure is ignored, because the link has been printed. */

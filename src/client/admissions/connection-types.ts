@@ -44,6 +44,8 @@ export interface ConnectionAccess {
   readonly token?: UserToken;
   /** With `unavailable` and `misconfigured`: a clause for the error message. */
   readonly reason?: string;
+  /** With `unavailable`: the issuer rejected the refresh, so the user should connect again. */
+  readonly renewalRejected?: boolean;
 }
 
 export interface CallerConnection extends ConnectionAccess {

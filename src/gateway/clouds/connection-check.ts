@@ -71,7 +71,9 @@ export function checkConnections(
   };
   const ofServer = async (server: GatewayConfig['mcp']['servers'][number]): Promise<Finding> => {
     if ('auth' in server) {
-      const detail = `It acts as each user. To test it, run \`halod connect ${server.name}\`.`;
+      const detail =
+        'It acts as each user. To test its sign-in and see the scopes that it requests, run ' +
+        `\`halo connection check ${server.name}\`.`;
       return { name: server.name, result: 'unsure', detail };
     }
     const path = new URL(server.url).pathname.endsWith('/') ? '/' : '';

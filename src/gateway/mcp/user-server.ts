@@ -149,7 +149,8 @@ export class UserServer {
     const advice = adviceFor(server, connection);
     // A client with a real session keeps its tools, and can simply try again.
     if (connection.status === 'unavailable' && !needsPlaceholder(call)) {
-      throw new Rejection('provider_unreachable', advice);
+      const code = connection.renewalRejected ? 'connection_required' : 'provider_unreachable';
+      throw new Rejection(code, advice);
     }
     if (call.request.method === 'GET') return this.listen(call, connection);
     if (call.message?.tool !== undefined) {
@@ -202,7 +203,8 @@ function rejectedSession({ revision }: UserToken): string {
 }
 
 /** What the user must do. Throws `Rejection` if connecting would not help. */
-function adviceFor(server: string, { status, reason, page }: CallerConnection): string {
+function adviceFor(server: string, connection: CallerConnection): string {
+  const { status, reason, page, renewalRejected } = connection;
   if (status === 'no_user') {
     const message = `${server} acts as the calling user, but this agent acts for no user.`;
     throw new Rejection('user_required', message);
@@ -210,8 +212,8 @@ function adviceFor(server: string, { status, reason, page }: CallerConnection): 
   if (status === 'misconfigured') {
     throw new Rejection('gateway_misconfigured', `${server} has auth: user, but ${reason}.`);
   }
-  if (status === 'unavailable') {
-    // Some servers report an ended grant with an error that could also be temporary.
+  if (status === 'unavailable' && !renewalRejected) {
+    // Some servers report an ended grant as a server error.
     return (
       `The user is still connected to ${server}, but their token cannot be renewed now: ` +
       `${reason}. If this lasts, ask them to open ${page} and select Connect again.`
@@ -219,9 +221,10 @@ function adviceFor(server: string, { status, reason, page }: CallerConnection): 
   }
   const causes: Partial<Record<CallerConnection['status'], string>> = {
     ended: `The user’s connection to ${server} has ended.`,
+    unavailable: `The renewal of the user’s connection to ${server} was rejected: ${reason}.`,
     rejected: `${server} does not accept the user’s token, even after Halos renewed it.`,
   };
-  const button = status === 'rejected' ? 'Connect again' : 'Connect';
+  const button = status === 'rejected' || renewalRejected ? 'Connect again' : 'Connect';
   return (
     `${causes[status] ?? `The user has not connected their ${server} account yet.`} Ask them to ` +
     `open ${page} and select ${button}, or to run \`halod connect ${server}\`. Then try again.`

@@ -39,6 +39,7 @@ const connection = fields({
   status: word([...CONNECTION_STATUSES], 'Only `connected` has a token.'),
   page: string(),
   reason: optional(string()),
+  renewalRejected: optional(yesOrNo('With `unavailable`: the user should connect again.')),
   token: optional(
     fields({
       url: string(),

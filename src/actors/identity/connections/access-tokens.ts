@@ -6,9 +6,9 @@
 import type { ConnectionAccess } from '../../../client/admissions/connection-types.js';
 import { delay } from '../../../runtime/time/clock.js';
 import type { FlowServices } from './connect-flow.js';
-import { type ByClaim, connections, type StoredConnection } from './contract.js';
+import { type ByClaim, connections, renewalErrorOf, type StoredConnection } from './contract.js';
 import type { Grants } from './grants.js';
-import { endsGrant, oauthCodeOf, reasonOf } from './oauth/failure.js';
+import { endsGrant, isRejection, oauthCodeOf, reasonOf } from './oauth/failure.js';
 import type { Grant, Issued } from './oauth/types.js';
 import type { DeclaredServer } from './settings.js';
 
@@ -75,8 +75,7 @@ export class AccessTokens {
       if (isForced && nowMs < forcedAtMs + FORCED_MS) return { status: 'rejected' };
       const leftMs = startMs + (isUsable ? WAIT_WITH_TOKEN_MS : WAIT_MS) - clock.monotonicMs();
       if (leftMs <= 0 || nowMs < (pause?.untilMs ?? 0)) {
-        const reason = pause?.reason ?? 'the refresh has not finished yet';
-        return isUsable ? access : { status: 'unavailable', reason };
+        return isUsable ? access : unavailable(connection);
       }
       awaited = revision;
       const isClaimed = nowMs < (connection.claim?.untilMs ?? 0);
@@ -121,23 +120,29 @@ export class AccessTokens {
       .withRequests(declared, endMs - clock.monotonicMs(), (requests) =>
         requests.refresh(grant, refreshToken),
       )
-      .catch((error: unknown) => this.onFailure(held, grant, error));
+      .catch((error: unknown) => this.onFailure(held, refresh, error));
     if (issued !== undefined) await this.store(refresh, issued);
   }
 
-  /** Only the authorization server's own verdict on the grant ends a connection. */
-  private async onFailure(held: ByClaim, { client }: Grant, error: unknown): Promise<undefined> {
+  /**
+   * Only the authorization server's own verdict on the grant ends a connection. Any other rejection
+   * could be about the client, such as an expired secret, so later calls try the grant again.
+   */
+  private async onFailure(held: ByClaim, refresh: Refresh, error: unknown): Promise<undefined> {
     const { ask, log } = this.services;
     const { user, server, revision } = held;
     const reason = reasonOf(error);
-    // An administrator can repair a configured client, but not a registered one.
-    const lostClient = oauthCodeOf(error) === 'invalid_client' ? client.registration : undefined;
     log.warn({ user, server, reason }, 'A connection could not be refreshed.');
-    if (lostClient !== undefined) await ask(connections).register({ id: lostClient, sealed: null });
-    if (lostClient !== undefined || endsGrant(error)) {
+    const { registration: id } = refresh.grant.client;
+    // Only once, or each retry would also discard the client that has replaced this one.
+    const isNew = renewalErrorOf(refresh.connection) !== reason;
+    if (id !== undefined && isNew && oauthCodeOf(error) === 'invalid_client') {
+      await ask(connections).register({ id, sealed: null });
+    }
+    if (endsGrant(error)) {
       await ask(connections).end({ user, server, revision, cause: 'rejected' });
     } else {
-      await ask(connections).release({ ...held, reason });
+      await ask(connections).release({ ...held, reason, isRejected: isRejection(error) });
     }
     return undefined;
   }
@@ -162,4 +167,13 @@ export class AccessTokens {
       }
     }
   }
+}
+
+function unavailable(connection: StoredConnection): ConnectionAccess {
+  const rejection = renewalErrorOf(connection);
+  if (rejection !== undefined) {
+    return { status: 'unavailable', reason: rejection, renewalRejected: true };
+  }
+  const reason = connection.pause?.reason ?? 'the refresh has not finished yet';
+  return { status: 'unavailable', reason };
 }

@@ -7,10 +7,12 @@ import type { Ask } from '../../../runtime/actors/contract.js';
 import { CodedError } from '../../../runtime/failure.js';
 import { problemError } from '../../../runtime/problem.js';
 import { directoryProblems } from '../directory/problems.js';
-import { type ConnectionKey, connections } from './contract.js';
+import { type Check, checkSignIn } from './check.js';
+import { type ConnectionKey, connections, renewalErrorOf } from './contract.js';
 import type { GrantServices, Grants } from './grants.js';
-import { oauthCodeOf, reasonOf } from './oauth/failure.js';
+import { isRejection, oauthCodeOf, reasonOf } from './oauth/failure.js';
 import type { AuthorizationResponse, OAuthRequests } from './oauth/requests.js';
+import { withoutAddedScope } from './oauth/scopes.js';
 import type { Authority, OAuthClient, Pending } from './oauth/types.js';
 import { connectionProblems } from './problems.js';
 import type { connection } from './schemas.js';
@@ -27,6 +29,7 @@ const STEPS_MAX = 64;
 const SECRET_BYTES = 32;
 /** Servers limit how often an address can register. */
 const REGISTER_AGAIN_MS = 60_000;
+const RETRY_WARNING = 'Connecting is retried without offline_access, so renewal may not work.';
 
 export interface FlowServices extends GrantServices {
   readonly ask: Ask;
@@ -59,40 +62,64 @@ export class ConnectFlow {
       const url = declared.get(server)?.url ?? stored?.url ?? '';
       const facts = { server, host: new URL(url).host, page: this.pageOf(server) };
       if (stored === undefined) return { ...facts, status: 'none' };
-      const works = stored.url === url && this.grants.vault.openGrant(stored) !== undefined;
-      const status = works ? 'connected' : 'ended';
-      const { connectedAtMs } = stored;
-      return { ...facts, status: declared.has(server) ? status : 'retired', connectedAtMs };
+      const known = { connectedAtMs: stored.connectedAtMs, ...facts };
+      if (!declared.has(server)) return { status: 'retired', ...known };
+      const hasGrant = stored.url === url && this.grants.vault.openGrant(stored) !== undefined;
+      if (!hasGrant) return { status: 'ended', ...known };
+      const renewalError = renewalErrorOf(stored);
+      if (renewalError === undefined) return { status: 'connected', ...known };
+      // Not a new status, on which the `halod` of release 1.1.0 would fail.
+      return { status: 'ended', renewalError, ...known };
     });
+  }
+
+  /** What connecting to that server, or to each one, would request. */
+  async check(name: string | undefined): Promise<Check[]> {
+    const servers = [...this.declared().values()].filter((one) => one.name === (name ?? one.name));
+    if (name !== undefined && servers.length === 0) {
+      throw problemError(connectionProblems.connection_server_unknown);
+    }
+    const { grants } = this;
+    const keyless = !grants.vault.hasKey && { error: 'the server has no --connection-key-file' };
+    const checkOne = async (declared: DeclaredServer): Promise<Check> => {
+      const redirectUri = this.redirectUriOf(declared.name);
+      const found = await grants.withRequests(declared, STEP_MS, (requests) =>
+        checkSignIn(requests, redirectUri),
+      );
+      return { server: declared.name, redirectUri, ...keyless, ...found };
+    };
+    return this.counted(() => Promise.all(servers.map(checkOne)));
   }
 
   /** Returns the authorization URL. Only this session can complete the attempt. */
-  async begin({ user, session }: UserCaller, server: string): Promise<string> {
-    const { grants } = this;
+  async begin(caller: UserCaller, server: string): Promise<string> {
     const declared = this.serverNamed(server);
-    // Each server has its own, so that one cannot pass off another's response as its own.
-    const redirectUri = `${this.origin}${CALLBACK_PATH}/${server}`;
-    const state = grants.newId(SECRET_BYTES);
-    const binding = documentId(session, state);
+    const redirectUri = this.redirectUriOf(server);
+    const key = { user: caller.user, server };
     return this.step(declared, async (requests) => {
+      const attempt = async (authority: Authority): Promise<string> => {
+        const client =
+          (await requests.configuredClient(authority)) ??
+          (await this.registeredClient(key, requests, authority, redirectUri));
+        return this.openAttempt(caller, requests, { declared, authority, client, redirectUri });
+      };
       const authority = await requests.discover();
-      const client =
-        (await requests.configuredClient(authority)) ??
-        (await this.registeredClient({ user, server }, requests, authority, redirectUri));
-      const verifier = grants.newId(SECRET_BYTES);
-      const pending: Pending = { declared, authority, client, redirectUri, verifier };
-      const sealed = grants.vault.seal(['attempt', user, server, binding], pending);
-      await this.services.ask(connections).begin({ user, server, binding, sealed });
-      return requests.authorizationUrl(pending, state);
+      return attempt(authority).catch((error: unknown) => {
+        const narrowed = isRejection(error) && withoutAddedScope(authority, declared);
+        if (!narrowed) throw error;
+        this.services.log.warn({ server }, RETRY_WARNING);
+        return attempt(narrowed);
+      });
     });
   }
 
-  /** Exchanges the code, and stores the tokens. */
+  /** Exchanges the code, and stores the tokens. Or returns another authorization URL to try. */
   async finish(
-    { user, session }: UserCaller,
+    caller: UserCaller,
     server: string,
     response: AuthorizationResponse & { readonly state?: string | undefined },
-  ): Promise<void> {
+  ): Promise<string | undefined> {
+    const { user, session } = caller;
     const { grants } = this;
     const { ask, clock } = this.services;
     const declared = this.serverNamed(server);
@@ -102,6 +129,12 @@ export class ConnectFlow {
     const pending = grants.vault.open<Pending>(purpose, attempt?.sealed ?? null);
     if (attempt === null || pending?.declared.url !== declared.url) {
       throw problemError(connectionProblems.connection_attempt_invalid);
+    }
+    const authority = withoutAddedScope(pending.authority, pending.declared);
+    if (response.error === 'invalid_scope' && authority !== undefined) {
+      this.services.log.warn({ server }, RETRY_WARNING);
+      const narrowed = { ...pending, authority };
+      return this.step(declared, (requests) => this.openAttempt(caller, requests, narrowed));
     }
     const { grant, expiresAtMs, scope } = await this.step(declared, (requests) =>
       requests.exchange(pending, response).catch(async (error: unknown) => {
@@ -129,6 +162,7 @@ export class ConnectFlow {
       if (isDeprovisioned) await grants.revoke({ ...owner, sealed });
       throw error;
     });
+    return undefined;
   }
 
   /** Deletes the tokens. Returns whether the authorization server then revoked them. */
@@ -148,6 +182,27 @@ export class ConnectFlow {
     if (found === undefined) throw problemError(connectionProblems.connection_server_unknown);
     if (!this.grants.vault.hasKey) throw problemError(connectionProblems.connections_disabled);
     return found;
+  }
+
+  /** Each server has its own, so that one cannot pass off another's response as its own. */
+  private redirectUriOf(server: string): string {
+    return `${this.origin}${CALLBACK_PATH}/${server}`;
+  }
+
+  /** Stores an attempt with a new state and verifier, and returns its authorization URL. */
+  private async openAttempt(
+    { user, session }: UserCaller,
+    requests: OAuthRequests,
+    wanted: Omit<Pending, 'verifier'>,
+  ): Promise<string> {
+    const { grants } = this;
+    const server = wanted.declared.name;
+    const state = grants.newId(SECRET_BYTES);
+    const binding = documentId(session, state);
+    const pending: Pending = { ...wanted, verifier: grants.newId(SECRET_BYTES) };
+    const sealed = grants.vault.seal(['attempt', user, server, binding], pending);
+    await this.services.ask(connections).begin({ user, server, binding, sealed });
+    return requests.authorizationUrl(pending, state);
   }
 
   private async registeredClient(
@@ -188,10 +243,8 @@ export class ConnectFlow {
     server: DeclaredServer,
     work: (requests: OAuthRequests) => Promise<T>,
   ): Promise<T> {
-    if (this.steps >= STEPS_MAX) throw problemError(httpProblems.overloaded);
-    this.steps += 1;
     try {
-      return await this.grants.withRequests(server, STEP_MS, work);
+      return await this.counted(() => this.grants.withRequests(server, STEP_MS, work));
     } catch (error) {
       if (error instanceof CodedError) throw error;
       if (oauthCodeOf(error) === 'access_denied') {
@@ -201,6 +254,14 @@ export class ConnectFlow {
       this.services.log.warn({ server: server.name, reason }, 'A user could not connect.');
       const detail = `Halos cannot connect to ${server.name}: ${reason}.`;
       throw problemError(connectionProblems.connection_failed, detail);
+    }
+  }
+
+  private async counted<T>(work: () => Promise<T>): Promise<T> {
+    if (this.steps >= STEPS_MAX) throw problemError(httpProblems.overloaded);
+    this.steps += 1;
+    try {
+      return await work();
     } finally {
       this.steps -= 1;
     }

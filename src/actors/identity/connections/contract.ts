@@ -31,8 +31,18 @@ export interface StoredConnection extends ConnectionKey {
   readonly claim?: Claim | undefined;
   /** Set after a failed refresh. */
   readonly pause?: { readonly untilMs: number; readonly reason: string } | undefined;
+  /** Read it with `renewalErrorOf`. */
+  readonly rejection?: { readonly revision: string; readonly reason: string } | undefined;
   /** When this access token replaced one that the MCP server had rejected. */
   readonly forcedAtMs?: number | undefined;
+}
+
+/**
+ * Why the authorization server has rejected the refresh of the current access token, if it has.
+ * Release 1.1.0 keeps `rejection` when it stores new tokens, so it counts for one revision only.
+ */
+export function renewalErrorOf({ rejection, revision }: StoredConnection): string | undefined {
+  return rejection?.revision === revision ? rejection.reason : undefined;
 }
 
 export interface NewTokens {
@@ -61,6 +71,13 @@ export interface ByClaim extends AtRevision {
 export interface NewClaim extends ByClaim {
   /** The MCP server has rejected the access token, which from now on counts as expired. */
   readonly isForced: boolean;
+}
+
+export interface Release extends ByClaim {
+  /** Why the refresh failed; null if none was sent. */
+  readonly reason: string | null;
+  /** The authorization server rejected it, so connecting again may help. */
+  readonly isRejected?: boolean;
 }
 
 export interface Refreshed extends AtRevision {
@@ -119,7 +136,7 @@ export const connections = actor(
     /** Whether the caller may now use the refresh token. */
     claim: write<NewClaim, boolean>(),
     /** Gives up a claim. With a `reason`, no refresh begins for a few seconds. */
-    release: write<ByClaim & { readonly reason: string | null }, null>(),
+    release: write<Release, null>(),
     /** Repeating it is safe. `deleted`: the connection is gone, so the tokens should be revoked. */
     refreshed: write<Refreshed, 'stored' | 'replaced' | 'deleted'>({ operator: true }),
     /** Deletes the tokens of a grant that no longer works. */

@@ -74,11 +74,12 @@ export const WRITES: Writes<typeof connections, Draft> = {
   claim: { rows: ofUser, decide: claim },
   release: {
     rows: ofUser,
-    decide: (draft, { claim: id, reason, ...key }) => {
+    decide: (draft, { claim: id, reason, isRejected, ...key }) => {
       const found = unchanged(draft, key);
       if (found?.claim?.id !== id) return null;
       const pause = reason === null ? undefined : { untilMs: draft.unit.nowMs + PAUSE_MS, reason };
-      put(draft, { ...found, claim: undefined, pause });
+      const rejection = isRejected && reason ? { revision: key.revision, reason } : found.rejection;
+      put(draft, { ...found, claim: undefined, pause, rejection });
       return null;
     },
   },
@@ -89,7 +90,13 @@ export const WRITES: Writes<typeof connections, Draft> = {
       const found = unchanged(draft, key);
       if (found === undefined) return null;
       recordEnd(draft, found, SERVER, cause);
-      put(draft, { ...found, sealed: null, claim: undefined, pause: undefined });
+      put(draft, {
+        ...found,
+        sealed: null,
+        claim: undefined,
+        pause: undefined,
+        rejection: undefined,
+      });
       return null;
     },
   },
@@ -164,6 +171,7 @@ function refreshed(draft: Draft, { tokens, isForced, ...key }: Refreshed) {
     sealed: tokens.sealed,
     claim: undefined,
     pause: undefined,
+    rejection: undefined,
     forcedAtMs: isForced ? nowMs : undefined,
   });
   return 'stored';

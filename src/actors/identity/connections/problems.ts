@@ -31,6 +31,7 @@ export const connectionProblems = problems({
     status: 424,
     title: 'The MCP server’s sign-in failed',
     meaning: 'Discovery, registration or the code exchange failed. `detail` has the reason.',
-    usualCause: 'The server is unavailable, needs a configured `client`, or has a private address.',
+    usualCause:
+      'The server is unavailable, or needs a setting in `connections.yaml`, which `detail` names.',
   },
 });

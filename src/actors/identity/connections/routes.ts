@@ -15,7 +15,7 @@ import { requesterOf } from '../devices/requester.js';
 import { directoryProblems } from '../directory/problems.js';
 import { CALLBACK_PATH, PAGE_PATH } from './connect-flow.js';
 import { connectionProblems } from './problems.js';
-import { connection, disconnected, serverName } from './schemas.js';
+import { connection, connectionChecks, disconnected, serverName } from './schemas.js';
 import type { ConnectionService } from './service.js';
 
 declare module '../../../http/routes/route.js' {
@@ -92,15 +92,21 @@ const finishConnection = defineRoute({
     iss: text('The issuer of the response (RFC 9207).'),
     error: text('The error code, if the authorization failed.'),
   }),
-  answers: [{ status: 303, description: 'Connected.', headers: { location: 'The console.' } }],
+  answers: [
+    {
+      status: 303,
+      description: 'Connected, unless the issuer rejected the `offline_access` that Halos added.',
+      headers: { location: 'The console, or an authorization URL without that scope.' },
+    },
+  ],
   problems: [
     ...FLOW_PROBLEMS,
     connectionProblems.connection_attempt_invalid,
     directoryProblems.user_inactive,
   ],
   handle: async ({ caller, path, query }, { connections }) => {
-    await connections.flow.finish(caller as UserCaller, path.server, query);
-    return { status: 303, headers: { location: `${PAGE_PATH}?server=${path.server}` } };
+    const retry = await connections.flow.finish(caller as UserCaller, path.server, query);
+    return { status: 303, headers: { location: retry ?? `${PAGE_PATH}?server=${path.server}` } };
   },
 });
 
@@ -121,9 +127,24 @@ const endConnection = defineRoute({
   },
 });
 
+const checkConnections = defineRoute({
+  operationId: 'checkConnections',
+  summary: 'Discover the sign-in of MCP servers, and show what a new connection would request',
+  method: 'GET',
+  path: '/api/v1/connection-checks',
+  callers: ['admin'],
+  query: fields({ server: optional(serverName) }),
+  answers: [{ status: 200, description: 'That server, or each one.', body: connectionChecks }],
+  problems: [connectionProblems.connection_server_unknown],
+  handle: async ({ query }, { connections }) => {
+    return { status: 200, view: { items: await connections.flow.check(query.server) } };
+  },
+});
+
 export const connectionRoutes: readonly Route[] = [
   listConnections,
   beginConnection,
   finishConnection,
   endConnection,
+  checkConnections,
 ];

@@ -28,13 +28,38 @@ const network = checked('an address or a network such as 10.20.0.0/16', (one) =>
   return isIP(address) !== 0 && Number(bits) <= (isIP(address) === 4 ? 32 : 128);
 });
 
+/** RFC 8707 requires an absolute URI, but Entra ID also accepts an application's ID. */
+const resource = define<string | false>(
+  'a resource',
+  (one) =>
+    one === false ||
+    (typeof one === 'string' && one.length <= URL_LENGTH_MAX && /^[!-~]+$/.test(one)) ||
+    'must be an identifier without spaces, such as api://tools, or false',
+);
+
+const endpoints = object({
+  authorization: url,
+  token: url,
+  registration: optional(url),
+  revocation: optional(url),
+});
+
+const client = object({
+  id: text(URL_LENGTH_MAX),
+  issuer: optional(url),
+  secretFile: optional(name),
+});
+
 const server = object({
   name: checked('up to 63 letters, digits, dots, hyphens and underscores', (one) =>
     SERVER_NAME.test(one),
   ),
   url,
   scope: optional(checked('scopes separated by single spaces', (one) => SCOPE.test(one))),
-  client: optional(object({ id: text(URL_LENGTH_MAX), issuer: url, secretFile: optional(name) })),
+  issuer: optional(url),
+  endpoints: optional(endpoints),
+  resource: optional(resource),
+  client: optional(client),
   proxy: optional(
     checked(
       'an http or https URL without a path or credentials',
@@ -48,6 +73,16 @@ const server = object({
 const file = object({ servers: defaulted(array(server), []) });
 
 export type DeclaredServer = Infer<typeof server>;
+
+/** The issuer that an administrator has named, in either place. */
+export function declaredIssuer({ issuer, client }: DeclaredServer): string | undefined {
+  return issuer ?? client?.issuer;
+}
+
+/** Servers disagree about the slash after a host name. */
+export function isSameIssuer(one: string, other: string): boolean {
+  return new URL(one).href === new URL(other).href;
+}
 
 /** By name. */
 export const connectionsFile: SettingsFile<ReadonlyMap<string, DeclaredServer>> = {
@@ -71,8 +106,32 @@ export const connectionsFile: SettingsFile<ReadonlyMap<string, DeclaredServer>> 
       if (written.proxyKeyFile && !written.proxy) {
         report('proxyKeyFile', 'proxyKeyFile needs a proxy');
       }
+      checkAuthority(written, report);
       byName.set(written.name, { ...written, url: href });
     }
     return byName;
   },
 };
+
+function checkAuthority(
+  server: DeclaredServer,
+  report: (key: string, fault: string) => void,
+): void {
+  const { issuer, client, endpoints, privateNetworks } = server;
+  if (declaredIssuer(server) === undefined) {
+    if (client) report('client', 'client needs the issuer that it belongs to');
+    if (endpoints) report('endpoints', 'endpoints needs the issuer that they belong to');
+  }
+  if (issuer && client?.issuer && !isSameIssuer(issuer, client.issuer)) {
+    report('issuer', 'issuer and client.issuer differ: remove client.issuer');
+  }
+  // The scopes then choose the token's audience, so the MCP server must not choose them.
+  if (server.resource === false && server.scope === undefined) {
+    report('resource', 'resource: false needs a scope');
+  }
+  if (privateNetworks.length > 0) return;
+  const isPlain = (one: string | undefined) => one !== undefined && !isWebhookAddress(one, false);
+  const fault = 'plain http needs privateNetworks that contain the issuer';
+  if (isPlain(issuer)) report('issuer', fault);
+  if (Object.values(endpoints ?? {}).some(isPlain)) report('endpoints', fault);
+}

@@ -21,6 +21,8 @@ const STATUSES: Readonly<Record<Connection['status'], readonly [Tone, string]>> 
   retired: ['neutral', 'No longer offered'],
 };
 
+const RENEWAL_REJECTED: readonly [Tone, string] = ['warning', 'Renewal rejected'];
+
 const disconnect = (user: string, { server, host }: Connection): Action<{ revoked: boolean }> => ({
   title: 'Disconnect this server',
   verb: 'Disconnect',
@@ -64,17 +66,18 @@ function List({ user, items }: ListProps): VNode {
       )}
       <ul class="list">
         {items.map((connection) => {
-          const { server, host, status, connectedAt } = connection;
-          const [tone, label] = STATUSES[status];
+          const { server, host, status, connectedAt, renewalError } = connection;
+          const [tone, label] = renewalError ? RENEWAL_REJECTED : STATUSES[status];
           const isConnected = status === 'connected';
           const since = isConnected && connectedAt && (
             <>
               , connected <Time at={connectedAt} />
             </>
           );
+          const verb = isConnected || renewalError ? 'Connect again' : 'Connect';
           return (
             <li key={server}>
-              <Named sub={[host, since]}>
+              <Named sub={[host, since, renewalError && `: ${renewalError}`]}>
                 {server} <Badge tone={tone}>{label}</Badge>
               </Named>
               <span class="row">
@@ -85,7 +88,7 @@ function List({ user, items }: ListProps): VNode {
                     aria-disabled={busy !== undefined}
                     onClick={() => void connect(server)}
                   >
-                    {busy === server ? 'Working…' : isConnected ? 'Connect again' : 'Connect'}
+                    {busy === server ? 'Working…' : verb}
                   </button>
                 )}
                 {status !== 'none' && <ActionButton action={disconnect(user, connection)} />}

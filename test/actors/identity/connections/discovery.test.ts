@@ -14,9 +14,11 @@ const OAUTH = '/.well-known/oauth-authorization-server';
 async function host(t: Test) {
   const documents: Record<string, object | string> = {};
   const requests: string[] = [];
+  const challenge = { text: '' };
   const http = createServer(({ method, url = '' }, response) => {
     requests.push(`${method} ${url}`);
     const found = documents[url];
+    response.setHeader('www-authenticate', challenge.text);
     if (typeof found === 'string') response.writeHead(302, { location: found }).end();
     else response.writeHead(found ? 200 : 404).end(JSON.stringify(found));
   });
@@ -38,7 +40,7 @@ async function host(t: Test) {
   const names = (issuer: string): void => {
     documents[RESOURCE] = { resource: url, authorization_servers: [issuer] };
   };
-  return { origin, documents, requests, run, names };
+  return { origin, documents, requests, challenge, run, names };
 }
 
 function metadata(issuer: string, more: object = {}): object {
@@ -99,6 +101,90 @@ t.test('PKCE, the resource and a configured client’s issuer are checked', asyn
   await t.rejects(run({ client: { id: 'halos', issuer: `${origin}/other` } }), /client\.issuer/);
   documents[RESOURCE] = { resource: `${origin}/other`, authorization_servers: [origin] };
   await t.rejects(run(), /describes a resource other than/);
+});
+
+t.test('only a declared issuer may omit PKCE from its metadata', async (t) => {
+  const { origin, documents, run, names } = await host(t);
+  names(origin);
+  documents[OAUTH] = metadata(origin, { code_challenge_methods_supported: undefined });
+  await t.rejects(run(), /does not advertise PKCE.*declare the issuer in connections\.yaml/);
+  matches(t, await run({ issuer: origin }), { issuer: origin });
+  matches(t, await run({ client: { id: 'halos', issuer: origin } }), { issuer: origin });
+  documents[OAUTH] = metadata(origin, { code_challenge_methods_supported: ['plain'] });
+  await t.rejects(run({ issuer: origin }), /does not advertise PKCE/);
+});
+
+t.test('an issuer can have a placeholder for its tenant, but only on its own host', async (t) => {
+  const { origin, documents, run, names } = await host(t);
+  const other = await host(t);
+  const issuer = `${origin}/organizations/v2.0`;
+  const path = '/organizations/v2.0/.well-known/openid-configuration';
+  names(issuer);
+  documents[path] = metadata(issuer, { issuer: `${origin}/{tenantid}/v2.0` });
+  matches(t, await run(), { issuer });
+  documents[path] = metadata(issuer, { issuer: `${other.origin}/{tenantid}/v2.0` });
+  await t.rejects(run(), /names another issuer/);
+});
+
+t.test('a list of resources must have one that contains the server', async (t) => {
+  const { origin, documents, run } = await host(t);
+  documents[OAUTH] = metadata(origin);
+  const lists = (...resource: unknown[]): void => {
+    documents[RESOURCE] = { resource, authorization_servers: [origin] };
+  };
+  lists(`${origin}/another/mcp`, origin, 7, `${origin}/mcp`);
+  matches(t, await run(), { resource: `${origin}/mcp` });
+  lists(`${origin}/another/mcp`, 'api://tools');
+  await t.rejects(run(), /declare the resource in connections\.yaml/);
+  matches(t, await run({ resource: 'api://tools' }), { resource: 'api://tools' });
+});
+
+t.test('a declared issuer or endpoints replace what the server names', async (t) => {
+  const { origin, documents, challenge, run, names } = await host(t);
+  const login = await host(t);
+  const client = { id: 'halos', issuer: login.origin };
+  const endpoints = { authorization: `${login.origin}/a`, token: `${login.origin}/t` };
+  const advice = /declare issuer and endpoints in connections\.yaml/;
+  names(origin);
+  documents[OAUTH] = metadata(login.origin, { token_endpoint: `${origin}/token` });
+  await t.rejects(run({ client }), advice);
+  await t.rejects(run({ issuer: origin }), advice);
+  await t.rejects(run({ issuer: login.origin }), advice);
+  const declared = { issuer: login.origin, tokenEndpoint: endpoints.token };
+  matches(t, await run({ client, endpoints }), declared);
+
+  login.documents[OAUTH] = metadata(login.origin);
+  challenge.text = `Bearer resource_metadata="${origin}/missing"`;
+  await t.rejects(run(), /does not exist; declare the issuer/);
+  const discovered = { tokenEndpoint: `${login.origin}/token`, resource: `${origin}/mcp` };
+  matches(t, await run({ issuer: login.origin }), discovered);
+});
+
+t.test('configured scopes win over the challenge’s, and those over the advertised', async (t) => {
+  const { origin, documents, challenge, run } = await host(t);
+  const described = { resource: origin, authorization_servers: [origin] };
+  documents[RESOURCE] = { ...described, scopes_supported: ['repo', 'delete_repo'] };
+  documents[OAUTH] = metadata(origin);
+  matches(t, await run(), { scope: 'repo delete_repo', scopeSource: 'metadata' });
+  challenge.text = 'Bearer error_description="no scope=admin, \\" scope=x", scope="repo  gist"';
+  matches(t, await run(), { scope: 'repo gist', scopeSource: 'challenge' });
+  matches(t, await run({ scope: 'read' }), { scope: 'read', scopeSource: 'configured' });
+});
+
+t.test('configured scopes keep offline_access, wherever it is offered', async (t) => {
+  const { origin, documents, challenge, run, names } = await host(t);
+  const offer = { scopes_supported: ['read', 'write', 'offline_access'] };
+  const renewable = { scope: 'read offline_access' };
+  names(origin);
+  documents[OAUTH] = metadata(origin, offer);
+  matches(t, await run({ scope: 'read' }), renewable, 'by the issuer');
+  matches(t, await run(renewable), renewable, 'once');
+  documents[OAUTH] = metadata(origin);
+  challenge.text = 'Bearer scope="write offline_access"';
+  matches(t, await run({ scope: 'read' }), renewable, 'in the challenge');
+  challenge.text = '';
+  documents[RESOURCE] = { resource: origin, authorization_servers: [origin], ...offer };
+  matches(t, await run({ scope: 'read' }), renewable, 'by the server');
 });
 
 t.test('a private address must be declared, and a redirect is not followed', async (t) => {

@@ -4,7 +4,11 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import t from 'tap';
-import { endsGrant, reasonOf } from '../../../../src/actors/identity/connections/oauth/failure.js';
+import {
+  endsGrant,
+  isRejection,
+  reasonOf,
+} from '../../../../src/actors/identity/connections/oauth/failure.js';
 import { OAuthRequests } from '../../../../src/actors/identity/connections/oauth/requests.js';
 import type {
   Authority,
@@ -78,6 +82,43 @@ t.test('only a verdict on the grant ends it', async (t) => {
   t.equal(await ends({ error: 'invalid_grant' }, 500), false);
   t.equal(await ends({ error: 'temporarily_unavailable' }, 429), false);
   t.equal(await ends('<html>Blocked</html>', 403), false);
+  t.equal(await ends({ error: 'invalid_client' }, 401), false);
+  t.equal(await ends({ error: 'invalid_grant', error_codes: [700082] }, 400), true, 'expired');
+  t.equal(await ends({ error: 'invalid_grant', error_codes: [65001] }, 400), false, 'no consent');
+});
+
+t.test('every response but tokens and an outage is a rejection', async (t) => {
+  const cases: [status: number, body: unknown, isRejected: boolean][] = [
+    [400, { error: 'invalid_request' }, true],
+    [400, { error: 'interaction_required' }, true],
+    [400, { message: 'The session is over' }, true],
+    [401, { error: { code: 'expired' } }, true],
+    [403, '<html>Forbidden</html>', true],
+    [200, { ok: false, error: 'account_inactive' }, true],
+    [200, { ok: false }, true],
+    [302, '', true],
+    [500, { error: 'invalid_grant' }, true],
+    [200, { ok: false, error: 'ratelimited' }, false],
+    [400, { error: 'temporarily_unavailable' }, false],
+    [408, '', false],
+    [429, { error: 'slow_down' }, false],
+    [500, { error: 'server_error' }, false],
+    [503, '<html>Unavailable</html>', false],
+  ];
+  for (const [status, body, isRejected] of cases) {
+    const what = `${status} ${JSON.stringify(body)}`;
+    t.equal(await refresh(body, status).catch(isRejection), isRejected, what);
+  }
+  const unreadable = { id: 'halos', method: 'client_secret_post' } as const;
+  t.equal(await refresh({}, 200, unreadable).catch(isRejection), false, 'nothing was sent');
+});
+
+t.test('an error names the setting that can help, and quotes no text', async (t) => {
+  const reason = (body: object) => refresh(body, 400).catch(reasonOf);
+  matches(t, await reason({ error: 'invalid_target' }), /declare a resource .* connections\.yaml/);
+  matches(t, await reason({ error: 'invalid_scope' }), /declare a scope .* connections\.yaml/);
+  const quoting = { error: 'kept', error_description: 'kept', error_codes: ['kept'] };
+  t.equal(await reason(quoting), 'the authorization server returned status 400');
 });
 
 t.test('Basic authentication encodes only the characters that need it', async (t) => {

@@ -19,7 +19,7 @@ t.test('while refreshes fail, a client starts, gets the link, and later the tool
     authority.outage = undefined;
   });
   matches(t, await running.call(), containing(PAGE));
-  await t.rejects(running.tools(), /still connected/, 'a running client keeps its tools');
+  await t.rejects(running.tools(), /renewal .* was rejected/, 'a running client keeps its tools');
 
   const { client, call, tools } = await mcpClient(t, gateway, ann.credential);
   const announced = new Promise((resolve) =>
@@ -42,6 +42,17 @@ t.test('a second attempt replaces a client that the issuer has deleted', async (
   const { registrations } = authority;
   for (let attempt = 0; attempt < 3; attempt += 1) await bob.consent();
   t.equal(authority.registrations, registrations, 'repeated attempts do not flood the issuer');
+});
+
+t.test('a client that the issuer has deleted costs its users one reconnect', async (t) => {
+  const finn = await (await world.engineer('finn')).connect();
+  const { call } = await mcpClient(t, gateway, finn.credential);
+  await authority.deleteClient(String(authority.tokenRequests.at(-1)!['client_id']));
+  await authority.dropAccessTokens();
+  t.match(await call(), /was rejected: .* invalid_client.*select Connect again/);
+  t.equal(await finn.status(), 'ended');
+  await finn.connect();
+  t.strictSame([await call(), await finn.status()], ['You are finn.', 'connected']);
 });
 
 t.test('tokens that arrive after a deprovisioning are revoked', async (t) => {

@@ -2,10 +2,18 @@
 import * as openid from 'openid-client';
 import { parseObject } from '../../../../runtime/json.js';
 import type { Clock } from '../../../../runtime/time/clock.js';
-import { SCOPE } from '../settings.js';
-import { discover, OFFLINE_SCOPE } from './discovery.js';
-import { oauthCodeOf, statusOf, UpstreamError } from './failure.js';
+import { declaredIssuer, SCOPE } from '../settings.js';
+import { discover } from './discovery.js';
+import {
+  isRejectionCode,
+  oauthCodeOf,
+  RejectedError,
+  rejectsClient,
+  statusOf,
+  UpstreamError,
+} from './failure.js';
 import { guardedRequest, type Reach, readNamedFile } from './guarded-request.js';
+import { authorizationParameters, tokenParameters } from './parameters.js';
 import { asRegistration, asTokenResponse, type Fields } from './responses.js';
 import type {
   AuthenticationMethod,
@@ -26,7 +34,6 @@ const POST = 'client_secret_post';
  * that are built on the MCP Python SDK offer Basic, but reject it unless the body has the ID too.
  */
 const REGISTERED_METHODS = ['none', POST];
-const GOOGLE_HOST = 'accounts.google.com';
 const TOO_MANY_REQUESTS = 429;
 
 /** The query of the callback. */
@@ -57,22 +64,21 @@ export class OAuthRequests {
     return { id: client.id, method: configuredMethod(authority) };
   }
 
+  /** Throws if only a configured client can connect. Sends nothing. */
+  requireRegistration({ issuer, registrationEndpoint }: Authority, redirectUri: string): void {
+    if (registrationEndpoint !== undefined) return;
+    throw new UpstreamError(`${issuer} has no dynamic registration, ${needsClient(redirectUri)}`);
+  }
+
   async register(authority: Authority, redirectUri: string): Promise<OAuthClient> {
-    const { issuer, registrationEndpoint } = authority;
-    const needsClient = (why: string): UpstreamError =>
-      new UpstreamError(
-        `${why}, so connections.yaml needs a client of that issuer with the redirect URI ` +
-          redirectUri,
-      );
-    if (registrationEndpoint === undefined) {
-      throw needsClient(`${issuer} has no dynamic registration`);
-    }
+    this.requireRegistration(authority, redirectUri);
     return this.sendRegistration(authority, redirectUri).catch((error: unknown) => {
       // Some servers register only the clients or redirect URIs that they know.
       const status = statusOf(error);
       if (status === undefined || status === TOO_MANY_REQUESTS) throw error;
       const code = oauthCodeOf(error) ?? `status ${status}`;
-      throw needsClient(`${issuer} rejected the registration with ${code}`);
+      const rejected = `${authority.issuer} rejected the registration with ${code}`;
+      throw new RejectedError(`${rejected}, ${needsClient(redirectUri)}`);
     });
   }
 
@@ -109,15 +115,12 @@ export class OAuthRequests {
   }
 
   async authorizationUrl(pending: Pending, state: string): Promise<string> {
-    const { resource, scope } = pending.authority;
     const url = openid.buildAuthorizationUrl(await this.configurationOf(pending), {
       redirect_uri: pending.redirectUri,
       state,
-      resource,
       code_challenge: await openid.calculatePKCECodeChallenge(pending.verifier),
       code_challenge_method: 'S256',
-      ...(scope !== undefined && { scope }),
-      ...offlineParameters(pending.authority),
+      ...authorizationParameters(pending.authority),
     });
     return url.href;
   }
@@ -125,9 +128,11 @@ export class OAuthRequests {
   /** The caller has checked `state`. Tries both ways to send a secret, as metadata can omit one. */
   async exchange(pending: Pending, response: AuthorizationResponse): Promise<Issued> {
     const { redirectUri, verifier, ...party } = pending;
-    const { issuer, sendsIssuer, resource } = party.authority;
+    const { issuer, sendsIssuer } = party.authority;
     if (response.iss === undefined ? sendsIssuer : response.iss !== issuer) {
-      throw new UpstreamError(`the response is not from ${issuer}`);
+      throw new UpstreamError(
+        `the response is not from ${issuer}; check issuer in connections.yaml`,
+      );
     }
     const url = new URL(redirectUri);
     for (const name of ['code', 'iss', 'error'] as const) {
@@ -139,21 +144,20 @@ export class OAuthRequests {
           configuration,
           url,
           { pkceCodeVerifier: verifier },
-          { resource },
+          tokenParameters(party.authority),
         ),
       );
     const { client } = party;
     return exchangeAs(client).catch((error: unknown) => {
-      if (client.method === 'none' || oauthCodeOf(error) !== 'invalid_client') throw error;
+      if (client.method === 'none' || !rejectsClient(error)) throw error;
       return exchangeAs({ ...client, method: client.method === POST ? BASIC : POST });
     });
   }
 
   /** Sends one request. A server that does not rotate the refresh token returns none. */
   refresh(grant: Grant, refreshToken: string): Promise<Issued> {
-    const { resource } = grant.authority;
     return this.obtain(grant, (configuration) =>
-      openid.refreshTokenGrant(configuration, refreshToken, { resource }),
+      openid.refreshTokenGrant(configuration, refreshToken, tokenParameters(grant.authority)),
     );
   }
 
@@ -203,9 +207,10 @@ export class OAuthRequests {
   /** A configured secret is read for each request, so that it can be rotated. */
   private async secretOf({ client, declared }: Party): Promise<string> {
     if (client.secret !== undefined) return client.secret;
-    const current = this.reach.server.client;
-    const isSame = current?.id === client.id && current.issuer === declared.client?.issuer;
-    const file = (isSame ? current : declared.client)?.secretFile;
+    const current = this.reach.server;
+    const isSame =
+      current.client?.id === client.id && declaredIssuer(current) === declaredIssuer(declared);
+    const file = (isSame ? current : declared).client?.secretFile;
     if (file === undefined) throw new UpstreamError('the client needs a secretFile');
     return readNamedFile(this.reach, file);
   }
@@ -224,8 +229,15 @@ export class OAuthRequests {
     const fields = parseObject(text) ?? {};
     if (isSuccess) return adapt(fields);
     if (status >= 400 && status < 500) return Response.json(fields, { status });
-    throw new UpstreamError(`${new URL(url).host} returned status ${status}`);
+    const returned = `${new URL(url).host} returned status ${status}`;
+    const { error } = fields;
+    if (isRejectionCode(error)) throw new RejectedError(`${returned} and ${error}`);
+    throw status < 400 ? new RejectedError(returned) : new UpstreamError(returned);
   }
+}
+
+function needsClient(redirectUri: string): string {
+  return `so connections.yaml needs a client of that issuer with the redirect URI ${redirectUri}`;
 }
 
 /**
@@ -242,14 +254,6 @@ function basicAuthentication(secret: string): openid.ClientAuth {
 /** A client that was registered by hand most likely has the standard's default, Basic. */
 function configuredMethod({ authenticationMethods: methods }: Authority): AuthenticationMethod {
   return methods.includes(POST) && !methods.includes(BASIC) ? POST : BASIC;
-}
-
-/** The parameters without which this server would issue no refresh token. */
-function offlineParameters({ authorizationEndpoint, scope }: Authority): Record<string, string> {
-  if (new URL(authorizationEndpoint).host === GOOGLE_HOST) {
-    return { access_type: 'offline', prompt: 'consent' };
-  }
-  return scope?.split(' ').includes(OFFLINE_SCOPE) ? { prompt: 'consent' } : {};
 }
 
 function serverMetadata(authority: Authority): openid.ServerMetadata {

@@ -1,7 +1,7 @@
 /** What Halos knows about an authorization server, and what it holds for one user there. */
 import type { DeclaredServer } from '../settings.js';
 
-/** The verified result of discovery. */
+/** The verified result of discovery, with what `connections.yaml` declares. */
 export interface Authority {
   readonly issuer: string;
   readonly authorizationEndpoint: string;
@@ -11,9 +11,15 @@ export interface Authority {
   /** Whether its authorization responses must have `iss` (RFC 9207). */
   readonly sendsIssuer: boolean;
   readonly authenticationMethods: readonly string[];
-  /** The MCP server's identifier, for `resource` (RFC 8707). */
+  /**
+   * The MCP server's identifier, for `resource` (RFC 8707). Empty to send none: release 1.1.0 then
+   * sends an empty parameter, which counts as omitted (RFC 6749 §3.2).
+   */
   readonly resource: string;
   readonly scope?: string | undefined;
+  /** Grants that release 1.1.0 stored have neither of these. */
+  readonly scopeSource?: 'configured' | 'challenge' | 'metadata' | 'none';
+  readonly isEntra?: boolean;
 }
 
 export type AuthenticationMethod = 'none' | 'client_secret_basic' | 'client_secret_post';
