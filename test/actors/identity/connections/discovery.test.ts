@@ -144,12 +144,11 @@ t.test('a declared issuer or endpoints replace what the server names', async (t)
   const login = await host(t);
   const client = { id: 'halos', issuer: login.origin };
   const endpoints = { authorization: `${login.origin}/a`, token: `${login.origin}/t` };
-  const advice = /declare issuer and endpoints in connections\.yaml/;
   names(origin);
   documents[OAUTH] = metadata(login.origin, { token_endpoint: `${origin}/token` });
-  await t.rejects(run({ client }), advice);
-  await t.rejects(run({ issuer: origin }), advice);
-  await t.rejects(run({ issuer: login.origin }), advice);
+  for (const partial of [{ client }, { issuer: origin }, { issuer: login.origin }]) {
+    await t.rejects(run(partial), /declare issuer and endpoints in connections\.yaml/);
+  }
   const declared = { issuer: login.origin, tokenEndpoint: endpoints.token };
   matches(t, await run({ client, endpoints }), declared);
 

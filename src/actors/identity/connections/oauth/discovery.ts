@@ -159,8 +159,8 @@ function issuerOf(server: DeclaredServer, described: Metadata): string {
 }
 
 /**
- * RFC 8414 §3.3 requires metadata to name the issuer that it was fetched for. Entra ID and Atlassian
- * are reported to break that in ways that are accepted where they give no host another's endpoints.
+ * RFC 8414 §3.3 requires metadata to name the issuer that it was fetched for. Entra ID and
+ * Atlassian break that, which is accepted where it gives no host another's endpoints.
  */
 async function issuerMetadata(reach: Reach, issuer: string, mayRefer = true): Promise<Metadata> {
   const { server } = reach;
