@@ -2,6 +2,7 @@
 import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { LIMITS } from '../../src/gateway/limits.js';
 import { requirePrograms } from '../fixtures/installed.js';
 import { matches, throwsWith } from '../fixtures/match.js';
 import {
@@ -117,6 +118,14 @@ if (requirePrograms(t, 'helm')) {
     throwsWith(t, () => template('halos', 'git-sync', '--kube-version=1.28.9'), {
       message: /requires Kubernetes 1\.29/,
     });
+  });
+
+  t.test('the gateway’s ingress allows more silence than the gateway itself', async (t) => {
+    const ingress = { enabled: true, hosts: [{ host: 'models.example.com' }] };
+    const { manifests } = charts.render(example('gateway'), { gateway: { ingress } });
+    const { annotations } = find(manifests, 'Ingress', 'halos-gateway').metadata;
+    const seconds = Number(annotations['nginx.ingress.kubernetes.io/proxy-read-timeout']);
+    t.ok(seconds * 1_000 > LIMITS.silenceMs);
   });
 
   t.test('the egress proxy is reachable inside the cluster only', async (t) => {
