@@ -41,7 +41,6 @@ const FAULTS: Readonly<Record<string, readonly [retries: number, fault: Fault]>>
   'status 402': [0, (call) => call.reply(402, { error: { type: 'billing_error' } })],
   'a reset connection': [0, (call) => call.response.destroy()],
   'a stall before the headers': [0, () => undefined],
-  'a stall after the first event': [0, (_, begin) => begin()],
   'a stream that ends early': [
     1,
     (call, begin, write) => {
@@ -58,13 +57,6 @@ const FAULTS: Readonly<Record<string, readonly [retries: number, fault: Fault]>>
       const failed = { type: 'response.failed', response: { error: OVERLOADED } };
       const isMessages = call.path.endsWith('/messages');
       call.response.end(event(isMessages ? { type: 'error', error: OVERLOADED } : failed));
-    },
-  ],
-  'a stall after output': [
-    1,
-    (_, begin, write) => {
-      begin();
-      write();
     },
   ],
 };

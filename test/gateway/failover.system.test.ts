@@ -1,56 +1,16 @@
 /** Failover between two providers of each dialect, for each kind of failure that triggers it. */
-import t, { type Test } from 'tap';
-import { systemClock } from '../../src/runtime/time/clock.js';
-import {
-  APIS,
-  type Api,
-  open,
-  PATHS,
-  type Reply,
-  requestFor,
-  streamOf,
-} from '../fixtures/gateway/client.js';
+import t from 'tap';
+import { APIS, type Api, open, PATHS, requestFor, streamOf } from '../fixtures/gateway/client.js';
 import { COST, event, eventsFor } from '../fixtures/gateway/replies.js';
-import { GatewaySite, WITHIN_MS } from '../fixtures/gateway/site.js';
-import { type ProviderCall, StandIn } from '../fixtures/gateway/stand-in.js';
+import { WITHIN_MS } from '../fixtures/gateway/site.js';
+import type { ProviderCall } from '../fixtures/gateway/stand-in.js';
 import { containing, matches } from '../fixtures/match.js';
 import { freePort } from '../fixtures/postgres/server.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
+import { KEEP_ALIVES, SECOND_COST, twoProviders } from './fixtures/two-providers.js';
 
-const site = await GatewaySite.start(t);
-const first = site.provider;
-const second = await StandIn.start();
-t.teardown(() => second.close());
-const SIZES = { maxInputTokens: 10_000, maxOutputTokens: 1_000 };
-/** The second OpenAI provider has its own prices, and the second Anthropic one a surcharge. */
-const SECOND_COST = { chat: 2 * COST, responses: 2 * COST, messages: 1.5 * COST };
+const { site, first, second, setUp } = await twoProviders(t);
 const finish = (call: ProviderCall): void => call.finish();
-
-async function setUp(t: Test, firstUrl = first.url, settings: object = { stallTimeout: '1m' }) {
-  const providers = [
-    { name: 'openai', dialect: 'openai', url: `${firstUrl}/v1`, keyFile: 'key' },
-    { name: 'anthropic', dialect: 'anthropic', url: firstUrl, keyFile: 'key' },
-    { name: 'second-openai', dialect: 'openai', url: `${second.url}/v1` },
-    { name: 'second-anthropic', dialect: 'anthropic', url: second.url, priceFactor: 1.5 },
-  ].map((provider) => ({ ...provider, ...settings }));
-  const models = Object.entries({ mini: 'openai', claude: 'anthropic' }).map(([name, dialect]) => ({
-    name,
-    ...SIZES,
-    providers: [{ name: dialect }, { name: `second-${dialect}`, model: 'us.*' }],
-  }));
-  let skippedMs = 0;
-  const clock = { ...systemClock, monotonicMs: () => systemClock.monotonicMs() + skippedMs };
-  const config = { providers, models, holds: 'metered' };
-  const gateway = await site.gateway(t, { config, clock, limits: { sweepMs: 20 } });
-  for (const provider of [first, second]) {
-    provider.onCall = finish;
-    provider.calls.length = 0;
-  }
-  const skip = (ms: number): void => {
-    skippedMs += ms;
-  };
-  return { gateway, skip, ...(await site.device()) };
-}
 
 const OVERLOADED = { type: 'overloaded_error', message: 'Overloaded' };
 const NO_CREDIT = {
@@ -62,7 +22,6 @@ const begun = (call: ProviderCall, end: () => void): void => {
   if (!json.stream) end();
   else response.writeHead(200, { 'content-type': 'text/event-stream' }).write(events[0], end);
 };
-const KEEP_ALIVES = /^(event: ping\n.*\n\n|: waiting\n\n)+/;
 
 const FAULTS: Readonly<Record<string, ((call: ProviderCall) => void) | undefined>> = {
   'a closed port': undefined,
@@ -364,63 +323,6 @@ t.test('a call is held at the highest price, and a failure is published', async 
 });
 
 const SESSION = { 'session-id': 'a' };
-const THINKING = {
-  messages: event({ type: 'content_block_start', content_block: { type: 'thinking' } }),
-  responses: event({ type: 'response.output_item.added', item: { type: 'reasoning' } }),
-};
-
-/** Resolves after the gateway has checked its deadlines twice more. */
-async function sweeps(reply: Reply): Promise<void> {
-  await reply.received(reply.text.length + 1);
-  await reply.received(reply.text.length + 1);
-}
-
-t.test('a stalled call moves, is charged once, and later calls avoid the stall', async (t) => {
-  for (const api of APIS) {
-    for (const stall of ['before its headers', 'after its first event', 'unstreamed']) {
-      const { gateway, user, credential, skip } = await setUp(t);
-      const sent =
-        stall === 'unstreamed' ? { path: PATHS[api], body: requestFor(api) } : streamOf(api);
-      const arriving = first.next();
-      const calling = gateway.call(credential, sent);
-      const upstream = await arriving;
-      if (stall === 'after its first event') upstream.send(upstream.events[0]!);
-      skip(api === 'chat' && stall !== 'unstreamed' ? 241_000 : 65_000);
-      t.equal((await calling).outcome, '200', `${api}, ${stall}`);
-      await upstream.closed;
-      skip(30_000);
-      await gateway.call(credential, sent);
-      await gateway.settled();
-      t.strictSame([first.calls.length, gateway.inner.failing[0]?.cause], [1, 'stalled']);
-      t.strictSame(await site.spent(user), { used: 2 * SECOND_COST[api], held: 0 });
-    }
-  }
-});
-
-t.test('a slow call is not repeated without stallTimeout, or in the flex tier', async (t) => {
-  for (const [settings, fields] of [
-    [{}, {}],
-    [undefined, { service_tier: 'flex' }],
-  ] as const) {
-    const { gateway, credential, skip } = await setUp(t, first.url, settings);
-    let arriving = first.next();
-    const body = { ...requestFor('responses'), ...fields };
-    const calling = gateway.call(credential, { path: PATHS.responses, body });
-    const unstreamed = await arriving;
-    arriving = first.next();
-    const opening = open(gateway.url, credential, streamOf('responses', fields));
-    const streamed = await arriving;
-    streamed.send(streamed.events[0]!);
-    skip(2_000);
-    const reply = await opening;
-    skip(600_000);
-    await eventually(() => reply.text.includes('response.created'), WITHIN_MS, 'the events');
-    unstreamed.finish();
-    streamed.finish(1);
-    t.strictSame([(await calling).outcome, (await reply.ended).outcome], ['200', '200']);
-    t.strictSame([second.calls.length, gateway.inner.failing], [0, []]);
-  }
-});
 
 t.test('a lack of flex capacity moves only that call', async (t) => {
   const { gateway, credential } = await setUp(t);
@@ -429,79 +331,22 @@ t.test('a lack of flex capacity moves only that call', async (t) => {
   t.strictSame([outcome, gateway.inner.failing], ['200', []]);
 });
 
-t.test('a model may think silently for three minutes, and longer with keep-alives', async (t) => {
-  for (const api of ['messages', 'responses'] as const) {
-    for (const isAlive of [true, false]) {
-      const { gateway, credential, skip } = await setUp(t);
-      const arriving = first.next();
-      const headers = { originator: 'codex_exec' };
-      const opening = open(gateway.url, credential, { ...streamOf(api), headers });
-      const upstream = await arriving;
-      upstream.send(upstream.events[0] + THINKING[api]);
-      skip(2_000);
-      const reply = await opening;
-      await sweeps(reply);
-      skip(150_000);
-      await sweeps(reply);
-      t.match(reply.text, /^event: (ping|keepalive)\n/, 'the client gets events that it counts');
-      t.equal(second.calls.length, 0);
-      if (isAlive) {
-        upstream.send(': alive\n\n');
-        await eventually(() => reply.text.includes(THINKING[api]), WITHIN_MS, 'the events');
-      }
-      skip(isAlive ? 150_000 : 31_000);
-      if (isAlive) upstream.finish(1);
-      t.strictSame([(await reply.ended).outcome, second.calls.length], ['200', isAlive ? 0 : 1]);
-    }
-  }
-});
-
-t.test(
-  'a stall at the last provider is reported, and a client that leaves pays nothing',
-  async (t) => {
-    const { gateway, user, credential, skip } = await setUp(t);
-    await site.kill(t, 'provider', 'second-anthropic');
-    const arriving = first.next();
-    const opening = open(gateway.url, credential, streamOf('messages'));
-    const upstream = await arriving;
-    upstream.send(upstream.events[0]!);
-    skip(2_000);
-    const reply = await opening;
-    skip(400_000);
-    await eventually(() => reply.text.includes('message_start'), WITHIN_MS, 'the events');
-    t.equal(gateway.inner.failing[0]?.cause, 'stalled');
-    reply.disconnect();
-    await gateway.settled();
-    t.strictSame(await site.spent(user), { used: 0, held: 0 });
-  },
-);
-
-t.test('after a stream breaks or stalls, the retry goes to another provider', async (t) => {
+t.test('after a stream breaks, the retry goes to another provider', async (t) => {
   const breaks: Record<string, (call: ProviderCall) => void> = {
     reset: (call) => call.response.destroy(),
     'early end': (call) => call.response.end(),
     'error event': (call) => call.response.end(event({ type: 'error', error: OVERLOADED })),
-    silence: () => undefined,
   };
   for (const [name, interrupt] of Object.entries(breaks)) {
-    const { gateway, user, credential, skip } = await setUp(t);
+    const { gateway, credential, skip } = await setUp(t);
     const headers = { ...SESSION, 'user-agent': 'claude-cli/2.1.0' };
     const sent = { ...streamOf('messages', { max_tokens: 10_000 }), headers };
     const [reply, upstream] = await gateway.begin(credential, sent, 4);
     interrupt(upstream);
-    const hasFailed = () => {
-      if (name === 'silence') skip(30_000);
-      return gateway.inner.failing.length > 0;
-    };
-    await eventually(hasFailed, WITHIN_MS, name);
     t.match((await reply.ended).text, /event: error/, name);
-    t.equal(gateway.inner.failing[0]?.cause, name === 'silence' ? 'stalled' : 'stream_broken');
+    t.equal(gateway.inner.failing[0]?.cause, 'stream_broken');
     skip(600_000);
     t.strictSame([(await gateway.call(credential, sent)).outcome, second.calls.length], ['200', 1]);
-    await gateway.settled();
-    if (name !== 'silence') continue;
-    // Metered by time, the stalled call would cost at least 90,000.
-    t.ok((await site.spent(user)).used < 30_000, 'silence is free');
   }
 });
 

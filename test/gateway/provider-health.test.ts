@@ -38,7 +38,7 @@ t.test('a stalled provider gets no second probe before the first one’s deadlin
   const { health, time } = afterPause(STALLED);
   health.begin(MODEL, 'bob');
   time.nowMs += 61_000;
-  t.not(health.pausedForMs(MODEL, 'eve', false), 0);
+  t.not(health.pausedForMs(MODEL, 'ann', false), 0);
   time.nowMs += 30_000;
-  t.equal(health.pausedForMs(MODEL, 'eve', false), 0);
+  t.equal(health.pausedForMs(MODEL, 'ann', false), 0);
 });

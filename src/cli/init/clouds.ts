@@ -6,7 +6,7 @@ import { CLOUD_TYPES, type Cloud, cloudSettings, isRegional } from '../../gatewa
 const GEOGRAPHY = /^(us-gov|us|eu)-/;
 
 /** A line of each `providers` entry. */
-export const STALL_LINE = '    stallTimeout: 1m # a stream that has not begun by then has failed\n';
+export const STALL_LINE = '    stallTimeout: 1m # a stream without headers by then fails over\n';
 
 /** Undefined if the provider is not a cloud. Throws `UsageError`. */
 export function readCloud(provider: string, given: GivenOptions<string>): Cloud | undefined {

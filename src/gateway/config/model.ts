@@ -11,7 +11,7 @@ export interface Provider extends UpstreamSettings {
   readonly dialect: Dialect;
   /** The chat completion field that `outputCap` inserts. */
   readonly outputLimit: string;
-  /** How long a small streamed call may take to begin. Undefined if calls have no deadlines. */
+  /** How long a small streamed call waits for headers before it moves. Undefined: no deadline. */
   readonly stallTimeoutMs: number | undefined;
   /** Multiplies the prices of tokens. */
   readonly priceFactor?: number | undefined;

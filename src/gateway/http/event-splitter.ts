@@ -5,6 +5,8 @@
 
 const LF = 10;
 const CR = 13;
+/** A keep-alive need not end with an empty line. */
+const COMMENT_LINE = /^:[^\r\n]*\r?\n$/;
 
 /** The cost is linear in the response's length. */
 export class EventSplitter {
@@ -13,7 +15,7 @@ export class EventSplitter {
   /** The last two characters seen, since an empty line can span chunks. */
   private tail = '';
 
-  /** Returns the events that this chunk completes, or ''. */
+  /** Returns the events that this chunk completes, a comment between events, or ''. */
   push(chunk: string): string {
     if (this.rest === '' && chunk.endsWith('\n\n')) {
       this.tail = '\n\n';
@@ -23,6 +25,7 @@ export class EventSplitter {
     const end = lastEventEnd(window, this.tail.length) - this.tail.length;
     this.tail = window.slice(-2);
     if (end <= 0) {
+      if (this.rest === '' && COMMENT_LINE.test(chunk)) return chunk;
       this.rest += chunk;
       return '';
     }

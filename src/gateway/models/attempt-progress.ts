@@ -1,11 +1,10 @@
-/** How far one provider has got with a call: whether it is on time, and what it would bill. */
+/** How far one provider has got with a call: whether it has stalled, and what it would bill. */
 import type { Clock } from '../../runtime/time/clock.js';
 import { type Charge, continuedUsage, NO_CHARGE, type Progress } from './charge.js';
 import type { Meter } from './meter.js';
 import type { ModelRequest } from './model-request.js';
-import type { ProviderFailure } from './provider-errors.js';
 import { ResponseReader } from './response-reader.js';
-import { stallOf } from './stall.js';
+import { areHeadersOverdue, isStall } from './stall.js';
 
 /** An intermediate proxy gave up on the provider, which may still have billed a response. */
 const MAYBE_BILLED = new Set([502, 504, 524]);
@@ -24,9 +23,9 @@ export class AttemptProgress {
   private sentAtMs: number | undefined;
   /** When the provider last sent anything. */
   private heardAtMs: number | undefined;
-  /** When the gateway was last not reading. The provider's silence until then does not count. */
-  private blockedAtMs = -Infinity;
-  /** The provider has missed its deadline, and has not resumed. */
+  /** When the output last grew, or the gateway was last not reading. */
+  private waitingSinceMs: number | undefined;
+  private generatedBytes = 0;
   private isStalled = false;
 
   constructor(
@@ -45,8 +44,19 @@ export class AttemptProgress {
     return this.sentAtMs === undefined ? 0 : this.clock.monotonicMs() - this.sentAtMs;
   }
 
+  get lacksHeaders(): boolean {
+    return this.status === 0 && areHeadersOverdue(this.request, this.elapsedMs);
+  }
+
+  /** Since the provider's headers; 0 until then. */
+  get respondingMs(): number {
+    return this.firstByteMs === undefined ? 0 : this.elapsedMs - this.firstByteMs;
+  }
+
   onSent(): void {
     this.sentAtMs = this.clock.monotonicMs();
+    this.heardAtMs = this.sentAtMs;
+    this.waitingSinceMs = this.sentAtMs;
   }
 
   onStatus(status: number): void {
@@ -58,17 +68,24 @@ export class AttemptProgress {
     this.heardAtMs = this.clock.monotonicMs();
   }
 
-  /** Checks the deadlines, and returns a stall only when it begins. */
-  newStall(isBlocked: boolean, isClientGone: boolean): ProviderFailure | undefined {
-    const { sentAtMs, elapsedMs, reader, isStalled } = this;
-    if (sentAtMs === undefined || reader.isComplete) return undefined;
-    const nowMs = sentAtMs + elapsedMs;
-    if (isBlocked) this.blockedAtMs = nowMs;
-    const silentMs = nowMs - Math.max(this.heardAtMs ?? sentAtMs, this.blockedAtMs);
-    const { hasBegun } = reader;
-    const stall = stallOf(this.request, { elapsedMs, silentMs, hasBegun, isClientGone });
-    this.isStalled = stall !== undefined;
-    return isStalled ? undefined : stall;
+  /** Call after the reader has taken events. Keep-alives are not output. */
+  onEvents(): void {
+    const { generatedBytes } = this.reader;
+    if (generatedBytes > this.generatedBytes) this.waitingSinceMs = this.heardAtMs;
+    this.generatedBytes = generatedBytes;
+  }
+
+  /** Call while the gateway is not reading, because that time is not the provider's silence. */
+  onBlocked(): void {
+    this.waitingSinceMs = this.clock.monotonicMs();
+  }
+
+  /** Call when the client or a time limit ends the wait. Returns true for a new stall. */
+  giveUp(): boolean {
+    const { waitingSinceMs } = this;
+    if (this.isStalled || waitingSinceMs === undefined || this.reader.isComplete) return false;
+    this.isStalled = isStall(this.request, this.clock.monotonicMs() - waitingSinceMs);
+    return this.isStalled;
   }
 
   current(): Progress {
@@ -92,18 +109,16 @@ export class AttemptProgress {
     return meter.charge({ ...progress, usage: progress.usage ?? assumed, elapsedMs }, aheadTokens);
   }
 
-  /** The call has stalled, and its response would show it if the model were working. */
+  /** An unstreamed call shows nothing while its model works, so only a stream counts as idle. */
   private get isIdle(): boolean {
-    const { isStream, endpoint } = this.request;
-    if (!this.isStalled || this.reader.isComplete) return false;
-    return this.reader.hasBegun || (isStream && endpoint.name !== 'chat');
+    return this.isStalled && this.request.isStream && !this.reader.isComplete;
   }
 
   private isBilled(isIdle: boolean): boolean {
     const { status, reader } = this;
     if (!this.isSent || this.request.endpoint.isFree) return false;
     const { usage, generatedBytes, elapsedMs } = this.current();
-    if (isIdle && !reader.hasBegun) return false;
+    if (isIdle && status === 0) return false;
     if (status >= 300) return MAYBE_BILLED.has(status) && elapsedMs >= MAYBE_BILLED_AFTER_MS;
     return reader.error === undefined || usage !== undefined || generatedBytes > 0;
   }

@@ -1,6 +1,6 @@
 /** Reports one attempt's output and end to its `Failover`, each at most once. */
 import type { Failover, NextStep } from './failover.js';
-import { type ProviderFailure, STREAM_BROKEN } from './provider-errors.js';
+import { type ProviderFailure, STALLED, STREAM_BROKEN } from './provider-errors.js';
 
 /** The relay's state when the provider fails. */
 export interface Delivery {
@@ -38,9 +38,9 @@ export class AttemptReport {
   }
 
   /** A stalled provider that keeps the call can still complete it. */
-  stalled(stall: ProviderFailure, { canMove }: Delivery): NextStep {
+  stalled(canMove: boolean): NextStep {
     this.reported = 'output';
-    return this.failover.failed(stall, canMove);
+    return this.failover.failed(STALLED, canMove);
   }
 
   /** Once the client has output, a failure costs it a retry. */

@@ -9,9 +9,11 @@ import type { Endpoint } from './endpoints.js';
 const STREAM_HEADERS = ['x-accel-buffering', 'no'];
 /** Headers are withheld this long, so that an early failover can still send its own. */
 const KEEP_ALIVE_AFTER_MS = 2_000;
+/** Keep-alives of the gateway's own hide a stall from the client's timeout, so they must end. */
+const WITHHELD_MAX_MS = 60_000;
 const WITHHELD_BYTES_MAX = 1024 * 1024;
 const PING = 'event: ping\ndata: {"type":"ping"}\n\n';
-/** Codex gives up after five minutes with only comments. It ignores unknown events. */
+/** Codex does not count comments as activity. It ignores unknown events. */
 const CODEX_PING = 'event: keepalive\ndata: {"type":"keepalive"}\n\n';
 const COMMENT = ': waiting\n\n';
 
@@ -58,6 +60,10 @@ export class ClientStream {
   /** Call this about once a second, with the time since the request was sent. */
   keepAlive(elapsedMs: number): void {
     const { response, head } = this;
+    if (elapsedMs >= WITHHELD_MAX_MS) {
+      if (head !== undefined) this.release();
+      return;
+    }
     if (this.canMove && elapsedMs >= KEEP_ALIVE_AFTER_MS) this.writeHead();
     if (!response.headersSent || (head !== undefined && !this.canMove)) return;
     const isCodex = this.canMove && codingAgentOf(response.req) === 'codex';
@@ -65,10 +71,11 @@ export class ClientStream {
   }
 
   /** Sends what is withheld, because the call stays with this provider after all. */
-  release(): void {
+  private release(): void {
     if (!this.canMove) return;
     const events = this.pass('', '', true);
     if (events !== '') this.response.write(events, 'latin1');
+    else this.response.flushHeaders();
   }
 
   /** An earlier provider's attempt may already have written the headers. */

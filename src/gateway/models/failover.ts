@@ -77,9 +77,10 @@ export class Failover {
     return this.untried.length > 0 || mayOmit;
   }
 
-  /** Whether a retry by the client could go to a provider that this call has not tried. */
+  /** Whether a provider that this call has not tried is neither killed nor paused. */
   get hasAlternative(): boolean {
-    return this.best() !== undefined;
+    const other = this.best();
+    return other !== undefined && this.pausedForMs(other) === 0;
   }
 
   /** If every provider is killed, the current one's kill targets; otherwise empty. */

@@ -25,9 +25,8 @@ export const CONTEXT_UNKNOWN: ProviderFailure = {
 };
 /** A cloud often gets a model later than its vendor, or needs a deployment for it. */
 export const MODEL_UNKNOWN: ProviderFailure = { ...CONTEXT_UNKNOWN, cause: 'model_unknown' };
-export const STALLED: ProviderFailure = { cause: 'stalled', scope: 'model', isCostly: true };
-/** Silence that may also be one request's hidden reasoning. */
-export const MAYBE_STALLED: ProviderFailure = { ...STALLED, scope: 'caller' };
+/** The silence may also be one request's large input or hidden reasoning. */
+export const STALLED: ProviderFailure = { cause: 'stalled', scope: 'caller', isCostly: true };
 export const STREAM_BROKEN: ProviderFailure = {
   cause: 'stream_broken',
   scope: 'model',

@@ -66,7 +66,7 @@ export class ProviderHealth {
     const startMs = this.clock.monotonicMs();
     const pause = this.pauseOf(model);
     if (pause !== undefined && pause.untilMs <= startMs) {
-      // Another stall shows only at its deadline.
+      // Another stall shows no sooner than the deadline for headers.
       const stallMs = pause.cause === STALLED.cause ? model.provider.stallTimeoutMs : undefined;
       pause.untilMs = startMs + PROBE_MS + (stallMs ?? 0);
     }

@@ -9,7 +9,6 @@ import type { Dispatcher } from 'undici';
 import { parseJson } from '../../runtime/json.js';
 import type { Timer } from '../../runtime/time/clock.js';
 import { Rejection } from '../errors.js';
-import { codingAgentOf } from '../http/coding-agents.js';
 import { EventSplitter } from '../http/event-splitter.js';
 import { responseHead } from '../http/headers.js';
 import { joined } from '../http/request-body.js';
@@ -31,10 +30,8 @@ import {
 } from './provider-errors.js';
 import type { RelayHost, RelayOptions, RelayResult } from './relay-contract.js';
 import type { ResponseReader } from './response-reader.js';
-import { stallTimeoutMs } from './stall.js';
+import { keepBodyAlive, SLOW_BODY_MS } from './slow-body.js';
 
-/** A model that is still working by then, and shows it, keeps the call and is passed on. */
-const WITHHELD_MAX_MS = 60_000;
 /** The first character of a comment, or of a `data`, `event`, `id` or `retry` field. */
 const EVENT_START = /^[:deir]/;
 
@@ -71,7 +68,7 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
     this.report = new AttemptReport(call.failover);
     this.reader = this.attempt.reader;
     this.client = new ClientStream(call.response, endpoint, call.onText, call.failover.hasOthers);
-    call.pass.onEnd = (reason) => this.cut(reason);
+    call.pass.onEnd = (reason) => this.onPassEnded(reason);
     call.pass.onSweep = () => this.sweep();
     call.response.on('close', this.onClose);
     call.meter.follow(this);
@@ -170,27 +167,27 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
 
   private sweep(): void {
     if (this.isFinished) return;
-    this.checkDeadline();
-    if (this.isFinished) return;
-    // Without a deadline, keep-alives would hide a stall from the client's own timeout.
-    const isOverdue = this.splitter !== undefined && this.attempt.elapsedMs >= WITHHELD_MAX_MS;
-    if (isOverdue && stallTimeoutMs(this.request) === undefined) this.client.release();
-    this.client.keepAlive(this.attempt.elapsedMs);
+    const { attempt } = this;
+    const { failover, response } = this.call;
+    const mayMove = attempt.lacksHeaders && this.delivery.canMove && failover.hasAlternative;
+    if (mayMove && this.follows(this.report.stalled(true))) return;
+    if (this.isPaused || response.writableNeedDrain) attempt.onBlocked();
+    if (!this.isUnstreamed) {
+      this.client.keepAlive(attempt.elapsedMs);
+    } else if (attempt.status < 300 && attempt.respondingMs >= SLOW_BODY_MS && !this.isClientGone) {
+      keepBodyAlive(response, attempt.status, this.headers, this.chunks);
+    }
     this.proceed();
   }
 
-  private checkDeadline(): void {
-    const { response, failover } = this.call;
-    const { isClientGone } = this;
-    const { hasBegun } = this.reader;
-    const stall = this.attempt.newStall(this.isPaused || response.writableNeedDrain, isClientGone);
-    if (stall === undefined || this.report.hasEnded) return;
-    if (this.follows(this.report.stalled(stall, this.delivery))) return;
-    if (!isClientGone) this.client.release();
-    // These clients would give up a little later. Others may be waiting for a slow response.
-    if (hasBegun && codingAgentOf(response.req) !== undefined && failover.hasAlternative) {
-      this.cut(new Rejection('provider_disconnected', 'The provider stopped responding.'));
-    }
+  /** After a long wait for output, the client's retry is to go to another provider. */
+  private giveUp(): void {
+    if (!this.report.hasEnded && this.attempt.giveUp()) this.report.stalled(false);
+  }
+
+  private onPassEnded(reason: Rejection): void {
+    if (reason.code === 'call_timeout' && !this.isFinished) this.giveUp();
+    this.cut(reason);
   }
 
   /** Coalesces the events of one read into one write, without adding a delay. */
@@ -232,12 +229,11 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
     const { reader } = this;
     const events = this.call.mask.text(unmasked);
     const shown = reader.takeEvents(events);
+    this.attempt.onEvents();
     const isDecided = reader.generatedBytes > 0 || reader.isComplete;
     if (reader.generatedBytes > 0) this.report.output();
     if (reader.isComplete && this.moves(reader.error)) return '';
-    const isWorking =
-      this.client.canMove && reader.hasBegun && this.attempt.elapsedMs >= WITHHELD_MAX_MS;
-    return this.client.pass(events, shown, isDecided || isWorking);
+    return this.client.pass(events, shown, isDecided);
   }
 
   /** Reports the response's end. Returns whether the relay finished. */
@@ -254,6 +250,14 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
   private get delivery(): Delivery {
     const hasOutput = this.splitter !== undefined && this.reader.generatedBytes > 0;
     return { hasOutput, canMove: this.client.canMove && !hasOutput && !this.isClientGone };
+  }
+
+  private get isUnstreamed(): boolean {
+    return !this.request.isStream && this.splitter === undefined;
+  }
+
+  private get hasStreamHeaders(): boolean {
+    return this.call.response.headersSent && !this.isUnstreamed;
   }
 
   /** Takes the step that follows a failure. Returns whether the relay finished. */
@@ -305,13 +309,13 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
     const error =
       status < 300 ? reader.error : errorIn(parseJson(Buffer.from(text, 'latin1').toString()));
     if (this.moves(error)) return;
-    if (response.headersSent && error === undefined) {
+    if (this.hasStreamHeaders && error === undefined) {
       this.cut(invalidResponse('a body instead of a stream'));
       return;
     }
     if (status < 300) onText?.(text);
     this.charge();
-    if (response.headersSent && error !== undefined) {
+    if (this.hasStreamHeaders && error !== undefined) {
       // An earlier attempt has already sent streaming headers, so the error must be an event.
       const { type, code } = error;
       const message = error.message || `The provider returned status ${status}.`;
@@ -320,7 +324,8 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
       );
     } else {
       this.headers.push('content-length', String(text.length));
-      response.writeHead(status, this.headers).end(text, 'latin1');
+      if (!response.headersSent) response.writeHead(status, this.headers);
+      response.end(text, 'latin1');
     }
     this.end(undefined);
   }
@@ -332,7 +337,8 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
     const rejection = this.reader.hasEnded && !replacesEnd ? undefined : reason;
     this.rejection = rejection;
     this.charge();
-    if (response.headersSent) {
+    // A body cannot take an error event, so the listener closes its connection instead.
+    if (this.hasStreamHeaders) {
       response.end(rejection ? this.reader.errorEvents(streamError(rejection, response)) : '');
     }
     this.end(rejection);
@@ -343,6 +349,7 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
   private onClientClosed(): void {
     if (this.isFinished) return;
     this.isClientGone = true;
+    this.giveUp();
     if (!this.attempt.isSent) {
       this.cut(undefined);
     } else if (this.call.request.isStream) {

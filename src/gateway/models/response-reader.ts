@@ -27,10 +27,6 @@ const STREAM_MARKS: Partial<Record<Endpoint['name'], RegExp>> = {
   responses: marks('delta', '(?:response\\.(?:created|completed|incomplete|failed)|error)"'),
   messages: marks('text|thinking|partial_json', '(?:message_(?:start|delta|stop)|error)"'),
 };
-/** Opens a block or an item. */
-const OPENING = /"(?:content_block_start|response\.output_item\.(?:added|done))"/;
-/** Those after which a model can work for minutes without output: reasoning and tool calls. */
-const SLOW_PART = /"type"\s*:\s*"\w*(?:thinking|reasoning|tool_use|_call|compaction|_tools)"/;
 const PLAIN_GENERATED =
   /"(?:content|reasoning_content|reasoning|arguments|text|thinking)"\s*:\s*"/g;
 const DONE = /(?:^|[\r\n])data: ?\[DONE\]/;
@@ -46,7 +42,6 @@ export class ResponseReader {
   hasEnded = false;
   /** The first error that the provider has sent, although its status was a success. */
   error: ProviderError | undefined;
-  private isWorking = false;
   private isUnreadable = false;
   /** The indexes of the choices that have a finish reason. */
   private readonly finished = new Set<unknown>();
@@ -64,11 +59,6 @@ export class ResponseReader {
 
   get hasFailed(): boolean {
     return this.error !== undefined || this.isUnreadable;
-  }
-
-  /** The model has begun to reason, to call a tool or to write. */
-  get hasBegun(): boolean {
-    return this.isWorking || this.generatedBytes > 0;
   }
 
   /** Whether the client can tell how the stream ended. Some chat servers omit `[DONE]`. */
@@ -121,7 +111,6 @@ export class ResponseReader {
       }
     }
     if (pattern === CHAT_MARKS && text.includes('[DONE]') && DONE.test(text)) this.hasEnded = true;
-    if (!this.hasBegun) this.isWorking = opensSlowPart(text);
     this.lastEvents = text;
     return shownUntil === 0 ? text : shown + text.slice(shownUntil);
   }
@@ -166,12 +155,6 @@ export class ResponseReader {
     }
     return !(this.hidesUsage && isRecord(usage) && list.length === 0 && !error);
   }
-}
-
-function opensSlowPart(events: string): boolean {
-  // Earlier events can repeat the request's tools, whose types look alike.
-  const at = events.search(OPENING);
-  return at >= 0 && SLOW_PART.test(events.slice(eventAround(events, at)[0]));
 }
 
 function event(name: string, data: object): string {
