@@ -1,9 +1,11 @@
+import { OutboundError } from '../http/outbound/outbound-error.js';
 import { isRecord, parseJson } from '../runtime/json.js';
 import { systemRandom, uuidV7 } from '../runtime/random.js';
 import { firstToken } from '../runtime/text/secret-lines.js';
 import { systemClock } from '../runtime/time/clock.js';
 import { connectionAdvice, problemAdvice } from './advice.js';
 import { readText, whyUnreadable } from './private-file.js';
+import { outboundTo } from './server-route.js';
 
 /** A problem (RFC 9457), a missing or malformed response, or an unusable token file. */
 export class ApiError extends Error {
@@ -144,21 +146,24 @@ export class Api {
     extra: RequestParts,
     read: (response: Response) => Promise<T>,
   ): Promise<T> {
+    const outbound = await outboundTo(this.url);
+    const send = outbound ? (await import('../http/outbound/fetch.js')).fetchWith(outbound) : fetch;
     const abort = new AbortController();
     const timer = systemClock.schedule(() => abort.abort(), RESPONSE_TIMEOUT_MS);
     try {
-      const response = await fetch(this.url + path, {
+      const options = {
         method,
         redirect: 'error',
         signal: abort.signal,
         headers: { ...extra.headers, ...(this.token && { authorization: `Bearer ${this.token}` }) },
         ...(extra.body === undefined ? {} : { body: extra.body }),
-      });
-      return await read(response);
+      } as const;
+      return await read(await send(this.url + path, options));
     } catch (error) {
       if (error instanceof ApiError) throw error;
       const reason = reasonOf(error);
-      const proxy = this.unusedProxy === '' ? '' : `; ${this.unusedProxy}`;
+      const isUnused = this.unusedProxy !== '' && outbound === undefined;
+      const proxy = isUnused ? `; ${this.unusedProxy} unless HALO_OUTBOUND_PROXY is set` : '';
       const why = `${reason}${connectionAdvice(reason)}${proxy}`;
       throw new ApiError(`no response from ${this.url}: ${why}`);
     } finally {
@@ -199,6 +204,7 @@ export function textOf(value: unknown): string | undefined {
 /** Prefers the system error code, because the message of `fetch` is generic. */
 function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return 'unknown';
+  if (error instanceof OutboundError) return error.message;
   if (error.name === 'AbortError') return `timed out after ${RESPONSE_TIMEOUT_MS / 1000} s`;
   const { cause } = error;
   if (cause instanceof Error) return 'code' in cause ? String(cause.code) : cause.message;

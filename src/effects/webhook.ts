@@ -1,14 +1,19 @@
 /**
- * Posts a signed webhook request to a resolved and validated address, without following redirects.
+ * Posts a signed webhook request to an allowed address, without following redirects.
  * The caller sets the timeout with an abort signal.
  */
 import { createHmac } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
+import { privateAddressRule } from '../http/outbound/address-rule.js';
+import type { OutboundClient } from '../http/outbound/client.js';
+import {
+  ADDRESS_REJECTED,
+  HOST_NOT_FOUND,
+  type OutboundError,
+} from '../http/outbound/outbound-error.js';
 import { CodedError } from '../runtime/failure.js';
 import type { Clock } from '../runtime/time/clock.js';
 import { retryAfterMs } from '../runtime/time/retry-after.js';
-import type { HostLookup } from './host-lookup.js';
-import { sendPinned } from './pinned-request.js';
 
 /** The same for every delivery attempt of an event. */
 const EVENT_ID_HEADER = 'x-halo-event-id';
@@ -35,7 +40,7 @@ export interface WebhookMessage {
 
 export interface WebhookEnvironment {
   readonly clock: Clock;
-  readonly hosts: HostLookup;
+  readonly outbound: OutboundClient;
 }
 
 const MS_PER_SECOND = 1_000;
@@ -43,37 +48,43 @@ const MS_PER_SECOND = 1_000;
 const RETRY_AFTER_MAX_SECONDS = 86_400;
 
 /**
- * Resolves on a 2xx response. Rejects with a `CodedError` of `HostLookup`, `webhook_unreachable`
- * (no response) or `webhook_refused` (any other status, including a redirect).
+ * Resolves on a 2xx response. Rejects with `CodedError` `webhook_address_refused`,
+ * `webhook_unreachable` (no response) or `webhook_refused` (any other status, such as a redirect).
  */
 export async function postWebhook(
   target: WebhookTarget,
   message: WebhookMessage,
-  { clock, hosts }: WebhookEnvironment,
+  { clock, outbound }: WebhookEnvironment,
   signal: AbortSignal,
 ): Promise<void> {
   const url = new URL(target.url);
-  const addresses = await hosts.find(url.hostname, target.allowPrivate);
   const timestamp = String(Math.floor(clock.wallMs() / MS_PER_SECOND));
   const body = Buffer.from(message.body);
   const headers = {
-    host: url.host,
     'content-type': message.contentType,
     'content-length': String(body.length),
-    'user-agent': 'halos',
     [EVENT_ID_HEADER]: message.eventId,
     [TIMESTAMP_HEADER]: timestamp,
     ...(target.secret !== null && { [SIGNATURE_HEADER]: signatures(target, timestamp, body) }),
   };
-  const options = { method: 'POST', headers, signal };
-  const response = await sendPinned(url, addresses, options, body).catch((cause: unknown) => {
-    const code = (cause as { code?: unknown } | undefined)?.code;
-    const why = typeof code === 'string' ? ` (${code})` : '';
-    throw new CodedError('webhook_unreachable', `the webhook is unreachable${why}`, { cause });
+  const rule = privateAddressRule(target.allowPrivate);
+  const request = { url, method: 'POST', headers, body, signal, rule };
+  const response = await outbound.send(request).catch((error: OutboundError) => {
+    throw toCodedError(error);
   });
   // Only the status and headers matter, so the body is not read.
   response.destroy();
   checkStatus(response, clock.wallMs());
+}
+
+function toCodedError({ code, message }: OutboundError): CodedError {
+  if (code === ADDRESS_REJECTED) {
+    const why = 'the webhook host is in a private network, which the configuration does not allow';
+    return new CodedError('webhook_address_refused', why);
+  }
+  const isPlain = message === HOST_NOT_FOUND;
+  const why = isPlain ? 'host was not found' : `is unreachable (${message})`;
+  return new CodedError('webhook_unreachable', `the webhook ${why}`);
 }
 
 /** The value of `SIGNATURE_HEADER`: HMAC-SHA256 of `<timestamp>.<body>`. */

@@ -4,7 +4,7 @@
  */
 import nodeHttp = require('node:http');
 
-export const { createServer, get, request } = nodeHttp;
+export const { createServer, request } = nodeHttp;
 export const { IncomingMessage, ServerResponse } = nodeHttp;
 export type IncomingMessage = nodeHttp.IncomingMessage;
 export type ServerResponse = nodeHttp.ServerResponse;

@@ -2,6 +2,7 @@
 
 import type { MessagePort } from 'node:worker_threads';
 import type { VerifyProof } from '../actors/identity/devices/cpu-tasks.js';
+import { type OutboundSettings, openOutbound } from '../command-line/outbound-settings.js';
 import { openFront } from '../http/front/choose-front.js';
 import type { Readiness } from '../http/routes/probe-routes.js';
 import { FrontActors } from '../runtime/actors/front-actors.js';
@@ -26,6 +27,7 @@ import type { KnownTokens } from './token-files.js';
 
 export interface FrontThreadData {
   readonly options: FrontOptions;
+  readonly outbound: OutboundSettings | undefined;
   readonly logLevel: string;
 }
 
@@ -67,6 +69,7 @@ const server = new FrontServer(
   {
     ask: actors.ask,
     settings,
+    outbound: openOutbound(data.outbound),
     verifyProof: (publicKey, message, signature) =>
       pool.run('verifyProof', { publicKey, message, signature } satisfies VerifyProof),
     sendAsks: () => actors.sendNow(),

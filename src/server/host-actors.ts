@@ -6,8 +6,8 @@ import type { AuditRetention } from '../actors/audit/retention/options.js';
 import type { ControllerTiming } from '../actors/control/releases/options.js';
 import type { ConnectionSettings } from '../actors/identity/connections/options.js';
 import type { CallRetention } from '../actors/spending/calls/options.js';
+import { type OutboundSettings, openOutbound } from '../command-line/outbound-settings.js';
 import type { ForgeSettings } from '../effects/forge/forge.js';
-import { HostLookup } from '../effects/host-lookup.js';
 import type { CheckedPolicy } from '../policy/validation/check-policy.js';
 import type { ActorDefinition } from '../runtime/actors/actor.js';
 import { ActorHost } from '../runtime/actors/actor-host.js';
@@ -45,6 +45,8 @@ export interface ActorThreadData {
   /** Audit export destinations, including their secrets. */
   readonly auditSinks: readonly SinkSettings[];
   readonly connections?: ConnectionSettings | undefined;
+  /** Default: no proxy and no private CA. */
+  readonly outbound?: OutboundSettings | undefined;
   readonly forge?: ForgeSettings | undefined;
   readonly controller?: ControllerTiming | undefined;
   readonly callRetention?: CallRetention | undefined;
@@ -79,7 +81,7 @@ export async function hostActors(define: DefineActor): Promise<void> {
           },
         });
   const settings = new AcceptedSettings(data.policyDir !== null);
-  const hosts = new HostLookup();
+  const outbound = openOutbound(data.outbound);
   const terms = new ThreadTerms({
     board: new TermBoard(data.terms, clock),
     clock,
@@ -102,13 +104,13 @@ export async function hostActors(define: DefineActor): Promise<void> {
     chaining,
     policySource,
     settings,
-    hosts,
+    outbound,
     forge: data.forge,
     connections: data.connections,
     controller: data.controller,
     callRetention: data.callRetention,
     auditRetention: data.auditRetention,
-    sinks: data.auditSinks.map((settings) => openSink(settings, { clock, hosts })),
+    sinks: data.auditSinks.map((settings) => openSink(settings, { clock, outbound })),
   };
   const host: ActorHost = new ActorHost(
     data.actors.map((actor) => define(actor, environment)),

@@ -44,6 +44,11 @@ import {
   parseNetworks,
   parseWholeNumber,
 } from '../command-line/option-values.js';
+import {
+  OUTBOUND_OPTIONS,
+  type OutboundChoices,
+  readOutboundOptions,
+} from '../command-line/outbound-options.js';
 import { FRONT_CHOICES, type FrontChoice } from '../http/front/choose-front.js';
 import { LEASE_TTL_MAX_MS, LEASE_TTL_MIN_MS } from '../runtime/leases/lease.js';
 import {
@@ -85,6 +90,7 @@ export interface ServeOptions {
   readonly signIn: SignInOptions;
   readonly agents: AgentOptions;
   readonly connections: ConnectionOptions;
+  readonly outbound: OutboundChoices;
   /** If null, derived from the number of cores. */
   readonly frontThreads: number | null;
   readonly actorThreads: number | null;
@@ -197,6 +203,7 @@ export const SERVE_OPTIONS = [
   ...RELEASE_OPTIONS,
   ...CALL_OPTIONS,
   ...RETENTION_OPTIONS,
+  ...OUTBOUND_OPTIONS,
   {
     name: 'front-threads',
     value: 'N',
@@ -285,6 +292,7 @@ export function readServeOptions(given: Given): ServeOptions {
       keyFile: readPath(given, 'connection-key-file') ?? null,
       filesDir: readPath(given, 'connection-files-dir') ?? null,
     },
+    outbound: readOutboundOptions(given),
     frontThreads: readThreads(given, 'front-threads'),
     actorThreads: readThreads(given, 'actor-threads'),
     front: parseChoice(given.origin('front'), given.text('front') ?? 'auto', FRONT_CHOICES),

@@ -24,6 +24,7 @@ import { leader } from '../actors/replicas/leader/contract.js';
 import { leaderStatus, leaseFamilies } from '../actors/replicas/leader/metrics.js';
 import { limiterFamilies } from '../actors/replicas/limiter/metrics.js';
 import { announceDevServer } from '../command-line/local-server.js';
+import { type OutboundSettings, readOutboundSettings } from '../command-line/outbound-settings.js';
 import { packageVersion } from '../command-line/version.js';
 import type { ForgeSettings } from '../effects/forge/forge.js';
 import { type ChosenFront, chooseFront, logFront } from '../http/front/choose-front.js';
@@ -85,6 +86,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
   private tokenAuditor: AdminTokenAuditor | undefined;
   private actors: readonly PlacedActor[] = [];
   private forge: ForgeSettings | undefined;
+  private outbound: OutboundSettings | undefined;
   private auditSinks: readonly SinkSettings[] = [];
   private hintsListening = false;
   /** For each thread, the digest of the policy directory whose settings it uses. */
@@ -147,6 +149,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
     }
     logFront(log, front, counts.front);
     const { replica, version } = this;
+    this.outbound = await readOutboundSettings(options.outbound, process.env);
     this.auditSinks = await readSinks(options, log);
     this.forge = await readForge(options);
     const evidence = await openServerEvidence(options, { id: replica, version }, random);
@@ -218,7 +221,8 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
       logAllowed: options.logLevel === 'debug' || options.logLevel === 'trace',
     };
     const heapMaxMib = threadHeapMaxMib(usableMemoryBytes(), counts);
-    const settings = { logLevel: options.logLevel, heapMaxMib, overrides: this.threadOverrides };
+    const { outbound, threadOverrides: overrides } = this;
+    const settings = { logLevel: options.logLevel, heapMaxMib, outbound, overrides };
     return new Supervisor<FrontControl>(
       actorThreadSpecs(counts.actors, storage, evidence, {
         ...settings,

@@ -5,6 +5,7 @@ import type { ConnectionSettings } from '../actors/identity/connections/options.
 import type { SignInSettings } from '../actors/identity/sessions/sign-in/sign-in.js';
 import type { LeaseStatus } from '../actors/replicas/leader/metrics.js';
 import type { ChosenFront } from '../http/front/choose-front.js';
+import type { OutboundClient } from '../http/outbound/client.js';
 import type { Ask } from '../runtime/actors/contract.js';
 import type { Log } from '../runtime/log/log.js';
 import type { Random } from '../runtime/random.js';
@@ -41,6 +42,7 @@ export interface FrontServices {
   /** Returns an actor's client, as in `ask(devices).revoke(…)`. */
   readonly ask: Ask;
   readonly settings: AcceptedSettings;
+  readonly outbound: OutboundClient;
   /** Ed25519 over the UTF-8 of `message`; key and signature in base64url. */
   verifyProof(publicKey: string, message: string, signature: string): Promise<boolean>;
   /** Sends queued actor calls now, instead of at the end of a long event-loop iteration. */

@@ -1,4 +1,5 @@
 import type { SinkSettings } from '../actors/audit/export/sink-settings.js';
+import type { OutboundSettings } from '../command-line/outbound-settings.js';
 import { type TermBoardData, termBoardData } from '../runtime/leases/term-board.js';
 import { programFile } from '../runtime/program-file.js';
 import { defaultThreadCounts, type ThreadCounts } from '../runtime/threads/placement.js';
@@ -48,6 +49,7 @@ export type ThreadOverrides = (name: string) => Partial<Pick<ThreadSpec, 'entry'
 export interface ThreadSettings {
   readonly logLevel: string;
   readonly heapMaxMib: number;
+  readonly outbound?: OutboundSettings | undefined;
   readonly overrides?: ThreadOverrides | undefined;
 }
 
@@ -94,6 +96,7 @@ export function actorThreadSpecs(
         terms,
         forge,
         connections: settings.connections,
+        outbound: settings.outbound,
         controller,
         callRetention,
         auditRetention,
@@ -109,7 +112,7 @@ export function frontThreadSpecs(
   threads: number,
   options: Omit<FrontOptions, keyof KnownTokens>,
   tokens: () => KnownTokens,
-  { logLevel, heapMaxMib, overrides }: ThreadSettings,
+  { logLevel, heapMaxMib, outbound, overrides }: ThreadSettings,
 ): ThreadSpec[] {
   return Array.from({ length: threads }, (_, index) => ({
     name: `front-${index}`,
@@ -120,6 +123,7 @@ export function frontThreadSpecs(
     data: () => {
       const data: FrontThreadData = {
         options: { ...options, ...tokens() },
+        outbound,
         logLevel,
       };
       return { data };

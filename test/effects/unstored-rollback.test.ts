@@ -10,7 +10,7 @@ import {
 import { ReleaseEffects } from '../../src/actors/control/releases/effects.js';
 import { releasesFile } from '../../src/actors/control/releases/settings.js';
 import { reports } from '../../src/actors/control/reports/contract.js';
-import { HostLookup } from '../../src/effects/host-lookup.js';
+import { OutboundClient } from '../../src/http/outbound/client.js';
 import type { Ask } from '../../src/runtime/actors/contract.js';
 import { CodedError } from '../../src/runtime/failure.js';
 import { silentLog } from '../../src/runtime/log/log.js';
@@ -62,7 +62,7 @@ onEachBackend(
       clock: systemClock,
       random: systemRandom,
       log: silentLog,
-      hosts: new HostLookup(),
+      outbound: new OutboundClient(),
       terms: { follow: () => async () => undefined },
       forge: { ...forgeAt('github', github.url, '').settings, tokenFile },
     };

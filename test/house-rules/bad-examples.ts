@@ -212,6 +212,22 @@ const imports: RuleExamples[] = [
     ],
   },
   {
+    rule: 'one-outbound-client',
+    bad: [
+      src("await fetch('x');", 'src/effects/forge/forge.ts'),
+      src("import { get } from 'node:https';", 'src/actors/identity/agents/keys.ts'),
+      src("import { request as send } from '../runtime/node-http.js';", 'src/effects/send.ts'),
+      src("import { Client } from 'undici';", 'src/cli/halo/prices-source.ts'),
+      src("import http from 'node:http';", 'src/server/serve.ts'),
+      src('jose.createRemoteJWKSet(url);', 'src/server/serve.ts'),
+    ],
+    good: [
+      src("import { request } from 'node:https';", 'src/http/outbound/client.ts'),
+      src("import { createServer, isIP } from 'node:net';", 'src/server/serve.ts'),
+      src("await git.fetch('x');", 'src/cli/halo/policy-sync.ts'),
+    ],
+  },
+  {
     rule: 'purity',
     bad: [
       src("import { connect } from 'node:net';", 'src/audit-format/chain.ts'),

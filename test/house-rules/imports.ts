@@ -147,6 +147,9 @@ function isSharedWithBrowser(target: string, isTypeOnly = false): boolean {
   return shared.includes(target) || (isTypeOnly && target.endsWith('schemas.ts'));
 }
 
+/** A layer of its own, below the rest of `src/http`. */
+const OUTBOUND = 'src/http/outbound/';
+
 function wrongWay(from: string, path: string, target: string): string | undefined {
   if (target === 'package.json') return undefined;
   if (!target.startsWith('src/')) return `src imports nothing of ${target}`;
@@ -163,6 +166,10 @@ function wrongWay(from: string, path: string, target: string): string | undefine
   if (/^src\/actors\/(?!.*-command)/.test(path) && backend(target) !== undefined) {
     return 'an actor knows the storage seam, never a backend';
   }
+  if (path.startsWith(OUTBOUND) && !target.startsWith(OUTBOUND) && to !== 'runtime') {
+    return 'the outbound client imports only the runtime';
+  }
+  if (target.startsWith(OUTBOUND) && ['effects', 'command-line'].includes(from)) return undefined;
   if (to === from || to === '' || MAY_IMPORT[from]?.includes(to)) return undefined;
   return `${from === '' ? 'src' : from} may not import ${to}`;
 }
@@ -222,6 +229,66 @@ const libraryOwners: UnitRule = {
         { path: unit.path, line, message: `only ${owner?.[1].join(', ')} may use ${library}` },
       ];
     });
+  },
+};
+
+/** Programs other than the server and `halo`, and code that calls only Halos itself. */
+const OWN_CONNECTIONS = [
+  OUTBOUND,
+  'src/gateway/',
+  'src/shadow/',
+  'src/client/',
+  'src/console/',
+  'src/cli/halod/',
+  'src/cli/halo-gateway/',
+  'src/cli/demo/',
+  'src/command-line/api.ts',
+];
+const CLIENT_LIBRARY = /^(node:)?(https|http2|dns(\/promises)?)$|^undici($|\/)/;
+const SOCKET_LIBRARY = /^(node:)?(http|net|tls)$|\/node-http\.js$/;
+const CLIENT_FUNCTIONS = new Set(['request', 'get', 'Agent', 'connect', 'createConnection']);
+/** They connect to a socket of this machine's own server. */
+const LOCAL_CONNECTIONS = [
+  'src/http/front/native/spare-response.ts',
+  'src/storage/file/directory/directory-lock.ts',
+];
+/** Library calls that use the global `fetch` unless the file gives them another. */
+const FETCHING_CALLS = /\b(createRemoteJWKSet|openid\.discovery|openid\.Configuration)\(/;
+
+/** The name of a way to send a request that `node` uses, if any. */
+function clientIn(node: ts.Node): string | undefined {
+  if (ts.isCallExpression(node) || ts.isNewExpression(node)) {
+    return /^(?:globalThis\.)?(fetch|WebSocket|EventSource)$/.exec(node.expression.getText())?.[1];
+  }
+  if (!ts.isImportDeclaration(node) || node.getText().startsWith('import type ')) return undefined;
+  const library = node.moduleSpecifier.getText().slice(1, -1);
+  if (CLIENT_LIBRARY.test(library)) return library;
+  if (!SOCKET_LIBRARY.test(library)) return undefined;
+  const { name, namedBindings } = node.importClause ?? {};
+  if (name !== undefined || !namedBindings || !ts.isNamedImports(namedBindings)) return library;
+  return namedBindings.elements
+    .map((one) => (one.propertyName ?? one.name).text)
+    .find((one) => CLIENT_FUNCTIONS.has(one));
+}
+
+/** Any other client would ignore the company's proxy and private CA. */
+const oneOutboundClient: UnitRule = {
+  name: 'one-outbound-client',
+  check: (unit) => {
+    const { path, tree } = unit;
+    const isExempt = [...OWN_CONNECTIONS, ...LOCAL_CONNECTIONS].some((one) => path.startsWith(one));
+    if (!path.startsWith('src/') || isExempt) return [];
+    const found: Violation[] = [];
+    const report = (line: number, what: string): void => {
+      found.push({ path, line, message: `send requests with ${OUTBOUND}client.ts, not ${what}` });
+    };
+    walk(tree, (node) => {
+      const client = clientIn(node);
+      if (client !== undefined) report(lineOf(unit, node), client);
+    });
+    const call = FETCHING_CALLS.exec(tree.text)?.[1];
+    if (call !== undefined && !tree.text.includes('customFetch')) report(1, `a plain ${call}`);
+    return found;
   },
 };
 
@@ -341,6 +408,11 @@ const actorFolders: TreeRule = {
   },
 };
 
-export const importRules: readonly UnitRule[] = [importDirection, libraryOwners, purity];
+export const importRules: readonly UnitRule[] = [
+  importDirection,
+  libraryOwners,
+  oneOutboundClient,
+  purity,
+];
 
 export const importTreeRules: readonly TreeRule[] = [importCycles, moduleCycles, actorFolders];

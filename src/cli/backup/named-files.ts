@@ -32,7 +32,14 @@ const NOT_SETTINGS = [
   'policy-dir',
 ];
 /** Every other option and key is taken to name a secret, so that a new one is safe. */
-const NOT_SECRET = ['forge-file', 'audit-sinks-file', 'pricesFile', 'jwksFile', 'caFile'];
+const NOT_SECRET = [
+  'forge-file',
+  'audit-sinks-file',
+  'outbound-ca-file',
+  'pricesFile',
+  'jwksFile',
+  'caFile',
+];
 
 const FILE_KEY = /File$/;
 const WEBHOOK_SECRET_KEY = /^(secret|previousSecret)File$/;

@@ -46,6 +46,8 @@ export function privateOptions(setup: Setup, dataDir: string, policyDir: string)
     auditSinksFile: null,
     auditRetention: undefined,
     forgeFile: null,
+    // A restore must not depend on these files.
+    outbound: { ...server.outbound, proxyKeyFile: undefined, caFile: undefined },
     logLevel: 'silent',
   };
 }

@@ -3,15 +3,19 @@ import { createReadStream } from 'node:fs';
 import { UsageError } from '../../command-line/exit-codes.js';
 import { isLoopback, parsePath } from '../../command-line/option-values.js';
 import { whyUnreadable } from '../../command-line/private-file.js';
-import { unusedProxy } from '../../runtime/proxy-environment.js';
+import type { OutboundClient } from '../../http/outbound/client.js';
+import { fetchWith } from '../../http/outbound/fetch.js';
+import { OutboundError } from '../../http/outbound/outbound-error.js';
 import { decodeText } from '../../runtime/text/decode-text.js';
 import { systemClock } from '../../runtime/time/clock.js';
+import { setupOutbound } from './setup-outbound.js';
 
 /** The publisher's file has less than 1 MiB. */
 const MEBIBYTES_MAX = 16;
 const DOWNLOAD_MS = 30_000;
 
-export async function readPriceSource(source: string): Promise<string> {
+/** A `server.env` in `setupDir` can name a proxy and a private CA. */
+export async function readPriceSource(source: string, setupDir: string): Promise<string> {
   if (!/^https?:\/\//i.test(source)) {
     return textOf(createReadStream(parsePath('--from', source))).catch((error: unknown) => {
       throw new Error(`cannot read ${source} (${whyUnreadable(error)})`);
@@ -20,9 +24,10 @@ export async function readPriceSource(source: string): Promise<string> {
   if (!isProtected(source)) {
     throw new UsageError('--from must be a file, or an https URL without a user or password');
   }
-  return download(source).catch((error: Error) => {
-    const why = whyUnreadable(error.cause ?? error);
-    const causes = [why, unusedProxy(process.env)].filter(Boolean).join('; ');
+  const { outbound, note } = await setupOutbound(setupDir, process.env);
+  return download(source, outbound).catch((error: Error) => {
+    const why = error instanceof OutboundError ? error.message : whyUnreadable(error);
+    const causes = [why, note].filter(Boolean).join('; ');
     throw new Error(`cannot download ${source} (${causes}); save it, and use --from FILE`);
   });
 }
@@ -34,11 +39,11 @@ function isProtected(address: string): boolean {
   return username + password === '' && (protocol === 'https:' || isLoopback(hostname));
 }
 
-async function download(url: string): Promise<string> {
+async function download(url: string, outbound: OutboundClient): Promise<string> {
   const deadline = new AbortController();
-  const timer = systemClock.schedule(() => deadline.abort(new Error('timed out')), DOWNLOAD_MS);
+  const timer = systemClock.schedule(() => deadline.abort(), DOWNLOAD_MS);
   try {
-    const { status, body } = await fetch(url, { redirect: 'manual', signal: deadline.signal });
+    const { status, body } = await fetchWith(outbound)(url, { signal: deadline.signal });
     if (status === 200 && body !== null) return await textOf(body);
     await body?.cancel();
     throw new Error(`status ${status}`);

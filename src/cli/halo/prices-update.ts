@@ -1,6 +1,6 @@
 /** `halo prices update`: validates newer price data, shows what changes, and saves it. */
 import { existsSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { REMOTE_DATA_JSON_URL } from '@pydantic/genai-prices';
 import type { CommandOutput } from '../../command-line/command.js';
 import { type Column, printable, tableText } from '../../command-line/console.js';
@@ -35,7 +35,7 @@ export async function updatePrices(update: PriceUpdate): Promise<CommandOutput> 
   const prices = await readPrices(pricesPath);
   const file = catalogPath(pricesPath);
   const current = await readCatalogFile(file);
-  const source = await readPriceSource(from);
+  const source = await readPriceSource(from, dirname(pricesPath));
   const now = new Date(systemClock.wallMs());
   const { merged, changes, doubts } = explained(from, () =>
     compareCatalogs(current?.providers, parseCatalogData(parseJson(source)), now),

@@ -8,12 +8,13 @@ import { connect } from 'node:tls';
 import { type Console, printable } from '../../command-line/console.js';
 import { UsageError } from '../../command-line/exit-codes.js';
 import { isLoopback } from '../../command-line/option-values.js';
+import { hostOf } from '../../http/outbound/no-proxy.js';
 import { parseObject } from '../../runtime/json.js';
 import { readCapped } from '../../runtime/read-capped.js';
 import { delay } from '../../runtime/time/clock.js';
 import { retryAfterMs } from '../../runtime/time/retry-after.js';
 import type { Host } from './host.js';
-import { hostOf, openTunnel, proxyFor } from './proxy.js';
+import { openTunnel, proxyFor } from './proxy.js';
 
 /** Longer than the bundled proxies wait for Halos. */
 const CALL_MS_MAX = 15_000;

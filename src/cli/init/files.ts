@@ -101,6 +101,13 @@ HALO_AUDIT_ARCHIVE_AFTER=7d
 # Slack notifications and audit export:
 # HALO_AUDIT_SINKS_FILE=secrets/sinks.yaml
 
+# If the server reaches other hosts only through a proxy, or they have a private CA. HTTPS_PROXY is
+# ignored, and the gateway has its own proxy setting in gateway.yaml.
+# HALO_OUTBOUND_PROXY=http://proxy.example.com:3128
+# HALO_OUTBOUND_PROXY_KEY_FILE=secrets/proxy-key
+# HALO_OUTBOUND_NO_PROXY=.internal.example.com,10.0.0.0/8
+# HALO_OUTBOUND_CA_FILE=company-ca.pem
+
 # Single sign-on, which replaces sign-in links:
 # HALO_OIDC_ISSUER=https://login.example.com
 # HALO_OIDC_CLIENT_ID=halos

@@ -2,6 +2,9 @@
  * The REST calls that a pull request needs, on GitHub and on Gitea or Forgejo. The two APIs differ
  * in headers, in creating branches and files, and in finding pull requests.
  */
+import type { OutboundClient } from '../../http/outbound/client.js';
+import { fetchWith } from '../../http/outbound/fetch.js';
+import { isStalled, reasonOf } from '../../http/outbound/outbound-error.js';
 import { CodedError } from '../../runtime/failure.js';
 import type { Clock } from '../../runtime/time/clock.js';
 import { retryAfterMs } from '../../runtime/time/retry-after.js';
@@ -28,6 +31,7 @@ export interface PullRequest {
 /** Credentials and cancellation for one attempt. */
 export interface ForgeSession {
   readonly token: string;
+  readonly outbound: OutboundClient;
   readonly clock: Clock;
   readonly signal: AbortSignal;
   /** Checked before each call, so that a deposed leader stops in the middle of an effect. */
@@ -171,30 +175,27 @@ export class Forge {
     request?: object,
   ): Promise<{ response: Response; text: string }> {
     const { apiUrl, repository, type } = this.settings;
-    const { token, clock, signal } = this.session;
+    const { token, outbound, clock, signal } = this.session;
     const stop = new AbortController();
     const abort = (): void => stop.abort();
     const timer = clock.schedule(abort, TIMEOUT_MS);
     signal.addEventListener('abort', abort);
     try {
-      const response = await fetch(`${apiUrl}/repos/${repository}/${path}`, {
+      const response = await fetchWith(outbound)(`${apiUrl}/repos/${repository}/${path}`, {
         method,
         headers: {
           authorization: `${type === 'gitea' ? 'token' : 'Bearer'} ${token}`,
           accept: type === 'gitea' ? 'application/json' : 'application/vnd.github+json',
-          'user-agent': 'halos',
           ...(request && { 'content-type': 'application/json' }),
         },
         ...(request && { body: JSON.stringify(request) }),
-        // A redirect could take the token to another host.
-        redirect: 'manual',
         signal: stop.signal,
       });
       return { response, text: await response.text() };
     } catch (error) {
       if (signal.aborted) throw new CodedError('term_over', 'the leadership term ended');
-      const cause = (error as { cause?: { code?: string } }).cause?.code ?? 'no response';
-      const why = stop.signal.aborted ? `no response within ${TIMEOUT_MS / 1_000} s` : cause;
+      const late = `no response within ${TIMEOUT_MS / 1_000} s`;
+      const why = isStalled(error, stop.signal) ? late : reasonOf(error);
       throw new CodedError('forge_unreachable', `the forge is unreachable (${why})`);
     } finally {
       timer.cancel();

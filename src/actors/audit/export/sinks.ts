@@ -1,7 +1,7 @@
 import { readWebhookSecret } from '../../../command-line/webhook-secret.js';
-import type { HostLookup } from '../../../effects/host-lookup.js';
 import { JsonLinesFile } from '../../../effects/json-lines-file.js';
 import { postWebhook } from '../../../effects/webhook.js';
+import type { OutboundClient } from '../../../http/outbound/client.js';
 import type { Clock } from '../../../runtime/time/clock.js';
 import type { ChainedRecord } from '../../../storage/evidence-store.js';
 import type { Sink, SinkBatch } from './sink.js';
@@ -15,8 +15,7 @@ import { slackMessage } from './slack.js';
 
 export interface SinkEnvironment {
   readonly clock: Clock;
-  /** Shared by the sinks of a thread. */
-  readonly hosts: HostLookup;
+  readonly outbound: OutboundClient;
 }
 
 /** Performs no I/O before the first delivery. */

@@ -2,17 +2,21 @@ import { followKillList, type KillEntry, type KillListEvent } from '../../../cli
 import { type Api, ApiError } from '../../../command-line/api.js';
 import type { Output } from '../../../command-line/command.js';
 import { printable } from '../../../command-line/console.js';
+import { outboundTo } from '../../../command-line/server-route.js';
+import { agentWith } from '../../../http/outbound/agent.js';
 import { systemClock } from '../../../runtime/time/clock.js';
 
 /**
  * Prints events until `forMs` elapses or the process is stopped. Rejects on a version gap, on a
  * rejected token, or if the time elapses before any list arrives.
  */
-export function watchKillList(
+export async function watchKillList(
   { url, token, tokenFile }: Pick<Api, 'url' | 'token' | 'tokenFile'>,
   output: Output,
   forMs: number | undefined,
 ): Promise<undefined> {
+  const outbound = await outboundTo(url);
+  const route = outbound && { agent: agentWith(outbound, new URL(url)) };
   return new Promise((resolve, reject) => {
     const end = (error?: Error): void => {
       list.close();
@@ -39,7 +43,7 @@ export function watchKillList(
         printEvent(event, output, show);
       }
     };
-    const list = followKillList({ url, token, onEvent });
+    const list = followKillList({ url, token, onEvent, ...route });
     if (forMs !== undefined) {
       const nothing = new ApiError(`no kill list was received from ${url}`);
       systemClock.schedule(() => end(hasList ? undefined : nothing), forMs);

@@ -5,9 +5,9 @@ import { readWebhookSecret } from '../../../command-line/webhook-secret.js';
 import type { YamlReader } from '../../../config/yaml-reader.js';
 import { flag, text } from '../../../config/yaml-values.js';
 import { type Effect, EffectRegistry } from '../../../effects/effect.js';
-import type { HostLookup } from '../../../effects/host-lookup.js';
 import { isWebhookAddress, webhookAddressExpected } from '../../../effects/webhook-address.js';
 import { webhookEffect } from '../../../effects/webhook-effect.js';
+import type { OutboundClient } from '../../../http/outbound/client.js';
 import { withTermTimeout } from '../../../runtime/leases/term-waiting.js';
 import { type Intent, performFenced } from '../../../writes/intents.js';
 import type { Destination, Job, OutboxEnvironment } from './outbox.js';
@@ -41,7 +41,7 @@ export function checkWebhook(yaml: YamlReader, settings: WebhookSettings): void 
 }
 
 export interface WebhookDeliveryEnvironment extends OutboxEnvironment {
-  readonly hosts: HostLookup;
+  readonly outbound: OutboundClient;
 }
 
 /** An event whose `payload` is the JSON body, and whose `key` is its `x-halo-event-id`. */
@@ -65,14 +65,17 @@ export function webhookDestination(
   };
 }
 
-function effectOf(settings: WebhookSettings, { clock, hosts }: WebhookDeliveryEnvironment): Effect {
+function effectOf(
+  settings: WebhookSettings,
+  { clock, outbound }: WebhookDeliveryEnvironment,
+): Effect {
   const { url, allowPrivate, secretFile, previousSecretFile } = settings;
   const send = async (key: string, payload: string, signal: AbortSignal): Promise<void> => {
     const secret = await readWebhookSecret(secretFile);
     const previousSecret =
       previousSecretFile === undefined ? null : await readWebhookSecret(previousSecretFile);
     const target = { url, allowPrivate, secret, previousSecret };
-    await webhookEffect(target, { clock, hosts }).perform(key, payload, signal);
+    await webhookEffect(target, { clock, outbound }).perform(key, payload, signal);
   };
   return {
     kind: 'webhook',

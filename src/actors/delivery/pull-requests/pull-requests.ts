@@ -7,6 +7,7 @@ import {
   ObsoleteChange,
   propose,
 } from '../../../effects/forge/propose.js';
+import type { OutboundClient } from '../../../http/outbound/client.js';
 import { CodedError } from '../../../runtime/failure.js';
 import type { ActiveTerm } from '../../../runtime/leases/thread-terms.js';
 import type { DocumentChange } from '../../../storage/store.js';
@@ -16,6 +17,7 @@ import { readForgeToken } from './forge-file.js';
 import type { ProposalJob, ProposalQueue, PullRequestView } from './proposal.js';
 
 export interface ForgeEnvironment extends OutboxEnvironment {
+  readonly outbound: OutboundClient;
   /** Undefined without `--forge-file`. */
   readonly forge?: ForgeSettings | undefined;
 }
@@ -125,11 +127,12 @@ class PullRequests<Change> {
 
   /** The token is read for each attempt, so that a renewed one applies immediately. */
   private async connect(term: ActiveTerm): Promise<Forge> {
-    const { forge, clock } = this.environment;
+    const { forge, outbound, clock } = this.environment;
     if (forge === undefined) throw new CodedError('forge_refused', 'no forge is configured');
     const token = await readForgeToken(forge.tokenFile);
     return new Forge(forge, {
       token,
+      outbound,
       clock,
       signal: term.signal,
       isTrusted: () => term.isTrusted(),

@@ -1,5 +1,6 @@
 /** One thread's access to stored grants and to their authorization servers. */
-import { HostLookup } from '../../../effects/host-lookup.js';
+import type { OutboundClient } from '../../../http/outbound/client.js';
+import { HostLookup } from '../../../http/outbound/host-lookup.js';
 import type { Log } from '../../../runtime/log/log.js';
 import type { Random } from '../../../runtime/random.js';
 import type { Clock } from '../../../runtime/time/clock.js';
@@ -15,6 +16,7 @@ const REVOCATION_MS = 5_000;
 const ID_BYTES = 16;
 
 export interface GrantServices {
+  readonly outbound: OutboundClient;
   readonly settings: AcceptedSettings;
   readonly clock: Clock;
   readonly random: Random;
@@ -23,6 +25,7 @@ export interface GrantServices {
 
 export class Grants {
   readonly vault: Vault;
+  /** A queue of its own, so that names which MCP servers choose cannot delay the audit export. */
   private readonly hosts = new HostLookup();
 
   constructor(
@@ -45,14 +48,15 @@ export class Grants {
     withinMs: number,
     work: (requests: OAuthRequests) => Promise<T>,
   ): Promise<T> {
-    const { clock } = this.services;
+    const { clock, outbound } = this.services;
     const deadline = new AbortController();
     const timer = clock.schedule(() => deadline.abort(), withinMs);
     try {
       const { OAuthRequests } = await import('./oauth/requests.js');
       const { filesDir } = this.options;
       const { signal } = deadline;
-      return await work(new OAuthRequests({ server, filesDir, hosts: this.hosts, signal }, clock));
+      const reach = { server, filesDir, hosts: this.hosts, outbound, signal };
+      return await work(new OAuthRequests(reach, clock));
     } finally {
       timer.cancel();
     }

@@ -3,6 +3,7 @@
  * encrypts the others with the current key. Every replica does it, and a document's lock decides
  * which one gets the tokens to revoke.
  */
+import type { OutboundClient } from '../../../http/outbound/client.js';
 import type { Ask } from '../../../runtime/actors/contract.js';
 import type { Random } from '../../../runtime/random.js';
 import { backoffMs } from '../../../runtime/time/backoff.js';
@@ -25,6 +26,7 @@ const REVOCATION_BACKOFF = { backoffMinMs: 1_000, backoffMaxMs: 300_000 };
 
 export interface UpkeepEnvironment extends SettingsEnvironment {
   readonly ask: Ask;
+  readonly outbound: OutboundClient;
   readonly clock: Clock;
   readonly random: Random;
   readonly connections?: ConnectionSettings | undefined;

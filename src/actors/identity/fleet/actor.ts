@@ -48,10 +48,10 @@ import { ReportRate } from './report-rate.js';
 import { postureFile } from './settings.js';
 import { applyFleetRecord, FLEET_STREAM, FLEET_VIEWS, FleetState } from './state.js';
 
-export interface FleetEnvironment extends SettingsEnvironment, Omit<PollerEnvironment, 'hosts'> {
-  /** Like `hosts`, absent in a one-shot command, which never leads. */
+export interface FleetEnvironment extends SettingsEnvironment, Omit<PollerEnvironment, 'outbound'> {
+  /** Like `outbound`, absent in a one-shot command, which never leads. */
   readonly terms?: Pick<ThreadTerms, 'follow'>;
-  readonly hosts?: PollerEnvironment['hosts'];
+  readonly outbound?: PollerEnvironment['outbound'];
   readonly random: Random;
 }
 
@@ -70,10 +70,10 @@ export function fleetActor(environment: FleetEnvironment): ActorDefinition {
   environment.settings.onChange(() => current?.publish(FORGET_ALL));
   return streamActor(fleet, environment, (context) => {
     current = context;
-    const { terms, hosts } = environment;
-    if (terms !== undefined && hosts !== undefined) {
+    const { terms, outbound } = environment;
+    if (terms !== undefined && outbound !== undefined) {
       unfollow ??= terms.follow(CONTROLLER_LEASE, (term) =>
-        new PointerPoller({ ...environment, hosts }, term).run(),
+        new PointerPoller({ ...environment, outbound }, term).run(),
       );
     }
     return new FleetParts(environment, context.clock, stopPolling);

@@ -1,6 +1,6 @@
 /** Finds the ways in which a client's connection to the gateway differs from that of `halod`. */
 import { isLoopback } from '../../../command-line/option-values.js';
-import { hostOf } from '../proxy.js';
+import { hostOf } from '../../../http/outbound/no-proxy.js';
 import { CLIENTS, type ClientName, type Target } from '../setup/clients.js';
 import { type Finding, note, problem } from './finding.js';
 

@@ -20,7 +20,9 @@ import t, { type Test } from 'tap';
 import type { Sink } from '../../../../src/actors/audit/export/sink.js';
 import type { WebhookSinkSettings } from '../../../../src/actors/audit/export/sink-settings.js';
 import { openSink } from '../../../../src/actors/audit/export/sinks.js';
-import { HostLookup, isPublic, type ResolveHost } from '../../../../src/effects/host-lookup.js';
+import { OutboundClient } from '../../../../src/http/outbound/client.js';
+import { HostLookup, type ResolveHost } from '../../../../src/http/outbound/host-lookup.js';
+import { isPublic } from '../../../../src/http/outbound/networks.js';
 import type { CodedError } from '../../../../src/runtime/failure.js';
 import { systemClock } from '../../../../src/runtime/time/clock.js';
 import type { ChainedRecord } from '../../../../src/storage/evidence-store.js';
@@ -39,14 +41,15 @@ function batch(from: number, to: number): Parameters<Sink['deliver']>[0] {
 }
 
 function fileSink(t: Test, path: string): Sink {
-  const environment = { clock: systemClock, hosts: new HostLookup() };
+  const environment = { clock: systemClock, outbound: new OutboundClient() };
   const sink = openSink({ type: 'file', name: 'archive', batchMax: 10, path }, environment);
   t.teardown(() => sink.close());
   return sink;
 }
 
 function webhook(url: string, changes: Partial<WebhookSinkSettings> = {}, resolve?: ResolveHost) {
-  const environment = { clock: systemClock, hosts: new HostLookup(resolve) };
+  const outbound = new OutboundClient({ hosts: new HostLookup(resolve) });
+  const environment = { clock: systemClock, outbound };
   const settings: WebhookSinkSettings = {
     type: 'webhook',
     name: 'siem',
@@ -326,7 +329,8 @@ t.test('the certificate must match the host and have a trusted issuer', async (t
   const local: ResolveHost = async () => [{ address: '127.0.0.1', family: 4 }];
   const sink = webhook(`https://siem.example:${port}/`, {}, local);
   await rejectsWith(t, sink.deliver(batch(0, 1), open), {
-    message: 'the webhook is unreachable (DEPTH_ZERO_SELF_SIGNED_CERT)',
+    message:
+      /^the webhook is unreachable \(DEPTH_ZERO_SELF_SIGNED_CERT; .*HALO_OUTBOUND_CA_FILE\)$/,
   });
   t.strictSame(names, ['siem.example'], 'SNI uses the host name');
 });

@@ -1,4 +1,5 @@
 /** Exchange, delegation and revocation on both backends, without HTTP. */
+
 import assert from 'node:assert/strict';
 import { createHmac } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -10,6 +11,7 @@ import { agents } from '../../../../src/actors/identity/agents/contract.js';
 import { newTokenKeyPem } from '../../../../src/actors/identity/agents/options.js';
 import { AgentTokens } from '../../../../src/actors/identity/agents/tokens/agent-tokens.js';
 import { SigningKeys } from '../../../../src/actors/identity/agents/tokens/signing-keys.js';
+import { OutboundClient } from '../../../../src/http/outbound/client.js';
 import { silentLog } from '../../../../src/runtime/log/log.js';
 import { systemClock } from '../../../../src/runtime/time/clock.js';
 import {
@@ -83,7 +85,14 @@ const wanted = { actors: ['agents'], policy } as const;
 const KEY = newTokenKeyPem();
 
 function front({ ask }: BackendReplica, keys = [KEY]) {
-  const services = { ask, settings: settingsOf(policy), clock: systemClock, log: silentLog };
+  const outbound = new OutboundClient();
+  const services = {
+    ask,
+    outbound,
+    settings: settingsOf(policy),
+    clock: systemClock,
+    log: silentLog,
+  };
   const tokens = new AgentTokens({ issuer: ISSUER, keys, filesDir, hasPolicy: true }, services);
   const issue = async (form: Form) => (await tokens.exchange(form)).access_token;
   return {

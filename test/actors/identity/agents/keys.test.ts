@@ -1,4 +1,5 @@
 /** Loading and caching of workload issuers' keys, and validation of `workloads.yaml`. */
+
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -6,6 +7,7 @@ import { workloadsFile } from '../../../../src/actors/identity/agents/settings.j
 import { IssuerKeys } from '../../../../src/actors/identity/agents/tokens/issuer-keys.js';
 import { loadKeys } from '../../../../src/actors/identity/agents/tokens/jwks-source.js';
 import { WorkloadVerifier } from '../../../../src/actors/identity/agents/tokens/workload-verifier.js';
+import { OutboundClient } from '../../../../src/http/outbound/client.js';
 import { canonicalHost } from '../../../../src/policy/request/egress.js';
 import { silentLog } from '../../../../src/runtime/log/log.js';
 import { systemClock } from '../../../../src/runtime/time/clock.js';
@@ -29,13 +31,16 @@ function publishing(...issuers: Issuer[]): UpstreamBehavior {
   return (response) => response.writeHead(200, { 'cache-control': 'max-age=600' }).end(body);
 }
 
+const outbound = new OutboundClient();
+const services = { outbound, clock: systemClock };
+
 async function served(t: Test) {
   const server = await MockUpstream.start(publishing(old));
   t.teardown(() => server.stop());
   const source = { jwksUrl: `http://127.0.0.1:${server.port}/keys` };
   const time = { nowMs: 0 };
   const clock = { ...systemClock, monotonicMs: () => time.nowMs };
-  const keys = new IssuerKeys(() => loadKeys(source, null, clock), clock, String);
+  const keys = new IssuerKeys(() => loadKeys(source, null, { outbound, clock }), clock, String);
   return { server, source, time, verify: async (by: Issuer) => keys.verify(await by.token('a')) };
 }
 
@@ -57,7 +62,7 @@ function verifierOf(sources: Record<string, object>) {
     workloadEntry('a', { name, jwksFile: undefined, ...source }),
   );
   const settings = settingsOf({ 'workloads.yaml': JSON.stringify({ workloads }) });
-  const verifier = new WorkloadVerifier(null, systemClock, silentLog);
+  const verifier = new WorkloadVerifier(null, services, silentLog);
   return async (token: Promise<string>) =>
     verifier.verify(await token, settings.of(workloadsFile).workloads);
 }
@@ -110,19 +115,19 @@ t.test('keys are cached for max-age, and kept during an outage', async (t) => {
 t.test('redirects, large responses and files outside the directory are rejected', async (t) => {
   const { server, source } = await served(t);
   server.behavior = respondingWith(302, { location: '/other' });
-  await t.rejects(loadKeys(source, null, systemClock), /status 302/);
+  await t.rejects(loadKeys(source, null, services), /status 302/);
   server.behavior = (response) => response.end(' '.repeat(1024 * 1024 + 1));
-  await t.rejects(loadKeys(source, null, systemClock), /more than 1 MiB/);
+  await t.rejects(loadKeys(source, null, services), /more than 1 MiB/);
   const base = t.testdir({ secret: 'x', files: { link: t.fixture('symlink', '../secret') } });
   const files = join(base, 'files');
   for (const tokenFile of ['../secret', 'link', join(base, 'secret')]) {
-    await t.rejects(loadKeys({ ...source, tokenFile }, files, systemClock), /outside/);
+    await t.rejects(loadKeys({ ...source, tokenFile }, files, services), /outside/);
   }
-  await t.rejects(loadKeys({ jwksFile: 'a' }, null, systemClock), /--workload-files-dir/);
+  await t.rejects(loadKeys({ jwksFile: 'a' }, null, services), /--workload-files-dir/);
   t.equal(server.requests.length, 2, 'nothing was sent');
   server.behavior = publishing(old);
   writeFileSync(join(files, 'token'), 'abc\n');
-  await loadKeys({ ...source, tokenFile: 'token' }, files, systemClock);
+  await loadKeys({ ...source, tokenFile: 'token' }, files, services);
   t.strictSame(server.last('authorization'), ['Bearer abc']);
 });
 

@@ -9,7 +9,8 @@ import {
 } from '../../../../src/actors/identity/fleet/pointer/registry.js';
 import { runHalo } from '../../../../src/cli/halo/program.js';
 import { publicKeyOf } from '../../../../src/command-line/signing-key.js';
-import { HostLookup } from '../../../../src/effects/host-lookup.js';
+import { OutboundClient } from '../../../../src/http/outbound/client.js';
+import { HostLookup } from '../../../../src/http/outbound/host-lookup.js';
 import { type Clock, systemClock } from '../../../../src/runtime/time/clock.js';
 import { pointerProblems } from '../../../../src/server/portal/fleet-check.js';
 import { matches, rejectsWith } from '../../../fixtures/match.js';
@@ -21,15 +22,18 @@ const TRUST = { channel: 'stable', keys: [publicKeyOf(POINTER_KEYS.first)] };
 const halo = (...args: string[]) => runInProcess(runHalo, ['fleet', ...args]);
 
 /** The deadline passes only when a test calls `expire`. */
-function download({ allowPrivate = true, hosts = new HostLookup() } = {}) {
+function download({ allowPrivate = true, hosts = new HostLookup(), url = registry.url } = {}) {
   const deadlines = new Map<number, () => void>();
   const schedule: Clock['schedule'] = (callback, delayMs) => {
     deadlines.set(delayMs, callback);
     return { cancel: () => undefined };
   };
-  const environment = { clock: { ...systemClock, schedule }, hosts };
+  const environment = {
+    clock: { ...systemClock, schedule },
+    outbound: new OutboundClient({ hosts }),
+  };
   const { signal } = new AbortController();
-  const text = fetchPointer({ url: registry.url, allowPrivate }, environment, signal);
+  const text = fetchPointer({ url, allowPrivate }, environment, signal);
   return { text, expire: () => deadlines.get(FETCH_MAX_MS)?.() };
 }
 
@@ -115,7 +119,10 @@ t.test(
 
 t.test('the deadline covers the name lookup and the body', async (t) => {
   const late = { code: 'unreachable', message: /within 5 seconds/ };
-  const unresolved = download({ hosts: new HostLookup(() => new Promise(() => undefined)) });
+  const unresolved = download({
+    hosts: new HostLookup(() => new Promise(() => undefined)),
+    url: 'https://registry.example/',
+  });
   unresolved.expire();
   await rejectsWith(t, unresolved.text, late);
   const slow = download();

@@ -7,7 +7,7 @@ import {
   PointerPoller,
 } from '../../../../src/actors/identity/fleet/pointer/poller.js';
 import { digestOf } from '../../../../src/credentials/secrets.js';
-import { HostLookup } from '../../../../src/effects/host-lookup.js';
+import { OutboundClient } from '../../../../src/http/outbound/client.js';
 import { silentLog } from '../../../../src/runtime/log/log.js';
 import { fastClock } from '../../../fixtures/fast-clock.js';
 import { matches, rejectsWith } from '../../../fixtures/match.js';
@@ -35,7 +35,7 @@ async function lead(replica: BackendReplica, policy = WANTED.policy) {
   const fence = await replica.lead('controller');
   const { ask } = replica;
   const poller = new PointerPoller(
-    { ask, clock, log: silentLog, hosts: new HostLookup(), settings: settingsOf(policy) },
+    { ask, clock, log: silentLog, outbound: new OutboundClient(), settings: settingsOf(policy) },
     { fence, signal: stop.signal, isTrusted: () => true },
   );
   const fetch = async (served: ReleaseRegistry['serves'] | Promise<string>) => {

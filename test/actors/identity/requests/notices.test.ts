@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { notificationOutbox } from '../../../../src/actors/identity/requests/delivery.js';
 import { NOTICE_KIND } from '../../../../src/actors/identity/requests/notifications.js';
-import { HostLookup } from '../../../../src/effects/host-lookup.js';
+import { OutboundClient } from '../../../../src/http/outbound/client.js';
 import { silentLog } from '../../../../src/runtime/log/log.js';
 import { systemRandom } from '../../../../src/runtime/random.js';
 import { systemClock } from '../../../../src/runtime/time/clock.js';
@@ -48,7 +48,7 @@ t.test('a new webhook receives the last 30 days, and older events are dropped', 
     random: systemRandom,
     log: silentLog,
     settings: settingsOf({ 'requests.yaml': `requests: []\nwebhook: ${webhook}` }),
-    hosts: new HostLookup(),
+    outbound: new OutboundClient(),
     terms: {
       follow: (_lease, work) => {
         const working = work({ fence: fence!, signal: stop.signal, isTrusted: () => true });

@@ -1,6 +1,7 @@
 /** The HTTP thread's side of agent identity: it verifies and signs, and the actor decides. */
 
 import type { Infer } from 'superstruct';
+import type { OutboundClient } from '../../../../http/outbound/client.js';
 import { httpProblems } from '../../../../http/problems/problems.js';
 import type { Ask } from '../../../../runtime/actors/contract.js';
 import { CodedError } from '../../../../runtime/failure.js';
@@ -47,6 +48,7 @@ export type Inspected =
   | { readonly claims?: Claims; readonly reason: string; readonly detail: string };
 
 export interface AgentServices {
+  readonly outbound: OutboundClient;
   readonly ask: Ask;
   readonly settings: AcceptedSettings;
   readonly clock: Clock;
@@ -62,7 +64,7 @@ export class AgentTokens {
     private readonly services: AgentServices,
   ) {
     this.keys = new SigningKeys(options);
-    this.workloads = new WorkloadVerifier(options.filesDir, services.clock, services.log);
+    this.workloads = new WorkloadVerifier(options.filesDir, services, services.log);
   }
 
   /** RFC 8693. A rejected exchange does not consume its workload token. */

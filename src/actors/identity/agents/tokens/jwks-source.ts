@@ -1,8 +1,9 @@
 /** Loads a workload issuer's keys from the URL or file in its `workloads.yaml` entry. */
 
-import { get as httpsGet } from 'node:https';
+import type { IncomingMessage } from 'node:http';
 import { readTextInside, whyUnreadable } from '../../../../command-line/private-file.js';
-import { get as httpGet, type IncomingMessage } from '../../../../runtime/node-http.js';
+import type { OutboundClient } from '../../../../http/outbound/client.js';
+import { isStalled, OutboundError } from '../../../../http/outbound/outbound-error.js';
 import { readCapped } from '../../../../runtime/read-capped.js';
 import { decodeText } from '../../../../runtime/text/decode-text.js';
 import type { Clock } from '../../../../runtime/time/clock.js';
@@ -12,6 +13,11 @@ const FETCH_WITHIN_MS = 5_000;
 const JWKS_BYTES_MAX = 1024 * 1024;
 
 export type KeySource = Pick<Workload, 'jwksUrl' | 'jwksFile' | 'caFile' | 'tokenFile'>;
+
+export interface KeyServices {
+  readonly outbound: OutboundClient;
+  readonly clock: Clock;
+}
 
 export interface LoadedKeys {
   readonly text: string;
@@ -23,7 +29,7 @@ export interface LoadedKeys {
 export async function loadKeys(
   source: KeySource,
   filesDir: string | null,
-  clock: Clock,
+  { outbound, clock }: KeyServices,
 ): Promise<LoadedKeys> {
   const { jwksUrl, jwksFile = '', caFile, tokenFile } = source;
   if (jwksUrl === undefined) return { text: await readInside(filesDir, jwksFile), maxAgeMs: 0 };
@@ -35,15 +41,15 @@ export async function loadKeys(
     accept: 'application/jwk-set+json, application/json',
     ...(token === undefined ? {} : { authorization: `Bearer ${token.trim()}` }),
   };
-  const url = new URL(jwksUrl);
-  const get = url.protocol === 'https:' ? httpsGet : httpGet;
+  const { signal } = abort;
   try {
-    const response = await new Promise<IncomingMessage>((done, fail) => {
-      get(url, { headers, ca, signal: abort.signal }, done).on('error', fail);
-    });
-    return await readResponse(response);
+    const request = { url: new URL(jwksUrl), method: 'GET', headers, ca, signal };
+    return await readResponse(await outbound.send(request));
   } catch (error) {
-    throw abort.signal.aborted ? new Error('jwksUrl did not respond within 5 seconds') : error;
+    if (isStalled(error, signal)) throw new Error('jwksUrl did not respond within 5 seconds');
+    if (error instanceof OutboundError)
+      throw new Error(`jwksUrl is unreachable (${error.message})`);
+    throw error;
   } finally {
     timer.cancel();
   }

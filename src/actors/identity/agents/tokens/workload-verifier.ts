@@ -5,13 +5,12 @@ import { digestOf } from '../../../../credentials/secrets.js';
 import { parseObject } from '../../../../runtime/json.js';
 import type { Log } from '../../../../runtime/log/log.js';
 import { problemError } from '../../../../runtime/problem.js';
-import type { Clock } from '../../../../runtime/time/clock.js';
 import type { Holder, WorkloadToken } from '../contract.js';
 import { agentProblems } from '../problems.js';
 import { rejected } from '../replay.js';
 import type { Workload } from '../settings.js';
 import { IssuerKeys } from './issuer-keys.js';
-import { loadKeys } from './jwks-source.js';
+import { type KeyServices, loadKeys } from './jwks-source.js';
 import {
   EXTERNAL_ALGORITHMS,
   hasAudience,
@@ -28,7 +27,7 @@ export class WorkloadVerifier {
 
   constructor(
     private readonly filesDir: string | null,
-    private readonly clock: Clock,
+    private readonly services: KeyServices,
     private readonly log: Log,
   ) {}
 
@@ -79,8 +78,8 @@ export class WorkloadVerifier {
     const keys =
       this.issuers.get(name) ??
       new IssuerKeys(
-        () => loadKeys(entry, this.filesDir, this.clock),
-        this.clock,
+        () => loadKeys(entry, this.filesDir, this.services),
+        this.services.clock,
         (error) => {
           const fields = { workload: entry.name, why: (error as Error).message };
           this.log.warn(fields, 'Failed to load workload keys. The last good keys stay in use.');

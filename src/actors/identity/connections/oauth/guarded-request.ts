@@ -1,15 +1,22 @@
 /**
  * One request to an address that an MCP server chose. It reaches only public addresses and the
- * server's `privateNetworks`, uses the declared proxy, and follows no redirect.
+ * server's `privateNetworks`, prefers the declared proxy, and follows no redirect.
  */
-import { once } from 'node:events';
-import { isIP, type LookupFunction } from 'node:net';
-import { Client, type Dispatcher } from 'undici';
 import { readTextInside, whyUnreadable } from '../../../../command-line/private-file.js';
-import type { HostAddress, HostLookup } from '../../../../effects/host-lookup.js';
 import { isWebhookAddress } from '../../../../effects/webhook-address.js';
+import type { AddressRule, Hosts } from '../../../../http/outbound/address-rule.js';
+import { OutboundClient } from '../../../../http/outbound/client.js';
 import { isAllowed, isWithin, parseNetwork } from '../../../../http/outbound/networks.js';
-import { proxyConnector } from '../../../../http/outbound/proxy-connector.js';
+import {
+  ADDRESS_REJECTED,
+  ADDRESS_UNKNOWN,
+  codeOf,
+  HOST_NOT_FOUND,
+  isStalled,
+  OutboundError,
+  reasonOf,
+} from '../../../../http/outbound/outbound-error.js';
+import { readCapped } from '../../../../runtime/read-capped.js';
 import type { DeclaredServer } from '../settings.js';
 import { UpstreamError } from './failure.js';
 
@@ -20,7 +27,9 @@ const RESPONSE_BYTES_MAX = 256 * 1024;
 export interface Reach {
   readonly server: DeclaredServer;
   readonly filesDir: string | null;
-  readonly hosts: Pick<HostLookup, 'find'>;
+  readonly hosts: Hosts;
+  /** Default: direct connections, with Node's own CAs. */
+  readonly outbound?: OutboundClient;
   readonly signal: AbortSignal;
 }
 
@@ -42,29 +51,25 @@ export interface Received {
 export async function guardedRequest(reach: Reach, address: string, sent: Sent): Promise<Received> {
   if (!isWebhookAddress(address, true)) throw new UpstreamError('a discovered URL is invalid');
   const url = new URL(address);
-  const { signal } = reach;
-  const { skipsBody, body = null, headers } = sent;
-  const connect = await connectorFor(reach, url);
-  const client = new Client(url.origin, { connect, maxResponseSize: RESPONSE_BYTES_MAX });
-  const exchange = async (): Promise<Received> => {
-    const response = await client.request({
-      method: sent.method as Dispatcher.HttpMethod,
-      path: url.pathname + url.search,
-      headers: { 'user-agent': 'halos', ...headers },
-      body,
-    });
-    response.body.on('error', () => undefined);
-    const challenge = String(response.headers['www-authenticate'] ?? '');
-    const text = skipsBody ? '' : await response.body.text();
-    return { status: response.statusCode, challenge, text };
-  };
+  const { server, signal, outbound = new OutboundClient() } = reach;
+  const { method, headers, body, skipsBody } = sent;
+  const { proxy: proxyUrl, proxyKeyFile } = server;
+  const key = proxyKeyFile === undefined ? null : await readNamedFile(reach, proxyKeyFile);
+  const proxy = proxyUrl === undefined ? undefined : { url: proxyUrl, key };
+  const rule = ruleFor(reach, url);
   try {
-    return await untilAborted(exchange, signal);
+    const response = await outbound.send({ url, method, headers, body, signal, rule, proxy });
+    const challenge = response.headers['www-authenticate'] ?? '';
+    const status = response.statusCode ?? 0;
+    if (skipsBody) {
+      response.destroy();
+      return { status, challenge, text: '' };
+    }
+    const tooLarge = (): Error => new OutboundError('TOO_LARGE', 'the response is too large');
+    const bytes = await readCapped(response, RESPONSE_BYTES_MAX, tooLarge);
+    return { status, challenge, text: new TextDecoder().decode(bytes) };
   } catch (error) {
-    const code = signal.aborted ? 'timeout' : (error as NodeJS.ErrnoException).code;
-    throw new UpstreamError(`the request to ${url.host} failed (${code ?? 'invalid response'})`);
-  } finally {
-    void client.destroy();
+    throw new UpstreamError(whyFailed(error, url, reach));
   }
 }
 
@@ -78,49 +83,27 @@ export async function readNamedFile({ filesDir }: Reach, name: string): Promise<
   throw new UpstreamError(`${name} must be one line of ASCII`);
 }
 
-async function connectorFor(
-  reach: Reach,
-  url: URL,
-): Promise<NonNullable<Client.Options['connect']>> {
-  const { proxy, proxyKeyFile, privateNetworks } = reach.server;
-  const networks = privateNetworks.flatMap((text) => {
+function ruleFor({ server, hosts }: Reach, url: URL): AddressRule {
+  const networks = server.privateNetworks.flatMap((text) => {
     const network = parseNetwork(text);
     return network === undefined ? [] : [network];
   });
   const isSecure = url.protocol === 'https:';
-  const all = await addressesOf(reach, url);
-  const allowed = all.filter(({ address }) => (isSecure ? isAllowed : isWithin)(address, networks));
-  const refused = new UpstreamError(
-    isSecure
+  const allows = (address: string): boolean => (isSecure ? isAllowed : isWithin)(address, networks);
+  return { allows, needsAddress: !isSecure, hosts };
+}
+
+function whyFailed(error: unknown, url: URL, { server, signal }: Reach): string {
+  const code = codeOf(error);
+  if (code === ADDRESS_UNKNOWN && server.proxy === undefined) {
+    return `${url.host} uses plain http, so it must be listed in HALO_OUTBOUND_NO_PROXY`;
+  }
+  if (code === ADDRESS_REJECTED || code === ADDRESS_UNKNOWN) {
+    return url.protocol === 'https:'
       ? `${url.host} has an address that is neither public nor in privateNetworks`
-      : `${url.host} uses plain http outside privateNetworks`,
-  );
-  if (proxy !== undefined) {
-    // The proxy picks the address, and may be the only one that can resolve public names.
-    if (allowed.length < all.length || (all.length === 0 && !isSecure)) throw refused;
-    const key = proxyKeyFile === undefined ? null : await readNamedFile(reach, proxyKeyFile);
-    return proxyConnector({ url: proxy, key });
+      : `${url.host} uses plain http outside privateNetworks`;
   }
-  if (all.length === 0) throw new UpstreamError(`${url.hostname} was not found`);
-  if (allowed.length === 0) throw refused;
-  const lookup: LookupFunction = (_host, _options, done) => process.nextTick(done, null, allowed);
-  return { lookup, autoSelectFamily: true };
-}
-
-async function addressesOf({ hosts, signal }: Reach, url: URL): Promise<readonly HostAddress[]> {
-  const address = url.hostname.replace(/^\[(.*)\]$/, '$1');
-  const family = isIP(address);
-  if (family !== 0) return [{ address, family }];
-  return untilAborted(() => hosts.find(address, true), signal).catch(() => []);
-}
-
-async function untilAborted<T>(work: () => Promise<T>, signal: AbortSignal): Promise<T> {
-  signal.throwIfAborted();
-  const done = new AbortController();
-  const aborted = once(signal, 'abort', { signal: done.signal });
-  try {
-    return await Promise.race([work(), aborted.then(() => Promise.reject(signal.reason))]);
-  } finally {
-    done.abort();
-  }
+  const reason = isStalled(error, signal) ? 'timeout' : reasonOf(error);
+  if (reason === HOST_NOT_FOUND) return `${url.hostname} was not found`;
+  return `the request to ${url.host} failed (${reason})`;
 }

@@ -1,7 +1,14 @@
 /** Downloads the release pointer, with the same address restrictions as webhooks. */
 
-import type { HostLookup } from '../../../../effects/host-lookup.js';
-import { sendPinned } from '../../../../effects/pinned-request.js';
+import { privateAddressRule } from '../../../../http/outbound/address-rule.js';
+import type { OutboundClient } from '../../../../http/outbound/client.js';
+import {
+  ADDRESS_REJECTED,
+  codeOf,
+  HOST_NOT_FOUND,
+  isStalled,
+  reasonOf,
+} from '../../../../http/outbound/outbound-error.js';
 import { CodedError } from '../../../../runtime/failure.js';
 import { readCapped } from '../../../../runtime/read-capped.js';
 import { decodeText, TextError } from '../../../../runtime/text/decode-text.js';
@@ -12,14 +19,13 @@ import { POINTER_BYTES_MAX } from './schemas.js';
 export const FETCH_MAX_MS = 5_000;
 
 const HEADERS = {
-  'user-agent': 'halos',
   'cache-control': 'no-cache',
   'accept-encoding': 'identity',
 };
 
 export interface RegistryEnvironment {
   readonly clock: Clock;
-  readonly hosts: HostLookup;
+  readonly outbound: OutboundClient;
 }
 
 interface Registry {
@@ -30,22 +36,18 @@ interface Registry {
 /** The file's text, without surrounding whitespace. Rejects with `CodedError`. */
 export async function fetchPointer(
   registry: Registry,
-  { clock, hosts }: RegistryEnvironment,
+  { clock, outbound }: RegistryEnvironment,
   signal: AbortSignal,
 ): Promise<string> {
   const stop = new AbortController();
   const abort = (): void => stop.abort();
   const timer = clock.schedule(abort, FETCH_MAX_MS);
   signal.addEventListener('abort', abort);
-  // A name lookup cannot be aborted, so the deadline does not wait for it.
-  const stopped = new Promise<never>((_resolve, reject) => {
-    const late = unreachable(`did not respond within ${FETCH_MAX_MS / 1000} seconds`);
-    stop.signal.addEventListener('abort', () => reject(late));
-  });
   try {
-    return decodeText(await Promise.race([stopped, download(registry, hosts, stop.signal)])).trim();
+    return decodeText(await download(registry, outbound, stop.signal)).trim();
   } catch (error) {
-    throw toCodedError(error);
+    if (!isStalled(error, stop.signal)) throw toCodedError(error);
+    throw unreachable(`did not respond within ${FETCH_MAX_MS / 1000} seconds`);
   } finally {
     timer.cancel();
     signal.removeEventListener('abort', abort);
@@ -53,12 +55,10 @@ export async function fetchPointer(
   }
 }
 
-async function download(registry: Registry, hosts: HostLookup, signal: AbortSignal) {
+async function download(registry: Registry, outbound: OutboundClient, signal: AbortSignal) {
   const url = new URL(registry.url);
-  const addresses = await hosts.find(url.hostname, registry.allowPrivate);
-  signal.throwIfAborted();
-  const options = { method: 'GET', headers: { ...HEADERS, host: url.host }, signal };
-  const response = await sendPinned(url, addresses, options);
+  const rule = privateAddressRule(registry.allowPrivate);
+  const response = await outbound.send({ url, method: 'GET', headers: HEADERS, signal, rule });
   const { statusCode = 0 } = response;
   if (statusCode !== 200) {
     response.destroy();
@@ -72,13 +72,13 @@ async function download(registry: Registry, hosts: HostLookup, signal: AbortSign
 /** Messages omit the URL, whose query may hold a secret. */
 function toCodedError(error: unknown): CodedError {
   if (error instanceof TextError) return new CodedError('malformed', 'The pointer is not text.');
-  const { code } = error as { code?: unknown };
-  if (code === 'webhook_unreachable') return unreachable('has a host name that was not found');
-  if (code === 'webhook_address_refused') {
+  if (error instanceof CodedError) return error;
+  if (codeOf(error) === ADDRESS_REJECTED) {
     return unreachable('is in a private network, which needs release.allowPrivate');
   }
-  if (error instanceof CodedError) return error;
-  return unreachable(`cannot be reached${typeof code === 'string' ? ` (${code})` : ''}`);
+  const reason = reasonOf(error);
+  if (reason === HOST_NOT_FOUND) return unreachable('has a host name that was not found');
+  return unreachable(`cannot be reached (${reason})`);
 }
 
 function unreachable(why: string): CodedError {

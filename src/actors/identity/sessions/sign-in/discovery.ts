@@ -6,6 +6,8 @@
 
 import type * as jose from 'jose';
 import type * as openid from 'openid-client';
+import type { OutboundClient } from '../../../../http/outbound/client.js';
+import { type Fetch, type FetchOptions, fetchWith } from '../../../../http/outbound/fetch.js';
 import type { Log } from '../../../../runtime/log/log.js';
 import { backoffMs } from '../../../../runtime/time/backoff.js';
 import type { Clock } from '../../../../runtime/time/clock.js';
@@ -44,6 +46,7 @@ export class Discovery {
   constructor(
     private readonly options: Pick<ProviderOptions, 'issuer' | 'clientId'>,
     private readonly authentication: (library: typeof openid) => openid.ClientAuth,
+    private readonly outbound: OutboundClient,
     private readonly clock: Clock,
     private readonly log: Log,
   ) {}
@@ -95,12 +98,15 @@ export class Discovery {
     const [openid, jose] = await Promise.all([import('openid-client'), import('jose')]);
     const server = new URL(this.options.issuer);
     const isPlain = server.protocol === 'http:';
+    const send = fetchWith(this.outbound);
     const configuration = await openid.discovery(
       server,
       this.options.clientId,
       { [openid.clockTolerance]: CLOCK_SKEW_SECONDS },
       this.authentication(openid),
       {
+        // The configuration keeps it for the token and userinfo requests.
+        [openid.customFetch]: send,
         timeout: CALL_SECONDS_MAX,
         execute: isPlain ? [openid.allowInsecureRequests] : [],
       },
@@ -113,7 +119,7 @@ export class Discovery {
     const keys = jose.createRemoteJWKSet(keysAt, {
       timeoutDuration: CALL_SECONDS_MAX * 1_000,
       cooldownDuration: KEYS_COOLDOWN_MS,
-      [jose.customFetch]: fetchKeys,
+      [jose.customFetch]: (url, options) => fetchKeys(send, url, options),
     });
     const foundAtMs = this.clock.monotonicMs();
     return { openid, jose, configuration, metadata, keys, foundAtMs };
@@ -121,8 +127,8 @@ export class Discovery {
 }
 
 /** jose's own error for a failed response omits the status. */
-async function fetchKeys(url: string, options: RequestInit): Promise<Response> {
-  const response = await fetch(url, options);
+async function fetchKeys(send: Fetch, url: string, options: FetchOptions): Promise<Response> {
+  const response = await send(url, options);
   if (response.status < 400) return response;
   await response.body?.cancel();
   throw new Error('the request for the signing keys (jwks_uri) failed', { cause: response });

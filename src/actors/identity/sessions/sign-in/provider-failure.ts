@@ -1,6 +1,7 @@
 /**
  * Maps errors from the identity provider and its client libraries to error codes and log messages.
  */
+import { OutboundError } from '../../../../http/outbound/outbound-error.js';
 import { CodedError } from '../../../../runtime/failure.js';
 import type { Log } from '../../../../runtime/log/log.js';
 import { problemError } from '../../../../runtime/problem.js';
@@ -67,6 +68,7 @@ export function httpStatusOf(error: unknown): number | undefined {
 export function causeOf(error: unknown): string {
   const reported: string[] = [];
   for (let at = error; at instanceof Error && reported.length < 4; at = at.cause) {
+    if (at instanceof OutboundError) return at.message;
     const code = 'code' in at && typeof at.code === 'string' ? `${at.code} ` : '';
     const oauth = oauthError(at);
     const text = at instanceof SyntaxError ? 'not JSON' : at.message;

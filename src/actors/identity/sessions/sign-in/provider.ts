@@ -1,5 +1,6 @@
 /** The OIDC client for the identity provider: OpenID Connect Core 1.0 with PKCE. */
 import type * as openid from 'openid-client';
+import type { OutboundClient } from '../../../../http/outbound/client.js';
 import type { Log } from '../../../../runtime/log/log.js';
 import { problemError } from '../../../../runtime/problem.js';
 import type { Clock } from '../../../../runtime/time/clock.js';
@@ -46,6 +47,7 @@ export class Provider {
     readonly options: ProviderOptions,
     /** This server's browser-facing origin. */
     private readonly origin: string,
+    outbound: OutboundClient,
     clock: Clock,
     private readonly log: Log,
   ) {
@@ -54,7 +56,7 @@ export class Provider {
       ({ ClientSecretBasic, ClientSecretPost }: typeof openid): openid.ClientAuth =>
       (...request) =>
         (this.postsSecret ? ClientSecretPost : ClientSecretBasic)(this.secret)(...request);
-    this.discovery = new Discovery(options, authentication, clock, log);
+    this.discovery = new Discovery(options, authentication, outbound, clock, log);
   }
 
   /** The authorization URL. `forcePrompt` prompts even if the provider has a session. */

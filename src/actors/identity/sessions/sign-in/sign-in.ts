@@ -4,6 +4,7 @@
  */
 
 import { digestOf } from '../../../../credentials/secrets.js';
+import type { OutboundClient } from '../../../../http/outbound/client.js';
 import type { Ask } from '../../../../runtime/actors/contract.js';
 import { CodedError } from '../../../../runtime/failure.js';
 import type { Log } from '../../../../runtime/log/log.js';
@@ -38,6 +39,7 @@ export interface SignInSettings extends SignInOptions {
 }
 
 export interface SignInParts {
+  readonly outbound: OutboundClient;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
@@ -75,11 +77,12 @@ export class SignIn {
     private readonly parts: SignInParts,
   ) {
     const { origin, cookieDomain, keys, provider } = settings;
-    const { clock, random, log } = parts;
+    const { outbound, clock, random, log } = parts;
     this.scope = { isSecure: origin.startsWith('https:'), domain: cookieDomain };
     this.seal = new Seal(keys, random);
     this.states = new LoginStates(this.seal, this.scope, clock, random);
-    this.provider = provider === null ? undefined : new Provider(provider, origin, clock, log);
+    this.provider =
+      provider === null ? undefined : new Provider(provider, origin, outbound, clock, log);
   }
 
   /** Rejects with an `identity_provider_*` problem. */
