@@ -123,6 +123,22 @@ function testManifests(charts: ChartRenderer): void {
     });
   });
 
+  t.test('the outbound values become options that name mounted files', async (t) => {
+    const { manifests } = charts.render(join(CHART, 'ci/proxy-values.yaml'));
+    const [{ args, volumeMounts }] = only(manifests, 'StatefulSet').spec.template.spec.containers;
+    t.strictSame(
+      args.filter((one: string) => one.startsWith('--outbound-')),
+      [
+        '--outbound-proxy=http://proxy.example.com:3128',
+        '--outbound-no-proxy=.svc,.cluster.local,10.0.0.0/8',
+        '--outbound-proxy-key-file=/halos/outbound-proxy/proxy-key',
+        '--outbound-ca-file=/halos/outbound-ca/ca.crt',
+      ],
+    );
+    const paths = volumeMounts.map(({ mountPath }: any) => mountPath);
+    t.ok(paths.includes('/halos/outbound-proxy') && paths.includes('/halos/outbound-ca'));
+  });
+
   t.test('the chart installs this version', async (t) => {
     const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
     matches(t, parse(chartFile('Chart.yaml')), { version, appVersion: version });

@@ -114,6 +114,13 @@ server:
     # the file backend keeps them in its data directory.
     existingClaim: ""
 
+  # For the server's own requests, such as sign-in and audit export. See docs/operations/company-networks.md.
+  outbound:
+    proxy: "" # such as http://proxy.example.com:3128, without credentials
+    noProxy: [] # hosts to reach directly, such as [.svc, .cluster.local, 10.0.0.0/8]
+    proxySecret: "" # a Secret whose key proxy-key holds user:password
+    caConfigMap: "" # a ConfigMap whose key ca.crt holds the certificates of a private CA
+
   # Networks of your reverse proxies or ingress controller, such as [10.0.0.0/8].
   trustedProxies: []
   # Set explicitly, because a pod without a CPU limit sees all of the node's cores.

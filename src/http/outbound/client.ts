@@ -5,7 +5,12 @@
 import type { IncomingMessage } from 'node:http';
 import { type RequestOptions, request as requestHttps } from 'node:https';
 import { connect, isIP, type LookupFunction, type Socket } from 'node:net';
-import { type ConnectionOptions, connect as connectTls, type SecureContext } from 'node:tls';
+import {
+  type ConnectionOptions,
+  connect as connectTls,
+  createSecureContext,
+  type SecureContext,
+} from 'node:tls';
 import { request as requestHttp } from '../../runtime/node-http.js';
 import { type Clock, systemClock } from '../../runtime/time/clock.js';
 import { type AddressRule, allowedAddresses, checkProxied, type Hosts } from './address-rule.js';
@@ -13,7 +18,7 @@ import { HostLookup } from './host-lookup.js';
 import { isLocalHost } from './networks.js';
 import { hostOf, isExempt, portOf } from './no-proxy.js';
 import { ABORTED, codeOf, isUntrusted, OutboundError } from './outbound-error.js';
-import { trusting } from './trust.js';
+import { trustedCertificates } from './trust.js';
 import { openTunnel, type ProxySettings } from './tunnel.js';
 
 /** How long connecting to one address may take while there is another to try. */
@@ -98,7 +103,7 @@ export class OutboundClient {
   /** Undefined for Node's default. It is built on first use, which takes about 30 ms. */
   private get secureContext(): SecureContext | undefined {
     const { ca } = this.options;
-    this.trusted ??= ca && trusting(ca);
+    this.trusted ??= ca && createSecureContext({ ca: trustedCertificates(ca) });
     return this.trusted;
   }
 

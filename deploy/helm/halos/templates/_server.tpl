@@ -29,6 +29,18 @@
 {{- if $values.trustedProxies }}
 - {{ printf "--trusted-proxies=%s" (join "," $values.trustedProxies) | toYaml }}
 {{- end }}
+{{- with ($values.outbound).proxy }}
+- {{ printf "--outbound-proxy=%s" . | toYaml }}
+{{- end }}
+{{- with ($values.outbound).noProxy }}
+- {{ printf "--outbound-no-proxy=%s" (join "," .) | quote }}
+{{- end }}
+{{- if ($values.outbound).proxySecret }}
+- --outbound-proxy-key-file=/halos/outbound-proxy/proxy-key
+{{- end }}
+{{- if ($values.outbound).caConfigMap }}
+- --outbound-ca-file=/halos/outbound-ca/ca.crt
+{{- end }}
 - --front-threads={{ int $values.frontThreads }}
 - --actor-threads={{ int $values.actorThreads }}
 - --shutdown-grace={{ int $values.shutdownGraceSeconds }}s
@@ -62,6 +74,16 @@
   mountPath: /halos/secrets
   readOnly: true
 {{- end }}
+{{- if (.values.outbound).proxySecret }}
+- name: outbound-proxy
+  mountPath: /halos/outbound-proxy
+  readOnly: true
+{{- end }}
+{{- if (.values.outbound).caConfigMap }}
+- name: outbound-ca
+  mountPath: /halos/outbound-ca
+  readOnly: true
+{{- end }}
 {{- if or .values.policy.existingConfigMap (.values.policy.gitSync).repository }}
 - name: policy
   mountPath: /halos/policy
@@ -81,6 +103,17 @@
   secret:
     secretName: {{ toYaml . }}
     defaultMode: 288
+{{- end }}
+{{- with (.values.outbound).proxySecret }}
+- name: outbound-proxy
+  secret:
+    secretName: {{ toYaml . }}
+    defaultMode: 288
+{{- end }}
+{{- with (.values.outbound).caConfigMap }}
+- name: outbound-ca
+  configMap:
+    name: {{ toYaml . }}
 {{- end }}
 {{- with .values.policy.existingConfigMap }}
 - name: policy
