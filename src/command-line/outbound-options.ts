@@ -1,4 +1,4 @@
-/** The options for a company's proxy and private CA. Pure: `outbound-settings.ts` reads the files. */
+/** The options for a company's proxy and private CA. Pure: their files are read later. */
 import { exceptionsIn, isValidException } from '../http/outbound/no-proxy.js';
 import { UsageError } from './exit-codes.js';
 import { environmentName, type GivenOptions, type OptionSpec } from './option-table.js';

@@ -1,4 +1,4 @@
-/** Reads the files that the outbound options name, and creates a thread's client from the result. */
+/** Reads the files that the outbound options name, and creates a thread's client. */
 import { OutboundClient } from '../http/outbound/client.js';
 import { CodedError } from '../runtime/failure.js';
 import { unusedProxy } from '../runtime/proxy-environment.js';

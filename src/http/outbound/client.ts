@@ -79,9 +79,10 @@ export class OutboundClient {
     let tunnel: Socket | undefined;
     try {
       if (proxy === undefined) return await exchange(request, await this.directRoute(request));
-      tunnel = await this.tunnel(request, proxy);
-      const socket = this.secured(tunnel, request);
-      return await exchange(request, { createConnection: () => socket });
+      const socket = await this.tunnel(request, proxy);
+      tunnel = socket;
+      // TLS starts only once Node has accepted the request, and listens for the socket's errors.
+      return await exchange(request, { createConnection: () => this.secured(socket, request) });
     } catch (error) {
       tunnel?.destroy();
       throw this.explained(error, request, proxy);

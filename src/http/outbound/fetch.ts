@@ -1,4 +1,4 @@
-/** The outbound client in the shape of `fetch`, for libraries and callers that want a `Response`. */
+/** The outbound client in the shape of `fetch`, for callers that need a `Response`. */
 import type { IncomingMessage } from 'node:http';
 import { pipeline, type Readable } from 'node:stream';
 import { createBrotliDecompress, createUnzip } from 'node:zlib';

@@ -129,6 +129,13 @@ t.test('a hanging proxy is named at its deadline or the caller’s, and disconne
   await eventually(() => network.openConnections === 0, SOON_MS);
 });
 
+t.test('an invalid header fails only its request, and closes the tunnel', async (t) => {
+  const { network, get } = await setUp(t);
+  const headers = { authorization: 'Bearer two\nlines' };
+  await rejectsWith(t, get(SITE, { headers }), { code: 'ERR_INVALID_CHAR' });
+  await eventually(() => network.openConnections === 0, SOON_MS);
+});
+
 t.test('certificates are verified inside the tunnel, and errors name the CA setting', async (t) => {
   const { network, port, get, named, received } = await setUp(t);
   const untrusted = `UNABLE_TO_VERIFY_LEAF_SIGNATURE through ${named}`;
