@@ -1,6 +1,8 @@
 /** Compares two catalogs by the prices that a gateway would charge. */
 import { isDeepStrictEqual } from 'node:util';
+import { signsOfAge } from './catalog-age.js';
 import type { CatalogData } from './catalog-data.js';
+import type { CatalogFile } from './catalog-file.js';
 import type { PriceEntry } from './price-file.js';
 import { PriceCatalog } from './published-prices.js';
 
@@ -27,12 +29,13 @@ export interface Comparison {
   readonly doubts: readonly string[];
 }
 
-/** `current` is undefined for the bundled catalog. Throws if the library rejects the data. */
+/** `saved` is undefined for the bundled catalog. Throws if the library rejects the data. */
 export function compareCatalogs(
-  current: CatalogData | undefined,
+  saved: CatalogFile | undefined,
   data: CatalogData,
   now: Date,
 ): Comparison {
+  const { providers: current, predatesRelease = false } = saved ?? {};
   const before = new PriceCatalog(current);
   const merged = data.map(({ id, models }) => {
     const ids = new Set(models.map((model) => model.id));
@@ -43,6 +46,7 @@ export function compareCatalogs(
   const after = new PriceCatalog(merged);
   const changes = changesAt(data, before, after, now);
   const doubts = [
+    ...signsOfAge({ data, before, after, changes, predatesRelease, now }),
     ...data.flatMap((provider) => providerDoubts(provider, before, after)),
     ...[...changes, ...changesAt(data, before, after, FAR_FUTURE)].flatMap(priceDoubts),
   ];

@@ -71,7 +71,7 @@ export class PriceCatalog {
     return lookUp('it', { provider: only, timestamp })?.entry;
   }
 
-  private all(provider: string): readonly ModelInfo[] {
+  all(provider: string): readonly ModelInfo[] {
     return (this.updated.get(provider) ?? findProvider({ providerId: provider }))?.models ?? [];
   }
 }

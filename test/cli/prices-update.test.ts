@@ -90,7 +90,8 @@ t.test('a file works as Windows saves it, and earlier models keep their prices',
   const first = Buffer.from(`\ufeff${dataWith(model('claude-opus-5-6', 3))}\r\n`, 'utf16le');
   matches(t, await update(first), { code: 0 });
   const haiku = { ...model('claude-3-haiku', 0.3), prices: { input_mtok: 0.3, output_mtok: 1 } };
-  t.match((await update(dataWith(haiku))).text, /the price file overrides it\n0 new and 1 changed/);
+  const { text } = await update(dataWith(haiku), '--force');
+  t.match(text, /the price file overrides it\n0 new and 1 changed.*Saved/s);
   t.equal((await config()).models.get('claude-opus-5-6')?.rates?.input, 3);
 });
 
@@ -137,6 +138,39 @@ t.test('implausible data needs --force', async (t) => {
   t.notOk(existsSync(saved));
   matches(t, await update(expensive, '--force'), { code: 0, text: /Implausible.*\nSaved/ });
   t.equal((await config()).models.get('claude-opus-5-5')?.rates?.input, 400);
+});
+
+t.test('data that is older than what it replaces needs --force', async (t) => {
+  const { update, saved, config } = setUp(t);
+  const without = (id: string) => {
+    const models = bundled('anthropic').models.filter((one) => one.id !== id);
+    return JSON.stringify([{ id: 'anthropic', models }, bundled('openai')]);
+  };
+  const older = (cause: string) => ({
+    code: 1,
+    text: containing(`seems older than the current catalog, because it ${cause}`),
+  });
+  const latest = 'lacks the latest models of anthropic';
+  matches(t, await update(without('claude-opus-5-5')), older(`${latest} (claude-opus-5-5)`));
+  const sonnet = bundled('anthropic').models.find(({ id }) => id === 'claude-sonnet-4-6')!;
+  const earlier = { ...sonnet, prices: (sonnet.prices as object[]).slice(0, 1) };
+  const since = 'lacks the price that anthropic/claude-sonnet-4-6 has had since 2026-03-13';
+  matches(t, await update(dataWith(earlier)), older(since));
+  t.notOk(existsSync(saved));
+  matches(t, await update(without('claude-3-opus-latest')), { code: 0 }, 'a retired model');
+
+  const repriced = model('claude-opus-4-8', 6);
+  matches(t, await update(dataWith(repriced)), { code: 0 });
+  const undone = older('returns anthropic/claude-opus-4-8 to its price before the last update');
+  matches(t, await update(dataWith()), undone);
+  matches(t, await update(dataWith(repriced, model('claude-opus-5-6', 3))), { code: 0 });
+  matches(t, await update(dataWith(repriced)), older(`${latest} (claude-opus-5-6)`));
+  t.equal((await config()).models.get('claude-opus-4-8')?.rates?.input, 6);
+
+  const file = JSON.parse(readFileSync(saved, 'utf8'));
+  writeFileSync(saved, JSON.stringify({ ...file, bundled: '0.0.1' }));
+  const afterUpgrade = await update(dataWith(model('claude-opus-5-6', 3)));
+  matches(t, afterUpgrade, { code: 0 }, 'after an upgrade, the bundled price may be the newer one');
 });
 
 t.test('the gateway warns of another release’s file, and rejects a damaged one', async (t) => {

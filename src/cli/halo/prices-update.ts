@@ -38,7 +38,7 @@ export async function updatePrices(update: PriceUpdate): Promise<CommandOutput> 
   const source = await readPriceSource(from);
   const now = new Date(systemClock.wallMs());
   const { merged, changes, doubts } = explained(from, () =>
-    compareCatalogs(current?.providers, parseCatalogData(parseJson(source)), now),
+    compareCatalogs(current, parseCatalogData(parseJson(source)), now),
   );
   const isRejected = doubts.length > 0 && !isForced;
   const saved = !isRejected && !isDryRun;

@@ -1,0 +1,72 @@
+/** Recognizes price data that is older than the catalog it would replace. The data has no date. */
+import { isDeepStrictEqual } from 'node:util';
+import type { ModelInfo } from '@pydantic/genai-prices';
+import { parseModelName } from '../runtime/text/aliases.js';
+import type { CatalogData } from './catalog-data.js';
+import { ModelFamilies } from './model-family.js';
+import { PriceCatalog } from './published-prices.js';
+
+/** A price that would change. */
+interface Changed {
+  readonly provider: string;
+  readonly model: string;
+}
+
+export interface Replacement {
+  readonly data: CatalogData;
+  readonly before: PriceCatalog;
+  readonly after: PriceCatalog;
+  readonly changes: readonly Changed[];
+  /** The saved update may be older than the bundled catalog. */
+  readonly predatesRelease: boolean;
+  readonly now: Date;
+}
+
+/** Each result completes the sentence "Implausible: …". */
+export function signsOfAge(replacement: Replacement): string[] {
+  const { data, before, changes } = replacement;
+  const signs = [
+    ...data.flatMap((provider) => lostSuccessors(provider, before)),
+    ...changes.flatMap((change) => undoneChange(change, replacement) ?? []),
+  ];
+  return signs.map((sign) => `it seems older than the current catalog, because it ${sign}`);
+}
+
+/** The publisher may drop a retired model, but not one whose predecessors it still lists. */
+function lostSuccessors({ id, models }: CatalogData[number], before: PriceCatalog): string[] {
+  const keyOf = (name: string): string => parseModelName(name).key;
+  const listed = models.map((model) => model.id);
+  const keys = new Set(listed.map(keyOf));
+  const missing = before.models(id).filter((model) => !keys.has(keyOf(model)));
+  const families = new ModelFamilies([...listed, ...missing]);
+  const lost = missing.filter((model) => {
+    const relatives = families.relativesOf(model);
+    return relatives.findIndex((one) => keys.has(keyOf(one))) > relatives.indexOf(model);
+  });
+  return lost.length === 0 ? [] : [`lacks the latest models of ${id} (${lost.join(', ')})`];
+}
+
+function undoneChange({ provider, model }: Changed, replacement: Replacement): string | undefined {
+  const { data, before, after, predatesRelease, now } = replacement;
+  const current = before.all(provider).find(({ id }) => id === model);
+  const given = data.find(({ id }) => id === provider)?.models.find(({ id }) => id === model);
+  if (current === undefined || given === undefined) return undefined;
+  const since = lastChangeOf(current, now);
+  if (since > lastChangeOf(given, now)) {
+    return `lacks the price that ${provider}/${model} has had since ${since}`;
+  }
+  if (predatesRelease) return undefined;
+  const bundled = new PriceCatalog().listedEntry(provider, model, now);
+  const price = after.listedEntry(provider, model, now);
+  if (bundled === undefined || !isDeepStrictEqual(bundled, price)) return undefined;
+  return `returns ${provider}/${model} to its price before the last update`;
+}
+
+/** The day on which the model's present price began, or an empty string. */
+function lastChangeOf({ prices }: ModelInfo, now: Date): string {
+  const days = (Array.isArray(prices) ? prices : []).flatMap(({ constraint }) =>
+    constraint && 'start_date' in constraint ? [String(constraint.start_date)] : [],
+  );
+  const past = days.filter((day) => new Date(day) <= now);
+  return past.sort().at(-1) ?? '';
+}
