@@ -103,9 +103,16 @@ export class UsageReader {
   private openAiCounts(): Usage {
     const all = this.input ?? 0;
     const cacheRead = Math.min(this.cacheRead, all);
-    const cacheWrite = Math.min(this.cacheWrite, all - cacheRead);
-    const input = all - cacheRead - cacheWrite;
-    return { input, cacheRead, cacheWrite, cacheWrite1h: 0, output: this.output ?? 0 };
+    const written = Math.min(this.cacheWrite, all - cacheRead);
+    const cacheWrite1h = Math.min(this.cacheWrite1h, written);
+    const input = all - cacheRead - written;
+    return {
+      input,
+      cacheRead,
+      cacheWrite: written - cacheWrite1h,
+      cacheWrite1h,
+      output: this.output ?? 0,
+    };
   }
 
   /** Only the first event breaks cache writes down, so the total can outgrow its breakdown. */
@@ -153,7 +160,11 @@ export class UsageReader {
       usage['prompt_cache_hit_tokens'] ??
       usage['cache_read_input_tokens'];
     this.cacheRead = count(cached) ?? this.cacheRead;
-    this.cacheWrite = count(inputs['cache_write_tokens']) ?? this.cacheWrite;
+    // LiteLLM reports Anthropic's cache writes under names of its own.
+    const written = inputs['cache_write_tokens'] ?? inputs['cache_creation_tokens'];
+    this.cacheWrite = count(written) ?? this.cacheWrite;
+    const lifetimes = asObject(inputs['cache_creation_token_details']);
+    this.cacheWrite1h = count(lifetimes['ephemeral_1h_input_tokens']) ?? this.cacheWrite1h;
     const outputs = asObject(usage['completion_tokens_details'] ?? usage['output_tokens_details']);
     const reasoning = count(outputs['reasoning_tokens']) ?? 0;
     // Some providers count reasoning only in the total, or only in the details.

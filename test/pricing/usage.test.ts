@@ -17,6 +17,16 @@ function streamed(dialect: Dialect, ...events: unknown[]): UsageReader {
   return reader;
 }
 
+t.test('LiteLLM’s chat completions report Anthropic’s cache writes', async (t) => {
+  const details = {
+    cached_tokens: 60,
+    cache_creation_tokens: 30,
+    cache_creation_token_details: { ephemeral_5m_input_tokens: 25, ephemeral_1h_input_tokens: 5 },
+  };
+  const usage = chat({ prompt_tokens: 100, completion_tokens: 5, prompt_tokens_details: details });
+  t.strictSame(usage, { input: 10, cacheRead: 60, cacheWrite: 25, cacheWrite1h: 5, output: 5 });
+});
+
 t.test('OpenAI counts cached tokens in the input, and Anthropic separately', async (t) => {
   const expected = { ...none, input: 10, cacheRead: 80, cacheWrite: 10, output: 5 };
   const details = { cached_tokens: 80, cache_write_tokens: 10 };
