@@ -7,6 +7,7 @@ import { reachableUrl } from '../command-line/local-server.js';
 import type { Log } from '../runtime/log/log.js';
 import { type Clock, repeat, type Timer } from '../runtime/time/clock.js';
 import type { GatewayConfig, Model } from './config/config.js';
+import { offered } from './config/model.js';
 import type { FailingProvider } from './models/provider-health.js';
 
 const CHECK_MS = 1_000;
@@ -103,7 +104,8 @@ function publicationOf({ config, problem, served, failing }: Published, listenUr
   const { models, mcp, sources } = config;
   const url = mcp.publicUrl || reachableUrl(listenUrl);
   const used = [...served].flatMap((name) => models.get(name) ?? []);
-  const all = new Map([...used, ...models.declared, ...models.values()].map((m) => [m.name, m]));
+  const listed = [...used, ...models.declared, ...models.values()].flatMap(offered);
+  const all = new Map(listed.map((model) => [`${model.provider.dialect} ${model.name}`, model]));
   return {
     url,
     revision: hash('sha256', JSON.stringify([...sources.values()]), 'base64url'),

@@ -59,6 +59,24 @@ t.test('without a fallback, an unknown model has no price', async (t) => {
   ]);
 });
 
+t.test('a model that will always cost the fallback gets a warning', async (t) => {
+  const models = '[{name: "local/Qwen3:8b", provider: o}, {name: local/*, provider: o}]';
+  matches(t, (await open(t, models)).warnings, [
+    /no price for local\/Qwen3:8b, so it costs the fallback, \$15 and \$75 per million/,
+    /no price for local\/\*/,
+  ]);
+});
+
+t.test('a vendor’s model has its price through the other vendor’s API', async (t) => {
+  const swapped = '[{name: claude-*, provider: o}, {name: gpt-*, provider: a}]';
+  const { models, warnings } = await open(t, swapped, `${FALLBACK}\nestimates: true`);
+  matches(t, models.get('claude-haiku-4-5'), { priceSource: 'catalog', rates: { input: 1 } });
+  matches(t, models.get('gpt-4o'), { priceSource: 'catalog', rates: { input: 2.5 } });
+  matches(t, models.get('claude-haiku-99'), { estimatedFrom: 'claude-haiku-5-5' });
+  matches(t, models.get('claude-sonnet-4-20250514'), { priceSource: 'catalog' });
+  t.strictSame([models.has('claude-haiku-4-5'), warnings], [true, []]);
+});
+
 t.test('an entry with its own limits and no pattern uses only the price file', async (t) => {
   const own = '{name: gpt-4o, provider: o, maxInputTokens: 9, maxOutputTokens: 9}';
   const { models } = await open(t, `[${own}, {name: gpt-4o-mini, provider: o}]`);

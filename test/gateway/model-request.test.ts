@@ -78,7 +78,7 @@ t.test('an edit changes one field of any body and nothing else', async (t) => {
 });
 
 t.test('a model name is matched exactly, and can be replaced for the provider', async (t) => {
-  const models = new Map([['größe', MODEL]]);
+  const models = Object.assign(new Map([['größe', MODEL]]), { nearPattern: () => undefined });
   const find = (text: string) =>
     modelOf(new JsonObject(Buffer.from(text)).decoded('model'), endpointNamed('chat'), models);
   for (const name of ['größe', 'gr\\u00f6ße']) t.equal(find(`{"model":"${name}"}`), MODEL);

@@ -91,6 +91,11 @@ export async function init(given: GivenOptions<string>, console: Console): Promi
   for (const { name } of models.filter(({ published }) => !published && provider !== 'local')) {
     console.err(`warning: No price is known for ${name}. Add it to ${pricesFile}.\n`);
   }
+  const { geographyWarning, whyUnlisted } = await import('../init/clouds.js');
+  const unlisted = await Promise.all(names.map((name) => whyUnlisted(cloud, name)));
+  for (const warning of new Set([geographyWarning(cloud, given), ...unlisted])) {
+    if (warning !== undefined) console.err(`warning: ${warning}\n`);
+  }
   const check = `halo-gateway check${cloud ? ' --connect' : ''} --config-file ${configFile}`;
   console.out(`Review the files, then run: ${check}\n`);
 }

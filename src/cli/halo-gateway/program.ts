@@ -108,7 +108,7 @@ async function check(given: GivenOptions<string>, console: Console): Promise<voi
   const listed = (names: readonly string[]): string => names.join(', ') || 'none';
   console.out(
     `${path} is valid.\n` +
-      `models   ${listed(models.declared.map(({ name }) => name))}\n` +
+      `models   ${listed([...new Set(models.declared.map(({ name }) => name))])}\n` +
       `mcp      ${listed(mcp.servers.map(({ name }) => name))}\n` +
       `budgets  ${listed(budgets.map(({ name, unit, per }) => `${name} (${unit} per ${per})`))}\n`,
   );

@@ -2,6 +2,11 @@
 
 export const CLOUD_OPTIONS = [
   { name: 'aws-region', value: 'REGION', help: 'For bedrock, such as us-east-1 (required)' },
+  {
+    name: 'aws-inference-profile',
+    value: 'NAME',
+    help: 'For bedrock: where calls run (default: us, us-gov or eu by region, or else global)',
+  },
   { name: 'gcp-project', value: 'ID', help: 'For vertex: the project ID (required)' },
   { name: 'gcp-region', value: 'REGION', help: 'For vertex (default: global)' },
   { name: 'azure-resource', value: 'NAME', help: 'For azure: the Foundry resource (required)' },

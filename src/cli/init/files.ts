@@ -113,6 +113,16 @@ function serves({ cloud }: Provider, pattern: string): boolean {
   return cloud?.type !== 'bedrock' || /^(claude|gpt)-/.test(pattern);
 }
 
+/**
+ * A cloud may not offer web search. Claude Code searches in calls of their own, so only its first
+ * provider needs it. Codex offers the tool in every call, which could then never fail over.
+ * Embedding models allow it too, because `halod setup` disables Codex's search unless all do.
+ */
+function allowsSearch(serving: readonly Provider[]): boolean {
+  const needed = serving[0]?.dialect === 'anthropic' ? serving.slice(0, 1) : serving;
+  return needed.every(({ cloud }) => cloud === undefined);
+}
+
 function gatewayConfig(choices: Choices): string {
   const providers = choices.providers.map(({ name, dialect, url, cloud }) =>
     [
@@ -131,9 +141,7 @@ function gatewayConfig(choices: Choices): string {
       const names = serving.map(({ name }) => name);
       const listed = names.map((name) => `{name: ${name}}`).join(', ');
       const from = names.length === 1 ? `provider: ${names[0]}` : `providers: [${listed}]`;
-      // A cloud may not offer web search at all. Embedding models list it too, because
-      // `halod setup` disables Codex's search unless every model allows it.
-      const tools = serving.some(({ cloud }) => cloud) ? '' : ', providerTools: [web_search]';
+      const tools = allowsSearch(serving) ? ', providerTools: [web_search]' : '';
       return names.length === 0 ? '' : `  - {name: "${pattern}", ${from}${tools}}\n`;
     }),
   );

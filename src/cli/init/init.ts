@@ -12,13 +12,13 @@ import { parseChoice, parsePath } from '../../command-line/option-values.js';
 import { readText, whyUnreadable } from '../../command-line/private-file.js';
 import { shellWord } from '../../command-line/shell-word.js';
 import { systemUser } from '../../command-line/system-user.js';
-import { CLOUD_TYPES } from '../../gateway/clouds/cloud.js';
+import { CLOUD_TYPES, isRegional } from '../../gateway/clouds/cloud.js';
 import { upstreamUrl } from '../../gateway/config/upstream-file.js';
 import { userName } from '../../http/schema/schema.js';
 import { programFile } from '../../runtime/program-file.js';
 import { systemRandom } from '../../runtime/random.js';
 import { onlySecret } from '../../runtime/text/secret-lines.js';
-import { readCloud } from './clouds.js';
+import { geographyWarning, readCloud, whyUnlisted } from './clouds.js';
 import {
   keyPath,
   PROVIDERS,
@@ -39,7 +39,8 @@ export async function init(directory: string, given: Given, console: Console): P
   parsePath('the directory', directory);
   const domain = readDomain(given);
   const user = readUser(given);
-  const providers = await readProviders(given);
+  const warnings: string[] = [];
+  const providers = await readProviders(given, warnings);
   const installation = installationIn(directory);
   // Checked before the prompt, so that the user does not enter a key for nothing.
   const existing = starterFiles({ providers, user, domain, installation }, systemRandom)
@@ -52,6 +53,9 @@ export async function init(directory: string, given: Given, console: Console): P
     providers[at] = { ...provider, key: checkedKey(await promptSecret(`API key of ${name}: `)) };
   }
   writeAll(directory, starterFiles({ providers, user, domain, installation }, systemRandom));
+  for (const warning of [...warnings, ...failoverWarnings(providers)]) {
+    console.err(`warning: ${warning}\n`);
+  }
 
   const where = directory === DEFAULT_SETUP_DIR ? '' : ` ${shellWord(directory)}`;
   const check = 'halo-gateway check --connect';
@@ -97,7 +101,17 @@ export function installationIn(directory: string): Installation {
   };
 }
 
-async function readProviders(given: Given): Promise<Provider[]> {
+/** A provider in one geography does not keep calls there if their model has others too. */
+function failoverWarnings(providers: readonly Provider[]): string[] {
+  return providers.flatMap(({ name, dialect, cloud }) => {
+    const others = providers.filter((one) => one.dialect === dialect && one.name !== name);
+    if (!isRegional(cloud) || others.length === 0) return [];
+    const names = others.map((one) => one.name).join(' and ');
+    return [`The models of ${name} also run at ${names}, so calls can leave its geography.`];
+  });
+}
+
+async function readProviders(given: Given, warnings: string[]): Promise<Provider[]> {
   const choices = [...Object.keys(PROVIDERS), ...CLOUD_TYPES];
   const chosen = given.text('provider')?.toLowerCase().split(/[\n,]/);
   if (chosen === undefined) throw new UsageError(`specify --provider ${choices.join(' or ')}`);
@@ -126,9 +140,16 @@ async function readProviders(given: Given): Promise<Provider[]> {
       return [{ name, dialect, url: url ?? PROVIDERS[dialect].url, key }];
     }
     const claude = { name, dialect: 'anthropic', url, cloud, key: undefined } as const;
+    const leaves = geographyWarning(cloud, given);
+    if (leaves !== undefined) warnings.push(leaves);
     const openAiUrl = url?.replace(ANTHROPIC_PATH, '/openai/v1');
     // Vertex does not serve Codex's models, and a URL of another form covers only one dialect.
     if (cloud.type === 'vertex' || (url !== undefined && openAiUrl === url)) return [claude];
+    const unlisted = await whyUnlisted(cloud, 'gpt-*');
+    if (unlisted !== undefined) {
+      warnings.push(`${unlisted} Codex does not use Bedrock in this setup.`);
+      return [claude];
+    }
     return [claude, { ...claude, name: `${name}-openai`, dialect: 'openai', url: openAiUrl }];
   });
   return (await Promise.all(providers)).flat();

@@ -1,6 +1,6 @@
 /** The three clouds: their settings, their endpoints and their names for models. */
 import { define, dynamic, type Infer, object, optional, type Struct } from 'superstruct';
-import { name, word } from '../../config/yaml-values.js';
+import { flag, name, word } from '../../config/yaml-values.js';
 import type { Dialect } from '../../pricing/usage.js';
 
 export const CLOUD_TYPES = ['bedrock', 'vertex', 'azure'] as const;
@@ -20,6 +20,7 @@ const CLOUDS = {
     region: label('us-east-1'),
     profile: optional(name),
     inferenceProfile: optional(label('global or eu')),
+    catalogIds: optional(flag),
   }),
   vertex: object({
     type: word('vertex'),
@@ -40,8 +41,11 @@ export const cloudSettings = dynamic((value) => {
   return (type === undefined ? unknown : CLOUDS[type]) as unknown as Struct<Cloud, null>;
 });
 
+/** A maker of models, as the catalog and Bedrock's IDs name it. */
+export type Vendor = 'anthropic' | 'openai';
+
 const DATED = /-(20\d{6})$/;
-/** Bedrock's IDs of these models cannot be derived from their names. */
+/** Bedrock's IDs of these models follow no rule, and the catalog lacks those of Opus. */
 const BEDROCK_SUFFIXES: ReadonlyMap<string, string> = new Map([
   ['claude-haiku-4-5', '-20251001-v1:0'],
   ['claude-sonnet-4-5', '-20250929-v1:0'],
@@ -61,16 +65,30 @@ export function cloudUrl(cloud: Cloud, dialect: Dialect): string {
   return `https://${region}-aiplatform.googleapis.com/v1`;
 }
 
-/** The cloud's ID for one of Anthropic's or OpenAI's names. Any other is returned as it is. */
+/** The cloud's ID for one of Anthropic's or OpenAI's names, by rule. Any other is unchanged. */
 export function cloudModel(cloud: Cloud | undefined, model: string): string {
+  if (cloud?.type === 'vertex' && model.startsWith('claude-')) return model.replace(DATED, '@$1');
   const profile = cloud?.type === 'bedrock' ? cloud.inferenceProfile : undefined;
+  return profile === undefined ? model : bedrockId(profile, model);
+}
+
+export function bedrockId(profile: string, model: string): string {
   // The open-weight `gpt-oss` models have no profiles.
-  if (profile !== undefined && /^gpt-\d/.test(model)) return `${profile}.openai.${model}`;
+  if (/^gpt-\d/.test(model)) return `${profile}.openai.${model}`;
   if (!model.startsWith('claude-')) return model;
-  if (cloud?.type === 'vertex') return model.replace(DATED, '@$1');
-  if (profile === undefined) return model;
   const suffix = BEDROCK_SUFFIXES.get(model) ?? (DATED.test(model) ? '-v1:0' : '');
   return `${profile}.anthropic.${model}${suffix}`;
+}
+
+/** Whether the catalog decides which models the cloud serves, and under which IDs. */
+export function usesCatalogIds(cloud: Cloud | undefined): boolean {
+  return cloud?.type === 'bedrock' && cloud.catalogIds === true;
+}
+
+/** Another gateway can serve one vendor's models through the other's API. */
+export function vendorOf(model: string, dialect: Dialect): Vendor {
+  if (model.startsWith('claude-')) return 'anthropic';
+  return /^(?:gpt-[\d*]|o\d|codex-)/.test(model) ? 'openai' : dialect;
 }
 
 /** Whether the settings select an endpoint that costs more than the list price. */
@@ -93,7 +111,7 @@ export function catalogNames(
   { dialect, cloud, priceFactor }: Priced,
   model: string,
 ): (readonly [provider: string, model: string])[] {
-  if (cloud === undefined) return [[dialect, model]];
+  if (cloud === undefined) return [[vendorOf(model, dialect), model]];
   const plain = model.replace(/^([a-z-]+\.)?(anthropic|openai)\.|^\w+\/|-v\d(:\d)?$/g, '');
   const list = [dialect, plain] as const;
   if (cloud.type !== 'bedrock')

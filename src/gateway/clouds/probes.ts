@@ -1,6 +1,7 @@
 /** The requests with which `halo-gateway check` tests a provider. Pure. */
 import type { Dialect } from '../../pricing/usage.js';
 import type { GatewayConfig, Model, Provider } from '../config/config.js';
+import { offered } from '../config/model.js';
 import { ENDPOINTS, type Endpoint } from '../models/endpoints.js';
 
 /** What each client requests unless its user chooses a model. */
@@ -45,11 +46,13 @@ export interface Target {
 export function targetOf({ models }: GatewayConfig, provider: Provider): Target {
   const { title, model: usual } = CLIENTS[provider.dialect];
   const servedHere = (model: Model | undefined): Model[] =>
-    (model?.candidates ?? (model ? [model] : [])).filter((one) => one.provider === provider);
+    (model ? offered(model) : [])
+      .flatMap((one) => one.candidates ?? one)
+      .filter((one) => one.provider === provider);
   const [preferred] = servedHere(models.get(usual));
   const named = [...models.values()].flatMap(servedHere).findLast(({ pattern }) => !pattern);
   const chosen = preferred ?? named;
-  const model = chosen?.providerModel ?? chosen?.name ?? usual;
+  const model = chosen?.cloudId ?? chosen?.providerModel ?? chosen?.name ?? usual;
   const client = chosen === preferred ? title : undefined;
   const name = endpointName(provider.dialect, model, client);
   const endpoint = ENDPOINTS.find((one) => one.name === name) as Endpoint;

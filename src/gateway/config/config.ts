@@ -171,7 +171,9 @@ function checkReferences(file: ConfigFile, reader: YamlReader): void {
   for (const list of ['providers', 'models', 'mcp', 'budgets'] as const) {
     const seen = new Set<string>();
     for (const [index, { name }] of file[list].entries()) {
-      if (seen.has(name)) reader.atPath([list, index, 'name'], `${list}: ${name} appears twice`);
+      const hint = list === 'models' ? '. One entry can list providers of both dialects' : '';
+      const message = `${list}: ${name} appears twice${hint}`;
+      if (seen.has(name)) reader.atPath([list, index, 'name'], message);
       seen.add(name);
     }
   }
@@ -215,9 +217,6 @@ function checkProviders(file: ConfigFile, index: number, reader: YamlReader): vo
   } else if (found.includes(undefined)) {
     report(`there is no provider named ${names[found.indexOf(undefined)]}`);
   } else if (new Set(names).size < names.length) report('a provider appears twice');
-  else if (new Set(found.map((one) => one?.dialect)).size > 1) {
-    report('the providers of a model must have the same dialect');
-  }
 }
 
 function shadowOf(written: NonNullable<ConfigFile['shadow']>, tokenFile: KeyFile) {
@@ -292,7 +291,7 @@ function advice(file: ConfigFile, table: ModelTable) {
         'agent or all.',
     );
   }
-  return [...warnings, ...priceWarnings(models, file.pricesFile)];
+  return [...warnings, ...table.unlistedWarnings(), ...priceWarnings(table, file.pricesFile)];
 }
 
 function invalid(path: string, why: string): CodedError {

@@ -3,7 +3,7 @@ import { isOtherVersion, ModelFamilies } from '../../pricing/model-family.js';
 import type { PriceEntry, Prices } from '../../pricing/price-file.js';
 import type { PriceCatalog, PublishedPrice } from '../../pricing/published-prices.js';
 import type { Dialect } from '../../pricing/usage.js';
-import { catalogNames } from '../clouds/cloud.js';
+import { catalogNames, vendorOf } from '../clouds/cloud.js';
 import type { Model, Provider } from './model.js';
 
 export interface PricedModel {
@@ -12,6 +12,7 @@ export interface PricedModel {
   readonly template: string | undefined;
   readonly name: string;
   readonly providerModel: string;
+  readonly cloudId: string | undefined;
   /** `providerModel` is a dated name that the caller requested. */
   readonly isAlias: boolean;
   readonly pattern: string | undefined;
@@ -59,6 +60,8 @@ export class ModelPrices {
     if (!isAutomatic || name.endsWith('*')) return undefined;
     const own = ownName(model);
     const ids = provider.cloud && own ? [own, providerModel] : [providerModel];
+    // With a `priceFactor`, the vendor's list price comes first.
+    if (model.cloudId && provider.priceFactor === undefined) ids.unshift(model.cloudId);
     for (const [seller, id] of ids.flatMap((one) => catalogNames(provider, one))) {
       const found = this.catalog?.price(seller, id);
       // Some rules of the catalog match by prefix, and so take later versions for their own model.
@@ -70,7 +73,7 @@ export class ModelPrices {
   /** The context window is not copied: a newer model's may be larger, and it bounds holds. */
   private estimated(model: PricedModel): FoundPrice | undefined {
     if (model.name.endsWith('*')) return undefined;
-    const families = this.familiesOf(model.provider.dialect);
+    const families = this.familiesOf(vendorOf(model.providerModel, model.provider.dialect));
     const template = model.template?.includes('*') ? model.template : undefined;
     const names = [ownName(model) ?? model.providerModel, model.providerModel];
     // A new snapshot most likely costs as much as its own model.

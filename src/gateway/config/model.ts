@@ -21,6 +21,12 @@ export interface Model extends Omit<ConfigFile['models'][number], 'provider' | '
   readonly provider: Provider;
   /** With several providers: the model as each of them serves it, in order of preference. */
   readonly candidates?: readonly Model[] | undefined;
+  /** The same model as its providers of the other dialect serve it. */
+  readonly otherApi?: Model | undefined;
+  /** The ID that the catalog lists for it at a cloud with `catalogIds`. */
+  readonly cloudId?: string | undefined;
+  /** Why its provider does not serve it; its calls are then rejected. */
+  readonly unavailable?: string | undefined;
   readonly maxInputTokens: number;
   readonly maxOutputTokens: number;
   /** Undefined if it has none; its calls are then rejected. */
@@ -34,4 +40,19 @@ export interface Model extends Omit<ConfigFile['models'][number], 'provider' | '
   readonly fallback?: boolean;
   /** The pattern that matched, if the file does not name the model. */
   readonly pattern?: string | undefined;
+}
+
+/** The model once for each API through which it is served. */
+export function perApi(model: Model): Model[] {
+  return model.otherApi ? [model, model.otherApi] : [model];
+}
+
+/** As `perApi`, without the APIs whose calls are rejected as unavailable. */
+export function offered(model: Model): Model[] {
+  return perApi(model).filter(({ unavailable }) => unavailable === undefined);
+}
+
+/** The model as it is served through this API, or else through its only one. */
+export function forApi(model: Model, dialect: Dialect): Model {
+  return model.otherApi?.provider.dialect === dialect ? model.otherApi : model;
 }

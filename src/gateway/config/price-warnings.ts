@@ -1,8 +1,7 @@
 /** Warns about what a configuration allows but the gateway cannot price or bound. */
 import { isRegional } from '../clouds/cloud.js';
 import { toolName } from '../models/request-content.js';
-import type { Model } from './model.js';
-import { isPattern } from './model-table.js';
+import { isPattern, type ModelTable } from './model-table.js';
 
 /** Provider-run tools whose only cost is tokens, which every response reports. */
 const TOKENS_ONLY = /^(advisor|web_fetch|mcp|tool_search|programmatic_tool_calling)/;
@@ -11,12 +10,11 @@ const FEE_PER_CALL = /^(web_search|file_search|code_interpreter|image_generation
 /** Endpoints whose tokens cost more than the list price, at least for current models. */
 const REGIONAL_HOST = /^[a-z]{2}\.api\.openai\.com$/;
 
-export function priceWarnings(models: readonly Model[], pricesFile = 'The catalog'): string[] {
+export function priceWarnings(table: ModelTable, pricesFile = 'The catalog'): string[] {
   const warnings = new Set<string>();
   const withTools = new Set<string>();
-  for (const { name, price, provider, providerTools, estimatedFrom } of models.flatMap(
-    (one) => one.candidates ?? one,
-  )) {
+  for (const model of table.declared.flatMap((one) => one.candidates ?? one)) {
+    const { name, price, rates, provider, providerTools, estimatedFrom } = model;
     if (price === undefined) {
       const lack = isPattern(name)
         ? `no fallback, so new models of ${name} are`
@@ -28,6 +26,10 @@ export function priceWarnings(models: readonly Model[], pricesFile = 'The catalo
       warnings.add(
         `${pricesFile} has no price for ${name}, so it is estimated from ${estimatedFrom}.`,
       );
+    }
+    if (model.fallback && !hasKnownMatch(table, name)) {
+      const charged = `$${rates?.input} and $${rates?.output} per million tokens`;
+      warnings.add(`${pricesFile} has no price for ${name}, so it costs the fallback, ${charged}.`);
     }
     const hasSurcharge =
       isRegional(provider.cloud) || REGIONAL_HOST.test(new URL(provider.url).hostname);
@@ -50,4 +52,9 @@ export function priceWarnings(models: readonly Model[], pricesFile = 'The catalo
     warnings.add(`Provider-run tools of ${names} bypass policy and can exceed a hold.`);
   }
   return [...warnings];
+}
+
+/** A pattern such as `claude-*` needs the fallback only for future models, unlike `local/*`. */
+function hasKnownMatch(table: ModelTable, name: string): boolean {
+  return [...table.values()].some(({ pattern }) => pattern === name);
 }

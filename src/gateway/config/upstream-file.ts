@@ -121,6 +121,9 @@ function providerConflict(written: WrittenProvider): string | undefined {
   if (cloud?.type === 'vertex' && keyFile !== undefined) {
     return 'Vertex takes no keyFile: use cloud.credentialsFile';
   }
+  if (cloud?.type === 'bedrock' && cloud.catalogIds && cloud.inferenceProfile === undefined) {
+    return 'cloud.catalogIds needs an inferenceProfile';
+  }
   const entries = tableEntries(cloud);
   const unknown = written.keep?.find((entry) => !entries.includes(entry));
   if (unknown !== undefined) {

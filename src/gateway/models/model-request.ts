@@ -4,6 +4,8 @@ import type { CallBounds, Price } from '../../pricing/price.js';
 import type { Usage } from '../../pricing/usage.js';
 import { isRecord } from '../../runtime/json.js';
 import type { Model } from '../config/config.js';
+import { forApi } from '../config/model.js';
+import type { ModelTable } from '../config/model-table.js';
 import { quoted, Rejection } from '../errors.js';
 import { invalid, type JsonObject } from '../http/json-object.js';
 import type { Endpoint } from './endpoints.js';
@@ -21,6 +23,12 @@ const FALLBACK_FIELDS = ['fallbacks', 'models'];
 const OTHER_MODELS_MAX = 8;
 /** These search on every chat completion, also without `web_search_options`. */
 const SEARCH_MODEL = /-search-(preview|api)/;
+const SPELLING_ADVICE =
+  'matches only lowercase letters, digits, dots, hyphens and underscores. Any other name needs ' +
+  'its own entry in gateway.yaml.';
+const UNLISTED_ADVICE =
+  'If Bedrock has one, an administrator can run `halo prices update`, or set the model’s ' +
+  'providerModel to its ID.';
 
 /** A request that is ready to be held and forwarded. */
 export interface ModelRequest {
@@ -61,13 +69,20 @@ export interface RequestContext {
 export function modelOf(
   name: unknown,
   { dialect }: Endpoint,
-  models: ReadonlyMap<string, Model>,
+  models: Pick<ModelTable, 'get' | 'nearPattern'>,
 ): Model {
   if (typeof name !== 'string') throw invalid('"model" must be a string.');
-  const model = models.get(name);
-  if (model?.provider.dialect === dialect) return model;
-  const why = model ? `uses the ${model.provider.dialect} API` : 'is not configured';
-  throw new Rejection('model_not_found', `The model ${quoted(name)} ${why} at this gateway.`);
+  const notFound = (why: string, advice = '') =>
+    new Rejection('model_not_found', `The model ${quoted(name)} ${why} at this gateway.${advice}`);
+  const found = models.get(name);
+  if (found === undefined) {
+    const pattern = models.nearPattern(name);
+    throw notFound('is not configured', pattern && ` The pattern ${pattern} ${SPELLING_ADVICE}`);
+  }
+  const model = forApi(found, dialect);
+  if (model.provider.dialect !== dialect) throw notFound(`uses the ${model.provider.dialect} API`);
+  if (model.unavailable === undefined) return model;
+  throw notFound('is not available', ` ${model.unavailable} ${UNLISTED_ADVICE}`);
 }
 
 export function prepareRequest(
@@ -93,7 +108,8 @@ export function prepareRequest(
   const isStream = body.get('stream') ?? false;
   if (typeof isStream !== 'boolean') throw invalid('"stream" must be true or false.');
   const hidesUsage = isStream && endpoint.name === 'chat' && requestUsage(body);
-  if (model.providerModel !== undefined) body.set('model', model.providerModel);
+  const sentName = model.cloudId ?? model.providerModel;
+  if (sentName !== undefined) body.set('model', sentName);
   const inputMax = model.maxInputTokens * (endpoint.name === 'embeddings' ? inputCount(body) : 1);
   const choices = endpoint.outputLimits.length === 0 ? 1 : choicesOf(body);
   const input = inputSize(body.bytes, content, endpoint.dialect, stored);

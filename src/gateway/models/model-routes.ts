@@ -14,6 +14,7 @@ import { APPROVAL_HEADER } from '../admission/rejections.js';
 import type { CallRecorder } from '../calls/call-recorder.js';
 import { draftModelCall, recordModelCall } from '../calls/model-call.js';
 import type { GatewayConfig, Model } from '../config/config.js';
+import { forApi, offered } from '../config/model.js';
 import { Rejection } from '../errors.js';
 import { setBudgetHeaders } from '../http/budget-headers.js';
 import { clientSession } from '../http/client-session.js';
@@ -42,6 +43,7 @@ import { ReleaseCall } from './releases.js';
 import type { ResponseReader } from './response-reader.js';
 import type { ShadowQueue } from './shadow-queue.js';
 import { firstHold, settle } from './spending.js';
+import { withCapableProviders } from './web-search.js';
 
 const MODEL_ACTION = 'model:call';
 
@@ -148,11 +150,12 @@ export class ModelRoutes {
     const id = promptIdOf(headers);
     const ownSession = `${pass.identified.identity}\n${session}`;
     call.prompt = id && state.prompts.rootOf(ownSession, id, parsed, headers);
-    const sticky = session && model.candidates && call.session;
+    const routed = withCapableProviders(model, parsed);
+    const sticky = session && routed.candidates && call.session;
     const caller = pass.caller.user ?? pass.identified.identity;
     const isCodex = codingAgentOf(call.request) === 'codex';
     const host = { state, admission, clock: this.options.clock, caller, isCodex };
-    const failover = new Failover(host, model, sticky, (candidate) => {
+    const failover = new Failover(host, routed, sticky, (candidate) => {
       const body = parsed ?? new JsonObject(bytes);
       parsed = undefined;
       if (model.name !== requested.name && !candidate.providerModel) body.set('model', model.name);
@@ -165,7 +168,7 @@ export class ModelRoutes {
       const other = config.models.get(id);
       pass.watch([
         { kind: 'model', id },
-        ...(other ? config.models.aliases.killTargets(other) : []),
+        ...(other ? config.models.aliases.killTargets(forApi(other, endpoint.dialect)) : []),
       ]);
     }
     pass.watch(failover.blockingTargets);
@@ -177,7 +180,8 @@ export class ModelRoutes {
     const approval = (call.request.headers[APPROVAL_HEADER] as string | undefined) || undefined;
     for (const written of config.decide ? request.otherModels : []) {
       const other = config.models.get(written);
-      const resource = other ? this.resourceOf(other) : { type: 'Model', id: written };
+      const served = other && forApi(other, call.endpoint.dialect);
+      const resource = served ? this.resourceOf(served) : { type: 'Model', id: written };
       await admission.admit(pass, { decision: { action: MODEL_ACTION, resource } });
     }
     const isMetered = config.holds === 'metered';
@@ -351,8 +355,9 @@ export class ModelRoutes {
     const wanted = encoded === undefined ? undefined : percentDecode(encoded);
     // A pattern also serves names that are not listed.
     const known = wanted === undefined ? [...models.values()] : [models.get(wanted) ?? []].flat();
-    const usable = await this.usableModels(request, known);
-    sendJson(response, 200, modelListBody(usable, wanted, request.headers));
+    const usable = await this.usableModels(request, known.flatMap(offered));
+    const distinct = usable.filter(({ name }, at) => name !== usable[at - 1]?.name);
+    sendJson(response, 200, modelListBody(distinct, wanted, request.headers));
   }
 
   /** Omits the models that are killed, or that the policy always denies to the caller. */

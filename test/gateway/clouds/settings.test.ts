@@ -164,16 +164,16 @@ t.test(
 
 t.test('init serves Codex from Bedrock and Azure, in the form that each accepts', async (t) => {
   const headers = ['x-openai-internal-codex-responses-lite', 'true'];
-  const request = { path: '/responses', headers, body: Buffer.from('{"model":"gpt-5.4"}') };
+  const request = { path: '/responses', headers, body: Buffer.from('{"model":"gpt-6-sol"}') };
   for (const [type, option, model, kept] of [
-    ['bedrock', ['--aws-region', 'us-east-1'], 'us.openai.gpt-5.4', headers],
-    ['azure', ['--azure-resource', 'acme'], 'gpt-5.4', []],
+    ['bedrock', ['--aws-region', 'us-east-1'], 'us.openai.gpt-6-sol', headers],
+    ['azure', ['--azure-resource', 'acme'], 'gpt-6-sol', []],
   ] as const) {
     const whole = join(directory, `codex-${type}`);
     const url = ['--provider-url', 'https://private.example/anthropic'];
     await runInProcess(runHalo, ['init', whole, '--provider', type, ...option, ...url]);
     const { models } = await readGatewayConfig(join(whole, 'gateway.yaml'));
-    const { provider, price } = models.get('gpt-5.4')!;
+    const { provider, price } = models.get('gpt-6-sol')!;
     const sent = adapted(request, provider);
     t.strictSame([provider.url, price?.isFree], ['https://private.example/openai/v1', false]);
     t.strictSame([JSON.parse(String(sent.body)).model, sent.headers], [model, kept]);

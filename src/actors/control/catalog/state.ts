@@ -21,6 +21,8 @@ export function publish(unit: OpenUnitOfWork, { gateway, publication }: Publish)
 /** Adds `other`'s used models, because each gateway process reports only those it served. */
 export function merged(one: Publish['publication'], other: Stored | undefined): Stored['models'] {
   const used = other?.revision === one.revision ? other.models.filter(({ used }) => used) : [];
-  const byName = new Map([...one.models, ...used].map((model) => [model.name, model]));
-  return [...byName.values()].slice(0, CATALOG_LIMITS.models);
+  const all = [...one.models, ...used];
+  // A model is listed once for each of its APIs.
+  const distinct = new Map(all.map((model) => [`${model.dialect} ${model.name}`, model]));
+  return [...distinct.values()].slice(0, CATALOG_LIMITS.models);
 }

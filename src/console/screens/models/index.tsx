@@ -16,6 +16,11 @@ const DOLLARS = { style: 'currency', currency: 'USD', maximumFractionDigits: 4 }
 const dollars = (price: number | undefined): string =>
   price?.toLocaleString('en-US', DOLLARS) ?? '';
 const isPattern = ({ name }: Model): boolean => name.endsWith('*');
+/** A model has a row for each of its APIs. */
+const keyOf = ({ dialect, name }: Model): string => `${dialect} ${name}`;
+const namesOf = (models: readonly Model[]): string[] => [
+  ...new Set(models.map(({ name }) => name)),
+];
 const usesFallback = (model: Model): boolean =>
   model.price?.source === 'fallback' && !isPattern(model);
 
@@ -59,8 +64,8 @@ function PriceAdvice(): VNode {
 
 function GatewayCatalog({ of }: { readonly of: Catalog }): VNode {
   const { name, url, models, mcp, problem, failing = [] } = of;
-  const unknown = models.filter(usesFallback).map((model) => model.name);
-  const estimated = models.filter(({ price }) => price?.estimatedFrom).map((model) => model.name);
+  const unknown = namesOf(models.filter(usesFallback));
+  const estimated = namesOf(models.filter(({ price }) => price?.estimatedFrom));
   const rows = [...models].sort((a, b) => rank(a) - rank(b) || (a.name < b.name ? -1 : 1));
   return (
     <>
@@ -92,7 +97,7 @@ function GatewayCatalog({ of }: { readonly of: Catalog }): VNode {
           <Snippets of={of} />
           <Card title={`Models of ${name}`} note={`${url} · US dollars per million tokens`}>
             <div class="rows">
-              <Rows label="Models" columns={COLUMNS} keyOf={(model) => model.name} rows={rows} />
+              <Rows label="Models" columns={COLUMNS} keyOf={keyOf} rows={rows} />
             </div>
           </Card>
         </>
