@@ -43,7 +43,9 @@ function hasLostOutput() {
   const builtAtMs = statSync(COMPILER_STATE, { throwIfNoEntry: false })?.mtimeMs ?? 0;
   return ['src', 'test', 'load']
     .flatMap(filesOf)
-    .filter((file) => /(?<!\.d)\.ts$/.test(file) && !file.startsWith(join('src', 'console')))
+    .filter(
+      (file) => /(?<!\.d)\.ts$/.test(file) && !file.startsWith(join('src', 'apps', 'console')),
+    )
     .filter((file) => !existsSync(join('dist', file.replace(/ts$/, 'js'))))
     .some((file) => statSync(file).mtimeMs < builtAtMs);
 }
@@ -52,7 +54,7 @@ const { noCheck } = parseArgs({ options: { noCheck: { type: 'boolean' } } }).val
 
 if (hasLostOutput()) rmSync(COMPILER_STATE);
 run(COMPILER, '--project', '.', ...(noCheck ? ['--noCheck'] : []));
-if (!noCheck) run(COMPILER, '--project', 'src/console');
+if (!noCheck) run(COMPILER, '--project', 'src/apps/console');
 
 // The sources are read first, so that an edit during the build causes another one.
 const sources = digestOf(BUNDLE_SOURCES);

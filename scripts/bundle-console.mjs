@@ -1,5 +1,5 @@
 /**
- * Builds the web console into `dist/src/console`: `index.html` and its assets, each with Brotli and
+ * Builds the web console into `dist/src/apps/console`: `index.html` and its assets, each with Brotli and
  * gzip copies, so that the server compresses nothing at run time.
  */
 import { existsSync, readdirSync } from 'node:fs';
@@ -8,18 +8,29 @@ import { basename } from 'node:path';
 import { promisify } from 'node:util';
 import { brotliCompress, gzip } from 'node:zlib';
 import { build } from 'esbuild';
-import { AUDIT_EVENT_KINDS } from '../dist/src/server/modules.js';
+import { AUDIT_EVENT_KINDS } from '../dist/src/apps/server/modules.js';
 
-const SOURCE = 'src/console';
-const TARGET = 'dist/src/console';
+const SOURCE = 'src/apps/console';
+const TARGET = 'dist/src/apps/console';
 /** The only asset without a content hash: every version of the server must have it. */
 const BOOT = 'boot.js';
 
 const sentences = Object.entries(AUDIT_EVENT_KINDS).map(([kind, { sentence }]) => [kind, sentence]);
 
+const sourceImports = {
+  name: 'source-imports',
+  setup(bundler) {
+    bundler.onResolve({ filter: /^#/ }, ({ path, kind }) =>
+      bundler.resolve(`./${path.slice(1)}`, { kind, resolveDir: 'src' }),
+    );
+  },
+};
+
 const shared = {
   entryNames: '[name]-[hash]',
   outdir: TARGET,
+  // Resolves subpath imports to the sources, which `tsconfigRaw` below would prevent.
+  plugins: [sourceImports],
   loader: { '.svg': 'copy' },
   bundle: true,
   minify: true,
@@ -51,7 +62,7 @@ const app = await build({
     ...Object.fromEntries(features.map((folder) => [folder, `feature:${folder}`])),
   },
   splitting: true,
-  plugins: [featureEntries],
+  plugins: [sourceImports, featureEntries],
   define: { AUDIT_SENTENCES: JSON.stringify(Object.fromEntries(sentences.sort())) },
   inject: [`${SOURCE}/jsx-factory.ts`],
   tsconfigRaw: {

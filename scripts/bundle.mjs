@@ -13,8 +13,8 @@ import { writeLicenses } from './bundled-licenses.mjs';
  * they would be over a hundred small chunks each.
  */
 const SERVER_THREADS = [
-  'server/actor-thread',
-  'server/front-thread',
+  'apps/server/actor-thread',
+  'apps/server/front-thread',
   'storage/file/writer/storage-worker',
   'runtime/threads/watchdog-thread',
 ];
@@ -25,13 +25,13 @@ const OTHER_ENTRIES = [
   'cli/halo-verify',
   'cli/halo-shadow',
   'cli/halo-gateway',
-  'shadow/actor-thread', // threads of a shadow worker
-  'shadow/front-thread',
-  'cli/up/gateway-thread',
-  'actors/audit/chain/cpu-tasks', // tasks of CPU pools
-  'server/policy/policy-tasks',
-  'actors/identity/devices/cpu-tasks',
-  'verify/signatures',
+  'apps/shadow/actor-thread', // threads of a shadow worker
+  'apps/shadow/front-thread',
+  'apps/halo/up/gateway-thread',
+  'actors/audit-chain/cpu-tasks', // tasks of CPU pools
+  'apps/server/policy/policy-tasks',
+  'actors/devices/cpu-tasks',
+  'audit/verifier/signatures',
 ];
 /**
  * Not bundled: these packages load their own files or each other, and `pg-native` is not installed.
@@ -55,14 +55,17 @@ const forNode = {
 };
 
 const entryPoint = (entry) => ({ in: `src/${entry}.ts`, out: chunkOf(entry) });
-const cloudEntryPoint = (name) => ({ in: `src/gateway/clouds/${name}.ts`, out: `cloud-${name}` });
+const cloudEntryPoint = (name) => ({
+  in: `src/apps/gateway/clouds/${name}.ts`,
+  out: `cloud-${name}`,
+});
 
 const separateClouds = {
   name: 'separate-clouds',
   setup(bundler) {
     const filter = new RegExp(`^\\./(${CLOUDS.join('|')})\\.js$`);
     bundler.onResolve({ filter }, ({ path, resolveDir }) =>
-      resolveDir.endsWith('src/gateway/clouds')
+      resolveDir.endsWith('src/apps/gateway/clouds')
         ? { path: `./cloud-${basename(path)}`, external: true }
         : undefined,
     );
@@ -125,7 +128,7 @@ const { version, bin } = JSON.parse(await readFile('package.json', 'utf8'));
 const standalone = { bundle: true, format: 'iife', platform: 'node', target: 'node20' };
 const { outputFiles, metafile } = await build({
   ...standalone,
-  entryPoints: ['src/cli/halod/main.ts'],
+  entryPoints: ['src/apps/halod/main.ts'],
   write: false,
   metafile: true,
   globalName: 'main',

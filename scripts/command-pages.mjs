@@ -1,11 +1,12 @@
 /** Builds the CLI and configuration references from the programs' `--help` output. */
-import { runHalo } from '../dist/src/cli/halo/program.js';
-import { runHaloGateway } from '../dist/src/cli/halo-gateway/program.js';
-import { runHaloServer } from '../dist/src/cli/halo-server/program.js';
-import { runHaloShadow } from '../dist/src/cli/halo-shadow/program.js';
-import { runHaloVerify } from '../dist/src/cli/halo-verify/program.js';
-import { runHalod } from '../dist/src/cli/halod/program.js';
-import { environmentName } from '../dist/src/command-line/option-table.js';
+
+import { runHaloGateway } from '../dist/src/apps/gateway/commands/program.js';
+import { runHalo } from '../dist/src/apps/halo/program.js';
+import { runHalod } from '../dist/src/apps/halod/program.js';
+import { runHaloServer } from '../dist/src/apps/server/commands/program.js';
+import { runHaloShadow } from '../dist/src/apps/shadow/commands/program.js';
+import { runHaloVerify } from '../dist/src/apps/verify/program.js';
+import { environmentName } from '../dist/src/cli/options/option-table.js';
 
 const PROGRAMS = {
   halo: runHalo,

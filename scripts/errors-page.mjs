@@ -4,7 +4,7 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { allProblems } from '../dist/src/server/routes.js';
+import { allProblems } from '../dist/src/apps/server/routes.js';
 
 const PATH = fileURLToPath(new URL('../docs/reference/errors.md', import.meta.url));
 

@@ -1,6 +1,6 @@
 /** `npm run docs:generate`: writes the reference pages that are derived from the built code. */
 import { readFileSync, writeFileSync } from 'node:fs';
-import { AUDIT_EVENT_KINDS } from '../dist/src/server/modules.js';
+import { AUDIT_EVENT_KINDS } from '../dist/src/apps/server/modules.js';
 import { commandPages } from './command-pages.mjs';
 import { errorsPage } from './errors-page.mjs';
 

@@ -33,31 +33,31 @@ const FILE_TIMEOUT_SECONDS = Number(process.env['TAP_TIMEOUT'] ?? 1_200);
 
 /** These take the longest, so they start first and none is left running at the end. */
 const SLOWEST = [
-  'actors/control/releases/company-small.long',
-  'actors/control/releases/company-large.long',
+  'actors/releases/company-small.long',
+  'actors/releases/company-large.long',
   'load/run.long',
   'load/profiles-run.long',
   'load/profiles-scale.long',
   'load/profiles-calls.long',
-  'actors/audit/export/server.system',
+  'actors/audit-export/server.system',
   'storage/file-crash.system',
-  'server/evidence-rounds.system',
-  'server/random-rounds.system',
-  'actors/control/decisions/commands.system',
+  'apps/server/evidence-rounds.system',
+  'apps/server/random-rounds.system',
+  'actors/decisions/commands.system',
   'docs/quickstart.system',
   'docs/tutorial.system',
-  'server/thread-faults.system',
-  'server/shutdown-bounds.system',
-  'server/lifecycle.system',
-  'console/journeys.system',
+  'apps/server/thread-faults.system',
+  'apps/server/shutdown-bounds.system',
+  'apps/server/lifecycle.system',
+  'apps/console/journeys.system',
   'storage/contract-file-thread.system',
   'storage/contract-file',
-  'actors/replicas/leader/servers.system',
+  'actors/leader/servers.system',
 ].map((name) => `${name}.test.js`);
 
 /** These measure the heap or change the state of their process, so they do not share one. */
 const OWN_PROCESS = [
-  'actors/identity/sessions/memory',
+  'actors/sessions/memory',
   'runtime/supervisor',
   'storage/postgres-connection',
   'storage/postgres-listener-memory',
@@ -65,32 +65,32 @@ const OWN_PROCESS = [
 
 /** These assert on real time, so they run last, with no other file. */
 const ALONE = [
-  'actors/audit/export/hanging-sink',
-  'actors/control/gateways/hints',
-  'actors/control/gateways/push/listener',
-  'actors/replicas/leader/handover',
-  'actors/spending/budgets/replicas',
-  'cli/halo-chaos',
+  'actors/audit-export/hanging-sink',
+  'actors/gateways/hints',
+  'actors/gateways/push/listener',
+  'actors/leader/handover',
+  'actors/budgets/replicas',
+  'apps/halo/halo-chaos',
   'deploy/proxy-nginx-limiter',
   'deploy/proxy-nginx-servers',
   'faults/short-run',
   'policy/watch',
-  'server/burst',
-  'server/database-faults',
-  'server/database-load',
-  'server/evidence-stop',
-  'server/half-open',
-  'server/shutdown-deadline',
-  'server/stopped-moments',
-  'server/unready',
-  'server/upgrade-drill',
-  'shadow/shutdown',
+  'apps/server/burst',
+  'apps/server/database-faults',
+  'apps/server/database-load',
+  'apps/server/evidence-stop',
+  'apps/server/half-open',
+  'apps/server/shutdown-deadline',
+  'apps/server/stopped-moments',
+  'apps/server/unready',
+  'apps/server/upgrade-drill',
+  'apps/shadow/shutdown',
   'storage/postgres-stopped-client',
   'storage/postgres-timing',
 ]
   .map((name) => `${name}.system.test.js`)
   .concat(
-    ['actors/control/releases/servers', 'load/open-loop', 'server/burst'].map(
+    ['actors/releases/servers', 'load/open-loop', 'apps/server/burst'].map(
       (name) => `${name}.long.test.js`,
     ),
   );
@@ -110,8 +110,8 @@ const ON_BOTH_FRONTS = [
   'http/shutdown',
   'http/streamed-responses',
   'http/upgrade-offers',
-  'actors/control/gateways/push/protocol',
-  'actors/control/gateways/push/upgrade',
+  'actors/gateways/push/protocol',
+  'actors/gateways/push/upgrade',
 ].map((name) => `${name}.test.js`);
 
 const folder = fileURLToPath(new URL('./', import.meta.url));

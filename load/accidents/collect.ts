@@ -9,7 +9,7 @@ import { hash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
-import { parseObject } from '../../src/runtime/json.js';
+import { parseObject } from '#runtime/json.js';
 
 export interface Sample {
   readonly command: string;

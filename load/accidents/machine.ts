@@ -1,10 +1,10 @@
 /** The machines on which the samples ran are gone, so their state has to be assumed. */
 import { execFileSync } from 'node:child_process';
 import { dirname } from 'node:path';
-import type { LocalAction } from '../../src/hooks/actions.js';
-import type { Loss, Workspace } from '../../src/hooks/files.js';
-import { assumedRepositories } from '../../src/hooks/git.js';
-import { ANY_HOME, isWithin } from '../../src/hooks/places.js';
+import type { LocalAction } from '#coding-agents/hooks/actions.js';
+import type { Loss, Workspace } from '#coding-agents/hooks/files.js';
+import { assumedRepositories } from '#coding-agents/hooks/git.js';
+import { ANY_HOME, isWithin } from '#coding-agents/hooks/places.js';
 import type { Sample } from './collect.js';
 
 export const DEFAULT_DIRECTORY = '/Users/ann/project';

@@ -9,12 +9,12 @@ import { homedir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
-import { starterFiles } from '../../src/cli/init/policy-files.js';
-import { UnusableCall } from '../../src/hooks/actions.js';
-import { isWithin } from '../../src/hooks/places.js';
-import { localRequest, resultOf, strictest } from '../../src/hooks/requests.js';
-import { shellCall } from '../../src/hooks/shell.js';
-import { acceptPolicy } from '../../src/policy/policy.js';
+import { starterFiles } from '#apps/halo/init/policy-files.js';
+import { UnusableCall } from '#coding-agents/hooks/actions.js';
+import { isWithin } from '#coding-agents/hooks/places.js';
+import { localRequest, resultOf, strictest } from '#coding-agents/hooks/requests.js';
+import { shellCall } from '#coding-agents/shell/shell.js';
+import { acceptPolicy } from '#policy/policy.js';
 import type { Sample } from './collect.js';
 import { DEFAULT_DIRECTORY, Machine } from './machine.js';
 

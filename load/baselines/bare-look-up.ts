@@ -9,9 +9,9 @@
  */
 import uWS from 'uWebSockets.js';
 import { readFileSync } from 'node:fs';
-import { digestOf } from '../../src/credentials/secrets.js';
-import { RequestIds } from '../../src/http/request/request-id.js';
-import { systemRandom } from '../../src/runtime/random.js';
+import { RequestIds } from '#http/request/request-id.js';
+import { digestOf } from '#identity/secrets.js';
+import { systemRandom } from '#runtime/random.js';
 import { baselineOptions } from './baseline-process.js';
 import { listenUntilSigterm } from './uws-process.js';
 

@@ -6,7 +6,7 @@ import { spawn } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
-import { freePort } from '../../test/fixtures/postgres/server.js';
+import { freePort } from '#test/fixtures/postgres/server.js';
 import { announceReady, baselineOptions } from './baseline-process.js';
 
 const HEALTH_POLL_MS = 50;

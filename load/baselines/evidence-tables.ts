@@ -5,10 +5,10 @@
  */
 import { readFileSync } from 'node:fs';
 import pg from 'pg';
-import { EMPTY_CHAIN, linkEvent } from '../../src/audit-format/chain.js';
-import type { SigningKey } from '../../src/audit-format/keyring.js';
-import type { EvidenceEvent } from '../../src/storage/evidence-store.js';
-import { signRecord } from '../../test/fixtures/audit/sign-record.js';
+import { EMPTY_CHAIN, linkEvent } from '#audit/format/chain.js';
+import type { SigningKey } from '#audit/format/keyring.js';
+import type { EvidenceEvent } from '#storage/evidence-store.js';
+import { signRecord } from '#test/fixtures/audit/sign-record.js';
 import type { RunContext } from '../harness/run-context.js';
 import type { LoadDatabases } from '../servers/databases.js';
 

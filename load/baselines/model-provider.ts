@@ -1,6 +1,6 @@
 /** The provider behind every proxy of the gateway profiles. It is not measured itself. */
 import { createServer, type ServerResponse } from 'node:http';
-import { bodyFor, eventsFor } from '../../test/fixtures/gateway/replies.js';
+import { bodyFor, eventsFor } from '#test/fixtures/gateway/replies.js';
 import { baselineOptions, serveUntilSigterm } from './baseline-process.js';
 
 const STREAM_EVENTS = 100;

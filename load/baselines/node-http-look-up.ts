@@ -6,9 +6,9 @@
  */
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { digestOf } from '../../src/credentials/secrets.js';
-import { RequestIds } from '../../src/http/request/request-id.js';
-import { systemRandom } from '../../src/runtime/random.js';
+import { RequestIds } from '#http/request/request-id.js';
+import { digestOf } from '#identity/secrets.js';
+import { systemRandom } from '#runtime/random.js';
 import type { KnownDevice } from './bare-look-up.js';
 import { baselineOptions, serveUntilSigterm } from './baseline-process.js';
 

@@ -1,7 +1,7 @@
 /** Baseline: `oidc-provider` issuing ES256 access tokens. It verifies no JWT and stores nothing. */
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { openIdProvider } from '../../test/fixtures/agents/open-id-provider.js';
+import { openIdProvider } from '#test/fixtures/agents/open-id-provider.js';
 import { announceReady, baselineOptions } from './baseline-process.js';
 
 const options = baselineOptions([]);

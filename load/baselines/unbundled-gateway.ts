@@ -2,9 +2,10 @@
  * Runs `halo-gateway` from its unbundled modules. If the first argument is `unrecorded`, it settles
  * holds but writes no call records.
  */
-import { runHaloGateway } from '../../src/cli/halo-gateway/program.js';
-import { processConsole } from '../../src/command-line/console.js';
-import { CallRecorder } from '../../src/gateway/calls/call-recorder.js';
+
+import { CallRecorder } from '#apps/gateway/calls/call-recorder.js';
+import { runHaloGateway } from '#apps/gateway/commands/program.js';
+import { processConsole } from '#cli/program/console.js';
 
 const [variant, ...args] = process.argv.slice(2);
 if (variant === 'unrecorded') CallRecorder.prototype.record = (_call, _facts, settle) => settle?.();

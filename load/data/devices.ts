@@ -1,7 +1,7 @@
 /** The devices that a load run authenticates: enrolled through the API and checked individually. */
 
-import { mintSecret } from '../../src/credentials/secrets.js';
-import { systemRandom } from '../../src/runtime/random.js';
+import { mintSecret } from '#identity/secrets.js';
+import { systemRandom } from '#runtime/random.js';
 import type { ExpectedResponse } from '../generators/generator.js';
 
 export const DEVICE_AUTH_PATH = '/api/v1/auth/device';

@@ -2,15 +2,11 @@
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { BINDINGS_STREAM, bindingRecord } from '../../src/actors/identity/bindings/record.js';
-import {
-  type KnownPerson,
-  SCIM_STREAM,
-  scimRecord,
-} from '../../src/actors/identity/directory/scim/records.js';
-import { DIRECTORY_STREAM, userIn, userRecord } from '../../src/actors/identity/directory/state.js';
-import { systemClock } from '../../src/runtime/time/clock.js';
-import type { Format } from '../../src/storage/envelope.js';
+import { type KnownPerson, SCIM_STREAM, scimRecord } from '#actors/directory/scim/records.js';
+import { DIRECTORY_STREAM, userIn, userRecord } from '#actors/directory/state.js';
+import { BINDINGS_STREAM, bindingRecord } from '#identity/bindings/record.js';
+import { systemClock } from '#runtime/time/clock.js';
+import type { Format } from '#storage/envelope.js';
 import type { HaloStorage } from '../servers/halo-servers.js';
 import { withStore } from '../servers/halo-store.js';
 

@@ -1,13 +1,9 @@
 /** Seeds user sessions before a server starts, and checks each one's forward-auth response. */
-import {
-  SESSIONS_STREAM,
-  type Session,
-  sessionRecord,
-} from '../../src/actors/identity/sessions/state.js';
-import { digestOf, mintSecret } from '../../src/credentials/secrets.js';
-import { systemRandom, uuidV7 } from '../../src/runtime/random.js';
-import { systemClock } from '../../src/runtime/time/clock.js';
-import type { Format } from '../../src/storage/envelope.js';
+import { SESSIONS_STREAM, type Session, sessionRecord } from '#actors/sessions/state.js';
+import { digestOf, mintSecret } from '#identity/secrets.js';
+import { systemRandom, uuidV7 } from '#runtime/random.js';
+import { systemClock } from '#runtime/time/clock.js';
+import type { Format } from '#storage/envelope.js';
 import { credentialHeader, type ExpectedResponse } from '../generators/generator.js';
 import type { HaloStorage } from '../servers/halo-servers.js';
 import { withStore } from '../servers/halo-store.js';

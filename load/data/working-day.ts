@@ -1,6 +1,6 @@
 /** The requests that engineers' coding agents cause: model calls through a gateway, and hooks. */
 import { setTimeout as wait } from 'node:timers/promises';
-import type { NumberedIds } from '../../src/runtime/numbered-id.js';
+import type { NumberedIds } from '#runtime/numbered-id.js';
 import type { Calendar } from '../harness/calendar.js';
 import type { LoadDevice } from './devices.js';
 

@@ -1,5 +1,5 @@
 /** Closed-loop clients in the run's own process: each sends its next request after a response. */
-import { systemClock } from '../../src/runtime/time/clock.js';
+import { systemClock } from '#runtime/time/clock.js';
 import { LatencyHistogram } from '../report/statistics.js';
 
 export interface ClientsResult {

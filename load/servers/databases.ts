@@ -2,9 +2,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import pg from 'pg';
-import { digestOf } from '../../src/credentials/secrets.js';
-import { findPostgres } from '../../test/fixtures/postgres/binaries.js';
-import { type PostgresServer, startPostgres } from '../../test/fixtures/postgres/server.js';
+import { digestOf } from '#identity/secrets.js';
+import { findPostgres } from '#test/fixtures/postgres/binaries.js';
+import { type PostgresServer, startPostgres } from '#test/fixtures/postgres/server.js';
 import type { LoadDevice } from '../data/devices.js';
 import type { LoadOptions } from '../harness/options.js';
 import { treeCpuMs } from '../harness/process-usage.js';

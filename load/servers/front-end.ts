@@ -1,7 +1,7 @@
 /** Finds out which HTTP front end the servers of a run used. */
 import { closeSync, openSync, readdirSync, readSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ChosenFront } from '../../src/http/front/choose-front.js';
+import type { ChosenFront } from '#http/front/choose-front.js';
 
 export type FrontEnd = ChosenFront['kind'];
 

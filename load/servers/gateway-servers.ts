@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { PROGRAM, writeGatewayFiles } from '../../test/fixtures/gateway/site.js';
+import { PROGRAM, writeGatewayFiles } from '#test/fixtures/gateway/site.js';
 import type { LoadOptions } from '../harness/options.js';
 import type { RunContext } from '../harness/run-context.js';
 import { LoadDatabases } from './databases.js';

@@ -4,16 +4,16 @@
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { DEVICES_STREAM, type Device, toAppend } from '../../src/actors/identity/devices/state.js';
-import { digestOf, mintSecret } from '../../src/credentials/secrets.js';
-import { silentLog } from '../../src/runtime/log/log.js';
-import { systemRandom, uuidV7 } from '../../src/runtime/random.js';
-import { systemClock } from '../../src/runtime/time/clock.js';
-import type { Format } from '../../src/storage/envelope.js';
-import { startStorageThread } from '../../src/storage/file/client/storage-thread.js';
-import { openStore } from '../../src/storage/open-store.js';
-import { migrate } from '../../src/storage/postgres/migration/migrate.js';
-import type { Store } from '../../src/storage/store.js';
+import { DEVICES_STREAM, type Device, toAppend } from '#actors/devices/state.js';
+import { digestOf, mintSecret } from '#identity/secrets.js';
+import { silentLog } from '#runtime/log/log.js';
+import { systemRandom, uuidV7 } from '#runtime/random.js';
+import { systemClock } from '#runtime/time/clock.js';
+import type { Format } from '#storage/envelope.js';
+import { startStorageThread } from '#storage/file/client/storage-thread.js';
+import { openStore } from '#storage/open-store.js';
+import { migrate } from '#storage/postgres/migration/migrate.js';
+import type { Store } from '#storage/store.js';
 import { DEVICES_PER_USER, type LoadDevice } from '../data/devices.js';
 import type { LoadDatabases } from './databases.js';
 import type { HaloStorage } from './halo-servers.js';

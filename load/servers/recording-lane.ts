@@ -2,11 +2,11 @@
  * An actor that only records audit events: each write is one event, and all queued writes form one
  * unit of work, as in the decision actor's write queue.
  */
-import type { WriteAsk } from '../../src/runtime/actors/actor.js';
-import { ActorHost } from '../../src/runtime/actors/actor-host.js';
-import { askForValue } from '../../src/runtime/actors/ask.js';
-import type { EvidenceEvent } from '../../src/storage/evidence-store.js';
-import type { Position, Store } from '../../src/storage/store.js';
+import type { WriteAsk } from '#runtime/actors/actor.js';
+import { ActorHost } from '#runtime/actors/actor-host.js';
+import { askForValue } from '#runtime/actors/ask.js';
+import type { EvidenceEvent } from '#storage/evidence-store.js';
+import type { Position, Store } from '#storage/store.js';
 import { environment } from './evidence-on-postgres.js';
 
 const ACTOR = 'recording';

@@ -2,8 +2,8 @@
  * The HTTP thread of `shadow-reserving.ts`. It calls no model, which would cost more than the
  * reservation that is being measured.
  */
-import { serveShadowFront } from '../../src/shadow/serve-front.js';
-import { Worker } from '../../src/shadow/worker.js';
+import { serveShadowFront } from '#apps/shadow/serve-front.js';
+import { Worker } from '#apps/shadow/worker.js';
 
 class ReservingWorker extends Worker {
   protected override begin(): void {

@@ -3,10 +3,10 @@
  * the same options.
  */
 import { Command } from 'commander';
-import { declareOptions, gatherOptions } from '../../src/command-line/option-table.js';
-import { runService } from '../../src/service/run-service.js';
-import { readShadowOptions, SHADOW_OPTIONS } from '../../src/shadow/options.js';
-import { ShadowService } from '../../src/shadow/shadow-service.js';
+import { readShadowOptions, SHADOW_OPTIONS } from '#apps/shadow/options.js';
+import { ShadowService } from '#apps/shadow/shadow-service.js';
+import { declareOptions, gatherOptions } from '#cli/options/option-table.js';
+import { runService } from '#startup/run-service.js';
 
 const command = new Command();
 declareOptions(command, SHADOW_OPTIONS);

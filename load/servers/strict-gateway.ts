@@ -1,8 +1,8 @@
 /** A gateway that checks everything: an agent token, posture, a decision and three budgets. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { newTokenKeyPem } from '../../src/actors/identity/agents/options.js';
-import { examplePolicy } from '../../src/cli/halo-gateway/example-policy.js';
+import { newTokenKeyPem } from '#actors/agents/options.js';
+import { examplePolicy } from '#apps/gateway/commands/example-policy.js';
 import type { GatewayExtras, GatewayServers } from './gateway-servers.js';
 import type { ServerProcess } from './server-process.js';
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
+import { runHaloServer } from '#apps/server/commands/program.js';
 /** The `halo-server` command: runs a server or a demo, and migrates or imports data. */
-import { processConsole } from '../command-line/console.js';
-import { runHaloServer } from './halo-server/program.js';
+import { processConsole } from './program/console.js';
 
 process.exitCode = await runHaloServer(process.argv.slice(2), processConsole());

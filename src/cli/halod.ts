@@ -4,7 +4,7 @@
  * `halod hook` before every tool call, and most of that time would be spent compiling. So Node's
  * modules load on first use, and a hook keeps its compiled code in the state directory.
  */
-import type * as Main from './halod/main.js';
+import type * as Main from '#apps/halod/main.js';
 
 /** Set by the bundler: the source of a function that returns `Main`, and its digest. */
 declare const HALOD_SOURCE: string;

@@ -1,8 +1,8 @@
 /** Evaluates requests against a validated policy. Pure: the caller reads the files. */
 
-import type { JsonObject } from '../audit-format/canonical-json.js';
-import { BoundedCache } from '../runtime/collections/bounded-cache.js';
-import type { Clock } from '../runtime/time/clock.js';
+import type { JsonObject } from '#audit/format/canonical-json.js';
+import { BoundedCache } from '#runtime/collections/bounded-cache.js';
+import type { Clock } from '#runtime/time/clock.js';
 import { type PolicyVerdict, withAliasRules } from './alias-rules.js';
 import { isGuarded } from './analysis/guarded-arguments.js';
 import type { Reach } from './analysis/reachability.js';

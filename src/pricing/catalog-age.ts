@@ -1,7 +1,7 @@
 /** Recognizes price data that is older than the catalog it would replace. The data has no date. */
 import { isDeepStrictEqual } from 'node:util';
 import type { ModelInfo } from '@pydantic/genai-prices';
-import { parseModelName } from '../runtime/text/aliases.js';
+import { parseModelName } from '#policy/names/aliases.js';
 import type { CatalogData } from './catalog-data.js';
 import { ModelFamilies } from './model-family.js';
 import { PriceCatalog } from './published-prices.js';

@@ -3,7 +3,7 @@
  * uses. Unknown fields are dropped, because the publisher adds fields at any time.
  */
 import type { MatchLogic, ModelInfo, ModelPrice, Provider } from '@pydantic/genai-prices';
-import { isRecord } from '../runtime/json.js';
+import { isRecord } from '#runtime/json.js';
 import { DOLLARS_MAX, DOLLARS_MIN, isPrice } from './price-file.js';
 
 /** The providers that a gateway looks up. The first two make the models, and are required. */

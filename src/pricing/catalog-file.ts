@@ -1,8 +1,8 @@
 /** The file in which `halo prices update` keeps a newer catalog, next to the price file. */
 import { dirname, join } from 'node:path';
-import { hasCode, readText, whyUnreadable } from '../command-line/private-file.js';
-import { dependencyVersion } from '../command-line/version.js';
-import { parseObject } from '../runtime/json.js';
+import { hasCode, readText, whyUnreadable } from '#cli/files/private-file.js';
+import { dependencyVersion } from '#cli/program/version.js';
+import { parseObject } from '#runtime/json.js';
 import { type CatalogData, parseCatalogData } from './catalog-data.js';
 
 export const CATALOG_FILE = 'price-catalog.json';

@@ -4,9 +4,9 @@
  */
 
 import { define, type Infer, nullable, object, optional, record } from 'superstruct';
-import { loadConfigFile } from '../command-line/config-file.js';
-import { readText } from '../command-line/private-file.js';
-import { flag, name, wholeNumber } from '../config/yaml-values.js';
+import { loadConfigFile } from '#cli/files/config-file.js';
+import { readText } from '#cli/files/private-file.js';
+import { flag, name, wholeNumber } from '#runtime/yaml/yaml-values.js';
 
 export const DOLLARS_MAX = 1_000;
 /** No model is this cheap, so a smaller figure is a price per token or per thousand tokens. */

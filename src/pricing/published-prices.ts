@@ -11,7 +11,7 @@ import {
   type PriceOptions,
   type Provider,
 } from '@pydantic/genai-prices';
-import { dependencyVersion } from '../command-line/version.js';
+import { dependencyVersion } from '#cli/program/version.js';
 import { type CatalogData, PRICE_KEYS } from './catalog-data.js';
 import { CATALOG_PACKAGE } from './catalog-file.js';
 import type { PriceEntry, RatesEntry, TierEntry } from './price-file.js';

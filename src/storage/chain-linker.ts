@@ -10,11 +10,10 @@ import {
   linkEvent,
   sealRecord,
   signedBytes,
-} from '../audit-format/chain.js';
-import { isOutboxMac } from '../audit-format/event.js';
-import { KIND_KEY_ROTATED } from '../audit-format/format.js';
-import type { Keyring, SigningKey } from '../audit-format/keyring.js';
-import type { Masking } from '../audit-format/masking.js';
+} from '#audit/format/chain.js';
+import { isOutboxMac } from '#audit/format/event.js';
+import { KIND_KEY_ROTATED } from '#audit/format/format.js';
+import type { Keyring, SigningKey } from '#audit/format/keyring.js';
 import {
   checkpointEvent,
   genesisEvent,
@@ -22,11 +21,12 @@ import {
   restoreAcceptedEvent,
   rotationEvent,
   type Statement,
-} from '../audit-format/statements.js';
-import { CodedError } from '../runtime/failure.js';
-import { parseJson } from '../runtime/json.js';
-import { type Random, uuidV7 } from '../runtime/random.js';
-import type { Clock } from '../runtime/time/clock.js';
+} from '#audit/format/statements.js';
+import type { Masking } from '#audit/masking/masking.js';
+import { CodedError } from '#runtime/failure.js';
+import { parseJson } from '#runtime/json.js';
+import { type Random, uuidV7 } from '#runtime/random.js';
+import type { Clock } from '#runtime/time/clock.js';
 import type {
   ChainedRecord,
   ChainLinker,

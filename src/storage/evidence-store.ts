@@ -1,10 +1,10 @@
 /**
  * The storage interface for the audit log and its outbox (`docs/reference/audit-format.md`).
- * Records are opaque; `src/audit-format` creates and validates them. Callers decide what may be
+ * Records are opaque; `src/audit/format` creates and validates them. Callers decide what may be
  * queued and appended; this layer guarantees that nothing is lost, duplicated or forked.
  */
 
-import type { EvidenceFilter } from '../audit-format/lookup.js';
+import type { EvidenceFilter } from '#audit/format/lookup.js';
 
 /** Small enough to read a segment into memory, and large enough to keep the file count low. */
 export const SEGMENT_RECORDS_MAX = 10_000;

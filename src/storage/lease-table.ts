@@ -2,7 +2,7 @@
  * In-memory leases, for single-process backends, where no holder outlives the table. Uses the same
  * rows and rules as `postgres/tables/leases.ts`.
  */
-import type { ClaimedLease, Fence, LeaseClaim, LeaseRow } from '../runtime/leases/lease.js';
+import type { ClaimedLease, Fence, LeaseClaim, LeaseRow } from '#runtime/leases/lease.js';
 
 /** The prefix of a KV row that requests a step-down. Its value is the term's fencing token. */
 export const STEP_DOWN_PREFIX = 'lease-step-down/';

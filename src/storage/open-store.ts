@@ -3,9 +3,9 @@
  * backend starts without the database client.
  */
 
-import type { Log } from '../runtime/log/log.js';
-import type { Random } from '../runtime/random.js';
-import type { Clock } from '../runtime/time/clock.js';
+import type { Log } from '#runtime/log/log.js';
+import type { Random } from '#runtime/random.js';
+import type { Clock } from '#runtime/time/clock.js';
 import type { ChainLinker } from './evidence-store.js';
 import type { FileStoreConnection } from './file/protocol.js';
 import type { OutboxSeal } from './postgres/audit/outbox.js';

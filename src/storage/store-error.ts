@@ -1,4 +1,4 @@
-import { CodedError } from '../runtime/failure.js';
+import { CodedError } from '#runtime/failure.js';
 
 export const STORE_CODES = [
   /** Storage is unreachable or not writable. The call had no effect; retry later. */

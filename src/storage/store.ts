@@ -3,7 +3,7 @@
  * contract suite (test/storage/contract.ts). Bodies and values are opaque strings: the package that
  * owns a journal record encodes it in the envelope from `envelope.ts`.
  */
-import type { Fence, LeaseRow } from '../runtime/leases/lease.js';
+import type { Fence, LeaseRow } from '#runtime/leases/lease.js';
 import type { DiskReserve } from './disk-reserve.js';
 import type { EvidenceEvent, EvidenceStore } from './evidence-store.js';
 import type { Sql } from './sql.js';

@@ -1,9 +1,9 @@
 /** Deletes expired rows in small batches, off the request path. */
 
-import { describe } from '../runtime/failure.js';
-import type { Log } from '../runtime/log/log.js';
-import type { Random } from '../runtime/random.js';
-import type { Clock, Timer } from '../runtime/time/clock.js';
+import { describe } from '#runtime/failure.js';
+import type { Log } from '#runtime/log/log.js';
+import type { Random } from '#runtime/random.js';
+import type { Clock, Timer } from '#runtime/time/clock.js';
 import type { Store } from './store.js';
 
 /** Rows per table in one batch: a few milliseconds of storage time. */

@@ -3,11 +3,11 @@
  * missed its deposal: through the product's own store, bypassing every check except the store's.
  */
 
-import type { Fence } from '../../src/runtime/leases/lease.js';
-import { silentLog } from '../../src/runtime/log/log.js';
-import { systemRandom } from '../../src/runtime/random.js';
-import { systemClock } from '../../src/runtime/time/clock.js';
-import { openStore } from '../../src/storage/open-store.js';
+import type { Fence } from '#runtime/leases/lease.js';
+import { silentLog } from '#runtime/log/log.js';
+import { systemRandom } from '#runtime/random.js';
+import { systemClock } from '#runtime/time/clock.js';
+import { openStore } from '#storage/open-store.js';
 
 /** A document that nothing else uses. */
 const KEY = { kind: 'chaos-probe', id: 'deposed' };

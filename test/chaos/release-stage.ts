@@ -1,7 +1,7 @@
 /** The policy directory, forge and webhook of the `rollback-interrupted` scenario. */
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { WebhookReceiver } from '../actors/audit/fixtures/webhook-receiver.js';
+import { WebhookReceiver } from '../fixtures/mocks/webhook-receiver.js';
 import { GITHUB_TOKEN, MockGitHub } from '../fixtures/releases/github.js';
 import { InterceptingProxy } from '../fixtures/releases/intercepting-proxy.js';
 

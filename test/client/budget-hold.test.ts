@@ -1,9 +1,9 @@
 /** Budget holds in the SDK: batching, and a slow, failing or unreachable server. */
 import { createServer, type Server } from 'node:net';
 import t, { type Test } from 'tap';
-import { BudgetClient, type BudgetsOptions } from '../../src/client/budgets/budget-client.js';
-import { seededRandom } from '../../src/runtime/random.js';
-import { type Clock, systemClock } from '../../src/runtime/time/clock.js';
+import { BudgetClient, type BudgetsOptions } from '#client/budgets/budget-client.js';
+import { seededRandom } from '#runtime/random.js';
+import { type Clock, systemClock } from '#runtime/time/clock.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
 import { matches } from '../fixtures/match.js';
 import { type ScriptedBudgets, startScriptedBudgets } from '../fixtures/mocks/budgets.js';

@@ -2,8 +2,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { type Budgets, openBudgets } from '../../src/client/gateway.js';
-import { seededRandom } from '../../src/runtime/random.js';
+import { type Budgets, openBudgets } from '#client/gateway.js';
+import { seededRandom } from '#runtime/random.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
 import { freePort } from '../fixtures/postgres/server.js';

@@ -5,12 +5,12 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
-import { AdmissionClient } from '../../src/client/admissions/admission-client.js';
-import { CallQueue } from '../../src/client/calls/call-queue.js';
-import type { CallRecord } from '../../src/client/calls/call-record.js';
-import { NumberedIds } from '../../src/runtime/numbered-id.js';
-import { systemRandom } from '../../src/runtime/random.js';
-import { systemClock } from '../../src/runtime/time/clock.js';
+import { AdmissionClient } from '#client/admissions/admission-client.js';
+import { CallQueue } from '#client/calls/call-queue.js';
+import type { CallRecord } from '#client/calls/call-record.js';
+import { NumberedIds } from '#runtime/numbered-id.js';
+import { systemRandom } from '#runtime/random.js';
+import { systemClock } from '#runtime/time/clock.js';
 import { matches } from '../fixtures/match.js';
 
 const at = new Date().toISOString();

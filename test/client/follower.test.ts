@@ -3,17 +3,13 @@ import { once } from 'node:events';
 import { Agent } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import t, { type Test } from 'tap';
-import { followKillList } from '../../src/client/gateway.js';
-import { Follower } from '../../src/client/kill-list/follower.js';
-import { currentMoment } from '../../src/client/kill-list/moment.js';
-import {
-  PAUSE_MAX_MS,
-  PAUSE_MIN_MS,
-  ReconnectPause,
-} from '../../src/client/kill-list/reconnect-pause.js';
-import { unusedProxy } from '../../src/runtime/proxy-environment.js';
-import { seededRandom } from '../../src/runtime/random.js';
-import { systemClock } from '../../src/runtime/time/clock.js';
+import { followKillList } from '#client/gateway.js';
+import { Follower } from '#client/kill-list/follower.js';
+import { currentMoment } from '#client/kill-list/moment.js';
+import { PAUSE_MAX_MS, PAUSE_MIN_MS, ReconnectPause } from '#client/kill-list/reconnect-pause.js';
+import { unusedProxy } from '#runtime/proxy-environment.js';
+import { seededRandom } from '#runtime/random.js';
+import { systemClock } from '#runtime/time/clock.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
 import { containing, matches } from '../fixtures/match.js';
 import {

@@ -1,7 +1,7 @@
 /** A gateway's copy of the kill list, given any sequence of frames. */
 import t from 'tap';
-import { parseFrame } from '../../src/client/kill-list/frames.js';
-import { KillListCopy } from '../../src/client/kill-list/kill-list-copy.js';
+import { parseFrame } from '#client/kill-list/frames.js';
+import { KillListCopy } from '#client/kill-list/kill-list-copy.js';
 import { delta, entry, heartbeat, snapshot } from '../fixtures/mocks/kill-list.js';
 
 const NOW = 1_000;

@@ -2,9 +2,9 @@
 import { appendFileSync, mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { RunningCalls, takeRunningCalls } from '../../src/client/usage/running-calls.js';
-import { systemRandom } from '../../src/runtime/random.js';
-import { systemClock } from '../../src/runtime/time/clock.js';
+import { RunningCalls, takeRunningCalls } from '#client/usage/running-calls.js';
+import { systemRandom } from '#runtime/random.js';
+import { systemClock } from '#runtime/time/clock.js';
 
 function setUp(t: Test) {
   const directory = t.testdir();

@@ -1,8 +1,8 @@
 /** Reported usage is counted once whatever happens to the requests, or its loss is reported. */
 import t, { type Test } from 'tap';
-import { BudgetClient, type BudgetsOptions } from '../../src/client/budgets/budget-client.js';
-import type { UsageEvent } from '../../src/client/usage/usage-events.js';
-import { seededRandom } from '../../src/runtime/random.js';
+import { BudgetClient, type BudgetsOptions } from '#client/budgets/budget-client.js';
+import type { UsageEvent } from '#client/usage/usage-events.js';
+import { seededRandom } from '#runtime/random.js';
 import type { FastClock } from '../fixtures/fast-clock.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
 import { matches } from '../fixtures/match.js';

@@ -5,14 +5,14 @@ import { join } from 'node:path';
 import { Command } from 'commander';
 import t, { type Test } from 'tap';
 import { parse } from 'yaml';
-import { CHAIN_OPTIONS, IMPORT_OPTIONS, readImportOptions } from '../../src/cli/import/options.js';
 import {
-  declareOptions,
-  gatherOptions,
-  type OptionSpec,
-} from '../../src/command-line/option-table.js';
-import { readServeOptions, SERVE_OPTIONS } from '../../src/server/options.js';
-import { readShadowOptions, SHADOW_OPTIONS } from '../../src/shadow/options.js';
+  CHAIN_OPTIONS,
+  IMPORT_OPTIONS,
+  readImportOptions,
+} from '#apps/server/commands/import/options.js';
+import { readServeOptions, SERVE_OPTIONS } from '#apps/server/options.js';
+import { readShadowOptions, SHADOW_OPTIONS } from '#apps/shadow/options.js';
+import { declareOptions, gatherOptions, type OptionSpec } from '#cli/options/option-table.js';
 import { requirePrograms } from '../fixtures/installed.js';
 import { containing, matches, throwsWith } from '../fixtures/match.js';
 import {

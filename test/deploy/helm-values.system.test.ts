@@ -2,7 +2,7 @@
 import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { LIMITS } from '../../src/gateway/limits.js';
+import { LIMITS } from '#apps/gateway/limits.js';
 import { requirePrograms } from '../fixtures/installed.js';
 import { matches, throwsWith } from '../fixtures/match.js';
 import {

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import t from 'tap';
 import { WebSocket } from 'ws';
-import { SUBPROTOCOL } from '../../src/actors/control/gateways/push/frames.js';
+import { SUBPROTOCOL } from '#actors/gateways/push/frames.js';
 import {
   ADMIN_TOKEN,
   DEVICE_ID,

@@ -1,7 +1,7 @@
 /** Real servers on PostgreSQL behind the shipped nginx configuration. */
 import { Agent } from 'node:https';
 import t, { type Test } from 'tap';
-import { COMMIT_WAIT_MS } from '../../src/runtime/streams/freshness.js';
+import { COMMIT_WAIT_MS } from '#runtime/streams/freshness.js';
 import { hasNginx, type Nginx, startNginx, visit } from '../fixtures/http/nginx.js';
 import { MockUpstream } from '../fixtures/http/proxy-upstreams.js';
 import { reportMissing } from '../fixtures/installed.js';

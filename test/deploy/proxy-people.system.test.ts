@@ -1,6 +1,6 @@
 /** The shipped sites for users on real proxies, in front of Halos' HTTP server. */
 import t, { type Test } from 'tap';
-import { PAGE_STYLE } from '../../src/http/response/html-page.js';
+import { PAGE_STYLE } from '#http/response/html-page.js';
 import { Browser } from '../fixtures/http/browser.js';
 import { call, type Received } from '../fixtures/http/http-client.js';
 import { type Front, freshSecret, startFront } from '../fixtures/http/http-front.js';

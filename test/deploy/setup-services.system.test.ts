@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { serviceFiles } from '../../src/cli/init/services.js';
+import { serviceFiles } from '#apps/halo/init/services.js';
 import { open, requestFor } from '../fixtures/gateway/client.js';
 import { WITHIN_MS } from '../fixtures/gateway/site.js';
 import { requirePrograms } from '../fixtures/installed.js';

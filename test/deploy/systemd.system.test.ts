@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t, { type Test } from 'tap';
-import { EXIT_REVOKED } from '../../src/cli/halod/commands.js';
-import { EXIT_USAGE } from '../../src/command-line/exit-codes.js';
-import { GATEWAY_OPTIONS } from '../../src/gateway/options.js';
-import { SERVE_OPTIONS } from '../../src/server/options.js';
-import { SHADOW_OPTIONS } from '../../src/shadow/options.js';
+import { GATEWAY_OPTIONS } from '#apps/gateway/options.js';
+import { EXIT_REVOKED } from '#apps/halod/commands.js';
+import { SERVE_OPTIONS } from '#apps/server/options.js';
+import { SHADOW_OPTIONS } from '#apps/shadow/options.js';
+import { EXIT_USAGE } from '#cli/program/exit-codes.js';
 import { reportMissing } from '../fixtures/installed.js';
 
 const SHIPPED = fileURLToPath(new URL('../../../deploy/systemd/', import.meta.url));

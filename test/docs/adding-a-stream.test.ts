@@ -1,8 +1,8 @@
 /** The example in docs/internals/adding-a-stream.md matches code that compiles and works. */
 import { readFileSync } from 'node:fs';
 import t from 'tap';
-import { ROUTES } from '../../src/server/routes.js';
-import { adminParty } from '../../src/writes/audit-event-kinds.js';
+import { ROUTES } from '#apps/server/routes.js';
+import { adminParty } from '#storage/writes/audit-event-kinds.js';
 import { call } from '../fixtures/http/http-client.js';
 import { ADMIN_TOKEN, startFront } from '../fixtures/http/http-front.js';
 import { labelsActor } from '../fixtures/labels/actor.js';
@@ -12,16 +12,12 @@ import { matches } from '../fixtures/match.js';
 import { codeOf } from '../fixtures/postgres/stores.js';
 import { onEachBackend } from '../fixtures/replicas/each-backend.js';
 
-/** A fixture file with its imports rewritten as if it were in `src`. */
-function inPlace(name: string): string {
-  const text = readFileSync(`test/fixtures/labels/${name}.ts`, 'utf8');
-  return text.replaceAll("'../../../src/", "'../../../");
-}
+const fixtureText = (name: string) => readFileSync(`test/fixtures/labels/${name}.ts`, 'utf8');
 
 t.test('the page shows the code that is run here', async (t) => {
   const page = readFileSync('docs/internals/adding-a-stream.md', 'utf8');
   const shown = [...page.matchAll(/^```ts\n(.*?)^```$/gms)].map(([, code]) => code);
-  t.strictSame(shown, ['contract', 'actor'].map(inPlace));
+  t.strictSame(shown, ['contract', 'actor'].map(fixtureText));
 });
 
 onEachBackend(

@@ -9,7 +9,7 @@ import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
-import { avoidMidnight } from '../cli/fixtures/midnight.js';
+import { avoidMidnight } from '../apps/halo/fixtures/midnight.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
 import {
   eventually,

@@ -3,12 +3,12 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
-import { runHalo } from '../../src/cli/halo/program.js';
-import { runHaloGateway } from '../../src/cli/halo-gateway/program.js';
-import { runHaloServer } from '../../src/cli/halo-server/program.js';
-import { runHaloShadow } from '../../src/cli/halo-shadow/program.js';
-import { runHalod } from '../../src/cli/halod/program.js';
-import type { Console } from '../../src/command-line/console.js';
+import { runHaloGateway } from '#apps/gateway/commands/program.js';
+import { runHalo } from '#apps/halo/program.js';
+import { runHalod } from '#apps/halod/program.js';
+import { runHaloServer } from '#apps/server/commands/program.js';
+import { runHaloShadow } from '#apps/shadow/commands/program.js';
+import type { Console } from '#cli/program/console.js';
 import { containing, matches } from '../fixtures/match.js';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));

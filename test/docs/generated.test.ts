@@ -1,7 +1,7 @@
 /** The CLI and configuration references match the programs' help. */
 import { readFileSync } from 'node:fs';
 import t from 'tap';
-import { SERVE_OPTIONS } from '../../src/server/options.js';
+import { SERVE_OPTIONS } from '#apps/server/options.js';
 import { containing, matches } from '../fixtures/match.js';
 
 const ROOT = new URL('../../../', import.meta.url);

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { ADMIN_TOKENS_POLL_MS } from '../../src/service/admin-tokens.js';
+import { ADMIN_TOKENS_POLL_MS } from '#startup/admin-tokens.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 
 const WITHIN_MS = 60_000;

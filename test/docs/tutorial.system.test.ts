@@ -13,7 +13,7 @@ import { dirname, join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import t from 'tap';
-import { avoidMidnight } from '../cli/fixtures/midnight.js';
+import { avoidMidnight } from '../apps/halo/fixtures/midnight.js';
 import { call, streamOf } from '../fixtures/gateway/client.js';
 import { PROVIDER_KEY, WITHIN_MS } from '../fixtures/gateway/site.js';
 import { StandIn } from '../fixtures/gateway/stand-in.js';

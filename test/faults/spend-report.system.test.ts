@@ -5,6 +5,7 @@
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { RELEASE_1_0, testWithRelease } from '../apps/server/fixtures/released-build.js';
 import { call, streamOf } from '../fixtures/gateway/client.js';
 import { COST } from '../fixtures/gateway/replies.js';
 import { spawnGateway, writeGatewayFiles } from '../fixtures/gateway/site.js';
@@ -17,7 +18,6 @@ import {
   newInstallation,
   pause,
 } from '../fixtures/programs/halo-server.js';
-import { RELEASE_1_0, testWithRelease } from '../server/fixtures/released-build.js';
 import { Dice } from '../simulation/dice.js';
 
 const ROUNDS = Number(process.env['ROUNDS'] ?? 3);

@@ -16,7 +16,7 @@ export interface RuleExamples {
 const src = (text: string, path = 'src/runtime/example.ts'): Example[] => [{ path, text }];
 const testFile = (text: string, path = 'test/example.test.ts'): Example => ({ path, text });
 const actorFolder = (...names: string[]): Example[] =>
-  names.map((name) => ({ path: `src/actors/identity/devices/${name}.ts`, text: '' }));
+  names.map((name) => ({ path: `src/actors/devices/${name}.ts`, text: '' }));
 const many = (count: number, line: string): string => `${line}\n`.repeat(count);
 
 const sizes: RuleExamples[] = [
@@ -173,36 +173,48 @@ const imports: RuleExamples[] = [
   {
     rule: 'import-direction',
     bad: [
-      src("import { a } from '../http/schemas.js';", 'src/console/a.tsx'),
-      src("import { x } from '../storage/store.js';"),
-      src("import type { X } from '../http/routes.js';", 'src/credentials/secrets.ts'),
-      src("export * from '../credentials/secrets.js';", 'src/storage/store.ts'),
-      src("import { x } from '../actors/control/kill-list/contract.js';", 'src/http/x.ts'),
-      src("const x = await import('../cli/serve.js');", 'src/http/x.ts'),
-      src("import { x } from '../../test/x.js';"),
+      src("import { a } from '#http/schemas.js';", 'src/apps/console/a.tsx'),
+      src("import { x } from '#storage/store.js';"),
+      src("import type { X } from '#http/routes.js';", 'src/identity/secrets.ts'),
+      src("export * from '../identity/secrets.js';", 'src/storage/store.ts'),
+      src("import { x } from '#actors/kill-list/contract.js';", 'src/http/x.ts'),
+      src("import { x } from '#actors/kill-list/contract.js';", 'src/apps/gateway/x.ts'),
+      src("const x = await import('#cli/api/api.js');", 'src/http/x.ts'),
+      src("import { x } from '#apps/halo/program.js';", 'src/cli/api/api.ts'),
+      src("import { x } from '#test/x.js';"),
       src("import { x } from '../file/log.js';", 'src/storage/postgres/store.ts'),
-      src(
-        "import { x } from '../../../storage/file/store.js';",
-        'src/actors/identity/devices/actor.ts',
-      ),
-      src("import { x } from '../audit-format/chain.js';", 'src/verify/verify.ts'),
+      src("import { x } from '#storage/file/store.js';", 'src/actors/devices/actor.ts'),
+      src("import { x } from '../format/chain.js';", 'src/audit/verifier/verify.ts'),
     ],
     good: [
-      src("import type { a } from '../http/schemas.js';", 'src/console/a.tsx'),
+      src("import type { a } from '#http/schemas.js';", 'src/apps/console/a.tsx'),
       src("import { x } from './clock.js';"),
-      src("import { x } from '../storage/store.js';", 'src/credentials/secrets.ts'),
-      src("import { x } from '../audit-format/format.js';", 'src/verify/verify.ts'),
+      src("import { x } from '#storage/store.js';", 'src/identity/secrets.ts'),
+      src("import { x } from '#apps/halo/program.js';", 'src/cli/halo.ts'),
+      src("import { x } from '../format/format.js';", 'src/audit/verifier/verify.ts'),
+    ],
+  },
+  {
+    rule: 'import-form',
+    bad: [
+      src("import '../storage/store.js';", 'src/http/x.ts'),
+      src("import '../../../x.js';", 'src/http/a/b/c/x.ts'),
+      src("import '#runtime/json.js';", 'src/client/x.ts'),
+    ],
+    good: [
+      src("import '#storage/store.js'; import '../x.js';", 'src/http/a/x.ts'),
+      src("import '../runtime/json.js';", 'src/client/x.ts'),
     ],
   },
   {
     rule: 'library-owners',
     bad: [
-      src("import 'node:path';", 'src/console/a.tsx'),
+      src("import 'node:path';", 'src/apps/console/a.tsx'),
       src("import 'preact';"),
       src("import pg from 'pg';", 'src/storage/store.ts'),
-      src("import Pool from 'pg-pool';", 'src/server/serve.ts'),
-      src("import uWS from 'uWebSockets.js';", 'src/server/serve.ts'),
-      src("import { open } from 'node:fs/promises';", 'src/credentials/secrets.ts'),
+      src("import Pool from 'pg-pool';", 'src/apps/server/serve.ts'),
+      src("import uWS from 'uWebSockets.js';", 'src/apps/server/serve.ts'),
+      src("import { open } from 'node:fs/promises';", 'src/identity/secrets.ts'),
       src("import { readFileSync } from 'fs';"),
     ],
     good: [
@@ -214,28 +226,28 @@ const imports: RuleExamples[] = [
   {
     rule: 'one-outbound-client',
     bad: [
-      src("await fetch('x');", 'src/effects/forge/forge.ts'),
-      src("import { get } from 'node:https';", 'src/actors/identity/agents/keys.ts'),
-      src("import { request as send } from '../runtime/node-http.js';", 'src/effects/send.ts'),
-      src("import { Client } from 'undici';", 'src/cli/halo/prices-source.ts'),
-      src("import http from 'node:http';", 'src/server/serve.ts'),
-      src('jose.createRemoteJWKSet(url);', 'src/server/serve.ts'),
+      src("await fetch('x');", 'src/delivery/forge/forge.ts'),
+      src("import { get } from 'node:https';", 'src/actors/agents/keys.ts'),
+      src("import { request as send } from '../runtime/node-http.js';", 'src/delivery/send.ts'),
+      src("import { Client } from 'undici';", 'src/apps/halo/prices-source.ts'),
+      src("import http from 'node:http';", 'src/apps/server/serve.ts'),
+      src('jose.createRemoteJWKSet(url);', 'src/apps/server/serve.ts'),
     ],
     good: [
       src("import { request } from 'node:https';", 'src/http/outbound/client.ts'),
-      src("import { createServer, isIP } from 'node:net';", 'src/server/serve.ts'),
-      src("await git.fetch('x');", 'src/cli/halo/policy-sync.ts'),
+      src("import { createServer, isIP } from 'node:net';", 'src/apps/server/serve.ts'),
+      src("await git.fetch('x');", 'src/apps/halo/policy-sync.ts'),
     ],
   },
   {
     rule: 'purity',
     bad: [
-      src("import { connect } from 'node:net';", 'src/audit-format/chain.ts'),
+      src("import { connect } from 'node:net';", 'src/audit/format/chain.ts'),
       src('const url = process.env.URL;', 'src/policy/accept.ts'),
-      src("await fetch('x');", 'src/audit-format/chain.ts'),
+      src("await fetch('x');", 'src/audit/format/chain.ts'),
     ],
     good: [
-      src("import { hash } from 'node:crypto';", 'src/audit-format/chain.ts'),
+      src("import { hash } from 'node:crypto';", 'src/audit/format/chain.ts'),
       src('const x = { process: 1 };', 'src/policy/accept.ts'),
       src("import { connect } from 'node:net';"),
     ],
@@ -261,17 +273,17 @@ const imports: RuleExamples[] = [
     rule: 'stream-circles',
     bad: [
       [
-        { path: 'src/actors/a/one/x.ts', text: "import '../two/x.js';" },
-        { path: 'src/actors/a/two/x.ts', text: "import './y.js';" },
-        { path: 'src/actors/a/two/y.ts', text: "import '../one/y.js';" },
-        { path: 'src/actors/a/one/y.ts', text: '' },
+        { path: 'src/actors/one/x.ts', text: "import '../two/x.js';" },
+        { path: 'src/actors/two/x.ts', text: "import './y.js';" },
+        { path: 'src/actors/two/y.ts', text: "import '../one/y.js';" },
+        { path: 'src/actors/one/y.ts', text: '' },
       ],
     ],
     good: [
       [
-        { path: 'src/actors/a/one/x.ts', text: "import '../two/x.js'; import './y.js';" },
-        { path: 'src/actors/a/one/y.ts', text: "import '../two/x.js';" },
-        { path: 'src/actors/a/two/x.ts', text: '' },
+        { path: 'src/actors/one/x.ts', text: "import '../two/x.js'; import './y.js';" },
+        { path: 'src/actors/one/y.ts', text: "import '../two/x.js';" },
+        { path: 'src/actors/two/x.ts', text: '' },
       ],
     ],
   },
@@ -286,7 +298,7 @@ const imports: RuleExamples[] = [
     ],
     good: [
       actorFolder('module', 'contract', 'state', 'actor', 'idempotency'),
-      src('', 'src/credentials/secrets.ts'),
+      src('', 'src/identity/secrets.ts'),
     ],
   },
 ];
@@ -342,7 +354,7 @@ const tests: RuleExamples[] = [
 ];
 
 const eachInTest = (...texts: string[]): Example[][] => texts.map((text) => [testFile(text)]);
-const STORE_FULL = 'test/server/store-full.long.test.ts';
+const STORE_FULL = 'test/apps/server/store-full.long.test.ts';
 
 const plainNode: RuleExamples[] = [
   {

@@ -1,9 +1,7 @@
 /** Enforces the mechanically checkable style rules, and tests the rules themselves. */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import t from 'tap';
 import { type Example, ruleExamples } from './bad-examples.js';
-import { importRules, importTreeRules, MAY_IMPORT } from './imports.js';
+import { importRules, importTreeRules } from './imports.js';
 import { plainNodeRules } from './plain-node.js';
 import {
   loadTexts,
@@ -78,15 +76,4 @@ t.test('the repository follows every house rule', async (t) => {
     for (const one of report(violations)) t.fail(`${rule}: ${one}`, { at: null, stack: '' });
     if (violations.length === 0) t.pass(rule);
   }
-});
-
-t.test('the architecture page lists the allowed imports of each folder', async (t) => {
-  const page = readFileSync(join(root, 'docs/internals/architecture.md'), 'utf8');
-  const rows = [...page.matchAll(/^\| `src\/([\w-]+)` \|.*\| ([^|]+) \|$/gm)];
-  const documented = rows.map(
-    ([, folder, last = '']) => [folder, last.match(/[\w-]+(?=`)/g) ?? []] as const,
-  );
-  const sorted = (entries: ReadonlyArray<readonly [string | undefined, readonly string[]]>) =>
-    Object.fromEntries(entries.map(([folder, names]) => [folder, [...names].sort()]));
-  t.strictSame(sorted(documented), sorted(Object.entries(MAY_IMPORT)));
 });

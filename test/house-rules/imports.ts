@@ -14,9 +14,16 @@ import {
 interface Import {
   readonly line: number;
   readonly target?: string;
+  readonly specifier?: string;
   readonly library?: string;
   /** `import type`, which is erased at run time. */
   readonly isTypeOnly?: boolean;
+}
+
+/** Follows `imports` in package.json for a subpath import. */
+function pathOf(importer: string, specifier: string): string {
+  if (!specifier.startsWith('#')) return posix.join(posix.dirname(importer), specifier);
+  return /^#(test|load)\//.test(specifier) ? specifier.slice(1) : `src/${specifier.slice(1)}`;
 }
 
 /** Every import and re-export of a file, including dynamic and type imports. */
@@ -25,12 +32,13 @@ function importsOf(unit: SourceUnit): Import[] {
   const add = (node: ts.Node, specifier: ts.Expression | undefined): void => {
     if (specifier === undefined || !ts.isStringLiteral(specifier)) return;
     const line = lineOf(unit, node);
-    if (!specifier.text.startsWith('.')) {
+    if (!/^[.#]/.test(specifier.text)) {
       found.push({ line, library: specifier.text });
     } else {
-      const joined = posix.join(posix.dirname(unit.path), specifier.text);
+      const joined = pathOf(unit.path, specifier.text);
       const isTypeOnly = node.getText().startsWith('import type ');
-      found.push({ line, target: joined.replace(/\.js$/, '.ts'), isTypeOnly });
+      const target = joined.replace(/\.js$/, '.ts');
+      found.push({ line, target, isTypeOnly, specifier: specifier.text });
     }
   };
   walk(unit.tree, (node) => {
@@ -45,83 +53,70 @@ function importsOf(unit: SourceUnit): Import[] {
   return found;
 }
 
-const BELOW = ['runtime', 'audit-format', 'storage', 'policy', 'config'];
+const FOUNDATION = ['runtime', 'audit', 'storage', 'policy'];
+const FOR_ACTORS = [
+  ...FOUNDATION,
+  'storage/writes',
+  'audit/verifier',
+  'cli',
+  'client',
+  'coding-agents',
+  'identity',
+  'delivery',
+  'http',
+  'http/outbound',
+];
+const FOR_SERVERS = [...FOR_ACTORS, 'actors', 'startup'];
+const FOR_COMMANDS = [...FOR_SERVERS, 'pricing', 'apps'];
 
-/** The other folders that each folder of `src` may import. An unlisted folder may import none. */
-export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
+/**
+ * The other layers that each layer may import. A layer is a folder of `src`, and a file belongs to
+ * the innermost one that is listed here.
+ */
+const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   runtime: [],
-  'audit-format': ['runtime'],
-  config: ['runtime'],
-  policy: ['config', 'runtime', 'audit-format'],
-  hooks: ['policy', 'audit-format'],
-  storage: ['runtime', 'audit-format'],
-  effects: ['runtime'],
-  verify: ['audit-format'],
+  audit: ['runtime'],
+  'audit/verifier': ['audit'],
+  policy: ['runtime', 'audit'],
+  storage: ['runtime', 'audit'],
+  'storage/writes': FOUNDATION,
+  identity: ['runtime', 'storage', 'storage/writes'],
   client: ['runtime'],
-  console: [],
-  credentials: ['storage', 'runtime'],
-  writes: ['effects', ...BELOW],
-  'command-line': [...BELOW],
-  pricing: ['command-line', 'runtime', 'config'],
-  http: ['credentials', 'writes', ...BELOW],
-  actors: [
-    'hooks',
-    'http',
-    'command-line',
-    'credentials',
-    'writes',
-    'effects',
-    'verify',
-    'client',
-    ...BELOW,
-  ],
-  service: ['http', 'command-line', 'credentials', ...BELOW],
-  server: [
-    'service',
-    'actors',
-    'http',
-    'command-line',
-    'credentials',
-    'writes',
-    'effects',
-    'verify',
-    'client',
-    ...BELOW,
-  ],
-  shadow: ['service', 'actors', 'http', 'command-line', 'client', 'pricing', ...BELOW],
-  gateway: [
-    'service',
-    'http',
-    'command-line',
-    'client',
-    'pricing',
-    'hooks',
-    'policy',
-    'config',
+  'coding-agents': ['runtime', 'audit', 'policy'],
+  'http/outbound': ['runtime'],
+  cli: [...FOUNDATION, 'http/outbound'],
+  pricing: ['runtime', 'policy', 'cli'],
+  http: [...FOUNDATION, 'storage/writes', 'identity', 'http/outbound'],
+  delivery: [...FOUNDATION, 'storage/writes', 'cli', 'http', 'http/outbound'],
+  startup: [...FOUNDATION, 'cli', 'identity', 'http', 'http/outbound'],
+  actors: FOR_ACTORS,
+  'apps/console': [],
+  'apps/server': FOR_SERVERS,
+  'apps/shadow': [...FOR_SERVERS, 'pricing'],
+  // It reaches Halos only through the public API.
+  'apps/gateway': [
     'runtime',
-  ],
-  cli: [
-    'hooks',
-    'server',
-    'gateway',
-    'shadow',
-    'service',
-    'actors',
-    'http',
-    'command-line',
-    'credentials',
-    'writes',
+    'policy',
+    'cli',
     'client',
+    'coding-agents',
+    'http',
+    'http/outbound',
     'pricing',
-    'verify',
-    ...BELOW,
+    'startup',
   ],
+  'apps/server/commands': FOR_COMMANDS,
+  'apps/shadow/commands': FOR_COMMANDS,
+  'apps/gateway/commands': FOR_COMMANDS,
+  apps: FOR_COMMANDS,
 };
 
-/** The path's top-level folder under `src`, or '' for files directly in `src`. */
+const ENTRY_POINT = /^src\/cli\/[^/]+$/;
+
 function layerOf(path: string): string {
-  const parts = path.split('/');
-  return parts.length > 2 ? (parts[1] ?? '') : '';
+  if (ENTRY_POINT.test(path)) return 'apps';
+  const layers = Object.keys(MAY_IMPORT).filter((layer) => path.startsWith(`src/${layer}/`));
+  return layers.sort((one, other) => other.length - one.length)[0] ?? path;
 }
 
 const importDirection: UnitRule = {
@@ -130,7 +125,7 @@ const importDirection: UnitRule = {
     if (!unit.path.startsWith('src/')) return [];
     const from = layerOf(unit.path);
     return importsOf(unit).flatMap(({ line, target, isTypeOnly }) => {
-      if (from === 'console' && isSharedWithBrowser(target ?? '', isTypeOnly)) return [];
+      if (from === 'apps/console' && isSharedWithBrowser(target ?? '', isTypeOnly)) return [];
       const message = target === undefined ? undefined : wrongWay(from, unit.path, target);
       return message === undefined ? [] : [{ path: unit.path, line, message }];
     });
@@ -140,24 +135,23 @@ const importDirection: UnitRule = {
 /** The console runs in a browser, so it may import only response types and these modules. */
 function isSharedWithBrowser(target: string, isTypeOnly = false): boolean {
   const shared = [
-    'src/credentials/roles.ts',
+    'src/identity/roles.ts',
     'src/runtime/text/invisible.ts',
     'src/runtime/text/csv.ts',
   ];
   return shared.includes(target) || (isTypeOnly && target.endsWith('schemas.ts'));
 }
 
-/** A layer of its own, below the rest of `src/http`. */
-const OUTBOUND = 'src/http/outbound/';
-
 function wrongWay(from: string, path: string, target: string): string | undefined {
   if (target === 'package.json') return undefined;
   if (!target.startsWith('src/')) return `src imports nothing of ${target}`;
   const to = layerOf(target);
-  if (from === 'verify' && to !== from && !/^src\/audit-format\/format[^/]*\.ts$/.test(target)) {
+  if (from === 'audit/verifier' && to !== from && target !== 'src/audit/format/format.ts') {
     return 'the verifier shares nothing with the writer but the constants of the format';
   }
-  const backend = (file: string): string | undefined => /^src\/storage\/(\w+)\//.exec(file)?.[1];
+  // The SDK matches kills and budgets by the same names as policies do.
+  if (from === 'client' && target === 'src/policy/names/aliases.ts') return undefined;
+  const backend = (file: string) => /^src\/storage\/(file|postgres)\//.exec(file)?.[1];
   const own = backend(path);
   const other = backend(target);
   if (own !== undefined && other !== undefined && own !== other) {
@@ -166,21 +160,38 @@ function wrongWay(from: string, path: string, target: string): string | undefine
   if (/^src\/actors\/(?!.*-command)/.test(path) && backend(target) !== undefined) {
     return 'an actor knows the storage seam, never a backend';
   }
-  if (path.startsWith(OUTBOUND) && !target.startsWith(OUTBOUND) && to !== 'runtime') {
-    return 'the outbound client imports only the runtime';
-  }
-  if (target.startsWith(OUTBOUND) && ['effects', 'command-line'].includes(from)) return undefined;
-  if (to === from || to === '' || MAY_IMPORT[from]?.includes(to)) return undefined;
-  return `${from === '' ? 'src' : from} may not import ${to}`;
+  const allowed = MAY_IMPORT[from] ?? [];
+  const isAnyApp = allowed.includes('apps') && to.startsWith('apps');
+  return to === from || allowed.includes(to) || isAnyApp
+    ? undefined
+    : `${from} may not import ${to}`;
 }
+
+/** A top-level folder of `src`, one program, or all of `test` or `load`. */
+function areaOf(path: string): string | undefined {
+  return /^(src\/(apps\/)?[^/]+|test|load)\//.exec(path)?.[1];
+}
+
+const importForm: UnitRule = {
+  name: 'import-form',
+  check: ({ path, ...unit }) =>
+    importsOf({ path, ...unit }).flatMap(({ line, target = '', specifier = '' }) => {
+      if (areaOf(target) === undefined) return [];
+      // Users' compilers read the SDK's types, and some cannot follow subpath imports.
+      const isNear = areaOf(target) === areaOf(path) && !specifier.startsWith('../../../');
+      const isRelative = specifier.startsWith('.');
+      if (path.startsWith('src/client/') ? isRelative : isNear || !isRelative) return [];
+      return [{ path, line, message: `${specifier} must ${isRelative ? '' : 'not '}start with #` }];
+    }),
+};
 
 /** Path prefixes that may import each restricted library. Tests and load runs are exempt. */
 const OWNERS: ReadonlyArray<readonly [library: RegExp, owners: readonly string[]]> = [
   [/^pg($|-|\/)/, ['src/storage/postgres/']],
-  [/^preact($|-|\/)/, ['src/console/']],
-  [/^uplot$/, ['src/console/chart.ts']],
+  [/^preact($|-|\/)/, ['src/apps/console/']],
+  [/^uplot$/, ['src/apps/console/chart.ts']],
   [/^uWebSockets\.js$/, ['src/http/front/native/']],
-  [/^ws$/, ['src/client/', 'src/http/front/portable/', 'src/cli/demo/']],
+  [/^ws$/, ['src/client/', 'src/http/front/portable/', 'src/apps/demo/']],
   // Log files belong to the file backend. Migrations, configuration and exports are read elsewhere.
   // `log-lines.ts` and `fsync.ts` only use descriptors that are already open.
   [
@@ -188,29 +199,34 @@ const OWNERS: ReadonlyArray<readonly [library: RegExp, owners: readonly string[]
     [
       'src/storage/file/',
       'src/storage/postgres/',
-      'src/verify/',
-      'src/command-line/',
-      'src/service/',
-      'src/server/',
+      'src/audit/verifier/',
       'src/cli/',
+      'src/startup/',
+      'src/apps/server/',
+      'src/apps/demo/',
+      'src/apps/halo/',
+      'src/apps/halod/',
+      'src/apps/verify/',
+      'src/apps/gateway/commands/',
+      'src/apps/shadow/commands/',
       'src/runtime/log/log-lines.ts',
       'src/runtime/fsync.ts',
       'src/runtime/socket-path.ts',
       'src/runtime/compile-cache.ts',
       // File sinks that other programs read.
-      'src/effects/json-lines-file.ts',
+      'src/delivery/json-lines-file.ts',
       // Usage that a gateway has not sent yet.
       'src/client/usage/spool-folder.ts',
       'src/client/usage/usage-spool.ts',
       'src/client/usage/running-calls.ts',
       'src/client/usage/outage-files.ts',
       // Audit archives and old call records, which are too large for documents.
-      'src/actors/audit/retention/archive-files.ts',
-      'src/actors/audit/retention/archiver.ts',
-      'src/actors/audit/retention/disk-watch.ts',
-      'src/actors/spending/calls/block-file.ts',
-      'src/actors/spending/calls/block-import.ts',
-      'src/actors/spending/calls/call-blocks.ts',
+      'src/actors/audit-retention/archive-files.ts',
+      'src/actors/audit-retention/archiver.ts',
+      'src/actors/audit-retention/disk-watch.ts',
+      'src/actors/calls/block-file.ts',
+      'src/actors/calls/block-import.ts',
+      'src/actors/calls/call-blocks.ts',
     ],
   ],
 ];
@@ -220,7 +236,7 @@ const libraryOwners: UnitRule = {
   check: (unit) => {
     if (!unit.path.startsWith('src/')) return [];
     return importsOf(unit).flatMap(({ line, library }) => {
-      if (unit.path.startsWith('src/console/') && library?.startsWith('node:')) {
+      if (unit.path.startsWith('src/apps/console/') && library?.startsWith('node:')) {
         return [{ path: unit.path, line, message: `a browser has no ${library}` }];
       }
       const owner = OWNERS.find(([name]) => library !== undefined && name.test(library));
@@ -232,17 +248,17 @@ const libraryOwners: UnitRule = {
   },
 };
 
+const OUTBOUND = 'src/http/outbound/';
 /** Programs other than the server and `halo`, and code that calls only Halos itself. */
 const OWN_CONNECTIONS = [
   OUTBOUND,
-  'src/gateway/',
-  'src/shadow/',
+  'src/apps/gateway/',
+  'src/apps/shadow/',
   'src/client/',
-  'src/console/',
-  'src/cli/halod/',
-  'src/cli/halo-gateway/',
-  'src/cli/demo/',
-  'src/command-line/api.ts',
+  'src/apps/console/',
+  'src/apps/halod/',
+  'src/apps/demo/',
+  'src/cli/api/api.ts',
 ];
 const CLIENT_LIBRARY = /^(node:)?(https|http2|dns(\/promises)?)$|^undici($|\/)/;
 const SOCKET_LIBRARY = /^(node:)?(http|net|tls)$|\/node-http\.js$/;
@@ -292,7 +308,13 @@ const oneOutboundClient: UnitRule = {
   },
 };
 
-const PURE_FOLDERS = ['src/audit-format/', 'src/config/', 'src/policy/'];
+const PURE_FOLDERS = [
+  'src/audit/format/',
+  'src/audit/masking/',
+  'src/coding-agents/profiles/',
+  'src/runtime/yaml/',
+  'src/policy/',
+];
 /** Builtins without side effects outside the process. */
 const PURE_BUILTINS = new Set(['node:crypto', 'node:buffer', 'node:util', 'node:zlib']);
 const BUILTIN = /^node:/;
@@ -363,9 +385,9 @@ const importCycles = cycleRule('import-cycles', (units) => {
   return new Map(edges);
 });
 
-/** The folder of an actor module, such as `src/actors/control/kill-list`. */
+/** The folder of an actor module, such as `src/actors/kill-list`. */
 function moduleOf(path: string): string | undefined {
-  return /^src\/actors\/[^/]+\/[^/]+(?=\/)/.exec(path)?.[0];
+  return /^src\/actors\/[^/]+(?=\/)/.exec(path)?.[0];
 }
 
 /** Dependencies between actor modules must be acyclic, so that a change's impact is clear. */
@@ -383,11 +405,8 @@ const moduleCycles = cycleRule('stream-circles', (units) => {
 /** The standard files of an actor's folder, so that a newcomer knows where to look. */
 const ACTOR_FILES = ['contract.ts', 'state.ts', 'actor.ts'];
 
-/** Code that runs inside other actors, or only calls them. */
-const SHARED_BY_ACTORS = /^src\/actors\/(delivery\/|identity\/bindings$|control\/hooks$)/;
-
 /** Runs in `halo-shadow`, so it is not one of the server's modules. */
-const OUTSIDE_SERVER = /^src\/actors\/spending\/shadow-budget$/;
+const OUTSIDE_SERVER = /^src\/actors\/shadow-budget$/;
 
 const actorFolders: TreeRule = {
   name: 'actor-folders',
@@ -401,7 +420,7 @@ const actorFolders: TreeRule = {
     const incomplete = [...folders].flatMap((folder) => {
       const needed = OUTSIDE_SERVER.test(folder) ? ACTOR_FILES : ['module.ts', ...ACTOR_FILES];
       const missing = needed.filter((file) => !paths.has(`${folder}/${file}`));
-      if (missing.length === 0 || SHARED_BY_ACTORS.test(folder)) return [];
+      if (missing.length === 0) return [];
       return [{ path: folder, line: 1, message: `an actor's folder lacks ${missing.join(', ')}` }];
     });
     return [...homeless, ...incomplete];
@@ -410,6 +429,7 @@ const actorFolders: TreeRule = {
 
 export const importRules: readonly UnitRule[] = [
   importDirection,
+  importForm,
   libraryOwners,
   oneOutboundClient,
   purity,

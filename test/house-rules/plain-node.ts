@@ -16,7 +16,7 @@ const ALLOWED_FLAG = '--expose-gc';
 /** By file, the other flag that it may use. */
 const FLAG_EXCEPTIONS: Readonly<Record<string, string>> = {
   // The manual tells users to size the heap with this flag, and the test checks what it promises.
-  'test/server/store-full.long.test.ts': '--max-old-space-size',
+  'test/apps/server/store-full.long.test.ts': '--max-old-space-size',
 };
 /** V8's other one-word flags, such as `--log`, are also options of many programs. */
 const ONE_WORD_FLAGS = ['--jitless', '--harmony', '--predictable', '--prof', '--maglev', '--opt'];

@@ -71,7 +71,7 @@ const plainLiterals = nodeRule(
 const PROVIDERS = new Set([
   'src/runtime/time/clock.ts',
   'src/runtime/random.ts',
-  'src/console/clock.ts',
+  'src/apps/console/clock.ts',
 ]);
 const BARE_NAMES = new Set(['setTimeout', 'setInterval', 'setImmediate']);
 const BARE_RANDOM = new Set(['randomUUID', 'randomBytes', 'randomInt', 'getRandomValues']);

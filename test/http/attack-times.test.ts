@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { is } from 'superstruct';
 import t from 'tap';
-import { instant, instantMs, time, timeText } from '../../src/http/schema/schema.js';
+import { instant, instantMs, time, timeText } from '#http/schema/schema.js';
 
 const inputTime = instant('a time as it comes in');
 const outputTime = time('a time as it leaves');

@@ -2,10 +2,10 @@
 
 import type { Struct } from 'superstruct';
 import t, { type Test } from 'tap';
-import { needsCredential } from '../../src/http/callers/caller-kinds.js';
-import { problemsOf, type Route } from '../../src/http/routes/route.js';
-import { isOptional } from '../../src/http/schema/json-schema.js';
-import { ROUTES } from '../../src/server/routes.js';
+import { ROUTES } from '#apps/server/routes.js';
+import { needsCredential } from '#http/callers/caller-kinds.js';
+import { problemsOf, type Route } from '#http/routes/route.js';
+import { isOptional } from '#http/schema/json-schema.js';
 import { call, type Received, rawRequest, type Sent } from '../fixtures/http/http-client.js';
 import {
   ADMIN_TOKEN,

@@ -1,12 +1,12 @@
 /** Browser support: cookies, forms, HTML error pages and repeated headers. */
 import { optional } from 'superstruct';
 import t from 'tap';
-import { prefersPage, problemPage } from '../../src/http/problems/problem-page.js';
-import { httpProblems } from '../../src/http/problems/problems.js';
-import { cookiesIn } from '../../src/http/request/cookies.js';
-import { decodedQuery } from '../../src/http/request/url.js';
-import { defineRoute } from '../../src/http/routes/route.js';
-import { fields, name } from '../../src/http/schema/schema.js';
+import { prefersPage, problemPage } from '#http/problems/problem-page.js';
+import { httpProblems } from '#http/problems/problems.js';
+import { cookiesIn } from '#http/request/cookies.js';
+import { decodedQuery } from '#http/request/url.js';
+import { defineRoute } from '#http/routes/route.js';
+import { fields, name } from '#http/schema/schema.js';
 import { call } from '../fixtures/http/http-client.js';
 import { startFront } from '../fixtures/http/http-front.js';
 import { containing, matches, throwsWith } from '../fixtures/match.js';

@@ -1,9 +1,9 @@
 /** Routes accept exactly the caller kinds that they list, and report errors in their dialect. */
 import t from 'tap';
-import { SESSION_COOKIE } from '../../src/http/callers/user-callers.js';
-import type { Dialect } from '../../src/http/routes/dialect.js';
-import { openApiDocument } from '../../src/http/routes/openapi.js';
-import { defineRoute, type Route } from '../../src/http/routes/route.js';
+import { SESSION_COOKIE } from '#http/callers/user-callers.js';
+import type { Dialect } from '#http/routes/dialect.js';
+import { openApiDocument } from '#http/routes/openapi.js';
+import { defineRoute, type Route } from '#http/routes/route.js';
 import { call, type Sent } from '../fixtures/http/http-client.js';
 import {
   ADMIN_TOKEN,

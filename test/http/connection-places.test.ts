@@ -1,9 +1,9 @@
 /** The connection limit of an HTTP thread: existing clients continue, and capacity is freed. */
 import { connect, type Socket } from 'node:net';
 import t, { type Test } from 'tap';
-import { proveFreePort } from '../../src/runtime/threads/exclusive-port.js';
-import { type Clock, systemClock } from '../../src/runtime/time/clock.js';
-import { connectionShare } from '../../src/server/connection-share.js';
+import { connectionShare } from '#apps/server/connection-share.js';
+import { proveFreePort } from '#runtime/threads/exclusive-port.js';
+import { type Clock, systemClock } from '#runtime/time/clock.js';
 import { call, rawRequest } from '../fixtures/http/http-client.js';
 import { CapturedLog, type Front, startFront, until } from '../fixtures/http/http-front.js';
 import { matches } from '../fixtures/match.js';

@@ -5,8 +5,8 @@
 
 import { connect } from 'node:net';
 import t from 'tap';
-import { IncomingBody, type WaitingResponse } from '../../src/http/front/incoming-body.js';
-import { MetricsListener } from '../../src/http/metrics/exposition.js';
+import { IncomingBody, type WaitingResponse } from '#http/front/incoming-body.js';
+import { MetricsListener } from '#http/metrics/exposition.js';
 import { hasCompleteResponse } from '../fixtures/http/http-client.js';
 import {
   ADMIN_TOKEN,

@@ -1,6 +1,6 @@
 /** The page that the `type` of an error response links to. */
 import t from 'tap';
-import { allProblems } from '../../src/server/routes.js';
+import { allProblems } from '#apps/server/routes.js';
 import { call } from '../fixtures/http/http-client.js';
 import { startFront } from '../fixtures/http/http-front.js';
 import { matches } from '../fixtures/match.js';

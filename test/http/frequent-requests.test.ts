@@ -2,8 +2,8 @@
 import { connect } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import t, { type Test } from 'tap';
-import { digestOf } from '../../src/credentials/secrets.js';
-import { failure } from '../../src/runtime/failure.js';
+import { digestOf } from '#identity/secrets.js';
+import { failure } from '#runtime/failure.js';
 import { call, rawRequest, type Sent } from '../fixtures/http/http-client.js';
 import {
   ADMIN_TOKEN,

@@ -1,7 +1,7 @@
 /** An invalid body gets the same error with an `Idempotency-Key`, which adds a body HMAC. */
 import t from 'tap';
-import { problemsOf } from '../../src/http/routes/route.js';
-import { ROUTES } from '../../src/server/routes.js';
+import { ROUTES } from '#apps/server/routes.js';
+import { problemsOf } from '#http/routes/route.js';
 import { call } from '../fixtures/http/http-client.js';
 import { ADMIN_TOKEN, startFront } from '../fixtures/http/http-front.js';
 import { keepAlive } from '../fixtures/keep-alive.js';

@@ -1,7 +1,7 @@
 /** Headers, bodies and frames at each limit, and one over it. */
 import { connect } from 'node:net';
 import t, { type Test } from 'tap';
-import { CLIENT_FRAME_BYTES_MAX, CLOSE } from '../../src/actors/control/gateways/push/frames.js';
+import { CLIENT_FRAME_BYTES_MAX, CLOSE } from '#actors/gateways/push/frames.js';
 import { call, hasCompleteResponse, rawRequest } from '../fixtures/http/http-client.js';
 import { ADMIN_TOKEN, CREDENTIAL, startFront, until } from '../fixtures/http/http-front.js';
 import { PushFront } from '../fixtures/http/push-front.js';

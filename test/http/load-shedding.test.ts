@@ -1,7 +1,7 @@
 /** Load shedding in an HTTP thread, tested by holding one event-loop iteration open. */
 import t, { type Test } from 'tap';
-import { packAllowed } from '../../src/actors/identity/devices/contract.js';
-import { SESSION_COOKIE } from '../../src/http/callers/user-callers.js';
+import { packAllowed } from '#actors/devices/contract.js';
+import { SESSION_COOKIE } from '#http/callers/user-callers.js';
 import {
   ACCEPT_WINDOW_MS,
   ALLOWANCE_MAX,
@@ -13,9 +13,9 @@ import {
   type LoadSheddingHost,
   ROUTE_WEIGHT,
   SERVING_TARGET_MS,
-} from '../../src/http/front/load-shedding.js';
-import type { Clock } from '../../src/runtime/time/clock.js';
-import { systemClock } from '../../src/runtime/time/clock.js';
+} from '#http/front/load-shedding.js';
+import type { Clock } from '#runtime/time/clock.js';
+import { systemClock } from '#runtime/time/clock.js';
 import { call, type Received } from '../fixtures/http/http-client.js';
 import {
   ADMIN_TOKEN,

@@ -1,10 +1,10 @@
 /** The HTTP threads' metrics and their Prometheus output. */
 import t from 'tap';
-import { MetricsListener } from '../../src/http/metrics/exposition.js';
-import { FrontMetrics, type FrontSnapshot } from '../../src/http/metrics/front-metrics.js';
-import type { MetricsSnapshot } from '../../src/http/metrics/text-format.js';
-import { ActorMetrics, type ActorSnapshot } from '../../src/runtime/actors/actor-metrics.js';
-import { type Log, silentLog } from '../../src/runtime/log/log.js';
+import { MetricsListener } from '#http/metrics/exposition.js';
+import { FrontMetrics, type FrontSnapshot } from '#http/metrics/front-metrics.js';
+import type { MetricsSnapshot } from '#http/metrics/text-format.js';
+import { ActorMetrics, type ActorSnapshot } from '#runtime/actors/actor-metrics.js';
+import { type Log, silentLog } from '#runtime/log/log.js';
 import { call, rawRequest } from '../fixtures/http/http-client.js';
 import { ADMIN_TOKEN, CREDENTIAL, startFront } from '../fixtures/http/http-front.js';
 import { containing, matches } from '../fixtures/match.js';

@@ -2,16 +2,16 @@
 
 import { Struct } from 'superstruct';
 import t, { type Test } from 'tap';
-import { deviceAuthentication } from '../../src/actors/identity/devices/authentication-route.js';
-import { scimRoutes } from '../../src/actors/identity/directory/scim/http/routes.js';
-import { sessionAuthentication } from '../../src/actors/identity/sessions/authentication-route.js';
-import { problemDetails } from '../../src/http/problems/problem-details.js';
-import { httpProblems } from '../../src/http/problems/problems.js';
-import { openApiDocument } from '../../src/http/routes/openapi.js';
-import { problemsOf, type Route } from '../../src/http/routes/route.js';
-import { jsonSchemaOf } from '../../src/http/schema/json-schema.js';
-import type { Problem } from '../../src/runtime/problem.js';
-import { AUTHENTICATIONS, allProblems, ROUTES } from '../../src/server/routes.js';
+import { deviceAuthentication } from '#actors/devices/authentication-route.js';
+import { scimRoutes } from '#actors/directory/scim/http/routes.js';
+import { sessionAuthentication } from '#actors/sessions/authentication-route.js';
+import { AUTHENTICATIONS, allProblems, ROUTES } from '#apps/server/routes.js';
+import { problemDetails } from '#http/problems/problem-details.js';
+import { httpProblems } from '#http/problems/problems.js';
+import { openApiDocument } from '#http/routes/openapi.js';
+import { problemsOf, type Route } from '#http/routes/route.js';
+import { jsonSchemaOf } from '#http/schema/json-schema.js';
+import type { Problem } from '#runtime/problem.js';
 import { call } from '../fixtures/http/http-client.js';
 import { ADMIN_TOKEN, CREDENTIAL, startFront } from '../fixtures/http/http-front.js';
 import { matches } from '../fixtures/match.js';

@@ -1,23 +1,23 @@
 /** Unit tests of small HTTP components, such as addresses, traces, ETags and JSON. */
 import fc from 'fast-check';
 import t from 'tap';
-import { digestOf } from '../../src/credentials/secrets.js';
-import { AdminTokens, bearerCredential } from '../../src/http/callers/authorization.js';
-import { CachedClock } from '../../src/http/front/cached-clock.js';
-import { HttpProblem } from '../../src/http/problems/problem-details.js';
-import { ClientAddresses } from '../../src/http/request/client-address.js';
-import { parseJsonBody } from '../../src/http/request/json-body.js';
-import { isValidRequestId, RequestIds } from '../../src/http/request/request-id.js';
-import { traceIdOf } from '../../src/http/request/trace-context.js';
-import { entityTag, matchesEntityTag } from '../../src/http/response/entity-tag.js';
-import { headerEncoded } from '../../src/http/response/header-encoding.js';
-import { ResponseHead } from '../../src/http/response/response.js';
-import { cursorText, parseCursor } from '../../src/http/routes/page-cursor.js';
-import { Router } from '../../src/http/routes/router.js';
-import { canonicalUser } from '../../src/policy/request/user-name.js';
-import { seededRandom } from '../../src/runtime/random.js';
-import { systemClock } from '../../src/runtime/time/clock.js';
-import { ROUTES } from '../../src/server/routes.js';
+import { ROUTES } from '#apps/server/routes.js';
+import { AdminTokens, bearerCredential } from '#http/callers/authorization.js';
+import { CachedClock } from '#http/front/cached-clock.js';
+import { HttpProblem } from '#http/problems/problem-details.js';
+import { ClientAddresses } from '#http/request/client-address.js';
+import { parseJsonBody } from '#http/request/json-body.js';
+import { isValidRequestId, RequestIds } from '#http/request/request-id.js';
+import { traceIdOf } from '#http/request/trace-context.js';
+import { entityTag, matchesEntityTag } from '#http/response/entity-tag.js';
+import { headerEncoded } from '#http/response/header-encoding.js';
+import { ResponseHead } from '#http/response/response.js';
+import { cursorText, parseCursor } from '#http/routes/page-cursor.js';
+import { Router } from '#http/routes/router.js';
+import { digestOf } from '#identity/secrets.js';
+import { canonicalUser } from '#policy/request/user-name.js';
+import { seededRandom } from '#runtime/random.js';
+import { systemClock } from '#runtime/time/clock.js';
 import { throwsWith } from '../fixtures/match.js';
 
 t.test('canonicalizing a user name is idempotent', (t) => {

@@ -1,15 +1,15 @@
 /** Signed-in users are limited by their roles, and to same-origin requests. */
 import t from 'tap';
-import { packPerson } from '../../src/actors/identity/sessions/contract.js';
-import { ROLES, type Role } from '../../src/credentials/roles.js';
-import { digestOf } from '../../src/credentials/secrets.js';
-import { SESSION_COOKIE, SESSION_COOKIE_ON_LOOPBACK } from '../../src/http/callers/user-callers.js';
-import { openApiDocument } from '../../src/http/routes/openapi.js';
-import type { Route } from '../../src/http/routes/route.js';
-import { failure } from '../../src/runtime/failure.js';
-import { systemClock } from '../../src/runtime/time/clock.js';
-import { ROUTES } from '../../src/server/routes.js';
-import type { FrontOptions } from '../../src/server/services.js';
+import { packPerson } from '#actors/sessions/contract.js';
+import { ROUTES } from '#apps/server/routes.js';
+import type { FrontOptions } from '#apps/server/services.js';
+import { SESSION_COOKIE, SESSION_COOKIE_ON_LOOPBACK } from '#http/callers/user-callers.js';
+import { openApiDocument } from '#http/routes/openapi.js';
+import type { Route } from '#http/routes/route.js';
+import { ROLES, type Role } from '#identity/roles.js';
+import { digestOf } from '#identity/secrets.js';
+import { failure } from '#runtime/failure.js';
+import { systemClock } from '#runtime/time/clock.js';
 import { call, type Received } from '../fixtures/http/http-client.js';
 import {
   ADMIN_TOKEN,

@@ -1,17 +1,13 @@
 /** Every error is declared once, listed by a route, documented, and returned as declared. */
 import { readdirSync, readFileSync } from 'node:fs';
 import t from 'tap';
-import { catalogOf, problemFor } from '../../src/http/problems/catalog.js';
-import {
-  problemDetails,
-  problemHeaders,
-  reasonPhrase,
-} from '../../src/http/problems/problem-details.js';
-import { httpProblems, INTERNAL_CODES } from '../../src/http/problems/problems.js';
-import { RUNTIME_CODES } from '../../src/runtime/failure.js';
-import { type Problem, problemError, problemFailure, problems } from '../../src/runtime/problem.js';
-import { AUTHENTICATIONS, allProblems, ROUTES } from '../../src/server/routes.js';
-import { STORE_CODES } from '../../src/storage/store-error.js';
+import { AUTHENTICATIONS, allProblems, ROUTES } from '#apps/server/routes.js';
+import { catalogOf, problemFor } from '#http/problems/catalog.js';
+import { problemDetails, problemHeaders, reasonPhrase } from '#http/problems/problem-details.js';
+import { httpProblems, INTERNAL_CODES } from '#http/problems/problems.js';
+import { RUNTIME_CODES } from '#runtime/failure.js';
+import { type Problem, problemError, problemFailure, problems } from '#runtime/problem.js';
+import { STORE_CODES } from '#storage/store-error.js';
 import { containing, matches } from '../fixtures/match.js';
 
 const catalog = allProblems();

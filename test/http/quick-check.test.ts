@@ -2,8 +2,8 @@
 import fc from 'fast-check';
 import { type Struct, validate } from 'superstruct';
 import t from 'tap';
-import { quickCheck } from '../../src/http/schema/quick-check.js';
-import { ROUTES } from '../../src/server/routes.js';
+import { ROUTES } from '#apps/server/routes.js';
+import { quickCheck } from '#http/schema/quick-check.js';
 import { goodBody } from './fixtures/http-bodies.js';
 
 const seed = Number(process.env['HALO_TEST_SEED'] ?? Math.trunc(Math.random() * 0x7fffffff));

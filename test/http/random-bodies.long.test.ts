@@ -1,8 +1,8 @@
 /** Any request body gets a success or an error that the route documents. */
 import fc from 'fast-check';
 import t from 'tap';
-import { problemsOf, type Route } from '../../src/http/routes/route.js';
-import { ROUTES } from '../../src/server/routes.js';
+import { ROUTES } from '#apps/server/routes.js';
+import { problemsOf, type Route } from '#http/routes/route.js';
 import { call } from '../fixtures/http/http-client.js';
 import {
   ADMIN_TOKEN,

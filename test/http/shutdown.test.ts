@@ -1,8 +1,8 @@
 /** Readiness, draining and closing: no accepted request is cut off, and nothing leaks. */
 import { connect, type Socket } from 'node:net';
 import t from 'tap';
-import { packAllowed } from '../../src/actors/identity/devices/contract.js';
-import { systemClock, type Timer } from '../../src/runtime/time/clock.js';
+import { packAllowed } from '#actors/devices/contract.js';
+import { systemClock, type Timer } from '#runtime/time/clock.js';
 import { call } from '../fixtures/http/http-client.js';
 import {
   ADMIN_TOKEN,

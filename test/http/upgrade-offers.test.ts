@@ -1,6 +1,6 @@
 /** Offers to upgrade that the server declines, or that arrive before the previous response. */
 import t, { type Test } from 'tap';
-import { STREAM_PATH } from '../../src/actors/control/gateways/push/routes.js';
+import { STREAM_PATH } from '#actors/gateways/push/routes.js';
 import { call, rawRequest } from '../fixtures/http/http-client.js';
 import { ADMIN_TOKEN, DEVICE_ID, type Front, startFront } from '../fixtures/http/http-front.js';
 import { matches } from '../fixtures/match.js';

@@ -1,7 +1,7 @@
 /** The driver: a setup of `halo init` under `halo up`, and what its operator and users do daily. */
 import { createHash, createPublicKey, generateKeyPairSync } from 'node:crypto';
 import { join } from 'node:path';
-import { runHalo } from '../../src/cli/halo/program.js';
+import { runHalo } from '#apps/halo/program.js';
 import { bodyFor } from '../fixtures/gateway/replies.js';
 import { StandIn } from '../fixtures/gateway/stand-in.js';
 import type { TestDatabase, TestDatabases } from '../fixtures/postgres/database.js';

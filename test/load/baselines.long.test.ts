@@ -2,17 +2,17 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
+import { digestOf, mintSecret } from '#identity/secrets.js';
 import {
   checkedResponses,
   checkRejected,
   DEVICE_AUTH_PATH,
   invalidCredentials,
   responseHeaders,
-} from '../../load/data/devices.js';
-import { LoadDatabases } from '../../load/servers/databases.js';
-import { ServerProcess } from '../../load/servers/server-process.js';
-import { digestOf, mintSecret } from '../../src/credentials/secrets.js';
-import { systemRandom } from '../../src/runtime/random.js';
+} from '#load/data/devices.js';
+import { LoadDatabases } from '#load/servers/databases.js';
+import { ServerProcess } from '#load/servers/server-process.js';
+import { systemRandom } from '#runtime/random.js';
 import { BARE } from './fixtures/load-run.js';
 
 function scriptOf(name: string): string {

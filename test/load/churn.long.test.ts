@@ -1,10 +1,10 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import t, { type Test } from 'tap';
-import { ChurnFleet, faultOf } from '../../load/data/churn-fleet.js';
-import type { LoadDevice } from '../../load/data/devices.js';
-import type { ChurnJob, ChurnResult } from '../../load/generators/churn-process.js';
-import { runJob } from '../../load/generators/job-process.js';
+import { ChurnFleet, faultOf } from '#load/data/churn-fleet.js';
+import type { LoadDevice } from '#load/data/devices.js';
+import type { ChurnJob, ChurnResult } from '#load/generators/churn-process.js';
+import { runJob } from '#load/generators/job-process.js';
 import { matches } from '../fixtures/match.js';
 
 /** Several times more than a run revokes, so some stay active even if enrollments are slow. */

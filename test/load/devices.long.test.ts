@@ -1,11 +1,7 @@
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import t, { type Test } from 'tap';
-import {
-  checkedResponses,
-  checkRejected,
-  type InvalidCredential,
-} from '../../load/data/devices.js';
+import { checkedResponses, checkRejected, type InvalidCredential } from '#load/data/devices.js';
 
 const device = { id: 'dev_1', user: 'ann', credential: 'credential-1' };
 

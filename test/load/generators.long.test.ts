@@ -7,11 +7,11 @@ import type {
   Generator,
   LoadJob,
   LoadResult,
-} from '../../load/generators/generator.js';
-import { shareOf } from '../../load/generators/generator.js';
-import { AutocannonGenerator } from '../../load/generators/generator-autocannon.js';
-import { WrkGenerator } from '../../load/generators/generator-wrk.js';
-import { LatencyHistogram } from '../../load/report/statistics.js';
+} from '#load/generators/generator.js';
+import { shareOf } from '#load/generators/generator.js';
+import { AutocannonGenerator } from '#load/generators/generator-autocannon.js';
+import { WrkGenerator } from '#load/generators/generator-wrk.js';
+import { LatencyHistogram } from '#load/report/statistics.js';
 import { reportMissing } from '../fixtures/installed.js';
 import { matches } from '../fixtures/match.js';
 

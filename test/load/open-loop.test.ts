@@ -1,9 +1,9 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import t, { type Test } from 'tap';
-import { HttpConnections } from '../../load/generators/http-connections.js';
-import { awaitResponses, nowMs, OpenLoop } from '../../load/generators/open-loop.js';
-import { LatencyHistogram, percentileOf, seededFractions } from '../../load/report/statistics.js';
+import { HttpConnections } from '#load/generators/http-connections.js';
+import { awaitResponses, nowMs, OpenLoop } from '#load/generators/open-loop.js';
+import { LatencyHistogram, percentileOf, seededFractions } from '#load/report/statistics.js';
 
 type Answer = (request: IncomingMessage, response: ServerResponse) => void;
 

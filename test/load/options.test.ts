@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
-import { parseLoadOptions } from '../../load/harness/options.js';
-import { PROFILES } from '../../load/harness/profile-list.js';
+import { parseLoadOptions } from '#load/harness/options.js';
+import { PROFILES } from '#load/harness/profile-list.js';
 import { containing, matches } from '../fixtures/match.js';
 
 const PARSER = fileURLToPath(new URL('./fixtures/parse-options.js', import.meta.url));

@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import t from 'tap';
-import { generatorFlags, webSocketFlags } from '../../load/harness/node-flags.js';
-import { withDefaultProfile } from '../../load/harness/options.js';
-import { chooseBareBaselines, ON_NODE_HTTP, ON_UWS } from '../../load/servers/bare-baselines.js';
-import { startDatabasesIfAvailable } from '../../load/servers/databases.js';
+import { generatorFlags, webSocketFlags } from '#load/harness/node-flags.js';
+import { withDefaultProfile } from '#load/harness/options.js';
+import { chooseBareBaselines, ON_NODE_HTTP, ON_UWS } from '#load/servers/bare-baselines.js';
+import { startDatabasesIfAvailable } from '#load/servers/databases.js';
 
 t.test('node:http replaces uWebSockets.js only where that cannot load, with a note', async (t) => {
   const notes: string[] = [];

@@ -1,17 +1,13 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import t from 'tap';
-import {
-  parseMachineCpuMs,
-  parseStat,
-  parseStatusBytes,
-} from '../../load/harness/proc-readings.js';
+import { parseMachineCpuMs, parseStat, parseStatusBytes } from '#load/harness/proc-readings.js';
 import {
   endedChildrenCpuMs,
   machineCpuMs,
   treeCpuMs,
   usageOf,
-} from '../../load/harness/process-usage.js';
+} from '#load/harness/process-usage.js';
 import { throwsWith } from '../fixtures/match.js';
 
 /** Spawns a process that burns `cpuMs` of CPU time, reports that, and waits to be killed. */

@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import t from 'tap';
-import { usageOf } from '../../load/harness/process-usage.js';
-import { PsReadings } from '../../load/harness/ps-readings.js';
+import { usageOf } from '#load/harness/process-usage.js';
+import { PsReadings } from '#load/harness/ps-readings.js';
 import { requirePrograms } from '../fixtures/installed.js';
 import { throwsWith } from '../fixtures/match.js';
 

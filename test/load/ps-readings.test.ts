@@ -4,9 +4,9 @@ import {
   machineCpuMs,
   treeCpuMs,
   usageOf,
-} from '../../load/harness/process-usage.js';
-import { PsReadings, parseCpuTimeMs } from '../../load/harness/ps-readings.js';
-import { median } from '../../load/report/statistics.js';
+} from '#load/harness/process-usage.js';
+import { PsReadings, parseCpuTimeMs } from '#load/harness/ps-readings.js';
+import { median } from '#load/report/statistics.js';
 
 t.test(
   'CPU time is read in BSD’s format, and is missing if it has only whole seconds',

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import t from 'tap';
-import { parseLoadOptions } from '../../load/harness/options.js';
-import { PROFILES } from '../../load/harness/profile-list.js';
-import { commandOf, RECORD_FILE, withRun } from '../../load/report/record.js';
-import { type LoadReport, verdict } from '../../load/report/report.js';
+import { parseLoadOptions } from '#load/harness/options.js';
+import { PROFILES } from '#load/harness/profile-list.js';
+import { commandOf, RECORD_FILE, withRun } from '#load/report/record.js';
+import { type LoadReport, verdict } from '#load/report/report.js';
 import { containing, matches } from '../fixtures/match.js';
 
 const BEFORE = [

@@ -1,10 +1,10 @@
 import { readdirSync } from 'node:fs';
 import t from 'tap';
-import { deviceAuthRatios, deviceAuthVerdicts } from '../../load/harness/device-auth-targets.js';
-import { fsyncTimes } from '../../load/harness/disk.js';
-import type { LoadOptions } from '../../load/harness/options.js';
-import { cpuRatio, type Measured } from '../../load/harness/rounds.js';
-import { RECORD_COLUMNS } from '../../load/report/record-columns.js';
+import { deviceAuthRatios, deviceAuthVerdicts } from '#load/harness/device-auth-targets.js';
+import { fsyncTimes } from '#load/harness/disk.js';
+import type { LoadOptions } from '#load/harness/options.js';
+import { cpuRatio, type Measured } from '#load/harness/rounds.js';
+import { RECORD_COLUMNS } from '#load/report/record-columns.js';
 import {
   isOk,
   type LoadReport,
@@ -12,7 +12,7 @@ import {
   reportOf,
   reportText,
   verdict,
-} from '../../load/report/report.js';
+} from '#load/report/report.js';
 import { containing, matches, throwsWith } from '../fixtures/match.js';
 
 const options: LoadOptions = {

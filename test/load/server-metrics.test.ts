@@ -1,5 +1,5 @@
 import t from 'tap';
-import { meanBatch, sampleOf, sumOf } from '../../load/harness/server-metrics.js';
+import { meanBatch, sampleOf, sumOf } from '#load/harness/server-metrics.js';
 
 t.test('a sample is read by its whole name and labels', async (t) => {
   const text = [

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import t, { type Test } from 'tap';
-import { ServerProcess, type ServerSpec } from '../../load/servers/server-process.js';
+import { ServerProcess, type ServerSpec } from '#load/servers/server-process.js';
 
 /** A program that writes its environment to its ready file, then runs `then`. */
 function program(then: string): string {

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { LatencyHistogram, median } from '../../load/report/statistics.js';
+import { LatencyHistogram, median } from '#load/report/statistics.js';
 
 t.test('a percentile is the value below which that share of the latencies lies', async (t) => {
   const histogram = new LatencyHistogram();

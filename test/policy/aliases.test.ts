@@ -1,7 +1,7 @@
 /** A restriction covers every name of a model or MCP tool, and a permit only its own. */
 import t from 'tap';
-import { acceptPolicy } from '../../src/policy/policy.js';
-import { canonicalRequest } from '../../src/policy/request/request.js';
+import { acceptPolicy } from '#policy/policy.js';
+import { canonicalRequest } from '#policy/request/request.js';
 
 const SCHEMA = `entity Agent; entity Tier; entity Model in [Tier] { retired?: Bool };
 entity Mcp_Server; entity Tool in [Mcp_Server];

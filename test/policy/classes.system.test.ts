@@ -5,13 +5,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
 import t from 'tap';
-import { starterFiles } from '../../src/cli/init/policy-files.js';
-import { localRequest } from '../../src/hooks/requests.js';
-import { shellCall } from '../../src/hooks/shell.js';
-import { RequestClasses } from '../../src/policy/engine/request-classes.js';
-import { newEngine, openPolicy, type Policy, type PolicyVerdict } from '../../src/policy/policy.js';
-import type { PolicyRequest } from '../../src/policy/request/request.js';
-import { type CheckedPolicy, checkPolicy } from '../../src/policy/validation/check-policy.js';
+import { starterFiles } from '#apps/halo/init/policy-files.js';
+import { localRequest } from '#coding-agents/hooks/requests.js';
+import { shellCall } from '#coding-agents/shell/shell.js';
+import { RequestClasses } from '#policy/engine/request-classes.js';
+import { newEngine, openPolicy, type Policy, type PolicyVerdict } from '#policy/policy.js';
+import type { PolicyRequest } from '#policy/request/request.js';
+import { type CheckedPolicy, checkPolicy } from '#policy/validation/check-policy.js';
 
 const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
 const ROUNDS = Number(process.env['ROUNDS'] ?? 40);

@@ -3,10 +3,10 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
-import { acceptPolicy } from '../../src/policy/policy.js';
-import { checkPolicy } from '../../src/policy/validation/check-policy.js';
-import { SETTINGS_FILES } from '../../src/server/modules.js';
-import { readPolicyDirectory } from '../../src/server/policy/policy-directory.js';
+import { SETTINGS_FILES } from '#apps/server/modules.js';
+import { readPolicyDirectory } from '#apps/server/policy/policy-directory.js';
+import { acceptPolicy } from '#policy/policy.js';
+import { checkPolicy } from '#policy/validation/check-policy.js';
 import { matches, rejectsWith } from '../fixtures/match.js';
 import { policyFiles } from '../fixtures/policy-files.js';
 

@@ -1,13 +1,13 @@
 /** Deleting the last entry under a YAML key leaves a valid file. */
 import { join } from 'node:path';
 import t from 'tap';
-import { readAuditSinks } from '../../src/actors/audit/export/sinks-file.js';
-import { readHalosFile } from '../../src/policy/files/halos-file.js';
-import { readSettings } from '../../src/policy/files/settings-file.js';
-import type { PolicyIssue } from '../../src/policy/validation/issue.js';
-import { silentLog } from '../../src/runtime/log/log.js';
-import { SETTINGS_FILES } from '../../src/server/modules.js';
-import { readShadowConfig } from '../../src/shadow/config.js';
+import { readAuditSinks } from '#actors/audit-export/sinks-file.js';
+import { SETTINGS_FILES } from '#apps/server/modules.js';
+import { readShadowConfig } from '#apps/shadow/config.js';
+import { readHalosFile } from '#policy/files/halos-file.js';
+import { readSettings } from '#policy/files/settings-file.js';
+import type { PolicyIssue } from '#policy/validation/issue.js';
+import { silentLog } from '#runtime/log/log.js';
 import { matches } from '../fixtures/match.js';
 
 function read(name: string, text: string): { settings: any; issues: string[] } {

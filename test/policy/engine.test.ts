@@ -2,10 +2,10 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import t from 'tap';
-import { CONDITION_DEPTH_MAX } from '../../src/policy/analysis/depth.js';
-import { ENGINE_PERIOD_MS } from '../../src/policy/engine/restarting-engine.js';
-import { openPolicy } from '../../src/policy/policy.js';
-import { type CheckedPolicy, checkPolicy } from '../../src/policy/validation/check-policy.js';
+import { CONDITION_DEPTH_MAX } from '#policy/analysis/depth.js';
+import { ENGINE_PERIOD_MS } from '#policy/engine/restarting-engine.js';
+import { openPolicy } from '#policy/policy.js';
+import { type CheckedPolicy, checkPolicy } from '#policy/validation/check-policy.js';
 import { matches } from '../fixtures/match.js';
 import { policyFiles } from '../fixtures/policy-files.js';
 import type { ThreadRequest, ThreadResults } from './fixtures/deciding-thread.js';

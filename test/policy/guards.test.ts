@@ -1,9 +1,9 @@
 /** A policy that passes validation applies to the calls that it names, or gets a warning. */
 import t from 'tap';
-import type { JsonObject } from '../../src/audit-format/canonical-json.js';
-import { acceptPolicy } from '../../src/policy/policy.js';
-import { canonicalHost } from '../../src/policy/request/egress.js';
-import { canonicalRequest } from '../../src/policy/request/request.js';
+import type { JsonObject } from '#audit/format/canonical-json.js';
+import { acceptPolicy } from '#policy/policy.js';
+import { canonicalHost } from '#policy/request/egress.js';
+import { canonicalRequest } from '#policy/request/request.js';
 import { containing, matches } from '../fixtures/match.js';
 
 const SCHEMA = `entity Agent; entity Zone; entity Host in [Zone];

@@ -1,11 +1,11 @@
 import t from 'tap';
-import { withNameIssues } from '../../src/cli/halo/policy-names.js';
-import { policyFiles } from '../../src/cli/init/policy-files.js';
-import { matches as matchesPattern } from '../../src/client/admissions/hold-plan.js';
-import { NameCheck, type ObservedNames } from '../../src/policy/names/name-check.js';
-import type { NameKind, NameReference } from '../../src/policy/names/references.js';
-import { acceptPolicy } from '../../src/policy/policy.js';
-import { SETTINGS_FILES } from '../../src/server/modules.js';
+import { policyFiles } from '#apps/halo/init/policy-files.js';
+import { withNameIssues } from '#apps/halo/policy-names.js';
+import { SETTINGS_FILES } from '#apps/server/modules.js';
+import { matches as matchesPattern } from '#client/admissions/hold-plan.js';
+import { NameCheck, type ObservedNames } from '#policy/names/name-check.js';
+import type { NameKind, NameReference } from '#policy/names/references.js';
+import { acceptPolicy } from '#policy/policy.js';
 
 const named = (kind: NameKind, ...names: string[]) => names.map((name) => ({ kind, name }));
 const DEFINED = [...named('agent', 'claude-code', 'codex'), ...named('team', 'engineering')];

@@ -7,11 +7,11 @@ import { createRequire } from 'node:module';
 import { isDeepStrictEqual } from 'node:util';
 import type * as CedarModule from '@cedar-policy/cedar-wasm/nodejs';
 import t from 'tap';
-import type { Json, JsonObject } from '../../src/audit-format/canonical-json.js';
-import type { EntityUid } from '../../src/policy/entity-uid.js';
-import type { PolicyVerdict } from '../../src/policy/policy.js';
-import { checkPolicy } from '../../src/policy/validation/check-policy.js';
-import type { PolicyFile } from '../../src/policy/validation/issue.js';
+import type { Json, JsonObject } from '#audit/format/canonical-json.js';
+import type { EntityUid } from '#policy/entity-uid.js';
+import type { PolicyVerdict } from '#policy/policy.js';
+import { checkPolicy } from '#policy/validation/check-policy.js';
+import type { PolicyFile } from '#policy/validation/issue.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
 import {
   type DecidingReplicas,

@@ -1,8 +1,8 @@
 /** Policy loading, validation and evaluation. */
 import t from 'tap';
-import { acceptPolicy, type Policy } from '../../src/policy/policy.js';
-import type { PolicyRequest } from '../../src/policy/request/request.js';
-import { policyDigest } from '../../src/policy/validation/check-policy.js';
+import { acceptPolicy, type Policy } from '#policy/policy.js';
+import type { PolicyRequest } from '#policy/request/request.js';
+import { policyDigest } from '#policy/validation/check-policy.js';
 import { containing, matches } from '../fixtures/match.js';
 import { HALOS, POLICIES, policyFiles, SCHEMA } from '../fixtures/policy-files.js';
 

@@ -2,8 +2,8 @@
  * When a request does not match the schema, the reason names the attribute and the expected value.
  */
 import t from 'tap';
-import type { JsonObject } from '../../src/audit-format/canonical-json.js';
-import { acceptPolicy } from '../../src/policy/policy.js';
+import type { JsonObject } from '#audit/format/canonical-json.js';
+import { acceptPolicy } from '#policy/policy.js';
 
 const SCHEMA = `type Money = { amount: Long, unit?: String };
 entity User; entity Agent; entity Tool { tier?: String, owner?: User, size?: decimal };

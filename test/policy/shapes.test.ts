@@ -1,9 +1,9 @@
 /** Caching the type check of a request shape does not change any decision. */
 import fc from 'fast-check';
 import t from 'tap';
-import type { JsonObject } from '../../src/audit-format/canonical-json.js';
-import { acceptPolicy, type Policy, type PolicyVerdict } from '../../src/policy/policy.js';
-import { SCHEMA_FILE } from '../../src/policy/validation/cedar-source.js';
+import type { JsonObject } from '#audit/format/canonical-json.js';
+import { acceptPolicy, type Policy, type PolicyVerdict } from '#policy/policy.js';
+import { SCHEMA_FILE } from '#policy/validation/cedar-source.js';
 
 const seed = Number(process.env['HALO_TEST_SEED'] ?? Math.trunc(Math.random() * 0x7fffffff));
 const CALLER = { type: 'gateway', id: 'g' };

@@ -5,11 +5,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
 import t from 'tap';
-import { indexOf, marksOfRequest, type Scope } from '../../src/policy/analysis/scopes.js';
-import { CACHED_POLICIES_MAX, type ScopedPolicy, Slices } from '../../src/policy/engine/slices.js';
-import { openPolicy, type Policy } from '../../src/policy/policy.js';
-import type { PolicyRequest } from '../../src/policy/request/request.js';
-import { type CheckedPolicy, checkPolicy } from '../../src/policy/validation/check-policy.js';
+import { indexOf, marksOfRequest, type Scope } from '#policy/analysis/scopes.js';
+import { CACHED_POLICIES_MAX, type ScopedPolicy, Slices } from '#policy/engine/slices.js';
+import { openPolicy, type Policy } from '#policy/policy.js';
+import type { PolicyRequest } from '#policy/request/request.js';
+import { type CheckedPolicy, checkPolicy } from '#policy/validation/check-policy.js';
 
 const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
 const ROUNDS = Number(process.env['ROUNDS'] ?? 60);

@@ -1,13 +1,13 @@
 /** `teams.yaml`, budgets with `per`, and the warnings about principals that a policy misses. */
 import t from 'tap';
-import { workloadsFile } from '../../src/actors/identity/agents/settings.js';
-import { budgetsFile } from '../../src/actors/spending/budgets/settings.js';
-import type { CallerBudget } from '../../src/client/admissions/admission-types.js';
-import { planHold } from '../../src/client/admissions/hold-plan.js';
-import { YamlReader } from '../../src/config/yaml-reader.js';
-import { teamsFile, teamsWith } from '../../src/policy/files/teams-file.js';
-import { acceptPolicy } from '../../src/policy/policy.js';
-import type { PolicyIssue } from '../../src/policy/validation/issue.js';
+import { workloadsFile } from '#actors/agents/settings.js';
+import { budgetsFile } from '#actors/budgets/settings.js';
+import type { CallerBudget } from '#client/admissions/admission-types.js';
+import { planHold } from '#client/admissions/hold-plan.js';
+import { teamsFile, teamsWith } from '#policy/files/teams-file.js';
+import { acceptPolicy } from '#policy/policy.js';
+import type { PolicyIssue } from '#policy/validation/issue.js';
+import { YamlReader } from '#runtime/yaml/yaml-reader.js';
 import { matches } from '../fixtures/match.js';
 
 const PERMIT = 'permit (principal is User, action, resource);';

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { calcPrice } from '@pydantic/genai-prices';
 import fc from 'fast-check';
 import t from 'tap';
-import { Price } from '../../src/pricing/price.js';
-import { readPriceFile } from '../../src/pricing/price-file.js';
-import { bundledSource, PriceCatalog } from '../../src/pricing/published-prices.js';
-import { inputTokens } from '../../src/pricing/usage.js';
+import { Price } from '#pricing/price.js';
+import { readPriceFile } from '#pricing/price-file.js';
+import { bundledSource, PriceCatalog } from '#pricing/published-prices.js';
+import { inputTokens } from '#pricing/usage.js';
 
 const none = { input: 0, cacheRead: 0, cacheWrite: 0, cacheWrite1h: 0, output: 0 };
 const price = new Price(

@@ -1,7 +1,7 @@
 /** A tier's name identifies the prices of a call, so that a report's cost can be recomputed. */
 import t from 'tap';
-import { Price } from '../../src/pricing/price.js';
-import type { Usage } from '../../src/pricing/usage.js';
+import { Price } from '#pricing/price.js';
+import type { Usage } from '#pricing/usage.js';
 
 const long = { above: 100, input: 4, output: 20 };
 const entry = { input: 2, output: 10, longContext: long, tools: { web_search: 10 } };

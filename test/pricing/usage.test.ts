@@ -1,7 +1,7 @@
 /** Token usage is read as each provider reports it, and missing usage is never read as zero. */
 import fc from 'fast-check';
 import t from 'tap';
-import { type Dialect, readUsage, readUsageObject, UsageReader } from '../../src/pricing/usage.js';
+import { type Dialect, readUsage, readUsageObject, UsageReader } from '#pricing/usage.js';
 import { matches } from '../fixtures/match.js';
 
 const none = { input: 0, cacheRead: 0, cacheWrite: 0, cacheWrite1h: 0, output: 0 };

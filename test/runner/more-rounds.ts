@@ -1,7 +1,7 @@
 /** The randomized tests that `npm run test:long` repeats, and the variables that it sets. */
 export const MORE_ROUNDS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  'actors/audit/export/rounds': { ROUNDS: '200' },
-  'actors/identity/sessions/rounds.system': { ROUNDS: '12' },
+  'actors/audit-export/rounds': { ROUNDS: '200' },
+  'actors/sessions/rounds.system': { ROUNDS: '12' },
   'faults/model-gateway.system': { ROUNDS: '6' },
   'faults/spend-report.system': { ROUNDS: '12' },
   'faults/short-run.system': { ROUNDS: '30' },
@@ -10,9 +10,9 @@ export const MORE_ROUNDS: Readonly<Record<string, Readonly<Record<string, string
   'policy/classes.system': { ROUNDS: '100' },
   'policy/slices.system': { ROUNDS: '150' },
   'runtime/elector': { ROUNDS: '100' },
-  'server/evidence-rounds.system': { ROUNDS: '10' },
-  'server/random-rounds.system': { ROUNDS: '60' },
+  'apps/server/evidence-rounds.system': { ROUNDS: '10' },
+  'apps/server/random-rounds.system': { ROUNDS: '60' },
   'simulation/short-run.system': { ROUNDS: '200' },
   'storage/postgres-evidence-writers.system': { EVIDENCE_ROUNDS: '10' },
-  'writes/intents': { ROUNDS: '1000' },
+  'storage/writes/intents': { ROUNDS: '1000' },
 };

@@ -1,14 +1,14 @@
 /** An actor's behavior after a commit, and its scheduled work. */
 import t, { type Test } from 'tap';
-import { ActorHost } from '../../src/runtime/actors/actor-host.js';
-import { CodedError } from '../../src/runtime/failure.js';
-import { silentLog } from '../../src/runtime/log/log.js';
-import { seededRandom } from '../../src/runtime/random.js';
-import { StreamActor } from '../../src/runtime/streams/stream-actor.js';
-import type { StreamBehavior } from '../../src/runtime/streams/stream-behavior.js';
-import { delay } from '../../src/runtime/time/clock.js';
-import { StoreError } from '../../src/storage/store-error.js';
-import type { StorageTypes } from '../../src/writes/storage-types.js';
+import { ActorHost } from '#runtime/actors/actor-host.js';
+import { CodedError } from '#runtime/failure.js';
+import { silentLog } from '#runtime/log/log.js';
+import { seededRandom } from '#runtime/random.js';
+import { StreamActor } from '#runtime/streams/stream-actor.js';
+import type { StreamBehavior } from '#runtime/streams/stream-behavior.js';
+import { delay } from '#runtime/time/clock.js';
+import { StoreError } from '#storage/store-error.js';
+import type { StorageTypes } from '#storage/writes/storage-types.js';
 import { CapturedLog } from '../fixtures/http/http-front.js';
 import { matches } from '../fixtures/match.js';
 import { callActor, Gate, openToy } from '../fixtures/replicas/toy-actor.js';

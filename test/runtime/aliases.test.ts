@@ -1,5 +1,5 @@
 import t from 'tap';
-import { AliasIndex, isSameModel, isSameTool } from '../../src/runtime/text/aliases.js';
+import { AliasIndex, isSameModel, isSameTool } from '#policy/names/aliases.js';
 
 const OPUS = [
   'claude-opus-4',

@@ -1,14 +1,10 @@
 import { MessageChannel } from 'node:worker_threads';
 import t, { type Test } from 'tap';
-import { READ_DEADLINE_MS, WRITE_DEADLINE_MS } from '../../src/runtime/actors/actor.js';
-import { ActorChannel } from '../../src/runtime/actors/actor-channel.js';
-import type { ActorRef, AskOptions } from '../../src/runtime/actors/ask.js';
-import type {
-  AskMessage,
-  FromActorThread,
-  ResponseMessage,
-} from '../../src/runtime/actors/protocol.js';
-import { systemClock } from '../../src/runtime/time/clock.js';
+import { READ_DEADLINE_MS, WRITE_DEADLINE_MS } from '#runtime/actors/actor.js';
+import { ActorChannel } from '#runtime/actors/actor-channel.js';
+import type { ActorRef, AskOptions } from '#runtime/actors/ask.js';
+import type { AskMessage, FromActorThread, ResponseMessage } from '#runtime/actors/protocol.js';
+import { systemClock } from '#runtime/time/clock.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
 import { matches } from '../fixtures/match.js';
 import { callActor, Gate, openToy, type Toy, until } from '../fixtures/replicas/toy-actor.js';

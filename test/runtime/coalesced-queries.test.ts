@@ -1,5 +1,5 @@
 import t, { type Test } from 'tap';
-import { CoalescedQueries } from '../../src/runtime/actors/coalesced-queries.js';
+import { CoalescedQueries } from '#runtime/actors/coalesced-queries.js';
 import { SimulatedClock } from '../simulation/simulated-clock.js';
 
 function paced(): { clock: SimulatedClock; questions: CoalescedQueries; freed: () => number } {

@@ -17,7 +17,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
-import { createPrivateFolder } from '../../src/runtime/compile-cache.js';
+import { createPrivateFolder } from '#runtime/compile-cache.js';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 const USER = process.geteuid!();

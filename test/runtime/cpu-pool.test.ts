@@ -1,9 +1,9 @@
 /** The CPU pool runs tasks on other cores, and rejects excess work as overload. */
 import t from 'tap';
-import { openCpuPool } from '../../src/runtime/threads/cpu-pool.js';
+import { openCpuPool } from '#runtime/threads/cpu-pool.js';
 import { rejectsWith } from '../fixtures/match.js';
 
-const TASKS = new URL('../../src/actors/identity/devices/cpu-tasks.js', import.meta.url);
+const TASKS = new URL('../../src/actors/devices/cpu-tasks.js', import.meta.url);
 const FRAGILE = new URL('./fixtures/fragile-tasks.js', import.meta.url);
 /** Exceeds the queue limit of 10,000, even if a worker finishes some meanwhile. */
 const TOO_MANY = 12_000;

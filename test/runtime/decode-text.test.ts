@@ -1,6 +1,6 @@
 /** Text files decode to what their author saw, or are rejected with a line number. */
 import t from 'tap';
-import { decodeText, TextError } from '../../src/runtime/text/decode-text.js';
+import { decodeText, TextError } from '#runtime/text/decode-text.js';
 import { throwsWith } from '../fixtures/match.js';
 
 const TEXT = 'für\nalle ✓\n\n// end\n';

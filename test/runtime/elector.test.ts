@@ -3,10 +3,10 @@
  * has that term, so no two ever act at the same time.
  */
 import t from 'tap';
-import { LEASE_TTL_MAX_MS, LEASE_TTL_MIN_MS, leaseTiming } from '../../src/runtime/leases/lease.js';
-import { seededRandom } from '../../src/runtime/random.js';
-import { STEP_DOWN_PREFIX } from '../../src/storage/lease-table.js';
-import { StoreError } from '../../src/storage/store-error.js';
+import { LEASE_TTL_MAX_MS, LEASE_TTL_MIN_MS, leaseTiming } from '#runtime/leases/lease.js';
+import { seededRandom } from '#runtime/random.js';
+import { STEP_DOWN_PREFIX } from '#storage/lease-table.js';
+import { StoreError } from '#storage/store-error.js';
 import { matches } from '../fixtures/match.js';
 import { ModelDatabase } from '../simulation/model/model-database.js';
 import { SimulatedClock } from '../simulation/simulated-clock.js';

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import t from 'tap';
-import { listenFailure, proveFreePort } from '../../src/runtime/threads/exclusive-port.js';
+import { listenFailure, proveFreePort } from '#runtime/threads/exclusive-port.js';
 import { matches, rejectsWith } from '../fixtures/match.js';
 
 const HOST = '127.0.0.1';

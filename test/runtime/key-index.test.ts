@@ -1,7 +1,7 @@
 /** The prefix index agrees with sorting and filtering, also as its map grows. */
 import t from 'tap';
-import { KeyIndex } from '../../src/runtime/collections/key-index.js';
-import { systemClock } from '../../src/runtime/time/clock.js';
+import { KeyIndex } from '#runtime/collections/key-index.js';
+import { systemClock } from '#runtime/time/clock.js';
 
 t.test('pages equal the sorted keys with that prefix, including keys added later', async (t) => {
   const keys = new Set<string>();

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { Lifetime } from '../../src/runtime/lifetime.js';
+import { Lifetime } from '#runtime/lifetime.js';
 import { rejectsWith } from '../fixtures/match.js';
 
 t.test('a wait ends with its work, or with the first reason that ended the lifetime', async (t) => {

@@ -6,10 +6,10 @@ import {
   Escalate,
   MustReopen,
   WRITE_DEADLINE_MS,
-} from '../../src/runtime/actors/actor.js';
-import { Lane, type Message } from '../../src/runtime/actors/lane.js';
-import { CodedError, isFailure } from '../../src/runtime/failure.js';
-import { delay } from '../../src/runtime/time/clock.js';
+} from '#runtime/actors/actor.js';
+import { Lane, type Message } from '#runtime/actors/lane.js';
+import { CodedError, isFailure } from '#runtime/failure.js';
+import { delay } from '#runtime/time/clock.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
 import { matches } from '../fixtures/match.js';
 import { callActor, Gate, openToy, until } from '../fixtures/replicas/toy-actor.js';

@@ -1,6 +1,6 @@
 import { PassThrough, Readable } from 'node:stream';
 import t from 'tap';
-import { readCapped } from '../../src/runtime/read-capped.js';
+import { readCapped } from '#runtime/read-capped.js';
 import { rejectsWith } from '../fixtures/match.js';
 
 const read = (stream: Readable) => readCapped(stream, 4, () => new Error('too large'));

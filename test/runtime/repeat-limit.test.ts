@@ -1,8 +1,8 @@
 /** Repeated warnings and errors are rate-limited, and their number is still reported. */
 import { execFileSync } from 'node:child_process';
 import t from 'tap';
-import type { LogFields } from '../../src/runtime/log/log.js';
-import { RepeatLimit } from '../../src/runtime/log/repeat-limit.js';
+import type { LogFields } from '#runtime/log/log.js';
+import { RepeatLimit } from '#runtime/log/repeat-limit.js';
 import { matches } from '../fixtures/match.js';
 import { SimulatedClock } from '../simulation/simulated-clock.js';
 

@@ -1,11 +1,11 @@
 /** Actors of one thread share a view: one replay, one copy, and no weaker freshness. */
 import t from 'tap';
-import { type ActorContext, MustReopen } from '../../src/runtime/actors/actor.js';
-import { CodedError } from '../../src/runtime/failure.js';
-import { silentLog } from '../../src/runtime/log/log.js';
-import type { SharedStreams } from '../../src/runtime/streams/shared-view.js';
-import { StreamActor } from '../../src/runtime/streams/stream-actor.js';
-import { systemClock } from '../../src/runtime/time/clock.js';
+import { type ActorContext, MustReopen } from '#runtime/actors/actor.js';
+import { CodedError } from '#runtime/failure.js';
+import { silentLog } from '#runtime/log/log.js';
+import type { SharedStreams } from '#runtime/streams/shared-view.js';
+import { StreamActor } from '#runtime/streams/stream-actor.js';
+import { systemClock } from '#runtime/time/clock.js';
 import { rejectsWith } from '../fixtures/match.js';
 
 interface Entry {

@@ -1,12 +1,12 @@
 /** Minimal reproductions of ordering races in a stream actor. The simulation searches for more. */
 import t from 'tap';
-import { silentLog } from '../../src/runtime/log/log.js';
-import { seededRandom } from '../../src/runtime/random.js';
-import { StreamActor } from '../../src/runtime/streams/stream-actor.js';
-import type { StreamBehavior } from '../../src/runtime/streams/stream-behavior.js';
-import type { CatchUp, Position } from '../../src/storage/store.js';
-import { StoreError } from '../../src/storage/store-error.js';
-import type { StorageTypes } from '../../src/writes/storage-types.js';
+import { silentLog } from '#runtime/log/log.js';
+import { seededRandom } from '#runtime/random.js';
+import { StreamActor } from '#runtime/streams/stream-actor.js';
+import type { StreamBehavior } from '#runtime/streams/stream-behavior.js';
+import type { CatchUp, Position } from '#storage/store.js';
+import { StoreError } from '#storage/store-error.js';
+import type { StorageTypes } from '#storage/writes/storage-types.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
 import { matches, rejectsWith } from '../fixtures/match.js';
 import { manualClock } from '../fixtures/replicas/device-replica.js';

@@ -1,9 +1,9 @@
 import t, { type Test } from 'tap';
-import { silentLog } from '../../src/runtime/log/log.js';
-import { systemRandom } from '../../src/runtime/random.js';
-import type { PingTimeouts, ThreadSpec } from '../../src/runtime/threads/supervised-thread.js';
-import { type ActorThreadSpec, Supervisor } from '../../src/runtime/threads/supervisor.js';
-import { systemClock } from '../../src/runtime/time/clock.js';
+import { silentLog } from '#runtime/log/log.js';
+import { systemRandom } from '#runtime/random.js';
+import type { PingTimeouts, ThreadSpec } from '#runtime/threads/supervised-thread.js';
+import { type ActorThreadSpec, Supervisor } from '#runtime/threads/supervisor.js';
+import { systemClock } from '#runtime/time/clock.js';
 import { heapBytes } from '../fixtures/heap.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
 import { matches, rejectsWith } from '../fixtures/match.js';

@@ -1,6 +1,6 @@
 /** Log lines as a terminal shows them. */
 import t from 'tap';
-import { terminalLine } from '../../src/runtime/log/terminal-line.js';
+import { terminalLine } from '#runtime/log/terminal-line.js';
 
 function format(fields: object): string {
   const base = { level: 'warn', time: '2026-01-31T12:00:00.000Z', msg: 'Slow.' };

@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import type { Worker } from 'node:worker_threads';
 import t, { type Test } from 'tap';
-import { silentLog } from '../../src/runtime/log/log.js';
-import { Watchdog } from '../../src/runtime/threads/watchdog.js';
-import { systemClock } from '../../src/runtime/time/clock.js';
+import { silentLog } from '#runtime/log/log.js';
+import { Watchdog } from '#runtime/threads/watchdog.js';
+import { systemClock } from '#runtime/time/clock.js';
 import { matches } from '../fixtures/match.js';
 
 const PROGRAM = fileURLToPath(new URL('./fixtures/held-process.js', import.meta.url));

@@ -1,7 +1,7 @@
 /** Agents that exchange, derive, use and revoke tokens while faults happen. */
-import type { Claims } from '../../src/actors/identity/agents/claims.js';
-import { FRESHNESS_MAX_MS } from '../../src/runtime/streams/freshness.js';
-import { delay } from '../../src/runtime/time/clock.js';
+import type { Claims } from '#actors/agents/claims.js';
+import { FRESHNESS_MAX_MS } from '#runtime/streams/freshness.js';
+import { delay } from '#runtime/time/clock.js';
 import { SIMULATED_AGENT } from './evidence-check.js';
 import type { Answer, ClientRequest } from './forward-auth.js';
 import type { World } from './world.js';

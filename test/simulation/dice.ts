@@ -1,5 +1,5 @@
 /** Seeded random choices for simulations. */
-import { type Random, seededRandom } from '../../src/runtime/random.js';
+import { type Random, seededRandom } from '#runtime/random.js';
 
 /** One random sequence. Independent parts of a simulation each have their own. */
 export class Dice {

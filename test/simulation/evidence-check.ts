@@ -4,33 +4,17 @@
  */
 
 import { generateKeyPairSync } from 'node:crypto';
-import {
-  applyGatewaysRecord,
-  GATEWAYS_STREAM,
-  GatewaysState,
-} from '../../src/actors/control/gateways/state.js';
-import {
-  applyKillRecord,
-  KILL_LIST_STREAM,
-  KillListState,
-} from '../../src/actors/control/kill-list/state.js';
-import {
-  AgentsState,
-  applyAgentsRecord,
-  REVOCATIONS_STREAM,
-} from '../../src/actors/identity/agents/state.js';
-import {
-  applyRecord,
-  DEVICES_STREAM,
-  DevicesState,
-} from '../../src/actors/identity/devices/state.js';
-import { DEFAULT_MASKING } from '../../src/audit-format/default-masking.js';
-import { parseKeyring, signingKeyPem } from '../../src/audit-format/keyring.js';
-import { MASKING_LABEL, prepareMasking } from '../../src/audit-format/masking.js';
-import type { Random } from '../../src/runtime/random.js';
-import type { Clock } from '../../src/runtime/time/clock.js';
-import type { Append, Changes, KvChange, StoredRecord } from '../../src/storage/store.js';
-import { type EvidenceRecorder, evidenceRecorder } from '../../src/writes/audit-recorder.js';
+import { AgentsState, applyAgentsRecord, REVOCATIONS_STREAM } from '#actors/agents/state.js';
+import { applyRecord, DEVICES_STREAM, DevicesState } from '#actors/devices/state.js';
+import { applyGatewaysRecord, GATEWAYS_STREAM, GatewaysState } from '#actors/gateways/state.js';
+import { applyKillRecord, KILL_LIST_STREAM, KillListState } from '#actors/kill-list/state.js';
+import { parseKeyring, signingKeyPem } from '#audit/format/keyring.js';
+import { DEFAULT_MASKING } from '#audit/masking/default-masking.js';
+import { MASKING_LABEL, prepareMasking } from '#audit/masking/masking.js';
+import type { Random } from '#runtime/random.js';
+import type { Clock } from '#runtime/time/clock.js';
+import type { Append, Changes, KvChange, StoredRecord } from '#storage/store.js';
+import { type EvidenceRecorder, evidenceRecorder } from '#storage/writes/audit-recorder.js';
 
 /** Shared by all runs, because the key does not affect behavior. */
 const KEYRING = parseKeyring(signingKeyPem(() => generateKeyPairSync('ed25519')));

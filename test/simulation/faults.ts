@@ -1,8 +1,8 @@
 /** Injects a run's faults, with times and durations drawn from its seed. */
-import { delay } from '../../src/runtime/time/clock.js';
-import { FORMAT_NEWEST } from '../../src/storage/envelope.js';
-import type { StoredRecord } from '../../src/storage/store.js';
-import { StoreError } from '../../src/storage/store-error.js';
+import { delay } from '#runtime/time/clock.js';
+import { FORMAT_NEWEST } from '#storage/envelope.js';
+import type { StoredRecord } from '#storage/store.js';
+import { StoreError } from '#storage/store-error.js';
 import type { Life } from './lives.js';
 import { ModelStore } from './model/model-store.js';
 import type { FaultPeriods } from './settings.js';

@@ -3,31 +3,26 @@
  * with the production staleness rule.
  */
 
-import type { KillEntry, KillListClient } from '../../src/actors/control/kill-list/contract.js';
-import { killList } from '../../src/actors/control/kill-list/contract.js';
-import type { Claims } from '../../src/actors/identity/agents/claims.js';
-import { agents, type Exchange } from '../../src/actors/identity/agents/contract.js';
-import { agentAuthenticatingActor } from '../../src/actors/identity/agents/http/authentication.js';
-import {
-  allowedId,
-  allowedUser,
-  type DeviceView,
-  devices,
-} from '../../src/actors/identity/devices/contract.js';
-import { limiter } from '../../src/actors/replicas/limiter/contract.js';
-import type { ForgetCredentials } from '../../src/credentials/auth-cache.js';
-import { digestOf } from '../../src/credentials/secrets.js';
+import type { Claims } from '#actors/agents/claims.js';
+import { agents, type Exchange } from '#actors/agents/contract.js';
+import { agentAuthenticatingActor } from '#actors/agents/http/authentication.js';
+import { allowedId, allowedUser, type DeviceView, devices } from '#actors/devices/contract.js';
+import type { KillEntry, KillListClient } from '#actors/kill-list/contract.js';
+import { killList } from '#actors/kill-list/contract.js';
+import { limiter } from '#actors/limiter/contract.js';
 import {
   CACHED_MAX_MS,
   CredentialCache,
   type PendingAuthentication,
-} from '../../src/http/forward-auth/credential-cache.js';
-import type { ActorChannel } from '../../src/runtime/actors/actor-channel.js';
-import { type Client, clientOf } from '../../src/runtime/actors/contract.js';
-import { CodedError, isFailure } from '../../src/runtime/failure.js';
-import { type Clock, repeat } from '../../src/runtime/time/clock.js';
-import { adminParty } from '../../src/writes/audit-event-kinds.js';
-import type { Idempotency } from '../../src/writes/idempotency.js';
+} from '#http/forward-auth/credential-cache.js';
+import type { ForgetCredentials } from '#identity/auth-cache.js';
+import { digestOf } from '#identity/secrets.js';
+import type { ActorChannel } from '#runtime/actors/actor-channel.js';
+import { type Client, clientOf } from '#runtime/actors/contract.js';
+import { CodedError, isFailure } from '#runtime/failure.js';
+import { type Clock, repeat } from '#runtime/time/clock.js';
+import { adminParty } from '#storage/writes/audit-event-kinds.js';
+import type { Idempotency } from '#storage/writes/idempotency.js';
 
 /** A client request. `key` is its idempotency key. */
 export type ClientRequest =

@@ -1,7 +1,7 @@
 /** Checks all responses about one device against the reference model. */
-import type { DeviceView } from '../../src/actors/identity/devices/contract.js';
-import { READ_DEADLINE_MS } from '../../src/runtime/actors/actor.js';
-import { FRESHNESS_MAX_MS, READ_LEASE_MS } from '../../src/runtime/streams/freshness.js';
+import type { DeviceView } from '#actors/devices/contract.js';
+import { READ_DEADLINE_MS } from '#runtime/actors/actor.js';
+import { FRESHNESS_MAX_MS, READ_LEASE_MS } from '#runtime/streams/freshness.js';
 import { type Step, unexplained } from './explain.js';
 import type { ClientRequest } from './forward-auth.js';
 import { type Call, classifyResponse, describeCall } from './history.js';

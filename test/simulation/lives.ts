@@ -2,7 +2,7 @@
  * The clients of a run. Each knows only its own responses. Devices retry, race, steal credentials
  * and return after revocation, because replicas must handle all of that.
  */
-import { delay } from '../../src/runtime/time/clock.js';
+import { delay } from '#runtime/time/clock.js';
 import type { Answer, AnswerValue, ClientRequest } from './forward-auth.js';
 import { deviceName } from './life-check.js';
 import type { SimulatedReplica } from './replica.js';

@@ -15,20 +15,20 @@ export interface Mutation {
 const STREAM_ACTOR = 'runtime/streams/stream-actor.js';
 const FOLLOWED_STREAMS = 'runtime/streams/followed-streams.js';
 const ACTOR_CELL = 'runtime/actors/actor-cell.js';
-const DECIDE = 'actors/identity/devices/decide.js';
-const STATE = 'actors/identity/devices/state.js';
-const BATCH_VALUES = 'writes/batch-values.js';
+const DECIDE = 'actors/devices/decide.js';
+const STATE = 'actors/devices/state.js';
+const BATCH_VALUES = 'storage/writes/batch-values.js';
 
 export const MUTATIONS: readonly Mutation[] = [
   {
     name: 'agents: a workload token is accepted again',
-    file: 'actors/identity/agents/replay.js',
+    file: 'actors/agents/replay.js',
     find: /const body = unit\.document\(row\);/,
     put: 'const body = undefined;',
   },
   {
     name: 'agents: a revocation leaves cached results in place',
-    file: 'actors/identity/agents/state.js',
+    file: 'actors/agents/state.js',
     find: /state\.outdated\.addAll\(\);/,
     put: '',
   },
@@ -139,7 +139,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: 'cache: an expiring credential is cached',
-    file: 'actors/identity/devices/actor.js',
+    file: 'actors/devices/actor.js',
     find: /if \(digest !== device\.digest\)/,
     put: 'if (false)',
   },
@@ -157,7 +157,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: 'read lease: kills skip the commit wait',
-    file: 'actors/control/kill-list/contract.js',
+    file: 'actors/kill-list/contract.js',
     find: /kill: write\(\{ operator: true, revokes: true,/,
     put: 'kill: write({ operator: true,',
   },
@@ -187,7 +187,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: 'limiter: each replica has its own allowance',
-    file: 'actors/replicas/limiter/actor.js',
+    file: 'actors/limiter/actor.js',
     find: /const total = totals\.get\(key\);/,
     put: 'const total = undefined;',
   },
@@ -199,7 +199,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: 'voids: one has no effect after the clock was set back',
-    file: 'actors/identity/devices/draft.js',
+    file: 'actors/devices/draft.js',
     find: /Math\.max\(this\.nowMs, this\.voidedUpToMs\(user\) \+ 1\)/,
     put: 'Math.max(this.nowMs, this.voidedUpToMs(user))',
   },
@@ -223,7 +223,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: 'audit: only the first event of a batch is kept',
-    file: 'writes/unit-of-work.js',
+    file: 'storage/writes/unit-of-work.js',
     find: /evidence: this\.evidence\.events,/,
     put: 'evidence: this.evidence.events.slice(0, 1),',
   },

@@ -1,6 +1,6 @@
 /** Invariants that must hold after all faults and clients have stopped. */
 import { isDeepStrictEqual } from 'node:util';
-import { FAILURE_BURST } from '../../src/actors/replicas/limiter/state.js';
+import { FAILURE_BURST } from '#actors/limiter/state.js';
 import type { Answer, ClientRequest } from './forward-auth.js';
 import { lifeOf } from './life-check.js';
 import type { Life } from './lives.js';

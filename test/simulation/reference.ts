@@ -3,7 +3,7 @@
  * credentials and revocation. It is sequential and shares no code with the actors. Where the
  * storage clock decides, it allows every outcome that the clock could have produced.
  */
-import type { DeviceView } from '../../src/actors/identity/devices/contract.js';
+import type { DeviceView } from '#actors/devices/contract.js';
 import type { AnswerValue, ClientRequest, KillSubject } from './forward-auth.js';
 import { UNSTORABLE } from './simulated-store.js';
 import type { Moment } from './store-time.js';

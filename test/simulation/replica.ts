@@ -3,22 +3,22 @@
  * simulated bus, with its own storage connection. It can be paused, stalled and killed.
  */
 
-import { auditChainer } from '../../src/actors/audit/chain/contract.js';
-import { auditExport } from '../../src/actors/audit/export/contract.js';
-import { releases } from '../../src/actors/control/releases/contract.js';
-import { reports } from '../../src/actors/control/reports/contract.js';
-import { devices } from '../../src/actors/identity/devices/contract.js';
-import { DevicesState } from '../../src/actors/identity/devices/state.js';
-import { requests } from '../../src/actors/identity/requests/contract.js';
-import { leader } from '../../src/actors/replicas/leader/contract.js';
-import { budgets } from '../../src/actors/spending/budgets/contract.js';
-import type { ActorDefinition, ActorHandlers } from '../../src/runtime/actors/actor.js';
-import { ActorChannel } from '../../src/runtime/actors/actor-channel.js';
-import { ActorHost } from '../../src/runtime/actors/actor-host.js';
-import { silentLog } from '../../src/runtime/log/log.js';
-import { type ActorEnvironment, actorDefinition } from '../../src/server/actors.js';
-import { ACTOR_NAMES, isActorWrite } from '../../src/server/contracts.js';
-import { AcceptedSettings } from '../../src/writes/accepted-settings.js';
+import { auditChainer } from '#actors/audit-chain/contract.js';
+import { auditExport } from '#actors/audit-export/contract.js';
+import { budgets } from '#actors/budgets/contract.js';
+import { devices } from '#actors/devices/contract.js';
+import { DevicesState } from '#actors/devices/state.js';
+import { leader } from '#actors/leader/contract.js';
+import { releases } from '#actors/releases/contract.js';
+import { reports } from '#actors/reports/contract.js';
+import { requests } from '#actors/requests/contract.js';
+import { type ActorEnvironment, actorDefinition } from '#apps/server/actors.js';
+import { ACTOR_NAMES, isActorWrite } from '#apps/server/contracts.js';
+import type { ActorDefinition, ActorHandlers } from '#runtime/actors/actor.js';
+import { ActorChannel } from '#runtime/actors/actor-channel.js';
+import { ActorHost } from '#runtime/actors/actor-host.js';
+import { silentLog } from '#runtime/log/log.js';
+import { AcceptedSettings } from '#storage/writes/accepted-settings.js';
 import { type Answer, type ClientRequest, ForwardAuth } from './forward-auth.js';
 import { linkOverBus, type SimulatedLink } from './simulated-bus.js';
 import { SimulatedStore } from './simulated-store.js';

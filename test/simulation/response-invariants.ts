@@ -2,9 +2,9 @@
  * Invariants of individual responses, checked as each is sent. The linearizability check
  * (`life-check.ts`) finds more, but only at the end and with longer reports.
  */
-import { FAILURE_BURST } from '../../src/actors/replicas/limiter/state.js';
-import { READ_DEADLINE_MS, WRITE_DEADLINE_MS } from '../../src/runtime/actors/actor.js';
-import { FRESHNESS_MAX_MS } from '../../src/runtime/streams/freshness.js';
+import { FAILURE_BURST } from '#actors/limiter/state.js';
+import { READ_DEADLINE_MS, WRITE_DEADLINE_MS } from '#runtime/actors/actor.js';
+import { FRESHNESS_MAX_MS } from '#runtime/streams/freshness.js';
 import type { ClientRequest } from './forward-auth.js';
 import { type Call, classifyResponse } from './history.js';
 import { UNSTORABLE } from './simulated-store.js';

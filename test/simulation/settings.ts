@@ -2,7 +2,7 @@
  * Derives a run's settings from its seed. Each run enables only some faults and picks its own
  * sizes, because a run with all faults rarely gets far enough to show how two of them interact.
  */
-import type { ActorBounds } from '../../src/runtime/actors/actor.js';
+import type { ActorBounds } from '#runtime/actors/actor.js';
 import { Dice } from './dice.js';
 
 /** The mean time between faults of each kind. 0 disables a kind. */

@@ -2,11 +2,11 @@
  * Simulated ports that join a channel and a host in one thread, with seeded message delays. Like a
  * MessagePort, a link preserves order, clones messages, and loses those in transit when it is cut.
  */
-import type { ActorChannel } from '../../src/runtime/actors/actor-channel.js';
-import type { ActorHost } from '../../src/runtime/actors/actor-host.js';
-import type { AskMessage, FromActorThread } from '../../src/runtime/actors/protocol.js';
-import type { Random } from '../../src/runtime/random.js';
-import type { Clock } from '../../src/runtime/time/clock.js';
+import type { ActorChannel } from '#runtime/actors/actor-channel.js';
+import type { ActorHost } from '#runtime/actors/actor-host.js';
+import type { AskMessage, FromActorThread } from '#runtime/actors/protocol.js';
+import type { Random } from '#runtime/random.js';
+import type { Clock } from '#runtime/time/clock.js';
 
 /** A link between a channel and a host. Once cut, it cannot be reused. */
 export interface SimulatedLink {

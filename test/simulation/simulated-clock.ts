@@ -2,7 +2,7 @@
  * A clock for simulations: time moves only from event to event, so that a seed replays a run. All
  * of the code under simulation runs in one thread, between two events.
  */
-import { type Clock, systemClock, type Timer } from '../../src/runtime/time/clock.js';
+import { type Clock, systemClock, type Timer } from '#runtime/time/clock.js';
 
 interface Event {
   readonly atMs: number;

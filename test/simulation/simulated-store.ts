@@ -3,10 +3,10 @@
  * disconnected before or after a commit. The model still holds the data.
  */
 
-import { GATEWAYS_STREAM } from '../../src/actors/control/gateways/state.js';
-import { DEVICES_STREAM } from '../../src/actors/identity/devices/state.js';
-import type { Random } from '../../src/runtime/random.js';
-import { type Clock, delay } from '../../src/runtime/time/clock.js';
+import { DEVICES_STREAM } from '#actors/devices/state.js';
+import { GATEWAYS_STREAM } from '#actors/gateways/state.js';
+import type { Random } from '#runtime/random.js';
+import { type Clock, delay } from '#runtime/time/clock.js';
 import type {
   CatchUp,
   Changes,
@@ -16,8 +16,8 @@ import type {
   SharedRevision,
   StoredRecord,
   UnitOfWork,
-} from '../../src/storage/store.js';
-import { StoreError } from '../../src/storage/store-error.js';
+} from '#storage/store.js';
+import { StoreError } from '#storage/store-error.js';
 import type { Dice } from './dice.js';
 import { EvidenceLog } from './evidence-check.js';
 import { type ModelBackup, ModelDatabase } from './model/model-database.js';

@@ -1,6 +1,6 @@
 /** Runs one simulation from a seed, and returns its first failure, if any, and its trace. */
 
-import { describe } from '../../src/runtime/failure.js';
+import { describe } from '#runtime/failure.js';
 import { runAgents } from './agent-lives.js';
 import { startFaults } from './faults.js';
 import { wrongAbout } from './life-check.js';

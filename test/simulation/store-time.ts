@@ -2,7 +2,7 @@
  * The storage clock. It can be stepped, as by an administrator or NTP, and keeps its history so
  * that the reference model can evaluate expirations as storage did.
  */
-import type { Clock, Timer } from '../../src/runtime/time/clock.js';
+import type { Clock, Timer } from '#runtime/time/clock.js';
 
 /** The range of the storage clock during one call, in ms since the Unix epoch. */
 export interface Moment {

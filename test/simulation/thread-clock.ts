@@ -2,7 +2,7 @@
  * The clock of one simulated thread. While the thread is held (paused or busy), time passes but its
  * timers do not run. They run in order when it is released. A dead thread runs nothing.
  */
-import type { Clock, Timer } from '../../src/runtime/time/clock.js';
+import type { Clock, Timer } from '#runtime/time/clock.js';
 
 export class ThreadClock implements Clock {
   private waiting: (() => void)[] = [];

@@ -1,6 +1,6 @@
 /** A run's event log. Its hash shows whether two runs were identical. */
 import { createHash } from 'node:crypto';
-import type { Clock } from '../../src/runtime/time/clock.js';
+import type { Clock } from '#runtime/time/clock.js';
 
 /** Needs no size limit, because a run is bounded. */
 export class Trace {

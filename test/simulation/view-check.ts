@@ -2,12 +2,8 @@
  * Checks that a replica's device view equals the stored state at the view's own cursor. Runs on
  * every response, because an incorrect view may correct itself a moment later.
  */
-import {
-  applyRecord,
-  DEVICES_STREAM,
-  DevicesState,
-} from '../../src/actors/identity/devices/state.js';
-import type { StoredRecord } from '../../src/storage/store.js';
+import { applyRecord, DEVICES_STREAM, DevicesState } from '#actors/devices/state.js';
+import type { StoredRecord } from '#storage/store.js';
 
 /** The private fields of a stream actor that this check inspects. */
 export interface DevicesView {

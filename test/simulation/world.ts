@@ -1,7 +1,7 @@
 /** All state of one run. Every client request goes through `call`. */
 
-import { type Random, seededRandom } from '../../src/runtime/random.js';
-import type { EvidenceRecorder } from '../../src/writes/audit-recorder.js';
+import { type Random, seededRandom } from '#runtime/random.js';
+import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
 import { Dice } from './dice.js';
 import { simulatedRecorder } from './evidence-check.js';
 import type { Answer, ClientRequest } from './forward-auth.js';

@@ -1,15 +1,15 @@
 /** Role-level and database-level settings do not affect Halos's guarantees. */
 import pg from 'pg';
 import t, { type Test } from 'tap';
-import { listAcks } from '../../src/actors/control/gateways/ack-table.js';
-import { systemRandom } from '../../src/runtime/random.js';
-import { systemClock } from '../../src/runtime/time/clock.js';
-import { EvidenceReader } from '../../src/storage/postgres/audit/auditor-reader.js';
-import { clientConfig, directConfig } from '../../src/storage/postgres/connection/client-config.js';
-import { NotificationListener } from '../../src/storage/postgres/connection/listener.js';
-import { PostgresProbe } from '../../src/storage/postgres/connection/probe.js';
-import { check, migrate } from '../../src/storage/postgres/migration/migrate.js';
-import type { PostgresStore } from '../../src/storage/postgres/postgres-store.js';
+import { listAcks } from '#actors/gateways/ack-table.js';
+import { systemRandom } from '#runtime/random.js';
+import { systemClock } from '#runtime/time/clock.js';
+import { EvidenceReader } from '#storage/postgres/audit/auditor-reader.js';
+import { clientConfig, directConfig } from '#storage/postgres/connection/client-config.js';
+import { NotificationListener } from '#storage/postgres/connection/listener.js';
+import { PostgresProbe } from '#storage/postgres/connection/probe.js';
+import { check, migrate } from '#storage/postgres/migration/migrate.js';
+import type { PostgresStore } from '#storage/postgres/postgres-store.js';
 import { matches, rejectsWith } from '../fixtures/match.js';
 import { openDatabases, type TestDatabase } from '../fixtures/postgres/database.js';
 import { holdLocks } from '../fixtures/postgres/held-locks.js';

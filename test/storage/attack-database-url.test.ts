@@ -1,7 +1,7 @@
 /** A slightly malformed database URL is rejected instead of being misinterpreted. */
 import t from 'tap';
-import { clientConfig } from '../../src/storage/postgres/connection/client-config.js';
-import { DatabaseError } from '../../src/storage/postgres/database-error.js';
+import { clientConfig } from '#storage/postgres/connection/client-config.js';
+import { DatabaseError } from '#storage/postgres/database-error.js';
 import { throwsWith } from '../fixtures/match.js';
 
 function errorFor(url: string): string {

@@ -1,12 +1,12 @@
 /** Kills and credentials expire correctly when the storage clock moves back. */
 import t from 'tap';
-import { killListActor } from '../../src/actors/control/kill-list/actor.js';
-import { killList } from '../../src/actors/control/kill-list/contract.js';
-import { ActorHost } from '../../src/runtime/actors/actor-host.js';
-import { clientOf } from '../../src/runtime/actors/contract.js';
-import { silentLog } from '../../src/runtime/log/log.js';
-import { seededRandom } from '../../src/runtime/random.js';
-import { adminParty } from '../../src/writes/audit-event-kinds.js';
+import { killListActor } from '#actors/kill-list/actor.js';
+import { killList } from '#actors/kill-list/contract.js';
+import { ActorHost } from '#runtime/actors/actor-host.js';
+import { clientOf } from '#runtime/actors/contract.js';
+import { silentLog } from '#runtime/log/log.js';
+import { seededRandom } from '#runtime/random.js';
+import { adminParty } from '#storage/writes/audit-event-kinds.js';
 import { testRecorder } from '../fixtures/audit/test-recorder.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
 import { enrol, openReplicas } from '../fixtures/replicas/device-replica.js';

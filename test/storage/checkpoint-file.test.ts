@@ -2,7 +2,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { checkpointFile } from '../../src/storage/file/chain/checkpoint-file.js';
+import { checkpointFile } from '#storage/file/chain/checkpoint-file.js';
 
 const numbered = (seq: number) => ({ chain: 'c'.repeat(64), seq, hash: String(seq).repeat(64) });
 

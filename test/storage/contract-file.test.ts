@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { DirectLinker } from '../../src/storage/chain-linker.js';
-import { LOG_BYTES_MIN } from '../../src/storage/file/log/generations.js';
+import type { DirectLinker } from '#storage/chain-linker.js';
+import { LOG_BYTES_MIN } from '#storage/file/log/generations.js';
 import { contractEvidence } from '../fixtures/audit/contract-evidence.js';
 import { registerStorageContract } from './contract.js';
 import { openPatiently } from './fixtures/file-patient-store.js';

@@ -1,7 +1,7 @@
 import t from 'tap';
-import { seededRandom } from '../../src/runtime/random.js';
-import { type Clock, systemClock } from '../../src/runtime/time/clock.js';
-import { StoreError } from '../../src/storage/store-error.js';
+import { seededRandom } from '#runtime/random.js';
+import { type Clock, systemClock } from '#runtime/time/clock.js';
+import { StoreError } from '#storage/store-error.js';
 import { modelLinker } from '../fixtures/audit/contract-evidence.js';
 import { ModelDatabase } from '../simulation/model/model-database.js';
 import { ModelLeases } from '../simulation/model/model-leases.js';

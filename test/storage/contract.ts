@@ -3,8 +3,8 @@
  * backend: each calls `registerStorageContract({name, open})` in its own test file. The tests are
  * backend-neutral. Optional capabilities are optional members of `ContractStore`.
  */
-import type { LeaseStore } from '../../src/runtime/leases/lease.js';
-import type { Store } from '../../src/storage/store.js';
+import type { LeaseStore } from '#runtime/leases/lease.js';
+import type { Store } from '#storage/store.js';
 import { registerCounting } from './contract/counting.js';
 import { registerEvidence } from './contract/evidence.js';
 import { registerEvidenceSearch } from './contract/evidence-search.js';

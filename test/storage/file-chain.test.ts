@@ -12,14 +12,14 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { silentLog } from '../../src/runtime/log/log.js';
-import { systemRandom } from '../../src/runtime/random.js';
-import { systemClock } from '../../src/runtime/time/clock.js';
-import type { DirectLinker } from '../../src/storage/chain-linker.js';
-import { ChainSegments } from '../../src/storage/file/chain/chain-segments.js';
-import { systemFileSystem } from '../../src/storage/file/directory/file-system.js';
-import type { Store } from '../../src/storage/store.js';
-import { ChainVerifier } from '../../src/verify/chain-verifier.js';
+import { ChainVerifier } from '#audit/verifier/chain-verifier.js';
+import { silentLog } from '#runtime/log/log.js';
+import { systemRandom } from '#runtime/random.js';
+import { systemClock } from '#runtime/time/clock.js';
+import type { DirectLinker } from '#storage/chain-linker.js';
+import { ChainSegments } from '#storage/file/chain/chain-segments.js';
+import { systemFileSystem } from '#storage/file/directory/file-system.js';
+import type { Store } from '#storage/store.js';
 import { rejectsWith } from '../fixtures/match.js';
 import { codeOf, until } from '../fixtures/postgres/stores.js';
 import {

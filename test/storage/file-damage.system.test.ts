@@ -12,7 +12,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { encodeLine } from '../../src/storage/file/log/line-format.js';
+import { encodeLine } from '#storage/file/log/line-format.js';
 import { containing, matches, rejectsWith } from '../fixtures/match.js';
 import type { InProcess } from '../fixtures/replicas/file-store-in-process.js';
 import { keyed, View } from './contract/view.js';

@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { systemClock } from '../../src/runtime/time/clock.js';
-import { FileStore } from '../../src/storage/file/client/file-store.js';
+import { systemClock } from '#runtime/time/clock.js';
+import { FileStore } from '#storage/file/client/file-store.js';
 import { rejectsWith } from '../fixtures/match.js';
 import { unkeyed, View } from './contract/view.js';
 import { unsyncedFileSystem } from './fixtures/file-faulty-system.js';

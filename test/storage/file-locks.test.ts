@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
 import t from 'tap';
-import { type Clock, systemClock } from '../../src/runtime/time/clock.js';
-import { FileStore } from '../../src/storage/file/client/file-store.js';
-import { startStorageThread } from '../../src/storage/file/client/storage-thread.js';
-import type { Answer, GrantedUnitOfWork } from '../../src/storage/file/protocol.js';
-import { IDLE_HOLDER_MAX_MS, LOCK_WAIT_MAX_MS } from '../../src/storage/file/writer/units.js';
+import { type Clock, systemClock } from '#runtime/time/clock.js';
+import { FileStore } from '#storage/file/client/file-store.js';
+import { startStorageThread } from '#storage/file/client/storage-thread.js';
+import type { Answer, GrantedUnitOfWork } from '#storage/file/protocol.js';
+import { IDLE_HOLDER_MAX_MS, LOCK_WAIT_MAX_MS } from '#storage/file/writer/units.js';
 import { matches, rejectsWith } from '../fixtures/match.js';
 import { type InProcess, openInProcess } from '../fixtures/replicas/file-store-in-process.js';
 import { putValue } from '../fixtures/stored-values.js';

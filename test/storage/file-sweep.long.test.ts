@@ -1,7 +1,7 @@
 /** The file backend frees the memory of expired rows, however fast new rows arrive. */
 import t from 'tap';
-import { type Expiring, Sweep } from '../../src/storage/file/tables/expiry.js';
-import { Tables } from '../../src/storage/file/tables/tables.js';
+import { type Expiring, Sweep } from '#storage/file/tables/expiry.js';
+import { Tables } from '#storage/file/tables/tables.js';
 import { matches } from '../fixtures/match.js';
 
 t.test('a table that gets 400 rows a second stops growing', async (t) => {

@@ -1,7 +1,7 @@
 /** Naming and header rules for migration files. */
 import { readdirSync } from 'node:fs';
 import t from 'tap';
-import { readMigrations } from '../../src/storage/postgres/migration/migrations.js';
+import { readMigrations } from '#storage/postgres/migration/migrations.js';
 import { matches, throwsWith } from '../fixtures/match.js';
 
 const HEADER = '-- min-binary-schema: 1\nSELECT 1;\n';

@@ -4,17 +4,17 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import pg from 'pg';
 import t from 'tap';
-import { systemClock } from '../../src/runtime/time/clock.js';
-import { DATABASE_FORMAT_NEWEST } from '../../src/storage/envelope.js';
-import { PostgresProbe } from '../../src/storage/postgres/connection/probe.js';
+import { systemClock } from '#runtime/time/clock.js';
+import { DATABASE_FORMAT_NEWEST } from '#storage/envelope.js';
+import { PostgresProbe } from '#storage/postgres/connection/probe.js';
 import {
   check,
   finish,
   type MigrationResult,
   migrate,
   plan,
-} from '../../src/storage/postgres/migration/migrate.js';
-import { type Migration, readMigrations } from '../../src/storage/postgres/migration/migrations.js';
+} from '#storage/postgres/migration/migrate.js';
+import { type Migration, readMigrations } from '#storage/postgres/migration/migrations.js';
 import { matches, rejectsWith } from '../fixtures/match.js';
 import { startCluster } from '../fixtures/postgres/database.js';
 

@@ -6,8 +6,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
-import { migrate } from '../../src/storage/postgres/migration/migrate.js';
-import { readMigrations } from '../../src/storage/postgres/migration/migrations.js';
+import { migrate } from '#storage/postgres/migration/migrate.js';
+import { readMigrations } from '#storage/postgres/migration/migrations.js';
 import { startCluster } from '../fixtures/postgres/database.js';
 import {
   findInstallation,

@@ -1,10 +1,10 @@
 /** A broken response fails only its statement. An uncaught error would crash the server. */
 import t, { type Test } from 'tap';
-import { EvidenceReader } from '../../src/storage/postgres/audit/auditor-reader.js';
-import { clientConfig } from '../../src/storage/postgres/connection/client-config.js';
-import { CurrentServer } from '../../src/storage/postgres/connection/current-server.js';
-import { DedicatedConnection } from '../../src/storage/postgres/connection/dedicated-connection.js';
-import { check } from '../../src/storage/postgres/migration/migrate.js';
+import { EvidenceReader } from '#storage/postgres/audit/auditor-reader.js';
+import { clientConfig } from '#storage/postgres/connection/client-config.js';
+import { CurrentServer } from '#storage/postgres/connection/current-server.js';
+import { DedicatedConnection } from '#storage/postgres/connection/dedicated-connection.js';
+import { check } from '#storage/postgres/migration/migrate.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import { reportMissing } from '../fixtures/installed.js';
 import { openDatabases } from '../fixtures/postgres/database.js';

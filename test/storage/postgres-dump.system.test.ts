@@ -2,8 +2,8 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import t from 'tap';
-import { check, migrate } from '../../src/storage/postgres/migration/migrate.js';
-import { readMigrations } from '../../src/storage/postgres/migration/migrations.js';
+import { check, migrate } from '#storage/postgres/migration/migrate.js';
+import { readMigrations } from '#storage/postgres/migration/migrations.js';
 import { requireInstalled } from '../fixtures/installed.js';
 import { matches, rejectsWith } from '../fixtures/match.js';
 import { findPostgres, SUPERUSER } from '../fixtures/postgres/binaries.js';

@@ -1,7 +1,7 @@
 /** The next batch is linked while one is committed, and used only if nothing has changed. */
 import t, { type Test } from 'tap';
-import type { ChainLinker } from '../../src/storage/evidence-store.js';
-import type { PostgresStore } from '../../src/storage/postgres/postgres-store.js';
+import type { ChainLinker } from '#storage/evidence-store.js';
+import type { PostgresStore } from '#storage/postgres/postgres-store.js';
 import { type EvidenceDatabase, openEvidence } from '../fixtures/audit/database.js';
 import { matches, rejectsWith } from '../fixtures/match.js';
 import { openDatabases } from '../fixtures/postgres/database.js';

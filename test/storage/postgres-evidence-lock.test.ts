@@ -3,7 +3,7 @@
  * for that lock, and the chain cannot fork even without it.
  */
 import t from 'tap';
-import { SERVE_OPTIONS } from '../../src/server/options.js';
+import { SERVE_OPTIONS } from '#apps/server/options.js';
 import { linkerWith, openEvidence } from '../fixtures/audit/database.js';
 import { matches } from '../fixtures/match.js';
 import { openDatabases } from '../fixtures/postgres/database.js';

@@ -1,7 +1,7 @@
 import t from 'tap';
-import type { EvidenceFilter } from '../../src/audit-format/lookup.js';
-import { DRAIN_BATCH_MAX } from '../../src/storage/evidence-store.js';
-import type { PostgresStore } from '../../src/storage/postgres/postgres-store.js';
+import type { EvidenceFilter } from '#audit/format/lookup.js';
+import { DRAIN_BATCH_MAX } from '#storage/evidence-store.js';
+import type { PostgresStore } from '#storage/postgres/postgres-store.js';
 import { type EvidenceDatabase, openEvidence, recordIn } from '../fixtures/audit/database.js';
 import { startCluster } from '../fixtures/postgres/database.js';
 import { until } from '../fixtures/postgres/stores.js';

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import t, { type Test } from 'tap';
-import { seededRandom } from '../../src/runtime/random.js';
+import { seededRandom } from '#runtime/random.js';
 import { type EvidenceDatabase, openEvidence, recordIn } from '../fixtures/audit/database.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import { reportMissing } from '../fixtures/installed.js';

@@ -1,7 +1,7 @@
 /** The store fails closed promptly during a database outage, and recovers automatically. */
 import t, { type Test } from 'tap';
-import { CATCH_UP_MAX_MS } from '../../src/storage/postgres/journal/catch-up-reader.js';
-import { lockNumber } from '../../src/storage/postgres/unit-of-work.js';
+import { CATCH_UP_MAX_MS } from '#storage/postgres/journal/catch-up-reader.js';
+import { lockNumber } from '#storage/postgres/unit-of-work.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import {
   startCluster,

@@ -1,8 +1,8 @@
 /** A reader of a stream never skips a record, in whatever order the writers commit. */
 import pg from 'pg';
 import t, { type Test } from 'tap';
-import { seededRandom, systemRandom } from '../../src/runtime/random.js';
-import { lockNumber } from '../../src/storage/postgres/unit-of-work.js';
+import { seededRandom, systemRandom } from '#runtime/random.js';
+import { lockNumber } from '#storage/postgres/unit-of-work.js';
 import { matches } from '../fixtures/match.js';
 import { startCluster } from '../fixtures/postgres/database.js';
 import { keyed, openStore, streamLocks, until } from '../fixtures/postgres/stores.js';

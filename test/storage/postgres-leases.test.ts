@@ -1,14 +1,14 @@
 /** Leases and fences on PostgreSQL, where they could race: row locks, clocks, lost rows, waits. */
 import pg from 'pg';
 import t, { type Test } from 'tap';
-import { Elector } from '../../src/runtime/leases/elector.js';
-import { type Fence, leaseTiming } from '../../src/runtime/leases/lease.js';
-import { TermBoard, termBoardData } from '../../src/runtime/leases/term-board.js';
-import { silentLog } from '../../src/runtime/log/log.js';
-import { systemRandom } from '../../src/runtime/random.js';
-import { systemClock } from '../../src/runtime/time/clock.js';
-import { LOCK_TERM, PostgresLeases } from '../../src/storage/postgres/tables/leases.js';
-import { lockNumber } from '../../src/storage/postgres/unit-of-work.js';
+import { Elector } from '#runtime/leases/elector.js';
+import { type Fence, leaseTiming } from '#runtime/leases/lease.js';
+import { TermBoard, termBoardData } from '#runtime/leases/term-board.js';
+import { silentLog } from '#runtime/log/log.js';
+import { systemRandom } from '#runtime/random.js';
+import { systemClock } from '#runtime/time/clock.js';
+import { LOCK_TERM, PostgresLeases } from '#storage/postgres/tables/leases.js';
+import { lockNumber } from '#storage/postgres/unit-of-work.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
 import { codeOf, openStore, timed, until } from '../fixtures/postgres/stores.js';

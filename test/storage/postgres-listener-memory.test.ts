@@ -1,13 +1,10 @@
 /** A listener sends heartbeats on one connection for months, so they must not leak memory. */
 import t from 'tap';
-import { silentLog } from '../../src/runtime/log/log.js';
-import { systemRandom } from '../../src/runtime/random.js';
-import { type Clock, systemClock } from '../../src/runtime/time/clock.js';
-import { clientConfig } from '../../src/storage/postgres/connection/client-config.js';
-import {
-  BEAT_PERIOD_MS,
-  NotificationListener,
-} from '../../src/storage/postgres/connection/listener.js';
+import { silentLog } from '#runtime/log/log.js';
+import { systemRandom } from '#runtime/random.js';
+import { type Clock, systemClock } from '#runtime/time/clock.js';
+import { clientConfig } from '#storage/postgres/connection/client-config.js';
+import { BEAT_PERIOD_MS, NotificationListener } from '#storage/postgres/connection/listener.js';
 import { heapBytes } from '../fixtures/heap.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
 import { eventually } from '../fixtures/programs/halo-server.js';

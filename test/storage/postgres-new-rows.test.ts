@@ -1,7 +1,7 @@
 /** Contention on rows that a unit of work assumes to be new and does not lock. */
 import pg from 'pg';
 import t, { type Test } from 'tap';
-import { documentName, newRow } from '../../src/storage/store.js';
+import { documentName, newRow } from '#storage/store.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
 import { openStore } from '../fixtures/postgres/stores.js';
 import { eventually } from '../fixtures/programs/halo-server.js';

@@ -1,7 +1,7 @@
 /** After a lost connection, a commit has definitely failed, or is unknown until the next read. */
 import { randomBytes } from 'node:crypto';
 import t, { type Test } from 'tap';
-import { outcomeUnknown, provesRollback } from '../../src/storage/postgres/database-error.js';
+import { outcomeUnknown, provesRollback } from '#storage/postgres/database-error.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import { matches } from '../fixtures/match.js';
 import { openDatabases } from '../fixtures/postgres/database.js';

@@ -1,9 +1,9 @@
 /** Risks of a pooler in transaction mode, such as leaked session state and partial writes. */
 import pg from 'pg';
 import t from 'tap';
-import { systemClock } from '../../src/runtime/time/clock.js';
-import { PostgresProbe } from '../../src/storage/postgres/connection/probe.js';
-import { check, finish, migrate, plan } from '../../src/storage/postgres/migration/migrate.js';
+import { systemClock } from '#runtime/time/clock.js';
+import { PostgresProbe } from '#storage/postgres/connection/probe.js';
+import { check, finish, migrate, plan } from '#storage/postgres/migration/migrate.js';
 import { openEvidence, recordIn } from '../fixtures/audit/database.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import { reportMissing } from '../fixtures/installed.js';

@@ -1,6 +1,6 @@
 /** Catch-up reads on their dedicated PostgreSQL connection. */
 import t from 'tap';
-import type { Position, StoredRecord } from '../../src/storage/store.js';
+import type { Position, StoredRecord } from '#storage/store.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
 import { codeOf, openStore, until } from '../fixtures/postgres/stores.js';

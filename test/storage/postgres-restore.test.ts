@@ -2,9 +2,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { DATABASE_FORMAT_NEWEST } from '../../src/storage/envelope.js';
-import { check } from '../../src/storage/postgres/migration/migrate.js';
-import type { Position } from '../../src/storage/store.js';
+import { DATABASE_FORMAT_NEWEST } from '#storage/envelope.js';
+import { check } from '#storage/postgres/migration/migrate.js';
+import type { Position } from '#storage/store.js';
 import { matches, rejectsWith } from '../fixtures/match.js';
 import { takeBackup } from '../fixtures/postgres/backup.js';
 import { startCluster, type TestDatabase } from '../fixtures/postgres/database.js';

@@ -1,7 +1,7 @@
 /** Optimistic commits and catch-ups with documents take one round trip, and lose no guarantee. */
 import t, { type Test } from 'tap';
-import { systemClock } from '../../src/runtime/time/clock.js';
-import { documentName, type Locked, type Position } from '../../src/storage/store.js';
+import { systemClock } from '#runtime/time/clock.js';
+import { documentName, type Locked, type Position } from '#storage/store.js';
 import { openEvidence } from '../fixtures/audit/database.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import { matches } from '../fixtures/match.js';

@@ -1,6 +1,6 @@
 /** Journal IDs and the order of audit events survive sequences that are tuned, reset or lost. */
 import t, { type Test } from 'tap';
-import { check, migrate } from '../../src/storage/postgres/migration/migrate.js';
+import { check, migrate } from '#storage/postgres/migration/migrate.js';
 import { openEvidence, recordIn } from '../fixtures/audit/database.js';
 import { matches, rejectsWith } from '../fixtures/match.js';
 import { openDatabases, type TestDatabase } from '../fixtures/postgres/database.js';

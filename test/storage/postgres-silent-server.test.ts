@@ -1,9 +1,9 @@
 /** A database that accepts data but never responds blocks neither startup nor shutdown. */
 import t from 'tap';
-import { clientConfig } from '../../src/storage/postgres/connection/client-config.js';
-import { GuardedClient } from '../../src/storage/postgres/connection/guarded-client.js';
-import { check, migrate, plan } from '../../src/storage/postgres/migration/migrate.js';
-import { readMigrations } from '../../src/storage/postgres/migration/migrations.js';
+import { clientConfig } from '#storage/postgres/connection/client-config.js';
+import { GuardedClient } from '#storage/postgres/connection/guarded-client.js';
+import { check, migrate, plan } from '#storage/postgres/migration/migrate.js';
+import { readMigrations } from '#storage/postgres/migration/migrations.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import { matches, rejectsWith } from '../fixtures/match.js';
 import { startCluster } from '../fixtures/postgres/database.js';

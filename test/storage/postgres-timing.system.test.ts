@@ -1,9 +1,9 @@
 /** Durations of PostgreSQL operations that only real time can show. Runs alone. */
 import pg from 'pg';
 import t from 'tap';
-import { systemClock } from '../../src/runtime/time/clock.js';
-import { DRAIN_BATCH_MAX } from '../../src/storage/evidence-store.js';
-import type { PostgresStore } from '../../src/storage/postgres/postgres-store.js';
+import { systemClock } from '#runtime/time/clock.js';
+import { DRAIN_BATCH_MAX } from '#storage/evidence-store.js';
+import type { PostgresStore } from '#storage/postgres/postgres-store.js';
 import { type EvidenceDatabase, openEvidence } from '../fixtures/audit/database.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import { startCluster } from '../fixtures/postgres/database.js';

@@ -1,6 +1,6 @@
 /** Which budgets a model call is charged to. The server and, in an outage, gateways apply this. */
 
-import { isSameModel, mostSpecific, parseModelName } from '../../runtime/text/aliases.js';
+import { isSameModel, mostSpecific, parseModelName } from '../../policy/names/aliases.js';
 import type { FullBudget, HoldItem } from '../budgets/hold-types.js';
 import type { CallCost, CallerBudget } from './admission-types.js';
 

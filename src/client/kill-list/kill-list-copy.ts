@@ -2,7 +2,7 @@
  * A gateway's local copy of the kill list. It outlives connections: the last list stays active
  * during an outage, and its version never decreases within an epoch.
  */
-import { AliasIndex } from '../../runtime/text/aliases.js';
+import { AliasIndex } from '../../policy/names/aliases.js';
 import type { DeltaFrame, Frame, HeartbeatFrame, KillEntry, SnapshotFrame } from './frames.js';
 import { type Moment, msBetween } from './moment.js';
 

@@ -1,7 +1,7 @@
 /** Bearer authentication: one authenticator per caller kind, tried in the order a route lists. */
 
-import { digestOf, isWellFormedSecret } from '../../credentials/secrets.js';
-import type { Problem } from '../../runtime/problem.js';
+import { digestOf, isWellFormedSecret } from '#identity/secrets.js';
+import type { Problem } from '#runtime/problem.js';
 import { HttpProblem } from '../problems/problem-details.js';
 import { httpProblems } from '../problems/problems.js';
 import type { Route, RouteCaller } from '../routes/route.js';

@@ -1,6 +1,6 @@
 import { timingSafeEqual } from 'node:crypto';
-import type { Role } from '../../credentials/roles.js';
-import { digestOf } from '../../credentials/secrets.js';
+import type { Role } from '#identity/roles.js';
+import { digestOf } from '#identity/secrets.js';
 
 /** RFC 6750 §2.1; the scheme is case-insensitive (RFC 9110 §11.1). */
 const BEARER = /^bearer +(\S+)$/i;

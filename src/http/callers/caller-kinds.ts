@@ -1,4 +1,4 @@
-import { mayActAs, ROLES, type Role } from '../../credentials/roles.js';
+import { mayActAs, ROLES, type Role } from '#identity/roles.js';
 import { HttpProblem } from '../problems/problem-details.js';
 import { httpProblems } from '../problems/problems.js';
 

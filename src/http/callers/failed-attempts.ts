@@ -3,9 +3,9 @@
  * error only while its address is under the limit. A valid credential never waits for the limiter
  * and is accepted from any address.
  */
-import type { ResponseSink } from '../../runtime/actors/ask.js';
-import { isFailure } from '../../runtime/failure.js';
-import type { Problem } from '../../runtime/problem.js';
+import type { ResponseSink } from '#runtime/actors/ask.js';
+import { isFailure } from '#runtime/failure.js';
+import type { Problem } from '#runtime/problem.js';
 import { HttpProblem, type ProblemExtras } from '../problems/problem-details.js';
 import { httpProblems, problemOfCode } from '../problems/problems.js';
 import { rateLimitKey } from '../request/client-address.js';

@@ -1,9 +1,9 @@
 /** Authenticates gateway tokens, and caches which gateway each token belongs to. */
 
-import { digestOf, isWellFormedSecret } from '../../credentials/secrets.js';
-import type { ResponseSink } from '../../runtime/actors/ask.js';
-import { BoundedCache } from '../../runtime/collections/bounded-cache.js';
-import { CodedError, isFailure, toError } from '../../runtime/failure.js';
+import { digestOf, isWellFormedSecret } from '#identity/secrets.js';
+import type { ResponseSink } from '#runtime/actors/ask.js';
+import { BoundedCache } from '#runtime/collections/bounded-cache.js';
+import { CodedError, isFailure, toError } from '#runtime/failure.js';
 import { httpProblems } from '../problems/problems.js';
 import type { Route, RouteCaller } from '../routes/route.js';
 import type { Authenticated, Authentication, BearerAuthenticator } from './authenticators.js';

@@ -1,11 +1,11 @@
 /** Session authentication: reads the cookie, rejects cross-site requests and checks roles. */
 
-import { digestOf, isWellFormedSecret } from '../../credentials/secrets.js';
-import type { ResponseSink } from '../../runtime/actors/ask.js';
-import { isFailure, toError } from '../../runtime/failure.js';
-import type { Problem } from '../../runtime/problem.js';
-import { isStale } from '../../runtime/streams/freshness.js';
-import type { Clock } from '../../runtime/time/clock.js';
+import { digestOf, isWellFormedSecret } from '#identity/secrets.js';
+import type { ResponseSink } from '#runtime/actors/ask.js';
+import { isFailure, toError } from '#runtime/failure.js';
+import type { Problem } from '#runtime/problem.js';
+import { isStale } from '#runtime/streams/freshness.js';
+import type { Clock } from '#runtime/time/clock.js';
 import { HttpProblem } from '../problems/problem-details.js';
 import { httpProblems } from '../problems/problems.js';
 import { cookiesIn } from '../request/cookies.js';

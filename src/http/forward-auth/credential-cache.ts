@@ -15,16 +15,12 @@
  *   track when it was last used.
  */
 
-import {
-  type ForgetCredentials,
-  isCacheable,
-  type StillAllowed,
-} from '../../credentials/auth-cache.js';
-import type { ResponseSink } from '../../runtime/actors/ask.js';
-import { isFailure } from '../../runtime/failure.js';
-import { isStale } from '../../runtime/streams/freshness.js';
-import type { Clock } from '../../runtime/time/clock.js';
-import type { SharedRevision } from '../../storage/store.js';
+import { type ForgetCredentials, isCacheable, type StillAllowed } from '#identity/auth-cache.js';
+import type { ResponseSink } from '#runtime/actors/ask.js';
+import { isFailure } from '#runtime/failure.js';
+import { isStale } from '#runtime/streams/freshness.js';
+import type { Clock } from '#runtime/time/clock.js';
+import type { SharedRevision } from '#storage/store.js';
 
 /** Together with the actors' own delay, this keeps last-seen times accurate to a minute. */
 export const CACHED_MAX_MS = 24_000;

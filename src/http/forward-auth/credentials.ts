@@ -1,5 +1,5 @@
 /** The hooks with which an actor module reads credentials and builds forward-auth responses. */
-import type { Problem } from '../../runtime/problem.js';
+import type { Problem } from '#runtime/problem.js';
 import type { ProblemResponse } from '../callers/failed-attempts.js';
 import type { HttpRequest } from '../front/http-server.js';
 import type { Allowed } from './response.js';

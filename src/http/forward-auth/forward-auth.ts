@@ -7,11 +7,11 @@
  * and once per successful actor response.
  */
 
-import type { ForgetCredentials } from '../../credentials/auth-cache.js';
-import { describe, type Failure, isFailure } from '../../runtime/failure.js';
-import type { Histogram } from '../../runtime/histogram.js';
-import { isStale } from '../../runtime/streams/freshness.js';
-import { repeat, type Timer } from '../../runtime/time/clock.js';
+import type { ForgetCredentials } from '#identity/auth-cache.js';
+import { describe, type Failure, isFailure } from '#runtime/failure.js';
+import type { Histogram } from '#runtime/histogram.js';
+import { isStale } from '#runtime/streams/freshness.js';
+import { repeat, type Timer } from '#runtime/time/clock.js';
 import {
   countFailure,
   type FailureCounter,

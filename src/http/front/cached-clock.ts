@@ -1,5 +1,5 @@
 /** The monotonic clock, cached for one event-loop iteration unless precision matters. */
-import type { Clock } from '../../runtime/time/clock.js';
+import type { Clock } from '#runtime/time/clock.js';
 
 /** For durations and freshness checks where one clock read per response would cost too much. */
 export class CachedClock {

@@ -1,8 +1,8 @@
 /** Selects the HTTP front end: uWebSockets.js where it loads, the portable one elsewhere. */
 
 import { resolve } from 'node:path';
-import { CodedError } from '../../runtime/failure.js';
-import type { Log } from '../../runtime/log/log.js';
+import { CodedError } from '#runtime/failure.js';
+import type { Log } from '#runtime/log/log.js';
 import type { CreateHttpServer } from './http-server.js';
 import { ENTRY_FILE, hasLibrary, loadLibrary } from './native/library.js';
 

@@ -8,9 +8,9 @@
  * threads and replicas take the new connections.
  */
 
-import { FaultSeries } from '../../runtime/log/fault-series.js';
-import type { Log } from '../../runtime/log/log.js';
-import { type Clock, repeat, type Timer } from '../../runtime/time/clock.js';
+import { FaultSeries } from '#runtime/log/fault-series.js';
+import type { Log } from '#runtime/log/log.js';
+import { type Clock, repeat, type Timer } from '#runtime/time/clock.js';
 
 /**
  * The rest of the limit is kept for connections that close after one request. Idle keep-alive

@@ -7,7 +7,7 @@
 
 import type { Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { repeat, systemClock, type Timer } from '../../runtime/time/clock.js';
+import { repeat, systemClock, type Timer } from '#runtime/time/clock.js';
 import { cutConnection } from './cut-connection.js';
 
 export interface ConnectionTimeouts {

@@ -1,5 +1,5 @@
 /** Graceful shutdown of an HTTP server: waits for requests that are in flight or on their way. */
-import type { Clock } from '../../runtime/time/clock.js';
+import type { Clock } from '#runtime/time/clock.js';
 import type { FrontMetrics } from '../metrics/front-metrics.js';
 
 /**

@@ -8,7 +8,7 @@
  * the rest of the body is read and discarded before the connection closes.
  */
 
-import type { Clock, Timer } from '../../runtime/time/clock.js';
+import type { Clock, Timer } from '#runtime/time/clock.js';
 
 /** A body counts as stalled after this long without data. Some are announced but never sent. */
 const STALL_MS = 50;

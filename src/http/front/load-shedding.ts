@@ -13,8 +13,8 @@
  * gateways are never shed: rejecting them would cost as much as serving them.
  */
 
-import type { Log } from '../../runtime/log/log.js';
-import type { Clock } from '../../runtime/time/clock.js';
+import type { Log } from '#runtime/log/log.js';
+import type { Clock } from '#runtime/time/clock.js';
 import type { FrontMetrics } from '../metrics/front-metrics.js';
 import { PROBLEM_MEDIA_TYPE, problemDetails, problemHeaders } from '../problems/problem-details.js';
 import { httpProblems } from '../problems/problems.js';

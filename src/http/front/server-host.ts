@@ -1,4 +1,4 @@
-import { describe } from '../../runtime/failure.js';
+import { describe } from '#runtime/failure.js';
 import { httpProblems } from '../problems/problems.js';
 import type { ExchangeHost } from '../routes/exchange.js';
 import type { HttpServerHost } from './http-server.js';

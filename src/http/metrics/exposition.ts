@@ -1,9 +1,9 @@
 /** Serves `/metrics` for all threads, in the Prometheus text format, on a separate listener. */
 import type { RequestListener, Server, ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { describe } from '../../runtime/failure.js';
-import type { Log } from '../../runtime/log/log.js';
-import { createServer } from '../../runtime/node-http.js';
+import { describe } from '#runtime/failure.js';
+import type { Log } from '#runtime/log/log.js';
+import { createServer } from '#runtime/node-http.js';
 import { type ConnectionTimeouts, ConnectionWatch } from '../front/connection-watch.js';
 import type { MetricsSnapshot } from './text-format.js';
 

@@ -1,5 +1,5 @@
-import type { ActorSnapshot } from '../../runtime/actors/actor-metrics.js';
-import type { HistogramSnapshot } from '../../runtime/histogram.js';
+import type { ActorSnapshot } from '#runtime/actors/actor-metrics.js';
+import type { HistogramSnapshot } from '#runtime/histogram.js';
 import type { FrontKind } from '../front/choose-front.js';
 import type { ConnectionCounts } from '../front/connection-limit.js';
 import type { FrontSnapshot } from './front-metrics.js';

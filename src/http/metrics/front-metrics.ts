@@ -1,6 +1,6 @@
 /** The HTTP metrics of one thread. They cross threads as a plain `FrontSnapshot`. */
 
-import { Histogram, type HistogramSnapshot, LATENCY_BOUNDS_MS } from '../../runtime/histogram.js';
+import { Histogram, type HistogramSnapshot, LATENCY_BOUNDS_MS } from '#runtime/histogram.js';
 import { httpProblems } from '../problems/problems.js';
 
 /** Hot paths keep a reference to their counter, so that counting is a single addition. */

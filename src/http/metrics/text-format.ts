@@ -1,7 +1,7 @@
 /** Renders the Prometheus text format. Loaded on the first scrape, to keep startup fast. */
 import { collectDefaultMetrics, type Metric, Registry } from 'prom-client';
-import type { ActorSnapshot } from '../../runtime/actors/actor-metrics.js';
-import type { HistogramSnapshot } from '../../runtime/histogram.js';
+import type { ActorSnapshot } from '#runtime/actors/actor-metrics.js';
+import type { HistogramSnapshot } from '#runtime/histogram.js';
 import { actorFamilies, frontFamilies, type Labels, type MetricFamily } from './families.js';
 import type { FrontSnapshot } from './front-metrics.js';
 

@@ -1,6 +1,6 @@
 /** Applies a request's address rule, for URLs that someone other than the operator can choose. */
 import { isIP } from 'node:net';
-import type { Clock } from '../../runtime/time/clock.js';
+import type { Clock } from '#runtime/time/clock.js';
 import type { HostAddress, HostLookup } from './host-lookup.js';
 import { isLocalHost, isPublic } from './networks.js';
 import {

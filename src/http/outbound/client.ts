@@ -11,8 +11,8 @@ import {
   createSecureContext,
   type SecureContext,
 } from 'node:tls';
-import { request as requestHttp } from '../../runtime/node-http.js';
-import { type Clock, systemClock } from '../../runtime/time/clock.js';
+import { request as requestHttp } from '#runtime/node-http.js';
+import { type Clock, systemClock } from '#runtime/time/clock.js';
 import { type AddressRule, allowedAddresses, checkProxied, type Hosts } from './address-rule.js';
 import { HostLookup } from './host-lookup.js';
 import { isLocalHost } from './networks.js';

@@ -1,6 +1,6 @@
 /** Lets the gateway's connection pools use a company's proxy. */
 import { buildConnector } from 'undici';
-import { systemClock } from '../../runtime/time/clock.js';
+import { systemClock } from '#runtime/time/clock.js';
 import { openTunnel, type ProxySettings } from './tunnel.js';
 
 export type { ProxySettings };

@@ -3,8 +3,8 @@ import type { IncomingMessage } from 'node:http';
 import { request as requestHttps } from 'node:https';
 import { isIP, type Socket } from 'node:net';
 import type { SecureContext } from 'node:tls';
-import { request as requestHttp } from '../../runtime/node-http.js';
-import type { Clock } from '../../runtime/time/clock.js';
+import { request as requestHttp } from '#runtime/node-http.js';
+import type { Clock } from '#runtime/time/clock.js';
 import { hostOf, portOf } from './no-proxy.js';
 import { codeOf, OutboundError } from './outbound-error.js';
 

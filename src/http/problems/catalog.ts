@@ -1,6 +1,6 @@
 /** The error catalog: every problem that the HTTP layer or a route declares, by code. */
 
-import type { Problem } from '../../runtime/problem.js';
+import type { Problem } from '#runtime/problem.js';
 import { httpProblems, problemOfCode } from './problems.js';
 
 export type Catalog = ReadonlyMap<string, Problem>;

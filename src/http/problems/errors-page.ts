@@ -1,5 +1,5 @@
 /** The HTML page behind each problem's `type`; it matches `docs/reference/errors.md`. */
-import type { Problem } from '../../runtime/problem.js';
+import type { Problem } from '#runtime/problem.js';
 import { escaped, htmlPage } from '../response/html-page.js';
 import type { Catalog } from './catalog.js';
 

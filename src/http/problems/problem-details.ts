@@ -1,5 +1,5 @@
 /** Problem details (RFC 9457): the default wire format of errors. */
-import type { Problem } from '../../runtime/problem.js';
+import type { Problem } from '#runtime/problem.js';
 
 export const PROBLEM_MEDIA_TYPE = 'application/problem+json';
 /**

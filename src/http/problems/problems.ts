@@ -3,10 +3,10 @@
  * storage. A module declares its own errors in its folder and lists them in its routes.
  */
 
-import type { RuntimeCode } from '../../runtime/failure.js';
-import { type Problem, problems } from '../../runtime/problem.js';
-import type { StoreCode } from '../../storage/store-error.js';
-import type { EvidenceCode } from '../../writes/audit-recorder.js';
+import type { RuntimeCode } from '#runtime/failure.js';
+import { type Problem, problems } from '#runtime/problem.js';
+import type { StoreCode } from '#storage/store-error.js';
+import type { EvidenceCode } from '#storage/writes/audit-recorder.js';
 
 /** Maps internal storage error codes to the codes that callers see. */
 export const INTERNAL_CODES = {

@@ -1,6 +1,6 @@
 import { createHmac } from 'node:crypto';
-import { canonicalJson, type Json } from '../../audit-format/canonical-json.js';
-import type { Idempotency } from '../../writes/idempotency.js';
+import { canonicalJson, type Json } from '#audit/format/canonical-json.js';
+import type { Idempotency } from '#storage/writes/idempotency.js';
 import { HttpProblem } from '../problems/problem-details.js';
 import { httpProblems } from '../problems/problems.js';
 

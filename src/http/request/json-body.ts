@@ -1,7 +1,7 @@
 /** Strict JSON parsing: UTF-8 only, no duplicate keys, no `__proto__`. */
 
 import { isUtf8 } from 'node:buffer';
-import { parseJson } from '../../runtime/json.js';
+import { parseJson } from '#runtime/json.js';
 import { HttpProblem } from '../problems/problem-details.js';
 import { httpProblems } from '../problems/problems.js';
 

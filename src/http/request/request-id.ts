@@ -1,5 +1,5 @@
 /** Request IDs. A well-formed ID from the caller is kept, so that logs can be correlated. */
-import type { Random } from '../../runtime/random.js';
+import type { Random } from '#runtime/random.js';
 
 /** Longer than common IDs (a UUID has 36), and short enough for a header and a log line. */
 const REQUEST_ID_LENGTH_MAX = 128;

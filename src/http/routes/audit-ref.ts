@@ -1,6 +1,6 @@
 /** Collects the audit ref of an administrative write for the `x-halo-evidence` header. */
-import type { ActorContract, Ask, Client } from '../../runtime/actors/contract.js';
-import { isAudited } from '../../writes/audited-response.js';
+import type { ActorContract, Ask, Client } from '#runtime/actors/contract.js';
+import { isAudited } from '#storage/writes/audited-response.js';
 import { acceptsSessions } from '../callers/caller-kinds.js';
 import type { Route } from './route.js';
 

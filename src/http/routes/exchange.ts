@@ -3,9 +3,9 @@
  * client disconnects, responds exactly once, and records metrics and the access log.
  */
 
-import { CodedError, describe } from '../../runtime/failure.js';
-import type { Log } from '../../runtime/log/log.js';
-import { type Clock, repeat } from '../../runtime/time/clock.js';
+import { CodedError, describe } from '#runtime/failure.js';
+import type { Log } from '#runtime/log/log.js';
+import { type Clock, repeat } from '#runtime/time/clock.js';
 import type { ProblemResponse } from '../callers/failed-attempts.js';
 import type { HttpRequest, StreamedResponse } from '../front/http-server.js';
 import type { LoadShedding } from '../front/load-shedding.js';

@@ -1,7 +1,7 @@
 /** Generates the OpenAPI 3.1 document from the route table and its errors. */
 
 import type { Struct } from 'superstruct';
-import type { Problem } from '../../runtime/problem.js';
+import type { Problem } from '#runtime/problem.js';
 import { type CallerKind, isRole } from '../callers/caller-kinds.js';
 import { SESSION_COOKIE, SESSION_COOKIE_ON_LOOPBACK } from '../callers/user-callers.js';
 import { catalogOf } from '../problems/catalog.js';

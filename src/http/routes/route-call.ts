@@ -1,6 +1,6 @@
 /** The validated request that a handler receives, and the serialization of its result. */
 
-import type { Idempotency } from '../../writes/idempotency.js';
+import type { Idempotency } from '#storage/writes/idempotency.js';
 import { HttpProblem } from '../problems/problem-details.js';
 import { httpProblems } from '../problems/problems.js';
 import { cookiesIn } from '../request/cookies.js';

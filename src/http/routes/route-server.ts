@@ -3,8 +3,8 @@
  * call the handler, respond. Only forward authentication and WebSocket upgrades bypass it.
  */
 
-import { describe } from '../../runtime/failure.js';
-import { isStale } from '../../runtime/streams/freshness.js';
+import { describe } from '#runtime/failure.js';
+import { isStale } from '#runtime/streams/freshness.js';
 import {
   type Authentication,
   authenticateBearer,

@@ -4,16 +4,16 @@
  */
 
 import type { Struct } from 'superstruct';
-import type { Party } from '../../audit-format/event.js';
-import { mayActAs, type Role, type TemporaryRoles } from '../../credentials/roles.js';
-import type { Ask } from '../../runtime/actors/contract.js';
-import type { Log } from '../../runtime/log/log.js';
-import { type Problem, problemError } from '../../runtime/problem.js';
-import type { Random } from '../../runtime/random.js';
-import type { Clock } from '../../runtime/time/clock.js';
-import { adminParty, userParty } from '../../writes/audit-event-kinds.js';
-import type { ByAdmin, Idempotency } from '../../writes/idempotency.js';
-import { idempotencyProblems } from '../../writes/idempotency-problems.js';
+import type { Party } from '#audit/format/event.js';
+import { mayActAs, type Role, type TemporaryRoles } from '#identity/roles.js';
+import type { Ask } from '#runtime/actors/contract.js';
+import type { Log } from '#runtime/log/log.js';
+import { type Problem, problemError } from '#runtime/problem.js';
+import type { Random } from '#runtime/random.js';
+import type { Clock } from '#runtime/time/clock.js';
+import { adminParty, userParty } from '#storage/writes/audit-event-kinds.js';
+import type { ByAdmin, Idempotency } from '#storage/writes/idempotency.js';
+import { idempotencyProblems } from '#storage/writes/idempotency-problems.js';
 import {
   acceptsSessions,
   type CallerKind,

@@ -1,4 +1,4 @@
-import { BoundedCache } from '../../runtime/collections/bounded-cache.js';
+import { BoundedCache } from '#runtime/collections/bounded-cache.js';
 import type { Dialect } from './dialect.js';
 import type { Route } from './route.js';
 

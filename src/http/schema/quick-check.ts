@@ -5,7 +5,7 @@
  */
 
 import { is, type Struct } from 'superstruct';
-import { isRecord } from '../../runtime/json.js';
+import { isRecord } from '#runtime/json.js';
 
 /** False means that Superstruct must validate the value, not that it is invalid. */
 export type QuickCheck = (value: unknown) => boolean;

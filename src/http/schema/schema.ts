@@ -6,9 +6,9 @@
  */
 
 import { type object, Struct } from 'superstruct';
-import { canonicalUser } from '../../policy/request/user-name.js';
-import { isRecord } from '../../runtime/json.js';
-import { instantMs, isInstant, isUtcTime, timeText } from '../../runtime/time/instant.js';
+import { canonicalUser } from '#policy/request/user-name.js';
+import { isRecord } from '#runtime/json.js';
+import { instantMs, isInstant, isUtcTime, timeText } from '#runtime/time/instant.js';
 import { quickCheck, quickLeaf, quickShape, quickStruct } from './quick-check.js';
 
 /** A JSON Schema (2020-12), as OpenAPI 3.1 uses it. */

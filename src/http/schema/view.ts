@@ -3,7 +3,7 @@
  * is a number, `expiresAtMs`, in ms since the Unix epoch. The `View` type and the conversions in
  * both directions are derived from the struct.
  */
-import { instantMs, timeText } from '../../runtime/time/instant.js';
+import { instantMs, timeText } from '#runtime/time/instant.js';
 import type { TimeLeaf } from './schema.js';
 
 /** `TYPE` is the type that the struct validates. */

@@ -4,7 +4,7 @@
  */
 
 import type { PolicyJson } from '@cedar-policy/cedar-wasm/nodejs';
-import { isRecord } from '../../runtime/json.js';
+import { isRecord } from '#runtime/json.js';
 
 /** `parties`: depends on the principal or resource. `others`: depends only on other values. */
 export type Conditions = 'always' | 'never' | 'parties' | 'others';

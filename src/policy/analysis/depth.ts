@@ -6,7 +6,7 @@
  */
 
 import type { PolicyJson } from '@cedar-policy/cedar-wasm/nodejs';
-import { isRecord } from '../../runtime/json.js';
+import { isRecord } from '#runtime/json.js';
 
 /**
  * Maximum nesting; `a || b || c` is three deep. On a worker thread, as in the server, evaluation

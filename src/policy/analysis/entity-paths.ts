@@ -2,7 +2,7 @@
  * Finds where a schema has entities inside a value. There, `{type, id}` refers to an entity and
  * user names are canonicalized; anywhere else it is a record of two strings and is left unchanged.
  */
-import type { Json, JsonObject } from '../../audit-format/canonical-json.js';
+import type { Json, JsonObject } from '#audit/format/canonical-json.js';
 import { canonicalEntity } from '../request/user-name.js';
 
 /** Entities are the value itself (`here`), in each member of a set, or in a record's members. */

@@ -7,8 +7,8 @@
  */
 
 import type { PolicyJson } from '@cedar-policy/cedar-wasm/nodejs';
-import type { Json, JsonObject } from '../../audit-format/canonical-json.js';
-import { isRecord } from '../../runtime/json.js';
+import type { Json, JsonObject } from '#audit/format/canonical-json.js';
+import { isRecord } from '#runtime/json.js';
 import { type EntityUid, entitiesIn, entityKey } from '../entity-uid.js';
 
 export interface Reach {

@@ -1,6 +1,6 @@
 import type * as CedarModule from '@cedar-policy/cedar-wasm/nodejs';
-import { moduleCopy } from '../../runtime/module-copy.js';
-import { setWasmFlags } from '../../runtime/wasm-flags.js';
+import { moduleCopy } from '#runtime/module-copy.js';
+import { setWasmFlags } from '#runtime/wasm-flags.js';
 import type { PolicyIssue } from '../validation/issue.js';
 
 /** One engine instance. It holds the slices of at most one policy version. */

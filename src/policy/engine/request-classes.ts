@@ -3,7 +3,7 @@
  * different amounts, but policies depend on little of that, so the engine is queried once per
  * class.
  */
-import type { Json } from '../../audit-format/canonical-json.js';
+import type { Json } from '#audit/format/canonical-json.js';
 import { applicablePolicies } from '../analysis/scopes.js';
 import { type EntityUid, entityKey } from '../entity-uid.js';
 import type { PolicyQuery } from '../request/policy-query.js';

@@ -3,8 +3,8 @@
  * that has run out of stack or memory fails permanently, for every request.
  */
 
-import { type Log, silentLog } from '../../runtime/log/log.js';
-import { type Clock, systemClock } from '../../runtime/time/clock.js';
+import { type Log, silentLog } from '#runtime/log/log.js';
+import { type Clock, systemClock } from '#runtime/time/clock.js';
 import type { ReadyPolicy } from '../validation/check-policy.js';
 import { type Cedar, newCedar } from './cedar.js';
 import { loadPolicies, type Slice, Slices } from './slices.js';

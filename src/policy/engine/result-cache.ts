@@ -3,7 +3,7 @@
  */
 
 import { hash } from 'node:crypto';
-import { RecentMap } from '../../runtime/collections/recent-map.js';
+import { RecentMap } from '#runtime/collections/recent-map.js';
 
 /** Per generation. Sized for the repeated requests of a large fleet. */
 const ENTRIES_MAX = 5_000;

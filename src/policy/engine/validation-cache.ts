@@ -7,7 +7,7 @@
  * entities and for strings that represent addresses or times: see `ActionFacts.plainContexts`.
  */
 
-import type { Json, JsonObject } from '../../audit-format/canonical-json.js';
+import type { Json, JsonObject } from '#audit/format/canonical-json.js';
 
 /** Bounded because callers choose the names in the context. */
 export const SHAPES_MAX = 1_000;

@@ -1,5 +1,5 @@
 /** What policies can tell about one value of a request. */
-import type { Json, JsonObject } from '../../audit-format/canonical-json.js';
+import type { Json, JsonObject } from '#audit/format/canonical-json.js';
 import type { Observation } from '../analysis/observations.js';
 
 /** How policies read one request value. */

@@ -5,11 +5,11 @@
  */
 
 import { isMap, isScalar } from 'yaml';
-import type { Json, JsonObject } from '../../audit-format/canonical-json.js';
-import { fillEmptyKeys, isEmptyNode } from '../../config/yaml-empty-keys.js';
-import { type KnownKeys, type YamlLocation, YamlReader } from '../../config/yaml-reader.js';
-import { isTimeZone } from '../../config/yaml-values.js';
-import { isRecord } from '../../runtime/json.js';
+import type { Json, JsonObject } from '#audit/format/canonical-json.js';
+import { isRecord } from '#runtime/json.js';
+import { fillEmptyKeys, isEmptyNode } from '#runtime/yaml/yaml-empty-keys.js';
+import { type KnownKeys, type YamlLocation, YamlReader } from '#runtime/yaml/yaml-reader.js';
+import { isTimeZone } from '#runtime/yaml/yaml-values.js';
 import { type EntityUid, entityKey } from '../entity-uid.js';
 import { canonicalEntity, canonicalUser } from '../request/user-name.js';
 import type { PolicyFile, PolicyIssue } from '../validation/issue.js';

@@ -3,7 +3,7 @@
  * with the policies, so that a commit in the policy repository takes effect as one change.
  */
 
-import { YamlReader } from '../../config/yaml-reader.js';
+import { YamlReader } from '#runtime/yaml/yaml-reader.js';
 import type { LocatedReference, Named, SettingsReference } from '../names/references.js';
 import type { PolicyFile, PolicyIssue } from '../validation/issue.js';
 

@@ -1,5 +1,5 @@
 import { array, defaulted, define, object, optional } from 'superstruct';
-import { flag, name } from '../../config/yaml-values.js';
+import { flag, name } from '#runtime/yaml/yaml-values.js';
 import { referencesIn } from '../names/references.js';
 import { canonicalUser } from '../request/user-name.js';
 import type { SettingsFile } from './settings-file.js';

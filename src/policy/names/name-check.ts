@@ -2,7 +2,7 @@
  * The one check of whether a name matches anything. If Halos cannot know all names of a kind, it
  * reports only evident misspellings. See docs/internals/adr/0030-unmatched-names.md.
  */
-import { isSameModel, parseModelName, serverKey, toolKey } from '../../runtime/text/aliases.js';
+import { isSameModel, parseModelName, serverKey, toolKey } from './aliases.js';
 import { NAME_KINDS, type Named, type NameKind, type NameReference } from './references.js';
 import { SimilarNames } from './similar-names.js';
 

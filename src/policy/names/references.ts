@@ -1,5 +1,5 @@
 /** The names that kills, policies and settings refer to, and those that the policy defines. */
-import type { YamlLocation } from '../../config/yaml-reader.js';
+import type { YamlLocation } from '#runtime/yaml/yaml-reader.js';
 
 /** Except for `group`, each is also a kind of kill. */
 export const NAME_KINDS = [

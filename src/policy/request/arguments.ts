@@ -2,9 +2,9 @@
  * The arguments of a tool call. Policies see only what the schema declares in `context.arguments`,
  * so that one schema serves tools with any other parameters.
  */
-import { canonicalJson, type Json, type JsonObject } from '../../audit-format/canonical-json.js';
-import { DEPTH_MAX } from '../../audit-format/format.js';
-import { CodedError } from '../../runtime/failure.js';
+import { canonicalJson, type Json, type JsonObject } from '#audit/format/canonical-json.js';
+import { DEPTH_MAX } from '#audit/format/format.js';
+import { CodedError } from '#runtime/failure.js';
 import type { SchemaType, SchemaTypes } from '../analysis/schema-types.js';
 import { type Misfit, type PolicyRequest, VALUES_MAX } from './request.js';
 import { formOf } from './request-errors.js';

@@ -2,7 +2,7 @@
  * Exposes temporary access grants to policies as `principal.grants`, a set of records with a kind
  * and an item. The server supplies it wherever the schema declares it that way.
  */
-import type { Json, JsonObject } from '../../audit-format/canonical-json.js';
+import type { Json, JsonObject } from '#audit/format/canonical-json.js';
 import type { SchemaType, SchemaTypes } from '../analysis/schema-types.js';
 
 export interface Granted {

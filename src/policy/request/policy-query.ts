@@ -1,4 +1,4 @@
-import type { JsonObject } from '../../audit-format/canonical-json.js';
+import type { JsonObject } from '#audit/format/canonical-json.js';
 import type { ActionFacts } from '../analysis/action-facts.js';
 import { canonicalMembers } from '../analysis/entity-paths.js';
 import { type EntityUid, entityKey } from '../entity-uid.js';

@@ -1,6 +1,6 @@
 /** The attributes and groups of a request's entities, from `halos.yaml` and from the request. */
 import type { EntityJson } from '@cedar-policy/cedar-wasm/nodejs';
-import type { JsonObject } from '../../audit-format/canonical-json.js';
+import type { JsonObject } from '#audit/format/canonical-json.js';
 import { type Reach, reachedFrom } from '../analysis/reachability.js';
 import { marksOfRequest } from '../analysis/scopes.js';
 import { type EntityUid, entitiesIn, entityKey } from '../entity-uid.js';

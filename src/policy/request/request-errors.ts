@@ -4,8 +4,8 @@
  */
 
 import type { SchemaJson } from '@cedar-policy/cedar-wasm/nodejs';
-import type { Json, JsonObject } from '../../audit-format/canonical-json.js';
-import { isRecord } from '../../runtime/json.js';
+import type { Json, JsonObject } from '#audit/format/canonical-json.js';
+import { isRecord } from '#runtime/json.js';
 import {
   ACTION_TYPE,
   BUILT_IN,

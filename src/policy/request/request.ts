@@ -1,6 +1,6 @@
 /** An authorization request, as callers send it and as policies see it. */
-import { canonicalJson, type Json, type JsonObject } from '../../audit-format/canonical-json.js';
-import { CodedError } from '../../runtime/failure.js';
+import { canonicalJson, type Json, type JsonObject } from '#audit/format/canonical-json.js';
+import { CodedError } from '#runtime/failure.js';
 import type { EntityUid } from '../entity-uid.js';
 import { canonicalEntity } from './user-name.js';
 

@@ -1,6 +1,7 @@
 /** The other names under which a policy's files mention a requested model or tool. */
-import { AliasIndex, mostSpecific, toolSplits } from '../../runtime/text/aliases.js';
+
 import type { EntityUid } from '../entity-uid.js';
+import { AliasIndex, mostSpecific, toolSplits } from '../names/aliases.js';
 import type { PolicyRequest } from './request.js';
 import { serverTypeOf } from './resource-groups.js';
 

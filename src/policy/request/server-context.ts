@@ -2,7 +2,7 @@
  * Context values that the server supplies where the schema declares them: the caller and the time.
  * Callers cannot set them.
  */
-import type { Json, JsonObject } from '../../audit-format/canonical-json.js';
+import type { Json, JsonObject } from '#audit/format/canonical-json.js';
 import type { SchemaType, SchemaTypes } from '../analysis/schema-types.js';
 import type { EntityUid } from '../entity-uid.js';
 

@@ -1,6 +1,6 @@
 /** A policy validation issue and its location, for a policy repository's CI and the status page. */
 
-import type { ConfigIssue } from '../../config/issue.js';
+import type { ConfigIssue } from '#runtime/yaml/issue.js';
 
 export const POLICY_ISSUE_CODES = [
   /** A file is missing, empty, unreadable, too large, not UTF-8, or has a name that is not read. */

@@ -4,7 +4,7 @@
  */
 
 import type { MessagePort } from 'node:worker_threads';
-import type { ClaimedLease, Fence, LeaseClaim, LeaseRow } from '../../runtime/leases/lease.js';
+import type { ClaimedLease, Fence, LeaseClaim, LeaseRow } from '#runtime/leases/lease.js';
 import type { ReserveStatus } from '../disk-reserve.js';
 import type {
   ChainedRecord,

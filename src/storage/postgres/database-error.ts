@@ -1,5 +1,5 @@
 /** Maps database errors to the error codes of the storage interface and of migrations. */
-import { CodedError } from '../../runtime/failure.js';
+import { CodedError } from '#runtime/failure.js';
 import { StoreError } from '../store-error.js';
 
 /** Codes in addition to those of `store-error.ts`. Each needs an operator's action. */

@@ -6,7 +6,7 @@
  * and the caller falls back to a locking commit.
  */
 
-import type { Clock } from '../../runtime/time/clock.js';
+import type { Clock } from '#runtime/time/clock.js';
 import { envelopeFormatOf } from '../envelope.js';
 import { flag, integer, type Row } from '../sql.js';
 import type { Changes, Committed, Locked, Position, UnitOfWork } from '../store.js';

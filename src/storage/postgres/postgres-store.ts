@@ -4,9 +4,9 @@
  * and a role with SELECT, INSERT, UPDATE and DELETE.
  */
 
-import type { LeaseRow } from '../../runtime/leases/lease.js';
-import type { Random } from '../../runtime/random.js';
-import type { Clock } from '../../runtime/time/clock.js';
+import type { LeaseRow } from '#runtime/leases/lease.js';
+import type { Random } from '#runtime/random.js';
+import type { Clock } from '#runtime/time/clock.js';
 import type { ChainLinker, EvidenceStore } from '../evidence-store.js';
 import type { Sql } from '../sql.js';
 import type {

@@ -7,8 +7,8 @@
  * committed during it.) The second trip writes and commits.
  */
 import { createHash } from 'node:crypto';
-import type { Fence } from '../../runtime/leases/lease.js';
-import type { Random } from '../../runtime/random.js';
+import type { Fence } from '#runtime/leases/lease.js';
+import type { Random } from '#runtime/random.js';
 import { envelopeFormatOf } from '../envelope.js';
 import { advancePosition, lastOfEachKey } from '../journal-changes.js';
 import type { Row } from '../sql.js';

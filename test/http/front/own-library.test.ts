@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, relative } from 'node:path';
 import t, { type Test } from 'tap';
-import { chooseFront, logFront } from '../../../src/http/front/choose-front.js';
+import { chooseFront, logFront } from '#http/front/choose-front.js';
 import { CapturedLog } from '../../fixtures/http/http-front.js';
 import { containing, matches, throwsWith } from '../../fixtures/match.js';
 import { HaloServer, newInstallation } from '../../fixtures/programs/halo-server.js';

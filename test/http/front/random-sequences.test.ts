@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import t from 'tap';
-import { chooseFront, type FrontKind } from '../../../src/http/front/choose-front.js';
+import { chooseFront, type FrontKind } from '#http/front/choose-front.js';
 import { until } from '../../fixtures/http/http-front.js';
 import { TESTED_FRONT } from '../../fixtures/http/tested-front.js';
 import { WireClient } from '../../fixtures/http/wire-client.js';

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
-import { chooseFront } from '../../../src/http/front/choose-front.js';
+import { chooseFront } from '#http/front/choose-front.js';
 import { hasNginx } from '../../fixtures/http/nginx.js';
 import { TESTED_FRONT } from '../../fixtures/http/tested-front.js';
 import { WireClient } from '../../fixtures/http/wire-client.js';

@@ -4,7 +4,7 @@
  */
 import type { WebSocket } from 'uWebSockets.js';
 import t from 'tap';
-import { UpgradeBatch } from '../../../src/http/front/native/upgrade-batch.js';
+import { UpgradeBatch } from '#http/front/native/upgrade-batch.js';
 
 t.test('a response is upgraded outside its cork, in another connection’s callback', async (t) => {
   const events: string[] = [];

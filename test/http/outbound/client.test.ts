@@ -5,19 +5,16 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import t, { type Test } from 'tap';
-import {
-  OPTIONAL_LOOKUP_MAX_MS,
-  privateAddressRule,
-} from '../../../src/http/outbound/address-rule.js';
+import { OPTIONAL_LOOKUP_MAX_MS, privateAddressRule } from '#http/outbound/address-rule.js';
 import {
   OutboundClient,
   type OutboundOptions,
   type OutboundRequest,
-} from '../../../src/http/outbound/client.js';
-import { fetchWith } from '../../../src/http/outbound/fetch.js';
-import { exceptionsIn, isExempt } from '../../../src/http/outbound/no-proxy.js';
-import { TUNNEL_MAX_MS } from '../../../src/http/outbound/tunnel.js';
-import { type Clock, systemClock } from '../../../src/runtime/time/clock.js';
+} from '#http/outbound/client.js';
+import { fetchWith } from '#http/outbound/fetch.js';
+import { exceptionsIn, isExempt } from '#http/outbound/no-proxy.js';
+import { TUNNEL_MAX_MS } from '#http/outbound/tunnel.js';
+import { type Clock, systemClock } from '#runtime/time/clock.js';
 import { newAuthority } from '../../fixtures/http/certificate.js';
 import { CompanyNetwork, PROXY_KEY } from '../../fixtures/http/company-network.js';
 import { rejectsWith } from '../../fixtures/match.js';

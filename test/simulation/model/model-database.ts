@@ -4,10 +4,10 @@
  * replica's or thread's handle on it.
  */
 
-import type { Random } from '../../../src/runtime/random.js';
-import type { Clock } from '../../../src/runtime/time/clock.js';
-import { FORMAT_NEWEST, type Format } from '../../../src/storage/envelope.js';
-import { LeaseTable } from '../../../src/storage/lease-table.js';
+import type { Random } from '#runtime/random.js';
+import type { Clock } from '#runtime/time/clock.js';
+import { FORMAT_NEWEST, type Format } from '#storage/envelope.js';
+import { LeaseTable } from '#storage/lease-table.js';
 import {
   type Append,
   CATCH_UP_PAGE_MAX,
@@ -23,8 +23,8 @@ import {
   type StoredDocument,
   type StoredRecord,
   type UnitOfWork,
-} from '../../../src/storage/store.js';
-import { StoreError } from '../../../src/storage/store-error.js';
+} from '#storage/store.js';
+import { StoreError } from '#storage/store-error.js';
 import { ModelEvidence } from './model-evidence.js';
 import { ModelTables } from './model-tables.js';
 

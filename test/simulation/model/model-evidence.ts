@@ -1,5 +1,5 @@
 /** The model's outbox and audit log. Appends are deferred, as on PostgreSQL, and atomic. */
-import { isWanted } from '../../../src/audit-format/lookup.js';
+import { isWanted } from '#audit/format/lookup.js';
 import {
   type ChainedRecord,
   type ChainTail,
@@ -10,7 +10,7 @@ import {
   type FoundEvidence,
   type QueuedEvent,
   type StoredHead,
-} from '../../../src/storage/evidence-store.js';
+} from '#storage/evidence-store.js';
 
 const BEFORE_THE_FIRST: StoredHead = { seq: -1, hash: '' };
 

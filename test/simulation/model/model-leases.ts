@@ -1,11 +1,6 @@
 /** The leases of a `ModelDatabase`, for one simulated process's elector. */
-import type {
-  ClaimedLease,
-  Fence,
-  LeaseClaim,
-  LeaseStore,
-} from '../../../src/runtime/leases/lease.js';
-import { STEP_DOWN_PREFIX, stepDownToken } from '../../../src/storage/lease-table.js';
+import type { ClaimedLease, Fence, LeaseClaim, LeaseStore } from '#runtime/leases/lease.js';
+import { STEP_DOWN_PREFIX, stepDownToken } from '#storage/lease-table.js';
 import type { ModelDatabase } from './model-database.js';
 import type { ModelHooks } from './model-store.js';
 

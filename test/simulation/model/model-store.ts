@@ -2,14 +2,14 @@
  * One replica's or thread's handle on a `ModelDatabase`, with hooks through which a simulation
  * delays, fails or loses operations. Without hooks, a catch-up read is synchronous.
  */
-import type { LeaseRow } from '../../../src/runtime/leases/lease.js';
+import type { LeaseRow } from '#runtime/leases/lease.js';
 import type {
   ChainedRecord,
   ChainLinker,
   ChainStatement,
   DrainResult,
   EvidenceStore,
-} from '../../../src/storage/evidence-store.js';
+} from '#storage/evidence-store.js';
 import type {
   CatchUp,
   Changes,
@@ -25,8 +25,8 @@ import type {
   StoredDocument,
   StoredRecord,
   UnitOfWork,
-} from '../../../src/storage/store.js';
-import { StoreError } from '../../../src/storage/store-error.js';
+} from '#storage/store.js';
+import { StoreError } from '#storage/store-error.js';
 import type { ModelDatabase } from './model-database.js';
 
 export type ModelOperation =

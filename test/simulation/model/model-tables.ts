@@ -10,7 +10,7 @@ import {
   type KvChange,
   type KvEntry,
   type StoredDocument,
-} from '../../../src/storage/store.js';
+} from '#storage/store.js';
 
 /** `expiresAtMs` has the same meaning as in `KvEntry`. */
 export interface Counter {

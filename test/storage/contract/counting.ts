@@ -1,6 +1,6 @@
 /** Contract: counters outside a unit of work, which the failed-authentication limiter uses. */
 import t from 'tap';
-import type { Counted, Store } from '../../../src/storage/store.js';
+import type { Counted, Store } from '#storage/store.js';
 import type { ContractBackend } from '../contract.js';
 import { contend, LIFE_MS, outlive, storeTimeMs, View } from './view.js';
 

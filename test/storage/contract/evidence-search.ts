@@ -1,8 +1,8 @@
 /** Contract: searching audit records, with or without an index, matches a full scan. */
 import t from 'tap';
-import type { EvidenceFilter } from '../../../src/audit-format/lookup.js';
-import { seededRandom } from '../../../src/runtime/random.js';
-import { DRAIN_BATCH_MAX, type EvidenceStore } from '../../../src/storage/evidence-store.js';
+import type { EvidenceFilter } from '#audit/format/lookup.js';
+import { seededRandom } from '#runtime/random.js';
+import { DRAIN_BATCH_MAX, type EvidenceStore } from '#storage/evidence-store.js';
 import { contractEvidence } from '../../fixtures/audit/contract-evidence.js';
 import type { ContractBackend } from '../contract.js';
 

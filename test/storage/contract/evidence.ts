@@ -3,14 +3,14 @@
  * that append later (`deferred`), and form one chain regardless of which process appends.
  */
 import t, { type Test } from 'tap';
-import { KIND_CHECKPOINT, KIND_GENESIS } from '../../../src/audit-format/format.js';
+import { KIND_CHECKPOINT, KIND_GENESIS } from '#audit/format/format.js';
+import { ChainVerifier } from '#audit/verifier/chain-verifier.js';
 import {
   type ChainedRecord,
   DRAIN_BATCH_MAX,
   type EvidenceEvent,
-} from '../../../src/storage/evidence-store.js';
-import type { Changes, Store } from '../../../src/storage/store.js';
-import { ChainVerifier } from '../../../src/verify/chain-verifier.js';
+} from '#storage/evidence-store.js';
+import type { Changes, Store } from '#storage/store.js';
 import { happened } from '../../fixtures/audit/contract-evidence.js';
 import { rejectsWith } from '../../fixtures/match.js';
 import { putValue } from '../../fixtures/stored-values.js';

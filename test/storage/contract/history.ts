@@ -1,6 +1,6 @@
 /** Contract: the epoch, changed histories, and closing a store. */
 import t from 'tap';
-import type { Position } from '../../../src/storage/store.js';
+import type { Position } from '#storage/store.js';
 import type { ContractBackend } from '../contract.js';
 import { body, codeOf, unkeyed, View } from './view.js';
 

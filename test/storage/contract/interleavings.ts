@@ -1,13 +1,13 @@
 /** Contract: views converge under any interleaving of commits from several stores. */
 import t from 'tap';
-import { type Random, seededRandom } from '../../../src/runtime/random.js';
+import { type Random, seededRandom } from '#runtime/random.js';
 import {
   type Append,
   documentName,
   newRow,
   type Store,
   type StoredRecord,
-} from '../../../src/storage/store.js';
+} from '#storage/store.js';
 import type { ContractBackend } from '../contract.js';
 import { body, contend, keyed, unkeyed, View } from './view.js';
 

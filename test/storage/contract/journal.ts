@@ -1,6 +1,6 @@
 /** Contract: streams, ids, keys, replay, catch-up and paging. */
 import t from 'tap';
-import { CATCH_UP_PAGE_MAX, type StoredRecord } from '../../../src/storage/store.js';
+import { CATCH_UP_PAGE_MAX, type StoredRecord } from '#storage/store.js';
 import type { ContractBackend } from '../contract.js';
 import { body, keyed, storeTimeMs, unkeyed, View } from './view.js';
 

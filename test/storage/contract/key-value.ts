@@ -1,6 +1,6 @@
 /** Contract: values with an expiry, which units of work put, add, raise and delete. */
 import t from 'tap';
-import type { Store } from '../../../src/storage/store.js';
+import type { Store } from '#storage/store.js';
 import { addValue, deleteValue, putValue, raiseValue } from '../../fixtures/stored-values.js';
 import type { ContractBackend } from '../contract.js';
 import { BRIEF_MS, codeOf, contend, LIFE_MS, outlive, pass, storeTimeMs, View } from './view.js';

@@ -1,8 +1,8 @@
 /** Contract: leases, and units of work that are fenced by a term. */
 import t from 'tap';
-import type { ClaimedLease, Fence, LeaseStore } from '../../../src/runtime/leases/lease.js';
-import { seededRandom } from '../../../src/runtime/random.js';
-import { STEP_DOWN_PREFIX } from '../../../src/storage/lease-table.js';
+import type { ClaimedLease, Fence, LeaseStore } from '#runtime/leases/lease.js';
+import { seededRandom } from '#runtime/random.js';
+import { STEP_DOWN_PREFIX } from '#storage/lease-table.js';
 import { matches } from '../../fixtures/match.js';
 import { putValue } from '../../fixtures/stored-values.js';
 import type { ContractBackend } from '../contract.js';

@@ -1,6 +1,6 @@
 /** Contract: documents, counters, last-seen times and sweeping. */
 import t from 'tap';
-import type { DocumentChange, Store } from '../../../src/storage/store.js';
+import type { DocumentChange, Store } from '#storage/store.js';
 import { matches } from '../../fixtures/match.js';
 import type { ContractBackend } from '../contract.js';
 import { contend, LIFE_MS, outlive, storeTimeMs, View } from './view.js';

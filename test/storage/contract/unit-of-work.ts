@@ -1,7 +1,7 @@
 /** Contract: a unit of work locks, catches up, decides, and writes all or nothing. */
 import t from 'tap';
-import { FORMAT_NEWEST, FORMAT_OLDEST } from '../../../src/storage/envelope.js';
-import { COMMIT_ATTEMPTS_MAX, documentName } from '../../../src/storage/store.js';
+import { FORMAT_NEWEST, FORMAT_OLDEST } from '#storage/envelope.js';
+import { COMMIT_ATTEMPTS_MAX, documentName } from '#storage/store.js';
 import { rejectsWith } from '../../fixtures/match.js';
 import { putValue } from '../../fixtures/stored-values.js';
 import type { ContractBackend } from '../contract.js';

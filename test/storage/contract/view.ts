@@ -8,7 +8,7 @@ import type {
   Store,
   StoredRecord,
   UnitOfWork,
-} from '../../../src/storage/store.js';
+} from '#storage/store.js';
 import type { ContractStore } from '../contract.js';
 
 /** How far the storage clock may fall behind real time before `pass` fails the test. */

@@ -4,7 +4,7 @@ import type * as uWebSockets from 'uWebSockets.js';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { programFile } from '../../../runtime/program-file.js';
+import { programFile } from '#runtime/program-file.js';
 import { raiseHeadLimit } from '../../request/head-limit.js';
 
 const FUNCTIONS = ['App', 'us_socket_local_port', 'us_listen_socket_close'] as const;

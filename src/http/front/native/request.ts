@@ -1,7 +1,7 @@
 /** A request of uWebSockets.js. Using its response after the end throws, or ends the process. */
 
 import type { HttpResponse, HttpRequest as LibraryRequest } from 'uWebSockets.js';
-import { systemClock } from '../../../runtime/time/clock.js';
+import { systemClock } from '#runtime/time/clock.js';
 import type { CompleteResponse, ResponseHead } from '../../response/response.js';
 import { BaseRequest, NO_ADDRESS, type StreamWriter } from '../base-request.js';
 import type { HttpServerHost } from '../http-server.js';

@@ -1,7 +1,7 @@
 /** The native front end, on uWebSockets.js. */
 
 import type { TemplatedApp, us_listen_socket } from 'uWebSockets.js';
-import { systemClock } from '../../../runtime/time/clock.js';
+import { systemClock } from '#runtime/time/clock.js';
 import type { HttpServer, HttpServerHost, RequestHandler, WebSocketRoute } from '../http-server.js';
 import type { NativeLibrary } from './library.js';
 import { NativeRequest } from './request.js';

@@ -5,7 +5,7 @@
  */
 import type { HttpResponse, TemplatedApp, us_listen_socket } from 'uWebSockets.js';
 import { connect, type Socket } from 'node:net';
-import type { Clock } from '../../../runtime/time/clock.js';
+import type { Clock } from '#runtime/time/clock.js';
 import type { NativeLibrary } from './library.js';
 
 const LOOPBACK = '127.0.0.1';

@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 
 import ipaddr = require('ipaddr.js');
 
-import { IncomingMessage, ServerResponse } from '../../../runtime/node-http.js';
+import { IncomingMessage, ServerResponse } from '#runtime/node-http.js';
 import { type BaseRequest, NO_ADDRESS } from '../base-request.js';
 import { holdInput } from './upgrade-offer.js';
 

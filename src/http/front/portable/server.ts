@@ -3,7 +3,7 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { type AddressInfo, Server as NetServer, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { createServer } from '../../../runtime/node-http.js';
+import { createServer } from '#runtime/node-http.js';
 import { headBytesMax } from '../../request/head-limit.js';
 import { type ConnectionTimeouts, ConnectionWatch } from '../connection-watch.js';
 import type { HttpServer, HttpServerHost, RequestHandler, WebSocketRoute } from '../http-server.js';

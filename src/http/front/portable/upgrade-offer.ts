@@ -9,7 +9,7 @@
  */
 
 import type { Socket } from 'node:net';
-import { IncomingMessage } from '../../../runtime/node-http.js';
+import { IncomingMessage } from '#runtime/node-http.js';
 
 export class OfferingMessage extends IncomingMessage {
   declare private isOffered: boolean;

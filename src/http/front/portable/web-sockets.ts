@@ -3,7 +3,7 @@
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { type WebSocket, WebSocketServer } from 'ws';
-import { repeat, systemClock, type Timer } from '../../../runtime/time/clock.js';
+import { repeat, systemClock, type Timer } from '#runtime/time/clock.js';
 import type {
   HttpServerHost,
   UpgradeRequest,

@@ -3,7 +3,7 @@
  * line. Lines have no checksum, because each record carries its hash and a signature.
  */
 import { join } from 'node:path';
-import { SEGMENT_NAME_PATTERN } from '../../../audit-format/format.js';
+import { SEGMENT_NAME_PATTERN } from '#audit/format/format.js';
 import type { FileSystem } from '../directory/file-system.js';
 import { damaged } from '../log/line-format.js';
 

@@ -5,8 +5,8 @@
  * removed, and repaired from the remaining commit logs when storage opens.
  */
 
-import { parseObject } from '../../../runtime/json.js';
-import type { Log } from '../../../runtime/log/log.js';
+import { parseObject } from '#runtime/json.js';
+import type { Log } from '#runtime/log/log.js';
 import type { ChainedRecord, ChainTail, StoredHead } from '../../evidence-store.js';
 import { SEGMENT_BYTES_MAX, SEGMENT_RECORDS_MAX, tailAfter } from '../../evidence-store.js';
 import { StoreError } from '../../store-error.js';

@@ -1,6 +1,6 @@
 import { mkdir, readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { parseObject } from '../../../runtime/json.js';
+import { parseObject } from '#runtime/json.js';
 import {
   type PublishedCheckpoint,
   type PublishedCheckpoints,

@@ -4,7 +4,7 @@
  */
 import { threadId } from 'node:worker_threads';
 import { crc32 } from 'node:zlib';
-import { RECORD_BYTES_MAX } from '../../../audit-format/format.js';
+import { RECORD_BYTES_MAX } from '#audit/format/format.js';
 import type { ChainedRecord } from '../../evidence-store.js';
 import type { SerialReader } from '../client/serial-reader.js';
 import { type FileSystem, writeAll } from '../directory/file-system.js';

@@ -4,7 +4,7 @@
  * record is authoritative.
  */
 import { crc32 } from 'node:zlib';
-import { indexNumber, type Marks, marksOf } from '../../../audit-format/lookup.js';
+import { indexNumber, type Marks, marksOf } from '#audit/format/lookup.js';
 
 /** Words per record, 24 bytes in all: line end, time, ref and three marks (search keys). */
 const ROW = 6;

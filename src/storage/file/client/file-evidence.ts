@@ -3,9 +3,9 @@
  * is ever pending, because each commit appends its own audit records. Reads are indexed and done in
  * short steps, so that they do not hold up the thread's actors.
  */
-import { REF_PATTERN } from '../../../audit-format/format.js';
-import { isWanted, type Marks, marksWanted } from '../../../audit-format/lookup.js';
-import type { Clock } from '../../../runtime/time/clock.js';
+import { REF_PATTERN } from '#audit/format/format.js';
+import { isWanted, type Marks, marksWanted } from '#audit/format/lookup.js';
+import type { Clock } from '#runtime/time/clock.js';
 import {
   type ChainedRecord,
   type ChainRemoval,

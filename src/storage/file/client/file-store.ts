@@ -3,8 +3,8 @@
  * journal files directly, and checks shared memory to see whether anything is new.
  */
 
-import type { LeaseRow } from '../../../runtime/leases/lease.js';
-import type { Clock } from '../../../runtime/time/clock.js';
+import type { LeaseRow } from '#runtime/leases/lease.js';
+import type { Clock } from '#runtime/time/clock.js';
 import type { DiskReserve } from '../../disk-reserve.js';
 import type { EvidenceStore } from '../../evidence-store.js';
 import { advancePosition } from '../../journal-changes.js';

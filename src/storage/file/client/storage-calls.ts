@@ -3,8 +3,8 @@
  * port closes because either thread died, all pending calls reject.
  */
 import type { MessagePort } from 'node:worker_threads';
-import { CodedError } from '../../../runtime/failure.js';
-import type { Clock } from '../../../runtime/time/clock.js';
+import { CodedError } from '#runtime/failure.js';
+import type { Clock } from '#runtime/time/clock.js';
 import { STORE_CODES, StoreError } from '../../store-error.js';
 import type { Answer, Calls, CallType, Request } from '../protocol.js';
 

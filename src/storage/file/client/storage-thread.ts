@@ -10,10 +10,10 @@
  *     await thread.close();                             // after every FileStore was closed
  */
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
-import type { LeaseStore } from '../../../runtime/leases/lease.js';
-import { type Log, type LogFields, silentLog } from '../../../runtime/log/log.js';
-import { programFile } from '../../../runtime/program-file.js';
-import { systemClock } from '../../../runtime/time/clock.js';
+import type { LeaseStore } from '#runtime/leases/lease.js';
+import { type Log, type LogFields, silentLog } from '#runtime/log/log.js';
+import { programFile } from '#runtime/program-file.js';
+import { systemClock } from '#runtime/time/clock.js';
 import type { DiskReserve } from '../../disk-reserve.js';
 import { type StoreCode, StoreError } from '../../store-error.js';
 import type { FileStoreConnection } from '../protocol.js';

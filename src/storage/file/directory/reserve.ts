@@ -7,9 +7,9 @@
  * them. Storage rejects ordinary writes until the reserve has been repaid.
  */
 import { join } from 'node:path';
-import { isDiskFull } from '../../../runtime/disk-full.js';
-import type { Log } from '../../../runtime/log/log.js';
-import type { Random } from '../../../runtime/random.js';
+import { isDiskFull } from '#runtime/disk-full.js';
+import type { Log } from '#runtime/log/log.js';
+import type { Random } from '#runtime/random.js';
 import type { ReserveStatus } from '../../disk-reserve.js';
 import { type FileSystem, writeAll } from './file-system.js';
 import { guardedFileSystem } from './guarded-file-system.js';

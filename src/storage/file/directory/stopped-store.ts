@@ -3,9 +3,9 @@
  * but changes nothing: repairs are skipped, and partial writes are reported. Memory use is
  * constant, regardless of data size.
  */
-import { CodedError } from '../../../runtime/failure.js';
-import { type Log, silentLog } from '../../../runtime/log/log.js';
-import { type Random, systemRandom } from '../../../runtime/random.js';
+import { CodedError } from '#runtime/failure.js';
+import { type Log, silentLog } from '#runtime/log/log.js';
+import { type Random, systemRandom } from '#runtime/random.js';
 import type { CopySource, CopyStep } from '../../copied-rows.js';
 import type { ChainedRecord, ChainTail } from '../../evidence-store.js';
 import { StoreError } from '../../store-error.js';

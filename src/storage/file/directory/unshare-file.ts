@@ -4,7 +4,7 @@
  * write to one log.
  */
 import { dirname } from 'node:path';
-import type { Log } from '../../../runtime/log/log.js';
+import type { Log } from '#runtime/log/log.js';
 import { type FileSystem, writeAll } from './file-system.js';
 import { temporaryPath } from './layout.js';
 

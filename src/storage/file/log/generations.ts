@@ -3,7 +3,7 @@
  * everything before it is written in the background, one at a time. The files it replaces are then
  * removed, unless they are still being read.
  */
-import type { Clock } from '../../../runtime/time/clock.js';
+import type { Clock } from '#runtime/time/clock.js';
 import type { StoredRecord } from '../../store.js';
 import type { SupersededRecords } from '../../superseded.js';
 import { type JournalSource, readLiveJournal } from '../client/journal-reader.js';

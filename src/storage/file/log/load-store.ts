@@ -1,8 +1,8 @@
 /**
  * Loads a data directory: the newest snapshot, then the logs after it, verifying every checksum.
  */
-import type { Log } from '../../../runtime/log/log.js';
-import type { Random } from '../../../runtime/random.js';
+import type { Log } from '#runtime/log/log.js';
+import type { Random } from '#runtime/random.js';
 import { FORMAT_NEWEST, FORMAT_OLDEST } from '../../envelope.js';
 import { StoreError } from '../../store-error.js';
 import { ChainLoad, type LoadedChain } from '../chain/chain-segments.js';

@@ -10,7 +10,7 @@
  * A crash at any point leaves the previous snapshot and all logs intact: the file is renamed once
  * it is durable, and only then are older files removed.
  */
-import type { Clock } from '../../../runtime/time/clock.js';
+import type { Clock } from '#runtime/time/clock.js';
 import type { ChainTail } from '../../evidence-store.js';
 import type { StoredRecord } from '../../store.js';
 import { StoreError } from '../../store-error.js';

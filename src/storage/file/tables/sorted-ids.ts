@@ -1,4 +1,4 @@
-import { countWhile } from '../../../runtime/collections/key-index.js';
+import { countWhile } from '#runtime/collections/key-index.js';
 
 /** The sorted IDs of one document kind, maintained so that a page needs no full sort. */
 export class SortedIds {

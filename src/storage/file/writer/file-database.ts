@@ -8,7 +8,7 @@
  */
 import { getHeapStatistics } from 'node:v8';
 import { resourceLimits } from 'node:worker_threads';
-import type { CodedError } from '../../../runtime/failure.js';
+import type { CodedError } from '#runtime/failure.js';
 import type { DirectLinker } from '../../chain-linker.js';
 import { FORMAT_NEWEST } from '../../envelope.js';
 import type { StoredHead } from '../../evidence-store.js';

@@ -2,7 +2,7 @@
  * Leases for the file backend, which has a single process. They live in the storage thread's
  * memory, end with it, and never belong to another process.
  */
-import type { LeaseStore } from '../../../runtime/leases/lease.js';
+import type { LeaseStore } from '#runtime/leases/lease.js';
 import type { StorageCalls } from '../client/storage-calls.js';
 
 export function fileLeases(calls: StorageCalls): LeaseStore {

@@ -1,6 +1,6 @@
 /** One client of the storage thread: handles its requests in order and responds to each call. */
-import { CodedError } from '../../../runtime/failure.js';
-import type { ClaimedLease, LeaseClaim } from '../../../runtime/leases/lease.js';
+import { CodedError } from '#runtime/failure.js';
+import type { ClaimedLease, LeaseClaim } from '#runtime/leases/lease.js';
 import { STEP_DOWN_PREFIX, stepDownToken } from '../../lease-table.js';
 import { type DocumentKey, documentName, type KvEntry, type StoredDocument } from '../../store.js';
 import { StoreError } from '../../store-error.js';

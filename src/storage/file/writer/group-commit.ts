@@ -4,11 +4,11 @@
  * is not durable.
  */
 
-import { DISK_FULL, isDiskFull } from '../../../runtime/disk-full.js';
-import { CodedError } from '../../../runtime/failure.js';
-import type { Log } from '../../../runtime/log/log.js';
-import type { Random } from '../../../runtime/random.js';
-import type { Clock, Timer } from '../../../runtime/time/clock.js';
+import { DISK_FULL, isDiskFull } from '#runtime/disk-full.js';
+import { CodedError } from '#runtime/failure.js';
+import type { Log } from '#runtime/log/log.js';
+import type { Random } from '#runtime/random.js';
+import type { Clock, Timer } from '#runtime/time/clock.js';
 import type { ChainedRecord, ChainTail } from '../../evidence-store.js';
 import { tailAfter } from '../../evidence-store.js';
 import type { Append, StoredRecord } from '../../store.js';

@@ -1,12 +1,12 @@
 /** Entry point of the storage thread: opens the directory, then serves one session per port. */
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
-import { DEFAULT_MASKING } from '../../../audit-format/default-masking.js';
-import { parseKeyring } from '../../../audit-format/keyring.js';
-import { MASKING_LABEL, prepareMasking } from '../../../audit-format/masking.js';
-import { isDiskFull } from '../../../runtime/disk-full.js';
-import type { Log, LogFields } from '../../../runtime/log/log.js';
-import { systemRandom } from '../../../runtime/random.js';
-import { systemClock } from '../../../runtime/time/clock.js';
+import { parseKeyring } from '#audit/format/keyring.js';
+import { DEFAULT_MASKING } from '#audit/masking/default-masking.js';
+import { MASKING_LABEL, prepareMasking } from '#audit/masking/masking.js';
+import { isDiskFull } from '#runtime/disk-full.js';
+import type { Log, LogFields } from '#runtime/log/log.js';
+import { systemRandom } from '#runtime/random.js';
+import { systemClock } from '#runtime/time/clock.js';
 import { type DirectLinker, directLinker } from '../../chain-linker.js';
 import { StoreError } from '../../store-error.js';
 import type { FromWorker, StorageThreadData, ToWorker } from '../client/storage-thread.js';

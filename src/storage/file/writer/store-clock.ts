@@ -2,7 +2,7 @@
  * The storage clock. It follows the system clock but ignores small backward steps, even across
  * restarts, so that they cannot revive expired data.
  */
-import type { Clock } from '../../../runtime/time/clock.js';
+import type { Clock } from '#runtime/time/clock.js';
 import type { HeadsWriter } from '../heads.js';
 
 /**

@@ -3,7 +3,7 @@
  * and then writes. States: waiting → held → writing → gone. A timeout or a client disconnect ends
  * one that is waiting or held, but not one that is writing.
  */
-import type { Clock, Timer } from '../../../runtime/time/clock.js';
+import type { Clock, Timer } from '#runtime/time/clock.js';
 import { documentName } from '../../store.js';
 import { StoreError } from '../../store-error.js';
 import type { LockRequestBody } from '../protocol.js';

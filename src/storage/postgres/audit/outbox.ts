@@ -11,14 +11,14 @@
  * insert itself rejects the first write after a restore (`isOutboxLoss`), because the epoch is
  * replaced only once the restore is detected.
  */
-import type { Random } from '../../../runtime/random.js';
+import type { Random } from '#runtime/random.js';
 import type { EvidenceEvent } from '../../evidence-store.js';
 import { StoreError } from '../../store-error.js';
 import type { Statement, Write } from '../connection/pool.js';
 import { serverError } from '../database-error.js';
 import { lines, linesOf } from '../lines.js';
 
-/** An event's position, which its MAC covers: see `src/audit-format/event.ts`. */
+/** An event's position, which its MAC covers: see `src/audit/format/event.ts`. */
 export interface OutboxPosition {
   readonly writer: string;
   /** Starts at 1. */

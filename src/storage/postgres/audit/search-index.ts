@@ -1,16 +1,10 @@
 /**
- * Searches audit records by content (`audit-format/lookup.ts`). An index of marks (search keys)
+ * Searches audit records by content (`audit/format/lookup.ts`). An index of marks (search keys)
  * over blocks of a thousand records narrows the search. It is written separately, so it does not
  * slow appends; the database scans records that are not indexed yet.
  */
-import {
-  indexNumber,
-  isWanted,
-  type Marks,
-  marksOf,
-  marksWanted,
-} from '../../../audit-format/lookup.js';
-import { timeText } from '../../../runtime/time/instant.js';
+import { indexNumber, isWanted, type Marks, marksOf, marksWanted } from '#audit/format/lookup.js';
+import { timeText } from '#runtime/time/instant.js';
 import {
   type ChainedRecord,
   type EvidencePage,

@@ -12,7 +12,7 @@ import { isIP } from 'node:net';
 import ipaddr = require('ipaddr.js');
 
 import type pg from 'pg';
-import { decodeText } from '../../../runtime/text/decode-text.js';
+import { decodeText } from '#runtime/text/decode-text.js';
 import { DatabaseError } from '../database-error.js';
 import { type RenewableConfig, renewableConfig } from './renewed-config.js';
 import { systemRoots } from './system-roots.js';

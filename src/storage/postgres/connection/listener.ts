@@ -8,11 +8,11 @@
  * replaced within ten seconds.
  */
 import type pg from 'pg';
-import { describe } from '../../../runtime/failure.js';
-import { Lifetime } from '../../../runtime/lifetime.js';
-import type { Log } from '../../../runtime/log/log.js';
-import type { Random } from '../../../runtime/random.js';
-import { type Clock, delay } from '../../../runtime/time/clock.js';
+import { describe } from '#runtime/failure.js';
+import { Lifetime } from '#runtime/lifetime.js';
+import type { Log } from '#runtime/log/log.js';
+import type { Random } from '#runtime/random.js';
+import { type Clock, delay } from '#runtime/time/clock.js';
 import { LEASES_HINT } from '../../store.js';
 import { toStoreError } from '../database-error.js';
 import { CurrentServer, serverMovedError } from './current-server.js';

@@ -6,7 +6,7 @@
  * Each connection serves several pings, because opening one costs the server 13 to 17 ms of CPU:
  * with one per ping, two replicas used a fifteenth of a core.
  */
-import type { Clock } from '../../../runtime/time/clock.js';
+import type { Clock } from '#runtime/time/clock.js';
 import { DATABASE_FORMAT_NEWEST } from '../../envelope.js';
 import type { Row } from '../../sql.js';
 import { StoreError } from '../../store-error.js';

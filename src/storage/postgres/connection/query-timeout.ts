@@ -3,7 +3,7 @@
  * half-open connection reports no error for minutes; here it is destroyed, which fails all of its
  * queries.
  */
-import type { Clock, Timer } from '../../../runtime/time/clock.js';
+import type { Clock, Timer } from '#runtime/time/clock.js';
 
 export interface InFlight {
   /** Both times are monotonic. */

@@ -5,8 +5,8 @@
 import { readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
 import type pg from 'pg';
-import { decodeText } from '../../../runtime/text/decode-text.js';
-import { secretLines } from '../../../runtime/text/secret-lines.js';
+import { decodeText } from '#runtime/text/decode-text.js';
+import { secretLines } from '#runtime/text/secret-lines.js';
 
 type Credentials = Pick<pg.ClientConfig, 'user' | 'password' | 'ssl'>;
 

@@ -1,6 +1,6 @@
 /** How an import treats each table, and its multi-row inserts. */
 import type pg from 'pg';
-import type { Random } from '../../../runtime/random.js';
+import type { Random } from '#runtime/random.js';
 import type { CopiedRow, CopiedTable, CopiedValue } from '../../copied-rows.js';
 import { StoreError } from '../../store-error.js';
 

@@ -4,9 +4,9 @@
  */
 
 import type pg from 'pg';
-import { CodedError } from '../../../runtime/failure.js';
-import { type Random, systemRandom } from '../../../runtime/random.js';
-import { systemClock } from '../../../runtime/time/clock.js';
+import { CodedError } from '#runtime/failure.js';
+import { type Random, systemRandom } from '#runtime/random.js';
+import { systemClock } from '#runtime/time/clock.js';
 import {
   COPIED_TABLES,
   type CopiedRow,

@@ -4,9 +4,9 @@
  */
 
 import type pg from 'pg';
-import type { Random } from '../../../runtime/random.js';
-import { backoffMs } from '../../../runtime/time/backoff.js';
-import type { Clock } from '../../../runtime/time/clock.js';
+import type { Random } from '#runtime/random.js';
+import { backoffMs } from '#runtime/time/backoff.js';
+import type { Clock } from '#runtime/time/clock.js';
 import type { Row } from '../../sql.js';
 import { CATCH_UP_PAGE_MAX, type DocumentKey, type Position } from '../../store.js';
 import { StoreError } from '../../store-error.js';

@@ -1,7 +1,7 @@
 /** Removes obsolete records from a stream while replicas run: see `superseded.ts`. */
 import type pg from 'pg';
-import { delay, systemClock } from '../../../runtime/time/clock.js';
-import { keepProcessAlive } from '../../../runtime/time/keep-alive.js';
+import { delay, systemClock } from '#runtime/time/clock.js';
+import { keepProcessAlive } from '#runtime/time/keep-alive.js';
 import type { SupersededRecords } from '../../superseded.js';
 import { connected, type MigrationOptions } from '../migration/migrate.js';
 

@@ -2,7 +2,7 @@
  * Lets an operator start a new epoch after a restore. Replicas that are running during a restore do
  * this themselves, but those that start later cannot detect it.
  */
-import type { Random } from '../../../runtime/random.js';
+import type { Random } from '#runtime/random.js';
 import { DatabaseError } from '../database-error.js';
 import { connected, type MigrationOptions, plan } from '../migration/migrate.js';
 import { mintEpoch } from '../tables/store-row.js';

@@ -4,7 +4,7 @@
  * applies each migration and the others find it done. For usage, see `docs/operations/upgrade.md`.
  */
 import type pg from 'pg';
-import { CodedError } from '../../../runtime/failure.js';
+import { CodedError } from '#runtime/failure.js';
 import { DATABASE_FORMAT_NEWEST } from '../../envelope.js';
 import { clientConfig, type DatabaseAccess, SET_FOR_NETWORK } from '../connection/client-config.js';
 import { GuardedClient } from '../connection/guarded-client.js';

@@ -1,7 +1,7 @@
 /** This release's migration files: `migrations/NNNN_name.sql`, numbered 1..n without gaps. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { programFile } from '../../../runtime/program-file.js';
+import { programFile } from '#runtime/program-file.js';
 import { DatabaseError } from '../database-error.js';
 
 /** A file in `migrations/`. It is never edited after its release. */

@@ -5,7 +5,7 @@
  */
 import type { Socket } from 'node:net';
 import type pg from 'pg';
-import { systemClock, type Timer } from '../../../runtime/time/clock.js';
+import { systemClock, type Timer } from '#runtime/time/clock.js';
 import { GuardedClient } from '../connection/guarded-client.js';
 import { serverError } from '../database-error.js';
 

@@ -14,9 +14,9 @@ import type {
   LeaseClaim,
   LeaseRow,
   LeaseStore,
-} from '../../../runtime/leases/lease.js';
-import type { Random } from '../../../runtime/random.js';
-import type { Clock } from '../../../runtime/time/clock.js';
+} from '#runtime/leases/lease.js';
+import type { Random } from '#runtime/random.js';
+import type { Clock } from '#runtime/time/clock.js';
 import { STEP_DOWN_PREFIX } from '../../lease-table.js';
 import { flag, integer, integerOrNull, type Row, text } from '../../sql.js';
 import { StoreError } from '../../store-error.js';

@@ -1,5 +1,5 @@
 /** The single row that identifies the storage, and the sweep of expired rows. */
-import type { Random } from '../../../runtime/random.js';
+import type { Random } from '#runtime/random.js';
 import { flag, integer, text } from '../../sql.js';
 import { StoreError } from '../../store-error.js';
 import type { Connections, Statement } from '../connection/pool.js';

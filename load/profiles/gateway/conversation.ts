@@ -1,0 +1,131 @@
+/**
+ * A coding agent's traffic through `halo up`, with everything that `halo init` turns on, compared
+ * with a bare proxy and LiteLLM: CPU time per call under load, and the first byte of a single call.
+ */
+import { setTimeout as wait } from 'node:timers/promises';
+import { type ConversationShape, conversations, requestTails } from '../../data/conversation.js';
+import { type Calls, sendCalls } from '../../generators/model-calls.js';
+import type { LoadOptions } from '../../harness/options.js';
+import {
+  cpuRatio,
+  type Measurable,
+  type Measured,
+  measureTurns,
+  preparationMs,
+} from '../../harness/rounds.js';
+import type { RunContext } from '../../harness/run-context.js';
+import { type LoadReport, mandatoryVerdicts, reportOf, verdict } from '../../report/report.js';
+import { startBaseline } from '../../servers/gateway-servers.js';
+import { type RunningSetup, startNewSetup } from '../../servers/new-setup.js';
+import type { ServerProcess } from '../../servers/server-process.js';
+
+/** Code that runs once per call is optimized only after some thousand calls. */
+const WARM_UP_MS = 40_000;
+const RECORDED_WITHIN_MS = 15_000;
+const PATH = '/v1/messages?beta=true';
+const KINDS: Record<Kind, ConversationShape & { connections?: number }> = {
+  text: { messages: 161, screenshots: 0 },
+  images: { messages: 161, screenshots: 8 },
+  alone: { messages: 161, screenshots: 0, connections: 1 },
+  short: { messages: 11, screenshots: 0, connections: 1 },
+};
+
+type Kind = 'text' | 'images' | 'alone' | 'short';
+
+interface Target extends Measurable {
+  readonly calls: Calls;
+}
+
+function targetOf(setup: RunningSetup, server: ServerProcess, kind: Kind): Target {
+  const { agentTokens } = setup;
+  const { connections = agentTokens.length, ...shape } = KINDS[kind];
+  const tails = requestTails(shape);
+  const engineers = agentTokens.map(() => conversations(tails));
+  const request: Calls['request'] = (connection) => {
+    const { headers, body } = (engineers[connection] ?? conversations(tails)).next().value;
+    const authorization = `Bearer ${agentTokens[connection]}`;
+    return { method: 'POST', path: PATH, headers: { ...headers, authorization }, body };
+  };
+  const url = server === setup.server ? setup.gatewayUrl : server.url;
+  const calls = { url, connections, request, expected: 'message_stop', untilFirstByte: true };
+  return { name: `${server.name} ${kind}`, servers: [server], calls };
+}
+
+function factsOf(measured: readonly Measured[]) {
+  const of = (name: string) => measured.find((one) => one.name === name) as Measured;
+  const cpu = (one: string, other: string, kind: string): number =>
+    cpuRatio(of(`${one} ${kind}`), of(`${other} ${kind}`));
+  const firstByteMs = of('halo-up alone').p50Ms;
+  const hasLitellm = measured.some(({ name }) => name.startsWith('litellm'));
+  return {
+    cpuMs: of('halo-up text').serverCpuUs / 1000,
+    ofBare: cpu('halo-up', 'bare-proxy', 'text'),
+    imagesOfBare: cpu('halo-up', 'bare-proxy', 'images'),
+    firstByteMs,
+    bareFirstByteMs: of('bare-proxy alone').p50Ms,
+    ...(hasLitellm && {
+      litellmCpu: cpu('litellm', 'halo-up', 'text'),
+      litellmImagesCpu: cpu('litellm', 'halo-up', 'images'),
+      litellmFirstByte: of('litellm alone').p50Ms / firstByteMs,
+    }),
+  };
+}
+
+export async function runConversation(
+  options: LoadOptions,
+  context: RunContext,
+): Promise<LoadReport> {
+  const provider = await startBaseline(context, 'model-provider');
+  const setup = await startNewSetup(options, context, provider.url);
+  const upstream = ['--provider', provider.url];
+  const bare = await startBaseline(context, 'bare-proxy', ...upstream);
+  const baselines = [bare];
+  const program = process.env['LITELLM_PROGRAM'];
+  if (program) {
+    baselines.push(await startBaseline(context, 'litellm', '--program', program, ...upstream));
+  }
+  const targets = (['text', 'images', 'alone'] as const).flatMap((kind) =>
+    [setup.server, ...baselines].map((server) => targetOf(setup, server, kind)),
+  );
+  let answered = 0;
+  const send = async ({ servers, calls }: Target, durationMs: number) => {
+    // Streams of half a second would leave one connection too few first bytes for a median.
+    await fetch(`${provider.url}/hurried/${calls.connections === 1}`, { method: 'PUT' });
+    const result = await sendCalls(calls, durationMs);
+    if (servers[0] === setup.server) answered += result.answered;
+    return result;
+  };
+  context.progress('warming up the proxies that compile their code');
+  for (const server of [setup.server, bare]) {
+    await send(
+      targetOf(setup, server, 'short'),
+      preparationMs(WARM_UP_MS, options.durationSeconds * 3),
+    );
+  }
+  const measured = await measureTurns(targets, send, {
+    roundMs: (options.durationSeconds * 1000) / options.rounds,
+    rounds: options.rounds,
+    databaseCpuMs: () => 0,
+    progress: context.progress,
+  });
+  const untilMs = performance.now() + RECORDED_WITHIN_MS;
+  while ((await setup.recordedCalls()) !== answered && performance.now() < untilMs) await wait(100);
+  const miscounted = Math.abs((await setup.recordedCalls()) - answered);
+  const facts = factsOf(measured);
+  const { litellmCpu, litellmFirstByte } = facts;
+  return reportOf(options, context, undefined, {
+    measured,
+    facts,
+    verdicts: [
+      ...mandatoryVerdicts(measured),
+      verdict('miscounted calls', miscounted, ['at most', 0, ''], true),
+      verdict('CPU / bare proxy', facts.ofBare, ['at most', 2, ' ×']),
+      ...(litellmCpu === undefined || litellmFirstByte === undefined
+        ? []
+        : [
+            verdict('LiteLLM CPU / Halos', litellmCpu, ['at least', 6, ' ×']),
+            verdict('LiteLLM first byte / Halos', litellmFirstByte, ['at least', 7, ' ×']),
+          ]),
+    ],
+  });
+}

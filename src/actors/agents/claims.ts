@@ -1,0 +1,128 @@
+/** The claims of Halos access tokens (RFC 9068), and what they mean to gateways and policies. */
+import type { Caller } from '#client/admissions/admission-types.js';
+import type { KillTarget } from '#client/kill-list/frames.js';
+import type { AgentContext } from '#policy/request/agent-context.js';
+
+/** The audience of a token that only proves an agent's identity in a delegation. */
+export const ACTOR_AUDIENCE = 'halo:actor';
+export const TTL_DEFAULT_MS = 15 * 60_000;
+export const TTL_MAX_MS = 12 * 3_600_000;
+export const CHAIN_LINKS_MAX = 8;
+export const TOKEN_BYTES_MAX = 6 * 1024;
+
+/** The workload, device or session that obtained the first token of a chain. */
+export interface Root {
+  readonly type: 'workload' | 'device' | 'session';
+  readonly id: string;
+  /** The user's `generation` and `signedOut` counters at issuance; 0 for a workload. */
+  readonly generation: number;
+  readonly signedOut: number;
+  /** Part of the thumbprint of a workload's holder key. It identifies one replica across tokens. */
+  readonly holder?: string;
+}
+
+/** The token that proved a sub-agent's identity. */
+export interface ActorProof {
+  readonly jti: string;
+  readonly root: Root;
+  /** The user whom that token acts for, so that a gateway can match kills without a server. */
+  readonly user?: string;
+  /** Set only by older releases, if the proof was derived from another token. See `standing.ts`. */
+  readonly via?: readonly string[];
+}
+
+/** One token of a chain. A link after the first that has no `actor` only narrows its parent. */
+export interface Link {
+  readonly agent: string;
+  readonly jti: string;
+  readonly actor?: ActorProof;
+}
+
+/** RFC 8693 §4.1. Informational: authorization reads `halo`. */
+export interface Act {
+  readonly sub: string;
+  readonly act?: Act;
+}
+
+/** The payload of an access token. Times are in seconds since the Unix epoch. */
+export interface Claims {
+  readonly iss: string;
+  readonly sub: string;
+  readonly aud: readonly string[];
+  readonly client_id: string;
+  readonly scope: string;
+  readonly iat: number;
+  readonly exp: number;
+  readonly jti: string;
+  readonly act: Act;
+  readonly halo: { readonly root: Root; readonly chain: readonly Link[] };
+}
+
+export function words(list: string | undefined): readonly string[] {
+  return [...new Set((list ?? '').split(' '))].filter((word) => word !== '');
+}
+
+export function userOf({ sub }: Pick<Claims, 'sub'>): string | undefined {
+  return sub.startsWith('user:') ? sub.slice('user:'.length) : undefined;
+}
+
+/** The first agent, then each agent that was delegated to. */
+export function actorsOf(chain: readonly Link[]): readonly string[] {
+  return chain.filter(({ actor }, at) => at === 0 || actor !== undefined).map(({ agent }) => agent);
+}
+
+/** The nested `act` claim, with the current agent outermost. */
+export function actOf(chain: readonly Link[]): Act {
+  const [first, ...others] = actorsOf(chain).map((agent) => `agent:${agent}`);
+  return others.reduce<Act>((act, sub) => ({ sub, act }), { sub: first ?? '' });
+}
+
+/** Whether the token has that audience. Always false for `ACTOR_AUDIENCE`. */
+export function isFor({ aud }: Pick<Claims, 'aud'>, audience: string): boolean {
+  return audience !== ACTOR_AUDIENCE && aud.includes(audience);
+}
+
+/** The caller that the claims describe. Teams are not in the token. */
+export function callerOf(claims: Claims): Omit<Caller, 'teams'> {
+  const { root, chain } = claims.halo;
+  const user = userOf(claims);
+  return {
+    ...(user !== undefined && { user }),
+    ...(root.type !== 'session' && { [root.type]: root.id }),
+    agent: claims.client_id,
+    chain: actorsOf(chain),
+    root: chain[0]?.jti ?? '',
+  };
+}
+
+/** The token's kill targets, and the text that identifies its holder: see `Identified`. */
+export function holderOf(claims: Claims): { targets: KillTarget[]; identity: string } {
+  const { root, chain } = claims.halo;
+  const targets: KillTarget[] = [];
+  const replicas: string[] = [];
+  const addRoot = ({ type, id, holder }: Root, jti: string, user: string | undefined): void => {
+    targets.push({ kind: type, id }, ...(user === undefined ? [] : [{ kind: 'user', id: user }]));
+    // A holder key outlasts the workload token that it renews.
+    if (type === 'workload') replicas.push(holder ?? jti);
+  };
+  addRoot(root, chain[0]?.jti ?? '', userOf(claims));
+  for (const [at, { agent, actor }] of chain.entries()) {
+    if (at === 0 || actor !== undefined) targets.push({ kind: 'agent', id: agent });
+    if (actor !== undefined) addRoot(actor.root, actor.jti, actor.user);
+  }
+  return { targets, identity: JSON.stringify([...targets, ...replicas]) };
+}
+
+export function agentContextOf(claims: Claims): AgentContext {
+  const actors = actorsOf(claims.halo.chain);
+  const user = userOf(claims);
+  const parent = actors.at(-2);
+  return {
+    ...(user === undefined ? {} : { user }),
+    actor: claims.client_id,
+    ...(parent === undefined ? {} : { parent }),
+    actors: [...new Set(actors)],
+    depth: actors.length - 1,
+    scope: [...words(claims.scope)].sort(),
+  };
+}

@@ -1,0 +1,19 @@
+/** How a module adds a kind of credential that callers present to gateways. */
+import type { AdmissionRequest, Identified } from '#client/admissions/admission-types.js';
+import type { RouteContext } from '#http/routes/route.js';
+import type { Problem } from '#runtime/problem.js';
+import type { AgentCredential } from '../decisions/credential.js';
+
+export interface Identification extends Omit<Identified, 'budgets'> {
+  readonly credential: AgentCredential;
+  readonly isPostureExempt?: boolean;
+}
+
+export interface CredentialKind {
+  /** The start of every credential of this kind. */
+  readonly prefix: string;
+  /** Rejects with the credential's problem, or with that of a kill. */
+  readonly identify: (request: AdmissionRequest, context: RouteContext) => Promise<Identification>;
+  /** The errors of `identify` that no route lists. */
+  readonly problems: readonly Problem[];
+}

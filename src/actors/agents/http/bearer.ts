@@ -1,0 +1,31 @@
+import type { BearerAuthenticator } from '#http/callers/authenticators.js';
+import { CodedError } from '#runtime/failure.js';
+import { type Problem, problemError } from '#runtime/problem.js';
+import { isFor, userOf } from '../claims.js';
+import { agentProblems } from '../problems.js';
+import type { AgentTokens } from '../tokens/agent-tokens.js';
+
+export const AGENT_CALLER_PROBLEMS: readonly Problem[] = [
+  agentProblems.agent_token_invalid,
+  agentProblems.agent_token_expired,
+  agentProblems.agent_token_revoked,
+  agentProblems.agent_killed,
+  agentProblems.audience_mismatch,
+];
+
+/** The token must have the route's `agentAudience`. */
+export function agentAuthenticator(tokens: Pick<AgentTokens, 'inspect'>): BearerAuthenticator {
+  return {
+    authenticate: (credential, { agentAudience }) => {
+      // A JWT's header begins with `{"`, which is `eyJ` in base64url.
+      if (!credential.startsWith('eyJ') || agentAudience === undefined) return undefined;
+      return async () => {
+        const { claims, reason, detail } = await tokens.inspect(credential);
+        if (reason !== undefined) throw new CodedError(reason, detail);
+        if (!isFor(claims, agentAudience)) throw problemError(agentProblems.audience_mismatch);
+        const caller = { kind: 'agent', name: claims.client_id, user: userOf(claims) } as const;
+        return { caller, freshSinceMs: 0 };
+      };
+    },
+  };
+}

@@ -1,0 +1,45 @@
+/** The wire format of the OAuth endpoints: forms and error responses (RFC 6749 §3.2, §5.2). */
+import type { Dialect } from '#http/routes/dialect.js';
+import { agentProblems } from '../problems.js';
+
+const BY_CODE: Readonly<Record<string, string>> = {
+  [agentProblems.grant_type_unsupported.code]: 'unsupported_grant_type',
+  [agentProblems.response_type_unsupported.code]: 'unsupported_response_type',
+  [agentProblems.invalid_scope.code]: 'invalid_scope',
+  [agentProblems.invalid_target.code]: 'invalid_target',
+};
+const BY_STATUS: Readonly<Record<number, string>> = {
+  401: 'invalid_client',
+  429: 'temporarily_unavailable',
+  500: 'server_error',
+  503: 'temporarily_unavailable',
+};
+/** RFC 8693 §2.1 allows these more than once. */
+const REPEATABLE = ['audience=', 'resource='];
+
+/** Empty fields count as omitted, and repeatable ones become one space-separated list. */
+function formOf(sent: string): string {
+  const pairs = sent.split('&').filter((pair) => /^[^=]*=./s.test(pair));
+  const merged = REPEATABLE.flatMap((start) => {
+    const values = pairs.filter((pair) => pair.startsWith(start));
+    return values.length === 0
+      ? []
+      : start + values.map((one) => one.slice(start.length)).join('+');
+  });
+  const others = pairs.filter((pair) => !REPEATABLE.some((start) => pair.startsWith(start)));
+  return [...others, ...merged].join('&');
+}
+
+export const oauthDialect: Dialect = {
+  mediaType: 'application/json',
+  formOf,
+  problem: ({ code, status, title, detail = title, requestId }) => ({
+    status: status === 422 ? 400 : status,
+    body: {
+      error: BY_CODE[code] ?? BY_STATUS[status] ?? 'invalid_request',
+      error_description: detail.replace(/[^ !#-[\]-~]/g, '?'),
+      code,
+      requestId,
+    },
+  }),
+};

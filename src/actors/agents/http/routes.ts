@@ -1,0 +1,190 @@
+import { array, optional } from 'superstruct';
+import { BY_KEY, paging } from '#http/routes/paging.js';
+import { asAdmin, defineRoute, type Route } from '#http/routes/route.js';
+import { fields, listOf, name, opaque, userName } from '#http/schema/schema.js';
+import type { View } from '#http/schema/view.js';
+import { withKillReason } from '../../catalog/kill-reasons.js';
+import { decisionProblems } from '../../decisions/problems.js';
+import { DEVICE_REJECTIONS } from '../../devices/problems.js';
+import { requesterOf } from '../../devices/requester.js';
+import { type Claims, userOf, words } from '../claims.js';
+import { agents } from '../contract.js';
+import { agentProblems } from '../problems.js';
+import {
+  agentSummary,
+  explanation,
+  revocation,
+  teamSummary,
+  type tokenDetails,
+  tokenResponse,
+} from '../schemas.js';
+import { oauthRoutes, PRESENTED_LENGTH_MAX } from './oauth-routes.js';
+
+const issueCredential = defineRoute({
+  operationId: 'issueAgentCredential',
+  summary: 'Issue a token for an agent that acts for the caller',
+  method: 'POST',
+  path: '/api/v1/agent-credentials',
+  callers: ['session', 'device'],
+  body: {
+    struct: fields({
+      agent: name('An agent with a `personal` entry in `workloads.yaml`.'),
+      audiences: optional(listOf(name('An audience. Required if several are allowed.'), 1, 64)),
+      scope: optional(opaque(4_096, 'Space-separated scopes. Default: all that are allowed.')),
+    }),
+    example: { agent: 'coding-assistant', audiences: ['https://tools.example.com'] },
+  },
+  answers: [{ status: 201, description: 'The access token.', body: tokenResponse }],
+  problems: [
+    decisionProblems.principal_not_own,
+    agentProblems.agent_identity_disabled,
+    agentProblems.agent_killed,
+    agentProblems.agent_token_revoked,
+    agentProblems.agent_token_expired,
+    agentProblems.exchange_rejected,
+    agentProblems.invalid_scope,
+    agentProblems.invalid_target,
+    ...DEVICE_REJECTIONS,
+  ],
+  handle: async ({ body, caller }, { ask, agentTokens }) => {
+    const explain = withKillReason(caller, ask);
+    const root =
+      caller.kind === 'person'
+        ? ({ type: 'session', id: caller.session } as const)
+        : ({ type: 'device', id: (await requesterOf(caller, ask).catch(explain)).id } as const);
+    const wanted = { audiences: [...new Set(body.audiences)], scope: words(body.scope) };
+    return {
+      status: 201,
+      body: await agentTokens.issuePersonal({ agent: body.agent, root, ...wanted }).catch(explain),
+    };
+  },
+});
+
+const revokeToken = defineRoute({
+  operationId: 'revokeAgentToken',
+  summary: 'Revoke an agent token and every token derived from it',
+  method: 'PUT',
+  path: '/api/v1/revocations/{jti}',
+  callers: ['admin'],
+  pathParameters: fields({ jti: revocation.schema.jti }),
+  body: { struct: fields({ reason: revocation.schema.reason }), example: { reason: 'Leaked.' } },
+  answers: [{ status: 200, description: 'The revocation.', body: revocation }],
+  handle: async (call, { ask }) => ({
+    status: 200,
+    view: await ask(agents).revoke({ ...call.path, ...call.body, ...asAdmin(call) }),
+  }),
+});
+
+const revocationPages = paging('Revocations', BY_KEY);
+
+const listRevocations = defineRoute({
+  operationId: 'listRevocations',
+  summary: 'List the agent tokens revoked in the last 48 hours',
+  method: 'GET',
+  path: '/api/v1/revocations',
+  callers: ['admin'],
+  query: fields(revocationPages.query),
+  answers: [
+    {
+      status: 200,
+      description: 'One page.',
+      body: fields({ items: array(revocation), ...revocationPages.next }),
+    },
+  ],
+  handle: async (call, { ask }) => {
+    const { limit, after = '' } = revocationPages.parse(call.query);
+    const found = await ask(agents).revocations({ after, limit: limit + 1 });
+    return { status: 200, view: revocationPages.pageOf(found, limit, ({ jti }) => jti) };
+  },
+});
+
+const agentPages = paging('Agents', BY_KEY);
+
+const listAgents = defineRoute({
+  operationId: 'listAgents',
+  summary: 'List the agents in the policy directory, with their owners and workloads',
+  method: 'GET',
+  path: '/api/v1/agents',
+  callers: ['viewer'],
+  query: fields({
+    ...agentPages.query,
+    prefix: optional(name('Only names that begin with this, in any letter case.')),
+  }),
+  answers: [
+    {
+      status: 200,
+      description: 'One page.',
+      body: fields({ items: array(agentSummary), ...agentPages.next }),
+    },
+  ],
+  handle: async (call, { ask }) => {
+    const { limit, after = '' } = agentPages.parse(call.query);
+    const prefix = call.query.prefix?.toLowerCase() ?? '';
+    const found = await ask(agents).list({ prefix, after, limit: limit + 1 });
+    return { status: 200, view: agentPages.pageOf(found, limit, (agent) => agent.name) };
+  },
+});
+
+const listTeams = defineRoute({
+  operationId: 'listTeams',
+  summary: 'List the teams of teams.yaml in file order; a caller’s first team pays',
+  method: 'GET',
+  path: '/api/v1/teams',
+  callers: ['viewer'],
+  query: fields({ user: optional(userName()) }),
+  answers: [
+    {
+      status: 200,
+      description: 'All teams, or those of `user`.',
+      body: fields({ items: array(teamSummary) }),
+    },
+  ],
+  handle: async ({ query }, { ask }) => ({
+    status: 200,
+    view: { items: await ask(agents).teams({ user: query.user }) },
+  }),
+});
+
+const explainToken = defineRoute({
+  operationId: 'explainAgentToken',
+  summary: 'Show an agent token’s chain, and why it is rejected if it is',
+  method: 'POST',
+  path: '/api/v1/tokens/explain',
+  callers: ['viewer'],
+  asks: 'read',
+  body: {
+    struct: fields({ token: opaque(PRESENTED_LENGTH_MAX, 'The access token.') }),
+    example: { token: 'eyJhbGci' },
+  },
+  answers: [{ status: 200, description: 'The explanation.', body: explanation }],
+  handle: async (call, { agentTokens }) => {
+    const { claims, reason, detail } = await agentTokens.inspect(call.body.token);
+    const token = claims && detailsOf(claims);
+    return { status: 200, view: { active: reason === undefined, reason, detail, token } };
+  },
+});
+
+function detailsOf(claims: Claims): View<typeof tokenDetails> {
+  const { root, chain } = claims.halo;
+  const user = userOf(claims);
+  return {
+    jti: claims.jti,
+    agent: claims.client_id,
+    ...(user === undefined ? {} : { user }),
+    root: { type: root.type, id: root.id },
+    chain: chain.map(({ agent, jti }) => ({ agent, jti })),
+    audiences: [...claims.aud],
+    scope: [...words(claims.scope)],
+    expiresAtMs: claims.exp * 1000,
+  };
+}
+
+export const agentRoutes: readonly Route[] = [
+  ...oauthRoutes,
+  issueCredential,
+  listAgents,
+  listTeams,
+  revokeToken,
+  listRevocations,
+  explainToken,
+];

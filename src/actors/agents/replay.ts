@@ -1,0 +1,95 @@
+/**
+ * Replay protection across replicas. A holder proof is accepted once; a workload token is accepted
+ * again only with the holder key of its first use.
+ */
+import type { CodedError } from '#runtime/failure.js';
+import { problemError } from '#runtime/problem.js';
+import { newRow, type RowKey } from '#storage/store.js';
+import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+import type { Holder, WorkloadToken } from './contract.js';
+import { agentProblems } from './problems.js';
+
+export const REPLAY_KIND = 'token-replay';
+/** The tolerated clock skew of external issuers and clients. */
+const LEEWAY_MS = 60_000;
+const PROOF_AGE_MAX_MS = 60_000;
+const REMAINING_MAX_MS = 24 * 3_600_000;
+
+/** The body of a workload token's replay row. */
+interface Used {
+  readonly jti: string;
+  readonly holder?: string | undefined;
+  readonly issuance?: string | undefined;
+}
+
+/** A workload token that may be used. */
+export interface ReplayChecked {
+  readonly jti: string;
+  readonly isRenewal: boolean;
+  /** Marks it as used. Call it once the exchange can no longer fail. */
+  consume(): void;
+}
+
+export function rejected(detail: string): CodedError {
+  return problemError(agentProblems.exchange_rejected, detail);
+}
+
+export function replayRows({ replayId, issuanceId, holder }: WorkloadToken): readonly RowKey[] {
+  const row = { kind: REPLAY_KIND, id: replayId };
+  const rows = issuanceId === undefined ? [row] : [row, { kind: REPLAY_KIND, id: issuanceId }];
+  if (holder === undefined) return rows.map(newRow);
+  return [...rows, newRow({ kind: REPLAY_KIND, id: holder.proofId })];
+}
+
+/** Throws `exchange_rejected`. `freshId` is the token ID for a first use. */
+export function checkReplay(
+  unit: OpenUnitOfWork,
+  token: WorkloadToken,
+  freshId: string,
+): ReplayChecked {
+  const { holder, expiresAtMs } = token;
+  const { nowMs } = unit;
+  if (nowMs >= expiresAtMs + LEEWAY_MS) throw rejected('The workload token has expired.');
+  if (nowMs + LEEWAY_MS < token.notBeforeMs) throw rejected('The workload token is not valid yet.');
+  if (expiresAtMs - nowMs > REMAINING_MAX_MS + LEEWAY_MS) {
+    throw rejected('The workload token is valid for more than 24 hours.');
+  }
+  if (holder !== undefined) requireFreshProof(unit, holder);
+  const { row, used } = earlierUse(unit, token);
+  if (used !== undefined && (holder === undefined || used.holder !== holder.key)) {
+    throw rejected('The workload token was already used. Renewal requires the first holder key.');
+  }
+  const consume = (): void => {
+    const first: Used = { jti: freshId, holder: holder?.key, issuance: token.issuanceId };
+    if (used === undefined) unit.putDocument(row, JSON.stringify(first), expiresAtMs + LEEWAY_MS);
+    if (holder === undefined) return;
+    const untilMs = holder.issuedAtMs + PROOF_AGE_MAX_MS;
+    unit.putDocument({ kind: REPLAY_KIND, id: holder.proofId }, '{}', untilMs);
+  };
+  return { jti: used?.jti ?? freshId, isRenewal: used !== undefined, consume };
+}
+
+/**
+ * Replicas of one workload can get tokens with equal claims. The first such token uses the row for
+ * `replayId`, which older releases check too. Each further one uses the row for its `issuanceId`.
+ */
+function earlierUse(unit: OpenUnitOfWork, { replayId, issuanceId }: WorkloadToken) {
+  const read = (id: string): { row: RowKey; used: Used | undefined } => {
+    const row = { kind: REPLAY_KIND, id };
+    const body = unit.document(row);
+    return { row, used: body === undefined ? undefined : (JSON.parse(body) as Used) };
+  };
+  const first = read(replayId);
+  const isSame = (first.used?.issuance ?? issuanceId) === issuanceId;
+  return isSame || issuanceId === undefined ? first : read(issuanceId);
+}
+
+function requireFreshProof(unit: OpenUnitOfWork, { proofId, issuedAtMs }: Holder): void {
+  const ageMs = unit.nowMs - issuedAtMs;
+  if (ageMs >= PROOF_AGE_MAX_MS || ageMs < -LEEWAY_MS) {
+    throw rejected('The iat of holder_proof must be within 60 seconds of the current time.');
+  }
+  if (unit.document({ kind: REPLAY_KIND, id: proofId }) !== undefined) {
+    throw rejected('holder_proof was already used.');
+  }
+}

@@ -1,0 +1,63 @@
+import { array, optional, string } from 'superstruct';
+import { count, fields, name, opaque, textLike, time, word, yesOrNo } from '#http/schema/schema.js';
+import { TOKEN_BYTES_MAX } from './claims.js';
+
+export const JTI_PATTERN = /^agt_[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
+
+export const revocation = fields({
+  jti: textLike(JTI_PATTERN, 'a token ID: agt_ and a UUID', 'Token ID.'),
+  reason: name('The reason, recorded in the audit log.'),
+  by: name('Who revoked the token.'),
+  revokedAt: time('When the token was revoked.'),
+  expiresAt: time('When the entry is dropped, after every affected token has expired.'),
+});
+
+/** RFC 8693 §2.2.1. */
+export const tokenResponse = fields({
+  access_token: opaque(TOKEN_BYTES_MAX, 'The access token, a JWT.'),
+  issued_token_type: name('Always the access token type.'),
+  token_type: word(['Bearer'], 'How to present the token.'),
+  expires_in: count('Lifetime in seconds.'),
+  scope: string(),
+});
+
+export const tokenDetails = fields({
+  jti: name('Token ID.'),
+  agent: name('The current agent.'),
+  user: optional(name('The user whom the agent acts for.')),
+  root: fields({
+    type: word(['workload', 'device', 'session'], 'What obtained the first token.'),
+    id: name('Workload name, device ID or session ID.'),
+  }),
+  chain: array(fields({ agent: name('Agent name.'), jti: name('Token ID.') })),
+  audiences: array(string()),
+  scope: array(string()),
+  expiresAt: time('When the token expires.'),
+});
+
+export const explanation = fields({
+  active: yesOrNo('Whether the token is accepted now.'),
+  reason: optional(name('The error code that the token is rejected with.')),
+  detail: optional(string()),
+  token: optional(tokenDetails),
+});
+
+export const agentSummary = fields({
+  name: name('Agent name.'),
+  owner: optional(
+    fields({ user: optional(name('User name.')), device: optional(name('Device ID.')) }),
+  ),
+  workloads: array(string()),
+  personal: yesOrNo('Whether users can obtain tokens for the agent.'),
+  killed: yesOrNo('Whether the agent is on the kill list.'),
+});
+
+export const teamSummary = fields({
+  name: name('Team name.'),
+  groups: array(string()),
+  unknownGroups: array(name('One of `groups` that adds no member, as Halos has not seen it.')),
+  users: array(string()),
+  agents: array(string()),
+  leads: optional(array(string())),
+  killed: yesOrNo('Whether the team is on the kill list.'),
+});

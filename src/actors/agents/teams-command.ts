@@ -1,0 +1,34 @@
+import { array } from 'superstruct';
+import { type Received, readAs } from '#cli/api/read-response.js';
+import type { CommandSpec } from '#cli/program/command.js';
+import { type Column, tableText } from '#cli/program/console.js';
+import { fields } from '#http/schema/schema.js';
+import { teamSummary } from './schemas.js';
+
+const COLUMNS: ReadonlyArray<Column<Received<typeof teamSummary>>> = [
+  { heading: 'TEAM', value: ({ name }) => name },
+  { heading: 'STATUS', value: ({ killed }) => (killed ? 'killed' : 'active') },
+  {
+    heading: 'GROUPS',
+    value: ({ groups, unknownGroups }) =>
+      groups.map((one) => (unknownGroups.includes(one) ? `${one} (unknown)` : one)).join(', '),
+  },
+  { heading: 'USERS', value: ({ users }) => users.join(', ') },
+  { heading: 'AGENTS', value: ({ agents }) => agents.join(', ') },
+];
+
+export const TEAMS_COMMAND: CommandSpec = {
+  usage: 'teams',
+  description: 'List the teams of teams.yaml',
+  options: [{ name: 'user', value: 'NAME', help: 'Only this user’s teams; the first one pays' }],
+  prepare: ({ given }) => {
+    const user = given.text('user');
+    const query = user === undefined ? '' : `?user=${encodeURIComponent(user)}`;
+    return async (api) => {
+      const value = await api.get(`/api/v1/teams${query}`);
+      const { items } = readAs(fields({ items: array(teamSummary) }), value);
+      const none = user === undefined ? 'No teams.\n' : 'That user is in no team.\n';
+      return { value, text: items.length === 0 ? none : tableText(COLUMNS, items) };
+    };
+  },
+};

@@ -1,0 +1,164 @@
+/** Finds the one `workloads.yaml` entry that matches and verifies a workload token. */
+
+import { calculateJwkThumbprint, compactVerify, type JWK } from 'jose';
+import { digestOf } from '#identity/secrets.js';
+import { parseObject } from '#runtime/json.js';
+import type { Log } from '#runtime/log/log.js';
+import { problemError } from '#runtime/problem.js';
+import type { Holder, WorkloadToken } from '../contract.js';
+import { agentProblems } from '../problems.js';
+import { rejected } from '../replay.js';
+import type { Workload } from '../settings.js';
+import { IssuerKeys } from './issuer-keys.js';
+import { type KeyServices, loadKeys } from './jwks-source.js';
+import {
+  EXTERNAL_ALGORITHMS,
+  hasAudience,
+  type Jws,
+  type Members,
+  parseJws,
+  timeMs,
+} from './jws.js';
+
+export class WorkloadVerifier {
+  /** By `sourceName`: entries with the same key source share its cache. */
+  private readonly issuers = new Map<string, IssuerKeys>();
+  private entries: readonly Workload[] = [];
+
+  constructor(
+    private readonly filesDir: string | null,
+    private readonly services: KeyServices,
+    private readonly log: Log,
+  ) {}
+
+  /** Throws `exchange_rejected`, `workload_signature_invalid` or `workload_keys_unavailable`. */
+  async verify(token: string, entries: readonly Workload[]): Promise<WorkloadToken> {
+    this.dropUnusedKeys(entries);
+    const jws = parseJws(token);
+    if (jws === undefined) throw rejected('The workload token is not a well-formed JWT.');
+    const { payload } = jws;
+    const expiresAtMs = timeMs(payload['exp']);
+    if (expiresAtMs === undefined) throw rejected('The workload token has no exp claim.');
+    const starts = [payload['nbf'] ?? 0, payload['iat'] ?? 0].map((one) => timeMs(one) ?? Infinity);
+    const entry = await this.verifiedEntry(
+      token,
+      entries.filter((one) => matches(one, payload)),
+    );
+    const { name: workload, agent, scope, audiences, ttlMs } = entry;
+    const { jti } = payload;
+    const hasId = typeof jti === 'string' && jti !== '';
+    const replayId = digestOf(JSON.stringify(['token', workload, hasId ? jti : jws.signed]));
+    const issuance = hasId ? {} : issuanceOf(jws, replayId);
+    const times = { notBeforeMs: Math.max(...starts), expiresAtMs };
+    return { workload, agent, scope, audiences, ttlMs, replayId, ...issuance, ...times };
+  }
+
+  private async verifiedEntry(token: string, matching: readonly Workload[]): Promise<Workload> {
+    if (matching.length === 0) {
+      throw rejected('No entry in workloads.yaml matches the issuer, audience and claims.');
+    }
+    const verifyAll = (seeksKey: boolean) =>
+      Promise.all(matching.map((one) => this.keysOf(one).verify(token, seeksKey)));
+    // Try cached keys first: clusters can share an issuer name, and one cluster's tokens must
+    // not use up another's rate-limited key refreshes.
+    const cached = matching.length > 1 ? await verifyAll(false) : [];
+    const verdicts = cached.includes('valid') ? cached : await verifyAll(true);
+    const [entry, another] = matching.filter((_, at) => verdicts[at] === 'valid');
+    if (entry !== undefined && another !== undefined) {
+      throw rejected(`Both ${entry.name} and ${another.name} in workloads.yaml match the token.`);
+    }
+    if (entry !== undefined) return entry;
+    if (verdicts.includes('unavailable'))
+      throw problemError(agentProblems.workload_keys_unavailable);
+    throw problemError(agentProblems.workload_signature_invalid);
+  }
+
+  private keysOf(entry: Workload): IssuerKeys {
+    const name = sourceName(entry);
+    const keys =
+      this.issuers.get(name) ??
+      new IssuerKeys(
+        () => loadKeys(entry, this.filesDir, this.services),
+        this.services.clock,
+        (error) => {
+          const fields = { workload: entry.name, why: (error as Error).message };
+          this.log.warn(fields, 'Failed to load workload keys. The last good keys stay in use.');
+        },
+      );
+    this.issuers.set(name, keys);
+    return keys;
+  }
+
+  private dropUnusedKeys(entries: readonly Workload[]): void {
+    if (entries === this.entries) return;
+    this.entries = entries;
+    const used = new Set(entries.map(sourceName));
+    for (const name of this.issuers.keys()) if (!used.has(name)) this.issuers.delete(name);
+  }
+}
+
+/**
+ * An ECDSA signature is (r, s) with a random r. Anyone can derive a second valid s, but only the
+ * issuer another r, so r identifies one issuance of the claims.
+ */
+function issuanceOf({ header, signature }: Jws, replayId: string): { issuanceId?: string } {
+  if (!String(header['alg']).startsWith('ES')) return {};
+  return { issuanceId: digestOf(replayId + signature.toString('hex', 0, signature.length / 2)) };
+}
+
+function sourceName({ jwksUrl, jwksFile, caFile, tokenFile }: Workload): string {
+  return JSON.stringify([jwksUrl, jwksFile, caFile, tokenFile]);
+}
+
+function matches({ issuer, audience, match }: Workload, payload: Members): boolean {
+  if (payload['iss'] !== issuer || !hasAudience(payload, audience)) return false;
+  return Object.entries(match).every(([name, wanted]) => {
+    const found = claimAt(payload, name);
+    // GitHub and GitLab send IDs and flags as strings, which YAML reads as numbers and booleans.
+    return found === wanted || found === String(wanted);
+  });
+}
+
+/** `name` is a top-level claim, or a JSON Pointer (RFC 6901) if it begins with a slash. */
+function claimAt(payload: Members, name: string): unknown {
+  const unescaped = (step: string): string => step.replaceAll('~1', '/').replaceAll('~0', '~');
+  const steps = name.startsWith('/') ? name.slice(1).split('/').map(unescaped) : [name];
+  return steps.reduce<unknown>((value, step) => {
+    const isThere = typeof value === 'object' && value !== null && Object.hasOwn(value, step);
+    return isThere ? (value as Members)[step] : undefined;
+  }, payload);
+}
+
+/**
+ * `audiences` are the accepted values of the proof's `aud`. Throws `exchange_rejected` or
+ * `workload_signature_invalid`.
+ */
+export async function verifyHolder(
+  sent: { readonly key: string; readonly proof: string; readonly token: string },
+  audiences: readonly string[],
+): Promise<Holder> {
+  const jwk = parseObject(sent.key) as JWK | undefined;
+  const key = jwk && (await calculateJwkThumbprint(jwk).catch(() => undefined));
+  if (jwk === undefined || key === undefined || 'd' in jwk || 'k' in jwk) {
+    throw rejected('holder_key must be a public JSON Web Key.');
+  }
+  const payload = parseJws(sent.proof)?.payload ?? {};
+  const { jti, ath } = payload;
+  const issuedAtMs = timeMs(payload['iat']);
+  if (typeof jti !== 'string' || issuedAtMs === undefined) {
+    throw rejected('holder_proof must be a JWS with the claims aud, iat, jti and ath.');
+  }
+  if (!audiences.some((audience) => hasAudience(payload, audience))) {
+    throw rejected(`The aud of holder_proof must be ${audiences.join(' or ')}.`);
+  }
+  if (ath !== digestOf(sent.token)) {
+    throw rejected('The ath of holder_proof must be the base64url SHA-256 of the workload token.');
+  }
+  await compactVerify(sent.proof, jwk, { algorithms: EXTERNAL_ALGORITHMS }).catch(() => {
+    throw problemError(
+      agentProblems.workload_signature_invalid,
+      'holder_key did not sign the proof.',
+    );
+  });
+  return { key, proofId: digestOf(JSON.stringify(['proof', key, jti])), issuedAtMs };
+}

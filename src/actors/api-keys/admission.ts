@@ -1,0 +1,47 @@
+/** Identifies the caller of an admission by an API key. */
+import type { AdmissionRequest } from '#client/admissions/admission-types.js';
+import type { RouteContext } from '#http/routes/route.js';
+import { digestOf, isWellFormedSecret } from '#identity/secrets.js';
+import { problemError } from '#runtime/problem.js';
+import { agents } from '../agents/contract.js';
+import type { CredentialKind, Identification } from '../agents/credential-kind.js';
+import { agentProblems } from '../agents/problems.js';
+import { apiKeys } from './contract.js';
+import { requireOwnAudiences } from './own-audiences.js';
+import { apiKeyProblems } from './problems.js';
+
+async function identifyKey(
+  request: AdmissionRequest,
+  { ask }: RouteContext,
+): Promise<Identification> {
+  const { credential, audience, recheck: allowsExpired = false } = request;
+  if (!isWellFormedSecret(credential, 'key')) throw problemError(apiKeyProblems.api_key_unknown);
+  const key = await ask(apiKeys).authenticate({ digest: digestOf(credential), allowsExpired });
+  const caller = { user: key.user, key: key.id };
+  const targets = [{ kind: 'user', id: key.user }];
+  const { teams, watch } = await ask(agents).identify({ caller, key, targets });
+  if (!key.audiences.includes(audience)) {
+    throw problemError(
+      agentProblems.audience_mismatch,
+      `The API key needs the audience ${audience}.`,
+    );
+  }
+  // Checked on every call, because the user can lose access after creating the key.
+  if (key.creatorType === 'user' && key.createdBy === key.user) {
+    await requireOwnAudiences(ask, key.user, [audience], request.requireAgent);
+  }
+  return {
+    caller: { ...caller, teams },
+    identity: key.id,
+    watch,
+    credential: { caller },
+    expiresAt: new Date(key.expiresAtMs).toISOString(),
+    isPostureExempt: key.postureExempt,
+  };
+}
+
+export const apiKeyCredential: CredentialKind = {
+  prefix: 'halo_key_',
+  identify: identifyKey,
+  problems: [apiKeyProblems.api_key_unknown, apiKeyProblems.api_key_expired],
+};

@@ -1,0 +1,88 @@
+import { fetchItems, LIMIT, limitOf, moreText } from '#cli/api/pages.js';
+import { type Received, readAs } from '#cli/api/read-response.js';
+import { forKnownUser } from '#cli/api/unknown-user.js';
+import { parseDurationMs } from '#cli/options/option-values.js';
+import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
+import { type Column, printable, tableText, timeColumn } from '#cli/program/console.js';
+import { UsageError } from '#cli/program/exit-codes.js';
+import { apiKey, createdApiKey, TTL_SECONDS_MAX } from './schemas.js';
+
+const PATH = '/api/v1/api-keys';
+const TTL_BOUNDS = { minMs: 1_000, maxMs: TTL_SECONDS_MAX * 1000 };
+const PAGE_MAX = 100;
+
+const COLUMNS: readonly Column<Received<typeof apiKey>>[] = [
+  { heading: 'ID', value: ({ id }) => id },
+  { heading: 'USER', value: ({ user }) => user },
+  { heading: 'NAME', value: ({ name }) => name },
+  { heading: 'AUDIENCES', value: ({ audiences }) => audiences.join(' ') },
+  { heading: 'POSTURE', value: ({ postureExempt }) => (postureExempt ? 'exempt' : '') },
+  timeColumn('EXPIRES', ({ expiresAt }) => expiresAt),
+];
+
+const LIST: CommandSpec = {
+  usage: 'list',
+  description: 'List API keys (default)',
+  isDefault: true,
+  options: [{ name: 'user', value: 'USER', help: 'Only this user’s keys' }, LIMIT],
+  prepare: ({ given }) => {
+    const query = { user: given.text('user'), limit: limitOf(given) };
+    return async (api) => {
+      const { items, more } = await fetchItems(api, PATH, apiKey, query, PAGE_MAX);
+      const table = items.length === 0 ? 'No API keys.\n' : tableText(COLUMNS, items);
+      return { value: { items, more }, text: table + moreText(more, query.limit) };
+    };
+  },
+};
+
+const CREATE: CommandSpec = {
+  usage: 'create <user>',
+  description: 'Create an API key for a script or an application, and print it',
+  options: [
+    { name: 'name', value: 'NAME', help: 'What the key is for (required)' },
+    { name: 'ttl', value: 'DURATION', help: 'Key lifetime, up to 366d (default 90d)' },
+    {
+      name: 'audience',
+      value: 'AUDIENCE',
+      help: 'halo:gateway for models (default), halo:egress or an MCP URL; repeatable',
+      repeats: true,
+    },
+    { name: 'posture-exempt', help: 'Let gateways with requirePosture admit the key' },
+  ],
+  prepare: ({ words: [user = ''], given }) => {
+    const name = given.text('name');
+    const ttl = given.text('ttl');
+    if (name === undefined) throw new UsageError('specify --name NAME, what the key is for');
+    const body = {
+      user,
+      name,
+      postureExempt: given.on('posture-exempt'),
+      ttlSeconds: ttl && Math.floor(parseDurationMs('--ttl', ttl, TTL_BOUNDS) / 1000),
+      audiences: given.text('audience')?.split('\n'),
+    };
+    return forKnownUser(user, async (api, { isJson, err }) => {
+      const value = readAs(createdApiKey, await api.post(PATH, body));
+      const note = `Created ${value.id}, which expires at ${value.expiresAt}. It is shown once:`;
+      if (!isJson) err(`${printable(note)}\n`);
+      return { value, text: `${printable(value.key)}\n` };
+    });
+  },
+};
+
+const REVOKE: CommandSpec = {
+  usage: 'revoke <id>',
+  description: 'Permanently revoke an API key on every replica',
+  prepare: ({ words: [id = ''] }) => {
+    if (id.startsWith('halo_')) throw new UsageError('specify the key’s ID, from `halo key list`');
+    return async (api) => {
+      const value = readAs(apiKey, await api.delete(`${PATH}/${encodeURIComponent(id)}`));
+      return { value, text: `${printable(`Revoked ${value.name} of ${value.user}.`)}\n` };
+    };
+  },
+};
+
+export const KEY_COMMANDS: CommandGroup = {
+  name: 'key',
+  description: 'List, create and revoke API keys for gateway calls',
+  commands: [LIST, CREATE, REVOKE],
+};

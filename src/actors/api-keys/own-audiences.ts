@@ -1,0 +1,27 @@
+/** A key that users create for themselves opens only what their agents can. */
+import type { Ask } from '#runtime/actors/contract.js';
+import { problemError } from '#runtime/problem.js';
+import { agents } from '../agents/contract.js';
+import { apiKeyProblems } from './problems.js';
+
+/** Also open to every device, unless the gateway has `requireAgent`. */
+export const MODEL_AUDIENCE = 'halo:gateway';
+
+/** Rejects with `api_key_audience_denied`. */
+export async function requireOwnAudiences(
+  ask: Ask,
+  user: string,
+  audiences: readonly string[],
+  requireAgent = false,
+): Promise<void> {
+  const needed = audiences.filter((one) => requireAgent || one !== MODEL_AUDIENCE);
+  if (needed.length === 0) return;
+  const own = await ask(agents).audiencesOf(user);
+  const lacking = needed.find((one) => !own.includes(one));
+  if (lacking === undefined) return;
+  throw problemError(
+    apiKeyProblems.api_key_audience_denied,
+    `A self-made key cannot have the audience ${lacking}, because workloads.yaml gives it to no ` +
+      `agent that ${user} may run. Ask an administrator for access, or for a key.`,
+  );
+}

@@ -1,0 +1,37 @@
+import { problems } from '#runtime/problem.js';
+
+export const apiKeyProblems = problems({
+  api_key_unknown: {
+    status: 401,
+    title: 'API key is unknown or revoked',
+    failedAttempt: 'device',
+    meaning: 'An admission presented an API key that Halos does not have.',
+    usualCause: 'The key was revoked, truncated, or created by another installation.',
+  },
+  api_key_expired: {
+    status: 401,
+    title: 'API key has expired',
+    meaning: 'The key’s expiry has passed on the storage clock.',
+    usualCause: 'Keys cannot renew themselves. Create another with `halo key create`.',
+  },
+  api_key_audience_denied: {
+    status: 403,
+    title: 'API key would exceed its user’s access',
+    meaning: 'A key that users create for themselves opens only what their own agents can.',
+    usualCause:
+      'No `personal` entry in `workloads.yaml` has both that audience and the user, or one of ' +
+      'their teams or SCIM groups.',
+  },
+  api_key_not_found: {
+    status: 404,
+    title: 'API key not found',
+    meaning: 'No key that the caller may revoke has this ID.',
+    usualCause: 'It is already revoked. `halo key list` shows the others.',
+  },
+  api_key_limit_reached: {
+    status: 409,
+    title: 'Too many API keys',
+    meaning: 'A user can have 100 keys, including expired ones, and an installation 100,000.',
+    usualCause: 'A script creates keys and never revokes them.',
+  },
+});

@@ -1,0 +1,419 @@
+/**
+ * The audit chainer actor.
+ *
+ * Owns this replica's writes to the end of the audit log: it chains events from the outbox, one
+ * transaction per batch, and writes checkpoints, key rotations and accepted restores. There is no
+ * leader: each drain tries the lock on the log's head, and gives up if another replica has it. With
+ * the file backend, commits chain their own events, which leaves only the signed statements.
+ *
+ * Calls: `contract.ts`. Reads are served from storage, not from memory. It also verifies the log
+ * (`verification.ts`).
+ *
+ * A crash loses nothing, because pending events stay in the outbox. An event that cannot be chained
+ * stops the drain, is reported with its row and is retried on each tick; it is never skipped.
+ *
+ * Bounds: `DRAIN_BATCH_MAX` events per transaction, and the constants below.
+ */
+
+import { type CheckpointState, isCheckpointDue } from '#audit/format/chain.js';
+import type { WriteAsk } from '#runtime/actors/actor.js';
+import {
+  type ActorDefinition,
+  type ActorHandlers,
+  BURST_DEPTH,
+  MustReopen,
+} from '#runtime/actors/actor.js';
+import { isWriteOf, type KindsOf } from '#runtime/actors/contract.js';
+import { DISK_FULL, isDiskFull } from '#runtime/disk-full.js';
+import { CodedError, toFailure } from '#runtime/failure.js';
+import { problemError } from '#runtime/problem.js';
+import { repeat, type Timer } from '#runtime/time/clock.js';
+import { requireKey, type StatementRequest } from '#storage/chain-linker.js';
+import { withReserve } from '#storage/disk-reserve.js';
+import {
+  type ChainedRecord,
+  DRAIN_BATCH_MAX,
+  type EvidenceStore,
+} from '#storage/evidence-store.js';
+import { StoreError } from '#storage/store-error.js';
+import { SERVER } from '#storage/writes/audit-event-kinds.js';
+import {
+  type AuditPage,
+  type AuditStatement,
+  auditChainer,
+  type CheckedEvidence,
+  type EvidenceName,
+  type ReadAudit,
+  type ReadRecords,
+  type RotateKey,
+  type TailAudit,
+  type TokensChange,
+} from './contract.js';
+import type { AuditChainerEnvironment } from './environment.js';
+import { Indexing } from './indexing.js';
+import { newestCheckpoint } from './newest-checkpoint.js';
+import { keepOldKey } from './old-key.js';
+import { auditProblems } from './problems.js';
+import { isAnotherChain, publishedAs, requirePublished, rewound } from './published.js';
+import { find, isUnfiltered, type Page, readPage, readTail, skippedSeq } from './reading.js';
+import { isChanged } from './record-checks.js';
+import { ReplicaAuditor } from './replica-auditor.js';
+import { SameRequests } from './same-requests.js';
+import { settle } from './settle.js';
+import { AuditState } from './state.js';
+import { LogVerification } from './verification.js';
+
+/** The writes that append a statement: a checkpoint, a key rotation or an accepted restore. */
+type StatementName = Exclude<KindsOf<typeof auditChainer, 'write'>, 'noteTokens'>;
+
+/** The tick interval. Each tick also chains the events that other processes enqueued. */
+const TICK_MS = 2_000;
+/**
+ * How often to check for events that this process enqueued. The latency target is 20 to 50 ms, and
+ * fewer drains cost less per event.
+ */
+const WAKE_MS = 50;
+/** Bounds the final drain at shutdown. Another replica or the next start chains the rest. */
+const LAST_DRAIN_MAX_MS = 2_000;
+/** Write batches are small, because statements are rare. */
+const BOUNDS = {
+  readLane: { depthMax: BURST_DEPTH, operatorReserve: 0 },
+  writeLane: { depthMax: BURST_DEPTH, operatorReserve: 0 },
+  writeBatchMax: 64,
+  backgroundPeriodMs: TICK_MS,
+} satisfies ActorDefinition['bounds'];
+
+export function auditChainerActor(environment: AuditChainerEnvironment): ActorDefinition {
+  const { recorder, replica } = environment.chaining;
+  const auditor = new ReplicaAuditor(environment.store, recorder, replica);
+  return {
+    name: auditChainer.name,
+    isWrite: isWriteOf(auditChainer),
+    create: () => new AuditChainer(environment, auditor),
+    bounds: BOUNDS,
+  };
+}
+
+class AuditChainer implements ActorHandlers {
+  private readonly chain: EvidenceStore;
+  private readonly verified: LogVerification;
+  private readonly indexing: Indexing;
+  private wake: Timer | undefined;
+  private seen = 0;
+  private draining: Promise<void> | undefined;
+  private lastCheckpoint: { readonly seq: number; readonly atMs: number } | undefined;
+  private readonly known = new AuditState();
+  /** The head hash at which this replica was last confirmed to have the current signing key. */
+  private keyKnownAt: string | undefined;
+  private isRecording = false;
+  private closed = false;
+  private reads = new SameRequests();
+
+  constructor(
+    private readonly environment: AuditChainerEnvironment,
+    private readonly auditor: ReplicaAuditor,
+  ) {
+    const { store, log, chaining, clock } = environment;
+    this.chain = store.evidence;
+    this.indexing = new Indexing(store.evidence, clock, log);
+    const { pool, keyring } = chaining;
+    this.verified = new LogVerification({ store: store.evidence, pool, keyring, clock, log });
+  }
+
+  async open(): Promise<void> {
+    const { chaining, clock, log } = this.environment;
+    chaining.allow(false);
+    await this.requireKey().catch(async (error: unknown) => {
+      // Start anyway, because kills must work with a broken log. Their events wait in the outbox.
+      if (!hasCode(error, 'damaged') && !(await this.isKeyHidden(error))) throw error;
+    });
+    await this.startRecording().catch((error: unknown) => {
+      // Start anyway: `acceptRestore` is a call to this actor, and a full disk may get space.
+      const isDiskFull = error instanceof CodedError && error.message === DISK_FULL;
+      if (!isDiskFull && !hasCode(error, auditProblems.chain_rewound.code)) throw error;
+      this.failed(error);
+    });
+    if (await isAnotherChain(this.chain, chaining.published)) {
+      log.warn(
+        {},
+        'The published checkpoints belong to other audit logs; this log is new to this replica.',
+      );
+    }
+    await this.refreshBacklog();
+    this.wake = repeat(clock, WAKE_MS, () => this.drainIfEnqueued());
+    this.verified.start();
+  }
+
+  /** No state is cached: this only ends the sharing of results between identical reads. */
+  refresh(): void {
+    this.reads = new SameRequests();
+  }
+
+  read(kind: string, payload: unknown): unknown {
+    return this.reads.once(kind, payload, () => this.query(kind, payload));
+  }
+
+  private query(kind: string, payload: unknown): unknown {
+    switch (kind as KindsOf<typeof auditChainer, 'read'>) {
+      case 'find':
+        return this.findChecked(payload as EvidenceName);
+      case 'page':
+        return this.checkedPage(readPage, payload as ReadAudit);
+      case 'records': {
+        const { afterSeq, limit } = payload as ReadRecords;
+        return this.chain.page(afterSeq, limit);
+      }
+      case 'tail':
+        return this.checkedPage(readTail, payload as TailAudit);
+      default:
+        throw new RangeError(`Unknown audit chainer message kind: ${kind}.`);
+    }
+  }
+
+  async write(batch: readonly WriteAsk[]): Promise<readonly unknown[]> {
+    const results: unknown[] = [];
+    const checkpoints = new SameRequests();
+    for (const { kind, payload } of batch) {
+      const appendStatement = (): Promise<unknown> =>
+        this.appendStatement(kind as StatementName, payload as AuditStatement);
+      const work = kind === 'noteTokens' ? () => this.note(payload) : appendStatement;
+      const result = kind === 'checkpoint' ? checkpoints.once(kind, payload, work) : work();
+      results.push(
+        await result.catch((error: unknown) => {
+          if (error instanceof CodedError) return toFailure(error);
+          throw error;
+        }),
+      );
+    }
+    return results;
+  }
+
+  /**
+   * Runs the tick. Errors are logged and reported, except a missing key, which reopens the actor.
+   */
+  async background(): Promise<void> {
+    try {
+      await this.tick().finally(() => this.refreshBacklog());
+      await this.indexing.indexForTick(() => this.closed);
+    } catch (error) {
+      if (hasCode(error, 'signing_key_missing') && !(await this.isKeyHidden(error))) {
+        this.environment.chaining.allow(false);
+        throw new MustReopen('This replica lacks the audit log’s signing key.', error);
+      }
+      this.failed(error);
+    }
+  }
+
+  private async tick(): Promise<void> {
+    const head = await this.chain.head();
+    if (head.hash !== this.keyKnownAt) await this.requireKey();
+    if (!this.isRecording) await this.startRecording();
+    // After a restore, the newest checkpoint may be gone and another one due.
+    if (await this.auditor.noticeRestore()) {
+      this.lastCheckpoint = undefined;
+      this.verified.startOver();
+    }
+    await this.verified.checkRewind();
+    await this.drain();
+    this.known.stopped = '';
+  }
+
+  /**
+   * Lets this process record audit events. The file backend chains them on commit, so there it
+   * first checks that no published checkpoint is lost.
+   */
+  private async startRecording(): Promise<void> {
+    if (this.chain.mode === 'direct') await this.requirePublished();
+    this.environment.chaining.allow(true);
+    // A failure here is retried on the next tick.
+    await this.auditor.started();
+    await this.auditor.noticeRestore();
+    this.isRecording = true;
+    this.known.stopped = '';
+  }
+
+  /** Runs even after a failed tick, because a growing backlog reveals that chaining has stopped. */
+  private async refreshBacklog(): Promise<void> {
+    try {
+      this.known.lagRecords = await this.chain.pending();
+    } catch (error) {
+      this.known.lagRecords = null;
+      throw error;
+    }
+  }
+
+  async close(isReplaced: boolean): Promise<void> {
+    if (this.closed) return;
+    this.closed = true;
+    this.wake?.cancel();
+    this.verified.close();
+    if (isReplaced || this.wake === undefined || !this.isRecording) return;
+    try {
+      const stopped = await this.auditor.stopped();
+      await this.requirePublished();
+      // Wait until the stop event is chained. The replica that holds the head lock may be stopping
+      // too, and may have read the outbox before the event was written.
+      const settled = settle(this.chain, [stopped], this.environment.clock);
+      await Promise.race([settled, this.timeout(LAST_DRAIN_MAX_MS)]);
+    } catch (error) {
+      this.failed(error);
+    }
+    this.environment.chaining.allow(false);
+  }
+
+  inspect(): Readonly<Record<string, unknown>> {
+    return { ...this.known.facts(this.chain.mode, this.verified.upTo, this.verified.state) };
+  }
+
+  private async findChecked(name: EvidenceName): Promise<CheckedEvidence | null> {
+    const found = await find(this.chain, name);
+    if (found === null || found.pending) return found;
+    const [failed] = await this.verified.recheck([found.record], false);
+    return failed === undefined ? found : { ...found, failedCheck: failed.check };
+  }
+
+  private async checkedPage<Read extends ReadAudit | TailAudit>(
+    read: (chain: EvidenceStore, input: Read) => Promise<Page>,
+    input: Read,
+  ): Promise<AuditPage> {
+    const { verified } = this;
+    const page = await read(this.chain, input);
+    const skipped = skippedSeq(input, page);
+    if (skipped !== undefined) await verified.checkSkipped(skipped);
+    await verified.extend();
+    const failed = await verified.recheck(page.records, isUnfiltered(input));
+    const failedSeqs = failed.map(({ seq }) => seq);
+    return { ...page, verifiedUpTo: verified.upTo, verification: verified.state, failedSeqs };
+  }
+
+  /** Whether the key only seems to be missing, because the record that names it was changed. */
+  private async isKeyHidden(error: unknown): Promise<boolean> {
+    if (!hasCode(error, 'signing_key_missing')) return false;
+    const [newest] = await this.chain.pageBack(Number.MAX_SAFE_INTEGER, 1).catch(() => []);
+    return isChanged(newest);
+  }
+
+  private async drainIfEnqueued(): Promise<void> {
+    const enqueued = this.environment.chaining.enqueued();
+    if (enqueued === this.seen || this.closed) return;
+    this.seen = enqueued;
+    await this.drain().catch((error: unknown) => this.failed(error));
+  }
+
+  /** Drains until the outbox is empty or another replica is chaining. Never runs concurrently. */
+  private drain(): Promise<void> {
+    if (this.chain.mode === 'direct') return this.checkpointIfDue();
+    this.draining ??= this.drainAll().finally(() => {
+      this.draining = undefined;
+    });
+    return this.draining;
+  }
+
+  private async drainAll(): Promise<void> {
+    await this.requirePublished();
+    for (;;) {
+      const result = await this.chain.drain(DRAIN_BATCH_MAX);
+      if (result.kind === 'busy') break;
+      this.known.head = result.head;
+      this.known.chained(result.events);
+      await this.checkpointIfDue();
+      if (result.events < DRAIN_BATCH_MAX) break;
+    }
+    this.known.stopped = '';
+  }
+
+  private async checkpointIfDue(): Promise<void> {
+    const nowMs = this.environment.clock.wallMs();
+    if (this.chain.mode === 'direct') this.known.head = await this.chain.head();
+    const { head } = this.known;
+    if (head.seq < 0) return;
+    const isDue = (lastCheckpoint: CheckpointState['lastCheckpoint']): boolean =>
+      isCheckpointDue({ head, lastCheckpoint }, nowMs);
+    if (this.lastCheckpoint !== undefined && !isDue(this.lastCheckpoint)) return;
+    this.lastCheckpoint = await newestCheckpoint(this.chain, head);
+    if (isDue(this.lastCheckpoint)) await this.appendStatement('checkpoint', { by: SERVER });
+  }
+
+  private async appendStatement(
+    kind: StatementName,
+    input: AuditStatement,
+  ): Promise<ChainedRecord> {
+    const { published } = this.environment.chaining;
+    if (kind === 'acceptRestore') return this.acceptRestore(input);
+    await this.requirePublished();
+    if (kind === 'rotateKey') await keepOldKey(this.chain, this.environment);
+    const record = await this.append(statementOf(kind, input));
+    if (kind === 'checkpoint') {
+      await this.publishing(() => published.add(publishedAs(record)));
+      this.lastCheckpoint = { seq: record.seq, atMs: this.environment.clock.wallMs() };
+    }
+    return record;
+  }
+
+  private async acceptRestore({ by }: AuditStatement): Promise<ChainedRecord> {
+    const { published } = this.environment.chaining;
+    const lost = await rewound(this.chain, published);
+    if (lost === undefined) {
+      throw problemError(auditProblems.chain_not_rewound);
+    }
+    const record = await this.append({ kind: 'restore', by, lost: lost.range });
+    this.verified.startOver();
+    await this.publishing(() => published.forget(lost.checkpoints));
+    await this.startRecording();
+    return record;
+  }
+
+  /** The file of published checkpoints is usually on the disk of the data. */
+  private async publishing(write: () => Promise<void>): Promise<void> {
+    const { store, chaining } = this.environment;
+    const path = chaining.published.path ?? '';
+    await withReserve(store, { path }, write).catch((cause: unknown) => {
+      throw isDiskFull(cause) ? new StoreError('store_unavailable', DISK_FULL, { cause }) : cause;
+    });
+  }
+
+  private async append(request: StatementRequest): Promise<ChainedRecord> {
+    const record = (await this.chain.append(request)).at(-1);
+    if (record === undefined) throw new RangeError('A statement produced no record.');
+    this.known.head = { seq: record.seq, hash: record.hash };
+    return record;
+  }
+
+  /** Throws without the current signing key, since this replica could then chain nothing. */
+  private async requireKey(): Promise<void> {
+    const head = await requireKey(this.chain, this.environment.chaining.keyring);
+    this.known.head = head;
+    this.keyKnownAt = head.hash;
+  }
+
+  private requirePublished(): Promise<void> {
+    return requirePublished(this.chain, this.environment.chaining.published);
+  }
+
+  private async note(change: unknown): Promise<null> {
+    await this.auditor.tokensChanged(change as TokensChange);
+    return null;
+  }
+
+  private failed(error: unknown): void {
+    const { code, message } =
+      error instanceof CodedError ? error : { code: 'internal_error', message: String(error) };
+    if (!this.known.failed(code, message)) return;
+    this.environment.log.error({ code, error: message }, 'Audit events are not being chained.');
+  }
+
+  private timeout(ms: number): Promise<void> {
+    return new Promise((resolve) => this.environment.clock.schedule(resolve, ms));
+  }
+}
+
+function hasCode(error: unknown, code: string): boolean {
+  return error instanceof CodedError && error.code === code;
+}
+
+function statementOf(kind: StatementName, input: AuditStatement): StatementRequest {
+  const { by } = input;
+  if (kind === 'checkpoint') return { kind: 'checkpoint', by };
+  const { nextKeyId } = input as RotateKey;
+  return { kind: 'rotation', by, ...(nextKeyId === undefined ? {} : { nextKeyId }) };
+}

@@ -1,0 +1,56 @@
+import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
+import { CHANGES_NOTHING } from '#storage/writes/redo.js';
+
+export const replicaAuditEvents = {
+  'admin-tokens.changed': {
+    when: 'A replica reloaded its admin tokens and found changes.',
+    by: ['replica'],
+    data: {
+      replica: 'replica ID',
+      added: 'names of new tokens',
+      replaced: 'names of changed tokens',
+      removed: 'names of removed tokens',
+    },
+    sentence: 'Replica {replica} loaded changed admin tokens',
+    restore: {
+      reported: ({ data, isBackupToken = () => false }) => {
+        const names = [data['removed'] ?? [], data['replaced'] ?? []].flat().map(String);
+        return names.filter(isBackupToken).map((name) => ({
+          target: `admin token ${name}`,
+          what: `the old admin token ${name}`,
+          advice: 'is in the backup’s token file: remove it',
+          needsAcceptance: true,
+        }));
+      },
+    },
+  },
+  'server.started': {
+    when: 'A replica started serving.',
+    by: ['replica'],
+    data: { replica: 'replica ID', version: 'Halos version', backend: '`file` or `postgres`' },
+    sentence: 'Replica {replica} started with version {version}',
+    restore: { harmless: CHANGES_NOTHING },
+  },
+  'server.stopped': {
+    when: 'A replica shut down gracefully. A killed replica records nothing.',
+    by: ['replica'],
+    data: { replica: 'replica ID', version: 'Halos version', backend: '`file` or `postgres`' },
+    sentence: 'Replica {replica} stopped',
+    restore: { harmless: CHANGES_NOTHING },
+  },
+  'store.restored': {
+    when: 'A running replica detected that storage was restored, or `halo restore` did that.',
+    by: ['replica', 'admin'],
+    data: {
+      replica: 'replica ID, or `halo restore`',
+      before: 'previous epoch',
+      epoch: 'new epoch',
+    },
+    sentence: 'Storage was restored, as {replica} reported',
+    restore: { harmless: CHANGES_NOTHING },
+  },
+} as const satisfies AuditEventTable;
+
+declare module '#storage/writes/audit-event-kinds.js' {
+  interface AuditEventKinds extends Readonly<typeof replicaAuditEvents> {}
+}

@@ -1,0 +1,301 @@
+import type { EvidenceFilter } from '#audit/format/lookup.js';
+import { type Api, ApiError, textOf } from '#cli/api/api.js';
+import { readAs } from '#cli/api/read-response.js';
+import {
+  type AuditKey,
+  auditKey,
+  DATA_OPTIONS,
+  type DataLocation,
+  dataLocation,
+  KEY_OPTION,
+} from '#cli/options/data-location.js';
+import type { GivenOptions } from '#cli/options/option-table.js';
+import {
+  parseChoice,
+  parseDurationMs,
+  parseMomentMs,
+  parsePath,
+  parseWholeNumber,
+} from '#cli/options/option-values.js';
+import type { CommandGroup } from '#cli/program/command.js';
+import {
+  type CommandOutput,
+  type CommandSpec,
+  Offline,
+  type Output,
+} from '#cli/program/command.js';
+import { factsText } from '#cli/program/console.js';
+import { UsageError } from '#cli/program/exit-codes.js';
+import { entityNamed } from '#policy/request/entity-name.js';
+import { canonicalEntity } from '#policy/request/user-name.js';
+import { isRecord } from '#runtime/json.js';
+import { systemClock } from '#runtime/time/clock.js';
+import { SINKS_COMMAND } from '../audit-export/commands.js';
+import { exportAudit, fileSink } from './export-command.js';
+import { type RunRedo, redoCommand } from './redo-command.js';
+import { statementRecord } from './schemas.js';
+import { type AuditSource, type Fields, serverSource } from './source.js';
+import { type TailRequest, tailAudit } from './tail-command.js';
+
+/** Opens the audit log without a server. Injected, so that this module does not load storage. */
+export type WithChain = (
+  where: DataLocation,
+  key: AuditKey | undefined,
+  output: Output,
+  work: (source: AuditSource) => Promise<CommandOutput | undefined>,
+) => Promise<CommandOutput | undefined>;
+
+/** Rotates the signing key without a server, and returns the record of that. */
+export type HandOver = (where: DataLocation, key: AuditKey, to?: string) => Promise<Fields>;
+
+/** The parts of the commands that need more than this module. */
+export interface AuditTools {
+  readonly withChain: WithChain;
+  readonly handOver: HandOver;
+  readonly runRedo: RunRedo;
+}
+
+/** Up to the server's maximum page size. */
+const TAIL_BOUNDS = { min: 1, max: 500 };
+const TAIL_DEFAULT = '10';
+const DECISIONS = ['allow', 'deny', 'needs_approval'];
+/** Up to a day. To follow for longer, omit `--for`. */
+const FOLLOW_BOUNDS = { minMs: 100, maxMs: 24 * 3_600_000 };
+
+const tailCommand = (withChain: WithChain): CommandSpec => ({
+  usage: 'tail',
+  description: 'Show the newest audit records, oldest first; with --json, one per line',
+  options: [
+    {
+      name: 'lines',
+      letter: 'n',
+      value: 'N',
+      help: `Maximum number of records (default ${TAIL_DEFAULT})`,
+    },
+    { name: 'kind', value: 'KIND', help: 'Only records of this kind, such as device.revoked' },
+    { name: 'principal', value: 'TYPE::ID', help: 'Only decisions for this principal' },
+    {
+      name: 'decision',
+      value: 'WORD',
+      help: `Only decisions with this outcome: ${DECISIONS.join(', ')}`,
+    },
+    {
+      name: 'since',
+      value: 'TIME',
+      help: 'Only records at or after this time, or within a duration such as 7d',
+    },
+    { name: 'until', value: 'TIME', help: 'Only records before this time' },
+    { name: 'follow', letter: 'f', help: 'Keep printing new records as they are chained' },
+    { name: 'for', value: 'DURATION', help: 'Stop following after this duration (default: never)' },
+    ...DATA_OPTIONS,
+  ],
+  prepare: ({ given }) => {
+    const where = dataLocation(given);
+    const request = tailRequest(given);
+    if (where === undefined) {
+      return (api, output) => tailAudit(serverSource(api), request, output, systemClock);
+    }
+    if ('dataDir' in where && request.followMs !== undefined) {
+      throw new UsageError(
+        '--follow requires a server: no other process writes to the data directory',
+      );
+    }
+    return new Offline((output) =>
+      withChain(where, undefined, output, (chain) =>
+        tailAudit(chain, request, output, systemClock),
+      ),
+    );
+  },
+});
+
+function tailRequest(given: GivenOptions<string>): TailRequest {
+  const lines = parseWholeNumber('--lines', given.text('lines') ?? TAIL_DEFAULT, TAIL_BOUNDS);
+  const forText = given.text('for');
+  if (forText !== undefined && !given.on('follow')) {
+    throw new UsageError('--for requires --follow');
+  }
+  const followMs =
+    forText === undefined ? Infinity : parseDurationMs('--for', forText, FOLLOW_BOUNDS);
+  return {
+    lines,
+    filter: filterOf(given),
+    ...(given.on('follow') ? { followMs } : {}),
+  };
+}
+
+function filterOf(given: GivenOptions<string>): EvidenceFilter {
+  const kind = given.text('kind');
+  const principal = given.text('principal');
+  const decision = given.text('decision');
+  const since = given.text('since');
+  const until = given.text('until');
+  const entity = principal === undefined ? undefined : entityNamed(principal);
+  if (principal !== undefined && entity === undefined) {
+    throw new UsageError('--principal must have the form Type::id, such as Agent::a');
+  }
+  return {
+    ...(kind === undefined ? {} : { kind }),
+    ...(entity === undefined ? {} : { principal: canonicalEntity(entity) }),
+    ...(decision === undefined ? {} : { decision: parseChoice('--decision', decision, DECISIONS) }),
+    ...(since === undefined ? {} : { fromMs: parseMomentMs('--since', since, systemClock) }),
+    ...(until === undefined ? {} : { untilMs: parseMomentMs('--until', until, systemClock) }),
+  };
+}
+
+const KEY_OPTIONS = [KEY_OPTION, { ...KEY_OPTION, name: 'checkpoint-file' }];
+
+const exportCommand = (withChain: WithChain): CommandSpec => ({
+  usage: 'export <FILE|->',
+  description:
+    'Export the whole audit log as JSON Lines for `halo audit verify`; never leaves a partial ' +
+    'file',
+  options: [...DATA_OPTIONS, ...KEY_OPTIONS],
+  prepare: ({ words: [path = ''], given }) => {
+    const where = dataLocation(given);
+    const checked = exportPath(path);
+    if (where === undefined) {
+      if (KEY_OPTIONS.some(({ name }) => given.text(name) !== undefined)) {
+        throw new UsageError(
+          '--signing-key-file and --checkpoint-file require direct access to storage',
+        );
+      }
+      return (api, output) => exportAudit(serverSource(api), checked, output);
+    }
+    const key = auditKey(where, given);
+    return new Offline((output) =>
+      withChain(where, key, output, (chain) => exportAudit(chain, checked, output)),
+    );
+  },
+});
+
+function exportPath(path: string): string {
+  return path === '-' ? path : parsePath('FILE', path);
+}
+
+const CHECKPOINT: CommandSpec = {
+  usage: 'checkpoint [FILE]',
+  description: 'Create a checkpoint; with FILE, save its record there for use with --checkpoint',
+  prepare: ({ words: [path] }) => {
+    const checked = path === undefined ? undefined : parsePath('FILE', path);
+    return async (api) => {
+      const shown = await requestStatement(api, 'checkpoint', {});
+      if (checked !== undefined) await keepRecord(checked, shown.value.record);
+      return shown;
+    };
+  },
+};
+
+const rotateKeyCommand = (handOver: HandOver): CommandSpec => ({
+  usage: 'rotate-key',
+  description: 'Switch to the next key in the signing key file, once every replica has it',
+  options: [
+    { name: 'to', value: 'KEY-ID', help: 'The key to switch to, if the file contains several' },
+    ...DATA_OPTIONS,
+    KEY_OPTION,
+  ],
+  prepare: ({ given }) => {
+    const to = given.text('to');
+    const where = dataLocation(given);
+    if (where === undefined) {
+      if (given.text(KEY_OPTION.name) !== undefined) {
+        throw new UsageError('--signing-key-file requires direct access to storage');
+      }
+      return (api) =>
+        requestStatement(api, 'rotate-key', to === undefined ? {} : { nextKeyId: to });
+    }
+    const key = auditKey(where, given);
+    if (key === undefined) throw new UsageError('specify the keys with --signing-key-file');
+    return new Offline(async () => {
+      const record = await handOver(where, key, to);
+      return statementOutput({
+        seq: record['seq'],
+        hash: record['hash'],
+        at: record['at'],
+        record,
+      });
+    });
+  },
+});
+
+const ACCEPT_RESTORE: CommandSpec = {
+  usage: 'accept-restore',
+  description: 'Accept that a restore lost published records, and record the loss in the audit log',
+  prepare: () => (api) => requestStatement(api, 'accept-restore', undefined),
+};
+
+const ROTATE: CommandSpec = {
+  usage: 'rotate',
+  description: 'Explain why segments never need manual rotation; always rejected',
+  prepare: () => async (api) => {
+    const status = await api.get('/v1/status');
+    const isTable = isRecord(status) && status['backend'] === 'postgres';
+    throw new ApiError(
+      isTable
+        ? 'on PostgreSQL the audit log is one table and has no segments to rotate. Archive the ' +
+            'output of `halo audit export` instead'
+        : 'segments rotate automatically; all but the newest are complete and can be archived',
+    );
+  },
+};
+
+/** `others` are the commands that modules which depend on this one add to the group. */
+export function auditCommands(
+  { withChain, handOver, runRedo }: AuditTools,
+  others: readonly CommandSpec[],
+): CommandGroup {
+  return {
+    name: 'audit',
+    description: 'Read, export and verify the audit log; manage its checkpoints and keys',
+    commands: [
+      tailCommand(withChain),
+      exportCommand(withChain),
+      SINKS_COMMAND,
+      ...others,
+      CHECKPOINT,
+      rotateKeyCommand(handOver),
+      ACCEPT_RESTORE,
+      redoCommand(runRedo),
+      ROTATE,
+    ],
+  };
+}
+
+type StatementOutput = CommandOutput & { readonly value: { readonly record: unknown } };
+
+async function requestStatement(
+  api: Api,
+  name: string,
+  body: Readonly<Record<string, unknown>> | undefined,
+): Promise<StatementOutput> {
+  return statementOutput(await api.post(`/api/v1/audit/${name}`, body ?? {}));
+}
+
+function statementOutput(response: unknown): StatementOutput {
+  const value = readAs(statementRecord, response);
+  const { seq, hash, at, record } = value;
+  const data = isRecord(record['data']) ? record['data'] : {};
+  const facts: (readonly [string, string])[] = [
+    ['record', String(seq)],
+    ['hash', hash],
+    ['at', at],
+    ['kind', textOf(record['kind']) ?? ''],
+  ];
+  const next = textOf(data['next_key_id']);
+  if (next !== undefined) facts.push(['from key', String(record['key_id'])], ['to key', next]);
+  if ('lost_from' in data) {
+    facts.push(['lost', `${String(data['lost_from'])} to ${String(data['lost_to'])}`]);
+  }
+  return { value, text: factsText(facts) };
+}
+
+/** Saves a checkpoint. Its fields arrive in canonical order, so the file has the stored text. */
+async function keepRecord(path: string, record: unknown): Promise<void> {
+  const sink = await fileSink(path);
+  try {
+    await sink.write(Buffer.from(`${JSON.stringify(record)}\n`));
+    await sink.keep();
+  } catch (error) {
+    await sink.drop();
+    throw error;
+  }
+}

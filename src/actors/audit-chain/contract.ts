@@ -1,0 +1,93 @@
+import type { Party } from '#audit/format/event.js';
+import type { EvidenceFilter } from '#audit/format/lookup.js';
+import type { View } from '#http/schema/view.js';
+import { actor, read, write } from '#runtime/actors/contract.js';
+import type { ChainedRecord, FoundEvidence, StoredHead } from '#storage/evidence-store.js';
+import type { PartyFilter } from './party-filter.js';
+import type { verification } from './schemas.js';
+
+export type Verification = View<typeof verification>;
+
+export interface AuditPage {
+  readonly records: readonly ChainedRecord[];
+  /** The next page's `afterSeq`. Absent on the last page. */
+  readonly nextAfterSeq?: number;
+  /** For a tail, the next older page's `beforeSeq`. Absent on the oldest page. */
+  readonly nextBeforeSeq?: number;
+  readonly head: StoredHead;
+  /** The highest sequence number that this replica has verified; -1 for none. */
+  readonly verifiedUpTo: number;
+  readonly verification: Verification;
+  /** The records of this page that fail verification. */
+  readonly failedSeqs: readonly number[];
+}
+
+/** `failedCheck` is set if the record fails verification. */
+export type CheckedEvidence = FoundEvidence & { readonly failedCheck?: string };
+
+/** Matching records, oldest first. */
+export interface ReadAudit extends EvidenceFilter, PartyFilter {
+  readonly afterSeq: number;
+  readonly limit: number;
+}
+
+/** Raw records for an export, without filters, verification or a head query. */
+export type ReadRecords = Pick<ReadAudit, 'afterSeq' | 'limit'>;
+
+/** The newest matching records, newest first. */
+export interface TailAudit extends EvidenceFilter, PartyFilter {
+  readonly limit: number;
+  /** Only records before this sequence number. By default, starts at the head. */
+  readonly beforeSeq?: number;
+}
+
+export interface AuditStatement {
+  readonly by: Party;
+}
+
+/** Without `nextKeyId`, rotates to the only other key in the key file. */
+export interface RotateKey extends AuditStatement {
+  readonly nextKeyId?: string;
+}
+
+/** The names of the admin tokens that changed when a replica reloaded them. */
+export interface TokensChange {
+  readonly added: readonly string[];
+  readonly replaced: readonly string[];
+  readonly removed: readonly string[];
+}
+
+export type EvidenceName = { readonly seq: number } | { readonly ref: string };
+
+export interface AuditFacts {
+  readonly mode: 'direct' | 'deferred';
+  /** Events waiting to be chained (`chain_lag_records`). Null if storage did not respond. */
+  readonly lagRecords: number | null;
+  readonly headSeq: number;
+  readonly verifiedUpTo: number;
+  readonly verification: Verification;
+  /** The batches that this replica chained, and the records in them. */
+  readonly drains: number;
+  readonly drained: number;
+  readonly errors: number;
+  /** Why chaining has stopped on this replica, as `code: message`; otherwise ''. */
+  readonly stopped: string;
+}
+
+/** `checkpoint`, `rotateKey` and `acceptRestore` return the record that they appended. */
+export const auditChainer = actor(
+  'audit-chainer',
+  { threadIndex: 4 },
+  {
+    /** A chained record or a pending event; null if there is neither. */
+    find: read<EvidenceName, CheckedEvidence | null>(),
+    page: read<ReadAudit, AuditPage>(),
+    records: read<ReadRecords, readonly ChainedRecord[]>(),
+    tail: read<TailAudit, AuditPage>(),
+    /** Appends a checkpoint and publishes it. This replica then requires the log to contain it. */
+    checkpoint: write<AuditStatement, ChainedRecord>(),
+    rotateKey: write<RotateKey, ChainedRecord>(),
+    acceptRestore: write<AuditStatement, ChainedRecord>(),
+    noteTokens: write<TokensChange, null>(),
+  },
+);

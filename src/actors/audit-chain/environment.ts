@@ -1,0 +1,31 @@
+import type { Keyring } from '#audit/format/keyring.js';
+import type { Log } from '#runtime/log/log.js';
+import type { CpuPool } from '#runtime/threads/cpu-pool.js';
+import type { Clock } from '#runtime/time/clock.js';
+import type { PublishedCheckpoints } from '#storage/published-checkpoints.js';
+import type { Store } from '#storage/store.js';
+import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
+
+/** The process's audit log resources, shared by its threads. */
+export interface ChainingEnvironment {
+  readonly recorder: EvidenceRecorder;
+  readonly keyring: Keyring;
+  /** Stores a key that is about to be replaced, for earlier backups. */
+  readonly keepKey?: (keyId: string) => Promise<void>;
+  readonly published: PublishedCheckpoints;
+  /** Checks signatures (`src/audit/verifier/signatures.ts`). */
+  readonly pool: CpuPool;
+  /** The number of batches that this process has enqueued. A change wakes the chainer. */
+  readonly enqueued: () => number;
+  /** Sets whether this process may enqueue events, which requires the current signing key. */
+  readonly allow: (allowed: boolean) => void;
+  /** Identifies this replica in its start and stop events. */
+  readonly replica: { readonly id: string; readonly version: string };
+}
+
+export interface AuditChainerEnvironment {
+  readonly store: Store;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly chaining: ChainingEnvironment;
+}

@@ -1,0 +1,139 @@
+/** `halo audit export`: writes the whole audit log to stdout or, atomically, to a file. */
+
+import { StringDecoder } from 'node:string_decoder';
+import { KIND_CHECKPOINT, RECORD_BYTES_MAX } from '#audit/format/format.js';
+import { ApiError } from '#cli/api/api.js';
+import type { CommandOutput, Output } from '#cli/program/command.js';
+import { factsText } from '#cli/program/console.js';
+import { numberText, ProgressLine } from '#cli/program/progress-line.js';
+import { type AtomicFile, replaceFile } from '#storage/file/directory/atomic-file.js';
+import { type AuditSource, parseFields } from './source.js';
+
+/** Paths that mean standard output. */
+const STANDARD_OUTPUT = ['-', '/dev/stdout', '/dev/fd/1', '/proc/self/fd/1'];
+const LINE_END = 0x0a;
+/** An export without the signing key cannot attest to its own end. */
+const NO_CHECKPOINT =
+  'halo: without a signing key the export has no final checkpoint, so truncation cannot be ' +
+  'detected and halo-verify reports it as incomplete\n';
+
+/** Writes the audit log to `path`. Resolves only if the export is complete. */
+export async function exportAudit(
+  source: AuditSource,
+  path: string,
+  output: Output,
+): Promise<CommandOutput | undefined> {
+  const { headSeq, pieces, isSigned } = await source.exported();
+  const isFile = !STANDARD_OUTPUT.includes(path);
+  const sink = isFile ? await fileSink(path) : standardSink(output);
+  const bar = output.isTerminal && !output.isJson ? new ProgressLine(output) : undefined;
+  const lines = new ExportedLines();
+  try {
+    for await (const piece of pieces) {
+      lines.take(piece);
+      await sink.write(piece);
+      bar?.show({ records: lines.count, done: lines.count / (headSeq + 1) });
+    }
+    lines.checkWhole(isSigned ? undefined : headSeq);
+    await sink.keep();
+  } catch (error) {
+    await sink.drop();
+    throw error;
+  } finally {
+    bar?.clear();
+  }
+  if (!lines.endsInCheckpoint) output.err(NO_CHECKPOINT);
+  return isFile ? exportOutput(path, lines) : undefined;
+}
+
+function exportOutput(
+  path: string,
+  { count, head, endsInCheckpoint }: ExportedLines,
+): CommandOutput {
+  return {
+    value: { file: path, records: count, head, endsInCheckpoint },
+    text: factsText([
+      ['file', path],
+      ['records', numberText(count)],
+      [endsInCheckpoint ? 'checkpoint' : 'head', `${head.seq} ${head.hash}`],
+    ]),
+  };
+}
+
+/** Counts lines and keeps only the first and the last, so memory stays bounded. */
+class ExportedLines {
+  count = 0;
+  head = { seq: -1, hash: '' };
+  endsInCheckpoint = false;
+  private first: Buffer = Buffer.alloc(0);
+  private last: Buffer = Buffer.alloc(0);
+
+  take(piece: Buffer): void {
+    if (this.count === 0) this.first = Buffer.concat([this.first, piece]);
+    let start = 0;
+    for (let end = piece.indexOf(LINE_END); end !== -1; end = piece.indexOf(LINE_END, start)) {
+      this.count += 1;
+      start = end + 1;
+    }
+    this.last = lastLine(Buffer.concat([this.last, piece]));
+  }
+
+  /**
+   * Throws `ApiError` unless the export is complete. It must end with a checkpoint or, without a
+   * signing key, with the record `headSeq`. It need not start at 0, because older segments may have
+   * been archived.
+   */
+  checkWhole(headSeq: number | undefined): void {
+    const { seq: firstSeq } = parseFields(
+      this.first.toString('utf8', 0, this.first.indexOf(LINE_END)),
+    );
+    const { kind, seq, hash } = parseFields(this.last.toString('utf8'));
+    this.endsInCheckpoint = kind === KIND_CHECKPOINT;
+    const isEnd = headSeq === undefined ? this.endsInCheckpoint : seq === headSeq;
+    const isWhole = isEnd && this.last.at(-1) === LINE_END && typeof firstSeq === 'number';
+    if (!isWhole || seq !== firstSeq + this.count - 1 || typeof hash !== 'string') {
+      const message = 'the export was truncated: it does not end with its checkpoint';
+      throw new ApiError(message, { retryable: true });
+    }
+    this.head = { seq, hash };
+  }
+}
+
+/** The last line, complete or partial, capped at the maximum record size. */
+function lastLine(bytes: Buffer): Buffer {
+  const before = bytes.lastIndexOf(LINE_END, bytes.length - 2);
+  return Buffer.from(bytes.subarray(before + 1)).subarray(-RECORD_BYTES_MAX - 1);
+}
+
+const WHY_UNWRITABLE: Readonly<Record<string, string>> = {
+  EISDIR: 'it is a directory: specify a file in it',
+  ENOENT: 'its directory does not exist',
+  EACCES: 'permission denied',
+  ENOSPC: 'the disk is full',
+  EROFS: 'the disk is read-only',
+};
+
+/** Only the owner can read the file. Opening and writing throw `ApiError`. */
+export async function fileSink(path: string): Promise<AtomicFile> {
+  const failed = ({ code = 'unknown' }: NodeJS.ErrnoException): never => {
+    throw new ApiError(
+      `cannot write ${path} (${code}): ${WHY_UNWRITABLE[code] ?? 'specify another path'}`,
+    );
+  };
+  const file = await replaceFile(path, 0o600).catch(failed);
+  return {
+    write: (bytes) => file.write(bytes).catch(failed),
+    keep: () => file.keep().catch(failed),
+    drop: () => file.drop(),
+  };
+}
+
+function standardSink(output: Output): AtomicFile {
+  const decoder = new StringDecoder('utf8');
+  const nothing = (): Promise<void> => Promise.resolve();
+  return {
+    write: (bytes) => output.write(typeof bytes === 'string' ? bytes : decoder.write(bytes)),
+    keep: nothing,
+    drop: nothing,
+  };
+}

@@ -1,0 +1,69 @@
+/** The `actor` and `target` filters. No index covers them, so records are scanned. */
+
+import { canonicalUser } from '#policy/request/user-name.js';
+import { parseObject } from '#runtime/json.js';
+
+/** A record must match every field that is set. */
+export interface PartyFilter {
+  /** Who acted: the record's `by.id`. */
+  readonly actor?: string | undefined;
+  /** What was acted on: the value or ID of one of `TARGET_FIELDS`. */
+  readonly target?: string | undefined;
+}
+
+/** The fields of an event's data that name what it concerns. */
+const TARGET_FIELDS = [
+  'target',
+  'principal',
+  'resource',
+  'user',
+  'device',
+  'gateway',
+  'session',
+  'request',
+  'budget',
+  'subject',
+  'approval',
+  'group',
+  'lease',
+  'replica',
+  'name',
+  'mandate',
+];
+
+interface Parties {
+  readonly kind?: string;
+  readonly by?: { readonly id?: unknown };
+  readonly data?: Readonly<Record<string, unknown>>;
+}
+
+/**
+ * Returns a predicate on a record's text. A name matches as given or as a canonical user name;
+ * invalid JSON never matches.
+ */
+export function partyMatcher({ actor, target }: PartyFilter): (text: string) => boolean {
+  const actors = spellingsOf(actor);
+  const targets = spellingsOf(target);
+  // Records are canonical JSON, so most can be ruled out without parsing them.
+  const quoted = [actors, targets].flatMap((names) =>
+    names ? [names.map((name) => JSON.stringify(name))] : [],
+  );
+  return (text) => {
+    if (!quoted.every((names) => names.some((name) => text.includes(name)))) return false;
+    const record = (parseObject(text) ?? {}) as Parties;
+    if (actors !== undefined && !actors.includes(record.by?.id)) return false;
+    return targets === undefined || targetsOf(record).some((id) => targets.includes(id));
+  };
+}
+
+function spellingsOf(name: string | undefined): readonly unknown[] | undefined {
+  return name === undefined ? undefined : [name.trim(), canonicalUser(name)];
+}
+
+function targetsOf({ kind, data = {} }: Parties): unknown[] {
+  // In `decision.made`, the field `decision` is the outcome; elsewhere it is a decision's ref.
+  const fields = kind === 'decision.made' ? TARGET_FIELDS : [...TARGET_FIELDS, 'decision'];
+  const ids = fields.map((field) => (data[field] as { id?: unknown } | null)?.id ?? data[field]);
+  // The user, teams, device and agents behind a decision.
+  return [...ids, ...Object.values(data['caller'] ?? {}).flat()];
+}

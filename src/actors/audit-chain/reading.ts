@@ -1,0 +1,105 @@
+import type {
+  ChainedRecord,
+  EvidencePage,
+  EvidenceSearch,
+  EvidenceStore,
+  FoundEvidence,
+} from '#storage/evidence-store.js';
+import type { AuditPage, EvidenceName, ReadAudit, TailAudit } from './contract.js';
+import { type PartyFilter, partyMatcher } from './party-filter.js';
+
+export type Page = Omit<AuditPage, 'verifiedUpTo' | 'verification' | 'failedSeqs'>;
+
+/** Records that one call scans for a filter without an index, and their total size. */
+const SCAN_MAX = 10_000;
+const SCAN_BYTES_MAX = 32 * 1024 * 1024;
+const SCAN_PAGE = 500;
+
+export async function find(
+  store: EvidenceStore,
+  name: EvidenceName,
+): Promise<FoundEvidence | null> {
+  if ('ref' in name) return (await store.find(name.ref)) ?? null;
+  const [record] = await store.page(name.seq - 1, 1);
+  return record?.seq === name.seq ? { pending: false, record } : null;
+}
+
+/** Whether the read selects every record in its range. */
+export function isUnfiltered(read: ReadAudit | TailAudit): boolean {
+  return Object.keys(read).every((name) => ['afterSeq', 'beforeSeq', 'limit'].includes(name));
+}
+
+/** The record that an unfiltered page should start with, if it exists and the page lacks it. */
+export function skippedSeq(
+  read: ReadAudit | TailAudit,
+  { records, head }: Page,
+): number | undefined {
+  if (!isUnfiltered(read)) return undefined;
+  const first = records[0]?.seq;
+  if ('afterSeq' in read) {
+    const seq = read.afterSeq + 1;
+    return seq <= head.seq && first !== seq ? seq : undefined;
+  }
+  const seq = Math.min((read.beforeSeq ?? Infinity) - 1, head.seq);
+  return seq > (first ?? -1) ? seq : undefined;
+}
+
+export async function readPage(
+  store: EvidenceStore,
+  { afterSeq: from, limit, ...filter }: ReadAudit,
+): Promise<Page> {
+  const head = await store.head();
+  const { records, next } = await read(store, { filter, from, isBack: false, limit }, head.seq);
+  return { records, head, ...(next === undefined ? {} : { nextAfterSeq: next }) };
+}
+
+export async function readTail(
+  store: EvidenceStore,
+  { beforeSeq: from = Number.MAX_SAFE_INTEGER, limit, ...filter }: TailAudit,
+): Promise<Page> {
+  const head = await store.head();
+  const { records, next } = await read(store, { filter, from, isBack: true, limit }, head.seq);
+  return { records, head, ...(next === undefined ? {} : { nextBeforeSeq: next }) };
+}
+
+async function read(
+  store: EvidenceStore,
+  search: EvidenceSearch & { readonly filter: PartyFilter },
+  headSeq: number,
+): Promise<EvidencePage> {
+  const { actor, target, ...filter } = search.filter;
+  if (actor === undefined && target === undefined) return readIndexed(store, search, headSeq);
+  const matches = partyMatcher({ actor, target });
+  const records: ChainedRecord[] = [];
+  let { from } = search;
+  let scanned = 0;
+  let bytes = 0;
+  while (scanned < SCAN_MAX && bytes < SCAN_BYTES_MAX) {
+    const limit = Math.min(SCAN_PAGE, SCAN_MAX - scanned);
+    const page = await readIndexed(store, { ...search, filter, from, limit }, headSeq);
+    for (const record of page.records) {
+      bytes += record.text.length;
+      if (matches(record.text)) records.push(record);
+      if (records.length === search.limit) return { records, next: record.seq };
+    }
+    if (page.next === undefined) return { records };
+    from = page.next;
+    scanned += page.records.length;
+    // A short page means that the indexed search hit its time or scan limit.
+    if (Object.keys(filter).length > 0 && page.records.length < limit) break;
+  }
+  return { records, next: from };
+}
+
+async function readIndexed(
+  store: EvidenceStore,
+  search: EvidenceSearch,
+  headSeq: number,
+): Promise<EvidencePage> {
+  const { filter, from, isBack, limit } = search;
+  if (Object.keys(filter).length > 0) return store.search(search);
+  const records = await (isBack ? store.pageBack(from, limit) : store.page(from, limit));
+  const last = records.at(-1)?.seq;
+  const isEnd = last === undefined || (isBack ? last <= 0 : last >= headSeq);
+  return { records, ...(isEnd ? {} : { next: last }) };
+}

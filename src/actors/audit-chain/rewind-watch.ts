@@ -1,0 +1,59 @@
+/**
+ * Notices that a database has lost its newest audit records together with its head. What remains is
+ * a valid log, so only a replica that saw the longer one can tell. A restore makes the watch void.
+ */
+import type { Clock } from '#runtime/time/clock.js';
+import type { EvidenceStore, StoredHead } from '#storage/evidence-store.js';
+
+export interface Rewind {
+  /** The newest record that this replica saw before. */
+  readonly lost: StoredHead;
+  /** The first record that is known to be gone. */
+  readonly seq: number;
+  readonly sinceMs: number;
+}
+
+export class RewindWatch {
+  /** Ends if the records are put back. */
+  rewind: Rewind | undefined;
+  /** The newest head that was read, and a newer record that a pass has verified since. */
+  private head: StoredHead | undefined;
+  private verified: StoredHead | undefined;
+
+  constructor(
+    private readonly store: EvidenceStore,
+    private readonly clock: Clock,
+  ) {}
+
+  noteVerified(last: StoredHead): void {
+    const newestSeq = Math.max(this.head?.seq ?? -1, this.verified?.seq ?? -1);
+    if (last.seq > newestSeq) this.verified = last;
+  }
+
+  /** Costs one read while the log is idle, and up to three while it grows. */
+  async check(): Promise<void> {
+    // The file backend keeps its head in memory, and a pass compares the segments with it.
+    if (this.store.mode === 'direct') return;
+    const { rewind, verified } = this;
+    const seen = rewind === undefined ? [verified, this.head] : [rewind.lost];
+    const head = await this.store.head();
+    for (const lost of seen) {
+      if (lost === undefined || lost.hash === head.hash || (await this.isInLog(lost))) continue;
+      const seq = Math.min(lost.seq, head.seq + 1);
+      this.rewind ??= { lost, seq, sinceMs: this.clock.monotonicMs() };
+      return;
+    }
+    // An overlapping check may have found one.
+    if (this.rewind === rewind) this.rewind = undefined;
+    if (this.verified === verified) this.verified = undefined;
+    if (head.seq >= 0) this.head = head;
+  }
+
+  /** An archived record counts. */
+  private async isInLog({ seq, hash }: StoredHead): Promise<boolean> {
+    const [record] = await this.store.page(seq - 1, 1);
+    if (record?.seq === seq) return record.hash === hash;
+    const [oldest] = await this.store.page(-1, 1);
+    return oldest !== undefined && oldest.seq > seq;
+  }
+}

@@ -1,0 +1,290 @@
+import { optional, string } from 'superstruct';
+import type { Party } from '#audit/format/event.js';
+import { KIND_CHARACTERS_MAX, KIND_PATTERN } from '#audit/format/format.js';
+import type { EvidenceFilter } from '#audit/format/lookup.js';
+import { HttpProblem } from '#http/problems/problem-details.js';
+import { httpProblems } from '#http/problems/problems.js';
+import { type Answer, administrator, defineRoute, type Route } from '#http/routes/route.js';
+import {
+  count,
+  fields,
+  instant,
+  instantMs,
+  integerBetween,
+  nameWithText,
+  textLike,
+} from '#http/schema/schema.js';
+import { bodyOf } from '#http/schema/view.js';
+import { ENTITY_NAME, entityNamed } from '#policy/request/entity-name.js';
+import { canonicalEntity } from '#policy/request/user-name.js';
+import type { Client } from '#runtime/actors/contract.js';
+import type { Problem } from '#runtime/problem.js';
+import type { ChainedRecord } from '#storage/evidence-store.js';
+import { brokenLogNextStep } from './broken-log.js';
+import { byRefRoutes, type LocateArchived, recordText } from './by-ref-routes.js';
+import { chainLines } from './chain-lines.js';
+import { type AuditPage, auditChainer } from './contract.js';
+import { auditProblems } from './problems.js';
+import { auditPage, statementRecord, verification } from './schemas.js';
+
+const PAGE_LIMIT_MAX = 500;
+const PAGE_LIMIT_DEFAULT = 100;
+/** Caps a response: a record can have 256 KiB, so 500 of them could reach 128 MiB. */
+const PAGE_BYTES_MAX = 1024 * 1024;
+/** Concurrent exports per thread. Each reads the whole log, so more would starve requests. */
+const EXPORTS_MAX = 2;
+
+type AuditQuery = {
+  readonly [Name in 'kind' | 'principal' | 'decision' | 'since' | 'until']?: string | undefined;
+};
+
+const readAudit = defineRoute({
+  operationId: 'readAudit',
+  summary: 'List audit records in order, or with `tail` the newest ones first',
+  method: 'GET',
+  path: '/api/v1/audit',
+  callers: ['auditor'],
+  query: fields({
+    after: optional(
+      count('Only records with a greater sequence number. If omitted, starts at the first record.'),
+    ),
+    limit: optional(
+      integerBetween(1, PAGE_LIMIT_MAX, 'Maximum records per page.', PAGE_LIMIT_DEFAULT),
+    ),
+    kind: optional(
+      textLike(KIND_PATTERN, 'a kind such as device.revoked', 'Only records of this kind.'),
+    ),
+    principal: optional(
+      textLike(
+        ENTITY_NAME,
+        'an entity such as Agent::a',
+        'Only decisions for this principal, in the form `Type::id`.',
+      ),
+    ),
+    decision: optional(
+      textLike(
+        /^(allow|deny|needs_approval)$/,
+        'allow, deny or needs_approval',
+        'Only decisions with this outcome.',
+      ),
+    ),
+    actor: optional(nameWithText('Only events whose `by.id` is this user, token name or ID.')),
+    target: optional(nameWithText('Only events that concern this ID or name.')),
+    since: optional(instant('Only records at or after this time.')),
+    until: optional(instant('Only records before this time.')),
+    tail: optional(
+      integerBetween(1, PAGE_LIMIT_MAX, 'Return this many of the newest records, newest first.'),
+    ),
+    before: optional(count('With `tail`: only records with a smaller sequence number.')),
+  }),
+  answers: [
+    {
+      status: 200,
+      description:
+        'Records as stored in the audit log. `verified` shows what this replica has verified, ' +
+        'and whether it has found a changed record.',
+      body: auditPage,
+    },
+  ],
+  caching: 'private-entity-tag',
+  handle: async ({ query }, { ask }) => {
+    const { after, before, limit = PAGE_LIMIT_DEFAULT, tail, actor, target } = query;
+    const filter = { ...filterOf(query), ...(actor && { actor }), ...(target && { target }) };
+    if (tail === undefined) {
+      if (before !== undefined) throw wrongQuery('before', 'omitted unless tail is set');
+      const page = await ask(auditChainer).page({ afterSeq: after ?? -1, limit, ...filter });
+      return { status: 200, body: pageBody(page, page.nextAfterSeq) };
+    }
+    for (const other of ['after', 'limit'] as const) {
+      if (query[other] !== undefined) throw wrongQuery(other, 'omitted when tail is set');
+    }
+    const older = before === undefined ? {} : { beforeSeq: before };
+    const page = await ask(auditChainer).tail({ limit: tail, ...older, ...filter });
+    return { status: 200, body: pageBody(page, page.nextBeforeSeq) };
+  },
+});
+
+/** Omits absent fields, because an empty filter selects the unfiltered read path. */
+function filterOf({ kind, principal, decision, since, until }: AuditQuery): EvidenceFilter {
+  if ((kind?.length ?? 0) > KIND_CHARACTERS_MAX) throw wrongQuery('kind', 'a shorter kind');
+  const entity = principal === undefined ? undefined : entityNamed(principal);
+  return {
+    ...(kind === undefined ? {} : { kind }),
+    ...(entity === undefined ? {} : { principal: canonicalEntity(entity) }),
+    ...(decision === undefined ? {} : { decision }),
+    ...(since === undefined ? {} : { fromMs: instantMs(since) }),
+    ...(until === undefined ? {} : { untilMs: instantMs(until) }),
+  };
+}
+
+function wrongQuery(field: string, expected: string): HttpProblem {
+  const errors = [{ in: 'query', pointer: `/${field}`, detail: `must be ${expected}` }] as const;
+  const detail = `query /${field} must be ${expected}.`;
+  return new HttpProblem(httpProblems.validation_failed, { detail, errors });
+}
+
+function pageBody(page: AuditPage, nextSeq: number | undefined): Buffer {
+  const records = fitting(page.records);
+  const cutAfter = records.length < page.records.length ? records.at(-1)?.seq : undefined;
+  const next = cutAfter ?? nextSeq;
+  const facts = JSON.stringify({ next, head: page.head, verified: verifiedBody(page, records) });
+  return Buffer.from(`{"items":[${records.map(recordText).join(',')}],${facts.slice(1)}`);
+}
+
+function verifiedBody(page: AuditPage, returned: readonly ChainedRecord[]): object {
+  const body = { upTo: page.verifiedUpTo, ...bodyOf(verification)(page.verification) };
+  if (body.status !== 'broken') return body;
+  const failedItems = returned.map(({ seq }) => seq).filter((seq) => page.failedSeqs.includes(seq));
+  return { ...body, failedItems, nextStep: brokenLogNextStep(page.verification.failure?.check) };
+}
+
+/** The records that fit in a response, and at least one. */
+function fitting(records: readonly ChainedRecord[]): readonly ChainedRecord[] {
+  let bytes = 0;
+  const end = records.findIndex(({ text }, index) => {
+    bytes += text.length;
+    return index > 0 && bytes > PAGE_BYTES_MAX;
+  });
+  return end === -1 ? records : records.slice(0, end);
+}
+
+const exporting = { count: 0 };
+
+const exportAudit = defineRoute({
+  operationId: 'exportAudit',
+  summary: 'Export the audit log as JSON Lines, ending with a new checkpoint, for `halo-verify`',
+  method: 'GET',
+  path: '/api/v1/audit/export',
+  callers: ['auditor'],
+  writes: true,
+  answers: [
+    {
+      status: 200,
+      description:
+        'One record per line. An export that does not end with a checkpoint was truncated.',
+      mediaType: 'application/x-ndjson',
+      body: string(),
+    },
+  ],
+  problems: statementProblems(),
+  handle: ({ caller }, { ask }): Answer => ({
+    status: 200,
+    body: undefined,
+    stream: {
+      headers: {
+        'content-type': 'application/x-ndjson',
+        'content-disposition': 'attachment; filename="evidence.jsonl"',
+      },
+      pieces: exportLines(ask(auditChainer), administrator(caller)),
+    },
+  }),
+});
+
+/** Streams from the first record to a new checkpoint, which gives the export a fixed end. */
+async function* exportLines(audit: Client<typeof auditChainer>, by: Party): AsyncGenerator<Buffer> {
+  if (exporting.count >= EXPORTS_MAX) {
+    const detail = `${EXPORTS_MAX} exports are already running on this thread.`;
+    throw new HttpProblem(httpProblems.overloaded, { detail, retryAfterSeconds: 5 });
+  }
+  exporting.count += 1;
+  try {
+    const { seq: lastSeq } = await audit.checkpoint({ by });
+    yield* chainLines((page) => audit.records(page), lastSeq);
+  } finally {
+    exporting.count -= 1;
+  }
+}
+
+const checkpoint = defineRoute({
+  operationId: 'checkpointAudit',
+  summary: 'Create a checkpoint that covers all chained records',
+  method: 'POST',
+  path: '/api/v1/audit/checkpoint',
+  callers: ['admin'],
+  body: { struct: fields({}), example: {}, optional: true },
+  answers: [
+    {
+      status: 200,
+      description: 'The checkpoint record. Store it outside Halos.',
+      body: statementRecord,
+    },
+  ],
+  asks: 'read',
+  problems: statementProblems(),
+  handle: async ({ caller }, { ask }) =>
+    statementResponse(await ask(auditChainer).checkpoint({ by: administrator(caller) })),
+});
+
+const rotateKey = defineRoute({
+  operationId: 'rotateAuditKey',
+  summary: 'Rotate to another key in the signing key file; both keys sign the rotation',
+  method: 'POST',
+  path: '/api/v1/audit/rotate-key',
+  callers: ['admin'],
+  body: {
+    struct: fields({
+      nextKeyId: optional(
+        textLike(
+          /^[0-9a-f]{32}$/,
+          'a key ID of 32 hexadecimal digits',
+          'The key to rotate to. If omitted, the only other key in the file.',
+        ),
+      ),
+    }),
+    example: { nextKeyId: '0123456789abcdef0123456789abcdef' },
+    optional: true,
+  },
+  answers: [
+    {
+      status: 200,
+      description: 'The rotation record, signed by both keys.',
+      body: statementRecord,
+    },
+  ],
+  asks: 'read',
+  problems: [...statementProblems(), httpProblems.evidence_invalid],
+  handle: async ({ caller, body: { nextKeyId } }, { ask }) => {
+    const next = nextKeyId === undefined ? {} : { nextKeyId };
+    return statementResponse(
+      await ask(auditChainer).rotateKey({ by: administrator(caller), ...next }),
+    );
+  },
+});
+
+const acceptRestore = defineRoute({
+  operationId: 'acceptAuditRestore',
+  summary: 'Accept that a restore lost published records, and record the loss',
+  method: 'POST',
+  path: '/api/v1/audit/accept-restore',
+  callers: ['admin'],
+  body: { struct: fields({}), example: {}, optional: true },
+  answers: [
+    { status: 200, description: 'The record that lists the lost records.', body: statementRecord },
+  ],
+  asks: 'read',
+  problems: [...statementProblems(), auditProblems.chain_not_rewound],
+  handle: async ({ caller }, { ask }) =>
+    statementResponse(await ask(auditChainer).acceptRestore({ by: administrator(caller) })),
+});
+
+function statementProblems(): readonly Problem[] {
+  return [
+    httpProblems.outcome_unknown,
+    auditProblems.chain_rewound,
+    auditProblems.signing_key_missing,
+  ];
+}
+
+function statementResponse({ seq, ref, hash, text }: ChainedRecord): Answer {
+  const record = JSON.parse(text) as { readonly at: string };
+  return { status: 200, body: { seq, hash, at: record.at, record }, ref };
+}
+
+export const auditRoutes = (locate: LocateArchived): readonly Route[] => [
+  ...byRefRoutes(locate),
+  readAudit,
+  exportAudit,
+  checkpoint,
+  rotateKey,
+  acceptRestore,
+];

@@ -1,0 +1,55 @@
+import { array, optional, record, string, unknown } from 'superstruct';
+import { count, fields, integerBetween, name, time, word } from '#http/schema/schema.js';
+
+export const recordShape = (): ReturnType<typeof record<string, unknown>> =>
+  record(string(), unknown());
+
+export const statementRecord = fields({
+  seq: count('The record’s sequence number.'),
+  hash: name('The record’s hash.'),
+  at: time('When it happened.'),
+  record: recordShape(),
+});
+
+/** A replica's own verification of the live log. */
+export const verification = fields({
+  status: word(
+    ['verifying', 'verified', 'unverified', 'broken'],
+    '`unverified`: a key is missing, so some signatures are not checked. `broken`: see `failure`.',
+  ),
+  from: optional(count('The oldest live record. Archives are not verified.')),
+  completedAt: optional(time('When this replica last finished verifying the whole log.')),
+  failure: optional(
+    fields({
+      seq: count('The first record that is known to be changed or missing.'),
+      check: name('The check that it fails, as `halo-verify` names it, or `rewound`.'),
+      foundAt: time('When this replica found it.'),
+    }),
+  ),
+});
+
+export const auditPage = fields({
+  items: array(recordShape()),
+  next: optional(
+    count('The `after` value for the next page (`before` with `tail`). Absent on the last page.'),
+  ),
+  head: fields({
+    seq: integerBetween(
+      -1,
+      Number.MAX_SAFE_INTEGER,
+      'The newest sequence number; -1 if the log is empty.',
+    ),
+    hash: string(),
+  }),
+  verified: fields({
+    upTo: integerBetween(
+      -1,
+      Number.MAX_SAFE_INTEGER,
+      'All records up to this sequence number are verified.',
+    ),
+    ...verification.schema,
+    status: optional(verification.schema.status),
+    failedItems: optional(array(count('A record of this page that fails verification.'))),
+    nextStep: optional(string()),
+  }),
+});

@@ -1,0 +1,91 @@
+/**
+ * Audit log sources for `halo audit tail` and `export`: the interface, and the server-backed one.
+ */
+
+import type { EvidenceFilter } from '#audit/format/lookup.js';
+import type { Api } from '#cli/api/api.js';
+import { readAs } from '#cli/api/read-response.js';
+import { parseObject } from '#runtime/json.js';
+import { auditPage } from './schemas.js';
+
+/** A parsed record. Not validated, because it may be damaged. */
+export type Fields = Readonly<Record<string, unknown>>;
+
+/** Returns no fields unless the line is a JSON object. */
+export function parseFields(line: string): Fields {
+  return parseObject(line) ?? {};
+}
+
+/**
+ * Matching records after a sequence number, oldest first; or the `tail` newest ones, newest first,
+ * optionally before a sequence number.
+ */
+export type PageQuery = { readonly filter: EvidenceFilter } & (
+  | { readonly after: number }
+  | { readonly tail: number; readonly before?: number }
+);
+
+export interface Page {
+  readonly items: readonly Fields[];
+  /** The next page's `after`, or its `before` for a tail. Absent on the last page. */
+  readonly next?: number;
+  readonly headSeq: number;
+  /** Set if the server has found a changed or missing record. */
+  readonly warning?: string;
+}
+
+export interface ExportedChain {
+  /** The head when the export began. An export from a server may extend beyond it. */
+  readonly headSeq: number;
+  readonly pieces: AsyncIterable<Buffer>;
+  /** Whether the export ends with a new checkpoint. Otherwise it ends at the head. */
+  readonly isSigned: boolean;
+}
+
+export interface AuditSource {
+  page(query: PageQuery): Promise<Page>;
+  exported(): Promise<ExportedChain>;
+}
+
+/** The server's maximum page size. */
+export const PAGE_LIMIT = 500;
+
+/** Its methods reject with `ApiError`. */
+export function serverSource(api: Api): AuditSource {
+  const page = async (query: PageQuery): Promise<Page> => {
+    const value = await api.get(`/api/v1/audit?${queryText(query)}`);
+    const { items, next, head, verified } = readAs(auditPage, value);
+    const { failure, nextStep = '' } = verified;
+    const warning = failure && `audit record ${failure.seq} was changed or removed. ${nextStep}`;
+    return {
+      items,
+      headSeq: head.seq,
+      ...(next === undefined ? {} : { next }),
+      ...(warning === undefined ? {} : { warning }),
+    };
+  };
+  return {
+    page,
+    exported: async () => {
+      const { headSeq } = await page({ tail: 1, filter: {} });
+      return { headSeq, pieces: api.stream('/api/v1/audit/export'), isSigned: true };
+    },
+  };
+}
+
+function queryText(query: PageQuery): string {
+  const { kind, principal, decision, fromMs, untilMs } = query.filter;
+  const fields = {
+    ...('tail' in query ? { tail: query.tail, before: query.before } : { limit: PAGE_LIMIT }),
+    ...('after' in query && query.after >= 0 ? { after: query.after } : {}),
+    kind,
+    principal: principal && `${principal.type}::"${principal.id}"`,
+    decision,
+    since: fromMs === undefined ? undefined : new Date(fromMs).toISOString(),
+    until: untilMs === undefined ? undefined : new Date(untilMs).toISOString(),
+  };
+  return Object.entries(fields)
+    .filter(([, value]) => value !== undefined)
+    .map(([name, value]) => `${name}=${encodeURIComponent(String(value))}`)
+    .join('&');
+}

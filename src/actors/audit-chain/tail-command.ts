@@ -1,0 +1,111 @@
+import type { EvidenceFilter } from '#audit/format/lookup.js';
+import { ApiError, textOf } from '#cli/api/api.js';
+import type { Output } from '#cli/program/command.js';
+import { printable } from '#cli/program/console.js';
+import { CodedError } from '#runtime/failure.js';
+import { isRecord } from '#runtime/json.js';
+import { type Clock, delay } from '#runtime/time/clock.js';
+import { keepProcessAlive } from '#runtime/time/keep-alive.js';
+import type { AuditSource, Fields, Page, PageQuery } from './source.js';
+
+export interface TailRequest {
+  readonly lines: number;
+  readonly filter: EvidenceFilter;
+  /** How long to follow new records. If absent, does not follow. */
+  readonly followMs?: number;
+}
+
+/** Fast enough to read along. Chaining itself takes up to two seconds. */
+const FOLLOW_PERIOD_MS = 1_000;
+
+/** Rejects if the source does. While following, transient errors are retried instead. */
+export async function tailAudit(
+  source: AuditSource,
+  { lines, filter, followMs }: TailRequest,
+  output: Output,
+  clock: Clock,
+): Promise<undefined> {
+  const newest = await readNewest(source, lines, filter);
+  await showAll([...newest.items].reverse(), output);
+  if (newest.warning !== undefined) output.err(`halo: warning: ${printable(newest.warning)}\n`);
+  if (followMs === undefined) return undefined;
+  const endMs = clock.monotonicMs() + followMs;
+  const release = keepProcessAlive();
+  try {
+    for (let after = nextAfter(newest, -1); clock.monotonicMs() < endMs; ) {
+      await delay(clock, Math.min(FOLLOW_PERIOD_MS, Math.max(0, endMs - clock.monotonicMs())));
+      after = await showNew(source, { after, filter }, output);
+    }
+  } finally {
+    release();
+  }
+  return undefined;
+}
+
+/** Pages backward until it has enough records, since rare matches may be far back. */
+async function readNewest(
+  source: AuditSource,
+  lines: number,
+  filter: EvidenceFilter,
+): Promise<Page> {
+  const newest = await source.page({ tail: lines, filter });
+  const items = [...newest.items];
+  let last = newest;
+  for (let before = newest.next; before !== undefined && items.length < lines; ) {
+    last = await source.page({ tail: lines - items.length, before, filter });
+    items.push(...last.items);
+    before = last.next;
+  }
+  return { ...last, items, headSeq: newest.headSeq };
+}
+
+/** Prints new records and returns the next `after`, which a transient error preserves. */
+async function showNew(
+  source: AuditSource,
+  query: PageQuery & { readonly after: number },
+  output: Output,
+): Promise<number> {
+  let { after } = query;
+  try {
+    for (;;) {
+      const page = await source.page({ ...query, after });
+      await showAll(page.items, output);
+      after = page.next ?? nextAfter(page, after);
+      if (page.next === undefined) return after;
+    }
+  } catch (error) {
+    if (!(error instanceof Error && isTransient(error))) throw error;
+    output.err(`halo: ${printable(error.message)}; retrying\n`);
+    return after;
+  }
+}
+
+function isTransient(error: Error): boolean {
+  if (error instanceof CodedError) return error.code === 'store_unavailable';
+  if (!(error instanceof ApiError)) return false;
+  return error.problem.retryable === true || error.problem.status === undefined;
+}
+
+/** The items may include records chained after the head was read. */
+function nextAfter({ items, headSeq }: Page, before: number): number {
+  const seqs = items.map(({ seq }) => (typeof seq === 'number' ? seq : -1));
+  return Math.max(before, headSeq, ...seqs);
+}
+
+async function showAll(records: readonly Fields[], output: Output): Promise<void> {
+  for (const record of records) {
+    await output.write(output.isJson ? `${JSON.stringify(record)}\n` : lineOf(record));
+  }
+}
+
+function lineOf({ seq, at, kind, by, data }: Fields): string {
+  const who = isRecord(by) ? `${String(by['type'])} ${String(by['id'])}` : '';
+  const words = [
+    String(seq).padStart(8),
+    textOf(at) ?? '',
+    textOf(kind) ?? 'damaged',
+    who,
+    JSON.stringify(data ?? null),
+  ];
+  return `${printable(words.join('  '))}\n`;
+}

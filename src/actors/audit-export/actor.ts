@@ -1,0 +1,130 @@
+/**
+ * The audit export actor.
+ *
+ * Owns one `Forwarder` per sink of this process (`forwarder.ts`); each sink's lease determines
+ * which replica exports to it. Owns no stream: a cursor is a document fenced by its lease. Delivery
+ * guarantees: `docs/guides/audit-export.md`.
+ *
+ * Calls: `contract.ts`. Reads go to storage, so replicas with the same sinks return the same
+ * result.
+ *
+ * After a crash, exports restart from their stored cursors. Bounds: `SINKS_MAX` sinks, with one
+ * batch each in memory.
+ */
+
+import type { ActorDefinition, ActorHandlers } from '#runtime/actors/actor.js';
+import { BURST_DEPTH } from '#runtime/actors/actor.js';
+import { isWriteOf } from '#runtime/actors/contract.js';
+import { toFailure } from '#runtime/failure.js';
+import type { ThreadTerms } from '#runtime/leases/thread-terms.js';
+import type { Log } from '#runtime/log/log.js';
+import type { Random } from '#runtime/random.js';
+import type { Clock } from '#runtime/time/clock.js';
+import type { Store } from '#storage/store.js';
+import { auditExportLease } from '#storage/writes/lease-names.js';
+import { type AuditExportFacts, auditExport } from './contract.js';
+import { Forwarder } from './forwarder.js';
+import type { Sink } from './sink.js';
+import { sinkLags, sinkStatuses } from './status.js';
+
+export interface AuditExportEnvironment {
+  readonly store: Store;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Log;
+  readonly terms: ThreadTerms;
+  readonly sinks: readonly Sink[];
+}
+
+/** How often sink lag is measured: enough for alerting, at the cost of two small queries. */
+const LAG_PERIOD_MS = 5_000;
+/** Requests are rare, so batches are small. */
+const BOUNDS = {
+  readLane: { depthMax: BURST_DEPTH, operatorReserve: 0 },
+  writeLane: { depthMax: 1, operatorReserve: 0 },
+  readBatchMax: 4,
+  writeBatchMax: 1,
+  backgroundPeriodMs: LAG_PERIOD_MS,
+} satisfies ActorDefinition['bounds'];
+
+export function auditExportActor(environment: AuditExportEnvironment): ActorDefinition {
+  const forwarding = new Forwarding(environment);
+  return {
+    name: auditExport.name,
+    isWrite: isWriteOf(auditExport),
+    create: () => new AuditExport(environment, forwarding),
+    bounds: BOUNDS,
+  };
+}
+
+/** The thread's `Forwarder` instances, which survive an actor restart. */
+class Forwarding {
+  readonly forwarders: readonly Forwarder[];
+  private unfollows: readonly (() => Promise<void>)[] = [];
+
+  constructor(private readonly environment: AuditExportEnvironment) {
+    this.forwarders = environment.sinks.map((sink) => new Forwarder(sink, environment));
+  }
+
+  begin(): void {
+    this.unfollows = this.forwarders.map((forwarder) =>
+      this.environment.terms.follow(auditExportLease(forwarder.sink.name), (term) =>
+        forwarder.work(term),
+      ),
+    );
+  }
+
+  async end(): Promise<void> {
+    const { unfollows } = this;
+    this.unfollows = [];
+    await Promise.all(unfollows.map((end) => end()));
+  }
+}
+
+class AuditExport implements ActorHandlers {
+  private lags: ReadonlyMap<string, number> = new Map();
+
+  constructor(
+    private readonly environment: AuditExportEnvironment,
+    private readonly forwarding: Forwarding,
+  ) {}
+
+  async open(): Promise<void> {
+    this.forwarding.begin();
+  }
+
+  refresh(): void {
+    // No state is cached.
+  }
+
+  read(kind: string): unknown {
+    if (kind !== 'sinks') throw new RangeError(`Unknown audit export message kind: ${kind}.`);
+    const { store, clock, sinks } = this.environment;
+    return sinkStatuses(store, clock, sinks).catch(toFailure);
+  }
+
+  async write(): Promise<readonly unknown[]> {
+    throw new RangeError('The audit export has no writes.');
+  }
+
+  async background(): Promise<void> {
+    const { store, sinks } = this.environment;
+    if (sinks.length === 0) return;
+    // Keep the last known lag during a storage outage, which the storage metrics report.
+    this.lags = await sinkLags(store, sinks).catch(() => this.lags);
+  }
+
+  close(): Promise<void> {
+    return this.forwarding.end();
+  }
+
+  inspect(): Readonly<Record<string, unknown>> {
+    const sinks = this.forwarding.forwarders.map(({ sink: { name }, delivered, errors }) => ({
+      name,
+      lagRecords: this.lags.get(name) ?? 0,
+      delivered,
+      errors,
+    }));
+    return { sinks } satisfies AuditExportFacts;
+  }
+}

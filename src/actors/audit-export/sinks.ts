@@ -1,0 +1,107 @@
+import { readWebhookSecret } from '#cli/files/webhook-secret.js';
+import { JsonLinesFile } from '#delivery/json-lines-file.js';
+import { postWebhook } from '#delivery/webhook.js';
+import type { OutboundClient } from '#http/outbound/client.js';
+import type { Clock } from '#runtime/time/clock.js';
+import type { ChainedRecord } from '#storage/evidence-store.js';
+import type { Sink, SinkBatch } from './sink.js';
+import type {
+  FileSinkSettings,
+  SinkSettings,
+  SlackSinkSettings,
+  WebhookSinkSettings,
+} from './sink-settings.js';
+import { slackMessage } from './slack.js';
+
+export interface SinkEnvironment {
+  readonly clock: Clock;
+  readonly outbound: OutboundClient;
+}
+
+/** Performs no I/O before the first delivery. */
+export function openSink(settings: SinkSettings, environment: SinkEnvironment): Sink {
+  if (settings.type === 'slack') return slackSink(settings, environment);
+  return settings.type === 'file' ? fileSink(settings) : webhookSink(settings, environment);
+}
+
+/** Includes the hash, because a restore can reuse a sequence number for another record. */
+function keyOf({ seq, hash }: Pick<ChainedRecord, 'seq' | 'hash'>): string {
+  return `${seq} ${hash}`;
+}
+
+function keyOfLine(text: string): string | undefined {
+  try {
+    const { seq, hash } = JSON.parse(text) as { seq: number; hash: string };
+    return keyOf({ seq, hash });
+  } catch {
+    return undefined;
+  }
+}
+
+function fileSink({ name, batchMax, path }: FileSinkSettings): Sink {
+  const file = new JsonLinesFile(path, keyOfLine);
+  return {
+    name,
+    type: 'file',
+    batchMax,
+    deliver: ({ records }) =>
+      file.append(records.map((record) => ({ key: keyOf(record), text: record.text }))),
+    close: () => file.close(),
+  };
+}
+
+function webhookSink(settings: WebhookSinkSettings, environment: SinkEnvironment): Sink {
+  const { name, batchMax } = settings;
+  let current = settings;
+  return {
+    name,
+    type: 'webhook',
+    batchMax,
+    deliver: async (batch, signal) => {
+      current = await withCurrentSecrets(current);
+      await postWebhook(current, messageOf(name, batch), environment, signal);
+    },
+    close: async () => undefined,
+  };
+}
+
+function slackSink(settings: SlackSinkSettings, environment: SinkEnvironment): Sink {
+  const { name, batchMax, url, allowPrivate, publicUrl } = settings;
+  const target = { url, allowPrivate, secret: null, previousSecret: null };
+  return {
+    name,
+    type: 'webhook',
+    batchMax,
+    deliver: async (batch, signal) => {
+      const body = slackMessage(batch.records, publicUrl, environment.clock.wallMs());
+      if (body === undefined) return;
+      const message = { ...messageOf(name, batch), contentType: 'application/json', body };
+      await postWebhook(target, message, environment, signal);
+    },
+    close: async () => undefined,
+  };
+}
+
+/**
+ * Rereads the secret files. If the current secret's file is unusable, its last value stays; if the
+ * previous secret's is, the second signature is dropped.
+ */
+async function withCurrentSecrets(last: WebhookSinkSettings): Promise<WebhookSinkSettings> {
+  if (last.secretFiles === undefined) return last;
+  const { secret, previous } = last.secretFiles;
+  return {
+    ...last,
+    secret: await readWebhookSecret(secret).catch(() => last.secret),
+    previousSecret: previous === null ? null : await readWebhookSecret(previous).catch(() => null),
+  };
+}
+
+function messageOf(name: string, { records, epoch }: SinkBatch): Parameters<typeof postWebhook>[1] {
+  const first = records[0];
+  const last = records.at(-1);
+  return {
+    eventId: `audit-${name}-${epoch}-${first?.seq ?? 0}-${last?.seq ?? 0}`,
+    contentType: 'application/x-ndjson',
+    body: records.map(({ text }) => `${text}\n`).join(''),
+  };
+}

@@ -1,0 +1,60 @@
+import type { Api } from '#cli/api/api.js';
+import { type Received, readAs } from '#cli/api/read-response.js';
+import type { CommandOutput, CommandSpec } from '#cli/program/command.js';
+import { type Column, printable, tableText } from '#cli/program/console.js';
+import { UsageError } from '#cli/program/exit-codes.js';
+import { numberText } from '#cli/program/progress-line.js';
+import { type archive, archiveList, movedArchives } from './schemas.js';
+
+type Row = Received<typeof archive>;
+
+const PATH = '/api/v1/audit/archives?limit=500';
+
+const COLUMNS: readonly Column<Row>[] = [
+  { heading: 'FILE', value: ({ file }) => file },
+  { heading: 'RECORDS', value: ({ from, to }) => `${from} to ${to}` },
+  { heading: 'UNTIL', value: ({ lastAt }) => lastAt },
+  { heading: 'BYTES', value: ({ bytes }) => numberText(bytes) },
+  { heading: 'STATE', value: ({ state, absence }) => absence ?? state },
+];
+
+export const ARCHIVES_COMMAND: CommandSpec = {
+  usage: 'archives',
+  description: 'List the archives of old records; exits with code 1 if retention is held up',
+  prepare: () => (api) => showArchives(api),
+};
+
+export const ACCEPT_MOVED_COMMAND: CommandSpec = {
+  usage: 'accept-moved',
+  description: 'Accept that the missing archives were moved on purpose, so that retention resumes',
+  options: [
+    { name: 'reason', value: 'TEXT', help: 'Where the archives are now (required)' },
+    { name: 'through', value: 'FILE', help: 'Name of the last archive to accept (default: all)' },
+  ],
+  prepare: ({ given }) => {
+    const reason = given.text('reason');
+    if (reason === undefined) throw new UsageError('specify with --reason where they are now');
+    return (api) => acceptMoved(api, { reason, through: given.text('through') });
+  },
+};
+
+async function acceptMoved(api: Api, body: Record<string, unknown>): Promise<CommandOutput> {
+  const value = readAs(movedArchives, await api.post('/api/v1/audit/accept-moved', body));
+  const lines = value.files.map((file) => `Accepted as moved: ${file}\n`);
+  return { value, text: lines.join('') || 'No missing archive was found to accept.\n' };
+}
+
+async function showArchives(api: Api): Promise<CommandOutput> {
+  let page = readAs(archiveList, await api.get(PATH));
+  const items = [...page.items];
+  while (page.next !== undefined) {
+    page = readAs(archiveList, await api.get(`${PATH}&cursor=${encodeURIComponent(page.next)}`));
+    items.push(...page.items);
+  }
+  const { obstacle } = page;
+  const table = items.length === 0 ? 'No audit records are archived.\n' : tableText(COLUMNS, items);
+  const heldUp =
+    obstacle && printable(`Retention is held up. ${obstacle.detail} ${obstacle.nextStep}`);
+  const text = heldUp === undefined ? table : `${table}${heldUp}\n`;
+  return { value: { items, obstacle }, text, hasFailed: obstacle !== undefined };
+}

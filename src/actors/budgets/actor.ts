@@ -1,0 +1,194 @@
+/**
+ * The budgets actor.
+ *
+ * Owns budget usage, which all replicas share. It appends to no stream: a write batch locks the
+ * rows it names (holds, then usage, each sorted; new IDs need no lock), decides in queue order and
+ * writes each row once. It follows the gateways stream to reject requests from removed gateways.
+ *
+ * Calls: `contract.ts`. Budget definitions: `budgets.yaml` (`settings.ts`). Rows: `state.ts`,
+ * `hold-rows.ts`, `finished-ids.ts`. Logic: `holds.ts`, `usage.ts`, `admin/`. A crash loses
+ * nothing, because the actor keeps no state. Bounds: `ROWS_MAX` rows per commit, and `capacity.ts`.
+ */
+
+import { linksView } from '#identity/bindings/shared-views.js';
+import { ACTOR_BOUNDS, type ActorDefinition, type WriteAsk } from '#runtime/actors/actor.js';
+import { problemError } from '#runtime/problem.js';
+import { type DocumentKey, documentName, newRow, type RowKey } from '#storage/store.js';
+import { type SettingsEnvironment, streamActor } from '#storage/writes/stream.js';
+import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+import { groupsView } from '../directory/scim/user-groups.js';
+import { followGateways, GATEWAYS_STREAM, GatewaysState } from '../gateways/state.js';
+import { adjustUse, removeLimit, setLimit } from './admin/limits.js';
+import { listHolds, releaseAsAdmin } from './admin/open-holds.js';
+import { purgeCounters } from './admin/purge.js';
+import {
+  type AcknowledgeUsage,
+  type AddUsage,
+  type BudgetSubject,
+  budgets,
+  type CreateHold,
+  type CreateHolds,
+  type PurgeCounters,
+  type ReleaseHold,
+} from './contract.js';
+import {
+  BudgetsDraft,
+  canonicalSubject,
+  chargedSubjects,
+  type KnownBudgets,
+  validateCaller,
+} from './draft.js';
+import { bitmapRows } from './finished-ids.js';
+import { holderRows, holdKey, itemsOf } from './hold-rows.js';
+import { makeHold, makeHolds, releaseHold } from './holds.js';
+import { budgetProblems } from './problems.js';
+import { BudgetReader } from './reading.js';
+import { budgetsFile } from './settings.js';
+import { usageKey } from './state.js';
+import { TeamBudgets } from './team-budgets.js';
+import { acknowledgeUsage, addUsage, batchKey } from './usage.js';
+
+/** About 250 ms of PostgreSQL time, so a commit stays far below the timeouts under any backlog. */
+const ROWS_MAX = 4_096;
+
+export function budgetsActor(environment: SettingsEnvironment): ActorDefinition {
+  const { store, settings } = environment;
+  const teamBudgets = new TeamBudgets(settings);
+  const known = (): KnownBudgets => {
+    if (settings.isAwaited) throw problemError(budgetProblems.budgets_awaited);
+    return teamBudgets.known;
+  };
+  return streamActor(
+    budgets,
+    environment,
+    () => {
+      const reader = new BudgetReader(store, known);
+      return {
+        follows: [GATEWAYS_STREAM],
+        appendsTo: [],
+        shares: [linksView, groupsView],
+        emptyState: (views) => {
+          teamBudgets.use({ links: views.use(linksView), groups: views.use(groupsView) });
+          return new GatewaysState();
+        },
+        apply: followGateways,
+        prefetch: (batch) => checkedRows(batch, settings.of(budgetsFile)),
+        reads: {
+          check: (state, request, view) => {
+            validateCaller(state, request, view.storeTimeMs);
+            return reader.check(request, view);
+          },
+          list: () => reader.list(),
+          subjects: (_, request, { storeTimeMs }) => reader.subjects(request, storeTimeMs),
+          explain: (_, request, view) => reader.explain(request, view),
+          ranked: (_, request, view) => reader.ranked(request, view),
+          findSubjects: (_, request, { storeTimeMs }) => reader.findSubjects(request, storeTimeMs),
+          summaries: (_, _none, { storeTimeMs }) => reader.summaries(storeTimeMs),
+          history: (_, request, { storeTimeMs }) => reader.history(request, storeTimeMs),
+          openHolds: (gateways, request, { storeTimeMs: nowMs }) =>
+            listHolds({ store, gateways, known: known(), nowMs }, request),
+          subjectNames: (_, request) => reader.subjectNames(request),
+          heldItems: async (state, key, { storeTimeMs }) => {
+            validateCaller(state, key, storeTimeMs);
+            const [hold] = await store.documents([holdKey(key)]);
+            return hold === undefined ? [] : itemsOf(hold.body);
+          },
+        },
+        settings: known,
+        draft: (state: GatewaysState, unit: OpenUnitOfWork, budgets: KnownBudgets) =>
+          new BudgetsDraft(unit, budgets, state),
+        writes: {
+          hold: { rows: holdRows, decide: makeHold },
+          holdEach: {
+            rows: ({ holds, gateway }, budgets) =>
+              holds.flatMap(({ id, items }) => holdRows({ gateway, id, items }, budgets)),
+            decide: makeHolds,
+          },
+          release: { rows: releaseRows, decide: releaseHold },
+          releaseAsAdmin: { rows: releaseRows, decide: releaseAsAdmin },
+          purge: { rows: purgedRows, decide: purgeCounters },
+          acknowledgeUsage: { rows: acknowledgedRows, decide: acknowledgeUsage },
+          addUsage: { rows: usageRows, decide: addUsage },
+          setLimit: { rows: useRow, decide: setLimit },
+          removeLimit: { rows: useRow, decide: removeLimit },
+          adjust: { rows: useRow, decide: adjustUse },
+        },
+        decided: (draft: BudgetsDraft) => draft.finish(),
+        problem: () => (settings.isAwaited ? 'is waiting for the policy' : undefined),
+        inspect: () => ({ budgets: settings.of(budgetsFile).size }),
+      };
+    },
+    { writeBatchMax: ROWS_MAX, writeLane: { ...ACTOR_BOUNDS.writeLane, weigh: maxRowCount } },
+  );
+}
+
+/**
+ * An upper bound on the rows that a write locks, ignoring bitmaps and alternate subject spellings.
+ * The real number is often lower, because records share subjects.
+ */
+function maxRowCount({ kind, payload }: WriteAsk): number {
+  if (kind === 'addUsage') return 1 + 2 * (payload as AddUsage).records.length;
+  if (kind === 'acknowledgeUsage') return 1 + (payload as AcknowledgeUsage).batchIds.length;
+  if (kind === 'purge') return 1 + (payload as PurgeCounters).subjects.length;
+  if (kind === 'holdEach') return holdRowCount((payload as CreateHolds).holds);
+  return kind === 'hold' ? holdRowCount([payload as CreateHold]) : 2;
+}
+
+/** The distinct rows that a batch's `check` calls read. */
+function checkedRows(batch: readonly WriteAsk[], known: KnownBudgets): DocumentKey[] | undefined {
+  const rows = new Map<string, DocumentKey>();
+  for (const { kind, payload } of batch) {
+    if (kind !== 'check' || !known.has((payload as BudgetSubject).budget)) continue;
+    const key = canonicalUseKey(payload as BudgetSubject, known);
+    rows.set(documentName(key), key);
+  }
+  return rows.size === 0 ? undefined : [...rows.values()];
+}
+
+function holdRowCount(holds: CreateHolds['holds']): number {
+  return holds.reduce((sum, { items }) => sum + 1 + items.length, 0);
+}
+
+function holdRows(hold: Omit<CreateHold, 'ttlMs'>, known: KnownBudgets): RowKey[] {
+  const key = holdKey(hold);
+  const uses = hold.items.map((item) => canonicalUseKey(item, known));
+  return [newRow(key), ...bitmapRows(key), ...holderRows(hold.gateway), ...uses];
+}
+
+function releaseRows(hold: ReleaseHold): RowKey[] {
+  const key = holdKey(hold);
+  const uses = hold.items.map(({ budget, subject }) => usageKey(budget, subject));
+  return [key, ...bitmapRows(key), ...uses];
+}
+
+function acknowledgedRows({ gateway, batchIds }: AcknowledgeUsage): RowKey[] {
+  const keys = batchIds.map((batchId) => batchKey({ gateway, batchId }));
+  return keys.flatMap((key) => [key, ...bitmapRows(key)]);
+}
+
+function purgedRows({ budget, subjects }: PurgeCounters): RowKey[] {
+  return subjects.map((subject) => usageKey(budget, subject));
+}
+
+function usageRows(usage: AddUsage, known: KnownBudgets): RowKey[] {
+  const { gateway, records } = usage;
+  const rows = records.flatMap((record) => {
+    if (record === null) return [];
+    const { budget, hold: id } = record;
+    if (id === undefined) return useRow(record, known);
+    const charged = chargedSubjects(known, record).map((subject) => usageKey(budget, subject));
+    const key = holdKey({ gateway, id });
+    return [key, ...bitmapRows(key), ...charged];
+  });
+  const batch = batchKey(usage);
+  return [newRow(batch), ...bitmapRows(batch), ...rows];
+}
+
+function useRow(request: BudgetSubject, known: KnownBudgets): DocumentKey[] {
+  return [canonicalUseKey(request, known)];
+}
+
+function canonicalUseKey({ budget, subject }: BudgetSubject, known: KnownBudgets): DocumentKey {
+  const definition = known.get(budget);
+  return usageKey(budget, definition ? canonicalSubject(definition, subject) : subject);
+}

@@ -1,0 +1,124 @@
+import type { Api } from '#cli/api/api.js';
+import { fetchItems, LIMIT, limitOf, moreText } from '#cli/api/pages.js';
+import { type Received, readAs } from '#cli/api/read-response.js';
+import { reasonOf } from '#cli/options/reason-option.js';
+import type { CommandOutput, CommandSpec } from '#cli/program/command.js';
+import { type Column, factsText, tableText } from '#cli/program/console.js';
+import { UsageError } from '#cli/program/exit-codes.js';
+import { openHold, parseDays, purgedCounters, RETAIN_DAYS_MAX, releasedHold } from '../schemas.js';
+import { amountText, budgetPath } from './cli-output.js';
+
+type Hold = Received<typeof openHold>;
+type Item = Hold['items'][number];
+
+const PATH = '/api/v1/holds';
+const PAGE_MAX = 500;
+
+export const REASON = {
+  name: 'reason',
+  value: 'TEXT',
+  help: 'Reason, recorded in the audit log (required)',
+};
+
+const ITEM_COLUMNS: readonly Column<Item>[] = [
+  { heading: 'BUDGET', value: ({ budget }) => budget },
+  { heading: 'SUBJECT', value: ({ subject }) => subject },
+  { heading: 'AMOUNT', value: ({ amount, unit }) => amountText(amount, unit) },
+];
+const HOLD_COLUMNS: readonly Column<Hold & Item>[] = [
+  { heading: 'GATEWAY', value: ({ gateway }) => gateway },
+  { heading: 'HOLD', value: ({ id }) => id },
+  ...ITEM_COLUMNS,
+  { heading: 'EXPIRES', value: (hold) => hold.expiresAt + (hold.isExpired ? ' (expired)' : '') },
+];
+
+const HOLDS: CommandSpec = {
+  usage: 'holds [budget] [subject]',
+  description: 'List the holds that are not settled',
+  options: [
+    { name: 'gateway', value: 'ID', help: 'Only holds of this gateway' },
+    { name: 'expired', help: 'Only expired holds' },
+    LIMIT,
+  ],
+  prepare: ({ words: [budget, subject], given }) => {
+    const expired = given.on('expired') ? 'true' : undefined;
+    const limit = limitOf(given);
+    const query = { budget, subject, gateway: given.text('gateway'), expired, limit };
+    return async (api) => {
+      const value = await fetchItems(api, PATH, openHold, query, PAGE_MAX);
+      const rows = value.items.flatMap((hold) => hold.items.map((item) => ({ ...hold, ...item })));
+      const text = rows.length === 0 ? 'No open holds.\n' : tableText(HOLD_COLUMNS, rows);
+      return { value, text: text + moreText(value.more, limit) };
+    };
+  },
+};
+
+const NOTHING_RELEASED =
+  'Nothing to release. `halo budget holds` lists open holds with the IDs of their gateways.\n';
+
+const RELEASE: CommandSpec = {
+  usage: 'release <gateway> [hold]',
+  description: 'Release a hold of the gateway with this ID; usage reported later still counts',
+  options: [REASON, { name: 'expired', help: 'Release all expired holds of the gateway' }],
+  prepare: ({ words: [gateway = '', id], given }) => {
+    if (given.on('expired') === (id !== undefined)) {
+      throw new UsageError('specify either a hold or --expired');
+    }
+    const body = { gateway, reason: reasonOf(given) };
+    return async (api) => {
+      const released: Item[] = [];
+      for (const one of id === undefined ? await expiredHolds(api, gateway) : [id]) {
+        const response = await api.post(`${PATH}/${encodeURIComponent(one)}/release`, body);
+        released.push(...readAs(releasedHold, response).released);
+      }
+      const text = released.length === 0 ? NOTHING_RELEASED : tableText(ITEM_COLUMNS, released);
+      return { value: { released }, text };
+    };
+  },
+};
+
+async function expiredHolds(api: Api, gateway: string): Promise<string[]> {
+  const query = { gateway, expired: 'true', limit: Number.POSITIVE_INFINITY };
+  return (await fetchItems(api, PATH, openHold, query, PAGE_MAX)).items.map(({ id }) => id);
+}
+
+const PURGE: CommandSpec = {
+  usage: 'purge <budget>',
+  description: 'Delete counters of a total budget, which resets their usage; overrides are kept',
+  options: [
+    REASON,
+    { name: 'idle', value: 'DAYS', help: 'Only counters unused for this long, such as 30d' },
+    { name: 'all', help: 'All counters, whenever they were last used' },
+  ],
+  prepare: ({ words: [budget = ''], given }) => {
+    const idle = given.text('idle');
+    if (given.on('all') === (idle !== undefined)) {
+      throw new UsageError('specify either --idle or --all');
+    }
+    const idleDays = idle === undefined ? 0 : parseDays(idle);
+    if (idleDays === undefined) {
+      throw new UsageError(`--idle must be a number of days from 1d to ${RETAIN_DAYS_MAX}d`);
+    }
+    const body = { idleDays, reason: reasonOf(given) };
+    return (api) => purge(api, budget, body);
+  },
+};
+
+async function purge(api: Api, budget: string, body: object): Promise<CommandOutput> {
+  const value = { purged: 0, kept: 0 };
+  let cursor: string | undefined;
+  do {
+    const response = await api.post(`${budgetPath(budget)}/purge`, { ...body, cursor });
+    const { purged, kept, next } = readAs(purgedCounters, response);
+    value.purged += purged;
+    value.kept += kept;
+    cursor = next;
+  } while (cursor !== undefined);
+  const facts = [
+    ['purged', String(value.purged)],
+    ['kept', String(value.kept)],
+  ] as const;
+  return { value, text: factsText(facts) };
+}
+
+export const CLEANUP_COMMANDS: readonly CommandSpec[] = [HOLDS, RELEASE, PURGE];

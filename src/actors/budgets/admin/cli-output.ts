@@ -1,0 +1,159 @@
+import { type Api, ApiError } from '#cli/api/api.js';
+import { fetchItems } from '#cli/api/pages.js';
+import { type Received, readAs } from '#cli/api/read-response.js';
+import type { CommandOutput } from '#cli/program/command.js';
+import { type Column, factsText, tableText } from '#cli/program/console.js';
+import { dollarsText } from '../dollars.js';
+import { adjustedUsage, budgetList, explainedSubject, withBudget } from '../schemas.js';
+
+type Row = Readonly<Record<string, unknown>>;
+
+const PATH = '/api/v1/budgets';
+/** Enough for a terminal. Scripts can page through the API. */
+const SUBJECTS_MAX = 100;
+
+const cell = (heading: string, field = heading.toLowerCase()): Column<Row> => ({
+  heading,
+  value: (row) => String(row[field] ?? '-'),
+});
+/** Without `unit`, uses the row's `unit` field. */
+const amountCell = (heading: string, unit?: string): Column<Row> => ({
+  heading,
+  value: (row) => amountText(Number(row[heading.toLowerCase()]), unit ?? String(row['unit'])),
+});
+const BUDGETS = [
+  cell('NAME'),
+  amountCell('LIMIT'),
+  cell('UNIT'),
+  cell('PERIOD'),
+  cell('ZONE'),
+  cell('SUBJECTS'),
+];
+const subjectColumns = (unit: string | undefined): Column<Row>[] => [
+  cell('SUBJECT'),
+  ...['USED', 'HELD', 'LIMIT'].map((heading) => amountCell(heading, unit)),
+  cell('NEXT RESET', 'resetAt'),
+];
+const slotColumns = (unit: string | undefined): Column<Row>[] => [
+  cell('FROM'),
+  cell('COUNTS UNTIL', 'until'),
+  ...['USED', 'HELD'].map((heading) => amountCell(heading, unit)),
+];
+
+interface Target {
+  readonly budget: string;
+  readonly unit: string | undefined;
+}
+
+export function amountText(amount: number, unit: string | undefined): string {
+  return unit === 'microusd' ? dollarsText(amount) : String(amount);
+}
+
+/**
+ * The budget's unit. Undefined if the lookup fails; the command's own request then gives the error.
+ */
+export async function unitOf(api: Api, budget: string): Promise<string | undefined> {
+  try {
+    return readAs(budgetList, await api.get(PATH)).items.find(({ name }) => name === budget)?.unit;
+  } catch (error) {
+    if (error instanceof ApiError) return undefined;
+    throw error;
+  }
+}
+
+export async function listBudgets(api: Api): Promise<CommandOutput> {
+  const value = readAs(budgetList, await api.get(PATH));
+  const rows = value.items;
+  const text =
+    rows.length === 0 ? 'No budgets are defined in the policy.\n' : tableText(BUDGETS, rows);
+  return { value, text };
+}
+
+export async function listSubjects(api: Api, budget: string): Promise<CommandOutput> {
+  const query = { limit: SUBJECTS_MAX };
+  const value = await fetchItems(api, budgetPath(budget), explainedSubject, query, SUBJECTS_MAX);
+  const rows = value.items;
+  const more = value.more ? `More than ${SUBJECTS_MAX} subjects. Specify one to explain.\n` : '';
+  const columns = subjectColumns(await unitOf(api, budget));
+  const text = rows.length === 0 ? 'No usage yet.\n' : tableText(columns, rows);
+  return { value, text: text + more };
+}
+
+export async function explainBudget(
+  api: Api,
+  budget: string,
+  subject: string,
+): Promise<CommandOutput> {
+  const explain = new URLSearchParams({ explain: subject });
+  return subjectOutput(await api.get(`${budgetPath(budget)}?${explain.toString()}`));
+}
+
+export async function setLimit(
+  api: Api,
+  { budget, subject, unit }: Target & { readonly subject: string },
+  body: Readonly<Record<string, unknown>>,
+): Promise<CommandOutput> {
+  return subjectOutput(await api.put(limitPath(budget, subject), body), unit);
+}
+
+/** Restores the budget's default limit. Idempotent. */
+export async function removeLimit(
+  api: Api,
+  budget: string,
+  subject: string,
+): Promise<CommandOutput> {
+  const unit = await unitOf(api, budget);
+  return subjectOutput(await api.delete(limitPath(budget, subject)), unit);
+}
+
+/** Prints the applied adjustment, which may be smaller than the requested one. */
+export async function adjustBudget(
+  api: Api,
+  { budget, unit }: Target,
+  body: Readonly<Record<string, unknown>>,
+): Promise<CommandOutput> {
+  const value = await api.post(`${budgetPath(budget)}/adjust`, body);
+  const { applied, used } = readAs(adjustedUsage, value);
+  const facts = [
+    ['applied', amountText(applied, unit)],
+    ['used', amountText(used, unit)],
+  ] as const;
+  return { value, text: factsText(facts) };
+}
+
+function subjectOutput(value: unknown, knownUnit?: string): CommandOutput {
+  const status = readAs(explainedSubject, value);
+  const { subject, limit, used, held, remaining, resetAt, ownLimit, slots } = status;
+  const { budget } = readAs(withBudget, value);
+  const unit = budget?.unit ?? knownUnit;
+  const usual = limit === (budget?.limit ?? limit) ? 'budget default' : 'team limit';
+  const text = (amount: number): string => amountText(amount, unit);
+  const unitName = unit === undefined || unit === 'microusd' ? '' : ` ${unit}`;
+  const next = ownLimit?.revertsTo;
+  const nextEnd = next?.until === undefined ? '' : ` until ${next.until}`;
+  const facts: (readonly [string, string])[] = [
+    ['subject', subject],
+    ['limit', `${text(limit)}${unitName}, ${ownLimit ? overrideText(ownLimit) : usual}`],
+    ...(next === undefined ? [] : [['reverts to', text(next.limit) + nextEnd] as const]),
+    ['used', `${text(used)}, of which ${text(held)} is held and not yet settled`],
+    ['remaining', text(remaining)],
+    ['next reset', resetAt ?? (used === 0 ? 'nothing to reset' : 'never')],
+  ];
+  const table = slots.length === 0 ? '' : `\n${tableText(slotColumns(unit), slots)}`;
+  return { value, text: factsText(facts) + table };
+}
+
+function overrideText(
+  override: NonNullable<Received<typeof explainedSubject>['ownLimit']>,
+): string {
+  const { reason, by, until } = override;
+  return `set by ${by}${until === undefined ? '' : ` until ${until}`}: ${reason}`;
+}
+
+export function budgetPath(budget: string): string {
+  return `${PATH}/${encodeURIComponent(budget)}`;
+}
+
+function limitPath(budget: string, subject: string): string {
+  return `${budgetPath(budget)}/limits/${encodeURIComponent(subject)}`;
+}

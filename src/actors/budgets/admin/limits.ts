@@ -1,0 +1,97 @@
+/** Administrative changes for one subject: limit overrides and usage adjustments. */
+
+import { problemError } from '#runtime/problem.js';
+import { eventTime } from '#storage/writes/audit-event-kinds.js';
+import type { AdjustUsage, LimitOverride, SetLimit, SubjectView } from '../contract.js';
+import { type BudgetsDraft, resolveSubject } from '../draft.js';
+import { budgetProblems } from '../problems.js';
+import { defaultLimit } from '../settings.js';
+
+/** Idempotent. Throws `budget_unknown` or `limit_already_expired`. */
+export function setLimit(draft: BudgetsDraft, request: SetLimit): SubjectView {
+  const { unit, known } = draft;
+  const { limit, untilMs = null, by } = request;
+  const { budget, subject } = resolveSubject(known, request);
+  if (untilMs !== null && untilMs <= unit.nowMs) {
+    throw problemError(budgetProblems.limit_already_expired);
+  }
+  const row = draft.row(budget.name, subject);
+  const replaced = row.ownLimit(budget);
+  if (replaced?.limit !== limit || replaced.untilMs !== untilMs) {
+    const reason = unit.evidence.mask('reason', request.reason);
+    unit.evidence.record({
+      kind: 'budget.limit-set',
+      by,
+      data: {
+        budget: budget.name,
+        subject,
+        limit,
+        until: eventTime(untilMs ?? undefined),
+        reason: request.reason,
+        replaced: replacedLimit(replaced),
+      },
+    });
+    row.setOverride({ limit, untilMs, reason, by: by.id, atMs: unit.nowMs }, budget);
+  }
+  return draft.use(budget, subject).view();
+}
+
+/** Also removes the overrides that a temporary one hides, so that the default limit applies. */
+export function removeLimit(
+  draft: BudgetsDraft,
+  request: Pick<SetLimit, 'budget' | 'subject' | 'by'>,
+): SubjectView {
+  const { budget, subject } = resolveSubject(draft.known, request);
+  const row = draft.row(budget.name, subject);
+  const removed = replacedLimit(row.ownLimit(budget));
+  if (removed !== null) {
+    draft.unit.evidence.record({
+      kind: 'budget.limit-removed',
+      by: request.by,
+      data: {
+        budget: budget.name,
+        subject,
+        limit: defaultLimit(budget, subject, draft.unit.nowMs),
+        removed,
+      },
+    });
+    row.setOverride(undefined, budget);
+  }
+  return draft.use(budget, subject).view();
+}
+
+/** A negative amount reduces slots newest first, never below 0. */
+export function adjustUse(
+  draft: BudgetsDraft,
+  request: AdjustUsage,
+): { readonly applied: number; readonly used: number } {
+  const { unit, known } = draft;
+  const { budget, subject } = resolveSubject(known, request);
+  const use = draft.use(budget, subject);
+  const before = use.used;
+  const applied = Math.min(Math.max(request.amount, -before), Number.MAX_SAFE_INTEGER - before);
+  unit.evidence.record({
+    kind: 'budget.adjusted',
+    by: request.by,
+    data: {
+      budget: budget.name,
+      subject,
+      amount: request.amount,
+      applied,
+      used: before + applied,
+      reason: request.reason,
+    },
+  });
+  if (applied < 0) use.lower(-applied);
+  else use.add(applied, unit.nowMs);
+  draft.history.add(budget, subject, 'adjusted', applied, unit.nowMs);
+  return { applied, used: use.used };
+}
+
+function replacedLimit(
+  own: LimitOverride | undefined,
+): { limit: number; until: string | null } | null {
+  return own === undefined
+    ? null
+    : { limit: own.limit, until: eventTime(own.untilMs ?? undefined) };
+}

@@ -1,0 +1,40 @@
+/**
+ * Alerts when a limit is nearly used or denies a hold. Deduplicated per period, across replicas.
+ */
+import { type AuditEvent, eventTime, SERVER } from '#storage/writes/audit-event-kinds.js';
+import type { BudgetUsage } from './budget-usage.js';
+import type { AlertKind } from './count.js';
+
+/**
+ * The events to record for a subject after a batch. `deniedAmount` is the largest amount that it
+ * was denied. Holds are estimates, so an alert that they cause does not suppress a later one for
+ * settled usage.
+ */
+export function alertOnce(
+  use: BudgetUsage,
+  deniedAmount: number | undefined,
+): AuditEvent<'budget.nearly-used' | 'budget.refused'>[] {
+  const isNearly = (amount: number): boolean =>
+    amount > 0 && amount >= use.limit * use.budget.alertAt;
+  // A costly prompt is normal, so only a stopped one is reported.
+  const isNearlyUsed = use.budget.per !== 'prompt' && isNearly(use.used);
+  if (!isNearlyUsed && deniedAmount === undefined) return [];
+  const { held } = use;
+  const settled = use.used - held;
+  const due: AlertKind[] = [];
+  if (isNearlyUsed && use.claimAlert('alerted', !isNearly(settled))) due.push('alerted');
+  if (deniedAmount !== undefined) {
+    const isEstimate = !isNearly(settled) || settled + deniedAmount <= use.limit;
+    if (use.claimAlert('refused', isEstimate)) due.push('refused');
+  }
+  return due.map((alert) => {
+    const { limit, used, resetAtMs } = use.status();
+    const { name: budget, unit } = use.budget;
+    const resetAt = eventTime(resetAtMs ?? undefined);
+    return {
+      kind: alert === 'alerted' ? 'budget.nearly-used' : 'budget.refused',
+      by: SERVER,
+      data: { budget, subject: use.subject, unit, limit, used, held, resetAt },
+    };
+  });
+}

@@ -1,0 +1,157 @@
+import { isRecord } from '#runtime/json.js';
+import { type AuditEventTable, eventTime } from '#storage/writes/audit-event-kinds.js';
+import { apiCall, CHANGES_NOTHING, type LostEvent, type RedoEvent } from '#storage/writes/redo.js';
+
+const BUDGET = 'budget name';
+const SUBJECT = 'budget subject';
+const BUDGET_STANDING = {
+  budget: BUDGET,
+  subject: SUBJECT,
+  unit: '`microusd`, `tokens` or `requests`',
+  limit: 'in that unit',
+  used: 'in that unit',
+  held: 'the part of `used` that is held and not yet settled',
+  resetAt: 'when the oldest usage expires; null if it never does',
+};
+
+/** An override must expire in the future, also on a server whose clock is somewhat ahead. */
+const SHORTEST_OVERRIDE_MS = 10_000;
+
+function limitOf({ text }: LostEvent): { readonly target: string; readonly path: string[] } {
+  const target = `the limit of ${text('subject')} in ${text('budget')}`;
+  return { target, path: ['budgets', text('budget'), 'limits', text('subject')] };
+}
+
+function limitIn(override: unknown): number | undefined {
+  return isRecord(override) ? Number(override['limit']) : undefined;
+}
+
+const setAgain: RedoEvent = (event) => {
+  const { data, text, nowMs } = event;
+  const { target, path } = limitOf(event);
+  const limit = Number(data['limit']);
+  const reason = text('reason');
+  const until = text('until') || undefined;
+  // Without an earlier override, the event does not show whether it raised the limit.
+  const grants = limit > (limitIn(data['replaced']) ?? 0);
+  if (until === undefined || Date.parse(until) > nowMs) {
+    const calls = [apiCall('put', path, { limit, until, reason })];
+    return [{ target, what: `set ${target} to ${limit}`, calls, grants }];
+  }
+  // It has expired, but the longer raise that it replaced has not.
+  if (grants || !(Date.parse(text('replaced.until')) > nowMs)) return [];
+  const body = (atMs: number) => ({ limit, reason, until: eventTime(atMs + SHORTEST_OVERRIDE_MS) });
+  return [{ target, what: `end the raise of ${target}`, calls: [apiCall('put', path, body)] }];
+};
+
+const removeAgain: RedoEvent = (event) => {
+  const { target, path } = limitOf(event);
+  const grants = Number(event.data['limit']) > (limitIn(event.data['removed']) ?? 0);
+  return [{ target, what: `reset ${target}`, calls: [apiCall('delete', path)], grants }];
+};
+
+const adjustAgain: RedoEvent = ({ data, text }) => {
+  const amount = Number(data['applied']);
+  const target = `the usage of ${text('subject')} in ${text('budget')}`;
+  const what = `adjust ${target} by ${amount}`;
+  // A refund can be for spend that is lost too.
+  if (amount <= 0) return [{ target: what, what, advice: 'must be repeated if it still applies' }];
+  const body = { subject: text('subject'), amount, reason: text('reason') };
+  const calls = [apiCall('post', ['budgets', text('budget'), 'adjust'], body)];
+  return [{ target, what, calls, isCumulative: true }];
+};
+
+export const budgetAuditEvents = {
+  'budget.nearly-used': {
+    when:
+      'A subject reached the alert threshold of its limit. Recorded once per period, and once ' +
+      'more for settled usage if holds caused the first.',
+    by: ['server'],
+    data: BUDGET_STANDING,
+    sentence: '{subject} has nearly used up {budget}',
+    restore: { harmless: CHANGES_NOTHING },
+  },
+  'budget.refused': {
+    when:
+      'An exhausted budget rejected a hold. Recorded once per subject and period, and once more ' +
+      'for settled usage if holds caused the first. Admissions and metered holds count only if ' +
+      'settled usage alone denies them.',
+    by: ['server'],
+    data: BUDGET_STANDING,
+    sentence: '{subject} was rejected because {budget} is exhausted',
+    restore: { harmless: CHANGES_NOTHING },
+  },
+  'budget.limit-set': {
+    when: 'A subject’s limit override was set or changed.',
+    by: ['admin', 'user', 'device'],
+    data: {
+      budget: BUDGET,
+      subject: SUBJECT,
+      limit: 'in the budget’s unit',
+      until: 'expiration time, or null',
+      reason: 'stated reason',
+      replaced: 'the previous override (`limit`, `until`), or null',
+    },
+    sentence: '{by} overrode the limit of {subject} in {budget}',
+    restore: { repeated: setAgain },
+  },
+  'budget.limit-removed': {
+    when: 'A subject’s limit override was removed.',
+    by: ['admin', 'user', 'device'],
+    data: {
+      budget: BUDGET,
+      subject: SUBJECT,
+      limit: 'the budget’s default limit',
+      removed: 'the removed override: `limit`, `until`',
+    },
+    sentence: '{by} removed the limit override of {subject} in {budget}',
+    restore: { repeated: removeAgain },
+  },
+  'budget.hold-released': {
+    when: 'An administrator released a hold. Recorded for each of its unsettled items.',
+    by: ['admin', 'user'],
+    data: {
+      gateway: 'ID of the gateway that created the hold',
+      hold: 'hold ID',
+      budget: BUDGET,
+      subject: SUBJECT,
+      amount: 'the held amount',
+      unit: BUDGET_STANDING.unit,
+      reason: 'stated reason',
+    },
+    sentence: '{by} released a hold of {subject} in {budget}',
+    restore: { harmless: 'The hold expires automatically.' },
+  },
+  'budget.purged': {
+    when: 'Counters of a `total` budget were deleted. Recorded for up to 1,000 subjects at a time.',
+    by: ['admin', 'user'],
+    data: {
+      budget: BUDGET,
+      idleDays: 'the minimum number of days without use',
+      purged: 'number of subjects',
+      first: 'the first of them, by name',
+      last: 'the last of them',
+      reason: 'stated reason',
+    },
+    sentence: '{by} purged idle counters of {budget}',
+    restore: { harmless: 'The counters return, which allows nothing.' },
+  },
+  'budget.adjusted': {
+    when: 'A subject’s usage was adjusted.',
+    by: ['admin', 'user'],
+    data: {
+      budget: BUDGET,
+      subject: SUBJECT,
+      amount: 'requested adjustment; negative reduces usage',
+      applied: 'applied adjustment; usage cannot go below zero',
+      used: 'resulting usage',
+      reason: 'stated reason',
+    },
+    sentence: '{by} adjusted the usage of {subject} in {budget}',
+    restore: { repeated: adjustAgain },
+  },
+} as const satisfies AuditEventTable;
+
+declare module '#storage/writes/audit-event-kinds.js' {
+  interface AuditEventKinds extends Readonly<typeof budgetAuditEvents> {}
+}

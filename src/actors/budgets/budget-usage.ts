@@ -1,0 +1,159 @@
+import type { Metering } from '#client/budgets/hold-types.js';
+import type { BudgetStatus, SubjectView } from './contract.js';
+import type { AlertKind, Charged, Count, CountedRow, SlotUse } from './count.js';
+import { type Slots, slotsAt } from './periods.js';
+import { type Budget, defaultLimit } from './settings.js';
+
+/** The fraction of a limit that running streamed responses can hold beyond the limit. */
+const ALLOWANCE = 0.1;
+
+/** What decides whether a hold fits, in addition to its amount. */
+export interface HoldTerms {
+  readonly metered?: Metering | undefined;
+  readonly prompt?: string | undefined;
+}
+
+/** A subject's usage, evaluated against one budget's period and limit. */
+export class BudgetUsage {
+  constructor(
+    protected readonly use: CountedRow,
+    readonly budget: Budget,
+    protected readonly count: Count,
+    protected readonly nowMs: number,
+    private readonly slots: Slots = slotsAt(budget, nowMs),
+  ) {
+    for (const slot of Object.keys(count.slots)) {
+      if (!this.slots.isKept(slot)) delete count.slots[slot];
+    }
+  }
+
+  get subject(): string {
+    return this.use.subject;
+  }
+
+  get limit(): number {
+    return (
+      this.use.ownLimit(this.budget)?.limit ?? defaultLimit(this.budget, this.subject, this.nowMs)
+    );
+  }
+
+  get used(): number {
+    let used = 0;
+    for (const slot in this.count.slots) {
+      if (this.slots.counts(slot)) used += this.count.slots[slot]?.[0] ?? 0;
+    }
+    return Math.min(used, Number.MAX_SAFE_INTEGER);
+  }
+
+  /** The part of `used` that is not settled. */
+  get held(): number {
+    return this.activeSlots().reduce((sum, slot) => sum + (this.count.slots[slot]?.[1] ?? 0), 0);
+  }
+
+  /** The slot to which new usage is charged. */
+  get now(): Charged {
+    const { now: slot } = this.slots;
+    const cuts = this.count.slots[slot]?.[2];
+    return { of: this.count.of, slot, cuts };
+  }
+
+  /** The end of the current calendar period, or of a rolling one that starts now. Null: never. */
+  get periodEndsAtMs(): number | null {
+    return this.slots.periodEndsAtMs;
+  }
+
+  fits(amount: number): boolean {
+    return this.used + amount <= this.limit;
+  }
+
+  /**
+   * A metered hold is allowed while usage is below the limit, even if it overdraws the budget. At
+   * or above the limit, `continue` holds share `ALLOWANCE` so that running responses can finish;
+   * the first is allowed whatever its size. Budgets that count requests are never overdrawn.
+   */
+  admits(amount: number, { metered }: HoldTerms): boolean {
+    if (metered === undefined || this.budget.unit === 'requests') return this.fits(amount);
+    const { limit } = this;
+    if (this.used < limit) return true;
+    if (metered === 'start' || limit === 0) return false;
+    const { lent = 0 } = this.count;
+    return lent === 0 || lent + amount <= limit * ALLOWANCE;
+  }
+
+  /** Counts usage at `atMs`. Ignores it if its slot has expired. */
+  add(amount: number, atMs: number): void {
+    const slot = this.slots.at(atMs);
+    if (slot !== undefined) this.charge(slot, amount, 0);
+  }
+
+  hold(amount: number, { metered }: HoldTerms = {}): Charged {
+    if (metered !== undefined) {
+      this.count.lent = this.used < this.limit ? undefined : (this.count.lent ?? 0) + amount;
+    }
+    this.charge(this.slots.now, amount, amount);
+    return this.now;
+  }
+
+  /** Reduces slots newest first, never below 0, and settled usage before held amounts. */
+  lower(amount: number): void {
+    let left = amount;
+    for (const slot of this.activeSlots()) {
+      const [used, held, cuts = 0, uncut = 0] = this.count.slots[slot] ?? [0, 0];
+      const taken = Math.min(used, left);
+      if (taken === 0) continue;
+      left -= taken;
+      const rest = used - taken;
+      const now: SlotUse = rest < held ? [rest, rest, cuts + 1, rest] : [rest, held, cuts, uncut];
+      this.use.put(this.count.slots, slot, now);
+    }
+  }
+
+  /** Marks an alert as sent. Returns false if it already was, for this limit and period. */
+  claimAlert(alert: AlertKind, isEstimate: boolean): boolean {
+    const { limit, nowMs } = this;
+    const before = this.count.told[alert];
+    const wasSent = before?.limit === limit && nowMs < (before.untilMs ?? Number.POSITIVE_INFINITY);
+    if (wasSent && (isEstimate || !before.isEstimate)) return false;
+    const untilMs = this.slots.periodEndsAtMs;
+    this.count.told[alert] = isEstimate ? { limit, untilMs, isEstimate } : { limit, untilMs };
+    this.use.touch();
+    return true;
+  }
+
+  renew(): void {
+    this.use.renew();
+  }
+
+  status(): BudgetStatus {
+    const { limit, used, slots } = this;
+    const oldest = this.activeSlots().findLast((slot) => (this.count.slots[slot]?.[0] ?? 0) > 0);
+    return { limit, used, resetAtMs: oldest === undefined ? null : slots.endsAtMs(oldest) };
+  }
+
+  /** The status that a hold with these terms is measured against. */
+  statusFor(_terms: HoldTerms): BudgetStatus {
+    return this.status();
+  }
+
+  view(): SubjectView {
+    const slots = this.activeSlots().map((slot) => {
+      const [used, held] = this.count.slots[slot] ?? [0, 0];
+      const fromMs = this.slots.startsAtMs(slot);
+      const untilMs = this.slots.endsAtMs(slot);
+      return { fromMs, untilMs, used, held };
+    });
+    const own = this.use.ownLimit(this.budget) ?? null;
+    return { subject: this.subject, ...this.status(), held: this.held, own, slots };
+  }
+
+  protected charge(slot: string, used: number, held: number): void {
+    const [usedBefore, heldBefore, cuts = 0, uncut = 0] = this.count.slots[slot] ?? [0, 0];
+    this.use.put(this.count.slots, slot, [usedBefore + used, heldBefore + held, cuts, uncut]);
+  }
+
+  /** The slots that count toward the limit, newest first. A calendar period has at most one. */
+  private activeSlots(): string[] {
+    const slots = Object.keys(this.count.slots).filter((slot) => this.slots.counts(slot));
+    return slots.sort((one, other) => Number(other) - Number(one));
+  }
+}

@@ -1,0 +1,23 @@
+/**
+ * Capacity guard. Each hold and usage batch is a row for days, and the file backend keeps rows in
+ * memory. New holds and batches are rejected before memory runs out, so that kills and revocations
+ * keep working.
+ */
+import { problemError } from '#runtime/problem.js';
+import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+import { budgetProblems } from './problems.js';
+
+/**
+ * Fill ratio at which each kind of row is rejected. Holds stop first, so that existing ones can
+ * still be settled. A tombstone only blocks a delayed hold, so it is needed only while holds could
+ * soon be accepted again.
+ */
+const FILL_MAX = { hold: 0.9, tombstone: 0.91, usage: 1 } as const;
+
+export function hasRoom({ fill }: OpenUnitOfWork, what: keyof typeof FILL_MAX): boolean {
+  return fill < FILL_MAX[what];
+}
+
+export function requireRoom(unit: OpenUnitOfWork, what: keyof typeof FILL_MAX): void {
+  if (!hasRoom(unit, what)) throw problemError(budgetProblems.store_full);
+}

@@ -1,0 +1,292 @@
+import type { Metering } from '#client/budgets/hold-types.js';
+import type { KeyPage } from '#http/routes/paging.js';
+import type { View } from '#http/schema/view.js';
+import { actor, read, write } from '#runtime/actors/contract.js';
+import type { ByAdmin } from '#storage/writes/idempotency.js';
+import type {
+  budget,
+  budgetAmount,
+  budgetDay,
+  budgetHistory,
+  budgetSpend,
+  openHold,
+  usageRecord,
+} from './schemas.js';
+
+/** `subject` is as the gateway sent it, not yet canonical. */
+export interface BudgetSubject {
+  readonly budget: string;
+  readonly subject: string;
+}
+
+/** An amount in the budget's unit. */
+export type BudgetAmount = View<typeof budgetAmount>;
+
+/** A subject's status. Amounts are in the budget's unit. */
+export interface BudgetStatus {
+  readonly limit: number;
+  readonly used: number;
+  /** When the oldest counted usage expires, in ms since the Unix epoch. Null if it never does. */
+  readonly resetAtMs: number | null;
+}
+
+/** A gateway, or an administrator acting as one. */
+export interface BudgetCaller {
+  /** Also the namespace of the caller's hold and batch IDs. */
+  readonly gateway: string;
+  /** The token's digest. If set, the actor verifies it and may throw `token_unknown`. */
+  readonly gatewayToken?: string | undefined;
+}
+
+export interface CheckBudget extends BudgetAmount, Partial<BudgetCaller> {}
+
+export interface CheckedBudget extends BudgetStatus {
+  readonly allowed: boolean;
+  /** From the storage clock. */
+  readonly atMs: number;
+  readonly unit: string;
+  /** The length of a rolling period; null for others. */
+  readonly rollingMs: number | null;
+}
+
+export interface HoldKey extends BudgetCaller {
+  readonly id: string;
+}
+
+/** Amounts to charge atomically now and settle later. */
+export interface CreateHold extends HoldKey {
+  readonly items: readonly (BudgetAmount & { readonly unit?: string | null | undefined })[];
+  readonly ttlMs: number;
+  /** Lets the hold overdraw its budgets, within the bounds of `BudgetUsage.admits`. */
+  readonly metered?: Metering | null | undefined;
+  /** Set if the caller retries while only other holds block it. Such a denial is not audited. */
+  readonly waits?: boolean;
+  /** The prompt that caused the call. Without it, budgets with `per: prompt` count nothing. */
+  readonly prompt?: string | undefined;
+  /** Asks for `usage` in the result. A retry's result has none. */
+  readonly withUsage?: boolean | undefined;
+}
+
+/** How much of a subject's limit is spent, without holds. */
+export interface SettledUsage extends Omit<BudgetStatus, 'used'> {
+  readonly budget: string;
+  readonly period: string;
+  readonly settled: number;
+}
+
+/** A denied hold charges nothing. */
+export type HoldResult =
+  | {
+      readonly allowed: true;
+      readonly expiresAtMs: number;
+      readonly usage?: readonly SettledUsage[];
+    }
+  | { readonly allowed: false; readonly refusedBy: readonly FullSubject[] };
+
+type FullSubject = BudgetSubject & BudgetStatus & { readonly held?: number };
+
+/** Several holds of one caller, each allowed or denied independently. */
+export interface CreateHolds extends BudgetCaller {
+  readonly holds: readonly Omit<CreateHold, keyof BudgetCaller>[];
+}
+
+/** Errors that fail a single hold without failing its batch. */
+export const HOLD_PROBLEMS = ['budget_unknown', 'hold_mismatch', 'unit_mismatch'] as const;
+export type HoldProblem = (typeof HOLD_PROBLEMS)[number];
+
+export type BatchedHoldResult = { readonly id: string } & (
+  | HoldResult
+  | { readonly allowed: false; readonly problem: HoldProblem }
+);
+
+/** `items` must come from `heldItems`. They determine which rows to lock. */
+export interface ReleaseHold extends HoldKey {
+  readonly items: readonly BudgetSubject[];
+}
+
+/** Releases another caller's hold. */
+export interface ReleaseAsAdmin extends ReleaseHold, ByAdmin {
+  readonly reason: string;
+}
+
+/** A hold with its unsettled items. */
+export type OpenHold = Omit<View<typeof openHold>, 'gatewayName'> & {
+  readonly gatewayName: string | undefined;
+};
+
+/** A page of the open holds that match all filters. */
+export interface ListHolds {
+  readonly budget?: string | undefined;
+  readonly subject?: string | undefined;
+  readonly gateway?: string | undefined;
+  readonly expired?: boolean | undefined;
+  readonly after?: HoldKey | undefined;
+  readonly limit: number;
+}
+
+/** `next` is the last hold that was examined, unless all were. */
+export interface HoldPage {
+  readonly items: readonly OpenHold[];
+  readonly next?: HoldKey;
+}
+
+/** Batches whose response the gateway has received, and which it will not send again. */
+export interface AcknowledgeUsage extends BudgetCaller {
+  readonly batchIds: readonly string[];
+}
+
+/** Deletes the `total` counters of those `subjects` that have been idle for `idleDays`. */
+export interface PurgeCounters extends ByAdmin {
+  readonly budget: string;
+  readonly subjects: readonly string[];
+  readonly idleDays: number;
+  readonly reason: string;
+}
+
+/** How many subjects were purged and kept, and the last one that was examined. */
+export interface PurgedCounters {
+  readonly purged: number;
+  readonly kept: number;
+  readonly last: string;
+}
+
+/** Usage that already occurred. `atMs` is from the gateway's clock. */
+export type UsageRecord = Omit<View<typeof usageRecord>, 'hold'> & { readonly hold?: string };
+
+/** A usage batch. It counts once, even if it is retried on another replica. */
+export interface AddUsage extends BudgetCaller {
+  readonly batchId: string;
+  /** Null marks an invalid record and preserves the indexes of the others. */
+  readonly records: readonly (UsageRecord | null)[];
+}
+
+/** Errors that reject a single record without failing its batch. */
+export const USAGE_ERROR_CODES = ['record_invalid', 'budget_unknown', 'time_out_of_range'] as const;
+export type UsageErrorCode = (typeof USAGE_ERROR_CODES)[number];
+
+/** The result of a batch. Every record not listed in `refused` is counted. */
+export interface AddedUsage {
+  /** False if the batch had already been counted. */
+  readonly applied: boolean;
+  /** IDs of holds that were settled after their expiry. */
+  readonly late: readonly string[];
+  readonly refused: readonly { readonly index: number; readonly code: UsageErrorCode }[];
+}
+
+export interface AdminBudgetChange extends BudgetSubject, ByAdmin {}
+
+/** A limit override. Without `untilMs`, it applies until it is removed. */
+export interface SetLimit extends AdminBudgetChange {
+  readonly limit: number;
+  readonly untilMs?: number;
+  readonly reason: string;
+}
+
+export interface LimitOverride {
+  readonly limit: number;
+  readonly untilMs: number | null;
+  readonly reason: string;
+  readonly by: string;
+  readonly atMs: number;
+  /** The override that applies when this one expires. */
+  readonly revertsTo?: Pick<LimitOverride, 'limit' | 'untilMs'>;
+}
+
+/** A positive amount goes to the current slot. A negative one reduces slots newest first. */
+export interface AdjustUsage extends AdminBudgetChange {
+  readonly amount: number;
+  readonly reason: string;
+}
+
+export type BudgetView = View<typeof budget>;
+
+/** Usage within one slot. `held` is the part that unsettled holds charged. */
+export interface SlotView {
+  /** Null if the slot is unbounded, as is `untilMs`. */
+  readonly fromMs: number | null;
+  readonly untilMs: number | null;
+  readonly used: number;
+  readonly held: number;
+}
+
+/** A subject's full status, including its override and slots. */
+export interface SubjectView extends BudgetStatus {
+  readonly subject: string;
+  readonly held: number;
+  readonly own: LimitOverride | null;
+  /** The slots that count toward the limit, newest first. */
+  readonly slots: readonly SlotView[];
+}
+
+/** A page of a budget's subjects, ordered by name. */
+export interface ListSubjects extends KeyPage {
+  readonly budget: string;
+}
+
+/** A subject's position in a ranking by usage. */
+export type RankedSubject = View<typeof budgetSpend>['top'][number];
+
+/** A page of the subjects of a budget, highest usage first. */
+export interface RankSubjects {
+  readonly budget: string;
+  readonly limit: number;
+  readonly after?: Pick<RankedSubject, 'used' | 'subject'> | undefined;
+}
+
+/** A budget's totals, and the subjects at or near their limit. */
+export interface BudgetSummary extends View<typeof budgetSpend> {
+  readonly exhausted: { readonly count: number; readonly first: readonly string[] };
+  readonly nearlyExhausted: BudgetSummary['exhausted'];
+}
+
+/** The days for which daily totals are kept, and the most days that one call returns. */
+export const HISTORY_DAYS = 95;
+
+/** Requests daily totals; both dates are included. Without `subject`, those of all subjects. */
+export interface ReadHistory {
+  readonly budget: string;
+  readonly subject?: string | undefined;
+  readonly from?: string | undefined;
+  readonly to?: string | undefined;
+}
+
+export type BudgetDay = View<typeof budgetDay>;
+
+/** Most calls throw `budget_unknown` for a budget that the policy does not define. */
+export const budgets = actor(
+  'budgets',
+  { threadIndex: 3 },
+  {
+    /** Reserves nothing. */
+    check: read<CheckBudget, CheckedBudget>(),
+    list: read<void, readonly BudgetView[]>(),
+    subjects: read<ListSubjects, readonly SubjectView[]>(),
+    explain: read<BudgetSubject, SubjectView>(),
+    /** `rankedAs` is the usage by which a subject was ranked, possibly in a cached ranking. */
+    ranked: read<RankSubjects, readonly (SubjectView & { readonly rankedAs: number })[]>(),
+    /** Subjects whose names begin with `prefix`, in the same letter case. */
+    findSubjects: read<ListSubjects & { readonly prefix: string }, readonly SubjectView[]>(),
+    summaries: read<void, readonly BudgetSummary[]>(),
+    history: read<ReadHistory, View<typeof budgetHistory>>(),
+    hold: write<CreateHold, HoldResult>(),
+    /** Results are in request order. */
+    holdEach: write<CreateHolds, readonly BatchedHoldResult[]>(),
+    /** The budgets and subjects that a hold charged. Empty for an unknown hold. */
+    heldItems: read<HoldKey, readonly BudgetSubject[]>(),
+    /** Returns whether anything was released, or null if `items` is stale (see `release.ts`). */
+    release: write<ReleaseHold, boolean | null>(),
+    addUsage: write<AddUsage, AddedUsage>(),
+    /** Returns how many batches' deduplication rows will expire early. */
+    acknowledgeUsage: write<AcknowledgeUsage, number>(),
+    openHolds: read<ListHolds, HoldPage>(),
+    releaseAsAdmin: write<ReleaseAsAdmin, OpenHold['items']>(),
+    /** Also works for a budget that the policy no longer has. */
+    subjectNames: read<ListSubjects, readonly string[]>(),
+    purge: write<PurgeCounters, PurgedCounters>(),
+    setLimit: write<SetLimit, SubjectView>({ operator: true }),
+    removeLimit: write<AdminBudgetChange, SubjectView>({ operator: true }),
+    adjust: write<AdjustUsage, { readonly applied: number; readonly used: number }>({
+      operator: true,
+    }),
+  },
+);

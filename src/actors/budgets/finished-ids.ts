@@ -1,0 +1,75 @@
+/**
+ * The numbered IDs of finished holds and acknowledged batches, as one bitmap per series. They stand
+ * in for the rows, which can then expire early. See docs/internals/adr/0013-numbered-ids.md.
+ */
+import { parseNumberedId } from '#runtime/numbered-id.js';
+import { type DocumentKey, documentName } from '#storage/store.js';
+import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+
+/**
+ * How long a finished ID's row is kept, because replicas of version 0.1 do not read the
+ * bitmap. Longer than any request in flight.
+ */
+export const FINISHED_ROW_KEPT_MS = 3_600_000;
+/** Retention of a bitmap. Exceeds the maximum age of reported usage. */
+const KEPT_MS = 8 * 86_400_000;
+
+/** The bitmap to lock with the row of a hold or batch: none unless its ID is numbered. */
+export function bitmapRows(row: DocumentKey): DocumentKey[] {
+  const location = locateBit(row);
+  return location === undefined ? [] : [location.key];
+}
+
+function locateBit({ kind, id }: DocumentKey): { key: DocumentKey; bit: number } | undefined {
+  const numbered = parseNumberedId(id);
+  if (numbered === undefined) return undefined;
+  return { key: { kind: `budget-finished/${kind}`, id: numbered.series }, bit: numbered.number };
+}
+
+interface Bitmap {
+  readonly key: DocumentKey;
+  bits: bigint;
+  isChanged: boolean;
+}
+
+export class FinishedIds {
+  private readonly bitmaps = new Map<string, Bitmap>();
+
+  constructor(private readonly unit: OpenUnitOfWork) {}
+
+  has(row: DocumentKey): boolean {
+    const location = locateBit(row);
+    return (
+      location !== undefined &&
+      ((this.bitmap(location.key).bits >> BigInt(location.bit)) & 1n) === 1n
+    );
+  }
+
+  /** Returns false, and does nothing, unless the ID is numbered. */
+  add(row: DocumentKey): boolean {
+    const location = locateBit(row);
+    if (location === undefined) return false;
+    const bitmap = this.bitmap(location.key);
+    bitmap.bits |= 1n << BigInt(location.bit);
+    bitmap.isChanged = true;
+    return true;
+  }
+
+  putChanged(): void {
+    const { unit } = this;
+    for (const { key, bits, isChanged } of this.bitmaps.values()) {
+      if (isChanged) unit.putDocument(key, JSON.stringify(bits.toString(16)), unit.nowMs + KEPT_MS);
+    }
+  }
+
+  private bitmap(key: DocumentKey): Bitmap {
+    const name = documentName(key);
+    let bitmap = this.bitmaps.get(name);
+    if (bitmap === undefined) {
+      const hex = JSON.parse(this.unit.document(key) ?? '"0"') as string;
+      bitmap = { key, bits: BigInt(`0x${hex}`), isChanged: false };
+      this.bitmaps.set(name, bitmap);
+    }
+    return bitmap;
+  }
+}

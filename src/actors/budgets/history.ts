@@ -1,0 +1,111 @@
+/**
+ * Daily totals of reported usage and adjustments. They are counters, added to in the commit that
+ * counts the usage, so a retried batch counts once and no extra row is read or locked beforehand.
+ */
+
+import { Temporal } from 'temporal-polyfill';
+import type { Store } from '#storage/store.js';
+import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+import type { BudgetDay, ReadHistory } from './contract.js';
+import { HISTORY_DAYS } from './contract.js';
+import { localDate, rollingMs } from './periods.js';
+import type { Budget } from './settings.js';
+
+const DAY_MS = 86_400_000;
+const DAYS_DEFAULT = 30;
+/** Rows per daily total. Replicas all add to the total, so sharding it reduces lock contention. */
+const TOTAL_ROWS = 4;
+
+type Measure = 'used' | 'adjusted';
+
+/** Rolling periods have no time zone. */
+export function historyZone(budget: Budget): string {
+  return rollingMs(budget) === undefined ? budget.zone : 'UTC';
+}
+
+/** The unit is part of the key: amounts in an earlier unit must not be charted in the new one. */
+function dayKey({ name, unit }: Budget, date: string, measure: Measure): string {
+  return `budget-day/${name.replace(/[%/]/g, encodeURIComponent)}/${unit}/${date}/${measure}`;
+}
+
+const subjectKey = (day: string, subject: string): string => `${day}/subject/${subject}`;
+const totalKey = (day: string, row: number): string => `${day}/total/${row}`;
+
+function sumOf(amounts: Iterable<number>): number {
+  let sum = 0;
+  for (const amount of amounts) sum += amount;
+  return Math.max(-Number.MAX_SAFE_INTEGER, Math.min(sum, Number.MAX_SAFE_INTEGER));
+}
+
+export class HistoryDraft {
+  /** Amounts by day key, then by subject. */
+  private readonly days = new Map<string, Map<string, number>>();
+  private last:
+    | { budget: Budget; date: string; measure: Measure; of: Map<string, number> }
+    | undefined;
+
+  add(budget: Budget, subject: string, measure: Measure, amount: number, atMs: number): void {
+    const date = localDate(historyZone(budget), atMs);
+    let { last } = this;
+    // Consecutive records usually share their key, which is slow to build and to hash.
+    if (last?.budget !== budget || last.date !== date || last.measure !== measure) {
+      const key = dayKey(budget, date, measure);
+      last = { budget, date, measure, of: this.days.get(key) ?? new Map() };
+      this.days.set(key, last.of);
+      this.last = last;
+    }
+    last.of.set(subject, (last.of.get(subject) ?? 0) + amount);
+  }
+
+  write(unit: OpenUnitOfWork): void {
+    const expiresAtMs = unit.nowMs + (HISTORY_DAYS + 1) * DAY_MS;
+    const row = Math.floor(unit.nowMs) % TOTAL_ROWS;
+    for (const [day, amounts] of this.days) {
+      unit.count({ key: totalKey(day, row), delta: sumOf(amounts.values()), expiresAtMs });
+      for (const [subject, amount] of amounts) {
+        unit.count({ key: subjectKey(day, subject), delta: sumOf([amount]), expiresAtMs });
+      }
+    }
+  }
+}
+
+/** One entry per day, oldest first. `subject` is canonical, and the dates are valid. */
+export async function readHistory(
+  store: Pick<Store, 'counters'>,
+  budget: Budget,
+  { subject, from, to }: ReadHistory,
+  nowMs: number,
+): Promise<BudgetDay[]> {
+  const dates = datesBetween(from, to, localDate(historyZone(budget), nowMs));
+  const totalKeys = (date: string, measure: Measure): string[] =>
+    Array.from({ length: TOTAL_ROWS }, (_, row) => totalKey(dayKey(budget, date, measure), row));
+  const keys = (date: string, measure: Measure): string[] =>
+    subject === undefined
+      ? totalKeys(date, measure)
+      : [subjectKey(dayKey(budget, date, measure), subject)];
+  const wanted = dates.flatMap((date) => [
+    ...totalKeys(date, 'used'),
+    ...keys(date, 'used'),
+    ...keys(date, 'adjusted'),
+  ]);
+  const found = await store.counters([...new Set(wanted)]);
+  const sum = (date: string, measure: Measure): number =>
+    sumOf(keys(date, measure).map((key) => found.get(key) ?? 0));
+  return dates.map((date) => ({
+    date,
+    used: totalKeys(date, 'used').some((key) => found.has(key)) ? sum(date, 'used') : null,
+    adjusted: sum(date, 'adjusted'),
+  }));
+}
+
+/** Without `to`, the range ends today, or after `HISTORY_DAYS` if that is earlier. */
+function datesBetween(from: string | undefined, to: string | undefined, today: string): string[] {
+  const last = Temporal.PlainDate.from(to ?? today);
+  const first =
+    from === undefined ? last.subtract({ days: DAYS_DEFAULT - 1 }) : Temporal.PlainDate.from(from);
+  const length = Math.min(HISTORY_DAYS, first.until(last).days + 1);
+  const firstMs = Date.parse(first.toString());
+  return Array.from({ length }, (_, day) =>
+    new Date(firstMs + day * DAY_MS).toISOString().slice(0, 10),
+  );
+}

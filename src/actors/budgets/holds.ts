@@ -1,0 +1,218 @@
+/**
+ * A hold is charged immediately, to the current time slot of the budget's period. Usage that
+ * references the hold corrects that slot. Expiration writes nothing: a crashed gateway's holds stay
+ * charged, because its calls may have been billed.
+ */
+import { isBlockedByHolds } from '#client/admissions/hold-plan.js';
+import { CodedError } from '#runtime/failure.js';
+import { problemError } from '#runtime/problem.js';
+import type { BudgetUsage } from './budget-usage.js';
+import { hasRoom, requireRoom } from './capacity.js';
+import {
+  type BatchedHoldResult,
+  type BudgetAmount,
+  type BudgetSubject,
+  type CreateHold,
+  type CreateHolds,
+  HOLD_PROBLEMS,
+  type HoldKey,
+  type HoldProblem,
+  type HoldResult,
+  type ReleaseHold,
+  type SettledUsage,
+} from './contract.js';
+import { type BudgetsDraft, chargedSubjects, resolveSubject } from './draft.js';
+import { type HeldItem, type HoldRow, holdKey, type StoredHold } from './hold-rows.js';
+import { budgetProblems } from './problems.js';
+
+const ENDED = 'This hold has ended. Use a new ID.';
+
+interface WantedItem extends BudgetSubject {
+  amount: number;
+  readonly use: BudgetUsage;
+}
+
+/** All items or none. Throws `store_full` and the `HOLD_PROBLEMS`. */
+export function makeHold(draft: BudgetsDraft, request: CreateHold): HoldResult {
+  const { unit } = draft;
+  draft.requireCaller(request);
+  const stored = draft.holds.of(request);
+  const before = stored.hold;
+  if (before !== undefined) {
+    if (before.items.length === 0) {
+      throw problemError(budgetProblems.hold_mismatch, 'This hold ended before it was created.');
+    }
+    // A settled hold has paid for its call. Allowing it again would admit another for free.
+    if (before.items.some(({ isSettled }) => isSettled)) {
+      throw problemError(budgetProblems.hold_mismatch, ENDED);
+    }
+    if (!matchesStoredHold(draft, request.items, before))
+      throw problemError(budgetProblems.hold_mismatch);
+    return { allowed: true, expiresAtMs: before.expiresAtMs };
+  }
+  if (draft.finished.has(holdKey(request))) throw problemError(budgetProblems.hold_mismatch, ENDED);
+  const items = mergeItems(draft, request.items);
+  const metered = request.metered ?? undefined;
+  const terms = { metered, prompt: request.prompt };
+  const full = items.filter(({ use, amount }) => !use.admits(amount, terms));
+  if (full.length > 0) {
+    const refusedBy = full.map(({ budget, subject, amount, use }) => {
+      const status = { budget, subject, ...use.statusFor(terms) };
+      if (!request.waits && metered === undefined) {
+        draft.recordDenial(use, amount);
+        return status;
+      }
+      const withHeld = { ...status, held: use.held };
+      const item = { amount, unit: use.budget.unit };
+      if (isBlockedByHolds(withHeld, item, metered !== undefined)) use.renew();
+      else draft.recordDenial(use, amount);
+      return withHeld;
+    });
+    return { allowed: false, refusedBy };
+  }
+  requireRoom(unit, 'hold');
+  const held = items.map(({ budget, subject, amount, use }): HeldItem => {
+    const { of, slot, cuts } = use.hold(amount, terms);
+    return { budget, subject, amount, of, slot, cuts };
+  });
+  const expiresAtMs = unit.nowMs + request.ttlMs;
+  stored.hold = { items: held, expiresAtMs };
+  draft.holds.register(request.gateway);
+  return {
+    allowed: true,
+    expiresAtMs,
+    ...(request.withUsage && { usage: items.flatMap(usageOf) }),
+  };
+}
+
+/** None for a cap per prompt, which is no allowance that runs out. */
+function usageOf({ budget, use }: WantedItem): SettledUsage[] {
+  if (use.budget.per === 'prompt') return [];
+  const { limit, used, resetAtMs } = use.status();
+  return [{ budget, period: use.budget.period, limit, settled: used - use.held, resetAtMs }];
+}
+
+/** An invalid hold fails alone; the others are still created. */
+export function makeHolds(
+  draft: BudgetsDraft,
+  { gateway, gatewayToken, holds }: CreateHolds,
+): readonly BatchedHoldResult[] {
+  return holds.map(({ id, items, ttlMs, metered }) => {
+    try {
+      return { id, ...makeHold(draft, { gateway, gatewayToken, id, items, ttlMs, metered }) };
+    } catch (error) {
+      const problem = error instanceof CodedError ? (error.code as HoldProblem) : undefined;
+      if (problem === undefined || !HOLD_PROBLEMS.includes(problem)) throw error;
+      return { id, allowed: false, problem };
+    }
+  });
+}
+
+/**
+ * Releases the unsettled items. Also works after expiration, because the request proves that the
+ * gateway did not crash.
+ */
+export function releaseHold(draft: BudgetsDraft, key: ReleaseHold): boolean | null {
+  draft.requireCaller(key);
+  const stored = draft.holds.of(key);
+  const { hold } = stored;
+  if (hold === undefined) {
+    writeTombstone(draft, stored);
+    return false;
+  }
+  const open = hold.items.filter(({ isSettled }) => isSettled === undefined);
+  if (open.length === 0) return false;
+  // The hold was created after the caller read its items, so their rows are not locked.
+  if (key.items.length === 0) return null;
+  for (const item of open) {
+    draft.row(item.budget, item.subject).correct(item, 0, item.amount);
+  }
+  stored.hold = { ...hold, items: hold.items.map(settled) };
+  return true;
+}
+
+/**
+ * Applies a usage record to its hold. The first record for an item replaces the held amount; later
+ * ones add to the same slot. Returns `unknown` if the hold has no such item.
+ *
+ * With `wanted` set to `open`, a settled item is also `unknown`, so it is not charged again. This
+ * is for records such as very old ones, whose batch may already have been counted although its
+ * deduplication row has expired.
+ */
+export function settleHold(
+  draft: BudgetsDraft,
+  key: HoldKey,
+  use: BudgetAmount,
+  wanted: 'any' | 'open',
+): 'in time' | 'late' | 'unknown' {
+  const stored = draft.holds.of(key);
+  const { hold } = stored;
+  if (hold === undefined) writeTombstone(draft, stored);
+  const item = hold && findHeldItem(draft, hold, use);
+  if (hold === undefined || item === undefined) return 'unknown';
+  if (item.isSettled && wanted === 'open') return 'unknown';
+  const { amount } = use;
+  const row = draft.row(item.budget, item.subject);
+  if (item.isSettled) {
+    row.correct(item, amount, 0);
+    return 'in time';
+  }
+  row.correct(item, amount, item.amount);
+  const items = hold.items.map((one) => (one === item ? settled(one) : one));
+  stored.hold = { ...hold, items };
+  return draft.unit.nowMs > hold.expiresAtMs ? 'late' : 'in time';
+}
+
+/**
+ * The caller referenced a hold that does not exist, perhaps because its create request timed out.
+ * If that request is still in flight, the tombstone stops it from charging an amount that will
+ * never be settled. Full storage needs no tombstone, because it rejects the hold anyway.
+ */
+function writeTombstone(draft: BudgetsDraft, stored: HoldRow): void {
+  if (hasRoom(draft.unit, 'tombstone')) stored.hold = { items: [], expiresAtMs: draft.unit.nowMs };
+}
+
+function findHeldItem(
+  draft: BudgetsDraft,
+  { items }: StoredHold,
+  use: BudgetSubject,
+): HeldItem | undefined {
+  return chargedSubjects(draft.known, use)
+    .map((subject) => items.find((one) => one.budget === use.budget && one.subject === subject))
+    .find((one) => one !== undefined);
+}
+
+function settled(item: HeldItem): HeldItem {
+  return { isSettled: true, ...item };
+}
+
+/** Sums the items that have the same budget and subject. */
+function mergeItems(draft: BudgetsDraft, items: CreateHold['items']): WantedItem[] {
+  const wanted: WantedItem[] = [];
+  for (const item of items) {
+    const { budget, subject } = resolveSubject(draft.known, item);
+    if ((item.unit ?? budget.unit) !== budget.unit) {
+      const detail = `The budget counts ${budget.unit}, not ${item.unit}.`;
+      throw problemError(budgetProblems.unit_mismatch, detail);
+    }
+    const use = draft.use(budget, subject);
+    const same = wanted.find((one) => one.use === use);
+    if (same === undefined) wanted.push({ budget: budget.name, subject, amount: item.amount, use });
+    else same.amount += item.amount;
+  }
+  return wanted;
+}
+
+/** Compares a retry with the stored hold. Tolerates a changed or outdated `budgets.yaml`. */
+function matchesStoredHold(
+  draft: BudgetsDraft,
+  items: readonly BudgetAmount[],
+  hold: StoredHold,
+): boolean {
+  const sums = new Map<HeldItem | undefined, number>();
+  for (const item of items) {
+    const held = findHeldItem(draft, hold, item);
+    sums.set(held, (sums.get(held) ?? 0) + item.amount);
+  }
+  return !sums.has(undefined) && hold.items.every((held) => sums.get(held) === held.amount);
+}

@@ -1,0 +1,26 @@
+import { defineModule } from '#storage/writes/module.js';
+import { budgetAuditEvents } from './audit-events.js';
+import { budgets } from './contract.js';
+import { budgetsFile } from './settings.js';
+
+export const budgetsModule = defineModule({
+  contract: budgets,
+  settings: [budgetsFile],
+  stored: {
+    documents: ['budget-batch', 'budget-finished', 'budget-hold', 'budget-holder', 'budget-use'],
+    counters: ['budget-day'],
+  },
+  auditEvents: budgetAuditEvents,
+  writes: {
+    hold: ['budget.nearly-used', 'budget.refused'],
+    holdEach: ['budget.nearly-used', 'budget.refused'],
+    release: 'Usage is counted, not audited, because of its volume.',
+    addUsage: ['budget.nearly-used'],
+    acknowledgeUsage: 'It changes only how a counted batch is stored.',
+    releaseAsAdmin: ['budget.hold-released'],
+    purge: ['budget.purged'],
+    setLimit: ['budget.limit-set'],
+    removeLimit: ['budget.limit-removed'],
+    adjust: ['budget.adjusted'],
+  },
+});

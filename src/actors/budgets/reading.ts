@@ -1,0 +1,180 @@
+/** Read-only budget queries. Concurrent lookups of single subjects share one read. */
+
+import type { ResultOf } from '#runtime/actors/contract.js';
+import type { ReadView } from '#runtime/streams/stream-behavior.js';
+import { type DocumentKey, documentName, type Store } from '#storage/store.js';
+import type { StorageTypes } from '#storage/writes/storage-types.js';
+import type { BudgetUsage } from './budget-usage.js';
+import type {
+  BudgetAmount,
+  BudgetSubject,
+  BudgetSummary,
+  BudgetView,
+  budgets,
+  CheckedBudget,
+  ListSubjects,
+  RankSubjects,
+  ReadHistory,
+  SubjectView,
+} from './contract.js';
+import { type KnownBudgets, resolveSubject } from './draft.js';
+import { historyZone, readHistory } from './history.js';
+import { rollingMs } from './periods.js';
+import { Rankings } from './ranking.js';
+import type { Budget } from './settings.js';
+import { UsageRow, usageKey } from './state.js';
+
+type View = Omit<ReadView<StorageTypes>, 'position'>;
+
+/** Coalesces the document reads of one event-loop iteration into one statement. */
+class SharedReads {
+  private wanted = new Map<string, DocumentKey>();
+  private reading: Promise<ReadonlyMap<string, string>> | undefined;
+
+  constructor(private readonly store: Pick<Store, 'documents'>) {}
+
+  /** Reads a document and maps its body, which is undefined if the document does not exist. */
+  with<Result>(key: DocumentKey, map: (body: string | undefined) => Result): Promise<Result> {
+    const name = documentName(key);
+    this.wanted.set(name, key);
+    this.reading ??= this.read();
+    return this.reading.then((bodies) => map(bodies.get(name)));
+  }
+
+  private async read(): Promise<ReadonlyMap<string, string>> {
+    // Yield, so that other synchronous callers can add their keys first.
+    await undefined;
+    const keys = [...this.wanted.values()];
+    this.wanted = new Map();
+    this.reading = undefined;
+    const documents = await this.store.documents(keys);
+    return new Map(documents.map((one) => [documentName(one), one.body]));
+  }
+}
+
+export class BudgetReader {
+  private readonly reads: SharedReads;
+  private readonly rankings: Rankings;
+
+  constructor(
+    private readonly store: Store,
+    private readonly known: () => KnownBudgets,
+  ) {
+    this.reads = new SharedReads(store);
+    this.rankings = new Rankings(store);
+  }
+
+  check(request: BudgetAmount, view: View): CheckedBudget | Promise<CheckedBudget> {
+    return this.withUsage(request, view, (use, { unit, period }) => {
+      const { limit, used, resetAtMs } = use.status();
+      const allowed = use.fits(request.amount);
+      const length = rollingMs({ period }) ?? null;
+      return { allowed, atMs: view.storeTimeMs, unit, rollingMs: length, limit, used, resetAtMs };
+    });
+  }
+
+  explain(request: BudgetSubject, view: View): SubjectView | Promise<SubjectView> {
+    return this.withUsage(request, view, (use) => use.view());
+  }
+
+  list(): readonly BudgetView[] {
+    return [...this.known().values()].map(budgetView);
+  }
+
+  /** Ordered by name. */
+  async subjects(request: ListSubjects, nowMs: number): Promise<readonly SubjectView[]> {
+    const { budget } = resolveSubject(this.known(), { budget: request.budget, subject: '' });
+    const { kind } = usageKey(budget.name, '');
+    const documents = await this.store.listDocuments(kind, request.after, request.limit);
+    return documents.map(({ id, body }) => new UsageRow(id, body, nowMs).of(budget).view());
+  }
+
+  async subjectNames({ budget, after, limit }: ListSubjects): Promise<readonly string[]> {
+    const documents = await this.store.listDocuments(usageKey(budget, '').kind, after, limit);
+    return documents.map(({ id }) => id);
+  }
+
+  async findSubjects(
+    request: ListSubjects & { prefix: string },
+    nowMs: number,
+  ): Promise<readonly SubjectView[]> {
+    const { prefix, after, limit } = request;
+    const { budget } = resolveSubject(this.known(), { budget: request.budget, subject: '' });
+    const key = usageKey(budget.name, prefix);
+    const exact = after === '' ? await this.store.documents([key]) : [];
+    const longer = await this.store.listDocuments(key.kind, after || prefix, limit);
+    return [...exact, ...longer.filter(({ id }) => id.startsWith(prefix))]
+      .slice(0, limit)
+      .map(({ id, body }) => new UsageRow(id, body, nowMs).of(budget).view());
+  }
+
+  async ranked(request: RankSubjects, view: View): Promise<ResultOf<typeof budgets, 'ranked'>> {
+    const { budget } = resolveSubject(this.known(), { budget: request.budget, subject: '' });
+    const page = await this.rankings.page(budget, request, view.storeTimeMs);
+    return Promise.all(
+      page.map(({ subject, used }) =>
+        this.reads.with(usageKey(budget.name, subject), (body) => ({
+          ...new UsageRow(subject, body, view.storeTimeMs).of(budget).view(),
+          rankedAs: used,
+        })),
+      ),
+    );
+  }
+
+  async summaries(nowMs: number): Promise<readonly BudgetSummary[]> {
+    const all: BudgetSummary[] = [];
+    for (const budget of this.known().values()) {
+      all.push({ budget: budgetView(budget), ...(await this.rankings.summary(budget, nowMs)) });
+    }
+    return all;
+  }
+
+  async history(request: ReadHistory, nowMs: number): Promise<ResultOf<typeof budgets, 'history'>> {
+    const { budget, subject } = resolveSubject(this.known(), {
+      ...request,
+      subject: request.subject ?? '',
+    });
+    const only = request.subject === undefined ? {} : { subject };
+    const days = await readHistory(this.store, budget, { ...request, ...only }, nowMs);
+    return { budget: budgetView(budget), zone: historyZone(budget), ...only, days };
+  }
+
+  private withUsage<Result>(
+    request: BudgetSubject,
+    { storeTimeMs, documents }: View,
+    project: (use: BudgetUsage, budget: Budget) => Result,
+  ): Result | Promise<Result> {
+    const { budget, subject } = resolveSubject(this.known(), request);
+    const key = usageKey(budget.name, subject);
+    const fromBody = (body: string | undefined): Result =>
+      project(new UsageRow(subject, body, storeTimeMs).of(budget), budget);
+    const name = documentName(key);
+    return documents?.has(name) ? fromBody(documents.get(name)) : this.reads.with(key, fromBody);
+  }
+}
+
+function budgetView(whole: Budget): BudgetView {
+  const {
+    zone,
+    weekStart,
+    retainDays,
+    per,
+    callers,
+    models,
+    teamLimits,
+    payingTeamOf: _,
+    ...budget
+  } = whole;
+  const isWeek = budget.period === 'week';
+  const isCalendar = isWeek || budget.period === 'day' || budget.period === 'month';
+  return {
+    ...budget,
+    ...(per && { per }),
+    ...(callers && { callers }),
+    ...(models && { models }),
+    ...(teamLimits && { teamLimits: [...teamLimits].map(([team, limit]) => ({ team, limit })) }),
+    ...(isCalendar ? { zone } : {}),
+    ...(isWeek ? { weekStart } : {}),
+    ...(retainDays === undefined ? {} : { retain: `${retainDays}d` }),
+  };
+}

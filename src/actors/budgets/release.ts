@@ -1,0 +1,13 @@
+/** Releases a hold. Its rows can be locked only after reading its items, which never change. */
+import type { Ask } from '#runtime/actors/contract.js';
+import { budgets, type HoldKey } from './contract.js';
+
+/** Returns whether anything was released. */
+export async function release(ask: Ask, key: HoldKey): Promise<boolean> {
+  for (;;) {
+    const items = await ask(budgets).heldItems(key);
+    const released = await ask(budgets).release({ ...key, items });
+    // Null means that the hold was created between the two calls, so read its items again.
+    if (released !== null) return released;
+  }
+}

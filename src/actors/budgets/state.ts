@@ -1,0 +1,181 @@
+import type { DocumentKey } from '#storage/store.js';
+import { BudgetUsage } from './budget-usage.js';
+import type { LimitOverride } from './contract.js';
+import type { Charged, Count, CountedRow, SlotUse } from './count.js';
+import {
+  activeOverride,
+  liveOverrides,
+  type StoredLimit,
+  storedOverrides,
+  withOverride,
+} from './overrides.js';
+import { definitionOf, isSameCount } from './periods.js';
+import { PromptUsage } from './prompt-usage.js';
+import type { Budget } from './settings.js';
+
+const DAY_MS = 86_400_000;
+/**
+ * Row retention. Exceeds the longest period that resets, so it is safe under any replica's version
+ * of `budgets.yaml`.
+ */
+const KEPT_DAYS = 95;
+/** How long a hold can be settled. */
+const HOLD_DAYS = 8;
+/** While a period change rolls out, replicas count under the old and the new definition. */
+const COUNTS_MAX = 2;
+
+interface StoredUse {
+  /** The most recently used definition comes first. */
+  readonly counts: readonly Count[];
+  readonly own?: StoredLimit | undefined;
+  /**
+   * With a `total` count: the day of the last use, in days since the Unix epoch, rounded up. A
+   * write by version 0.1 drops this and `retainDays`, so neither is ever stale.
+   */
+  readonly usedOn?: number;
+  readonly retainDays?: number | undefined;
+}
+
+function isTotal({ of }: Count): boolean {
+  return of.endsWith(' total');
+}
+
+function hasHolds({ slots }: Count): boolean {
+  return Object.values(slots).some(([, held]) => held > 0);
+}
+
+/** The key of a subject's usage row. The budget name is escaped to prevent collisions. */
+export function usageKey(budget: string, subject: string): DocumentKey {
+  return { kind: `budget-use/${budget.replace(/[%/]/g, encodeURIComponent)}`, id: subject };
+}
+
+/** A subject's mutable usage row, evaluated at a fixed time. */
+export class UsageRow implements CountedRow {
+  private counts: Count[];
+  private overrides: StoredLimit[];
+  private readonly usedOn: number | undefined;
+  private retainDays: number | undefined;
+  private changed = false;
+
+  constructor(
+    readonly subject: string,
+    stored: string | undefined,
+    private readonly nowMs: number,
+  ) {
+    const known = stored === undefined ? undefined : (JSON.parse(stored) as StoredUse);
+    this.counts = [...(known?.counts ?? [])];
+    this.overrides = liveOverrides(known?.own, nowMs);
+    this.usedOn = known?.usedOn;
+    this.retainDays = known?.retainDays;
+  }
+
+  get isChanged(): boolean {
+    return this.changed;
+  }
+
+  /** True after a purge that left nothing to store. */
+  get isEmpty(): boolean {
+    return this.counts.length === 0 && this.overrides.length === 0;
+  }
+
+  ownLimit(budget: Budget): LimitOverride | undefined {
+    return this.overrides.length === 0 ? undefined : activeOverride(this.overrides, budget.unit);
+  }
+
+  /** Undefined removes all overrides. */
+  setOverride(own: LimitOverride | undefined, { unit }: Budget): void {
+    this.overrides = own === undefined ? [] : withOverride(this.overrides, { ...own, unit });
+    this.changed = true;
+  }
+
+  /** Selects or creates the count for the budget's definition, and moves it to the front. */
+  of(budget: Budget): BudgetUsage {
+    let at = this.counts.findIndex((count) => isSameCount(count.of, budget, this.nowMs));
+    if (at < 0) at = this.counts.push({ of: definitionOf(budget), slots: {}, told: {} }) - 1;
+    const count = this.counts[at] as Count;
+    if (at > 0) {
+      this.counts.splice(at, 1);
+      this.counts.unshift(count);
+      this.counts.splice(COUNTS_MAX);
+    }
+    if (budget.period === 'total') this.retainDays = budget.retainDays;
+    const Usage = budget.per === 'prompt' ? PromptUsage : BudgetUsage;
+    return new Usage(this, budget, count, this.nowMs);
+  }
+
+  /**
+   * Marks a `total` counter as used today. Otherwise the row of a subject that is still being
+   * denied would expire and give it a full budget.
+   */
+  renew(): void {
+    if (this.usedOn !== this.today && this.counts.some(isTotal)) this.changed = true;
+  }
+
+  /**
+   * Drops the `total` counts if they have been idle for `idleDays` whole days, and returns whether
+   * it did. Counts of unknown age qualify only if `idleDays` is 0. Counts of known age with
+   * unsettled holds must be idle for at least `HOLD_DAYS`.
+   */
+  purge(idleDays: number): boolean {
+    const totals = this.counts.filter(isTotal);
+    if (totals.length === 0) return false;
+    const usedOn = this.changed ? this.today : this.usedOn;
+    const days = totals.some(hasHolds) ? Math.max(idleDays, HOLD_DAYS) : idleDays;
+    const isIdle =
+      usedOn === undefined ? idleDays === 0 : days === 0 || this.today - usedOn >= days + 1;
+    if (!isIdle) return false;
+    this.counts = this.counts.filter((count) => !isTotal(count));
+    this.changed = true;
+    return true;
+  }
+
+  private get today(): number {
+    return Math.ceil(this.nowMs / DAY_MS);
+  }
+
+  /** Adds `used` to the slot that was originally charged, and releases `held` from it. */
+  correct({ of, slot, cuts: cutsAtCharge = 0 }: Charged, used: number, held: number): void {
+    const slots = this.counts.find((count) => count.of === of)?.slots;
+    const before = slots?.[slot];
+    // The slot has expired.
+    if (slots === undefined || before === undefined) return;
+    const [usedBefore, heldBefore, cuts = 0, uncut = 0] = before;
+    const isCut = cutsAtCharge < cuts;
+    const released = Math.min(held, isCut ? uncut : heldBefore - uncut);
+    const left = isCut ? uncut - released : uncut;
+    this.put(slots, slot, [usedBefore + used - released, heldBefore - released, cuts, left]);
+  }
+
+  put(
+    slots: Record<string, SlotUse>,
+    slot: string,
+    [used, held, cuts = 0, uncut = 0]: SlotUse,
+  ): void {
+    const counted = Math.min(used, Number.MAX_SAFE_INTEGER);
+    const open = Math.min(held, counted);
+    slots[slot] = cuts === 0 ? [counted, open] : [counted, open, cuts, Math.min(uncut, open)];
+    this.changed = true;
+  }
+
+  /** Marks the row as changed when something other than a slot changes. */
+  touch(): void {
+    this.changed = true;
+  }
+
+  /** Serializes the row. Its expiration is rounded to a day, so most writes do not change it. */
+  stored(): { readonly body: string; readonly expiresAtMs: number | null } {
+    const { counts, overrides, today, retainDays } = this;
+    const own = storedOverrides(overrides);
+    const hasTotal = counts.some(isTotal);
+    const body: StoredUse = hasTotal ? { counts, own, usedOn: today, retainDays } : { counts, own };
+    const daysOf = (count: Count): number => {
+      if (!isTotal(count)) return KEPT_DAYS;
+      return Math.max(retainDays ?? Number.POSITIVE_INFINITY, hasHolds(count) ? HOLD_DAYS : 0);
+    };
+    const untilMs = Math.max(
+      (today + Math.max(0, ...counts.map(daysOf))) * DAY_MS,
+      ...overrides.map((one) => one.untilMs ?? Number.POSITIVE_INFINITY),
+    );
+    return { body: JSON.stringify(body), expiresAtMs: Number.isFinite(untilMs) ? untilMs : null };
+  }
+}

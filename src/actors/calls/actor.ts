@@ -1,0 +1,227 @@
+/**
+ * The calls actor.
+ *
+ * Owns call records and daily totals, and follows no stream. It runs one storage operation at a
+ * time, so reports use at most one database connection however many are requested.
+ *
+ * Everything that it acknowledges is stored, so a crash loses nothing. Bounds: `WAITING_MAX`
+ * operations, and the retention options.
+ */
+import { REASON_LENGTH_MAX, recordText } from '#client/calls/call-record.js';
+import { httpProblems } from '#http/problems/problems.js';
+import {
+  type ActorDefinition,
+  type ActorHandlers,
+  READ_DEADLINE_MS,
+  type WriteAsk,
+} from '#runtime/actors/actor.js';
+import { isWriteOf } from '#runtime/actors/contract.js';
+import type { Log } from '#runtime/log/log.js';
+import { problemError } from '#runtime/problem.js';
+import type { Clock } from '#runtime/time/clock.js';
+import type { Store } from '#storage/store.js';
+import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
+import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
+import { CallDocuments } from './call-documents.js';
+import { CallOrigins } from './call-origins.js';
+import {
+  BLOCK_WEIGHT,
+  type CallFilter,
+  type CallStore,
+  DAY_MS,
+  type Reach,
+  weightOf,
+} from './call-store.js';
+import { CallTables } from './call-tables.js';
+import {
+  type AddCalls,
+  calls,
+  type ListCalls,
+  type RecordedCall,
+  type ReportRequest,
+  type SessionRepository,
+} from './contract.js';
+import { Days } from './days.js';
+import type { CallRetention } from './options.js';
+import { SessionRepositories } from './session-repositories.js';
+import { recordedRepository, repositoriesFile } from './settings.js';
+import { dailyTotals, firstKeptDay, spendReport } from './state.js';
+
+const DAYS_DEFAULT = 7;
+/** A hundred engineers make about 1,100,000 model and hook calls in seven days. */
+const RECORDS_MAX_DEFAULT = 2_000_000;
+/** Queued storage operations. Reads beyond this would not finish before their deadline. */
+const WAITING_MAX = 256;
+const PRUNE_PERIOD_MS = 600_000;
+/** Pruning is also due when this share of the allowed records has been added. */
+const PRUNE_SHARE = 0.02;
+/** Each batch has up to 500 records. */
+const BOUNDS = { writeBatchMax: 64, writeLane: { depthMax: 1_024, operatorReserve: 0 } };
+
+export interface CallsEnvironment {
+  readonly store: Store;
+  readonly settings: AcceptedSettings;
+  readonly evidence: EvidenceRecorder;
+  readonly log?: Log;
+  readonly callRetention?: CallRetention | undefined;
+}
+
+export function callsActor(environment: CallsEnvironment): ActorDefinition {
+  return {
+    name: calls.name,
+    isWrite: isWriteOf(calls),
+    create: ({ clock }) => new CallsActor(environment, clock),
+    bounds: BOUNDS,
+  };
+}
+
+export function openCallStore(store: Store, clock: Clock, log?: Log): CallStore {
+  return store.sql ? new CallTables(store.sql) : new CallDocuments(store, clock, undefined, log);
+}
+
+class CallsActor implements ActorHandlers {
+  private readonly store: CallStore;
+  private readonly sessions: SessionRepositories;
+  private readonly origins: CallOrigins;
+  private readonly recordsMax: number;
+  /** Pruning is due when records of this weight have been added. */
+  private readonly pruneWeight: number;
+  private knownDays: Days | undefined;
+  private last: Promise<unknown> = Promise.resolve();
+  private waiting = 0;
+  private pruneAtMs: number;
+  private addedSincePrune = 0;
+
+  constructor(
+    private readonly environment: CallsEnvironment,
+    private readonly clock: Clock,
+  ) {
+    const { store, callRetention } = environment;
+    this.store = openCallStore(store, clock, environment.log);
+    this.sessions = new SessionRepositories(store);
+    this.origins = new CallOrigins(this.store, this.sessions);
+    this.recordsMax = callRetention?.recordsMax ?? RECORDS_MAX_DEFAULT;
+    this.pruneWeight = Math.min(this.recordsMax * PRUNE_SHARE, store.sql ? Infinity : BLOCK_WEIGHT);
+    this.pruneAtMs = clock.monotonicMs() + PRUNE_PERIOD_MS;
+  }
+
+  async open(): Promise<void> {
+    // Nothing is loaded before it is used.
+  }
+
+  refresh(): void {
+    if (this.environment.settings.isAwaited) throw problemError(httpProblems.stale);
+  }
+
+  read(kind: string, payload: unknown): Promise<unknown> {
+    if (this.waiting >= WAITING_MAX) throw problemError(httpProblems.overloaded);
+    const deadlineMs = this.clock.monotonicMs() + READ_DEADLINE_MS;
+    return this.enqueue(async () => {
+      if (this.clock.monotonicMs() > deadlineMs) throw problemError(httpProblems.deadline_exceeded);
+      if (kind === 'spend') {
+        const today = this.days.at(this.clock.wallMs());
+        const report = await spendReport(this.store, payload as ReportRequest, today);
+        return { ...report, zone: this.days.zone };
+      }
+      if (kind === 'reach') return this.reach();
+      const query = payload as ListCalls;
+      const kept = { ...query, sinceMs: Math.max(query.sinceMs ?? 0, this.keptSinceMs) };
+      return kind === 'list' ? this.store.calls(kept) : this.store.sessions(kept);
+    });
+  }
+
+  async write(asks: readonly WriteAsk[]): Promise<readonly unknown[]> {
+    // Until the policy is loaded, the time zone of the days is unknown.
+    this.refresh();
+    const batches = asks.flatMap(({ kind, payload }) =>
+      kind === 'add' ? (payload as AddCalls) : [],
+    );
+    const records = batches.flatMap((one) => (one.batchId === undefined ? one.records : []));
+    const together = records.length === 0 ? true : this.add({ records });
+    const results = asks.map(({ kind, payload }) => {
+      if (kind === 'setRepository') return this.setRepository(payload as SessionRepository);
+      if (kind !== 'add')
+        return this.enqueue(() => this.store.eraseCommands(payload as CallFilter));
+      const batch = payload as AddCalls;
+      return batch.batchId === undefined ? together : this.add(batch);
+    });
+    await Promise.allSettled(results);
+    return results;
+  }
+
+  async background(): Promise<void> {
+    const { clock, recordsMax } = this;
+    const isDue = clock.monotonicMs() >= this.pruneAtMs;
+    if (!isDue && this.addedSincePrune <= this.pruneWeight) return;
+    this.addedSincePrune = 0;
+    this.pruneAtMs = clock.monotonicMs() + PRUNE_PERIOD_MS;
+    const firstDay = firstKeptDay(this.days.at(clock.wallMs()));
+    const retention = { sinceMs: this.keptSinceMs, recordsMax, firstDay };
+    while (await this.enqueue(() => this.store.prune(retention)));
+  }
+
+  async close(): Promise<void> {
+    await this.last;
+  }
+
+  inspect(): Readonly<Record<string, unknown>> {
+    return {};
+  }
+
+  /** Records that have expired may not be pruned yet. */
+  private async reach(): Promise<Reach> {
+    const { okSinceMs, failedSinceMs, ...others } = await this.store.reach();
+    const kept = (atMs: number | undefined) => atMs && Math.max(atMs, Math.floor(this.keptSinceMs));
+    return { okSinceMs: kept(okSinceMs), failedSinceMs: kept(failedSinceMs), ...others };
+  }
+
+  /** A record from a clock that is ahead counts at the current time. */
+  private add({ batchId, records: given }: AddCalls): Promise<boolean> {
+    return this.enqueue(async () => {
+      const nowMs = this.clock.wallMs();
+      const sinceMs = this.keptSinceMs;
+      const dated = given.map((call) => (call.atMs > nowMs ? { ...call, atMs: nowMs } : call));
+      const settings = this.environment.settings.of(repositoriesFile);
+      const all = await this.origins.resolve(dated, settings, this.days);
+      const records = all
+        .filter(({ kind, atMs }) => kind !== 'total' && atMs >= sinceMs)
+        .map((call) => this.withMaskedReason(call));
+      for (const record of records) this.addedSincePrune += weightOf(record);
+      return this.store.add({ batchId, records, totals: dailyTotals(all, this.days) });
+    });
+  }
+
+  private setRepository({ repository: given, ...session }: SessionRepository): Promise<null> {
+    const settings = this.environment.settings.of(repositoriesFile);
+    const repository = given && recordedRepository(given, settings);
+    return this.enqueue(() => this.sessions.set({ ...session, repository }));
+  }
+
+  /** The reason of a rejection can repeat the caller's input, such as a key in place of a model. */
+  private withMaskedReason(call: RecordedCall): RecordedCall {
+    if (call.reason === undefined) return call;
+    const masked = String(this.environment.evidence.maskData({ reason: call.reason })['reason']);
+    if (masked === call.reason) return call;
+    return { ...call, reason: recordText(masked, REASON_LENGTH_MAX) ?? '' };
+  }
+
+  private enqueue<Result>(work: () => Promise<Result>): Promise<Result> {
+    this.waiting += 1;
+    const result = this.last.then(work).finally(() => {
+      this.waiting -= 1;
+    });
+    // Resolves without the result, so that the last report is not kept in memory.
+    this.last = Promise.allSettled([result]).then(() => undefined);
+    return result;
+  }
+
+  private get keptSinceMs(): number {
+    return this.clock.wallMs() - (this.environment.callRetention?.days ?? DAYS_DEFAULT) * DAY_MS;
+  }
+
+  private get days(): Days {
+    const { timeZone } = this.environment.settings;
+    if (this.knownDays?.zone !== timeZone) this.knownDays = new Days(timeZone);
+    return this.knownDays;
+  }
+}

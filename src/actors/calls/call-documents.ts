@@ -1,0 +1,256 @@
+/**
+ * Call records and daily totals as documents, for a backend with a single process. Queries run on a
+ * copy in memory, which is loaded on first use, so that it does not delay startup. With a data
+ * directory, all but the newest records move on to `call-blocks.ts`.
+ */
+import { CodedError } from '#runtime/failure.js';
+import { silentLog } from '#runtime/log/log.js';
+import { problemError } from '#runtime/problem.js';
+import type { Clock } from '#runtime/time/clock.js';
+import {
+  type DocumentChange,
+  documentName,
+  type Store,
+  type StoredDocument,
+} from '#storage/store.js';
+import { budgetProblems } from '../budgets/problems.js';
+import { activityFolder, BLOCK_KIND, type BlockSummary } from './block-summary.js';
+import { CallBlocks } from './call-blocks.js';
+import { CallIndex, sessionsOf, withoutCommand } from './call-index.js';
+import {
+  addMeasures,
+  BATCH_KEPT_MS,
+  BLOCK_WEIGHT,
+  batchBit,
+  bitsText,
+  type CallFilter,
+  type CallQuery,
+  type CallStore,
+  DAY_MS,
+  type DailyTotal,
+  digestOf,
+  earliest,
+  type NewCalls,
+  type NewTotal,
+  namesOf,
+  noMeasures,
+  type Reach,
+  type Retention,
+  SESSION_CALLS_MAX,
+  type SessionRow,
+  type SpendQuery,
+  type SpendRow,
+  type StoredCall,
+  TOTALS_DAYS,
+} from './call-store.js';
+
+const KINDS = { batches: 'call-batches', records: 'call-records', total: 'call-total' };
+/** Documents per read or deletion: a few milliseconds of work. */
+const PAGE_MAX = 500;
+/** Documents that one commit rewrites. They can hold long commands. */
+const ERASED_MAX = 100;
+/** The most daily totals: about 120 MB in the index, and as much again in the storage thread. */
+const TOTALS_MAX = 300_000;
+/** Above this, new totals lack what callers can multiply, so that the rest lasts for every call. */
+const ORIGIN_TOTALS_MAX = 150_000;
+const NO_CALLER_CHOICES = { repository: '', client: '', apiKey: '' };
+/** What the totals of earlier releases can lack. */
+const TOTAL_DEFAULTS = { ...NO_CALLER_CHOICES, tier: '', ...noMeasures() };
+const CHUNK_ID_DIGITS = 12;
+
+export class CallDocuments implements CallStore {
+  private index: CallIndex | undefined;
+  private blocks: CallBlocks | undefined;
+  private lastChunk = 0;
+
+  constructor(
+    private readonly store: Store,
+    private readonly clock: Clock,
+    private readonly originTotalsMax = ORIGIN_TOTALS_MAX,
+    private readonly log = silentLog,
+  ) {}
+
+  async add({ batchId, records, totals }: NewCalls): Promise<boolean> {
+    const index = await this.loaded();
+    const isCounted = (key: string) => index.prompts.has(key) || !!this.blocks?.hasPrompt(key);
+    const sums = sumsWith(totals, index, index.totalCount < this.originTotalsMax, isCounted);
+    const isFull = index.totalCount >= TOTALS_MAX && sums.some((one) => !index.total(one));
+    this.lastChunk += 1;
+    const chunk = String(this.lastChunk).padStart(CHUNK_ID_DIGITS, '0');
+    const documents = sums.map(putTotal);
+    if (records.length > 0) documents.push(put(KINDS.records, chunk, records, null));
+    const { series = '', bit = 0n } = batchId === undefined ? {} : batchBit(batchId);
+    const row = { kind: KINDS.batches, id: series };
+    let isNew = true;
+    const work = { streams: [], position: await this.store.position(), rows: bit ? [row] : [] };
+    const committed = this.store.commit(work, ({ documents: found, storeTimeMs, fill = 0 }) => {
+      const counted = BigInt(`0x${JSON.parse(found.get(documentName(row))?.body ?? '"0"')}`);
+      isNew = (counted & bit) === 0n;
+      if (!isNew) return {};
+      if (isFull || fill >= 1)
+        throw problemError(budgetProblems.store_full, 'No capacity for totals.');
+      const mark = put(row.kind, series, bitsText(counted | bit), storeTimeMs + BATCH_KEPT_MS);
+      return { documents: bit ? [...documents, mark] : documents };
+    });
+    await this.reloadingIfUnknown(committed);
+    if (!isNew) return false;
+    for (const sum of sums) index.setTotal(sum);
+    index.addRecords(chunk, records);
+    return true;
+  }
+
+  async eraseCommands(filter: CallFilter): Promise<number> {
+    const index = await this.loaded();
+    const ids = index.chunksWithCommands(filter, ERASED_MAX);
+    if (ids.length === 0) return (await this.blocks?.eraseCommands(filter)) ?? 0;
+    const stored = await this.store.documents(ids.map((id) => ({ kind: KINDS.records, id })));
+    let count = 0;
+    const documents = stored.map(({ id, body }) => {
+      const before = JSON.parse(body) as StoredCall[];
+      const after = before.map((call) => withoutCommand(call, filter));
+      count += after.filter((call, at) => call !== before[at]).length;
+      return put(KINDS.records, id, after, null);
+    });
+    await this.commit(documents);
+    index.eraseCommands(filter, new Set(ids));
+    return count;
+  }
+
+  async spend(query: SpendQuery): Promise<SpendRow[]> {
+    const pause = () => new Promise<void>((resolve) => this.clock.afterTurn(resolve));
+    return (await this.loaded()).spend(query, pause);
+  }
+
+  async calls(query: CallQuery): Promise<StoredCall[]> {
+    const recent = (await this.loaded()).calls(query);
+    return (await this.blocks?.calls(query, recent)) ?? recent;
+  }
+
+  async sessions({ filter, sinceMs, limit }: CallQuery): Promise<SessionRow[]> {
+    const rows = sessionsOf(await this.calls({ filter, sinceMs, limit: SESSION_CALLS_MAX }), limit);
+    (await this.loaded()).sumSessions(rows, sinceMs);
+    await this.blocks?.sumSessions(rows, sinceMs);
+    return rows.sort((one, other) => other.lastAtMs - one.lastAtMs);
+  }
+
+  async reach(): Promise<Reach> {
+    const parts = [(await this.loaded()).reach(), this.blocks?.reach()];
+    const damagedFiles = this.blocks?.damagedFiles ?? [];
+    return {
+      ...(damagedFiles.length > 0 && { damagedFiles }),
+      okSinceMs: earliest(parts.map((part) => part?.okSinceMs)),
+      failedSinceMs: earliest(parts.map((part) => part?.failedSinceMs)),
+    };
+  }
+
+  /** Deletes only the documents of call records. Those of totals expire automatically. */
+  async prune(retention: Retention): Promise<boolean> {
+    const index = await this.loaded();
+    const { blocks } = this;
+    // Only blocks choose which records give way.
+    index.drop(blocks === undefined ? retention : { ...retention, recordsMax: Infinity });
+    const empty = index.emptyChunks.slice(0, PAGE_MAX);
+    if (empty.length > 0) {
+      await this.commit(empty.map(deleteChunk));
+      index.emptyChunks.splice(0, empty.length);
+      return true;
+    }
+    if (blocks === undefined) return false;
+    const isOver = index.recordCount + blocks.recordCount > retention.recordsMax;
+    // A hundredth of the limit may stay in memory, or each new record would become a block.
+    const weightMin = Math.min(isOver ? retention.recordsMax / 100 : Infinity, BLOCK_WEIGHT);
+    const isDiskFull = (await this.store.reserve?.status())?.isDiskFull === true;
+    if (index.weight < weightMin || isDiskFull) return blocks.prune(retention);
+    const { ids, calls } = index.oldestChunks(BLOCK_WEIGHT);
+    await blocks.add(calls, [...ids].map(deleteChunk));
+    index.removeChunks(ids);
+    return true;
+  }
+
+  private async commit(documents: readonly DocumentChange[]): Promise<void> {
+    const work = { streams: [], position: await this.store.position() };
+    const usesReserve = documents.every(({ op }) => op === 'delete');
+    await this.reloadingIfUnknown(this.store.commit(work, () => ({ documents, usesReserve })));
+  }
+
+  private async reloadingIfUnknown(commit: Promise<unknown>): Promise<void> {
+    try {
+      await commit;
+    } catch (error) {
+      const code = error instanceof CodedError ? error.code : undefined;
+      if (code !== 'store_full' && code !== 'store_unavailable') this.index = undefined;
+      throw error;
+    }
+  }
+
+  private async loaded(): Promise<CallIndex> {
+    if (this.index !== undefined) return this.index;
+    const index = new CallIndex();
+    for await (const { body } of this.all(KINDS.total)) {
+      index.setTotal({ ...TOTAL_DEFAULTS, ...JSON.parse(body) });
+    }
+    for await (const { id, body } of this.all(KINDS.records)) {
+      index.addRecords(id, JSON.parse(body));
+      this.lastChunk = Number(id);
+    }
+    this.blocks = await this.openBlocks();
+    this.index = index;
+    return index;
+  }
+
+  private async openBlocks(): Promise<CallBlocks | undefined> {
+    const { dataDir } = this.store;
+    if (dataDir === undefined) return undefined;
+    const summaries: BlockSummary[] = [];
+    for await (const { body } of this.all(BLOCK_KIND)) summaries.push(JSON.parse(body));
+    return CallBlocks.open(
+      activityFolder(dataDir),
+      summaries,
+      (changes) => this.commit(changes),
+      this.log,
+    );
+  }
+
+  private async *all(kind: string): AsyncGenerator<StoredDocument> {
+    for (let after: string | undefined = ''; after !== undefined; ) {
+      const page: StoredDocument[] = await this.store.listDocuments(kind, after, PAGE_MAX);
+      yield* page;
+      after = page.at(-1)?.id;
+    }
+  }
+}
+
+/** The stored totals after these are added. */
+function sumsWith(
+  totals: readonly NewTotal[],
+  index: CallIndex,
+  hasRoom: boolean,
+  isCounted: (promptKey: string) => boolean,
+): DailyTotal[] {
+  const sums = new Map<string, DailyTotal>();
+  for (const { promptKeys = [], ...sum } of totals) {
+    sum.prompts += promptKeys.filter((prompt) => !isCounted(prompt)).length;
+    if (!hasRoom && !index.total(sum)) {
+      Object.assign(sum, NO_CALLER_CHOICES);
+      sum.key = digestOf(namesOf(sum));
+    }
+    const before = sums.get(sum.day + sum.key) ?? index.total(sum);
+    if (before !== undefined) addMeasures(sum, before);
+    sums.set(sum.day + sum.key, sum);
+  }
+  return [...sums.values()];
+}
+
+function deleteChunk(id: string): DocumentChange {
+  return { op: 'delete', kind: KINDS.records, id };
+}
+
+function putTotal(total: DailyTotal): DocumentChange {
+  // Two more days cover every time zone.
+  const expiresAtMs = Date.parse(total.day) + (TOTALS_DAYS + 2) * DAY_MS;
+  return put(KINDS.total, `${total.day}/${total.key}`, total, expiresAtMs);
+}
+
+function put(kind: string, id: string, value: unknown, expiresAtMs: number | null): DocumentChange {
+  return { op: 'put', kind, id, body: JSON.stringify(value), expiresAtMs };
+}

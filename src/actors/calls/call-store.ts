@@ -1,0 +1,237 @@
+/**
+ * Storage for call records and daily totals. PostgreSQL has tables for them, and the other backends
+ * use documents and files. Only the calls actor uses it, and never concurrently.
+ */
+import { hash } from 'node:crypto';
+import { isBilled } from '#client/calls/call-record.js';
+import { parseNumberedId } from '#runtime/numbered-id.js';
+
+/** The dimensions that a client reports about itself. */
+export const ORIGINS = ['repository', 'client'] as const;
+export type Origin = (typeof ORIGINS)[number];
+export const DIMENSIONS = [
+  'user',
+  'team',
+  'agent',
+  'key',
+  'model',
+  'provider',
+  'tier',
+  ...ORIGINS,
+] as const;
+export type Dimension = (typeof DIMENSIONS)[number];
+export type Grouping = Dimension | 'day';
+export type TotalField = Exclude<Grouping, 'key'> | 'apiKey';
+
+/** Where a total has a grouping's value. Its own `key` is something else. */
+export function totalField(name: Grouping): TotalField {
+  return name === 'key' ? 'apiKey' : name;
+}
+
+export const CALL_MEASURES = [
+  'calls',
+  'inputTokens',
+  'cachedTokens',
+  'outputTokens',
+  'microusd',
+  'estimatedMicrousd',
+  'fallbackMicrousd',
+] as const;
+/** The other amounts that have prices of their own. Totals without a tier lack them. */
+export const BILLING_MEASURES = ['cacheWriteTokens', 'cacheWrite1hTokens', 'toolMicrousd'] as const;
+export const MEASURES = [
+  ...CALL_MEASURES,
+  'prompts',
+  'promptMicrousd',
+  ...BILLING_MEASURES,
+] as const;
+export type Measures = Record<(typeof MEASURES)[number], number>;
+
+export const CALL_FILTERS = [
+  'requestId',
+  'user',
+  'team',
+  'agent',
+  'session',
+  'model',
+  'outcome',
+] as const;
+export type CallFilter = { readonly [Name in (typeof CALL_FILTERS)[number]]?: string | undefined };
+/** As a filter, this outcome matches every one but `ok`. */
+export const FAILED = 'failed';
+
+/** A call record. Fields that are not declared here are stored unchanged. */
+export interface StoredCall extends CallFilter {
+  readonly atMs: number;
+  readonly requestId: string;
+  readonly outcome: string;
+  readonly microusd?: number | undefined;
+  readonly estimated?: boolean | undefined;
+  readonly inputTokens?: number | undefined;
+  readonly outputTokens?: number | undefined;
+  readonly client?: string | undefined;
+  readonly promptId?: string | undefined;
+  readonly command?: string | undefined;
+}
+
+/** `day` is `YYYY-MM-DD`, and an absent dimension is ''. `key` is a digest of the dimensions. */
+export type DailyTotal = Record<TotalField | 'key', string> & Measures;
+
+export interface NewTotal extends DailyTotal {
+  /** Each adds 1 to `prompts`, unless it has been counted. No two totals of a batch share one. */
+  readonly promptKeys?: readonly string[];
+}
+
+export interface NewCalls {
+  /** A batch with an ID is added at most once. */
+  readonly batchId: string | undefined;
+  readonly records: readonly StoredCall[];
+  /** Amounts to add to the stored totals. No two have the same day and key. */
+  readonly totals: readonly NewTotal[];
+}
+
+export interface SpendQuery {
+  /** Both days are included. */
+  readonly from: string;
+  readonly to: string;
+  readonly by: readonly Grouping[];
+  readonly filter: { readonly [Name in Dimension]?: string | undefined };
+  /** Every other value of this dimension is grouped as null. */
+  readonly only?: { readonly dimension: Grouping; readonly values: readonly string[] };
+  /** The result may be incomplete once it has more than this many groups. */
+  readonly limit: number;
+}
+
+/** `group` has one value for each of `by`. */
+export type SpendRow = Measures & { readonly group: readonly (string | null)[] };
+
+export type CallPosition = Pick<StoredCall, 'atMs' | 'requestId'>;
+
+export interface CallQuery {
+  readonly filter: CallFilter;
+  readonly sinceMs: number;
+  readonly before?: CallPosition | undefined;
+  readonly limit: number;
+}
+
+/** Clients choose session IDs, so a session is identified together with its user and agent. */
+export interface SessionRow {
+  readonly session: string;
+  readonly user?: string | undefined;
+  readonly agent?: string | undefined;
+  readonly firstAtMs: number;
+  readonly lastAtMs: number;
+  readonly calls: number;
+  readonly failed: number;
+  readonly microusd: number;
+  readonly estimatedMicrousd?: number;
+}
+
+export interface Retention {
+  readonly sinceMs: number;
+  readonly recordsMax: number;
+  readonly firstDay: string;
+}
+
+/** The times of the oldest records, which differ once successful calls have given way. */
+export interface Reach {
+  readonly okSinceMs?: number | undefined;
+  readonly failedSinceMs?: number | undefined;
+  readonly damagedFiles?: string[];
+}
+
+/** Methods reject with a `CodedError`. */
+export interface CallStore {
+  /** Atomic. Returns false if the batch was added before. */
+  add(batch: NewCalls): Promise<boolean>;
+  /** Removes `command` from a bounded batch of the matching records. Returns how many. */
+  eraseCommands(filter: CallFilter): Promise<number>;
+  /** In any order. */
+  spend(query: SpendQuery): Promise<SpendRow[]>;
+  /** Newest first. */
+  calls(query: CallQuery): Promise<StoredCall[]>;
+  /** The sessions of the newest `SESSION_CALLS_MAX` matching calls, most recently active first. */
+  sessions(query: Omit<CallQuery, 'before'>): Promise<SessionRow[]>;
+  reach(): Promise<Reach>;
+  /**
+   * Deletes a bounded batch of rows that exceed the retention limits. Returns true if more may be
+   * left.
+   */
+  prune(retention: Retention): Promise<boolean>;
+}
+
+/** Bounds the search for recent sessions. */
+export const SESSION_CALLS_MAX = 5_000;
+export const DAY_MS = 86_400_000;
+export const TOTALS_DAYS = 400;
+/** A prompt that runs for longer than this counts again. */
+export const PROMPT_KEPT_MS = 2 * DAY_MS;
+/** How long a batch ID is kept for deduplication: a day longer than gateways retry a batch. */
+export const BATCH_KEPT_MS = 8 * DAY_MS;
+/** The file backend moves records from memory to disk in blocks of about this weight. */
+export const BLOCK_WEIGHT = 5_000;
+const RECORD_BYTES = 1_000;
+const SERIES_HEX_DIGITS = 256;
+/** 132 bits of a digest. */
+const KEY_LENGTH = 22;
+
+export function digestOf(text: string): string {
+  return hash('sha256', text, 'base64url').slice(0, KEY_LENGTH);
+}
+
+/** For a total that an earlier release can have, it is the text that it derives `key` from. */
+export function namesOf(total: Record<Exclude<TotalField, 'day'>, string>): string {
+  const { user, team, agent, model, provider, repository, client, apiKey, tier } = total;
+  const names = `${user}\n${team}\n${agent}\n${model}\n${provider}`;
+  if (apiKey + tier !== '') return `${names}\n${repository}\n${client}\n${apiKey}\n${tier}`;
+  return repository + client === '' ? names : `${names}\n${repository}\n${client}`;
+}
+
+/** Clients choose prompt IDs, so a prompt is identified together with its user and agent. */
+export function promptKeyOf(call: StoredCall): string | undefined {
+  const { user = '', agent = '', promptId } = call;
+  return promptId !== undefined && isBilled(call) ? `${user}\n${agent}\n${promptId}` : undefined;
+}
+
+/**
+ * The series and bit under which a batch is marked as added (`numbered-id.ts`). Any other kind of
+ * ID gets a series of its own.
+ */
+export function batchBit(batchId: string): { readonly series: string; readonly bit: bigint } {
+  const { series = `=${batchId}`, number = 0 } = parseNumberedId(batchId) ?? {};
+  return { series, bit: 1n << BigInt(number) };
+}
+
+export function bitsText(bits: bigint): string {
+  return bits.toString(16).padStart(SERIES_HEX_DIGITS, '0');
+}
+
+/** A record's size in typical records, of which a long command makes several. */
+export function weightOf({ command = '' }: Pick<StoredCall, 'command'>): number {
+  return 1 + Math.floor(command.length / RECORD_BYTES);
+}
+
+export function earliest(times: readonly (number | undefined)[]): number | undefined {
+  const known = times.filter((atMs) => atMs !== undefined);
+  return known.length === 0 ? undefined : Math.min(...known);
+}
+
+export function noMeasures(): Measures {
+  return Object.fromEntries(MEASURES.map((name) => [name, 0])) as Measures;
+}
+
+/** Unrolled instead of looping over `MEASURES`, because reports run it for every row. */
+export function addMeasures(sum: Measures, more: Measures): void {
+  sum.calls += more.calls;
+  sum.inputTokens += more.inputTokens;
+  sum.cachedTokens += more.cachedTokens;
+  sum.outputTokens += more.outputTokens;
+  sum.microusd += more.microusd;
+  sum.estimatedMicrousd += more.estimatedMicrousd;
+  sum.fallbackMicrousd += more.fallbackMicrousd;
+  sum.prompts += more.prompts;
+  sum.promptMicrousd += more.promptMicrousd;
+  sum.cacheWriteTokens += more.cacheWriteTokens;
+  sum.cacheWrite1hTokens += more.cacheWrite1hTokens;
+  sum.toolMicrousd += more.toolMicrousd;
+}

@@ -1,0 +1,169 @@
+/** The tables and CSV of `halo spend` and `halo calls`. */
+
+import type { Received } from '#cli/api/read-response.js';
+import { type Column, factsText, printable, tableText } from '#cli/program/console.js';
+import { numberText } from '#cli/program/progress-line.js';
+import { ADDED_FIELDS } from '#client/calls/added-fields.js';
+import { csvLine } from '#runtime/text/csv.js';
+import { dollarsText } from '../budgets/dollars.js';
+import { BILLING_MEASURES, CALL_MEASURES } from './call-store.js';
+import { call, type callReach, type spendReport } from './schemas.js';
+
+export type ShownCall = Received<typeof call>;
+type Report = Received<typeof spendReport>;
+type Item = Report['items'][number];
+
+const CENT = 10_000;
+const DOLLAR = 1_000_000;
+const KEY_END_LENGTH = 6;
+/** Scripts rely on the columns, so the fields that came after release 1.0.0 are only in JSON. */
+const OMITTED_FIELDS = ['calls', ...ADDED_FIELDS.flatMap(({ names }) => names)];
+const CALL_FIELDS = Object.keys(call.schema).filter((name) => !OMITTED_FIELDS.includes(name));
+const PROMPT_FIELDS = ['prompts', 'promptMicrousd', 'microusdPerPrompt', 'cachedShare'];
+const PROMPT_COLUMNS: readonly Column<Item>[] = [
+  { heading: 'PROMPTS', value: ({ prompts = 0 }) => numberText(prompts) },
+  {
+    heading: 'PER PROMPT',
+    value: ({ microusdPerPrompt: each, estimatedMicrousd }) =>
+      each === undefined ? '-' : markedCost(each, estimatedMicrousd > 0),
+  },
+];
+
+const USAGE_COLUMNS: readonly Column<Item>[] = [
+  { heading: 'CALLS', value: ({ calls }) => numberText(calls) },
+  { heading: 'INPUT', value: ({ inputTokens }) => numberText(inputTokens) },
+  {
+    heading: 'CACHED',
+    value: (item) => `${Math.round((100 * item.cachedTokens) / (item.inputTokens || 1))}%`,
+  },
+  { heading: 'OUTPUT', value: ({ outputTokens }) => numberText(outputTokens) },
+];
+/** One column for each price. A row without a tier is from a release that did not count writes. */
+const PRICED_COLUMNS: readonly Column<Item>[] = [
+  { heading: 'UNCACHED', value: (item) => numberText(uncachedTokens(item)) },
+  { heading: 'READ', value: ({ cachedTokens }) => numberText(cachedTokens) },
+  { heading: 'WRITE', value: ({ tier, cacheWriteTokens: n = 0 }) => (tier ? numberText(n) : '?') },
+  {
+    heading: 'WRITE 1H',
+    value: ({ tier, cacheWrite1hTokens: n = 0 }) => (tier ? numberText(n) : '?'),
+  },
+  { heading: 'OUTPUT', value: ({ outputTokens }) => numberText(outputTokens) },
+];
+
+function uncachedTokens(item: Item): number {
+  const { inputTokens, cachedTokens, cacheWriteTokens = 0, cacheWrite1hTokens = 0 } = item;
+  return inputTokens - cachedTokens - cacheWriteTokens - cacheWrite1hTokens;
+}
+
+const fieldOf = (row: object, name: string): unknown => (row as Record<string, unknown>)[name];
+
+/** Escapes control characters, because CSV may be printed to a terminal too. */
+function csvRow(row: object, names: readonly string[]): string {
+  const values = names.map((name) => fieldOf(row, name) ?? '');
+  return csvLine(values.map((one) => (typeof one === 'number' ? one : printable(String(one)))));
+}
+
+/** Rounds to whole cents, except for amounts below one cent. */
+function cost(microusd: number): string {
+  return dollarsText(microusd < CENT ? microusd : Math.round(microusd / CENT) * CENT);
+}
+
+/** Marks a cost that is estimated, in whole or in part. */
+function markedCost(microusd: number, isEstimated: boolean | undefined): string {
+  return (isEstimated ? '~' : '') + cost(microusd);
+}
+
+/** Newer columns come last, so that the others keep their positions. */
+export function spendCsv({ items, total }: Report, by: readonly string[]): string {
+  const names = [
+    ...by,
+    ...CALL_MEASURES,
+    ...(total.prompts === undefined ? [] : PROMPT_FIELDS),
+    ...BILLING_MEASURES,
+    'usd',
+    ...(by.includes('key') ? ['keyName'] : []),
+  ];
+  const rows = items.map((item) => csvRow({ ...item, usd: item.microusd / DOLLAR }, names));
+  return csvLine(names) + rows.join('');
+}
+
+function groupColumn(name: string): Column<Item> {
+  const value = (item: Item): string =>
+    (name === 'key' ? keyText(item) : undefined) ?? String(fieldOf(item, name) ?? '-');
+  return { heading: name.toUpperCase(), value };
+}
+
+/** Names are not unique, and a whole ID would fill half of a terminal. */
+function keyText({ key = '', keyName }: Item): string | undefined {
+  return keyName && `${keyName} (…${key.slice(-KEY_END_LENGTH)})`;
+}
+
+export function spendText({ from, to, zone, items, total }: Report, by: readonly string[]): string {
+  const period = `from ${from} to ${to} (${printable(zone)})`;
+  if (items.length === 0) return `No spend ${period}.\n`;
+  const columns: Column<Item>[] = [
+    ...by.map(groupColumn),
+    { heading: 'COST', value: (item) => markedCost(item.microusd, item.estimatedMicrousd > 0) },
+    ...(total.prompts === undefined ? [] : PROMPT_COLUMNS),
+    ...(by.includes('tier') ? PRICED_COLUMNS : USAGE_COLUMNS),
+  ];
+  const { microusd, estimatedMicrousd, fallbackMicrousd, toolMicrousd = 0 } = total;
+  const repositories = new Set(items.flatMap(({ repository }) => repository ?? []));
+  const isUnnamed = repositories.size === 1 && repositories.has('other');
+  const lines = [
+    `Total: ${cost(microusd)} ${period}.`,
+    estimatedMicrousd > 0 && `${cost(estimatedMicrousd)} is estimated (~).`,
+    fallbackMicrousd > 0 && `${cost(fallbackMicrousd)} is at a fallback price.`,
+    toolMicrousd > 0 && by.includes('tier') && `${cost(toolMicrousd)} is for providers’ tools.`,
+    isUnnamed && 'To name repositories, list their organizations in repositories.yaml.',
+  ];
+  return `${tableText(columns, items)}${lines.filter(Boolean).join(' ')}\n`;
+}
+
+const timeText = (at: string): string => at.slice(0, 19).replace('T', ' ');
+
+const CALL_COLUMNS: readonly Column<ShownCall>[] = [
+  { heading: 'TIME (UTC)', value: ({ at }) => timeText(at) },
+  {
+    heading: 'CALLER',
+    value: ({ agent, user }) => [agent, user].filter(Boolean).join(' for ') || '-',
+  },
+  { heading: 'CALLED', value: ({ model, tool, host }) => model ?? tool ?? host ?? '-' },
+  { heading: 'OUTCOME', value: ({ outcome }) => outcome },
+  {
+    heading: 'COST',
+    value: ({ microusd, estimated }) => (microusd ? markedCost(microusd, estimated) : '-'),
+  },
+  { heading: 'REQUEST', value: ({ requestId }) => requestId },
+];
+
+/** A call that was requested by its ID is shown with all its fields. */
+export function callsText(items: readonly ShownCall[], requestId: string | undefined): string {
+  if (items.length === 0) return 'No calls found. A call appears a few seconds after it ends.\n';
+  if (requestId === undefined) return tableText(CALL_COLUMNS, items);
+  const factsOf = (one: ShownCall) =>
+    Object.entries(one).map(([name, value]) => [name, String(value)] as const);
+  return items.map((one) => factsText(factsOf(one))).join('\n');
+}
+
+export function reachText(reach: Received<typeof callReach>): string {
+  const { okSince, failedSince, damagedFiles = [] } = reach;
+  const damage = damagedFiles.map(
+    (file) => `${printable(file)} is damaged, and its calls are skipped.\n`,
+  );
+  const since = okSince ?? failedSince;
+  if (since === undefined) return '';
+  const isLonger = failedSince !== undefined && failedSince < since;
+  const others = isLonger ? `, and denied or failed calls to ${timeText(failedSince)}` : '';
+  return `The records reach back to ${timeText(since)}${others} (UTC).\n${damage.join('')}`;
+}
+
+export function callsCsv(items: readonly ShownCall[]): string {
+  return csvLine(CALL_FIELDS) + items.map((one) => callLine(one, true)).join('');
+}
+
+export function callLine(one: ShownCall, isCsv: boolean): string {
+  if (isCsv) return csvRow(one, CALL_FIELDS);
+  const words = [...CALL_COLUMNS.map(({ value }) => value(one)), one.reason ?? ''];
+  return `${printable(words.join('  ').trimEnd())}\n`;
+}

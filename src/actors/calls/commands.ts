@@ -1,0 +1,193 @@
+import { type Api, ApiError } from '#cli/api/api.js';
+import { fetchItems, LIMIT, limitOf, moreText } from '#cli/api/pages.js';
+import { readAs } from '#cli/api/read-response.js';
+import type { GivenOptions } from '#cli/options/option-table.js';
+import { parseDurationMs, parseMomentMs } from '#cli/options/option-values.js';
+import type { CommandSpec, Output } from '#cli/program/command.js';
+import { printable } from '#cli/program/console.js';
+import { UsageError } from '#cli/program/exit-codes.js';
+import { delay, systemClock } from '#runtime/time/clock.js';
+import { keepProcessAlive } from '#runtime/time/keep-alive.js';
+import { DIMENSIONS, TOTALS_DAYS } from './call-store.js';
+import {
+  callLine,
+  callsCsv,
+  callsText,
+  reachText,
+  type ShownCall,
+  spendCsv,
+  spendText,
+} from './cli-output.js';
+import { isDay } from './days.js';
+import { call, callReach, spendReport } from './schemas.js';
+
+type Query = Readonly<Record<string, string | undefined>>;
+
+const GROUPINGS = ['day', ...DIMENSIONS];
+const PAGE_MAX = 500;
+const FOLLOW_PERIOD_MS = 1_000;
+/** Records arrive out of order, so each poll looks back this far from the newest one. */
+const FOLLOW_OVERLAP_MS = 30_000;
+/** Records per poll. */
+const FOLLOW_MAX = 10_000;
+const FOLLOW_BOUNDS = { minMs: 100, maxMs: 24 * 3_600_000 };
+const CSV = { name: 'csv', help: 'Print CSV' };
+const KEY_FILTER = { name: 'key', value: 'ID', help: 'Only the API key with this ID' };
+
+const filterOption = (name: string) => ({ name, value: 'NAME', help: `Only this ${name}` });
+
+function filtersOf(given: GivenOptions<string>, names: readonly string[]): Query {
+  return Object.fromEntries(names.map((name) => [name, given.text(name)]));
+}
+
+function wantsCsv(given: GivenOptions<string>, output: Output): boolean {
+  if (given.on('csv') && output.isJson) throw new UsageError('specify either --csv or --json');
+  return given.on('csv');
+}
+
+/** Sends a number of days as is, because the dates depend on the server's time zone. */
+function rangeOf(given: GivenOptions<string>): Query {
+  const since = given.text('since') ?? '30d';
+  const to = given.text('until');
+  if (to !== undefined && !isDay(to)) {
+    throw new UsageError('--until must be a date such as 2026-01-31');
+  }
+  if (isDay(since)) return { from: since, to };
+  const days = Number(/^(\d+)d$/.exec(since)?.[1]);
+  if (days >= 1 && days <= TOTALS_DAYS) return { days: String(days), to };
+  throw new UsageError(`--since must be a date such as 2026-01-01, or 1d to ${TOTALS_DAYS}d`);
+}
+
+const SPEND: CommandSpec = {
+  usage: 'spend',
+  description: 'Report spend on models by user, team, key, model, repository, client, day and more',
+  options: [
+    { name: 'by', value: 'LIST', help: `Group by any of ${GROUPINGS.join(', ')} (default user)` },
+    { name: 'since', value: 'DAY', help: 'The first day, or a number of days (default 30d)' },
+    { name: 'until', value: 'DAY', help: 'The last day (default: today)' },
+    ...DIMENSIONS.map((name) => (name === 'key' ? KEY_FILTER : filterOption(name))),
+    CSV,
+  ],
+  prepare: ({ given }) => {
+    const by = [...new Set((given.text('by') ?? 'user').split(',').map((one) => one.trim()))];
+    if (!by.every((name) => GROUPINGS.includes(name))) {
+      throw new UsageError(`--by must be a comma-separated list of ${GROUPINGS.join(', ')}`);
+    }
+    const query = Object.entries({ ...rangeOf(given), ...filtersOf(given, DIMENSIONS) });
+    const parameters = new URLSearchParams({ by: by.join() });
+    for (const [name, value] of query) if (value !== undefined) parameters.set(name, value);
+    return async (api, output) => {
+      const format = wantsCsv(given, output) ? spendCsv : spendText;
+      const value = readAs(spendReport, await api.get(`/api/v1/spend?${parameters.toString()}`));
+      return { value, text: format(value, by) };
+    };
+  },
+};
+
+const CALL_FILTERS = ['user', 'team', 'agent', 'model', 'session'];
+
+const CALLS: CommandSpec = {
+  usage: 'calls [request-id]',
+  description: 'List model calls, tool calls and tunnels, and why they were denied',
+  options: [
+    ...CALL_FILTERS.map(filterOption),
+    { name: 'outcome', value: 'CODE', help: 'Only this outcome: ok, failed or an error code' },
+    { name: 'since', value: 'TIME', help: 'Only calls since this time, date or age, such as 1h' },
+    LIMIT,
+    { name: 'follow', letter: 'f', help: 'Keep printing new calls, one per line' },
+    { name: 'for', value: 'DURATION', help: 'Stop following after this duration (default: never)' },
+    CSV,
+  ],
+  prepare: ({ words: [requestId], given }) => {
+    const since = given.text('since');
+    const forText = given.text('for');
+    const limit = limitOf(given);
+    if (forText !== undefined && !given.on('follow'))
+      throw new UsageError('--for requires --follow');
+    const forMs =
+      forText === undefined ? Infinity : parseDurationMs('--for', forText, FOLLOW_BOUNDS);
+    const query = {
+      ...filtersOf(given, [...CALL_FILTERS, 'outcome']),
+      requestId,
+      since: since && new Date(parseMomentMs('--since', since, systemClock)).toISOString(),
+    };
+    return async (api, output) => {
+      const isCsv = wantsCsv(given, output);
+      const value = await fetchCalls(api, query, limit);
+      const { items, more } = value;
+      if (given.on('follow')) {
+        if (isCsv) await output.write(callsCsv([]));
+        const lineOf = (one: ShownCall) =>
+          output.isJson ? `${JSON.stringify(one)}\n` : callLine(one, isCsv);
+        return follow({ api, query, output, forMs, lineOf }, value);
+      }
+      if (isCsv) output.err(moreText(more, limit));
+      const isForUsers =
+        !isCsv && !output.isJson && (requestId === undefined || items.length === 0);
+      const reach = isForUsers ? await fetchReach(api) : '';
+      const text = isCsv
+        ? callsCsv(items)
+        : callsText(items, requestId) + moreText(more, limit) + reach;
+      return { value, text, hasFailed: requestId !== undefined && items.length === 0 };
+    };
+  },
+};
+
+function fetchCalls(api: Api, query: Query, limit: number) {
+  return fetchItems(api, '/api/v1/calls', call, { ...query, limit }, PAGE_MAX);
+}
+
+/** Empty for a server that does not report it. */
+async function fetchReach(api: Api): Promise<string> {
+  try {
+    return reachText(readAs(callReach, await api.get('/api/v1/calls/reach')));
+  } catch (error) {
+    if (error instanceof ApiError && error.problem.status === 404) return '';
+    throw error;
+  }
+}
+
+interface Following {
+  readonly api: Api;
+  readonly query: Query;
+  readonly output: Output;
+  readonly forMs: number;
+  readonly lineOf: (call: ShownCall) => string;
+}
+
+/** Prints each call once, oldest first. Transient errors are retried. */
+async function follow(
+  { api, query, output, forMs, lineOf }: Following,
+  first: { readonly items: readonly ShownCall[]; readonly more: boolean },
+): Promise<undefined> {
+  const shown = new Map<string, number>();
+  // Start after the calls that `--limit` left out, so that they are not printed as new.
+  const oldest = first.more ? first.items.at(-1)?.at : undefined;
+  let sinceMs = oldest ? Date.parse(oldest) + 1 : Date.parse(query['since'] ?? '') || 0;
+  const endMs = systemClock.monotonicMs() + forMs;
+  const release = keepProcessAlive();
+  try {
+    for (let { items } = first; ; ) {
+      for (const one of items.toReversed()) {
+        if (!shown.has(one.requestId + one.at)) await output.write(lineOf(one));
+        shown.set(one.requestId + one.at, Date.parse(one.at));
+        sinceMs = Math.max(sinceMs, Date.parse(one.at) - FOLLOW_OVERLAP_MS);
+      }
+      for (const [key, atMs] of shown) if (atMs < sinceMs) shown.delete(key);
+      const leftMs = endMs - systemClock.monotonicMs();
+      if (leftMs <= 0) return undefined;
+      await delay(systemClock, Math.min(FOLLOW_PERIOD_MS, leftMs));
+      const since = new Date(sinceMs).toISOString();
+      ({ items } = await fetchCalls(api, { ...query, since }, FOLLOW_MAX).catch((error) => {
+        const problem = error instanceof ApiError ? error.problem : undefined;
+        if (!problem || (!problem.retryable && problem.status !== undefined)) throw error;
+        output.err(`halo: ${printable(error.message)}; retrying\n`);
+        return { items: [] };
+      }));
+    }
+  } finally {
+    release();
+  }
+}
+
+export const CALL_COMMANDS: readonly CommandSpec[] = [SPEND, CALLS];

@@ -1,0 +1,58 @@
+import type { View } from '#http/schema/view.js';
+import { actor, read, write } from '#runtime/actors/contract.js';
+import type { CallFilter, CallPosition, Reach, SessionRow, SpendQuery } from './call-store.js';
+import type { call, spendReport } from './schemas.js';
+
+export type RecordedCall = View<typeof call>;
+export type SpendReport = View<typeof spendReport>;
+
+export interface AddCalls {
+  /** Deduplicates retries. Records sent without it must not be sent again. */
+  readonly batchId?: string;
+  readonly records: readonly RecordedCall[];
+}
+
+/** Codes: `range_invalid`, `report_too_large`. */
+export interface ReportRequest extends Pick<SpendQuery, 'by' | 'filter'> {
+  /** Default: `days` days that end with `to`. */
+  readonly from?: string | undefined;
+  /** Default: today. */
+  readonly to?: string | undefined;
+  readonly days?: number | undefined;
+  /** Keeps this many values of the first dimension in `by`, and sums the others. */
+  readonly top?: number | undefined;
+}
+
+export interface SessionRepository {
+  readonly user: string;
+  readonly session: string;
+  /** Undefined outside a repository. */
+  readonly repository?: string | undefined;
+}
+
+export interface ListCalls {
+  readonly filter: CallFilter;
+  readonly sinceMs?: number | undefined;
+  readonly before?: CallPosition | undefined;
+  readonly limit: number;
+}
+
+export const calls = actor(
+  'calls',
+  // With many threads, each has one pooled database connection. Admissions do not use this
+  // thread's, so a slow report cannot delay them.
+  { threadIndex: 4 },
+  {
+    /** False if the batch was added before. Code: `store_full`. */
+    add: write<AddCalls, boolean>(),
+    /** Applies to the session's calls that arrive later and name no repository. */
+    setRepository: write<SessionRepository, null>(),
+    /** Removes `command` from some matching records. Returns how many; 0 when none is left. */
+    eraseCommands: write<CallFilter, number>(),
+    spend: read<ReportRequest, SpendReport>(),
+    /** Newest first. */
+    list: read<ListCalls, readonly RecordedCall[]>(),
+    reach: read<void, Reach>(),
+    sessions: read<ListCalls, readonly SessionRow[]>(),
+  },
+);

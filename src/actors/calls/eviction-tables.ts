@@ -1,0 +1,100 @@
+/** Applies `eviction.ts` to the call records in PostgreSQL. */
+import { integer, type Sql, type Statement, text } from '#storage/sql.js';
+import { excessOf } from './eviction.js';
+
+/** Rows in one deletion: tens of milliseconds. */
+const DELETED_MAX = 5_000;
+/** Rows of one group between two counts, which bounds the search for its cutoff. */
+const EXCESS_MAX = 100_000;
+
+/** One snapshot. The first row has all records, and each other one the failures of a caller. */
+const COUNTS: Statement = {
+  name: 'halo_calls_counts',
+  text: `
+    SELECT count(*), NULL FROM halo_calls
+    UNION ALL
+    SELECT count(*), json_build_array(coalesce("user", ''), coalesce(agent, ''))::text
+    FROM halo_calls WHERE outcome <> 'ok' GROUP BY coalesce("user", ''), coalesce(agent, '')`,
+};
+
+interface Group {
+  readonly cutoff: Statement;
+  readonly remove: Statement;
+}
+
+/** In `which`, the group's own parameters start at `$3`. */
+function groupOf(name: string, which: string): Group {
+  return {
+    cutoff: {
+      name: `halo_calls_cutoff_${name}`,
+      text: `
+        SELECT at_ms, request_id FROM halo_calls WHERE ${which}
+        ORDER BY at_ms, request_id OFFSET $1::bigint - 1 LIMIT $2`,
+    },
+    remove: {
+      name: `halo_calls_evict_${name}`,
+      text: `
+        WITH removed AS (
+          DELETE FROM halo_calls WHERE ctid = ANY(ARRAY(
+            SELECT ctid FROM halo_calls WHERE ${which} AND (at_ms, request_id) <= ($1, $2)
+            ORDER BY at_ms LIMIT ${DELETED_MAX} FOR UPDATE SKIP LOCKED))
+          RETURNING 1
+        ) SELECT count(*) FROM removed`,
+    },
+  };
+}
+
+const OK = groupOf('ok', `outcome = 'ok'`);
+const FAILED = groupOf(
+  'failed',
+  `outcome <> 'ok' AND coalesce("user", '') = $3 AND coalesce(agent, '') = $4`,
+);
+
+/** Deleting up to a record, rather than a number of them, lets replicas prune concurrently. */
+interface Cutoff {
+  readonly group: Group;
+  readonly values: readonly unknown[];
+}
+
+export class TableEviction {
+  private readonly cutoffs: Cutoff[] = [];
+  /** Whether records are over the limit even after these cutoffs. */
+  private isPartial = false;
+
+  constructor(private readonly sql: Sql) {}
+
+  /** Deletes a bounded batch. Returns true if more may be left. */
+  async step(recordsMax: number): Promise<boolean> {
+    if (this.cutoffs.length === 0) await this.plan(recordsMax);
+    const [cutoff] = this.cutoffs;
+    if (cutoff === undefined) return false;
+    const [row = []] = await this.sql.write(cutoff.group.remove, cutoff.values);
+    if (integer(row, 0) < DELETED_MAX) this.cutoffs.shift();
+    return this.cutoffs.length > 0 || this.isPartial;
+  }
+
+  private async plan(recordsMax: number): Promise<void> {
+    const rows = await this.sql.read(COUNTS, []);
+    const failed = new Map<string, number>();
+    let ok = 0;
+    for (const row of rows) {
+      ok += row[1] === null ? integer(row, 0) : -integer(row, 0);
+      if (row[1] !== null) failed.set(text(row, 1), integer(row, 0));
+    }
+    const excess = excessOf({ ok, failed }, recordsMax);
+    this.isPartial = false;
+    await this.addCutoff(OK, excess.ok, []);
+    for (const [caller, count] of excess.failed) {
+      await this.addCutoff(FAILED, count, JSON.parse(caller));
+    }
+  }
+
+  private async addCutoff(group: Group, count: number, names: readonly string[]): Promise<void> {
+    if (count === 0) return;
+    this.isPartial ||= count > EXCESS_MAX;
+    const [row] = await this.sql.read(group.cutoff, [Math.min(count, EXCESS_MAX), 1, ...names]);
+    if (row !== undefined) {
+      this.cutoffs.push({ group, values: [integer(row, 0), text(row, 1), ...names] });
+    }
+  }
+}

@@ -1,0 +1,31 @@
+import type { GivenOptions, OptionSpec } from '#cli/options/option-table.js';
+import { parseWholeNumber } from '#cli/options/option-values.js';
+
+/** How long and how many call records are kept. Daily totals do not depend on it. */
+export interface CallRetention {
+  readonly days?: number | undefined;
+  readonly recordsMax?: number | undefined;
+}
+
+const group = 'Activity log';
+
+export const CALL_OPTIONS = [
+  { name: 'call-records-days', value: 'N', group, help: 'Days to keep call records (default 7)' },
+  {
+    name: 'call-records-max',
+    value: 'N',
+    group,
+    help: 'Most call records to keep (default 2000000); successful calls are dropped first',
+  },
+] as const satisfies readonly OptionSpec<string>[];
+
+type Name = (typeof CALL_OPTIONS)[number]['name'];
+
+export function readCallRetention(given: GivenOptions<Name>): CallRetention {
+  const read = (name: Name, max: number): number | undefined => {
+    const text = given.text(name);
+    if (text === undefined) return undefined;
+    return parseWholeNumber(given.origin(name), text, { min: 1, max });
+  };
+  return { days: read('call-records-days', 400), recordsMax: read('call-records-max', 10_000_000) };
+}

@@ -1,0 +1,294 @@
+/** Routes for call records and spend reports. Each query also exists below `/me`. */
+import { array, boolean, type Infer, optional, type Struct } from 'superstruct';
+import { CALL_RECORDS_MAX } from '#client/calls/call-record.js';
+import { httpProblems } from '#http/problems/problems.js';
+import { type CursorFormat, paging } from '#http/routes/paging.js';
+import { defineRoute, type Route, type RouteCaller } from '#http/routes/route.js';
+import { quickCheck } from '#http/schema/quick-check.js';
+import {
+  asGiven,
+  count,
+  fields,
+  instant,
+  instantMs,
+  integerBetween,
+  listOf,
+  name,
+  textLike,
+  userName,
+  yesOrNo,
+} from '#http/schema/schema.js';
+import type { Ask } from '#runtime/actors/contract.js';
+import { apiKeys } from '../api-keys/contract.js';
+import { budgetProblems } from '../budgets/problems.js';
+import { type CallPosition, DIMENSIONS, type Grouping, TOTALS_DAYS } from './call-store.js';
+import { calls, type RecordedCall, type SpendReport } from './contract.js';
+import { callProblems } from './problems.js';
+import {
+  call,
+  callReach,
+  callSession,
+  date,
+  dimensions,
+  LISTED_COMMAND_MAX,
+  sentCall,
+  spendReport,
+} from './schemas.js';
+
+/** Holds a full batch whose records have a long reason. Typical records are a tenth of that. */
+const BATCH_BYTES_MAX = 2 * 1024 * 1024;
+const SESSIONS_MAX = 20;
+const TOP_MAX = 100;
+const GROUPINGS = ['day', ...DIMENSIONS];
+const GROUPING = `(${GROUPINGS.join('|')})`;
+/** PostgreSQL cannot store U+0000 in text, and a reason is one line. */
+const CONTROL = /\p{Cc}/u;
+/** Leaves room for the suffix of a resumed session. */
+const CLIENT = /^[!-~]{1,64}$/;
+
+/** PostgreSQL fails the whole batch if an index entry exceeds 2,704 bytes. */
+const INDEXED_BYTES_MAX = 2_400;
+
+const isSentCall = quickCheck(sentCall as unknown as Struct<unknown, unknown>);
+
+function parseCall(sent: unknown, gateway: string | undefined): RecordedCall | undefined {
+  if (!isSentCall(sent)) return undefined;
+  const { at, ...fields } = sent as Infer<typeof sentCall>;
+  const atMs = Date.parse(at);
+  if (atMs < 0 || CONTROL.test(fields.reason ?? '')) return undefined;
+  const { user = '', team = '', agent = '', model = '', outcome } = fields;
+  if (Buffer.byteLength(user + team + agent + model + outcome) > INDEXED_BYTES_MAX)
+    return undefined;
+  if (fields.client !== undefined && !CLIENT.test(fields.client)) return undefined;
+  return Object.assign(fields, { atMs, gateway }) as RecordedCall;
+}
+
+const addCalls = defineRoute({
+  operationId: 'addCalls',
+  summary: 'Add call records; a batch is counted once, even if it is retried',
+  method: 'POST',
+  path: '/api/v1/calls',
+  callers: ['gateway'],
+  isFrequent: true,
+  body: {
+    struct: fields({
+      batchId: name('A globally unique ID for each batch. It is retained for 8 days.'),
+      hasOrigins: optional(
+        yesOrNo(
+          'Set it if a record has `repository`, `client` or `promptId`. Release 1.0 then rejects ' +
+            'the batch, instead of skipping those records.',
+        ),
+      ),
+      hasBilling: optional(
+        yesOrNo(
+          'Set it if a record has `key`, `tier`, `toolMicrousd` or a count of cache writes, for ' +
+            'the same reason with release 1.1.',
+        ),
+      ),
+      records: listOf(asGiven(sentCall), 1, CALL_RECORDS_MAX),
+    }),
+    example: {
+      batchId: 'batch-1',
+      records: [
+        { requestId: 'req_1', at: '2026-01-31T12:00:00.000Z', kind: 'model', outcome: 'ok' },
+      ],
+    },
+    bytesMax: BATCH_BYTES_MAX,
+  },
+  answers: [
+    {
+      status: 200,
+      description: 'Whether this request counted the batch.',
+      body: fields({ applied: boolean(), refused: count('Invalid records, which are skipped.') }),
+    },
+  ],
+  problems: [budgetProblems.store_full, httpProblems.stale],
+  handle: async ({ body, caller }, { ask }) => {
+    const gateway = caller.kind === 'gateway' ? caller.id : undefined;
+    const records = body.records.flatMap((sent) => parseCall(sent, gateway) ?? []);
+    const applied = await ask(calls).add({ batchId: body.batchId, records });
+    return { status: 200, body: { applied, refused: body.records.length - records.length } };
+  },
+});
+
+const BY_TIME: CursorFormat<CallPosition> = {
+  lengthMax: 256,
+  write: ({ atMs, requestId }) => Buffer.from(`${atMs} ${requestId}`).toString('base64url'),
+  read: (text) => {
+    const [, atMs, requestId] =
+      /^(\d{1,15}) ([!-~]+)$/.exec(Buffer.from(text, 'base64url').toString()) ?? [];
+    return requestId === undefined ? undefined : { atMs: Number(atMs), requestId };
+  },
+};
+const pages = paging('Calls', BY_TIME);
+
+const { user: _, key, provider, tier, repository, client, ...shared } = dimensions;
+
+/** The differences between a route for all users and its `/me` variant for the signed-in user. */
+function scopeOf(isOwn: boolean) {
+  const user = { user: optional(userName()) };
+  return {
+    isOwn,
+    id: isOwn ? 'My' : '',
+    whose: isOwn ? 'the caller’s ' : '',
+    path: isOwn ? '/api/v1/me' : '/api/v1',
+    filters: { ...(isOwn ? ({} as typeof user) : user), ...shared },
+    callers: <Role extends string>(role: Role) => [isOwn ? 'session' : role] as const,
+    shown: ({ command, ...call }: RecordedCall, isWhole: boolean): RecordedCall => {
+      if (isOwn || command === undefined) return call;
+      const fits = isWhole || command.length <= LISTED_COMMAND_MAX;
+      const start = command.slice(0, LISTED_COMMAND_MAX - 1).toWellFormed();
+      return { ...call, command: fits ? command : `${start}…` };
+    },
+    limited: <Filter extends object>(filter: Filter, caller: RouteCaller): Filter =>
+      isOwn ? { ...filter, user: caller.kind === 'person' ? caller.user : '' } : filter,
+  };
+}
+type Scope = ReturnType<typeof scopeOf>;
+
+/** Rejects unless the caller leads the team. */
+type RequireLead = (ask: Ask, caller: RouteCaller, team: string) => Promise<void>;
+
+/** The report for team leads, which must have the filter `team`. */
+export function teamSpendRoute(requireLead: RequireLead): Route {
+  const { callers } = scopeOf(true);
+  const names = { id: 'Team', whose: 'a led team’s ', path: '/api/v1/me/team' };
+  return getSpend({ ...scopeOf(false), ...names, callers }, requireLead);
+}
+
+async function withKeyNames(report: SpendReport, ask: Ask): Promise<SpendReport> {
+  const ids = new Set(report.items.flatMap((item) => item.key ?? []));
+  if (ids.size === 0) return report;
+  const names = new Map(await ask(apiKeys).names([...ids]));
+  const items = report.items.map((item) => {
+    const keyName = names.get(item.key ?? '');
+    return keyName === undefined ? item : { ...item, keyName };
+  });
+  return { ...report, items };
+}
+
+const getSpend = (scope: Scope, requireLead?: RequireLead): Route =>
+  defineRoute({
+    operationId: `get${scope.id}Spend`,
+    summary: `Report ${scope.whose}spend on models, in any grouping`,
+    method: 'GET',
+    path: `${scope.path}/spend`,
+    callers: scope.callers('viewer'),
+    query: fields({
+      from: optional(date('The first day. Default: as `days` specifies.')),
+      to: optional(date('The last day. Default: today.')),
+      days: optional(integerBetween(1, TOTALS_DAYS, 'The number of days, without `from`.', 30)),
+      by: optional(
+        textLike(
+          new RegExp(`^${GROUPING}(,${GROUPING}){0,${DIMENSIONS.length}}$`),
+          `a comma-separated list of ${GROUPINGS.join(', ')}`,
+          'What to group by. Default: nothing.',
+        ),
+      ),
+      top: optional(
+        integerBetween(1, TOP_MAX, 'Keeps the costliest values of the first dimension in `by`.'),
+      ),
+      ...scope.filters,
+      key,
+      provider,
+      tier,
+      repository,
+      client,
+    }),
+    answers: [{ status: 200, description: 'Sorted by day, then by cost.', body: spendReport }],
+    problems: [
+      callProblems.range_invalid,
+      callProblems.report_too_large,
+      httpProblems.stale,
+      ...(requireLead ? [httpProblems.role_missing] : []),
+    ],
+    caching: 'private-entity-tag',
+    handle: async ({ query: { from, to, days, by, top, ...given }, caller }, { ask }) => {
+      await requireLead?.(ask, caller, given.team ?? '');
+      const groups = [...new Set(by?.split(','))] as Grouping[];
+      const request = { from, to, days, top, by: groups, filter: scope.limited(given, caller) };
+      return { status: 200, body: await withKeyNames(await ask(calls).spend(request), ask) };
+    },
+  });
+
+const listCalls = (scope: Scope): Route =>
+  defineRoute({
+    operationId: `list${scope.id}Calls`,
+    summary: `List ${scope.whose}model calls, tool calls and tunnels, newest first`,
+    method: 'GET',
+    path: `${scope.path}/calls`,
+    callers: scope.callers('auditor'),
+    query: fields({
+      ...scope.filters,
+      session: sentCall.schema.session,
+      outcome: optional(name('`ok`, an error code, or `failed` for every outcome but `ok`.')),
+      requestId: optional(name('The request ID.')),
+      since: optional(instant('Only calls that ended at or after this time.')),
+      ...pages.query,
+    }),
+    answers: [
+      {
+        status: 200,
+        description: 'One page.',
+        body: fields({ items: array(call), ...pages.next }),
+      },
+    ],
+    problems: [httpProblems.stale],
+    caching: 'private-entity-tag',
+    handle: async ({ query: { since, limit: size, cursor, ...given }, caller }, { ask }) => {
+      const { limit, after: before } = pages.parse({ limit: size, cursor });
+      const sinceMs = since === undefined ? undefined : Math.ceil(instantMs(since) ?? 0);
+      const filter = scope.limited(given, caller);
+      const found = await ask(calls).list({ filter, sinceMs, before, limit: limit + 1 });
+      const shown = found.map((one) => scope.shown(one, filter.requestId !== undefined));
+      return { status: 200, view: pages.pageOf(shown, limit, (one) => one) };
+    },
+  });
+
+const listSessions = (scope: Scope): Route =>
+  defineRoute({
+    operationId: `list${scope.id}CallSessions`,
+    summary: `List ${scope.whose}most recently active client sessions`,
+    method: 'GET',
+    path: `${scope.path}/calls/sessions`,
+    callers: scope.callers('auditor'),
+    query: fields({
+      ...scope.filters,
+      session: sentCall.schema.session,
+      limit: optional(integerBetween(1, SESSIONS_MAX, 'The number of sessions.', SESSIONS_MAX)),
+    }),
+    answers: [
+      { status: 200, description: 'Newest first.', body: fields({ items: array(callSession) }) },
+    ],
+    problems: [httpProblems.stale],
+    caching: 'private-entity-tag',
+    handle: async ({ query: { limit = SESSIONS_MAX, ...given }, caller }, { ask }) => {
+      const items = await ask(calls).sessions({ filter: scope.limited(given, caller), limit });
+      return { status: 200, view: { items } };
+    },
+  });
+
+const getReach = (scope: Scope): Route =>
+  defineRoute({
+    operationId: `get${scope.id}CallReach`,
+    summary: 'Get how far back the call records of all users reach',
+    method: 'GET',
+    path: `${scope.path}/calls/reach`,
+    callers: scope.callers('auditor'),
+    answers: [{ status: 200, description: 'Empty if there are no records.', body: callReach }],
+    problems: [httpProblems.stale],
+    handle: async (_call, { ask }) => {
+      const { damagedFiles, ...reach } = await ask(calls).reach();
+      return { status: 200, view: scope.isOwn ? reach : { damagedFiles, ...reach } };
+    },
+  });
+
+export const callRoutes: readonly Route[] = [
+  addCalls,
+  ...[scopeOf(false), scopeOf(true)].flatMap((scope) => [
+    getSpend(scope),
+    listCalls(scope),
+    listSessions(scope),
+    getReach(scope),
+  ]),
+];

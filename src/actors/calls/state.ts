@@ -1,0 +1,146 @@
+/** Sums calls into daily totals, and daily totals into reports. */
+import { isBilled } from '#client/calls/call-record.js';
+import { problemError } from '#runtime/problem.js';
+import {
+  addMeasures,
+  type CallStore,
+  type DailyTotal,
+  digestOf,
+  type Measures,
+  type NewTotal,
+  namesOf,
+  noMeasures,
+  ORIGINS,
+  promptKeyOf,
+  type SpendQuery,
+  type SpendRow,
+  TOTALS_DAYS,
+} from './call-store.js';
+import type { RecordedCall, ReportRequest, SpendReport } from './contract.js';
+import { addDays, type Days, isDay } from './days.js';
+import { callProblems } from './problems.js';
+
+const DAYS_DEFAULT = 30;
+/** Serializing more would block an HTTP thread for too long. */
+const ROWS_MAX = 10_000;
+/** The most distinct values that `top` can rank. Only the top ones are serialized. */
+const RANKED_MAX = 100_000;
+
+export function firstKeptDay(today: string): string {
+  return addDays(today, 1 - TOTALS_DAYS);
+}
+
+export function dailyTotals(records: readonly RecordedCall[], days: Days): NewTotal[] {
+  const totals = new Map<string, DailyTotal & { promptKeys: string[] }>();
+  const prompts = new Set<string>();
+  for (const call of records) {
+    if (!isBilled(call)) continue;
+    const { user = '', team = '', agent = '', model = '', provider = '' } = call;
+    const { repository = '', client = '', key: apiKey = '', tier = '', microusd = 0 } = call;
+    const day = days.at(call.atMs);
+    const dimensions = { user, team, agent, model, provider, repository, client, apiKey, tier };
+    const names = namesOf(dimensions);
+    let total = totals.get(day + names);
+    if (total === undefined) {
+      total = { day, key: digestOf(names), ...dimensions, ...noMeasures(), promptKeys: [] };
+      totals.set(day + names, total);
+    }
+    const prompt = promptKeyOf(call);
+    if (prompt !== undefined) {
+      total.promptMicrousd += microusd;
+      if (!prompts.has(prompt)) total.promptKeys.push(prompt);
+      prompts.add(prompt);
+    }
+    total.calls += call.kind === 'total' ? (call.calls ?? 1) : 1;
+    total.inputTokens += call.inputTokens ?? 0;
+    total.cachedTokens += call.cachedTokens ?? 0;
+    total.cacheWriteTokens += call.cacheWriteTokens ?? 0;
+    total.cacheWrite1hTokens += call.cacheWrite1hTokens ?? 0;
+    total.outputTokens += call.outputTokens ?? 0;
+    total.microusd += microusd;
+    total.toolMicrousd += call.toolMicrousd ?? 0;
+    if (call.estimated) total.estimatedMicrousd += microusd;
+    if (call.fallback) total.fallbackMicrousd += microusd;
+  }
+  return [...totals.values()];
+}
+
+/** Items are sorted by day if they have one, and then by cost, highest first. */
+export async function spendReport(
+  store: CallStore,
+  request: ReportRequest,
+  today: string,
+): Promise<Omit<SpendReport, 'zone'>> {
+  const { by, filter, top } = request;
+  const { from, to } = rangeOf(request, today);
+  const kept = firstKeptDay(today);
+  const first = Date.parse(from) < Date.parse(kept) ? kept : from;
+  const rows = await topRows(store, { from: first, to, by, filter, limit: ROWS_MAX }, top);
+  const total = noMeasures();
+  const hasRatios = ORIGINS.some((name) => by.includes(name) || filter[name] !== undefined);
+  const shown = hasRatios ? withRatios : withoutPrompts;
+  const items = rows.map(({ group, ...measures }) => {
+    addMeasures(total, measures);
+    const named = by.flatMap((name, at) => (group[at] ? [[name, group[at]]] : []));
+    return {
+      ...Object.fromEntries(named),
+      ...(group.includes(null) && { other: true }),
+      ...shown(measures),
+    };
+  });
+  return { from, to, items, total: shown(total) };
+}
+
+function withoutPrompts(measures: Measures): SpendReport['total'] {
+  const { prompts: _, promptMicrousd: __, ...others } = measures;
+  return others;
+}
+
+function withRatios(measures: Measures): SpendReport['total'] {
+  const { prompts, promptMicrousd, inputTokens, cachedTokens } = measures;
+  return {
+    ...measures,
+    ...(prompts > 0 && { microusdPerPrompt: Math.round(promptMicrousd / prompts) }),
+    ...(inputTokens > 0 && { cachedShare: Number((cachedTokens / inputTokens).toFixed(4)) }),
+  };
+}
+
+function rangeOf(request: ReportRequest, today: string): { from: string; to: string } {
+  const invalid = (detail: string) => problemError(callProblems.range_invalid, detail);
+  for (const name of ['from', 'to'] as const) {
+    if (!isDay(request[name] ?? today)) throw invalid(`The day in "${name}" does not exist.`);
+  }
+  if (request.from !== undefined && request.days !== undefined) {
+    throw invalid('Specify either "from" or "days".');
+  }
+  const { to = today, days = DAYS_DEFAULT, from = addDays(to, 1 - days) } = request;
+  if (from > to) throw invalid('"from" is after "to", which defaults to today.');
+  return { from, to };
+}
+
+async function topRows(store: CallStore, query: SpendQuery, top?: number): Promise<SpendRow[]> {
+  const dimension = query.by.find((name) => name !== 'day');
+  if (top === undefined || dimension === undefined) return sortedRows(store, query);
+  const ranking = await sortedRows(store, { ...query, by: [dimension], limit: RANKED_MAX });
+  const kept = ranking.slice(0, top);
+  if (query.by.length > 1) {
+    const values = kept.map(({ group }) => group[0] ?? '');
+    return sortedRows(store, { ...query, only: { dimension, values } });
+  }
+  const other = { ...noMeasures(), group: [null] };
+  for (const row of ranking.slice(top)) addMeasures(other, row);
+  return ranking.length > top ? [...kept, other] : kept;
+}
+
+async function sortedRows(store: CallStore, query: SpendQuery): Promise<SpendRow[]> {
+  const rows = await store.spend(query);
+  if (rows.length > query.limit) throw problemError(callProblems.report_too_large);
+  const dayAt = query.by.indexOf('day');
+  const order = (one: string, other: string): number => Number(one > other) - Number(one < other);
+  return rows.sort(
+    (one, other) =>
+      order(one.group[dayAt] ?? '', other.group[dayAt] ?? '') ||
+      other.microusd - one.microusd ||
+      order(JSON.stringify(one.group), JSON.stringify(other.group)),
+  );
+}

@@ -1,0 +1,42 @@
+/**
+ * The catalog actor.
+ *
+ * Owns one document per gateway, with its URL, models and MCP servers. Follows the gateways, so
+ * that no client is sent to a removed one. Keeps nothing else in memory.
+ */
+import type { ActorDefinition } from '#runtime/actors/actor.js';
+import { type StreamEnvironment, streamActor } from '#storage/writes/stream.js';
+import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+import { followGateways, GATEWAYS_STREAM, GatewaysState } from '../gateways/state.js';
+import { type Catalog, catalogs } from './contract.js';
+import { KIND, merged, publish, type Stored } from './state.js';
+
+/** Bounds the cost of a list. Gateways with the same URL and revision count separately. */
+const READ_MAX = 200;
+
+export function catalogActor(environment: StreamEnvironment): ActorDefinition {
+  return streamActor(catalogs, environment, () => ({
+    follows: [GATEWAYS_STREAM],
+    appendsTo: [],
+    emptyState: () => new GatewaysState(),
+    apply: followGateways,
+    reads: {
+      list: async (state) => {
+        const documents = await environment.store.listDocuments(KIND, '', READ_MAX);
+        const distinct = new Map<string, Catalog>();
+        for (const { id: gateway, body } of documents) {
+          const name = state.byId.get(gateway)?.name;
+          if (name === undefined) continue;
+          const stored = JSON.parse(body) as Stored;
+          const key = `${stored.url} ${stored.revision}`;
+          const same = distinct.get(key);
+          distinct.set(key, { gateway, name, ...stored, ...same, models: merged(stored, same) });
+        }
+        return [...distinct.values()];
+      },
+    },
+    draft: (_state: GatewaysState, unit: OpenUnitOfWork) => unit,
+    writes: { publish: { rows: ({ gateway }) => [{ kind: KIND, id: gateway }], decide: publish } },
+    inspect: () => ({}),
+  }));
+}

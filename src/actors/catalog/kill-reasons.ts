@@ -1,0 +1,61 @@
+/** Tells a device why it is killed, where the gateways' `showKillReasons` allows that. */
+import { RESOURCE_KINDS } from '#client/catalog.js';
+import type { RouteCaller } from '#http/routes/route.js';
+import type { Ask } from '#runtime/actors/contract.js';
+import { CodedError } from '#runtime/failure.js';
+import { devices } from '../devices/contract.js';
+import { type KillTarget, killList } from '../kill-list/contract.js';
+import { catalogs } from './contract.js';
+
+const IN_ERROR = /^([a-z0-9-]+)\/(.+) is on the kill list\.$/s;
+const IN_DECISION = /^killed:([^/]+)\/(.+)$/s;
+
+/** For a promise's `catch`: rethrows the error, with the reason if a kill caused it. */
+export function withKillReason(caller: RouteCaller, ask: Ask): (error: unknown) => Promise<never> {
+  return async (error) => {
+    if (!(error instanceof CodedError) || caller.kind !== 'device') throw error;
+    const { code, message, about } = error;
+    if (code !== 'device_killed' && code !== 'agent_killed') throw error;
+    const targets =
+      code === 'agent_killed'
+        ? targetsIn(message, IN_ERROR)
+        : ask(devices).killTargets(caller.credentialDigest);
+    const reason = await reasonOf(targets, ask);
+    if (reason === undefined) throw error;
+    throw new CodedError(code, `${message} ${reason}`, about === undefined ? {} : { about });
+  };
+}
+
+/** Adds the reason to the message of a decision that a kill denied. */
+export async function withKillMessage<
+  Result extends { reasons: string[]; message?: string | undefined },
+>(result: Result, ask: Ask): Promise<Result> {
+  const targets = targetsIn(result.reasons[0] ?? '', IN_DECISION);
+  if (targets.length === 0) return result;
+  const sentences = [await reasonOf(targets, ask), 'Only a Halos administrator can lift a kill.'];
+  return { ...result, message: sentences.filter(Boolean).join(' ') };
+}
+
+function targetsIn(text: string, pattern: RegExp): KillTarget[] {
+  const [, kind, id] = pattern.exec(text) ?? [];
+  return kind === undefined || id === undefined ? [] : [{ kind, id }];
+}
+
+/** Never rejects: a denial must not turn into an outage, which observe mode would allow. */
+async function reasonOf(
+  targets: readonly KillTarget[] | Promise<readonly KillTarget[]>,
+  ask: Ask,
+): Promise<string | undefined> {
+  try {
+    const kill = await ask(killList).firstOf(await targets);
+    if (kill === null || !(RESOURCE_KINDS.has(kill.kind) || (await isShown(ask)))) return undefined;
+    return `Reason: ${kill.reason}${/[.!?]$/.test(kill.reason) ? '' : '.'}`;
+  } catch {
+    return undefined;
+  }
+}
+
+async function isShown(ask: Ask): Promise<boolean> {
+  const gateways = await ask(catalogs).list();
+  return gateways.length > 0 && gateways.every(({ showKillReasons }) => showKillReasons === true);
+}

@@ -1,0 +1,58 @@
+/** Gateways publish what they serve; `halod setup` and the console read it. */
+import { array } from 'superstruct';
+import { defineRoute, type Route } from '#http/routes/route.js';
+import { fields } from '#http/schema/schema.js';
+import { mayActAs } from '#identity/roles.js';
+import { DEVICE_REJECTIONS } from '../devices/problems.js';
+import { requesterOf } from '../devices/requester.js';
+import { catalogs, type Publish } from './contract.js';
+import { catalog, publication } from './schemas.js';
+
+const BODY_BYTES_MAX = 512 * 1024;
+
+const publishCatalog = defineRoute({
+  operationId: 'publishCatalog',
+  summary: 'Publish the calling gateway’s URL, models and MCP servers for 20 minutes',
+  method: 'PUT',
+  path: '/api/v1/catalog',
+  callers: ['gateway'],
+  isFrequent: true,
+  body: {
+    struct: publication,
+    example: { url: 'https://models.example.com', revision: '1', models: [], mcp: [] },
+    bytesMax: BODY_BYTES_MAX,
+  },
+  answers: [{ status: 200, description: 'It is stored.', body: fields({}) }],
+  handle: async ({ caller, body }, { ask }) => {
+    const { id } = await requesterOf(caller, ask);
+    await ask(catalogs).publish({ gateway: id, publication: body as Publish['publication'] });
+    return { status: 200, body: {} };
+  },
+});
+
+const getCatalog = defineRoute({
+  operationId: 'getCatalog',
+  summary: 'List the URL, models, prices and MCP servers of each running gateway',
+  method: 'GET',
+  path: '/api/v1/catalog',
+  callers: ['session', 'viewer', 'device'],
+  answers: [
+    {
+      status: 200,
+      description: 'Gateways with the same URL and configuration appear once.',
+      body: fields({ items: array(catalog) }),
+    },
+  ],
+  problems: [...DEVICE_REJECTIONS],
+  handle: async ({ caller }, { ask }) => {
+    await requesterOf(caller, ask);
+    const all = await ask(catalogs).list();
+    // `problem` can contain paths on the gateway's host, so only operators see it.
+    const isOperator =
+      caller.kind === 'admin' || (caller.kind === 'person' && mayActAs(caller.roles, 'viewer'));
+    const items = isOperator ? all : all.map(({ problem: _, ...others }) => others);
+    return { status: 200, view: { items } };
+  },
+});
+
+export const catalogRoutes: readonly Route[] = [publishCatalog, getCatalog];

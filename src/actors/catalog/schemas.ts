@@ -1,0 +1,70 @@
+/** What a gateway publishes about itself. */
+import { optional } from 'superstruct';
+import { CATALOG_LIMITS } from '#client/catalog.js';
+import {
+  count,
+  fields,
+  finiteNumber,
+  listOf,
+  name,
+  opaque,
+  textLike,
+  time,
+  word,
+  yesOrNo,
+} from '#http/schema/schema.js';
+
+/** Clients write these URLs into settings and commands, so they have no special characters. */
+const url = (description: string) =>
+  textLike(
+    /^https?:\/\/(?:[\w.-]{1,253}|\[[\da-f:.]{2,45}\])(?::\d{1,5})?(?:\/mcp\/\w[\w.-]{0,62})?$/,
+    'an origin or the URL of an MCP route',
+    description,
+  );
+
+const price = fields({
+  input: finiteNumber('US dollars per million input tokens.'),
+  output: finiteNumber('US dollars per million output tokens.'),
+  cacheRead: optional(finiteNumber('US dollars per million cached input tokens.')),
+  source: word(['file', 'catalog', 'fallback'], 'Where the price comes from.'),
+  estimatedFrom: optional(name('For an estimate: the model of the same family whose price it is.')),
+});
+
+const model = fields({
+  name: name('The name that kills, policies and budgets use, or a pattern.'),
+  provider: name('The provider’s name in `gateway.yaml`.'),
+  failover: optional(listOf(name('A further provider, in order.'), 0, CATALOG_LIMITS.tools)),
+  dialect: word(['openai', 'anthropic'], 'The API that clients use.'),
+  maxInputTokens: count('The context window.'),
+  providerTools: listOf(name('An allowed provider-run tool.'), 0, CATALOG_LIMITS.tools),
+  price: optional(price),
+  used: optional(yesOrNo('Whether a pattern has served a call to it with this configuration.')),
+});
+
+const failing = fields({
+  provider: name('The provider whose last call failed.'),
+  model: name('The model of that call.'),
+  cause: name('A status, an error code of the gateway, or a cause such as `out_of_credit`.'),
+});
+
+const mcpServer = fields({
+  name: textLike(/^\w[\w.-]{0,62}$/, 'a name', 'The name in `gateway.yaml`.'),
+  url: url('Its URL at the gateway, which is also its audience.'),
+});
+
+export const publication = fields({
+  url: url('Where clients reach the gateway.'),
+  revision: name('Changes with the configuration.'),
+  models: listOf(model, 0, CATALOG_LIMITS.models),
+  mcp: listOf(mcpServer, 0, CATALOG_LIMITS.mcp),
+  failing: optional(listOf(failing, 0, CATALOG_LIMITS.models)),
+  showKillReasons: optional(yesOrNo('Whether a killed caller learns the reason.')),
+  problem: optional(opaque(CATALOG_LIMITS.problem, 'Why a newer configuration is ignored.')),
+});
+
+export const catalog = fields({
+  gateway: name('The gateway ID.'),
+  name: name('The gateway’s name.'),
+  publishedAt: time('When the gateway last published.'),
+  ...publication.schema,
+});

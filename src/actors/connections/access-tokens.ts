@@ -1,0 +1,179 @@
+/**
+ * Provides a user's current access token. A refresh token may work only once, so a refresh first
+ * takes the connection's claim in storage, and its result is read back from there before anyone
+ * uses it. One per HTTP thread.
+ */
+import type { ConnectionAccess } from '#client/admissions/connection-types.js';
+import { delay } from '#runtime/time/clock.js';
+import type { FlowServices } from './connect-flow.js';
+import { type ByClaim, connections, renewalErrorOf, type StoredConnection } from './contract.js';
+import type { Grants } from './grants.js';
+import { endsGrant, isRejection, oauthCodeOf, reasonOf } from './oauth/failure.js';
+import type { Grant, Issued } from './oauth/types.js';
+import type { DeclaredServer } from './settings.js';
+
+/** Generous, because giving up may lose a rotated token. It must be shorter than `CLAIM_MS`. */
+const REFRESH_MS = 15_000;
+/** How long a call waits for a refresh: without a usable token, and with one that expires soon. */
+const WAIT_MS = 8_000;
+const WAIT_WITH_TOKEN_MS = 2_000;
+/** How often a thread checks on another thread's refresh. */
+const POLL_MS = 100;
+/** If the MCP server rejects a replacement that is this new, another one would not help. */
+const FORCED_MS = 10_000;
+/** During a storage outage, new tokens are kept in memory for about ten minutes. */
+const STORE_ATTEMPTS_MAX = 1_200;
+const STORE_RETRY_MS = 500;
+
+interface Refresh {
+  readonly declared: DeclaredServer;
+  readonly connection: StoredConnection;
+  readonly grant: Grant;
+  readonly refreshToken: string;
+  /** The MCP server has rejected the access token. */
+  readonly isForced: boolean;
+}
+
+export class AccessTokens {
+  /** By revision, so that this thread's calls share one attempt. */
+  private readonly running = new Map<string, Promise<void>>();
+
+  constructor(
+    private readonly grants: Grants,
+    private readonly services: FlowServices,
+  ) {}
+
+  /** `rejected` is the revision of a token that the MCP server did not accept. */
+  async obtain(
+    user: string,
+    declared: DeclaredServer,
+    rejected?: string,
+  ): Promise<ConnectionAccess> {
+    const { ask, clock } = this.services;
+    const { name: server, url, proxy } = declared;
+    const startMs = clock.monotonicMs();
+    let awaited: string | undefined;
+    for (;;) {
+      const { items, nowMs } = await ask(connections).ofUser(user);
+      const connection = items.find((one) => one.server === server);
+      if (connection === undefined) return { status: 'none' };
+      const grant = connection.url === url ? this.grants.vault.openGrant(connection) : undefined;
+      if (grant === undefined) return { status: 'ended' };
+      const { revision, pause, forcedAtMs = -Infinity } = connection;
+      const { accessToken, refreshToken } = grant;
+      const access = { status: 'connected', token: { url, proxy, accessToken, revision } } as const;
+      const isForced = revision === rejected;
+      const isUsable = !isForced && nowMs < (connection.expiresAtMs ?? Infinity);
+      const isDue = isForced || nowMs >= (connection.refreshAtMs ?? Infinity);
+      if (!isDue || (isUsable && revision !== (awaited ?? revision))) return access;
+      if (refreshToken === undefined) {
+        if (isUsable) return access;
+        const cause = isForced ? 'rejected' : 'expired';
+        await ask(connections).end({ user, server, revision, cause });
+        return { status: 'ended' };
+      }
+      if (isForced && nowMs < forcedAtMs + FORCED_MS) return { status: 'rejected' };
+      const leftMs = startMs + (isUsable ? WAIT_WITH_TOKEN_MS : WAIT_MS) - clock.monotonicMs();
+      if (leftMs <= 0 || nowMs < (pause?.untilMs ?? 0)) {
+        return isUsable ? access : unavailable(connection);
+      }
+      awaited = revision;
+      const isClaimed = nowMs < (connection.claim?.untilMs ?? 0);
+      const refresh = { declared, connection, grant, refreshToken, isForced };
+      await this.within(leftMs, this.shared(refresh, isClaimed));
+    }
+  }
+
+  private shared(refresh: Refresh, isClaimed: boolean): Promise<void> {
+    const { revision } = refresh.connection;
+    const known = this.running.get(revision);
+    if (known !== undefined) return known;
+    const work = isClaimed ? delay(this.services.clock, POLL_MS) : this.refresh(refresh);
+    const running = work.finally(() => this.running.delete(revision));
+    this.running.set(revision, running);
+    return running;
+  }
+
+  /** Stops waiting after that time. The work continues. */
+  private within(ms: number, work: Promise<void>): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const timer = this.services.clock.schedule(resolve, ms);
+      void work.then(resolve, reject).finally(() => timer.cancel());
+    });
+  }
+
+  private async refresh(refresh: Refresh): Promise<void> {
+    const { ask, clock } = this.services;
+    const { declared, grant, refreshToken, isForced } = refresh;
+    const { user, server, revision } = refresh.connection;
+    const held = { user, server, revision, claim: this.grants.newId() };
+    // Counted from before the claim, so that the request cannot outlast it.
+    const endMs = clock.monotonicMs() + REFRESH_MS;
+    const store = ask(connections);
+    const isHeld = await store.claim({ ...held, isForced }).catch(async (error: unknown) => {
+      // The claim may have been stored nevertheless.
+      await store.release({ ...held, reason: null });
+      throw error;
+    });
+    if (!isHeld) return;
+    const issued = await this.grants
+      .withRequests(declared, endMs - clock.monotonicMs(), (requests) =>
+        requests.refresh(grant, refreshToken),
+      )
+      .catch((error: unknown) => this.onFailure(held, refresh, error));
+    if (issued !== undefined) await this.store(refresh, issued);
+  }
+
+  /**
+   * Only the authorization server's own verdict on the grant ends a connection. Any other rejection
+   * could be about the client, such as an expired secret, so later calls try the grant again.
+   */
+  private async onFailure(held: ByClaim, refresh: Refresh, error: unknown): Promise<undefined> {
+    const { ask, log } = this.services;
+    const { user, server, revision } = held;
+    const reason = reasonOf(error);
+    log.warn({ user, server, reason }, 'A connection could not be refreshed.');
+    const { registration: id } = refresh.grant.client;
+    // Only once, or each retry would also discard the client that has replaced this one.
+    const isNew = renewalErrorOf(refresh.connection) !== reason;
+    if (id !== undefined && isNew && oauthCodeOf(error) === 'invalid_client') {
+      await ask(connections).register({ id, sealed: null });
+    }
+    if (endsGrant(error)) {
+      await ask(connections).end({ user, server, revision, cause: 'rejected' });
+    } else {
+      await ask(connections).release({ ...held, reason, isRejected: isRejection(error) });
+    }
+    return undefined;
+  }
+
+  private async store({ connection, isForced }: Refresh, issued: Issued): Promise<void> {
+    const { ask, clock } = this.services;
+    const { user, server, revision } = connection;
+    const { grant, expiresAtMs } = issued;
+    const sealed = this.grants.vault.sealGrant(connection, grant);
+    const next = this.grants.newId();
+    for (let attempt = 1; ; attempt += 1) {
+      const lifetimeMs = expiresAtMs === undefined ? null : expiresAtMs - clock.monotonicMs();
+      const tokens = { revision: next, sealed, lifetimeMs };
+      try {
+        const refreshed = { user, server, revision, tokens, isForced };
+        const result = await ask(connections).refreshed(refreshed);
+        if (result === 'deleted') await this.grants.revoke({ ...connection, sealed });
+        return;
+      } catch (error) {
+        if (attempt === STORE_ATTEMPTS_MAX) throw error;
+        await delay(clock, STORE_RETRY_MS);
+      }
+    }
+  }
+}
+
+function unavailable(connection: StoredConnection): ConnectionAccess {
+  const rejection = renewalErrorOf(connection);
+  if (rejection !== undefined) {
+    return { status: 'unavailable', reason: rejection, renewalRejected: true };
+  }
+  const reason = connection.pause?.reason ?? 'the refresh has not finished yet';
+  return { status: 'unavailable', reason };
+}

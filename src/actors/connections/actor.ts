@@ -1,0 +1,48 @@
+/**
+ * The connections actor.
+ *
+ * Owns users' encrypted tokens for MCP servers, as documents, and decides who may refresh them.
+ * HTTP threads call the authorization servers; only `Upkeep` does so here. Bounds: one connection
+ * and one attempt for each user and declared name.
+ */
+import type { ActorDefinition } from '#runtime/actors/actor.js';
+import { streamActor } from '#storage/writes/stream.js';
+import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+import { directoryView } from '../directory/shared-view.js';
+import { connections } from './contract.js';
+import { type Draft, WRITES } from './decide.js';
+import { attemptKey, ConnectionsState, clientKey, connectionsIn, userKey } from './state.js';
+import { Upkeep, type UpkeepEnvironment } from './upkeep.js';
+
+export function connectionsActor(environment: UpkeepEnvironment): ActorDefinition {
+  const { store } = environment;
+  return streamActor(connections, environment, () => {
+    const upkeep = new Upkeep(environment);
+    return {
+      follows: [],
+      shares: [directoryView],
+      emptyState: (views) => new ConnectionsState(views),
+      apply: () => undefined,
+      reads: {
+        ofUser: async (state, user, { storeTimeMs }) => {
+          const [found] = await store.documents([userKey(user)]);
+          const items = connectionsIn(found?.body).filter((one) => !state.isEnded(one));
+          return { items, nowMs: storeTimeMs };
+        },
+        registration: async (_state, id) => {
+          const [found] = await store.documents([clientKey(id)]);
+          return JSON.parse(found?.body ?? 'null') as string | null;
+        },
+        hasOpenAttempt: async (_state, key) => {
+          const [found] = await store.documents([attemptKey(key)]);
+          return found !== undefined;
+        },
+      },
+      draft: (state: ConnectionsState, unit: OpenUnitOfWork): Draft => ({ state, unit }),
+      writes: WRITES,
+      background: (state) => upkeep.run(state),
+      close: async () => upkeep.close(),
+      inspect: () => ({}),
+    };
+  });
+}

@@ -1,0 +1,279 @@
+/**
+ * The decisions actor.
+ *
+ * Owns no stream: a decision is its audit record, and a pending approval is a document that
+ * expires. It follows the kill list and the user directory, to deny killed targets and
+ * deprovisioned users before any policy runs; the gateways, so that the commit that would record a
+ * removed gateway's decision rejects it; and access requests, because policies may use temporary
+ * grants. Mandates are documents too; their signers' roles may come from SCIM groups. Calls:
+ * `contract.ts`. Logic: `decide.ts`. A batch of decisions is one commit.
+ *
+ * Holds this process's policy. Each round of background work polls `policy-watch.ts`, which builds
+ * it from `--policy-dir`. A change is audited before it becomes active (`state.ts`).
+ *
+ * After a crash the kill list is replayed and the policy is kept, because rereading could load a
+ * different one; if the whole thread dies, its successor receives the policy. Bounds: the runtime's
+ * queues, and `DECISIONS_BATCH_MAX` decisions per commit.
+ */
+
+import { linksView } from '#identity/bindings/shared-views.js';
+import { NO_POLICY_NAMES } from '#policy/names/references.js';
+import type { ActorDefinition, WriteAsk } from '#runtime/actors/actor.js';
+import { problemError } from '#runtime/problem.js';
+import type { DocumentKey, StoredRecord } from '#storage/store.js';
+import type { StorageTypes, Views } from '#storage/writes/storage-types.js';
+import {
+  type Reads,
+  type StreamEnvironment,
+  type StreamParts,
+  streamActor,
+  type Writes,
+} from '#storage/writes/stream.js';
+import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+import { groupsView } from '../directory/scim/user-groups.js';
+import { directoryView } from '../directory/shared-view.js';
+import { followGateways, GATEWAYS_STREAM } from '../gateways/state.js';
+import { applyKillRecord, KILL_LIST_STREAM } from '../kill-list/state.js';
+import { REQUESTS_STREAM } from '../requests/record.js';
+import { keyOf } from './approvals.js';
+import {
+  type Decide,
+  type DecisionView,
+  decisions,
+  type GetDecision,
+  type Settle,
+} from './contract.js';
+import { DecisionsDraft, decideRequests } from './decide.js';
+import { exactKey } from './exact-request.js';
+import { approversOf } from './hooks/approvers.js';
+import { PERMISSION_KIND, readConfirmation } from './hooks/confirmations.js';
+import { hookSettingsOf } from './hooks/evaluation.js';
+import { missingHooks, presenceKeys } from './hooks/presence.js';
+import { verifyCommand } from './hooks/record.js';
+import { verifyMandate } from './mandates/jws.js';
+import { mandateProblems } from './mandates/problems.js';
+import { chainIdOf, findMandates, listMandates, readMandate } from './mandates/reads.js';
+import { mandatesFile, type Signers } from './mandates/settings.js';
+import { mandateKey, type Standing } from './mandates/state.js';
+import { decisionOf, devicesOfApproval, waitingApprovals } from './pending-approvals.js';
+import { archivedPolicy, POLICY_INDEX } from './policy-history.js';
+import type { PolicySource } from './policy-source.js';
+import type { DecidingProcess } from './recording.js';
+import { SeenNames } from './seen-names.js';
+import {
+  approvalKeys,
+  approvalOf,
+  approvalView,
+  CALL_INDEX_KIND,
+  DecisionsState,
+  PolicyHolder,
+} from './state.js';
+
+export interface DecisionsEnvironment extends StreamEnvironment {
+  /** The replica ID, for the audit records of policy changes. */
+  readonly chaining: { readonly replica: { readonly id: string } };
+  /** Undefined: no `--policy-dir`, and every decision is `deny`. */
+  readonly policySource: PolicySource | undefined;
+}
+
+const NOTE_POLICY: WriteAsk = { kind: 'notePolicy', payload: undefined };
+/** About 10 ms of decisions, which bounds the wait behind one commit. */
+const DECISIONS_BATCH_MAX = 128;
+/**
+ * The largest batch that is committed optimistically, in one round trip. A larger one would save
+ * little, and would be decided twice if a request in it needs approval.
+ */
+const OPTIMISTIC_BATCH_MAX = 3;
+const POLICY_PERIOD_MS = 500;
+const WARNINGS_LOGGED_MAX = 20;
+
+export function decisionsActor(environment: DecisionsEnvironment): ActorDefinition {
+  const { policySource } = environment;
+  const holder = new PolicyHolder(policySource !== undefined, policySource?.inherited);
+  const parts = (): DecisionsParts => new DecisionsParts(environment, holder);
+  const bounds = { writeBatchMax: DECISIONS_BATCH_MAX, backgroundPeriodMs: POLICY_PERIOD_MS };
+  return streamActor(decisions, environment, parts, bounds);
+}
+
+class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, DecisionsDraft> {
+  readonly follows = [KILL_LIST_STREAM, GATEWAYS_STREAM, REQUESTS_STREAM];
+  readonly shares = [directoryView, linksView, groupsView];
+  readonly appendsTo = [];
+  /** Names are noted last, so that a rejected caller adds none. */
+  readonly writes: Writes<typeof decisions, DecisionsDraft> = {
+    ...decideRequests,
+    decide: (draft, input) => {
+      const decided = draft.decide(input);
+      this.seen.noteDecision(input);
+      return decided;
+    },
+    listDenied: (draft, input) => {
+      const denied = draft.listDenied(input);
+      this.seen.noteList(input);
+      return denied;
+    },
+  };
+
+  private readonly seen = new SeenNames();
+  private readonly process: DecidingProcess;
+
+  constructor(
+    private readonly environment: DecisionsEnvironment,
+    private readonly holder: PolicyHolder,
+  ) {
+    const { store, evidence, chaining } = environment;
+    const isDeferred = store.evidence.mode === 'deferred';
+    this.process = { holder, recorder: evidence, isDeferred, replica: chaining.replica.id };
+  }
+
+  readonly reads: Reads<typeof decisions, DecisionsState> = {
+    get: (_, input) => this.get(input),
+    devicesOf: (_, ref) => devicesOfApproval(this.environment.store, ref),
+    waiting: (state, { user, ...page }) => {
+      const askers = user === undefined ? undefined : state.links.namesOf(user);
+      return waitingApprovals(this.environment.store, page, askers);
+    },
+    approvers: (state, user) => approversOf(this.holder.active, state, user),
+    confirmation: (state, input) =>
+      readConfirmation(this.environment.store, state, this.process.recorder, input),
+    policy: (_, digest) => archivedPolicy(this.environment.store, digest),
+    namedModels: () => this.holder.active?.models ?? [],
+    names: async () => ({
+      policy: this.holder.active?.names ?? NO_POLICY_NAMES,
+      seen: await this.seen.all(this.environment.store),
+    }),
+    mandate: (state, id, { storeTimeMs }) =>
+      readMandate(this.environment.store, id, this.standing(state, storeTimeMs)),
+    mandates: (state, input, { storeTimeMs }) =>
+      listMandates(this.environment.store, input, this.standing(state, storeTimeMs)),
+    findMandates: (state, input, { storeTimeMs }) =>
+      findMandates(this.environment.store, input, this.standing(state, storeTimeMs)),
+    hookSettings: () => hookSettingsOf(this.holder.active),
+    verifyCommand: (_, input) =>
+      verifyCommand(this.environment.store, this.process.recorder, input),
+    missingHooks: () => missingHooks(this.environment.store),
+    mandateSigner: async (_, key) => {
+      const user = this.signers.get(key);
+      if (user === undefined) throw problemError(mandateProblems.mandate_signer_unknown);
+      return { user, audience: await this.audience() };
+    },
+    verifyMandate: (_, jws) => verifyMandate(jws, this.signers, () => this.audience()),
+  };
+
+  private get signers(): Signers {
+    return this.holder.active?.settings(mandatesFile) ?? mandatesFile.absent;
+  }
+
+  private audience(): Promise<string> {
+    return chainIdOf(this.environment.store.evidence);
+  }
+
+  private standing(state: DecisionsState, nowMs: number): Standing {
+    return { state, policy: this.holder.active, nowMs };
+  }
+
+  emptyState(views: Views): DecisionsState {
+    return new DecisionsState(views);
+  }
+
+  apply(state: DecisionsState, record: StoredRecord): void {
+    if (record.stream === KILL_LIST_STREAM) {
+      const change = applyKillRecord(state.kills, record);
+      if (change.type === 'kill') state.pastKills.note(change.entry, change.entry.atMs);
+      else if (change.killedAtMs !== undefined) {
+        state.pastKills.note(change.target, change.killedAtMs);
+      }
+      return;
+    }
+    if (record.stream === REQUESTS_STREAM) state.grants.apply(record);
+    else followGateways(state, record);
+  }
+
+  needs(batch: readonly WriteAsk[]): StorageTypes['needs'] {
+    const isOptimistic = batch.length <= OPTIMISTIC_BATCH_MAX;
+    return { documents: batch.flatMap(documentsOf), rows: batch.flatMap(rowsOf), isOptimistic };
+  }
+
+  draft(state: DecisionsState, unit: OpenUnitOfWork): DecisionsDraft {
+    return new DecisionsDraft(state, unit, this.process);
+  }
+
+  decided(draft: DecisionsDraft): void {
+    draft.mandates.store();
+  }
+
+  /** A new policy becomes active only after its audit record is committed. */
+  committed({ noted }: DecisionsDraft): void {
+    if (noted === undefined) return;
+    this.holder.noted(noted);
+    this.environment.policySource?.noted?.(noted);
+  }
+
+  async background(): Promise<void> {
+    const outcome = await this.environment.policySource?.next();
+    if (outcome === undefined) return;
+    this.holder.found(outcome);
+    const { log } = this.environment;
+    if (outcome.policy === undefined) {
+      const [issue] = outcome.issues;
+      log.error({ issue }, 'The policy was rejected. The last valid policy, if any, stays active.');
+      return;
+    }
+    for (const issue of outcome.issues.slice(0, WARNINGS_LOGGED_MAX)) {
+      log.warn(
+        { issue },
+        'The policy was accepted with warnings; parts of it may not work as intended.',
+      );
+    }
+  }
+
+  due(_: DecisionsState, storeTimeMs: number): readonly WriteAsk[] {
+    if (this.holder.unaudited !== undefined) return [NOTE_POLICY];
+    const names = this.seen.take(storeTimeMs);
+    return names.length === 0 ? [] : [{ kind: 'noteNames', payload: names }];
+  }
+
+  inspect(): Readonly<Record<string, unknown>> {
+    return { ...this.holder.facts() };
+  }
+
+  /** Reads the decision from its audit record, and the approval from its document. */
+  private async get({ ref, caller }: GetDecision): Promise<DecisionView | null> {
+    const { store } = this.environment;
+    const decided = await decisionOf(store, ref);
+    if (decided === undefined) return null;
+    const { by, decision, expiresAtMs } = decided;
+    if (caller !== undefined && (caller.type !== by.type || caller.id !== by.id)) return null;
+    if (expiresAtMs === undefined) return { decision };
+    const [document] = await store.documents(approvalKeys(ref));
+    if (document === undefined) {
+      return { decision, approval: { status: 'expired', expiresAtMs } };
+    }
+    return { decision, approval: approvalView(approvalOf(document.body)) };
+  }
+}
+
+function documentsOf({ kind, payload }: WriteAsk): DocumentKey[] {
+  if (kind === 'notePolicy') return [POLICY_INDEX];
+  if (kind !== 'decide') {
+    const { ref } = payload as Partial<Settle>;
+    if (ref === undefined || kind === 'continueCall' || kind === 'confirm') return [];
+    return kind === 'reveal' ? [...approvalKeys(ref), exactKey(ref)] : approvalKeys(ref);
+  }
+  const input = payload as Decide;
+  const named = input.approval === undefined ? [] : [keyOf(input, input.approval)];
+  return input.locks ? [...named, ...input.locks.filter((key) => !isIndex(key))] : named;
+}
+
+/** The documents that a decision locks even if they do not exist yet. */
+function rowsOf({ kind, payload }: WriteAsk): DocumentKey[] {
+  if (kind !== 'decide') return [];
+  const { mandate, locks = [], hook } = payload as Decide;
+  const rows = locks.filter(isIndex);
+  if (hook) return [...rows, ...presenceKeys(hook), ...(hook.mandates ?? []).map(mandateKey)];
+  return mandate === undefined ? rows : [...rows, mandateKey(mandate)];
+}
+
+function isIndex({ kind }: DocumentKey): boolean {
+  return kind === CALL_INDEX_KIND || kind === PERMISSION_KIND;
+}

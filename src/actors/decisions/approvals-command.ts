@@ -1,0 +1,70 @@
+import type { Api } from '#cli/api/api.js';
+import { fetchItems, moreText } from '#cli/api/pages.js';
+import { type Received, readAs } from '#cli/api/read-response.js';
+import type { CommandOutput } from '#cli/program/command.js';
+import { type Column, tableText } from '#cli/program/console.js';
+import { visibleJson } from '#runtime/text/invisible.js';
+import { exactRequest, pendingApproval } from './schemas.js';
+
+const PAGE_LIMIT_MAX = 100;
+
+type Waiting = Received<typeof pendingApproval>;
+
+const COLUMNS: ReadonlyArray<Column<Waiting>> = [
+  { heading: 'REF', value: ({ ref }) => ref },
+  { heading: 'WHO', value: ({ principal, caller }) => partyText(principal) + actingFor(caller) },
+  { heading: 'ACTION', value: ({ action }) => action },
+  { heading: 'WHAT', value: ({ resource }) => partyText(resource) },
+  { heading: 'REQUESTED BY', value: ({ by }) => partyText(by) },
+  { heading: 'UNTIL', value: ({ expiresAt }) => expiresAt },
+];
+
+const ARGUMENTS: Column<Waiting> = {
+  heading: 'ARGUMENTS',
+  // Never shortened: the approval covers all of them.
+  value: (waiting) => (hasArguments(waiting) ? visibleJson(waiting.arguments) : ''),
+};
+
+const LOCATION: ReadonlyArray<Column<Waiting>> = [
+  { heading: 'REPOSITORY', value: ({ repository = '' }) => repository },
+  // Quoted, so that invisible characters cannot disguise one directory as another.
+  { heading: 'DIRECTORY', value: ({ directory }) => (directory ? visibleJson(directory) : '') },
+];
+
+function hasArguments(waiting: Waiting): boolean {
+  return Object.keys(waiting.arguments ?? {}).length > 0;
+}
+
+export async function revealRequest(api: Api, ref: string): Promise<CommandOutput> {
+  const value = await api.post(`/api/v1/decisions/${ref}/reveal`, {});
+  return { value, text: `${visibleJson(readAs(exactRequest, value), 2)}\n` };
+}
+
+export async function listApprovals(api: Api, limit: number): Promise<CommandOutput> {
+  const found = await fetchItems(
+    api,
+    '/api/v1/approvals',
+    pendingApproval,
+    { limit },
+    PAGE_LIMIT_MAX,
+  );
+  const waiting = found.items;
+  const columns = [
+    ...COLUMNS,
+    ...[...LOCATION, ARGUMENTS].filter(({ value }) => waiting.some((one) => value(one) !== '')),
+  ];
+  const text = waiting.length === 0 ? 'No pending approvals.\n' : tableText(columns, waiting);
+  const hints = waiting
+    .filter(({ masked }) => masked)
+    .map(({ ref }) => `Partly hidden; before approving, run: halo approvals --reveal ${ref}\n`);
+  return { value: found, text: text + hints.join('') + moreText(found.more, limit) };
+}
+
+function actingFor(caller: Waiting['caller']): string {
+  const behind = caller?.agent === undefined ? undefined : (caller.user ?? caller.workload);
+  return behind === undefined ? '' : ` for ${behind}`;
+}
+
+function partyText({ type, id }: Waiting['by']): string {
+  return `${type}::${id}`;
+}

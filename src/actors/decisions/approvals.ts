@@ -1,0 +1,265 @@
+/** The approvals of one batch: opening, settling and redeeming them. */
+
+import { canonicalJson } from '#audit/format/canonical-json.js';
+import type { Party } from '#audit/format/event.js';
+import { httpProblems } from '#http/problems/problems.js';
+import { canonicalUser } from '#policy/request/user-name.js';
+import { problemError } from '#runtime/problem.js';
+import type { DocumentKey } from '#storage/store.js';
+import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
+import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+import { backingGrants, cappedBy } from '../requests/grants.js';
+import type { AccessRequest } from '../requests/record.js';
+import type {
+  Decide,
+  DecideApproval,
+  ExactRequest,
+  NormalizedDecide,
+  Settle,
+  Settled,
+} from './contract.js';
+import { decryptRequest, encryptRequest, exactKey } from './exact-request.js';
+import type { Cancel } from './hooks/contract.js';
+import { agentOf } from './owners.js';
+import { decisionProblems } from './problems.js';
+import {
+  APPROVAL_KIND,
+  type Approval,
+  approvalKeys,
+  approvalOf,
+  approvalView,
+  CALL_APPROVAL_KIND,
+  CALL_INDEX_KIND,
+  type DecisionsState,
+  keptUntilMs,
+} from './state.js';
+
+/** Labels for domain separation of the HMACs. */
+const REQUEST_LABEL = 'decision-request';
+const CALL_LABEL = 'decision-call';
+
+export interface FoundApproval {
+  readonly ref: string;
+  readonly approval: Approval;
+}
+
+export class ApprovalsDraft {
+  private readonly hmacs = new WeakMap<NormalizedDecide, string>();
+
+  constructor(
+    private readonly state: DecisionsState,
+    private readonly unit: OpenUnitOfWork,
+    private readonly recorder: EvidenceRecorder,
+  ) {}
+
+  /** The approval under that ref, if it is of the request's kind and has not expired. */
+  live(input: NormalizedDecide, ref: string): Approval | undefined {
+    const approval = this.read(keyOf(input, ref));
+    return approval !== undefined && this.unit.nowMs < approval.expiresAtMs ? approval : undefined;
+  }
+
+  /**
+   * The documents that `ofCall` reads. The approval's key is known only once the index is locked.
+   */
+  documentsOfCall(input: NormalizedDecide): DocumentKey[] {
+    const ref = this.indexedRef(input);
+    return [this.indexKey(input), ...(ref === undefined ? [] : [keyOf(input, ref)])];
+  }
+
+  /** The newest approval of an identical tool call, in any status. */
+  ofCall(input: NormalizedDecide): FoundApproval | undefined {
+    const ref = this.indexedRef(input);
+    const approval = ref === undefined ? undefined : this.read(keyOf(input, ref));
+    return approval && { ref: ref as string, approval };
+  }
+
+  /** Why the approval does not allow this request; undefined if it does. */
+  unusable(
+    approval: Approval | undefined,
+    input: NormalizedDecide,
+    parties: readonly Party[],
+  ): string | undefined {
+    if (approval === undefined) return 'approval_unknown';
+    const { caller } = input;
+    const isSame = this.recorder.isHmac(labelOf(input), canonical(input), approval.requestHmac);
+    const isCaller = approval.caller.type === caller.type && approval.caller.id === caller.id;
+    // A tool call's HMAC already covers its caller, except that all gateways count as one.
+    if (!isSame || !(isCaller || input.arguments)) return 'approval_of_another_request';
+    if (approval.status !== 'approved') return `approval_${approval.status}`;
+    const { by = '', backedBy } = approval;
+    if (backedBy !== undefined && !this.activeGrants(by).some(({ id }) => id === backedBy)) {
+      return 'approval_role_ended';
+    }
+    const isOutdated = this.state.pastKills.hasAnySince(approval.atMs ?? 0, parties);
+    return isOutdated ? 'approval_before_kill' : undefined;
+  }
+
+  /** For a tool call, its index entry must be locked. */
+  open(
+    ref: string,
+    input: NormalizedDecide,
+    facts: Pick<Approval, 'askers' | 'devices' | 'isMasked'>,
+    ttlMs: number,
+  ): void {
+    const requestHmac = this.hmacOf(input);
+    const expiresAtMs = this.unit.nowMs + ttlMs;
+    const caller = uidOf(input.caller);
+    this.put(keyOf(input, ref), { requestHmac, caller, ...facts, status: 'pending', expiresAtMs });
+    if (facts.isMasked) {
+      this.unit.putDocument(exactKey(ref), encryptRequest(ref, input, this.recorder), expiresAtMs);
+    }
+    if (input.arguments === undefined) return;
+    // The index entry outlives the approval, so that a last-minute denial is still reported.
+    this.unit.putDocument(this.indexKey(input), JSON.stringify({ ref }), expiresAtMs + ttlMs);
+  }
+
+  redeem(input: NormalizedDecide, { ref, approval }: FoundApproval, redeemedBy: string): void {
+    this.put(keyOf(input, ref), { ...approval, status: 'redeemed', redeemedBy });
+  }
+
+  settle(input: DecideApproval, status: 'approved' | 'denied'): Settled {
+    const { key, approval } = this.find(input.ref);
+    const owners = [...approval.askers, ...input.users];
+    const names = this.state.links.namesOf(canonicalUser(input.by.id));
+    if (owners.some((owner) => names.includes(owner))) {
+      throw problemError(decisionProblems.approval_own);
+    }
+    if (approval.status !== 'pending') return { isDone: false, approval: approvalView(approval) };
+    const capped = status === 'approved' ? this.capped(approval, input) : approval;
+    return this.record(key, input, capped, status);
+  }
+
+  /** Any approver may withdraw, because a withdrawal grants nothing. */
+  withdraw(input: Settle): Settled {
+    const { key, approval } = this.find(input.ref);
+    if (this.unit.nowMs >= approval.expiresAtMs)
+      throw problemError(decisionProblems.approval_unknown);
+    if (!isOpen(approval)) return { isDone: false, approval: approvalView(approval) };
+    return this.record(key, input, approval, 'withdrawn');
+  }
+
+  /** Ends the approval of a hook call that its client has canceled. */
+  cancel({ ref, device }: Cancel): boolean {
+    const { key, approval } = this.find(ref);
+    const by = { type: 'device', id: device };
+    if (approval.caller.type !== by.type || approval.caller.id !== by.id) {
+      throw problemError(decisionProblems.approval_unknown);
+    }
+    if (!isOpen(approval) || this.unit.nowMs >= approval.expiresAtMs) return false;
+    const input = { ref, by, reason: 'The coding agent canceled the call.' };
+    return this.record(key, input, { ...approval, isCanceled: true }, 'withdrawn').isDone;
+  }
+
+  reveal({ ref, by }: Pick<Settle, 'ref' | 'by'>): ExactRequest {
+    const { approval } = this.find(ref);
+    const body = this.unit.document(exactKey(ref));
+    // An older release ends an approval without deleting the encrypted request.
+    const isKept = body !== undefined && isOpen(approval) && this.unit.nowMs < approval.expiresAtMs;
+    const exact = isKept ? decryptRequest(ref, body, this.recorder) : undefined;
+    if (exact === undefined) throw problemError(decisionProblems.nothing_to_reveal);
+    this.unit.evidence.record({ kind: 'decision.revealed', by, data: { decision: ref } });
+    return exact;
+  }
+
+  /** Identifies the request on any replica, without storing it. */
+  hmacOf(input: NormalizedDecide): string {
+    const hmac = this.hmacs.get(input) ?? this.recorder.hmac(labelOf(input), canonical(input));
+    this.hmacs.set(input, hmac);
+    return hmac;
+  }
+
+  /** An approval by a temporary approver ends with their role. */
+  private capped(approval: Approval, { by, temporary }: Settle): Approval {
+    if (temporary === undefined) return approval;
+    const backing = backingGrants(this.activeGrants(by.id), temporary.permanent, ['approver']);
+    if (backing === undefined)
+      throw problemError(httpProblems.role_missing, 'This operation requires the role approver.');
+    const [grant] = backing;
+    if (grant === undefined) return approval;
+    return {
+      ...approval,
+      backedBy: grant.id,
+      expiresAtMs: cappedBy(backing, approval.expiresAtMs),
+    };
+  }
+
+  private activeGrants(user: string): readonly AccessRequest[] {
+    return this.state.grants.of(user, this.state.directory, this.unit.nowMs);
+  }
+
+  private record(
+    key: DocumentKey,
+    { ref, by, reason }: Settle,
+    approval: Approval,
+    status: 'approved' | 'denied' | 'withdrawn',
+  ): Settled {
+    const recorded = this.unit.evidence.record({
+      kind: `decision.${status}`,
+      by,
+      data: { decision: ref, reason },
+    });
+    const settled: Approval = { ...approval, status, by: by.id, atMs: this.unit.nowMs };
+    this.put(key, settled);
+    return { isDone: true, ref: recorded, approval: approvalView(settled) };
+  }
+
+  private find(ref: string): { readonly key: DocumentKey; readonly approval: Approval } {
+    for (const key of approvalKeys(ref)) {
+      const approval = this.read(key);
+      if (approval !== undefined) return { key, approval };
+    }
+    throw problemError(decisionProblems.approval_unknown);
+  }
+
+  private indexKey(input: NormalizedDecide): DocumentKey {
+    return { kind: CALL_INDEX_KIND, id: this.hmacOf(input) };
+  }
+
+  private indexedRef(input: NormalizedDecide): string | undefined {
+    const body = this.unit.document(this.indexKey(input));
+    return body === undefined ? undefined : (JSON.parse(body) as { readonly ref: string }).ref;
+  }
+
+  private read(key: DocumentKey): Approval | undefined {
+    const body = this.unit.document(key);
+    return body === undefined ? undefined : approvalOf(body);
+  }
+
+  private put(key: DocumentKey, approval: Approval): void {
+    this.unit.putDocument(key, JSON.stringify(approval), keptUntilMs(approval));
+    if (approval.isMasked && !isOpen(approval)) this.unit.deleteDocument(exactKey(key.id));
+  }
+}
+
+function isOpen({ status }: Approval): boolean {
+  return status === 'pending' || status === 'approved';
+}
+
+export function keyOf(input: Pick<Decide, 'arguments'>, ref: string): DocumentKey {
+  return { kind: input.arguments === undefined ? APPROVAL_KIND : CALL_APPROVAL_KIND, id: ref };
+}
+
+export function uidOf({ type, id }: Party): { type: string; id: string } {
+  return { type, id };
+}
+
+function labelOf(input: NormalizedDecide): string {
+  return input.arguments === undefined ? REQUEST_LABEL : CALL_LABEL;
+}
+
+/** The same request has the same text, whatever the order of its fields. */
+function canonical(input: NormalizedDecide): string {
+  const { arguments: all, caller } = input;
+  // Use a tool call as sent, not normalized, so that replicas with different schemas agree.
+  const { principal, action, resource, context } = all === undefined ? input.request : input.sent;
+  const agent = agentOf(input);
+  return canonicalJson({
+    // Names instead of token IDs, so that an approval survives a renewal.
+    ...(agent && { agent: { user: agent.user ?? null, actors: agent.actors } }),
+    ...(all && { arguments: all, caller: caller.type === 'gateway' ? null : uidOf(caller) }),
+    principal: uidOf(principal),
+    action,
+    resource: { ...uidOf(resource), attrs: resource.attrs ?? {} },
+    context: context ?? {},
+  });
+}

@@ -1,0 +1,173 @@
+import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
+import {
+  apiCall,
+  CHANGES_NOTHING,
+  ONLY_GRANTS,
+  postVerb,
+  postWithReason,
+  type Redo,
+  type RedoEvent,
+  type Report,
+} from '#storage/writes/redo.js';
+
+/** From the denial: enough to sign in, confirm and tell the agent. */
+export const CONFIRMATION_TTL_MS = 600_000;
+
+/** What an allowed call has used up must not be used again. */
+const useUpAgain: RedoEvent = ({ text, ageMs, isLost }) => {
+  if (text('decision') !== 'allow') return [];
+  const isRestored = (path: string): boolean => text(path) !== '' && !isLost(text(path));
+  const redos: Redo[] = [];
+  if (isRestored('approval')) {
+    redos.push(postVerb('decisions', text('approval'), 'withdraw', 'Redeemed before a restore.'));
+  }
+  if (isRestored('mandate.id')) {
+    const revocation = postVerb(
+      'mandates',
+      text('mandate.id'),
+      'revoke',
+      'A restore lost its uses.',
+    );
+    redos.push({ ...revocation, advice: 'done, because its uses are lost; sign it again' });
+  }
+  if (isRestored('hook.confirmation') && ageMs < CONFIRMATION_TTL_MS) {
+    const target = text('hook.confirmation');
+    const advice = 'allows its call once more, until it expires';
+    redos.push({ target, what: `the used confirmation ${target}`, advice, needsAcceptance: true });
+  }
+  return redos;
+};
+
+const eraseAgain: RedoEvent = ({ text }) => {
+  const filter = ['decision', 'user', 'session'].filter(text).map((name) => [name, text(name)]);
+  const what = `erase the commands of ${filter.map((pair) => pair.join(' ')).join(', ')}`;
+  const body = { reason: text('reason'), ...Object.fromEntries(filter) };
+  return [{ target: what, what, calls: [apiCall('post', ['commands', 'erase'], body)] }];
+};
+
+/** A restore keeps the policy directory, so this concerns a setup that has lost it. */
+const reportOldPolicy: RedoEvent<Report> = ({ text, backupPolicy }) => {
+  if (backupPolicy === undefined) return [];
+  const isOutdated = backupPolicy !== text('digest');
+  const advice = isOutdated ? 'is that of the backup, and was changed later: deploy it again' : '';
+  return [{ target: 'policy', what: 'the policy', advice, needsAcceptance: isOutdated }];
+};
+
+export const decisionAuditEvents = {
+  'decision.made': {
+    when: 'An authorization decision was made. Its ref is returned and identifies its approval.',
+    by: ['gateway', 'device', 'admin', 'user'],
+    data: {
+      principal: '`type` and `id`',
+      caller:
+        'with a credential: its `teams`, and any `user`, `device`, `agent`, `chain`, `workload` ' +
+        'and `root`; otherwise null',
+      action: 'action ID',
+      resource: '`type`, `id` and caller-supplied attributes',
+      context: 'caller-supplied context',
+      decision: '`allow`, `deny` or `needs_approval`',
+      reasons: 'IDs of the determining policies, or why none applied',
+      policy: 'digest of the active policy, or null',
+      approval: 'ref of the approval that was redeemed, rejected or already pending, or null',
+      expiresAt: 'deadline to approve and redeem it; null if it opens no approval',
+      arguments:
+        'all arguments of a tool call that opens an approval or redeems a mandate, a hook’s ' +
+        'command, path or URL, or null; above 128 KiB, only `omitted`, `bytes` and `hmac`; ' +
+        'for an allowed command with `allowedCommands: programs`, only `programs` and `hmac`',
+      mandate: '`id` and `signer` of the mandate that allowed it, or null',
+      posture: 'the value of `principal.posture` that the server supplied, or null',
+      hook:
+        'for a hook call: its `session` and `tool`, whether the user must `confirm` it, and the ' +
+        'result that observe mode `observed`; if it needs approval, its `directory` and ' +
+        '`repository`; if it was confirmed in the console, the `confirmation`; otherwise null',
+    },
+    sentence: '{principal.id} asked to {action} on {resource.id}',
+    restore: { repeated: useUpAgain },
+  },
+  'hook.missing': {
+    when: 'A coding agent ran tools without its hook. Not repeated while the device is flagged.',
+    by: ['server'],
+    data: {
+      device: 'device ID',
+      user: 'its user',
+      agent: '`claude-code` or `codex`',
+      session: 'the client’s session ID',
+    },
+    sentence: '{agent} ran tools without its hook on a device of {user}',
+    restore: { harmless: 'The next check flags the device again.' },
+  },
+  'commands.erased': {
+    when: 'The text of commands is about to be erased from the activity log.',
+    by: ['admin', 'user'],
+    data: {
+      decision: 'decision ref of the one call, or null',
+      user: 'the user whose calls are selected, or null',
+      session: 'the session whose calls are selected, or null',
+      reason: 'stated reason',
+    },
+    sentence: '{by} erased commands from the activity log',
+    restore: { repeated: eraseAgain },
+  },
+  'decision.approved': {
+    when: 'A decision that required approval was approved.',
+    by: ['admin', 'user'],
+    data: { decision: 'decision ref', reason: 'stated reason' },
+    sentence: '{by} approved an agent’s action',
+    restore: { harmless: ONLY_GRANTS },
+  },
+  'decision.denied': {
+    when: 'A decision that required approval was denied.',
+    by: ['admin', 'user'],
+    data: { decision: 'decision ref', reason: 'stated reason' },
+    sentence: '{by} denied an agent’s action',
+    restore: { harmless: 'The approval is pending again, which allows nothing.' },
+  },
+  'decision.withdrawn': {
+    when: 'An unredeemed approval or a pending approval request was withdrawn.',
+    by: ['admin', 'user', 'device'],
+    data: { decision: 'decision ref', reason: 'stated reason' },
+    sentence: '{by} withdrew an approval',
+    restore: postWithReason('decisions', 'decision', 'withdraw'),
+  },
+  'decision.confirmed': {
+    when: 'A user allowed a call of their coding agent once, which its client could not ask about.',
+    by: ['user'],
+    data: { decision: 'ref of the denial', device: 'device ID' },
+    sentence: '{by} confirmed a call of their coding agent',
+    restore: { harmless: ONLY_GRANTS },
+  },
+  'decision.revealed': {
+    when: 'An approver read the unmasked request of an approval.',
+    by: ['admin', 'user'],
+    data: { decision: 'decision ref' },
+    sentence: '{by} revealed the masked values of an approval request',
+    restore: { harmless: CHANGES_NOTHING },
+  },
+  'policy.accepted': {
+    when: 'A replica accepted a policy, at startup or after a change.',
+    by: ['server'],
+    data: {
+      digest: 'policy digest',
+      replica: 'replica ID',
+      policies: 'number of policies',
+    },
+    sentence: 'Replica {replica} accepted a policy',
+    restore: { reported: reportOldPolicy },
+  },
+  'policy.refused': {
+    when: 'A replica rejected a policy. The last valid one stays active.',
+    by: ['server'],
+    data: {
+      digest: 'digest of the rejected policy; empty if it was unreadable',
+      replica: 'replica ID',
+      inForce: 'digest of the active policy, or null',
+      issues: 'up to 20 issues: `severity`, `code`, `file`, `line`, `column`, `message`',
+    },
+    sentence: 'Replica {replica} rejected a policy',
+    restore: { harmless: CHANGES_NOTHING },
+  },
+} as const satisfies AuditEventTable;
+
+declare module '#storage/writes/audit-event-kinds.js' {
+  interface AuditEventKinds extends Readonly<typeof decisionAuditEvents> {}
+}

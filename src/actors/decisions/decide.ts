@@ -1,0 +1,181 @@
+/** The decisions of one batch. A request is evaluated, then resolved, then recorded. */
+import { canonicalJson } from '#audit/format/canonical-json.js';
+import type { Policy, PolicyOutcome } from '#policy/policy.js';
+import { problemError } from '#runtime/problem.js';
+import type { Writes } from '#storage/writes/stream.js';
+import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+import { requireLiveGateway } from '../gateways/state.js';
+import { ApprovalsDraft } from './approvals.js';
+import { allowedRoundKey, CallRounds } from './call-rounds.js';
+import type {
+  Decide,
+  Decided,
+  decisions,
+  ListDenied,
+  MissingInputs,
+  NormalizedDecide,
+} from './contract.js';
+import { denied, Evaluation, type Held } from './evaluation.js';
+import { ConfirmationsDraft, confirmationKeys } from './hooks/confirmations.js';
+import { type Evaluated, evaluateHook, hookSettingsOf } from './hooks/evaluation.js';
+import { checkHook, noteHook, presenceKeys } from './hooks/presence.js';
+import { MandatesDraft } from './mandates/draft.js';
+import { mandateKey } from './mandates/state.js';
+import { agentOf } from './owners.js';
+import { recordPolicy } from './policy-history.js';
+import { decisionProblems } from './problems.js';
+import { type DecidingProcess, Recording } from './recording.js';
+import { Resolution } from './resolution.js';
+import { SEEN_NAMES, storeSeenNames } from './seen-names.js';
+import type { DecisionsState } from './state.js';
+
+export class DecisionsDraft {
+  /** The policy change that takes effect when the batch commits. */
+  noted: PolicyOutcome | undefined;
+  readonly approvals: ApprovalsDraft;
+  readonly confirmations: ConfirmationsDraft;
+  readonly mandates: MandatesDraft;
+  readonly rounds: CallRounds;
+  private readonly evaluation: Evaluation | undefined;
+  private readonly resolution: Resolution;
+  private readonly recording: Recording;
+
+  constructor(
+    private readonly state: DecisionsState,
+    readonly unit: OpenUnitOfWork,
+    private readonly process: DecidingProcess,
+  ) {
+    const policy = process.holder.active;
+    this.approvals = new ApprovalsDraft(state, unit, process.recorder);
+    this.confirmations = new ConfirmationsDraft(state, unit, process.recorder);
+    this.evaluation = policy && new Evaluation(state, policy, unit.nowMs);
+    this.rounds = new CallRounds(unit, process.recorder);
+    this.mandates = new MandatesDraft({ state, policy, nowMs: unit.nowMs }, unit);
+    this.resolution = new Resolution(state, unit, this.approvals, this.mandates, this.rounds);
+    this.recording = new Recording(unit, process, this.evaluation, this);
+  }
+
+  decide(asked: Decide): Decided | { readonly missing: MissingInputs } {
+    const { caller, gatewayToken } = asked;
+    if (gatewayToken !== undefined) {
+      requireLiveGateway(this.state, caller.id, gatewayToken, this.unit.nowMs);
+    }
+    const evaluated = this.evaluate(this.normalize(asked));
+    if ('missing' in evaluated) return evaluated;
+    const { input, verdict } = evaluated;
+    const locks = 'policy' in verdict ? this.resolution.missingLocks(input) : [];
+    if (locks.length > 0) return { missing: { locks } };
+    const outcome = 'policy' in verdict ? this.resolution.outcomeOf(verdict) : verdict;
+    if (input.awaitsHold && 'policy' in verdict && outcome.decision === 'allow') {
+      return { missing: { hold: true } };
+    }
+    // Only an allow grants access, so only an allow is rechecked before it is replayed.
+    const isStillValid = (before: Decided): boolean =>
+      before.decision !== 'allow' ||
+      ('policy' in verdict
+        ? this.resolution.isRepeated(verdict, before)
+        : verdict.decision === 'allow');
+    return this.unit.once(
+      input.idempotency,
+      () => this.recording.record(input, outcome),
+      isStillValid,
+    );
+  }
+
+  listDenied({ resources, ...asked }: ListDenied): number[] | { readonly missing: MissingInputs } {
+    const input = this.normalize(asked);
+    const missing = this.evaluation?.missingFacts(input);
+    if (missing !== undefined) return { missing };
+    const isDenied = ({ aliases, ...resource }: ListDenied['resources'][number]): boolean => {
+      const request = { ...input.request, resource, aliases };
+      return this.evaluation?.alwaysDenies({ ...input, request }) ?? true;
+    };
+    return resources.flatMap((resource, index) => (isDenied(resource) ? index : []));
+  }
+
+  /** Null unless the policy decides local actions. */
+  get hookSettings(): Policy['hooks'] | null {
+    return hookSettingsOf(this.process.holder.active);
+  }
+
+  private evaluate(input: NormalizedDecide): Evaluated | { readonly missing: MissingInputs } {
+    const { evaluation, confirmations } = this;
+    const policy = this.process.holder.active;
+    this.requireOwn(input);
+    if (input.hook) noteHook(this.unit, input.hook);
+    if (!evaluation || !policy) return { input, verdict: denied('no_policy') };
+    const missing = evaluation.missingFacts(input);
+    if (missing !== undefined) return { missing };
+    if (!input.hook) return { input, verdict: evaluation.verdict(input) };
+    const isMandated = (held: Held): boolean =>
+      this.resolution.byMandate(held, false).decision === 'allow';
+    return evaluateHook(input, input.hook, { policy, evaluation, confirmations, isMandated });
+  }
+
+  private normalize(asked: Decide): NormalizedDecide {
+    const { request: sent, arguments: all } = asked;
+    const request = this.process.holder.active?.normalize(sent, agentOf(asked), all) ?? sent;
+    return { sent, ...asked, request, ...(all && { argumentsText: canonicalJson(all) }) };
+  }
+
+  private requireOwn(input: NormalizedDecide): void {
+    const { request, caller, credential } = input;
+    // A rejected credential is denied, and a valid one proves whom the agent acts for.
+    if (credential && 'rejected' in credential) return;
+    if (caller.type === 'device' && agentOf(input)?.user === caller.user) return;
+    const policy = this.process.holder.active;
+    if (caller.type !== 'device' || policy?.isOwn(request.principal, caller) !== false) return;
+    throw problemError(decisionProblems.principal_not_own);
+  }
+
+  notePolicy(): true {
+    const outcome = this.process.holder.unaudited;
+    if (outcome === undefined || this.noted !== undefined) return true;
+    const { holder, replica } = this.process;
+    recordPolicy(this.unit, outcome, replica, holder.active?.digest ?? null);
+    this.noted = outcome;
+    return true;
+  }
+}
+
+export const decideRequests: Writes<typeof decisions, DecisionsDraft> = {
+  decide: (draft, input) => draft.decide(input),
+  approve: (draft, input) => draft.approvals.settle(input, 'approved'),
+  deny: (draft, input) => draft.approvals.settle(input, 'denied'),
+  withdraw: (draft, input) => draft.approvals.withdraw(input),
+  cancel: (draft, input) => draft.approvals.cancel(input),
+  confirm: {
+    rows: confirmationKeys,
+    decide: (draft, input) => draft.confirmations.confirm(input),
+  },
+  listDenied: (draft, input) => draft.listDenied(input),
+  reveal: (draft, input) => draft.approvals.reveal(input),
+  continueCall: {
+    rows: ({ ref }) => [allowedRoundKey(ref)],
+    decide: (draft, input) => draft.rounds.awaitFollowUp(input),
+  },
+  noteNames: {
+    rows: () => [SEEN_NAMES],
+    decide: (draft, names) => storeSeenNames(draft.unit, names),
+  },
+  notePolicy: (draft) => draft.notePolicy(),
+  noteHook: { rows: presenceKeys, decide: (draft, input) => noteHook(draft.unit, input) },
+  checkHook: {
+    rows: presenceKeys,
+    decide: (draft, input) => draft.hookSettings !== null && checkHook(draft.unit, input),
+  },
+  noteErasure: (draft, { by, decision, user, session, reason }) =>
+    draft.unit.evidence.record({
+      kind: 'commands.erased',
+      by,
+      data: { decision, user, session, reason },
+    }),
+  registerMandate: {
+    rows: ({ terms }) => [mandateKey(terms.id)],
+    decide: (draft, input) => draft.mandates.register(input),
+  },
+  revokeMandate: {
+    rows: ({ id }) => [mandateKey(id)],
+    decide: (draft, input) => draft.mandates.revoke(input),
+  },
+};

@@ -1,0 +1,100 @@
+/**
+ * Requests a decision, and retries with the inputs that the actor reports missing: the users of
+ * devices, a posture, the documents of a tool call's approval, mandates or budget holds. The active
+ * policy determines which of these a request needs; most need none.
+ */
+import { httpProblems } from '#http/problems/problems.js';
+import type { Ask } from '#runtime/actors/contract.js';
+import { CodedError } from '#runtime/failure.js';
+import { problemError } from '#runtime/problem.js';
+import type { Idempotency } from '#storage/writes/idempotency.js';
+import { devices } from '../devices/contract.js';
+import {
+  type Decide,
+  type Decided,
+  decisions,
+  type ListDenied,
+  type MissingInputs,
+} from './contract.js';
+import { lookUpPosture } from './posture.js';
+
+/**
+ * Four retries supply the facts, a call's index entry, its approval, and a hold or mandates. The
+ * other five allow for concurrent changes.
+ */
+const ATTEMPTS_MAX = 10;
+
+/** Callbacks that an admission supplies. They run only if the request needs approval. */
+export interface Redemption {
+  /** Lazy, because storing an idempotency row for every request would slow down all decisions. */
+  readonly idempotency: () => Idempotency;
+  /**
+   * Holds the budgets, or rejects if one is exhausted. Called at most once, before an approval or
+   * mandate is consumed.
+   */
+  readonly hold: () => Promise<unknown>;
+}
+
+/** Rejects with a `CodedError` from `problems.ts`, the runtime or storage. */
+export function decide(ask: Ask, input: Decide, redemption?: Redemption): Promise<Decided> {
+  return untilComplete(ask, input, (whole) => ask(decisions).decide(whole), redemption);
+}
+
+export function listDenied(
+  ask: Ask,
+  { resources, ...input }: ListDenied,
+): Promise<readonly number[]> {
+  return untilComplete(ask, input, (whole) => ask(decisions).listDenied({ ...whole, resources }));
+}
+
+async function untilComplete<Result extends object>(
+  ask: Ask,
+  first: Decide,
+  send: (input: Decide) => Promise<Result | { readonly missing: MissingInputs }>,
+  redemption?: Redemption,
+): Promise<Result> {
+  let input = first;
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
+    const result = await send(input);
+    if (!('missing' in result)) return result;
+    const { locks, hold } = result.missing;
+    if (hold) await redemption?.hold();
+    input = {
+      ...(await withInputs(ask, input, result.missing)),
+      ...(hold && { awaitsHold: false }),
+      ...(locks && redemption && { idempotency: redemption.idempotency() }),
+    };
+  }
+  throw problemError(httpProblems.stale);
+}
+
+async function withInputs(ask: Ask, input: Decide, missing: MissingInputs): Promise<Decide> {
+  const { devices: ids = [], posture: subject, locks = [] } = missing;
+  const [users, value] = await Promise.all([
+    Promise.all(ids.map(async (id) => [id, (await userOfDevice(ask, id)) ?? null] as const)),
+    subject === undefined ? undefined : lookUpPosture(ask, subject),
+  ]);
+  const { hook, request } = input;
+  const resource = missing.mandatesFor;
+  const mandates =
+    hook &&
+    resource &&
+    (await ask(decisions).findMandates({ agent: request.principal, user: hook.user, resource }));
+  return {
+    ...input,
+    ...(hook && mandates && { hook: { ...hook, mandates } }),
+    usersOf: { ...input.usersOf, ...Object.fromEntries(users) },
+    ...(subject && value && { posture: { subject, value } }),
+    locks: [...(input.locks ?? []), ...locks],
+  };
+}
+
+/** Undefined for a device that is not enrolled here, which a gateway may still name. */
+export async function userOfDevice(ask: Ask, device: string): Promise<string | undefined> {
+  try {
+    return (await ask(devices).get(device)).user;
+  } catch (error) {
+    if (error instanceof CodedError && error.code === 'device_not_found') return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,189 @@
+/** Applies kills and policies to a request. Changes nothing. */
+import type { Party } from '#audit/format/event.js';
+import type { Caller } from '#client/admissions/admission-types.js';
+import { type PolicyVerdict, strictness } from '#policy/alias-rules.js';
+import { teamsFile } from '#policy/files/teams-file.js';
+import type { Owners, Policy } from '#policy/policy.js';
+import { isAgentType } from '#policy/request/agent-context.js';
+import { isUserType } from '#policy/request/user-name.js';
+import { formerTeamsOf, teamsOf, unconfirmedTeamsOf } from '../directory/teams.js';
+import type { MissingInputs, NormalizedDecide } from './contract.js';
+import { deprovisionedParty, killedParty, resourceParties } from './kill-history.js';
+import { agentOf, knownUserOf, ownersOfChain, usersOfAgent, usersOfDevices } from './owners.js';
+import { missingPosture, principalPosture } from './posture.js';
+import { type DecisionsState, partiesOf } from './state.js';
+
+/** A request that the policies permit only with approval. */
+export interface Held {
+  readonly input: NormalizedDecide;
+  readonly policy: Policy;
+  readonly reasons: readonly string[];
+  /** A kill of any of these parties denies the request. */
+  readonly parties: readonly Party[];
+}
+
+export interface Final {
+  readonly decision: 'allow' | 'deny';
+  readonly reasons: readonly string[];
+}
+
+const NO_OMISSIONS = [[]];
+
+export class Evaluation {
+  constructor(
+    private readonly state: DecisionsState,
+    private readonly policy: Policy,
+    private readonly nowMs: number,
+  ) {}
+
+  /** Inputs that must be looked up before the other methods are called. */
+  missingFacts(input: NormalizedDecide): MissingInputs | undefined {
+    const usesOwners = this.mayBlock || !this.state.grants.isEmpty || input.mandate !== undefined;
+    const devices = (usesOwners ? ownersOfChain(this.policy, input).devices : []).filter(
+      (id) => knownUserOf(input, id) === undefined,
+    );
+    const posture = missingPosture(this.policy, input);
+    return devices.length > 0 || posture !== undefined ? { devices, posture } : undefined;
+  }
+
+  verdict(input: NormalizedDecide): Final | Held {
+    const { state, policy } = this;
+    const { request, caller, credential } = input;
+    if (credential && 'rejected' in credential) return denied(`credential:${credential.rejected}`);
+    const teams = this.teams(input);
+    const parties = [request.principal, ...resourceParties(request), ...partiesOf(caller)];
+    parties.push(...this.partiesBehind(input, teams));
+    const killed = killedParty(state.kills, parties, this.nowMs);
+    if (killed !== undefined) return denied(`killed:${killed}`);
+    const gone = deprovisionedParty(state.directory, parties);
+    if (gone !== undefined) return denied(`deprovisioned:${gone}`);
+    const { decision, reasons } = this.strictestVerdict(input, teams);
+    return decision === 'needs_approval'
+      ? { input, policy, reasons, parties }
+      : { decision, reasons };
+  }
+
+  alwaysDenies(input: NormalizedDecide): boolean {
+    const teams = this.teams(input);
+    return this.omissions(input).some((omitted) =>
+      this.policy.alwaysDenies(...this.query(input, teams, omitted)),
+    );
+  }
+
+  /** Null without a valid credential. */
+  callerOf(input: NormalizedDecide): Caller | null {
+    const { credential } = input;
+    return credential && 'caller' in credential
+      ? { ...credential.caller, teams: this.teams(input) }
+      : null;
+  }
+
+  private strictestVerdict(input: NormalizedDecide, teams: readonly string[]): PolicyVerdict {
+    return this.omissions(input)
+      .map((omitted) => this.policy.decide(...this.query(input, teams, omitted)))
+      .reduce((strictest, one) => (strictness(one) > strictness(strictest) ? one : strictest));
+  }
+
+  /**
+   * The sets of teams to leave out, one per evaluation. An unconfirmed team must grant nothing and
+   * keep its bans, so a request must pass with all such teams, with none, and with each one alone.
+   */
+  private omissions(input: NormalizedDecide): readonly (readonly string[])[] {
+    const { policy, state, nowMs } = this;
+    const stale = unconfirmedTeamsOf(
+      policy.settings(teamsFile),
+      state,
+      memberOf(input).user,
+      nowMs,
+    );
+    if (stale.length < 2) return stale.length === 0 ? NO_OMISSIONS : [[], stale];
+    return [[], stale, ...stale.map((kept) => stale.filter((team) => team !== kept))];
+  }
+
+  private query(
+    input: NormalizedDecide,
+    own: readonly string[],
+    omitted: readonly string[],
+  ): Parameters<Policy['decide']> {
+    const { state, policy, nowMs } = this;
+    const agent = agentOf(input);
+    const grantsOf = ({ users, devices }: Owners) => {
+      if (state.grants.isEmpty) return [];
+      const all = agent ? usersOfAgent(agent) : [...users, ...usersOfDevices(input, devices)];
+      return state.grantsOf(all, nowMs);
+    };
+    const all = policy.settings(teamsFile);
+    const without = (names: readonly string[]) =>
+      omitted.length === 0 ? names : names.filter((team) => !omitted.includes(team));
+    const teams = without(own);
+    const teamsOfUser = (user: string): readonly string[] => without(teamsOf(all, state, user));
+    const hasGroups = all.all.length > 0 || agent?.user !== undefined;
+    const membership = hasGroups
+      ? { actsFor: agent?.user, teams, teamsOf: teamsOfUser }
+      : undefined;
+    const { type, id } = input.caller;
+    return [
+      input.request,
+      { type, id },
+      nowMs,
+      grantsOf,
+      principalPosture(policy, input),
+      membership,
+    ];
+  }
+
+  private teams(input: NormalizedDecide): readonly string[] {
+    const { user, agents } = memberOf(input);
+    return teamsOf(this.policy.settings(teamsFile), this.state, user, agents);
+  }
+
+  private formerTeams(input: NormalizedDecide): readonly string[] {
+    const { state, policy } = this;
+    const { user, agents } = memberOf(input);
+    return formerTeamsOf(policy.settings(teamsFile), state.kills, state, user, agents);
+  }
+
+  /** Whether anyone is or was killed or deprovisioned. */
+  private get mayBlock(): boolean {
+    const { kills, directory, pastKills } = this.state;
+    return kills.entries.size > 0 || !directory.isOpen || !pastKills.isEmpty;
+  }
+
+  /** The teams, the credential's user, device, workload and agents, and the agents' owners. */
+  private partiesBehind(input: NormalizedDecide, teams: readonly string[]): readonly Party[] {
+    if (!this.mayBlock) return [];
+    const { credential, request } = input;
+    const {
+      user,
+      device,
+      workload,
+      chain = [],
+    } = (credential && 'caller' in credential && credential.caller) || {};
+    const isUser = isUserType(request.principal.type);
+    const { users, devices } = isUser
+      ? { users: [], devices: [] }
+      : ownersOfChain(this.policy, input);
+    const byType = {
+      user: [...users, ...usersOfDevices(input, devices), user],
+      device: [...devices, device],
+      agent: chain,
+      workload: [workload],
+      team: [...teams, ...this.formerTeams(input)],
+    };
+    return Object.entries(byType).flatMap(([type, ids]) =>
+      ids.flatMap((id) => (id ? { type, id } : [])),
+    );
+  }
+}
+
+/** The user or the agents whose teams apply to a request. */
+function memberOf(input: NormalizedDecide) {
+  const { type, id } = input.request.principal;
+  const agent = agentOf(input);
+  const user = isUserType(type) ? id : agent?.user;
+  return { user, agents: agent?.actors ?? (isAgentType(type) ? [id] : []) };
+}
+
+export function denied(reason: string): Final {
+  return { decision: 'deny', reasons: [reason] };
+}

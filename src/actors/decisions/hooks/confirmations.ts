@@ -1,0 +1,171 @@
+/**
+ * Confirmations in the console, for clients that cannot ask their user. Each denial opens a request
+ * under its ref. Confirming that stores a permission under the call's HMAC, and the identical call
+ * deletes it under a lock. Release 1.0 knows neither kind of document, and so keeps denying.
+ */
+
+import { canonicalJson } from '#audit/format/canonical-json.js';
+import { canonicalUser } from '#policy/request/user-name.js';
+import { problemError } from '#runtime/problem.js';
+import { type DocumentKey, documentName, type Store } from '#storage/store.js';
+import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
+import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+import { CONFIRMATION_TTL_MS } from '../audit-events.js';
+import type { DecisionOutcome, NormalizedDecide } from '../contract.js';
+import { decisionProblems } from '../problems.js';
+import type { DecisionsState } from '../state.js';
+import type { CallToConfirm, Confirm, Confirmation, HookCall, OwnRef } from './contract.js';
+
+const REQUEST_KIND = 'confirmation';
+export const PERMISSION_KIND = 'confirmed-call';
+/** Above this fill ratio of the file backend, a denial gets no link. */
+const FILL_MAX = 0.5;
+
+/** HMACs that identify a call. */
+interface Binding {
+  readonly call: string;
+  /** Covers facts such as a push's branch. Absent if the device sent none. */
+  readonly facts?: string;
+}
+
+interface Request extends Binding {
+  readonly user: string;
+  readonly device: string;
+  /** The `CallToConfirm`, encrypted, because the user must see it without masks. */
+  readonly exact: string;
+  readonly isConfirmed: boolean;
+  readonly expiresAtMs: number;
+}
+
+interface Permission extends Binding {
+  readonly ref: string;
+  readonly atMs: number;
+}
+
+interface Recorded {
+  readonly ref: string;
+  readonly decision: DecisionOutcome;
+  readonly message: string | undefined;
+}
+
+function requestKey(ref: string): DocumentKey {
+  return { kind: REQUEST_KIND, id: ref };
+}
+
+function permissionKey({ call }: Binding): DocumentKey {
+  return { kind: PERMISSION_KIND, id: call };
+}
+
+export function confirmationKeys(input: Confirm): DocumentKey[] {
+  return [requestKey(input.ref), permissionKey(input)];
+}
+
+export class ConfirmationsDraft {
+  constructor(
+    private readonly state: DecisionsState,
+    private readonly unit: OpenUnitOfWork,
+    private readonly recorder: EvidenceRecorder,
+  ) {}
+
+  /** The document that `find` and `note` need, unless it is already locked. */
+  missingLocks(input: NormalizedDecide, call: HookCall): DocumentKey[] {
+    const key = permissionKey(this.bindingOf(input, call));
+    return input.locks?.some((one) => documentName(one) === documentName(key)) ? [] : [key];
+  }
+
+  /** The ref of the denial at which the user confirmed this call. */
+  find(input: NormalizedDecide, call: HookCall): string | undefined {
+    const binding = this.bindingOf(input, call);
+    const permission = parsed<Permission>(this.unit.document(permissionKey(binding)));
+    if (permission === undefined) return undefined;
+    if (permission.facts && binding.facts && permission.facts !== binding.facts) return undefined;
+    const parties = [
+      { type: 'agent', id: call.agent },
+      { type: 'device', id: call.device },
+      { type: 'user', id: call.user },
+    ];
+    return this.state.pastKills.hasAnySince(permission.atMs, parties) ? undefined : permission.ref;
+  }
+
+  /**
+   * Uses up the confirmation of an allowed call, or opens a request for a call that lacked one.
+   * True if the user can now confirm the call.
+   */
+  note(input: NormalizedDecide, { ref, decision, message }: Recorded): boolean {
+    const { hook: call, hookOutcome } = input;
+    if (call && hookOutcome?.confirmation && decision === 'allow') {
+      this.unit.deleteDocument(permissionKey(this.bindingOf(input, call)));
+    }
+    if (!call || !hookOutcome?.isUnconfirmed || this.unit.fill > FILL_MAX) return false;
+    const { agent, device, user, tool, directory, repository } = call;
+    const all = input.arguments ?? {};
+    const shown = { agent, device, tool, directory, repository, message, arguments: all };
+    const request: Request = {
+      ...this.bindingOf(input, call),
+      user,
+      device,
+      exact: this.recorder.encrypt(labelOf(ref), JSON.stringify(shown satisfies CallToConfirm)),
+      isConfirmed: false,
+      expiresAtMs: this.unit.nowMs + CONFIRMATION_TTL_MS,
+    };
+    this.unit.putDocument(requestKey(ref), JSON.stringify(request), request.expiresAtMs);
+    return true;
+  }
+
+  /** Returns the audit record's ref, or null for a repetition, which allows nothing more. */
+  confirm({ ref, by }: Confirm): string | null {
+    const request = ownRequest(this.unit.document(requestKey(ref)), this.state, by.id);
+    if (request.isConfirmed) return null;
+    const { call, facts, device, expiresAtMs } = request;
+    const data = { decision: ref, device };
+    const recorded = this.unit.evidence.record({ kind: 'decision.confirmed', by, data });
+    const permission: Permission = { call, ...(facts && { facts }), ref, atMs: this.unit.nowMs };
+    const confirmed: Request = { ...request, isConfirmed: true };
+    this.unit.putDocument(requestKey(ref), JSON.stringify(confirmed), expiresAtMs);
+    this.unit.putDocument(permissionKey(request), JSON.stringify(permission), expiresAtMs);
+    return recorded;
+  }
+
+  private bindingOf(input: NormalizedDecide, hook: HookCall): Binding {
+    const { device, agent, tool, directory, requests, worstCases } = hook;
+    const targets = requests.map(({ action, resource }) => [action, resource.id]);
+    const exact = [device, agent, tool, directory, input.argumentsText ?? '', targets];
+    const call = this.recorder.hmac(PERMISSION_KIND, canonicalJson(exact));
+    if (worstCases !== undefined) return { call };
+    const contexts = requests.map(({ context }) => context ?? {});
+    return { call, facts: this.recorder.hmac(PERMISSION_KIND, canonicalJson(contexts)) };
+  }
+}
+
+/** Throws `confirmation_unknown`. */
+export async function readConfirmation(
+  store: Store,
+  state: DecisionsState,
+  recorder: EvidenceRecorder,
+  { ref, user }: OwnRef,
+): Promise<Confirmation> {
+  const [document] = await store.documents([requestKey(ref)]);
+  const request = ownRequest(document?.body, state, user);
+  const shown = parsed<CallToConfirm>(recorder.decrypt(labelOf(ref), request.exact));
+  if (shown === undefined) throw problemError(decisionProblems.confirmation_unknown);
+  const { call, isConfirmed, expiresAtMs } = request;
+  if (!isConfirmed) return { ...shown, call, status: 'pending', expiresAtMs };
+  const [permission] = await store.documents([permissionKey(request)]);
+  return { ...shown, call, status: permission ? 'confirmed' : 'used', expiresAtMs };
+}
+
+function ownRequest(body: string | undefined, state: DecisionsState, user: string): Request {
+  const request = parsed<Request>(body);
+  const names = state.links.namesOf(canonicalUser(user));
+  if (request !== undefined && names.includes(canonicalUser(request.user))) return request;
+  throw problemError(decisionProblems.confirmation_unknown);
+}
+
+/** Includes the ref, so that one request's text cannot pass for another's. */
+function labelOf(ref: string): string {
+  return `${REQUEST_KIND} ${ref}`;
+}
+
+function parsed<Document>(body: string | undefined): Document | undefined {
+  return body === undefined ? undefined : (JSON.parse(body) as Document);
+}

@@ -1,0 +1,144 @@
+/** The decisions actor's calls and types for the hooks of coding agents. */
+import type { JsonObject } from '#audit/format/canonical-json.js';
+import type { Party } from '#audit/format/event.js';
+import type { LocalResult } from '#coding-agents/hooks/requests.js';
+import type { HookSettings } from '#policy/files/halos-file.js';
+import type { CanonicalRequest } from '#policy/request/request.js';
+import { read, write } from '#runtime/actors/contract.js';
+import type { ByAdmin } from '#storage/writes/idempotency.js';
+
+/** One conversation of a client on a device. */
+export interface HookSession {
+  readonly device: string;
+  readonly user: string;
+  readonly agent: string;
+  readonly session: string;
+}
+
+/** A tool call on a device. The strictest result of its requests applies. */
+export interface HookCall extends HookSession {
+  readonly tool: string;
+  readonly directory: string;
+  readonly repository?: string | undefined;
+  /** Whether the agent's `personal` entry covers the user. */
+  readonly isPersonal: boolean;
+  /** Whether the client can ask its user. */
+  readonly canConfirm: boolean;
+  readonly requests: readonly CanonicalRequest[];
+  /** If the device sent no facts: each request with the most harmful facts that it can have. */
+  readonly worstCases?: readonly CanonicalRequest[];
+  /** IDs of the mandates that may cover it. Supplied on a retry, after `MissingInputs` asked. */
+  readonly mandates?: readonly string[];
+}
+
+export interface HookOutcome {
+  /** The action that determined the result. */
+  readonly action: string;
+  readonly resource: Party;
+  /** The paying team. */
+  readonly team: string | undefined;
+  /** The client must ask its user before it runs an allowed call. */
+  readonly confirm: boolean;
+  /** The client cannot ask, so the user may confirm the denied call in the console. */
+  readonly isUnconfirmed?: true;
+  /** The ref of the denial at which the user confirmed the call. */
+  readonly confirmation?: string;
+  /** In observe mode: the result that would have applied. */
+  readonly observed: LocalResult | null;
+  readonly onOutage: HookSettings['onOutage'];
+}
+
+/** What the activity log keeps of a hook call, already masked. */
+export interface HookActivity {
+  /** Its programs and hosts. */
+  readonly names: readonly string[];
+  /** Only if the audit record has its hash instead. */
+  readonly command?: string;
+}
+
+export interface VerifyCommand {
+  readonly ref: string;
+  readonly command: string;
+}
+
+/** The calls whose commands are erased from the activity log. Null matches every call. */
+export interface Erasure {
+  readonly by: Party;
+  readonly decision: string | null;
+  readonly user: string | null;
+  readonly session: string | null;
+  readonly reason: string;
+}
+
+/** The session has had several successful tool calls within the last `withinMs`. */
+export interface ToolResults extends HookSession {
+  readonly withinMs: number;
+}
+
+export interface MissingHook extends HookSession {
+  readonly atMs: number;
+}
+
+export interface FindMandates {
+  readonly agent: Party;
+  readonly user: string;
+  readonly resource: Party;
+}
+
+/** A denied call, as its user sees it before confirming it. */
+export interface CallToConfirm {
+  readonly agent: string;
+  readonly device: string;
+  readonly tool: string;
+  readonly directory: string;
+  readonly repository: string | undefined;
+  readonly message: string | undefined;
+  readonly arguments: JsonObject;
+}
+
+export interface Confirmation extends CallToConfirm {
+  /** The call's HMAC. */
+  readonly call: string;
+  readonly status: 'pending' | 'confirmed' | 'used';
+  readonly expiresAtMs: number;
+}
+
+export interface OwnRef {
+  readonly ref: string;
+  readonly user: string;
+}
+
+export interface Confirm extends ByAdmin {
+  readonly ref: string;
+  /** As `confirmation` returned it, so that its document can be locked. */
+  readonly call: string;
+}
+
+export interface Cancel {
+  readonly ref: string;
+  readonly device: string;
+}
+
+export const hookCalls = {
+  /** Fails with `confirmation_unknown`, also for another user's call. */
+  confirmation: read<OwnRef, Confirmation>(),
+  /** Returns the audit record's ref, or null if the call was already confirmed. */
+  confirm: write<Confirm, string | null>(),
+  /** Who may approve a call of this user. */
+  approvers: read<string, readonly string[]>(),
+  /** Withdraws the device's own approval. Returns false if it had already ended. */
+  cancel: write<Cancel, boolean>(),
+  /** Null if the policy does not declare `shell:run`. */
+  hookSettings: read<void, HookSettings | null>(),
+  missingHooks: read<void, readonly MissingHook[]>(),
+  /** IDs of the active mandates for that agent, user and resource. */
+  findMandates: read<FindMandates, readonly string[]>(),
+  /** Whether the record's hash is that of the text. Null if it has no such hash. */
+  verifyCommand: read<VerifyCommand, boolean | null>(),
+  /** Audits an erasure before it is carried out. Returns the record's ref. */
+  noteErasure: write<Erasure, string>(),
+  /** Notes a hook call that needs no decision. */
+  noteHook: write<HookSession, true>(),
+  /** Flags the device and returns true if the session had no hook call within `withinMs`. */
+  checkHook: write<ToolResults, boolean>(),
+};

@@ -1,0 +1,89 @@
+/** Chooses between the two forms of a hook call's audit record, and verifies a command's hash. */
+import { canonicalJson } from '#audit/format/canonical-json.js';
+import { COMMAND_BYTES_MAX } from '#coding-agents/hooks/actions.js';
+import type { Store } from '#storage/store.js';
+import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
+import type { NormalizedDecide } from '../contract.js';
+import { fittingRecord, type RecordedData } from '../exact-request.js';
+import { decisionOf } from '../pending-approvals.js';
+import type { HookActivity, VerifyCommand } from './contract.js';
+import { RecordedHookCall } from './recorded-call.js';
+
+const COMMAND_LABEL = 'hook-command';
+/** Twice the longest command that `halod` sends, which leaves capacity for masks. */
+const TEXT_LENGTH_MAX = 2 * COMMAND_BYTES_MAX;
+/** The context fields that repeat a part of the command. */
+const TEXT_FIELDS = ['command', 'args', 'subcommands', 'branch', 'path', 'homePath', 'projectPath'];
+const OMITTED = '[omitted]';
+
+export interface HookRecord extends RecordedData {
+  readonly resourceId: string;
+  readonly activity: HookActivity;
+}
+
+export interface Recording {
+  readonly recorder: EvidenceRecorder;
+  /** The time of the audit record. */
+  readonly atMs: number;
+  /** Whether a command that was allowed without any condition is recorded by its programs. */
+  readonly omitsText: boolean;
+}
+
+/** `data` is what `recordedData` selected. */
+export function hookRecord(
+  input: NormalizedDecide,
+  data: RecordedData,
+  { recorder, atMs, omitsText }: Recording,
+): HookRecord {
+  const call = new RecordedHookCall(input, recorder);
+  const names = call.names('Program', 'Host');
+  const { confirm = false, observed = null, confirmation } = input.hookOutcome ?? {};
+  const isPlain = !confirm && !confirmation && (observed === null || observed === 'allow');
+  if (omitsText && isPlain && call.command !== undefined) {
+    // PostgreSQL can store neither of these.
+    const command = call.command
+      .slice(0, TEXT_LENGTH_MAX)
+      .toWellFormed()
+      .replaceAll('\0', '\ufffd');
+    const hmac = recorder.hmac(COMMAND_LABEL, hashedText(atMs, command));
+    const fields = Object.entries(data.context).filter(([name]) => !TEXT_FIELDS.includes(name));
+    return {
+      context: Object.fromEntries(fields),
+      arguments: { programs: call.names('Program'), hmac },
+      resourceId: data.context['path'] === undefined ? call.resourceId : OMITTED,
+      activity: { names, command },
+    };
+  }
+  const shown = fittingRecord(input, call.masked(data), recorder);
+  return { ...shown, resourceId: call.resourceId, activity: { names } };
+}
+
+/** Whether the record differs from what the device sent. */
+export function hidesPart(
+  input: NormalizedDecide,
+  { context, arguments: all, resourceId }: HookRecord,
+  recorder: EvidenceRecorder,
+): boolean {
+  const { arguments: _declared, ...sent } = input.request.context ?? {};
+  const { arguments: _recorded, ...shown } = context;
+  const exact = { context: sent, all: input.arguments ?? null, id: input.request.resource.id };
+  const masked = recorder.maskData({ context: shown, all, id: resourceId });
+  return canonicalJson(masked) !== canonicalJson(exact);
+}
+
+/** Null if the ref is not that of a decision with a command's hash. */
+export async function verifyCommand(
+  store: Store,
+  recorder: EvidenceRecorder,
+  { ref, command }: VerifyCommand,
+): Promise<boolean | null> {
+  const decision = await decisionOf(store, ref);
+  const { programs, hmac } = decision?.arguments ?? {};
+  if (decision === undefined || programs === undefined || typeof hmac !== 'string') return null;
+  return recorder.isHmac(COMMAND_LABEL, hashedText(Date.parse(decision.at), command), hmac);
+}
+
+/** Includes the time, so that running a guessed command does not reproduce a record's hash. */
+function hashedText(atMs: number, command: string): string {
+  return `${new Date(atMs).toISOString()}\n${command}`;
+}

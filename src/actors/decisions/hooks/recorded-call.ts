@@ -1,0 +1,120 @@
+/** What the audit log and the activity log keep of a hook call. Policies never see this form. */
+import type { JsonObject } from '#audit/format/canonical-json.js';
+import {
+  MaskedCommand,
+  type MaskedText,
+  maskedText,
+  type TextMasking,
+} from '#audit/masking/commands/masked-command.js';
+import { premasked } from '#audit/masking/walk.js';
+import type { NormalizedDecide } from '../contract.js';
+import type { RecordedData } from '../exact-request.js';
+import { ArgumentMasking } from '../masked-arguments.js';
+
+/** As in a request's entity ID. */
+const ID_LENGTH_MAX = 256;
+const SHORT_OPTIONS = /(?<=^| )-[A-Za-z]+/g;
+
+export class RecordedHookCall {
+  /** The masked source, if the call runs a shell. */
+  readonly command: string | undefined;
+  private readonly shell: MaskedCommand;
+
+  constructor(
+    private readonly input: NormalizedDecide,
+    private readonly masking: TextMasking,
+  ) {
+    const source = input.request.action === 'tool:call' ? undefined : input.arguments?.['command'];
+    this.shell = new MaskedCommand(typeof source === 'string' ? source : '', masking);
+    this.command = typeof source === 'string' ? this.shell.source.masked : undefined;
+  }
+
+  /** The masked IDs of the call's resources of these types, without duplicates. */
+  names(...types: readonly string[]): string[] {
+    const resources = this.input.hook?.requests.map(({ resource }) => resource) ?? [];
+    const ids = resources.flatMap(({ type, id }) => (types.includes(type) ? id : []));
+    return [...new Set(ids)].map((id) => this.name(id));
+  }
+
+  get resourceId(): string {
+    const { resource, context } = this.input.request;
+    const path = context?.['path'];
+    if (resource.type !== 'File' || typeof path !== 'string') {
+      return premasked(resource.id, this.name(resource.id));
+    }
+    // The ID of a long path is shortened, which can cut a secret in two.
+    const { masked } = this.path(path);
+    return premasked(resource.id, masked === path ? resource.id : masked.slice(0, ID_LENGTH_MAX));
+  }
+
+  /** `data` with every field masked that repeats a part of the call. */
+  masked({ context, arguments: all }: RecordedData): RecordedData {
+    const { command, args, path, arguments: declared } = context;
+    const simple = typeof command === 'string' ? this.shell.simpleCommand(command) : undefined;
+    const values = new ArgumentMasking(this.masking, this.shell);
+    const fields = {
+      ...(simple && { command: fieldOf(simple) }),
+      ...(simple && Array.isArray(args) && { args: maskedArguments(args as string[], simple) }),
+      ...(simple && this.commandFacts(context, simple)),
+      ...(typeof path === 'string' && this.paths(context, this.path(path))),
+      ...(declared !== undefined && { arguments: values.value(declared) }),
+    };
+    return {
+      context: { ...context, ...fields },
+      arguments: values.value(all) as JsonObject | null,
+    };
+  }
+
+  /** The hook can mistake a secret for a program, as in `npx --token …`. */
+  private name(id: string): string {
+    return this.shell.source.part(id) ?? maskedText(id, this.masking).masked;
+  }
+
+  private commandFacts({ subcommands, branch }: JsonObject, command: MaskedText): JsonObject {
+    const masked = (text: string): string => {
+      const words = text.split(' ').map((word) => command.part(word) ?? this.name(word));
+      return premasked(text, words.join(' '));
+    };
+    return {
+      ...(Array.isArray(subcommands) && { subcommands: (subcommands as string[]).map(masked) }),
+      ...(typeof branch === 'string' && branch !== '' && { branch: masked(branch) }),
+    };
+  }
+
+  /** The relative forms of a path end like it, and are masked as that end is. */
+  private paths({ homePath, projectPath }: JsonObject, path: MaskedText): JsonObject {
+    const masked = (text: string, start: string): string => {
+      const rest = text.slice(start.length);
+      const shown = path.ending(rest) ?? this.shell.path(rest, '').masked;
+      return premasked(text, start + shown);
+    };
+    return {
+      path: fieldOf(path),
+      ...(typeof homePath === 'string' && homePath !== '' && { homePath: masked(homePath, '~') }),
+      ...(typeof projectPath === 'string' && { projectPath: masked(projectPath, '') }),
+    };
+  }
+
+  private path(path: string): MaskedText {
+    return this.shell.path(path, String(this.input.request.context?.['directory']));
+  }
+}
+
+function fieldOf({ original, masked }: MaskedText): string {
+  return premasked(original, masked);
+}
+
+/** `args` also has each letter of `-pSecret` as an option. Those of a secret are dropped. */
+function maskedArguments(args: readonly string[], command: MaskedText): string[] {
+  const lettersIn = (text: string) => new Set(text.match(SHORT_OPTIONS)?.join(''));
+  const before = lettersIn(command.original);
+  const after = lettersIn(command.masked);
+  const shown = new Map<string, string>();
+  for (const arg of args) {
+    const letter = /^-([A-Za-z])$/.exec(arg)?.[1] ?? '';
+    if (before.has(letter) && !after.has(letter)) continue;
+    const masked = after.has(letter) ? arg : command.part(arg);
+    shown.set(masked ?? arg, masked === undefined ? arg : premasked(arg, masked));
+  }
+  return [...shown.values()];
+}

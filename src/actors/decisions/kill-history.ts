@@ -1,0 +1,112 @@
+/** Tracks who is killed or deprovisioned and when they last were, even if they no longer are. */
+
+import type { Party } from '#audit/format/event.js';
+import { AliasIndex, aliasKey, hasAliases, toolSplits } from '#policy/names/aliases.js';
+import type { PolicyRequest } from '#policy/request/request.js';
+import { namesOf } from '#policy/request/resource-aliases.js';
+import { resourceGroups, serverTypeOf } from '#policy/request/resource-groups.js';
+import type { DirectoryState } from '../directory/state.js';
+import { isDeprovisioned } from '../directory/user-block.js';
+import type { KillEntry, KillTarget } from '../kill-list/contract.js';
+import { type KillListState, targetKey } from '../kill-list/state.js';
+
+function targetsOf({ type, id }: Party): readonly KillTarget[] {
+  // Kill kinds contain no underscores.
+  const kind = type
+    .slice(type.lastIndexOf(':') + 1)
+    .toLowerCase()
+    .replaceAll('_', '-');
+  // The kill list trims IDs, so extra whitespace must not bypass a kill.
+  return [...new Set([id, id.trim()])].map((one) => ({ kind, id: one }));
+}
+
+type Requested = Pick<PolicyRequest, 'resource' | 'aliases'>;
+
+/** A kill of an MCP server stops its tools, and a kill of a domain its hosts. */
+export function resourceParties(request: Requested): Party[] {
+  const { resource } = request;
+  const serverType = serverTypeOf(resource.type);
+  const groups =
+    serverType === undefined
+      ? resourceGroups(resource)
+      : toolSplits(resource.id).map(({ server }) => ({ type: serverType, id: server }));
+  return [...namesOf(request).map((id) => ({ type: resource.type, id })), ...groups];
+}
+
+/** The targets whose kill denies a request for that resource. */
+export function killTargetsOf(request: Requested): KillTarget[] {
+  return resourceParties(request).flatMap(targetsOf);
+}
+
+const indexes = new WeakMap<KillListState, { version: number; index: AliasIndex<KillEntry> }>();
+
+/** The kills of the target under any of its names. */
+function killsOf(kills: KillListState, { kind, id }: KillTarget): readonly KillEntry[] {
+  const exact = kills.find(kind, id);
+  const found = exact === undefined ? [] : [exact];
+  if (!hasAliases(kind)) return found;
+  let cached = indexes.get(kills);
+  if (cached?.version !== kills.version) {
+    cached = { version: kills.version, index: new AliasIndex(kills.entries.values()) };
+    indexes.set(kills, cached);
+  }
+  return [...found, ...cached.index.find(kind, id)];
+}
+
+/** The first killed party, as `kind/id`. */
+export function killedParty(
+  kills: KillListState,
+  parties: readonly Party[],
+  storeTimeMs: number,
+): string | undefined {
+  const killed = parties
+    .flatMap(targetsOf)
+    .flatMap((target) => killsOf(kills, target))
+    .find(({ kind, id }) => kills.isKilled(kind, id, storeTimeMs));
+  return killed === undefined ? undefined : targetKey(killed);
+}
+
+/** The first deprovisioned user among the parties, as `user/id`. */
+export function deprovisionedParty(
+  directory: DirectoryState,
+  parties: readonly Party[],
+): string | undefined {
+  if (directory.isOpen) return undefined;
+  const targets = parties.flatMap(targetsOf);
+  const found = targets.find(
+    ({ kind, id }) => kind === 'user' && isDeprovisioned(directory.get(id)),
+  );
+  return found === undefined ? undefined : targetKey(found);
+}
+
+const ENTRIES_MAX = 10_000;
+
+/** A kill or deprovisioning invalidates earlier approvals, even after it is undone. */
+export class KillHistory {
+  private readonly atMs = new Map<string, number>();
+  /** The newest evicted time. It applies to every unknown target, so eviction fails closed. */
+  private evictedUpToMs = 0;
+
+  get isEmpty(): boolean {
+    return this.atMs.size === 0;
+  }
+
+  note(target: KillTarget, atMs: number): void {
+    const name = aliasKey(target);
+    // Kills and deprovisionings come from two streams, so they may arrive out of order.
+    const newestMs = Math.max(atMs, this.atMs.get(name) ?? 0);
+    this.atMs.delete(name);
+    this.atMs.set(name, newestMs);
+    if (this.atMs.size <= ENTRIES_MAX) return;
+    const [[oldest, oldestAtMs] = ['', 0]] = this.atMs;
+    this.atMs.delete(oldest);
+    this.evictedUpToMs = Math.max(this.evictedUpToMs, oldestAtMs);
+  }
+
+  /** Whether any party was, or may have been, killed or deprovisioned at `sinceMs` or later. */
+  hasAnySince(sinceMs: number, parties: readonly Party[]): boolean {
+    return parties
+      .flatMap(targetsOf)
+      .some((target) => (this.atMs.get(aliasKey(target)) ?? this.evictedUpToMs) >= sinceMs);
+  }
+}

@@ -1,0 +1,65 @@
+import type { Party } from '#audit/format/event.js';
+import type { KeyPage } from '#http/routes/paging.js';
+import type { View } from '#http/schema/view.js';
+import { read, write } from '#runtime/actors/contract.js';
+import type { ByAdmin } from '#storage/writes/idempotency.js';
+import type { mandate, mandateSigner, registeredMandate } from './schemas.js';
+
+export type MandateView = View<typeof mandate>;
+
+/** What a verified signature covers, with canonical names. */
+export interface MandateTerms {
+  readonly id: string;
+  readonly signer: string;
+  /** The public key that verified it. */
+  readonly key: string;
+  readonly agent: Party;
+  readonly user?: string;
+  readonly actions: readonly string[];
+  readonly resources: readonly Party[];
+  readonly uses: number;
+  readonly budget?: { readonly field: string; readonly limit: number };
+  readonly issuedAtMs: number;
+  readonly expiresAtMs: number;
+  /** SHA-256 of the canonical claims, in hexadecimal. */
+  readonly digest: string;
+}
+
+export interface MandateCaller extends ByAdmin {
+  /** Set for a caller who is not an approver, and may act only on this user's mandates. */
+  readonly onlySigner?: string;
+}
+
+/** The terms come from `verifyMandate`. */
+export interface RegisterMandate extends MandateCaller {
+  readonly terms: MandateTerms;
+}
+
+/** Revocation is permanent. */
+export interface RevokeMandate extends MandateCaller {
+  readonly id: string;
+  readonly reason: string;
+}
+
+export interface ListMandates extends KeyPage {
+  readonly status?: 'active' | 'inactive' | undefined;
+}
+
+/** In the order of the IDs. It may be short and still have a next page. */
+export interface MandatePage {
+  readonly items: readonly MandateView[];
+  readonly last?: string;
+}
+
+export const mandateCalls = {
+  mandate: read<string, MandateView>(),
+  mandates: read<ListMandates, MandatePage>(),
+  /** Maps a public key to its user and the audience, which a client needs to sign a mandate. */
+  mandateSigner: read<string, View<typeof mandateSigner>>(),
+  /** Verifies a JWS outside of any commit. */
+  verifyMandate: read<string, MandateTerms>(),
+  /** Registering the same terms again changes nothing. */
+  registerMandate: write<RegisterMandate, View<typeof registeredMandate>>(),
+  /** Revoking again changes nothing. */
+  revokeMandate: write<RevokeMandate, MandateView>({ operator: true, usesReserve: true }),
+};

@@ -1,0 +1,61 @@
+/** Masks the commands in a tool's arguments, whether a hook or a gateway reports the call. */
+import type { Json, JsonObject } from '#audit/format/canonical-json.js';
+import {
+  MaskedCommand,
+  maskedText,
+  maskedWords,
+  type TextMasking,
+} from '#audit/masking/commands/masked-command.js';
+import { premasked } from '#audit/masking/walk.js';
+import { isRecord } from '#runtime/json.js';
+
+/** The names under which tools take a command as a list of words. */
+const WORD_LISTS = new Set(['args', 'arguments', 'argv', 'cmd', 'command']);
+
+export class ArgumentMasking {
+  /** A record can have the same command twice: in its arguments and in its context. */
+  private last: MaskedCommand | undefined;
+
+  /** `known` is a command of the call that is already masked. */
+  constructor(
+    private readonly masking: TextMasking,
+    known?: MaskedCommand,
+  ) {
+    this.last = known;
+  }
+
+  value(value: Json): Json {
+    if (Array.isArray(value)) return value.map((item: Json) => this.value(item));
+    if (isRecord(value)) {
+      const object = value as JsonObject;
+      return Object.fromEntries(
+        Object.keys(object).map((name) => [name, this.member(object, name)]),
+      );
+    }
+    if (typeof value !== 'string') return value;
+    const { masked } = maskedText(value, this.masking);
+    return masked === value ? value : premasked(value, masked);
+  }
+
+  private member(object: JsonObject, name: string): Json {
+    const value = object[name] as Json;
+    if (name === 'command' && typeof value === 'string') return this.command(value);
+    const isWords = Array.isArray(value) && value.every((item) => typeof item === 'string');
+    if (!isWords || !WORD_LISTS.has(name)) return this.value(value);
+    const program = object['command'] ?? object['cmd'] ?? object['program'];
+    return this.words(typeof program === 'string' ? [program] : [], value);
+  }
+
+  private command(text: string): string {
+    if (this.last?.source.original !== text) this.last = new MaskedCommand(text, this.masking);
+    return premasked(text, this.last.source.masked);
+  }
+
+  private words(before: readonly string[], words: readonly string[]): string[] {
+    const masked = maskedWords([...before, ...words], this.masking).slice(before.length);
+    return words.map((word, at) => {
+      const shown = masked[at] ?? word;
+      return shown === word ? word : premasked(word, shown);
+    });
+  }
+}

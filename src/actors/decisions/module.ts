@@ -1,0 +1,47 @@
+import { defineModule } from '#storage/writes/module.js';
+import { decisionAuditEvents } from './audit-events.js';
+import { decisions } from './contract.js';
+import { auditLogFile } from './hooks/settings.js';
+import { mandateAuditEvents } from './mandates/audit-events.js';
+import { mandatesFile } from './mandates/settings.js';
+
+export const decisionsModule = defineModule({
+  contract: decisions,
+  settings: [mandatesFile, auditLogFile],
+  stored: {
+    documents: [
+      'approval',
+      'call-approval',
+      'call-index',
+      'call-round',
+      'confirmation',
+      'confirmed-call',
+      'exact-request',
+      'hook-session',
+      'mandate',
+      'missing-hook',
+      'policy',
+      'policy-index',
+      'seen-names',
+    ],
+  },
+  auditEvents: { ...decisionAuditEvents, ...mandateAuditEvents },
+  writes: {
+    decide: ['decision.made'],
+    approve: ['decision.approved'],
+    deny: ['decision.denied'],
+    withdraw: ['decision.withdrawn'],
+    cancel: ['decision.withdrawn'],
+    confirm: ['decision.confirmed'],
+    listDenied: 'It only evaluates; the call itself is recorded.',
+    reveal: ['decision.revealed'],
+    noteNames: 'The decisions that had these names are recorded.',
+    noteHook: 'The gateway records the decision of such a call.',
+    noteErasure: ['commands.erased'],
+    checkHook: ['hook.missing'],
+    continueCall: 'It allows nothing; the decision of the follow-up is recorded.',
+    registerMandate: ['mandate.registered'],
+    revokeMandate: ['mandate.revoked'],
+    notePolicy: ['policy.accepted', 'policy.refused'],
+  },
+});

@@ -1,0 +1,84 @@
+/**
+ * Accepted policies, stored by digest so that past decisions can be explained. Over the limit, the
+ * least recently accepted ones are evicted first.
+ */
+
+import { unpackPolicy } from '#policy/files/policy-archive.js';
+import type { PolicyOutcome } from '#policy/policy.js';
+import type { PolicyFile } from '#policy/validation/issue.js';
+import type { DocumentKey, Store } from '#storage/store.js';
+import { SERVER } from '#storage/writes/audit-event-kinds.js';
+import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+
+const POLICY_KIND = 'policy';
+/** Lists the stored policies. Adding one locks this document. */
+export const POLICY_INDEX: DocumentKey = { kind: 'policy-index', id: 'all' };
+/** Holds years of daily changes to a typical policy. The file backend keeps it all in memory. */
+const CHARACTERS_MAX = 32 * 1024 * 1024;
+const POLICIES_MAX = 2_000;
+/** These keep the audit record of a rejected policy within its size limit. */
+const ISSUES_RECORDED_MAX = 20;
+const MESSAGE_RECORDED_MAX = 1_000;
+
+export interface ArchivedPolicy {
+  readonly digest: string;
+  readonly characters: number;
+  /** When a replica last accepted it. */
+  readonly atMs: number;
+}
+
+/** The index with `newest` first, and the entries that no longer fit. */
+export function indexWith(
+  index: readonly ArchivedPolicy[],
+  newest: ArchivedPolicy,
+): { readonly index: readonly ArchivedPolicy[]; readonly forgotten: readonly ArchivedPolicy[] } {
+  const others = index.filter(({ digest }) => digest !== newest.digest);
+  let characters = newest.characters;
+  const isKept = ({ characters: own }: ArchivedPolicy, place: number): boolean => {
+    characters += own;
+    return characters <= CHARACTERS_MAX && place < POLICIES_MAX - 1;
+  };
+  const kept = new Set(others.filter(isKept));
+  return { index: [newest, ...kept], forgotten: others.filter((one) => !kept.has(one)) };
+}
+
+/** Audits a new version of the policy directory. `inForce` is the digest of the active one. */
+export function recordPolicy(
+  unit: OpenUnitOfWork,
+  { digest, policy, issues: all }: PolicyOutcome,
+  replica: string,
+  inForce: string | null,
+): void {
+  if (policy !== undefined) {
+    const data = { digest, replica, policies: policy.policies };
+    unit.evidence.record({ kind: 'policy.accepted', by: SERVER, data });
+    archivePolicy(unit, digest, policy.packed);
+    return;
+  }
+  const issues = all
+    .slice(0, ISSUES_RECORDED_MAX)
+    .map((issue) => ({ ...issue, message: issue.message.slice(0, MESSAGE_RECORDED_MAX) }));
+  const data = { digest, replica, inForce, issues };
+  unit.evidence.record({ kind: 'policy.refused', by: SERVER, data });
+}
+
+/** For a policy that is already stored, updates only its index entry. */
+export function archivePolicy(unit: OpenUnitOfWork, digest: string, packed: string): void {
+  const body = unit.document(POLICY_INDEX);
+  const before = body === undefined ? [] : (JSON.parse(body) as readonly ArchivedPolicy[]);
+  const newest = { digest, characters: packed.length, atMs: unit.nowMs };
+  const { index, forgotten } = indexWith(before, newest);
+  unit.putDocument(POLICY_INDEX, JSON.stringify(index), null);
+  const isKnown = before.some((one) => one.digest === digest);
+  if (!isKnown) unit.putDocument({ kind: POLICY_KIND, id: digest }, packed, null);
+  for (const { digest: id } of forgotten) unit.deleteDocument({ kind: POLICY_KIND, id });
+}
+
+/** Null if the policy was never accepted or has been evicted. */
+export async function archivedPolicy(
+  store: Store,
+  digest: string,
+): Promise<readonly PolicyFile[] | null> {
+  const [document] = await store.documents([{ kind: POLICY_KIND, id: digest }]);
+  return document === undefined ? null : unpackPolicy(document.body);
+}

@@ -1,0 +1,161 @@
+import { httpProblems } from '#http/problems/problems.js';
+import type { Policy } from '#policy/policy.js';
+import { problemError } from '#runtime/problem.js';
+import { eventTime } from '#storage/writes/audit-event-kinds.js';
+import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
+import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+import { type ApprovalsDraft, uidOf } from './approvals.js';
+import type { CallRounds } from './call-rounds.js';
+import type { Decided, NormalizedDecide } from './contract.js';
+import type { Evaluation } from './evaluation.js';
+import { isMasked, maskedRecord, type RecordedData, recordedData } from './exact-request.js';
+import type { ConfirmationsDraft } from './hooks/confirmations.js';
+import { recordedHook } from './hooks/evaluation.js';
+import { messageFor } from './hooks/readings.js';
+import { type HookRecord, hidesPart, hookRecord } from './hooks/record.js';
+import { auditLogFile } from './hooks/settings.js';
+import type { MandatesDraft } from './mandates/draft.js';
+import { agentOf, ownersOfChain, usersOfAgent } from './owners.js';
+import { principalPosture } from './posture.js';
+import type { Outcome } from './resolution.js';
+import { type PolicyHolder, requestersOf } from './state.js';
+
+/**
+ * Above this fill ratio of the file backend, a request with oversized arguments cannot open an
+ * approval.
+ */
+const LARGE_FILL_MAX = 0.5;
+
+export interface DecidingProcess {
+  readonly holder: PolicyHolder;
+  readonly recorder: EvidenceRecorder;
+  /** Whether audit events are chained after their commit instead of in it. */
+  readonly isDeferred: boolean;
+  readonly replica: string;
+}
+
+interface Drafts {
+  readonly approvals: ApprovalsDraft;
+  readonly confirmations: ConfirmationsDraft;
+  readonly mandates: MandatesDraft;
+  readonly rounds: CallRounds;
+}
+
+export class Recording {
+  constructor(
+    private readonly unit: OpenUnitOfWork,
+    private readonly process: DecidingProcess,
+    private readonly evaluation: Evaluation | undefined,
+    private readonly drafts: Drafts,
+  ) {}
+
+  record(input: NormalizedDecide, outcome: Outcome): Decided {
+    const { request, caller } = input;
+    const policy = this.process.holder.active;
+    const { decision, reasons, redeems, use, follows } = outcome;
+    const opens = decision === 'needs_approval' && outcome.approval === undefined;
+    const expiresAtMs = opens && policy ? this.unit.nowMs + policy.approvalTtlMs : undefined;
+    // Record a hook's command, path or URL, but not other tools' arguments, which can contain file
+    // contents.
+    const isShown = opens || use !== undefined || (!!input.hook && request.action !== 'tool:call');
+    const data = recordedData(input, isShown, this.process.recorder);
+    if (opens && data.arguments !== (input.arguments ?? null) && this.unit.fill > LARGE_FILL_MAX) {
+      throw problemError(
+        httpProblems.overloaded,
+        'Too many large requests are waiting for approval.',
+      );
+    }
+    const hook = this.hookRecord(input, outcome, data);
+    const shown = hook ?? maskedRecord(input, data, this.process.recorder);
+    const ref = this.unit.evidence.record({
+      kind: 'decision.made',
+      by: { type: caller.type, id: caller.id },
+      data: {
+        principal: uidOf(request.principal),
+        caller: this.evaluation?.callerOf(input) ?? null,
+        action: request.action,
+        resource: {
+          type: request.resource.type,
+          id: hook?.resourceId ?? request.resource.id,
+          attrs: request.resource.attrs ?? {},
+        },
+        context: shown.context,
+        decision,
+        reasons: [...reasons],
+        policy: policy?.digest ?? null,
+        approval: outcome.approval ?? (decision === 'deny' ? input.approval : undefined) ?? null,
+        expiresAt: eventTime(expiresAtMs),
+        arguments: shown.arguments,
+        mandate: use ? { id: use.mandate.id, signer: use.mandate.signer } : null,
+        posture: (policy && principalPosture(policy, input)) ?? null,
+        hook: recordedHook(input, decision),
+      },
+    });
+    if (opens && policy) {
+      const { recorder } = this.process;
+      const isHidden = hook
+        ? hidesPart(input, hook, recorder)
+        : isMasked(input, data, shown, recorder);
+      this.openApproval(ref, input, policy, isHidden);
+    }
+    if (redeems !== undefined) this.drafts.approvals.redeem(input, redeems, ref);
+    if (use !== undefined && follows === undefined) this.drafts.mandates.consume(use);
+    if (policy && input.round !== undefined && (redeems || use || follows)) {
+      this.allowRound(ref, input, outcome, policy);
+    }
+    const approval = input.arguments && (opens ? ref : outcome.approval);
+    const isExplained = decision !== 'allow' || input.hookOutcome?.confirm;
+    const message = isExplained ? messageFor(policy, reasons) : undefined;
+    const isConfirmable = this.drafts.confirmations.note(input, { ref, decision, message });
+    return {
+      decision,
+      reasons,
+      ref,
+      pending: this.process.isDeferred,
+      ...(approval && { approval }),
+      ...(use && { mandate: use.mandate.id }),
+      ...(message && { message }),
+      ...(input.hookOutcome && { hook: input.hookOutcome }),
+      ...(isConfirmable && { isConfirmable }),
+      ...(hook && { activity: hook.activity }),
+      ...(follows && { isFollowUp: true }),
+    };
+  }
+
+  private hookRecord(
+    input: NormalizedDecide,
+    { decision, approval, use }: Outcome,
+    data: RecordedData,
+  ): HookRecord | undefined {
+    if (input.hook === undefined) return undefined;
+    const { holder, recorder } = this.process;
+    const isAllowed = decision === 'allow' && approval === undefined && use === undefined;
+    const omitsText =
+      isAllowed && holder.active?.settings(auditLogFile).allowedCommands === 'programs';
+    return hookRecord(input, data, { recorder, atMs: this.unit.nowMs, omitsText });
+  }
+
+  private allowRound(ref: string, input: NormalizedDecide, outcome: Outcome, policy: Policy): void {
+    const first = {
+      call: this.drafts.approvals.hmacOf(input),
+      approval: outcome.approval,
+      mandate: outcome.use?.mandate.id,
+      startedAtMs: this.unit.nowMs,
+      expiresAtMs: this.unit.nowMs + policy.approvalTtlMs,
+      count: 0,
+    };
+    this.drafts.rounds.allow(ref, outcome.follows?.round ?? first, outcome.follows?.key);
+  }
+
+  private openApproval(
+    ref: string,
+    input: NormalizedDecide,
+    policy: Policy,
+    isHidden: boolean,
+  ): void {
+    const { users, devices } = ownersOfChain(policy, input);
+    const askers = requestersOf(input.caller, [...users, ...usersOfAgent(agentOf(input))]);
+    const facts = { askers, devices, isMasked: isHidden };
+    this.drafts.approvals.open(ref, input, facts, policy.approvalTtlMs);
+  }
+}

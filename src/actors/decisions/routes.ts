@@ -1,0 +1,303 @@
+import { array, optional } from 'superstruct';
+import type { JsonObject } from '#audit/format/canonical-json.js';
+import { EVENT_BYTES_MAX, REF_PATTERN } from '#audit/format/format.js';
+import { HttpProblem } from '#http/problems/problem-details.js';
+import { httpProblems } from '#http/problems/problems.js';
+import { type CursorFormat, paging } from '#http/routes/paging.js';
+import {
+  asAdmin,
+  defineRoute,
+  principalOf,
+  type Route,
+  temporaryRoles,
+} from '#http/routes/route.js';
+import { fields, jsonObject, name, opaque, timeText, yesOrNo } from '#http/schema/schema.js';
+import { fieldProblem } from '#http/schema/validation.js';
+import { ARGUMENTS_BYTES_MAX, checkedArguments } from '#policy/request/arguments.js';
+import { canonicalRequest } from '#policy/request/request.js';
+import { isAdministrator } from '#storage/writes/audit-event-kinds.js';
+import { DEVICE_REJECTIONS } from '../devices/problems.js';
+import { requesterOf } from '../devices/requester.js';
+import { settle } from './approval-flow.js';
+import { type ApprovalView, decisions, type Settled, type WaitingApproval } from './contract.js';
+import { credentialOf, resourceIdOf } from './credential.js';
+import { decide } from './decision-flow.js';
+import { mandateId } from './mandates/schemas.js';
+import { decisionProblems } from './problems.js';
+import {
+  approvalStatus,
+  DECISIONS,
+  exactRequest,
+  madeDecision,
+  pendingApproval,
+  round,
+} from './schemas.js';
+
+/** Small, because each item needs a read of its audit record. */
+const PAGE_SIZES = { standard: 50, most: 100 };
+const BY_REF: CursorFormat<string> = {
+  // `ev_` and a UUID.
+  lengthMax: 39,
+  write: (ref) => ref,
+  read: (text) => (REF_PATTERN.test(text) ? text : undefined),
+};
+/** Fits a tool call's arguments plus as much other data as an audit event can hold. */
+const DECISION_BYTES_MAX = ARGUMENTS_BYTES_MAX + EVENT_BYTES_MAX;
+
+const byRef = fields({ ref: name('The decision’s ref.') });
+
+const requestShape = fields({
+  principal: fields({ type: name('The entity type.'), id: name('The entity ID.') }),
+  action: name('The action ID.'),
+  resource: fields({
+    type: name('The entity type.'),
+    id: name('The entity ID.'),
+    attrs: optional(
+      jsonObject('Caller-supplied attributes. Attributes in `halos.yaml` take precedence.'),
+    ),
+  }),
+  context: optional(jsonObject('Context that policies can read. The server sets `caller`.')),
+  credential: optional(opaque(16_384, 'The principal’s agent token. It is never recorded.')),
+  audience: optional(name('The audience that `credential` must have.')),
+  approval: optional(name('The ref of an approved decision to redeem.')),
+  mandate: optional(mandateId),
+  arguments: optional(
+    jsonObject(
+      `All arguments of a tool call, up to ${ARGUMENTS_BYTES_MAX} bytes. Policies see ` +
+        'those that the schema declares in `context.arguments`. An approval is bound to all ' +
+        'of them, and the identical call redeems it without `approval`.',
+    ),
+  ),
+  round: optional(round),
+});
+
+const makeDecision = defineRoute({
+  operationId: 'makeDecision',
+  summary: 'Authorize an action; the decision is written to the audit log before it is returned',
+  method: 'POST',
+  path: '/api/v1/decisions',
+  callers: ['gateway', 'device', 'admin'],
+  verifiesGatewayToken: true,
+  body: {
+    struct: requestShape,
+    example: {
+      principal: { type: 'Agent', id: 'support-bot' },
+      action: 'tool:call',
+      resource: { type: 'Tool', id: 'send-mail', attrs: { labels: ['outside'] } },
+      context: { environment: 'production' },
+    },
+    bytesMax: DECISION_BYTES_MAX,
+  },
+  answers: [
+    {
+      status: 200,
+      description: 'The decision, its reasons, and the ref of its audit record.',
+      body: madeDecision,
+    },
+  ],
+  problems: [
+    decisionProblems.principal_not_own,
+    ...DEVICE_REJECTIONS,
+    httpProblems.evidence_too_large,
+    httpProblems.evidence_invalid,
+  ],
+  handle: async (call, services) => {
+    const { ask } = services;
+    const { principal, action, resource, context, approval, credential, audience } = call.body;
+    const { mandate, arguments: all } = call.body;
+    if (approval !== undefined && mandate !== undefined) {
+      throw fieldProblem('body', '/mandate', 'must be omitted when approval is sent');
+    }
+    const hasAgent = credential !== undefined || audience !== undefined;
+    const caller = await requesterOf(call.caller, ask);
+    const gatewayToken = call.caller.kind === 'gateway' ? call.caller.tokenDigest : undefined;
+    const idempotency = call.idempotency(principalOf(caller));
+    const decided = await decide(ask, {
+      request: canonicalRequest({
+        principal,
+        action,
+        resource: {
+          ...resource,
+          id: resourceIdOf(call.body),
+          attrs: (resource.attrs ?? {}) as JsonObject,
+        },
+        context: (context ?? {}) as JsonObject,
+      }),
+      caller,
+      ...(hasAgent ? { credential: await credentialOf(call.body, services) } : {}),
+      ...(gatewayToken === undefined ? {} : { gatewayToken }),
+      ...(approval === undefined ? {} : { approval }),
+      ...(mandate === undefined ? {} : { mandate }),
+      ...(call.body.round === undefined ? {} : { round: call.body.round }),
+      ...(all === undefined ? {} : { arguments: checkedArguments(all as JsonObject) }),
+      ...(idempotency === undefined ? {} : { idempotency }),
+    });
+    const { decision, reasons, ref, pending } = decided;
+    const used = { approval: decided.approval, mandate: decided.mandate, message: decided.message };
+    return { status: 200, body: { decision, reasons, ref, pending, ...used }, ref };
+  },
+});
+
+const getDecision = defineRoute({
+  operationId: 'getDecision',
+  summary: 'Get a decision that the caller requested, with its approval status',
+  method: 'GET',
+  path: '/api/v1/decisions/{ref}',
+  callers: ['gateway', 'device', 'admin'],
+  pathParameters: byRef,
+  answers: [
+    {
+      status: 200,
+      description: 'The decision as it was made.',
+      body: fields({ decision: DECISIONS, approval: optional(approvalStatus) }),
+    },
+  ],
+  problems: [decisionProblems.decision_unknown, ...DEVICE_REJECTIONS],
+  handle: async (call, { ask }) => {
+    const { type, id } = await requesterOf(call.caller, ask);
+    const { ref } = call.path;
+    const own = isAdministrator({ type, id }) ? {} : { caller: { type, id } };
+    const found = await ask(decisions).get({ ref, ...own });
+    if (found === null) throw new HttpProblem(decisionProblems.decision_unknown);
+    const { decision, approval } = found;
+    if (approval === undefined) return { status: 200, body: { decision } };
+    return { status: 200, body: { decision, approval: approvalBody(approval) } };
+  },
+});
+
+const SETTLING = {
+  approve: 'Approve a decision that needs approval',
+  deny: 'Deny a decision that needs approval',
+  withdraw: 'Withdraw an unredeemed approval or a pending approval request',
+} as const;
+
+function settleRoute(word: keyof typeof SETTLING): Route {
+  return defineRoute({
+    operationId: `${word}Decision`,
+    summary: SETTLING[word],
+    method: 'POST',
+    path: `/api/v1/decisions/{ref}/${word}`,
+    callers: ['approver'],
+    pathParameters: byRef,
+    body: {
+      struct: fields({ reason: name('The reason, recorded in the audit log.') }),
+      example: { reason: 'Requested by the customer.' },
+    },
+    answers: [{ status: 200, description: 'The current approval status.', body: approvalStatus }],
+    problems: [
+      decisionProblems.approval_unknown,
+      decisionProblems.approval_own,
+      httpProblems.already_decided,
+      httpProblems.evidence_too_large,
+      httpProblems.evidence_invalid,
+    ],
+    handle: async (call, { ask }) => {
+      const { ref } = call.path;
+      const input = { ref, ...call.body, ...asAdmin(call), ...temporaryRoles(call.caller) };
+      return { status: 200, body: doneNow(await settle(ask, word, input)), ref };
+    },
+  });
+}
+
+const revealRequest = defineRoute({
+  operationId: 'revealDecision',
+  summary: 'Get the unmasked request of an open approval; this is recorded in the audit log',
+  method: 'POST',
+  path: '/api/v1/decisions/{ref}/reveal',
+  callers: ['approver'],
+  pathParameters: byRef,
+  answers: [{ status: 200, description: 'The request as it was sent.', body: exactRequest }],
+  problems: [decisionProblems.approval_unknown, decisionProblems.nothing_to_reveal],
+  handle: async (call, { ask }) => {
+    const { ref } = call.path;
+    return { status: 200, body: await ask(decisions).reveal({ ref, by: asAdmin(call).by }), ref };
+  },
+});
+
+const continueCall = defineRoute({
+  operationId: 'continueToolCall',
+  summary:
+    'Report that an allowed tool call asked for more input, so its approval covers the reply',
+  method: 'POST',
+  path: '/api/v1/decisions/{ref}/continue',
+  callers: ['gateway'],
+  pathParameters: byRef,
+  body: {
+    struct: fields({ round: name('The `round` that the follow-up will have.') }),
+    example: { round: 'kO3v2uYxJ0' },
+  },
+  answers: [
+    {
+      status: 200,
+      description: 'The result.',
+      body: fields({ covered: yesOrNo('Whether the follow-up needs no new approval.') }),
+    },
+  ],
+  handle: async ({ path, body }, { ask }) => ({
+    status: 200,
+    body: { covered: await ask(decisions).continueCall({ ...path, ...body }) },
+  }),
+});
+
+export const approvalPages = paging('Approvals', BY_REF, PAGE_SIZES);
+
+const listWaiting = defineRoute({
+  operationId: 'listWaitingApprovals',
+  summary: 'List decisions that are waiting for approval, oldest first',
+  method: 'GET',
+  path: '/api/v1/approvals',
+  callers: ['approver'],
+  query: fields(approvalPages.query),
+  answers: [
+    {
+      status: 200,
+      description: 'One page. It may be short or empty and still have a next page.',
+      body: fields({
+        items: array(pendingApproval),
+        ...approvalPages.next,
+      }),
+    },
+  ],
+  caching: 'private-entity-tag',
+  handle: async (call, { ask }) => {
+    const { limit, after = '' } = approvalPages.parse(call.query);
+    const { items, next } = await ask(decisions).waiting({ limit, after });
+    return { status: 200, body: { items: items.map(waitingBody), next } };
+  },
+});
+
+export function waitingBody({ ref, asked, masked, expiresAtMs }: WaitingApproval): object {
+  const { principal, action, resource, reasons, by, at } = asked;
+  const expiresAt = timeText(expiresAtMs);
+  const details = {
+    resourceAttributes: asked.resourceAttributes,
+    context: asked.context,
+    arguments: asked.arguments,
+    caller: asked.caller,
+    directory: asked.directory,
+    repository: asked.repository,
+    masked,
+  };
+  return { ref, principal, action, resource, ...details, reasons, by, at, expiresAt };
+}
+
+function doneNow({ isDone, approval }: Settled): object {
+  const body = approvalBody(approval);
+  if (isDone) return body;
+  throw new HttpProblem(httpProblems.already_decided, { decision: body });
+}
+
+function approvalBody({ status, by, atMs, expiresAtMs }: ApprovalView): object {
+  return { status, by, at: timeText(atMs), expiresAt: timeText(expiresAtMs) };
+}
+
+export const decisionRoutes: readonly Route[] = [
+  makeDecision,
+  getDecision,
+  settleRoute('approve'),
+  settleRoute('deny'),
+  settleRoute('withdraw'),
+  revealRequest,
+  continueCall,
+  listWaiting,
+];

@@ -1,0 +1,181 @@
+/**
+ * The state behind decisions: kills, the active policy and approval documents. A decision that
+ * needs no approval leaves only its audit record.
+ */
+
+import { linksView } from '#identity/bindings/shared-views.js';
+import type { LinkedNames } from '#identity/bindings/state.js';
+import type { Policy, PolicyOutcome } from '#policy/policy.js';
+import type { Granted } from '#policy/request/grants.js';
+import { canonicalUser } from '#policy/request/user-name.js';
+import type { PolicyIssue } from '#policy/validation/issue.js';
+import { EMPTY_VIEWS } from '#runtime/streams/shared-view.js';
+import type { DocumentKey } from '#storage/store.js';
+import { isAdministrator } from '#storage/writes/audit-event-kinds.js';
+import type { Views } from '#storage/writes/storage-types.js';
+import { groupsView, type UserGroups } from '../directory/scim/user-groups.js';
+import { directoryView } from '../directory/shared-view.js';
+import type { DirectoryState } from '../directory/state.js';
+import { GatewaysState } from '../gateways/state.js';
+import { Grants } from '../requests/grants.js';
+import { ROLE_KIND } from '../requests/record.js';
+import type { ApprovalView, DecisionCaller, PolicyFacts } from './contract.js';
+import { KillHistory } from './kill-history.js';
+
+/** A document kind. The document's ID is the decision's ref. */
+export const APPROVAL_KIND = 'approval';
+/**
+ * The document kind for approvals of tool calls. A release that cannot show or compare their
+ * arguments does not know this kind, so it can neither list, approve nor redeem them.
+ */
+export const CALL_APPROVAL_KIND = 'call-approval';
+/** Maps a tool call's HMAC to the ref of its newest approval. */
+export const CALL_INDEX_KIND = 'call-index';
+export const APPROVAL_KINDS = [APPROVAL_KIND, CALL_APPROVAL_KIND];
+
+export function approvalKeys(ref: string): DocumentKey[] {
+  return APPROVAL_KINDS.map((kind) => ({ kind, id: ref }));
+}
+
+/** The document of a decision that needs approval. It contains nothing that needs masking. */
+export interface Approval {
+  readonly requestHmac: string;
+  /** The caller that may redeem it. A gateway's tool call may be redeemed by any gateway. */
+  readonly caller: { readonly type: string; readonly id: string };
+  /** Canonical names of the requester and the principal's owners, who may not settle it. */
+  readonly askers: readonly string[];
+  /** IDs of devices whose users may not settle it either. */
+  readonly devices?: readonly string[];
+  /** The audit record hides part of the request: see `exact-request.ts`. */
+  readonly isMasked?: boolean;
+  readonly status: 'pending' | 'approved' | 'denied' | 'withdrawn' | 'redeemed';
+  /** Withdrawn by its own device, so the identical call may request approval again. */
+  readonly isCanceled?: boolean;
+  readonly by?: string;
+  readonly atMs?: number;
+  /** The temporary grant under which `by` approved. The approval is unusable once that ends. */
+  readonly backedBy?: string;
+  /** The ref of the decision that redeemed it. */
+  readonly redeemedBy?: string;
+  /** The deadline to approve and redeem it. */
+  readonly expiresAtMs: number;
+}
+
+/**
+ * How long a settled approval stays after it expires, so that a late approver learns who settled
+ * it. After that, only the audit log has it.
+ */
+const SETTLED_KEPT_MS = 90 * 86_400_000;
+
+export function keptUntilMs({ status, expiresAtMs }: Approval): number {
+  return status === 'pending' ? expiresAtMs : expiresAtMs + SETTLED_KEPT_MS;
+}
+
+export function approvalOf(body: string): Approval {
+  return JSON.parse(body) as Approval;
+}
+
+export function approvalView(approval: Approval): ApprovalView {
+  const { status, by, atMs, expiresAtMs } = approval;
+  return {
+    status,
+    ...(by === undefined ? {} : { by }),
+    ...(atMs === undefined ? {} : { atMs }),
+    expiresAtMs,
+  };
+}
+
+export class DecisionsState extends GatewaysState {
+  readonly directory: DirectoryState;
+  readonly pastKills = new KillHistory();
+  readonly grants = new Grants();
+  readonly links: LinkedNames;
+  readonly groups: UserGroups;
+
+  constructor(views: Views = EMPTY_VIEWS) {
+    super();
+    const noteEnd = ({ user = '', endedAtMs = 0 } = {}): void => {
+      if (endedAtMs > 0) this.pastKills.note({ kind: 'user', id: user }, endedAtMs);
+    };
+    this.links = views.use(linksView);
+    this.groups = views.use(groupsView);
+    this.directory = views.use(directoryView, noteEnd);
+    for (const user of this.directory.named.values()) noteEnd(user);
+  }
+
+  /** The users' active grants, except Halos roles. */
+  grantsOf(users: readonly string[], nowMs: number): readonly Granted[] {
+    const given = [...new Set(users)]
+      .flatMap((user) => this.grants.of(user, this.directory, nowMs))
+      .filter(({ kind }) => kind !== ROLE_KIND)
+      .map(({ kind, item }) => [JSON.stringify([kind, item]), { kind, item }] as const);
+    // Sorted, so that equal requests share a cached result.
+    return [...new Map([...given].sort(([one], [other]) => (one < other ? -1 : 1))).values()];
+  }
+}
+
+/** The caller's kill targets, which for a device include its user. */
+export function partiesOf(caller: DecisionCaller): { type: string; id: string }[] {
+  if (caller.type !== 'device') return [{ type: caller.type, id: caller.id }];
+  return [
+    { type: 'device', id: caller.id },
+    { type: 'user', id: caller.user },
+  ];
+}
+
+/** The value of `Approval.askers`. Owners count even if a gateway sent the request. */
+export function requestersOf(caller: DecisionCaller, owners: readonly string[]): string[] {
+  const names = [...owners];
+  if (isAdministrator(caller)) names.push(caller.id);
+  if (caller.type === 'device') names.push(caller.user);
+  return names.map(canonicalUser);
+}
+
+/**
+ * The policy of one process. A new version is audited before it becomes active. A rejected version
+ * leaves the last valid policy active.
+ */
+export class PolicyHolder {
+  private outcome: PolicyOutcome | undefined;
+  private accepted = 0;
+  private refused = 0;
+  private issues: readonly PolicyIssue[] = [];
+
+  /** `configured`: whether there is a policy directory. */
+  constructor(
+    private readonly configured: boolean,
+    public active?: Policy,
+  ) {}
+
+  found(outcome: PolicyOutcome): void {
+    this.outcome = outcome;
+  }
+
+  get unaudited(): PolicyOutcome | undefined {
+    return this.outcome;
+  }
+
+  /** Call once the outcome's audit event is durable. */
+  noted(outcome: PolicyOutcome): void {
+    if (this.outcome === outcome) this.outcome = undefined;
+    this.issues = outcome.issues;
+    if (outcome.policy === undefined) {
+      this.refused += 1;
+      return;
+    }
+    this.accepted += 1;
+    this.active = outcome.policy;
+  }
+
+  facts(): PolicyFacts {
+    const { active, configured, accepted, refused, issues } = this;
+    return {
+      digest: active?.digest ?? null,
+      policies: active?.policies ?? 0,
+      configured,
+      accepted,
+      refused,
+      issues,
+    };
+  }
+}

@@ -1,0 +1,231 @@
+/**
+ * The devices actor.
+ *
+ * Owns the `devices` stream (devices, revocations, voids), the KV rows of enrollment tokens and of
+ * its idempotent calls, and last-seen times. Follows the kill list and the user directory, which
+ * ends everything issued to a deprovisioned user (`generations.ts`). Calls: `contract.ts`. Logic:
+ * `decide.ts`.
+ *
+ * After a crash the view is replayed. No write is lost, because none is acknowledged before its
+ * commit; last-seen times since the last flush (at most `LAST_SEEN_FLUSH_MS`) are lost.
+ *
+ * Bounds: the runtime's queues and batches (`ACTOR_BOUNDS`), one pending last-seen time per device,
+ * and the page size that the HTTP layer enforces.
+ */
+
+import { type ForgetCredentials, stillAllowed } from '#identity/auth-cache.js';
+import { bindingsView } from '#identity/bindings/shared-views.js';
+import { teamsFile } from '#policy/files/teams-file.js';
+import { type ActorDefinition, Escalate, type WriteAsk } from '#runtime/actors/actor.js';
+import { type Failure, isFailure } from '#runtime/failure.js';
+import { problemError, problemFailure } from '#runtime/problem.js';
+import type { Random } from '#runtime/random.js';
+import type { ReadView } from '#runtime/streams/stream-behavior.js';
+import type { Clock } from '#runtime/time/clock.js';
+import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
+import type { StorageTypes, Views } from '#storage/writes/storage-types.js';
+import {
+  type Reads,
+  type StreamEnvironment,
+  type StreamParts,
+  streamActor,
+} from '#storage/writes/stream.js';
+import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+import { groupsView } from '../directory/scim/user-groups.js';
+import { directoryView } from '../directory/shared-view.js';
+import { signInDueAtMs, type TeamViews } from '../directory/teams.js';
+import { KILL_LIST_STREAM } from '../kill-list/state.js';
+import {
+  type ConfirmFirstUse,
+  type DevicePage,
+  type DeviceView,
+  devices,
+  type Enroll,
+  type ListDevices,
+  packAllowed,
+} from './contract.js';
+import { checkCredential, killTargetsOf } from './credential-check.js';
+import { decideDevices, enrollmentTokenKvKey, viewOf } from './decide.js';
+import { DevicesDraft } from './draft.js';
+import { DeviceFinder, standingOf } from './finder.js';
+import {
+  countEnded,
+  createdDevices,
+  hasUnsettled,
+  revocationOf,
+  unprovisionedUsers,
+} from './generations.js';
+import { LastSeenTracker } from './last-seen-tracker.js';
+import { deviceProblems } from './problems.js';
+import { selfEnrollmentOf } from './self-enrollment.js';
+import { portalFile } from './settings.js';
+import {
+  applyRecord,
+  DEVICES_STREAM,
+  DevicesState,
+  devicesView,
+  isKilled,
+  type KnownDevice,
+} from './state.js';
+import { mayRotate, TokenRows } from './token-rows.js';
+
+export interface DevicesEnvironment extends StreamEnvironment {
+  readonly clock: Clock;
+  readonly random: Random;
+  /** Without settings, self-enrollment is off. */
+  readonly settings?: AcceptedSettings;
+}
+
+const SIGN_IN_REQUIRED = problemFailure(deviceProblems.device_sign_in_required);
+const REVOKE_ENDED: WriteAsk = { kind: 'revokeEnded', payload: undefined };
+
+export function devicesActor(environment: DevicesEnvironment): ActorDefinition {
+  return streamActor(devices, environment, () => new DevicesParts(environment));
+}
+
+class DevicesParts implements StreamParts<typeof devices, DevicesState, DevicesDraft> {
+  /** Applied in the same catch-up read as the shared views. */
+  readonly follows = [KILL_LIST_STREAM];
+  readonly shares = [devicesView, directoryView, groupsView, bindingsView];
+  readonly appendsTo = [DEVICES_STREAM];
+  readonly apply = applyRecord;
+  readonly writes = decideDevices;
+  private readonly lastSeen: LastSeenTracker;
+  private readonly tokens: TokenRows;
+  private teamViews: TeamViews | undefined;
+  private finder: DeviceFinder | undefined;
+  /** A random ID for the actor's state, which changes when the actor restarts. */
+  private readonly view: string;
+
+  constructor(private readonly environment: DevicesEnvironment) {
+    this.tokens = new TokenRows(environment.store.kv);
+    this.lastSeen = new LastSeenTracker(environment.store, environment.clock);
+    this.view = Buffer.from(environment.random.bytes(8)).toString('hex');
+  }
+
+  readonly reads: Reads<typeof devices, DevicesState> = {
+    authenticate: (state, digest, view) => this.authenticate(state, digest, view.storeTimeMs),
+    killTargets: (state, digest) => killTargetsOf(state, digest),
+    stillAllowed: (_state, _none, { position }) =>
+      stillAllowed(this.environment.store, this.view, position),
+    mayEnroll: (state, input, view) => this.tokens.mayEnroll(state, input, view.storeTimeMs),
+    mayRotate: (state, input, view) => mayRotate(state, input, view.storeTimeMs),
+    list: (state, page, view) => this.list(state, page, view),
+    get: (state, id, view) => this.get(state, id, view.storeTimeMs),
+    search: (state, page, view) => this.finderOf(state).search(page, view.storeTimeMs),
+    userNames: (state, page) => this.finderOf(state).users.find(page, this.environment.clock),
+    standingOf: (state, users, view) =>
+      users.map((user) => standingOf(state, user, view.storeTimeMs)),
+    counts: ({ byId, revocations }) => ({
+      devices: byId.size - revocations.size,
+      revokedDevices: revocations.size,
+    }),
+    selfEnrollment: (state, person) =>
+      selfEnrollmentOf(state, this.environment.settings?.of(portalFile) ?? {}, person),
+    endedOf: (state, user) => countEnded(state, user),
+    knows: (state, user) => state.byUser.has(user),
+    createdBy: (state, user) => createdDevices(state, user),
+    unprovisioned: (state) => unprovisionedUsers(state),
+  };
+
+  emptyState(views: Views): DevicesState {
+    this.teamViews = { groups: views.use(groupsView), links: views.use(bindingsView) };
+    return new DevicesState(views);
+  }
+
+  broadcast(state: DevicesState): ForgetCredentials | undefined {
+    return state.outdated.take();
+  }
+
+  needs(batch: readonly WriteAsk[]): { readonly kv: readonly string[] } {
+    const tokens = batch
+      .filter(({ kind }) => kind === 'enroll')
+      .map(({ payload }) => enrollmentTokenKvKey((payload as Enroll).tokenDigest));
+    return { kv: [...new Set(tokens)] };
+  }
+
+  draft(state: DevicesState, unit: OpenUnitOfWork): DevicesDraft {
+    return new DevicesDraft(state, unit, this.environment.random);
+  }
+
+  async background(): Promise<void> {
+    await this.lastSeen.flushIfDue();
+  }
+
+  due(state: DevicesState): readonly WriteAsk[] {
+    return hasUnsettled(state) ? [REVOKE_ENDED] : [];
+  }
+
+  async close(): Promise<void> {
+    await this.lastSeen.flush();
+  }
+
+  inspect(state: DevicesState): Readonly<Record<string, unknown>> {
+    return { devices: state.byId.size, revoked: state.revocations.size };
+  }
+
+  /** A cached authentication can outlast the age by up to a minute. */
+  private isSignInDue(user: string, nowMs: number): boolean {
+    const teams = this.environment.settings?.of(teamsFile);
+    return !!teams && !!this.teamViews && nowMs >= signInDueAtMs(teams, this.teamViews, user);
+  }
+
+  private authenticate(
+    state: DevicesState,
+    digest: string,
+    storeTimeMs: number,
+  ): string | Failure | Escalate {
+    const device = checkCredential(state, digest, storeTimeMs);
+    if (isFailure(device)) return device;
+    if (this.isSignInDue(device.user, storeTimeMs)) return SIGN_IN_REQUIRED;
+    this.lastSeen.note(device, storeTimeMs);
+    if (device.unconfirmed) {
+      return new Escalate('confirmFirstUse', {
+        credentialDigest: digest,
+      } satisfies ConfirmFirstUse);
+    }
+    if (digest !== device.digest) return packAllowed(device.id, device.user);
+    device.packed ??= packAllowed(device.id, device.user, 'lasting');
+    return device.packed;
+  }
+
+  private async list(
+    state: DevicesState,
+    page: ListDevices,
+    { position, storeTimeMs, staleMs }: ReadView<StorageTypes>,
+  ): Promise<DevicePage> {
+    const { found, ...next } = await this.finderOf(state).list(page, storeTimeMs);
+    const items = await this.views(state, found, storeTimeMs, staleMs !== undefined);
+    return { items, epoch: position.epoch, ...next, ...(staleMs === undefined ? {} : { staleMs }) };
+  }
+
+  private finderOf(state: DevicesState): DeviceFinder {
+    if (this.finder?.state !== state) this.finder = new DeviceFinder(state, this.environment.clock);
+    return this.finder;
+  }
+
+  private async get(state: DevicesState, id: string, storeTimeMs: number): Promise<DeviceView> {
+    const device = state.byId.get(id);
+    const [view] = device ? await this.views(state, [device], storeTimeMs) : [];
+    if (!view) throw problemError(deviceProblems.device_not_found);
+    return view;
+  }
+
+  private async views(
+    state: DevicesState,
+    devices: readonly KnownDevice[],
+    storeTimeMs: number,
+    isStale = false,
+  ): Promise<readonly DeviceView[]> {
+    const views = devices.map((device) => ({
+      ...viewOf(device, revocationOf(state, device)),
+      ...(isKilled(state, device, storeTimeMs) ? { killed: true } : {}),
+    }));
+    if (isStale) return views;
+    const seenAtMs = await this.lastSeen.lastSeenMs(devices.map((device) => device.id));
+    return views.map((view) => {
+      const lastSeenAtMs = seenAtMs.get(view.id);
+      return lastSeenAtMs === undefined ? view : { ...view, lastSeenAtMs };
+    });
+  }
+}

@@ -1,0 +1,98 @@
+import type { Api } from '#cli/api/api.js';
+import { fetchItems, moreText } from '#cli/api/pages.js';
+import { type Received, readAs } from '#cli/api/read-response.js';
+import type { CommandOutput } from '#cli/program/command.js';
+import { type Column, factsText, tableText, timeColumn } from '#cli/program/console.js';
+import { device as deviceSchema, enrollmentToken, rotatedDevice } from './schemas.js';
+
+type Device = Received<typeof deviceSchema>;
+
+/** The API's maximum page size. */
+const PAGE_LIMIT_MAX = 500;
+
+const COLUMNS: ReadonlyArray<Column<Device>> = [
+  { heading: 'ID', value: (device) => device.id },
+  { heading: 'USER', value: (device) => device.user },
+  { heading: 'NAME', value: (device) => device.name },
+  { heading: 'PLATFORM', value: (device) => device.platform },
+  timeColumn('ENROLLED', (device) => device.enrolledAt),
+  timeColumn('LAST SEEN', (device) => device.lastSeenAt),
+  { heading: 'STATE', value: stateOf },
+];
+
+/** Revocation takes precedence, because it outlasts a kill. */
+function stateOf({ revokedAt, killed }: Device): string {
+  if (revokedAt !== undefined) return 'revoked';
+  return killed ? 'killed' : 'active';
+}
+
+export async function listDevices(
+  api: Api,
+  query: { readonly limit: number; readonly user?: string },
+): Promise<CommandOutput> {
+  const found = await fetchItems(api, '/api/v1/devices', deviceSchema, query, PAGE_LIMIT_MAX);
+  const devices = found.items;
+  const text = devices.length === 0 ? 'No devices.\n' : tableText(COLUMNS, devices);
+  return { value: found, text: text + moreText(found.more, query.limit) };
+}
+
+export async function showDevice(api: Api, id: string): Promise<CommandOutput> {
+  return deviceOutput(await api.get(devicePath(id)));
+}
+
+/** Permanent and idempotent. */
+export async function revokeDevice(api: Api, id: string, reason: string): Promise<CommandOutput> {
+  return deviceOutput(await api.post(`${devicePath(id)}/revoke`, { reason }));
+}
+
+/** The old credential stays valid for `overlapSeconds`. */
+export async function rotateDevice(
+  api: Api,
+  id: string,
+  overlapSeconds: number | undefined,
+): Promise<CommandOutput> {
+  const body = overlapSeconds === undefined ? {} : { overlapSeconds };
+  const value = await api.post(`${devicePath(id)}/rotate`, body);
+  const { credential } = readAs(rotatedDevice, value);
+  return { value, text: `${credential}\n` };
+}
+
+export async function mintEnrollmentToken(
+  api: Api,
+  user: string,
+  ttlSeconds: number | undefined,
+): Promise<CommandOutput> {
+  const body = ttlSeconds === undefined ? { user } : { user, ttlSeconds };
+  const value = await api.post('/api/v1/enrollment-tokens', body);
+  const { token, expiresAt } = readAs(enrollmentToken, value);
+  return {
+    value,
+    text: factsText([
+      ['token', token],
+      ['expires', expiresAt],
+    ]),
+  };
+}
+
+function deviceOutput(value: unknown): CommandOutput {
+  const device = readAs(deviceSchema, value);
+  const reason = device.revokedReason;
+  return {
+    value,
+    text: factsText([
+      ['id', device.id],
+      ['user', device.user],
+      ['name', device.name],
+      ['platform', device.platform],
+      ['enrolled', device.enrolledAt],
+      ['last seen', device.lastSeenAt ?? 'never'],
+      ['revoked', device.revokedAt ?? 'no'],
+      ...(device.killed ? [['killed', '`halo kill list` shows the reason'] as const] : []),
+      ...(reason === undefined ? [] : ([['reason', reason]] as const)),
+    ]),
+  };
+}
+
+function devicePath(id: string): string {
+  return `/api/v1/devices/${encodeURIComponent(id)}`;
+}

@@ -1,0 +1,77 @@
+import { LIMIT, limitOf } from '#cli/api/pages.js';
+import { forKnownUser } from '#cli/api/unknown-user.js';
+import { parseDurationMs } from '#cli/options/option-values.js';
+import { OVERLAP, overlapSeconds } from '#cli/options/overlap-option.js';
+import { reasonOf } from '#cli/options/reason-option.js';
+import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
+import {
+  listDevices,
+  mintEnrollmentToken,
+  revokeDevice,
+  rotateDevice,
+  showDevice,
+} from './cli-output.js';
+
+/** Matches the API's limit of one day. */
+const TOKEN_TTL_BOUNDS = { minMs: 1_000, maxMs: 86_400_000 };
+
+export const ENROLL_TOKEN_COMMAND: CommandSpec = {
+  usage: 'enroll-token <user>',
+  description: 'Create a single-use enrollment token for a user’s device',
+  options: [{ name: 'ttl', value: 'DURATION', help: 'Token lifetime, up to 24h (default 1h)' }],
+  prepare: ({ words: [user = ''], given }) => {
+    const text = given.text('ttl');
+    const ttlMs = text === undefined ? undefined : parseDurationMs('--ttl', text, TOKEN_TTL_BOUNDS);
+    return forKnownUser(user, (api) =>
+      mintEnrollmentToken(api, user, ttlMs === undefined ? undefined : ttlMs / 1000),
+    );
+  },
+};
+
+export const DEVICE_COMMANDS: CommandGroup = {
+  name: 'devices',
+  description: 'List, show, revoke and rotate devices',
+  commands: [
+    {
+      usage: 'list',
+      description: 'List devices in enrollment order (default)',
+      isDefault: true,
+      options: [{ name: 'user', value: 'USER', help: 'Only this user’s devices' }, LIMIT],
+      prepare: ({ given }) => {
+        const user = given.text('user');
+        const limit = limitOf(given);
+        return forKnownUser(user, (api) =>
+          listDevices(api, { limit, ...(user === undefined ? {} : { user }) }),
+        );
+      },
+    },
+    {
+      usage: 'show <id>',
+      description: 'Show a device',
+      prepare:
+        ({ words: [id = ''] }) =>
+        (api) =>
+          showDevice(api, id),
+    },
+    {
+      usage: 'revoke <id>',
+      description: 'Permanently revoke a device on every replica',
+      options: [
+        { name: 'reason', value: 'TEXT', help: 'Reason, stored with the device (required)' },
+      ],
+      prepare: ({ words: [id = ''], given }) => {
+        const reason = reasonOf(given);
+        return (api) => revokeDevice(api, id, reason);
+      },
+    },
+    {
+      usage: 'rotate <id>',
+      description: 'Rotate a device’s credential and print the new one',
+      options: [OVERLAP],
+      prepare: ({ words: [id = ''], given }) => {
+        const overlap = overlapSeconds(given);
+        return (api) => rotateDevice(api, id, overlap);
+      },
+    },
+  ],
+};

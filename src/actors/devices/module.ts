@@ -1,0 +1,20 @@
+import { defineModule } from '#storage/writes/module.js';
+import { deviceAuditEvents } from './audit-events.js';
+import { devices } from './contract.js';
+import { portalFile } from './settings.js';
+
+export const devicesModule = defineModule({
+  contract: devices,
+  settings: [portalFile],
+  stored: { journal: ['devices'], kv: ['enrollment-token'] },
+  auditEvents: deviceAuditEvents,
+  writes: {
+    mintToken: ['enrollment-token.minted', 'enrollment-token.reissued'],
+    voidTokens: ['enrollment-tokens.voided'],
+    enroll: ['device.enrolled', 'device.enrolled-again'],
+    revoke: ['device.revoked'],
+    rotate: ['device.rotated', 'device.reissued'],
+    confirmFirstUse: 'It is a plain authentication; the enrollment that it ends is recorded.',
+    revokeEnded: ['device.revoked'],
+  },
+});

@@ -1,0 +1,99 @@
+import { problems } from '#runtime/problem.js';
+
+export const deviceProblems = problems({
+  device_unknown: {
+    status: 401,
+    title: 'Unknown device credential',
+    detail: 'No device has this credential.',
+    failedAttempt: 'device',
+    meaning: 'The bearer credential does not belong to any device.',
+    usualCause:
+      'The credential was rotated, was truncated when it was copied, or comes from another ' +
+      'server.',
+  },
+  device_revoked: {
+    status: 403,
+    title: 'Device revoked',
+    detail: 'The device was revoked.',
+    meaning:
+      'An operator revoked the device or deprovisioned its user. This is permanent: enroll the ' +
+      'device again.',
+    usualCause: 'The device was lost or replaced, or its user left.',
+  },
+  device_killed: {
+    status: 403,
+    title: 'Device or user is on the kill list',
+    detail: 'The device or its user is on the kill list.',
+    meaning:
+      'An operator put the device or its user on the kill list. Lifting the kill restores access.',
+    usualCause: 'An incident. The kill list shows who created the kill and why.',
+  },
+  device_sign_in_required: {
+    status: 403,
+    title: 'The device’s user must sign in again',
+    detail:
+      'Your last sign-in is too old. Sign in to Halos again, which renews all of your devices.',
+    meaning: 'The user’s last sign-in is older than `signInMaxAge` in `teams.yaml`.',
+    usualCause: 'A vacation. While the identity provider is down, use `halo session extend`.',
+  },
+  device_not_found: {
+    status: 404,
+    title: 'Device not found',
+    detail: 'No device has this ID.',
+    meaning: 'No device has this ID.',
+    usualCause: 'The ID was truncated when it was copied, or comes from another server.',
+  },
+  enrollment_token_invalid: {
+    status: 401,
+    title: 'Invalid enrollment token',
+    detail: 'The token is unknown, already used, voided or expired.',
+    failedAttempt: 'enrolment',
+    meaning:
+      'The token is already used, expired, voided or unknown, or was used with a different key.',
+    usualCause: 'The token was used twice. Request a new one.',
+  },
+  self_enrollment_denied: {
+    status: 403,
+    title: 'Self-enrollment is not allowed',
+    detail: 'You cannot enroll your own devices. Ask an administrator for an enrollment token.',
+    meaning: 'Self-enrollment is off, or the user is in none of the groups that may use it.',
+    usualCause: '`portal.yaml` has no `enrollment` section, or does not list the user’s group.',
+  },
+  device_limit_reached: {
+    status: 409,
+    title: 'Device limit reached',
+    detail: 'You have reached the device limit. Revoke a device that you no longer use.',
+    meaning: 'The user already has `maxDevices` devices. An enrollment token stays valid.',
+    usualCause: 'Old devices that were never revoked.',
+  },
+  rotation_refused: {
+    status: 409,
+    title: 'Credential cannot be rotated now',
+    detail: 'An old credential cannot start another rotation.',
+    meaning: 'A credential that is being replaced cannot start another rotation.',
+    usualCause: 'The rotation used the old credential. Use the new one, or ask an administrator.',
+  },
+  credential_in_use: {
+    status: 409,
+    title: 'Credential is already in use',
+    detail: 'The credential digest is already in use. Generate a new credential.',
+    meaning:
+      '`credentialDigest` belongs to another device, or to this device’s previous credential.',
+    usualCause: 'A client that reuses a credential instead of generating a random one.',
+  },
+  not_own_device: {
+    status: 403,
+    title: 'A device may only rotate its own credential',
+    detail: 'A device may rotate only its own credential.',
+    meaning: 'The credential is valid but belongs to a different device than the one in the path.',
+    usualCause: 'The wrong ID in the path.',
+  },
+});
+
+/** The errors of any route that authenticates a device. */
+export const DEVICE_REJECTIONS = [
+  deviceProblems.device_unknown,
+  deviceProblems.device_revoked,
+  deviceProblems.device_killed,
+  deviceProblems.device_sign_in_required,
+];

@@ -1,0 +1,203 @@
+import { optional } from 'superstruct';
+import type { PageQuery } from '#http/routes/paging.js';
+import { cursorInvalid } from '#http/routes/paging.js';
+import type { Answer } from '#http/routes/route.js';
+import {
+  administrator,
+  asAdmin,
+  defineRoute,
+  principalOf,
+  type Route,
+  type RouteCaller,
+} from '#http/routes/route.js';
+import { ageHeader, STALE_HEADERS, staleOption, staleQuery } from '#http/routes/stale.js';
+import {
+  base64urlBytes,
+  fields,
+  integerBetween,
+  name,
+  nameWithText,
+  userName,
+  word,
+} from '#http/schema/schema.js';
+import { canonicalUser } from '#policy/request/user-name.js';
+import type { Ask } from '#runtime/actors/contract.js';
+import { idempotencyProblems } from '#storage/writes/idempotency-problems.js';
+import type { CountEnded, KnowsUser, ListCreated } from '../directory/receipt.js';
+import type { ListUsers } from '../directory/required-routes.js';
+import type { ListDevices } from './contract.js';
+import { type Caller, devices } from './contract.js';
+import { deviceProblems } from './problems.js';
+import { DEVICE_STATUSES, device, devicePage, devicePages, rotatedDevice } from './schemas.js';
+
+/** One hour. A device that is off for longer needs an operator to install its new credential. */
+const OVERLAP_SECONDS_MAX = 3600;
+const OVERLAP_SECONDS_DEFAULT = 300;
+const SHA_256_BYTES = 32;
+
+const byId = fields({ id: name('The device ID.') });
+
+const listDevices = defineRoute({
+  operationId: 'listDevices',
+  summary: 'List devices in enrollment order',
+  method: 'GET',
+  path: '/api/v1/devices',
+  callers: ['viewer'],
+  query: fields({
+    ...devicePages.query,
+    ...staleQuery,
+    user: optional(userName()),
+    platform: optional(name('Only devices of this platform, in any letter case.')),
+    status: optional(word(DEVICE_STATUSES, 'Only devices with this status.')),
+    q: optional(nameWithText('Only devices whose name, ID or user begins with this text.')),
+  }),
+  answers: [{ status: 200, description: 'One page.', body: devicePage, headers: STALE_HEADERS }],
+  caching: 'entity-tag',
+  handle: ({ query }, { ask }) => {
+    const { user, platform, status, q } = query;
+    const given = Object.entries({ user, platform, status, prefix: q && canonicalUser(q) });
+    const filter = Object.fromEntries(given.filter(([, value]) => value !== undefined));
+    return listedDevices(ask, query, { ...filter, ...staleOption(query) });
+  },
+});
+
+export async function listedDevices(
+  ask: Ask,
+  query: PageQuery,
+  filter: Omit<ListDevices, 'limit' | 'after'>,
+): Promise<Answer> {
+  const { limit, after: from } = devicePages.parse(query);
+  if (from?.id !== undefined) throw cursorInvalid();
+  const page = await ask(devices).list({ limit, after: from?.after ?? 0, ...filter });
+  const { items, next, epoch } = page;
+  if (from !== undefined && from.epoch !== epoch) throw cursorInvalid();
+  const last = next === undefined ? undefined : { epoch, after: next };
+  const view = { items, next: devicePages.nextOf(last) };
+  return { status: 200, view, headers: ageHeader(page.staleMs) };
+}
+
+const getDevice = defineRoute({
+  operationId: 'getDevice',
+  summary: 'Get a device',
+  method: 'GET',
+  path: '/api/v1/devices/{id}',
+  callers: ['viewer'],
+  pathParameters: byId,
+  answers: [{ status: 200, description: 'The device.', body: device }],
+  problems: [deviceProblems.device_not_found],
+  caching: 'entity-tag',
+  handle: async (call, { ask }) => ({
+    status: 200,
+    view: await ask(devices).get(call.path.id),
+  }),
+});
+
+const revokeDevice = defineRoute({
+  operationId: 'revokeDevice',
+  summary: 'Permanently revoke a device',
+  method: 'POST',
+  path: '/api/v1/devices/{id}/revoke',
+  callers: ['admin'],
+  pathParameters: byId,
+  body: {
+    struct: fields({ reason: name('Human-readable reason.') }),
+    example: { reason: 'Lost on a train.' },
+  },
+  answers: [
+    {
+      status: 200,
+      description: 'The device, which is unchanged if it was already revoked.',
+      body: device,
+    },
+  ],
+  problems: [deviceProblems.device_not_found],
+  handle: async (call, { ask }) => {
+    const revoked = await ask(devices).revoke({
+      id: call.path.id,
+      reason: call.body.reason,
+      ...asAdmin(call),
+    });
+    return { status: 200, view: revoked };
+  },
+});
+
+const rotateDevice = defineRoute({
+  operationId: 'rotateDevice',
+  summary: 'Rotate a device’s credential; the old one stays valid during an overlap',
+  method: 'POST',
+  path: '/api/v1/devices/{id}/rotate',
+  callers: ['device', 'admin'],
+  pathParameters: byId,
+  body: {
+    struct: fields({
+      overlapSeconds: optional(
+        integerBetween(
+          0,
+          OVERLAP_SECONDS_MAX,
+          'How long the old credential stays valid, including for retries of this request.',
+          OVERLAP_SECONDS_DEFAULT,
+        ),
+      ),
+      credentialDigest: optional(
+        base64urlBytes(SHA_256_BYTES, 'The SHA-256 of a new credential that the caller generated.'),
+      ),
+    }),
+    example: { overlapSeconds: 60 },
+    optional: true,
+  },
+  answers: [
+    {
+      status: 200,
+      description: 'The new credential, which is shown only once.',
+      body: rotatedDevice,
+    },
+    { status: 204, description: '`credentialDigest` is now the device’s credential.' },
+  ],
+  problems: [
+    deviceProblems.device_unknown,
+    deviceProblems.device_revoked,
+    deviceProblems.device_not_found,
+    deviceProblems.not_own_device,
+    deviceProblems.rotation_refused,
+    deviceProblems.credential_in_use,
+    idempotencyProblems.replay_superseded,
+  ],
+  handle: async (call, { ask }) => {
+    const { caller, principal } = rotationCaller(call.caller, call.path.id);
+    const idempotency = call.idempotency(principal);
+    const { id } = call.path;
+    const { credentialDigest } = call.body;
+    if (caller.kind === 'device') {
+      await ask(devices).mayRotate({ credentialDigest: caller.credentialDigest, id });
+    }
+    const rotated = await ask(devices).rotate({
+      id,
+      overlapSeconds: call.body.overlapSeconds ?? OVERLAP_SECONDS_DEFAULT,
+      caller,
+      ...(credentialDigest === undefined ? {} : { credentialDigest }),
+      ...(idempotency === undefined ? {} : { idempotency }),
+    });
+    return rotated.credential === undefined ? { status: 204 } : { status: 200, body: rotated };
+  },
+});
+
+/** The path's ID can scope a device's idempotency key: the actor checks that it is its own ID. */
+function rotationCaller(caller: RouteCaller, id: string): { caller: Caller; principal: string } {
+  if (caller.kind === 'device') return { caller, principal: `device:${id}` };
+  const by = administrator(caller);
+  return { caller: { kind: 'admin', by }, principal: principalOf(by) };
+}
+
+/** For the receipt of a deprovisioning. */
+export const countEndedDevices: CountEnded = (ask, user) => ask(devices).endedOf(user);
+
+/** For the `known` field of a user. */
+export const knownByDevices: KnowsUser = (ask, user) => ask(devices).knows(user);
+
+/** For the receipt of a deprovisioning. */
+export const devicesCreatedBy: ListCreated = (ask, user) => ask(devices).createdBy(user);
+
+/** For listing the users that SCIM has not provisioned. */
+export const unprovisionedWithDevices: ListUsers = (ask) => ask(devices).unprovisioned();
+
+export const deviceRoutes: readonly Route[] = [listDevices, getDevice, revokeDevice, rotateDevice];

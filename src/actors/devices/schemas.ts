@@ -1,0 +1,54 @@
+import { array, boolean, optional } from 'superstruct';
+import { BY_EPOCH_POSITION, paging } from '#http/routes/paging.js';
+import { count, fields, name, opaque, time, userName, word } from '#http/schema/schema.js';
+
+const identity = {
+  id: name('`dev_` followed by a UUID.'),
+  user: userName(),
+  name: name('The name that the device reported at enrollment.'),
+  platform: name('The platform, such as `linux`.'),
+  enrolledAt: time('When it enrolled.'),
+};
+
+export const enrolledDevice = fields(identity);
+
+/** A device in API responses. Excludes digests. */
+export const device = fields({
+  ...identity,
+  createdBy: optional(name('The user who created its enrollment token, or last rotated it.')),
+  revokedAt: optional(time('When it was revoked. Absent if it is not revoked.')),
+  revokedReason: optional(name('The reason for the revocation.')),
+  /** True while it or its user is on the kill list; absent otherwise. */
+  killed: optional(boolean()),
+  lastSeenAt: optional(time('When it last authenticated, accurate to one minute.')),
+});
+
+export const devicePages = paging('Devices', BY_EPOCH_POSITION);
+export const devicePage = fields({ items: array(device), ...devicePages.next });
+
+export const allowedDevice = fields({
+  device: fields({ id: identity.id, user: identity.user }),
+});
+
+const SECRET_LENGTH_MAX = 256;
+
+export const rotatedDevice = fields({ credential: opaque(SECRET_LENGTH_MAX, 'The credential.') });
+
+/** Longer than any real token, so that a wrong one is reported as invalid, not malformed. */
+export const TOKEN_LENGTH_MAX = 256;
+
+export const enrollmentToken = fields({
+  token: opaque(TOKEN_LENGTH_MAX, 'The token.'),
+  expiresAt: time('When the token expires.'),
+});
+
+/** A device that is both revoked and killed has the status `revoked`. */
+export const DEVICE_STATUSES = ['active', 'revoked', 'killed'] as const;
+
+/** Whether a user can enroll a device without an administrator. */
+export const selfEnrollment = fields({
+  allowed: boolean(),
+  reason: optional(word(['disabled', 'not_in_group', 'limit_reached'], 'Why it is not allowed.')),
+  maxDevices: optional(count('The device limit for self-enrollment.')),
+  devices: count('The user’s devices that are not revoked.'),
+});

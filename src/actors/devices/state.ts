@@ -1,0 +1,370 @@
+/**
+ * The devices actor's state: stored records and their pure transitions. Each record holds the full
+ * state of its key, so replaying only the newest record per key yields the same view. Revocations
+ * and voids (which invalidate a user's enrollment tokens) have their own keys and are permanent: no
+ * later device record can undo them.
+ */
+
+import { OutdatedCredentials } from '#identity/auth-cache.js';
+import { MultiMap } from '#runtime/collections/multi-map.js';
+import { EMPTY_VIEWS, type SharedStreams } from '#runtime/streams/shared-view.js';
+import { decodeEnvelope, encodeEnvelope, type Format } from '#storage/envelope.js';
+import type { Append, StoredRecord } from '#storage/store.js';
+import { StoreError } from '#storage/store-error.js';
+import type { Views } from '#storage/writes/storage-types.js';
+import { directoryView } from '../directory/shared-view.js';
+import type { DirectoryState } from '../directory/state.js';
+import { isUserKilled } from '../directory/user-block.js';
+import type { KillTarget } from '../kill-list/contract.js';
+import { applyKillRecord, KILL_LIST_STREAM, KillListState } from '../kill-list/state.js';
+
+export const DEVICES_STREAM = 'devices';
+
+/** A stored device. Its revocation is a separate record. */
+export interface Device {
+  /** A sequence number from 1. It orders lists the same way on every replica. */
+  readonly ordinal: number;
+  readonly id: string;
+  readonly user: string;
+  readonly name: string;
+  readonly platform: string;
+  readonly enrolledAtMs: number;
+  readonly digest: string;
+  /** Digest of the previous credential, valid until `previousUntilMs` on the storage clock. */
+  readonly previousDigest: string | undefined;
+  readonly previousUntilMs: number;
+  /** Set while the enrollment can be retried. The first authentication clears it. */
+  readonly unconfirmed: boolean;
+  /**
+   * The user's generation when the enrollment token was issued. Undefined if a release that
+   * predates generations wrote the device (`generations.ts`).
+   */
+  readonly generation: number | undefined;
+  /** The signed-in user who created its enrollment token, or last rotated its credential. */
+  readonly createdBy?: string | undefined;
+}
+
+/** A device plus in-memory fields that are never stored. */
+export interface KnownDevice extends Device {
+  /** The cached result of `authenticate`. */
+  packed: string | undefined;
+  /** When its last-seen time was last queued for writing, in Unix seconds; 0 before the first. */
+  notedAtSeconds: number;
+}
+
+export interface Revocation {
+  readonly id: string;
+  readonly atMs: number;
+  readonly reason: string;
+  readonly by: string;
+  /** The user's generation, if a deprovisioning caused it. Undefined for an explicit revocation. */
+  readonly generation: number | undefined;
+}
+
+/** Invalidates the user's earlier enrollment tokens. `upToMs` increases with each void. */
+export interface TokenVoid {
+  readonly user: string;
+  readonly upToMs: number;
+}
+
+/** A void caused by a deprovisioning. Older releases treat it like any other. */
+export interface EndedTokens extends TokenVoid {
+  /** The user's new generation. All enrollment tokens of that generation postdate this void. */
+  readonly generation: number;
+  /** Devices from this ordinal on were enrolled after the void. */
+  readonly fromOrdinal: number;
+}
+
+export type DevicesRecord =
+  | { readonly type: 'device'; readonly device: Device }
+  | { readonly type: 'revocation'; readonly revocation: Revocation }
+  | { readonly type: 'token-void'; readonly void: TokenVoid | EndedTokens };
+
+/** The stream's content, indexed for each query. Only `applyDevicesRecord` changes it. */
+export class DeviceRecords {
+  readonly byId = new Map<string, KnownDevice>();
+  /** By the digests of current and previous credentials. */
+  readonly byDigest = new Map<string, KnownDevice>();
+  /** Ordinals per user: a single number in the usual case of one device. */
+  readonly byUser = new Map<string, number | number[]>();
+  readonly byOrdinal: (KnownDevice | undefined)[] = [undefined];
+  readonly byCreator = new MultiMap<KnownDevice>();
+  readonly revocations = new Map<string, Revocation>();
+  readonly voids = new Map<string, number>();
+  /** By user: the last void that a deprovisioning caused. */
+  readonly endedTokens = new Map<string, EndedTokens>();
+}
+
+export interface DeviceChange {
+  /** The device as it was before it was replaced or revoked. */
+  readonly before?: Device | undefined;
+  readonly written?: Device;
+  readonly isRevocation?: true;
+}
+
+export const devicesView: SharedStreams<DeviceRecords, DeviceChange, StoredRecord> = {
+  streams: [DEVICES_STREAM],
+  emptyState: () => new DeviceRecords(),
+  apply: applyDevicesRecord,
+};
+
+/** The devices actor's state: the shared records, and what only this actor tracks. */
+export class DevicesState extends DeviceRecords {
+  /** This actor enforces only kills of devices and users. */
+  readonly kills = new KillListState();
+  readonly directory: DirectoryState;
+  /** Users for whom `revokeEnded` may have something to write. */
+  readonly unsettled = new Set<string>();
+  readonly outdated = new OutdatedCredentials();
+
+  constructor(views: Views = EMPTY_VIEWS) {
+    super();
+    // Replace the inherited, empty indexes with those of the shared view.
+    Object.assign(
+      this,
+      views.use(devicesView, (change) => noteChange(this, change)),
+    );
+    this.directory = views.use(directoryView, (changed) => {
+      if (changed === undefined) return this.outdated.addAll();
+      this.unsettled.add(changed.user);
+      outdateAllOf(this, changed.user);
+    });
+    for (const { user, active, generation } of this.directory.named.values()) {
+      if (!active || generation > 0) this.unsettled.add(user);
+    }
+  }
+
+  get nextOrdinal(): number {
+    return this.byOrdinal.length;
+  }
+
+  ordinalsOf(user: string): readonly number[] {
+    const ordinals = this.byUser.get(user);
+    return ordinals === undefined ? [] : typeof ordinals === 'number' ? [ordinals] : ordinals;
+  }
+}
+
+/** Applies a kill-list record, or a device record that does not arrive through `devicesView`. */
+export function applyRecord(state: DevicesState, stored: StoredRecord): void {
+  if (stored.stream === KILL_LIST_STREAM) {
+    const change = applyKillRecord(state.kills, stored);
+    if (change.type === 'kill') outdateKilled(state, change.entry);
+  } else noteChange(state, applyDevicesRecord(state, stored));
+}
+
+function noteChange(state: DevicesState, { before, written }: DeviceChange): void {
+  outdate(state, before);
+  if (written && state.directory.named.has(written.user)) state.unsettled.add(written.user);
+}
+
+function applyDevicesRecord(state: DeviceRecords, stored: StoredRecord): DeviceChange {
+  const record = decodeRecord(stored.body);
+  if (record.type === 'device') return applyDevice(state, record.device);
+  if (record.type === 'revocation') {
+    const { revocation } = record;
+    if (!state.revocations.has(revocation.id)) state.revocations.set(revocation.id, revocation);
+    return { before: state.byId.get(revocation.id), isRevocation: true };
+  }
+  const { user, upToMs } = record.void;
+  state.voids.set(user, Math.max(upToMs, state.voids.get(user) ?? 0));
+  if ('generation' in record.void) state.endedTokens.set(user, record.void);
+  return {};
+}
+
+function applyDevice(state: DeviceRecords, device: KnownDevice): DeviceChange {
+  const before = state.byId.get(device.id);
+  if (before) {
+    device.notedAtSeconds = before.notedAtSeconds;
+    if (before.createdBy !== undefined) state.byCreator.remove(before.createdBy, before);
+    state.byDigest.delete(before.digest);
+    if (before.previousDigest !== undefined) state.byDigest.delete(before.previousDigest);
+  } else {
+    addOrdinal(state, device);
+  }
+  state.byId.set(device.id, device);
+  if (device.createdBy !== undefined) state.byCreator.add(device.createdBy, device);
+  // Fill the gap: V8 turns a sparse array into a hash table.
+  while (state.byOrdinal.length < device.ordinal) state.byOrdinal.push(undefined);
+  state.byOrdinal[device.ordinal] = device;
+  if (device.previousDigest !== undefined) state.byDigest.set(device.previousDigest, device);
+  state.byDigest.set(device.digest, device);
+  return { before, written: device };
+}
+
+function addOrdinal(state: DeviceRecords, device: Device): void {
+  const known = state.byUser.get(device.user);
+  if (known === undefined) state.byUser.set(device.user, device.ordinal);
+  else if (typeof known === 'number') {
+    state.byUser.set(
+      device.user,
+      [known, device.ordinal].sort((a, b) => a - b),
+    );
+  } else {
+    // A replay is ordered by last change, so a later record may have a lower ordinal.
+    let at = known.length;
+    while (at > 0 && (known[at - 1] as number) > device.ordinal) at -= 1;
+    known.splice(at, 0, device.ordinal);
+  }
+}
+
+function outdate(state: DevicesState, device: Device | undefined): void {
+  if (device === undefined) return;
+  state.outdated.add(device.digest);
+  if (device.previousDigest !== undefined) state.outdated.add(device.previousDigest);
+}
+
+function outdateKilled(state: DevicesState, { kind, id }: KillTarget): void {
+  if (kind === 'device') outdate(state, state.byId.get(id));
+  if (kind === 'user') outdateAllOf(state, id);
+}
+
+function outdateAllOf(state: DevicesState, user: string): void {
+  for (const ordinal of state.ordinalsOf(user)) outdate(state, state.byOrdinal[ordinal]);
+}
+
+export function isKilled(state: DevicesState, device: Device, storeTimeMs: number): boolean {
+  const { kills } = state;
+  return (
+    kills.isKilled('device', device.id, storeTimeMs) ||
+    isUserKilled(kills, device.user, storeTimeMs)
+  );
+}
+
+/** Encodes a record under the key by which a newer record replaces it. */
+export function toAppend(record: DevicesRecord, format: Format): Append {
+  const { key, fields, names } = layout(record);
+  const data =
+    format === 2 ? fields : Object.fromEntries(names.map((name, index) => [name, fields[index]]));
+  const body = encodeEnvelope({ format, type: record.type, data });
+  return { stream: DEVICES_STREAM, key, body };
+}
+
+const DEVICE_FIELDS = [
+  'ordinal',
+  'id',
+  'user',
+  'name',
+  'platform',
+  'enrolledAtMs',
+  'digest',
+  'previousDigest',
+  'previousUntilMs',
+  'unconfirmed',
+  'generation',
+  'createdBy',
+];
+const REVOCATION_FIELDS = ['id', 'atMs', 'reason', 'by', 'generation'];
+const VOID_FIELDS = ['user', 'upToMs', 'generation', 'fromOrdinal'];
+
+function layout(record: DevicesRecord): { key: string; fields: unknown[]; names: string[] } {
+  switch (record.type) {
+    case 'device': {
+      const d = record.device;
+      return {
+        key: `device/${d.id}`,
+        names: DEVICE_FIELDS,
+        fields: [
+          d.ordinal,
+          d.id,
+          d.user,
+          d.name,
+          d.platform,
+          d.enrolledAtMs,
+          d.digest,
+          d.previousDigest ?? null,
+          d.previousUntilMs,
+          d.unconfirmed,
+          d.generation ?? null,
+          ...(d.createdBy === undefined ? [] : [d.createdBy]),
+        ],
+      };
+    }
+    case 'revocation': {
+      const r = record.revocation;
+      const fields = [r.id, r.atMs, r.reason, r.by, r.generation ?? null];
+      return { key: `revoked/${r.id}`, names: REVOCATION_FIELDS, fields };
+    }
+    case 'token-void': {
+      const { user, upToMs } = record.void;
+      const names = VOID_FIELDS;
+      if (!('generation' in record.void))
+        return { key: `void/${user}`, names, fields: [user, upToMs] };
+      const { generation, fromOrdinal } = record.void;
+      // A separate key, so that a later manual void does not replace the generation data.
+      return { key: `ended/${user}`, names, fields: [user, upToMs, generation, fromOrdinal] };
+    }
+  }
+}
+
+type DecodedRecord =
+  | { readonly type: 'device'; readonly device: KnownDevice }
+  | Exclude<DevicesRecord, { readonly type: 'device' }>;
+
+function decodeRecord(body: string): DecodedRecord {
+  const { format, type, data } = decodeEnvelope(body);
+  const names =
+    type === 'device'
+      ? DEVICE_FIELDS
+      : type === 'revocation'
+        ? REVOCATION_FIELDS
+        : type === 'token-void'
+          ? VOID_FIELDS
+          : undefined;
+  if (!names) {
+    throw new StoreError(
+      'incompatible',
+      'The devices stream contains a record of an unknown type.',
+    );
+  }
+  const fields =
+    format === 2
+      ? (data as unknown[])
+      : names.map((name) => (data as Record<string, unknown>)[name]);
+  if (type === 'device') return { type, device: deviceOf(fields) };
+  if (type === 'revocation') {
+    const [id, atMs, reason, by] = fields as [string, number, string, string];
+    const generation = (fields[4] as number | null | undefined) ?? undefined;
+    return { type, revocation: { id, atMs, reason, by, generation } };
+  }
+  const [user, upToMs, generation, fromOrdinal] = fields as [string, number, number?, number?];
+  if (generation === undefined || fromOrdinal === undefined) {
+    return { type: 'token-void', void: { user, upToMs } };
+  }
+  return { type: 'token-void', void: { user, upToMs, generation, fromOrdinal } };
+}
+
+function deviceOf(fields: readonly unknown[]): KnownDevice {
+  // The indexes follow the order of `DEVICE_FIELDS`.
+  const ordinal = fields[0] as number;
+  const id = fields[1] as string;
+  const digest = fields[6] as string;
+  if (!Number.isSafeInteger(ordinal) || typeof id !== 'string' || typeof digest !== 'string') {
+    throw new StoreError('incompatible', 'A device record has an unknown format.');
+  }
+  return {
+    ordinal,
+    id,
+    user: fields[2] as string,
+    name: fields[3] as string,
+    platform: interned(fields[4] as string),
+    enrolledAtMs: fields[5] as number,
+    digest,
+    previousDigest: (fields[7] as string | null) ?? undefined,
+    previousUntilMs: fields[8] as number,
+    unconfirmed: fields[9] as boolean,
+    generation: (fields[10] as number | null | undefined) ?? undefined,
+    createdBy: fields[11] as string | undefined,
+    packed: undefined,
+    notedAtSeconds: 0,
+  };
+}
+
+/** Devices share a few platform strings. The bound protects against arbitrary ones. */
+const INTERNED_MAX = 256;
+const internedPlatforms = new Map<string, string>();
+function interned(platform: string): string {
+  const known = internedPlatforms.get(platform);
+  if (known !== undefined) return known;
+  if (internedPlatforms.size < INTERNED_MAX) internedPlatforms.set(platform, platform);
+  return platform;
+}

@@ -1,0 +1,71 @@
+/**
+ * The user directory actor.
+ *
+ * Owns two streams, which one commit can change together with `bindings`: `directory` (user status
+ * and generations) and `scim` (users and groups from SCIM clients). It revokes nothing itself: the
+ * actors that issue credentials follow these streams. Calls: `contract.ts`. Logic: `decide.ts`.
+ *
+ * After a crash the view is replayed. Bounds: the runtime's queues and batches.
+ */
+
+import { BINDINGS_STREAM } from '#identity/bindings/record.js';
+import { bindingsView } from '#identity/bindings/shared-views.js';
+import type { ActorContext, ActorDefinition } from '#runtime/actors/actor.js';
+import { problemFailure } from '#runtime/problem.js';
+import type { Views } from '#storage/writes/storage-types.js';
+import { type StreamEnvironment, streamActor } from '#storage/writes/stream.js';
+import { applyKillRecord, KILL_LIST_STREAM } from '../kill-list/state.js';
+import { CombinedDraft, DirectoryView } from './combined-draft.js';
+import { directory } from './contract.js';
+import { decideUsers } from './decide.js';
+import { identityOf } from './linked-users.js';
+import { findGroups, findPeople } from './scim/find.js';
+import { hasUnseededPeople } from './scim/identity-binding.js';
+import { scimProblems } from './scim/problems.js';
+import { SCIM_STREAM } from './scim/records.js';
+import { viewOfGroup, viewOfPerson } from './scim/views.js';
+import { directoryView } from './shared-view.js';
+import { DIRECTORY_STREAM, userIn } from './state.js';
+
+const NOT_FOUND = problemFailure(scimProblems.directory_entry_not_found);
+
+export function directoryActor(environment: StreamEnvironment): ActorDefinition {
+  return streamActor(directory, environment, ({ clock }: ActorContext) => ({
+    follows: [SCIM_STREAM, KILL_LIST_STREAM],
+    shares: [directoryView, bindingsView],
+    appendsTo: [DIRECTORY_STREAM, SCIM_STREAM, BINDINGS_STREAM],
+    emptyState: (views: Views) => new DirectoryView(views),
+    apply: ({ scim, kills }, record) => {
+      if (record.stream === SCIM_STREAM) scim.apply(record);
+      else applyKillRecord(kills, record);
+    },
+    reads: {
+      get: ({ users, scim }, user) => ({ ...userIn(users, user), groups: scim.groupNamesOf(user) }),
+      userNames: ({ users }, page) => users.nameIndex.find(page, clock),
+      identityOf,
+      isRequired: ({ users }) => users.isRequired,
+      getPerson: ({ users, scim }, id) => {
+        const person = scim.people.byId.get(id);
+        if (person === undefined) return NOT_FOUND;
+        return viewOfPerson(scim, person, userIn(users, person.name).active);
+      },
+      findPeople,
+      getGroup: ({ scim }, { id, withMembers }) => {
+        const group = scim.groups.byId.get(id);
+        return group === undefined ? NOT_FOUND : viewOfGroup(scim, group, withMembers);
+      },
+      findGroups,
+    },
+    draft: (state, unit) => new CombinedDraft(state, unit),
+    writes: decideUsers,
+    due: (state) =>
+      hasUnseededPeople(state) ? [{ kind: 'seedBindings', payload: undefined }] : [],
+    decided: ({ scim }) => scim.reportRemovals(),
+    inspect: ({ users, scim }) => ({
+      users: users.named.size,
+      provisioned: scim.people.byId.size,
+      groups: scim.groups.byId.size,
+      massRemovalAtMs: scim.lastMassRemoval?.atMs ?? 0,
+    }),
+  }));
+}

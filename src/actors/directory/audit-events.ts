@@ -1,0 +1,172 @@
+import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
+import {
+  apiCall,
+  CHANGES_NOTHING,
+  postVerb,
+  type RedoEvent,
+  type Report,
+  type RestoreRule,
+} from '#storage/writes/redo.js';
+
+const BY_SERVICE = ['directory-service'];
+const ID = 'SCIM ID';
+const GENERATION = 'the user’s generation; credentials from older generations are invalid';
+
+const BY_SCIM = 'The identity provider provisions it again.';
+
+function changeUser(verb: 'deprovision' | 'reinstate'): RestoreRule {
+  return {
+    repeated: ({ text }) => {
+      const change = postVerb('users', text('user'), verb, text('reason'));
+      return [{ ...change, target: `user/${text('user')}`, grants: verb === 'reinstate' }];
+    },
+  };
+}
+
+const relinkAgain: RedoEvent = ({ text, data }) => {
+  const body = { reason: text('reason'), to: data['to'] ?? undefined };
+  return [
+    {
+      target: `identity of ${text('user')}`,
+      what: `relink ${text('user')}`,
+      calls: [apiCall('post', ['users', text('user'), 'relink'], body)],
+      ifGone: 'must be relinked again: halo user relink',
+    },
+  ];
+};
+
+/** Only a SCIM client can change a group. Joining one can forbid something, as can leaving it. */
+const provisionAgain: RedoEvent<Report> = ({ text, data }) => {
+  const changes = ['added', 'removed'].flatMap((field) => {
+    const users = [data[field] ?? []].flat();
+    return users.length === 0 ? [] : ` (${field}: ${users.join(', ')})`;
+  });
+  const what = `group ${text('group')}${changes.join('')}`;
+  const advice = 'must be provisioned again by the identity provider';
+  return [{ target: what, what, advice, needsAcceptance: true }];
+};
+
+export const directoryAuditEvents = {
+  'user.deprovisioned': {
+    when: 'A user was deprovisioned, which revokes everything issued to them.',
+    by: ['admin', 'user', 'directory-service'],
+    data: { user: 'user name', generation: GENERATION, reason: 'stated reason' },
+    sentence: '{by} deprovisioned {user}',
+    restore: changeUser('deprovision'),
+  },
+  'user.reinstated': {
+    when: 'A user was reinstated. Previously issued credentials stay revoked.',
+    by: ['admin', 'user', 'directory-service'],
+    data: { user: 'user name', generation: GENERATION, reason: 'stated reason' },
+    sentence: '{by} reinstated {user}',
+    restore: changeUser('reinstate'),
+  },
+  'user.signed-out': {
+    when: 'All of a user’s sessions were ended. The user can sign in again.',
+    by: ['admin', 'user'],
+    data: { user: 'user name', signedOut: 'sign-out counter; older sessions are invalid' },
+    sentence: '{by} signed {user} out everywhere',
+    restore: {
+      repeated: ({ text }) => [
+        {
+          target: `sessions of ${text('user')}`,
+          what: `end the sessions of ${text('user')}`,
+          calls: [apiCall('post', ['sessions', 'revoke'], { user: text('user') })],
+        },
+      ],
+    },
+  },
+  'user.provisioned': {
+    when: 'A SCIM client created a user.',
+    by: BY_SERVICE,
+    data: { user: 'user name', id: 'SCIM ID' },
+    sentence: '{by} provisioned {user}',
+    restore: { harmless: BY_SCIM },
+  },
+  'user.renamed': {
+    when: 'A SCIM client renamed a user. The old name is deprovisioned.',
+    by: BY_SERVICE,
+    data: { user: 'user name', before: 'previous name' },
+    sentence: '{by} renamed {before} to {user}',
+    restore: { harmless: 'Deprovisioning the old name is an event of its own.' },
+  },
+  'user.name-linked': {
+    when: 'A known identity appeared under another name. Revocations now apply to all its names.',
+    by: ['user', 'directory-service', 'server'],
+    data: { user: 'the new name', names: 'the names that the identity already had' },
+    sentence: '{user} was linked to a known identity',
+    restore: { harmless: 'The next sign-in links the name again.' },
+  },
+  'user.relinked': {
+    when: 'A user name was released from its identity, and its sessions and devices were ended.',
+    by: ['admin', 'user'],
+    data: {
+      user: 'the name',
+      before: '`issuer` and `subject` of the old identity; null: it had none',
+      to: 'the same of the new identity; null: the next one that signs in',
+      reason: 'the reason given',
+    },
+    sentence: '{by} released {user} from its identity',
+    restore: { repeated: relinkAgain },
+  },
+  'directory-group.created': {
+    when: 'A SCIM client created a group.',
+    by: BY_SERVICE,
+    data: { group: 'group name', id: ID },
+    sentence: '{by} created group {group}',
+    restore: { harmless: BY_SCIM },
+  },
+  'directory-group.renamed': {
+    when: 'A SCIM client renamed a group.',
+    by: BY_SERVICE,
+    data: { group: 'group name', id: ID, before: 'previous name' },
+    sentence: '{by} renamed group {before} to {group}',
+    restore: { reported: provisionAgain },
+  },
+  'directory-group.members-changed': {
+    when: 'A SCIM client added or removed group members.',
+    by: BY_SERVICE,
+    data: {
+      group: 'group name',
+      id: ID,
+      added: 'up to 100 users per record',
+      removed: 'up to 100 users per record',
+    },
+    sentence: '{by} changed the members of {group}',
+    restore: { reported: provisionAgain },
+  },
+  'directory-group.deleted': {
+    when: 'A SCIM client deleted a group.',
+    by: BY_SERVICE,
+    data: { group: 'group name', id: ID },
+    sentence: '{by} deleted group {group}',
+    restore: { reported: provisionAgain },
+  },
+  'directory.required-set': {
+    when: 'The requirement that users be provisioned through SCIM was turned on or off.',
+    by: ['admin', 'user'],
+    data: { required: 'whether unprovisioned users are denied' },
+    sentence: '{by} set the SCIM provisioning requirement to {required}',
+    restore: {
+      repeated: ({ data: { required } }) => [
+        {
+          target: 'SCIM requirement',
+          what: `${required ? 'require' : 'stop requiring'} SCIM provisioning`,
+          calls: [apiCall('put', ['directory'], { required })],
+          grants: !required,
+        },
+      ],
+    },
+  },
+  'directory.mass-removal': {
+    when: 'SCIM clients removed over 10% of a directory of 50 or more users in 10 minutes.',
+    by: ['server'],
+    data: { removed: 'number of removed users', of: 'total number of users' },
+    sentence: 'SCIM clients removed {removed} of {of} users within 10 minutes',
+    restore: { harmless: CHANGES_NOTHING },
+  },
+} as const satisfies AuditEventTable;
+
+declare module '#storage/writes/audit-event-kinds.js' {
+  interface AuditEventKinds extends Readonly<typeof directoryAuditEvents> {}
+}

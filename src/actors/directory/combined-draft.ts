@@ -1,0 +1,43 @@
+/** The directory actor's view, and one write batch's draft of it. */
+
+import { BindingsDraft } from '#identity/bindings/draft.js';
+import { bindingsView } from '#identity/bindings/shared-views.js';
+import type { Bindings } from '#identity/bindings/state.js';
+import { EMPTY_VIEWS } from '#runtime/streams/shared-view.js';
+import type { Views } from '#storage/writes/storage-types.js';
+import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+import { KillListState } from '../kill-list/state.js';
+import { DirectoryDraft } from './draft.js';
+import { ScimDraft } from './scim/draft.js';
+import { ScimState } from './scim/state.js';
+import { directoryView } from './shared-view.js';
+import type { DirectoryState } from './state.js';
+
+export class DirectoryView {
+  readonly users: DirectoryState;
+  readonly scim = new ScimState();
+  readonly bindings: Bindings;
+  readonly kills = new KillListState();
+
+  constructor(views: Views = EMPTY_VIEWS) {
+    this.users = views.use(directoryView);
+    this.bindings = views.use(bindingsView);
+  }
+}
+
+/** A batch's changes to the three streams that the actor writes, committed together. */
+export class CombinedDraft {
+  readonly users: DirectoryDraft;
+  readonly scim: ScimDraft;
+  readonly bindings: BindingsDraft;
+
+  constructor(
+    readonly view: DirectoryView,
+    readonly unit: OpenUnitOfWork,
+  ) {
+    const { users, scim, bindings } = view;
+    this.bindings = new BindingsDraft(bindings, unit);
+    this.users = new DirectoryDraft(users, unit);
+    this.scim = new ScimDraft(scim, unit);
+  }
+}

@@ -1,0 +1,124 @@
+import type { Api } from '#cli/api/api.js';
+import { type Received, readAs } from '#cli/api/read-response.js';
+import { warnOfUnknownUser } from '#cli/api/unknown-user.js';
+import { reasonOf } from '#cli/options/reason-option.js';
+import type { CommandGroup, CommandOutput, CommandSpec, Output } from '#cli/program/command.js';
+import { factsText } from '#cli/program/console.js';
+import { UsageError } from '#cli/program/exit-codes.js';
+import { receipt, relinkedUsers } from './schemas.js';
+
+const REASON = {
+  name: 'reason',
+  value: 'TEXT',
+  help: 'Reason, recorded in the audit log (required)',
+};
+
+const RELINK: CommandSpec = {
+  usage: 'relink [user]',
+  description: 'Release a user name for another identity; ends the user’s sessions and devices',
+  options: [
+    REASON,
+    { name: 'all', help: 'Relink every user, after a change of identity provider' },
+    { name: 'issuer', value: 'URL', help: 'Issuer of the new identity; requires --subject' },
+    { name: 'subject', value: 'SUB', help: 'Its subject (default: the next identity to sign in)' },
+  ],
+  prepare: ({ words: [user], given }) => {
+    if (given.on('all') === (user !== undefined)) throw new UsageError('specify a user or --all');
+    const issuer = given.text('issuer');
+    const subject = given.text('subject');
+    if ((issuer === undefined) !== (subject === undefined)) {
+      throw new UsageError('--issuer and --subject must be used together');
+    }
+    const reason = reasonOf(given);
+    if (user === undefined) {
+      if (subject !== undefined) throw new UsageError('--subject applies to one user, not --all');
+      return (api) => relinkAll(api, reason);
+    }
+    const body = { reason, to: subject === undefined ? undefined : { issuer, subject } };
+    return async (api, output) =>
+      userOutput(await api.post(`${pathOf(user)}/relink`, body), output);
+  },
+};
+
+export const USER_COMMANDS: CommandGroup = {
+  name: 'user',
+  description: 'Show, deprovision, reinstate and relink users',
+  commands: [
+    {
+      usage: 'show <user>',
+      description:
+        'Show a user’s status, identity, groups, and what their last deprovisioning ended',
+      prepare:
+        ({ words: [user = ''] }) =>
+        async (api, output) =>
+          userOutput(await api.get(pathOf(user)), output),
+    },
+    statusCommand('deprovision', 'Revoke a user and everything issued to them, on every replica'),
+    statusCommand('reinstate', 'Reinstate a user; their old devices stay revoked'),
+    RELINK,
+  ],
+};
+
+function statusCommand(verb: 'deprovision' | 'reinstate', description: string): CommandSpec {
+  return {
+    usage: `${verb} <user>`,
+    description,
+    options: [REASON],
+    prepare: ({ words: [user = ''], given }) => {
+      const reason = reasonOf(given);
+      return async (api, output) =>
+        userOutput(await api.post(`${pathOf(user)}/${verb}`, { reason }), output);
+    },
+  };
+}
+
+async function relinkAll(api: Api, reason: string): Promise<CommandOutput> {
+  const value = await api.post('/api/v1/directory/relink', { reason });
+  const { relinked } = readAs(relinkedUsers, value);
+  return { value, text: factsText([['relinked', String(relinked)]]) };
+}
+
+type Fact = readonly [string, string];
+
+function userOutput(response: unknown, output: Output): CommandOutput {
+  const value = readAs(receipt, response);
+  const { user, known, active, groups, otherNames, identity, externalId } = value;
+  const { ended, created, by, reason, at, ref } = value;
+  if (known === false) warnOfUnknownUser(output, user);
+  const counts = Object.entries(ended).map(([what, count]) => `${what} ${count}`);
+  const facts = [
+    ...factsOf({
+      user,
+      active: active ? 'yes' : 'no',
+      groups: listText(groups),
+      'other names': listText(otherNames),
+      identity: identity && `${identity.subject} at ${identity.issuer}`,
+      externalId,
+      ended: counts.join(', '),
+    }),
+    ...createdFacts(created),
+    ...factsOf({ by, reason, at, ref }),
+  ];
+  return { value, text: factsText(facts) };
+}
+
+function factsOf(values: Readonly<Record<string, string | undefined>>): readonly Fact[] {
+  return Object.entries(values).filter((fact): fact is [string, string] => fact[1] !== undefined);
+}
+
+function listText(list: readonly string[] = []): string | undefined {
+  return list.length > 0 ? list.join(', ') : undefined;
+}
+
+function createdFacts(created: Received<typeof receipt>['created']): readonly Fact[] {
+  if (created === undefined) return [];
+  const lines = created.items.map(({ kind, id, name, user }) => {
+    return `${kind} ${id} (${name}${user === undefined ? '' : `, of ${user}`}), still valid`;
+  });
+  const more = created.total - lines.length;
+  return [...lines, ...(more > 0 ? [`and ${more} more`] : [])].map((line) => ['created', line]);
+}
+
+function pathOf(user: string): string {
+  return `/api/v1/users/${encodeURIComponent(user)}`;
+}

@@ -1,0 +1,155 @@
+import type { Party } from '#audit/format/event.js';
+import type { Binding, OidcIdentity } from '#identity/bindings/record.js';
+import { actor, read, write } from '#runtime/actors/contract.js';
+import type { PrefixPage } from '#runtime/collections/key-index.js';
+import type { ByAdmin } from '#storage/writes/idempotency.js';
+import type {
+  ChangeGroup,
+  ChangePerson,
+  CreateGroup,
+  CreatePerson,
+  DeleteEntry,
+  FindEntries,
+  FindGroups,
+  Found,
+  GetGroup,
+  GroupView,
+  PersonView,
+} from './scim/calls.js';
+
+/** The most recent deprovisioning or reinstatement of a user. */
+export interface StatusChange {
+  readonly by: Party;
+  /** Masked as in the audit log. */
+  readonly reason: string;
+  /** In ms since the Unix epoch, on the storage clock. */
+  readonly atMs: number;
+  /** The audit record's ref. */
+  readonly ref: string;
+}
+
+/** Without a record, all counters are 0, and the user is active unless SCIM is required. */
+export interface DirectoryUser {
+  /** The canonical name. */
+  readonly user: string;
+  readonly active: boolean;
+  /** Increases with each deprovisioning or relink, which revokes everything issued before. */
+  readonly generation: number;
+  /** Increases each time all of the user's sessions are ended. */
+  readonly signedOut: number;
+  /** The user's SCIM groups. */
+  readonly groups: readonly string[];
+  readonly isProvisioned: boolean;
+  /** When `generation` last increased, in Unix epoch ms on the storage clock; 0 if never. */
+  readonly endedAtMs: number;
+  /** Absent if the status never changed. */
+  readonly last?: StatusChange;
+}
+
+/** Blocks a user and revokes everything issued to them. Idempotent. */
+export interface Deprovision extends ByAdmin {
+  readonly user: string;
+  readonly reason: string;
+}
+
+/** Reactivates a user. Earlier credentials stay revoked. Does nothing for an active user. */
+export interface Reinstate extends ByAdmin {
+  readonly user: string;
+  readonly reason: string;
+}
+
+/** Ends every session of a user, who may sign in again immediately. */
+export interface SignOutUser extends ByAdmin {
+  readonly user: string;
+}
+
+export interface SignedOutUser {
+  readonly signedOut: number;
+  readonly ref: string;
+}
+
+export interface UserIdentity {
+  /** Whether the name has signed in through OIDC or was provisioned. */
+  readonly isKnown: boolean;
+  /** All names of the identity, starting with the requested one. */
+  readonly names: readonly string[];
+  /** The names that the requested name's last deprovisioning applied to. */
+  readonly endedNames: readonly string[];
+  readonly binding: Binding | undefined;
+}
+
+/** Releases a name from its identity and ends its sessions and devices. */
+export interface Relink extends ByAdmin {
+  readonly user: string;
+  readonly reason: string;
+  /** Default: the next identity that signs in under the name. */
+  readonly to?: OidcIdentity;
+}
+
+/** Relinks one page of all users. */
+export interface RelinkAll extends ByAdmin {
+  readonly reason: string;
+  /** `next` of the previous page. */
+  readonly page?: { readonly from: number; readonly end: number };
+}
+
+export interface RelinkedPage {
+  readonly relinked: number;
+  readonly next?: NonNullable<RelinkAll['page']>;
+}
+
+export interface RequireDirectory extends ByAdmin {
+  readonly isRequired: boolean;
+}
+
+/** `ref` names the audit record, and is absent if the setting did not change. */
+export interface RequiredDirectory {
+  readonly isRequired: boolean;
+  readonly ref?: string;
+}
+
+/** Deprovisioning and sign-out may use the queue capacity that is reserved for operators. */
+export const directory = actor(
+  'directory',
+  { threadIndex: 2 },
+  {
+    get: read<string, DirectoryUser>(),
+    userNames: read<PrefixPage, readonly string[]>(),
+    deprovision: write<Deprovision, DirectoryUser>({
+      operator: true,
+      revokes: true,
+      usesReserve: true,
+    }),
+    reinstate: write<Reinstate, DirectoryUser>(),
+    signOut: write<SignOutUser, SignedOutUser>({
+      operator: true,
+      revokes: true,
+      usesReserve: true,
+    }),
+    identityOf: read<string, UserIdentity>(),
+    /** The result includes the audit record's ref. */
+    relink: write<Relink, StatusChange>({ revokes: true, usesReserve: true }),
+    relinkAll: write<RelinkAll, RelinkedPage>({ revokes: true }),
+    /** Binds SCIM users that an earlier release stored. Returns whether some remain. */
+    seedBindings: write<void, boolean>({ usesReserve: true }),
+    isRequired: read<void, boolean>(),
+    require: write<RequireDirectory, RequiredDirectory>({ revokes: true }),
+    /** The SCIM reads. Code: `directory_entry_not_found`. */
+    getPerson: read<string, PersonView>(),
+    findPeople: read<FindEntries, Found<PersonView>>(),
+    getGroup: read<GetGroup, GroupView>(),
+    findGroups: read<FindGroups, Found<GroupView>>(),
+    /** Revokes nothing, so unlike the following writes it has no commit wait. */
+    createPerson: write<CreatePerson, PersonView>(),
+    createInactivePerson: write<CreatePerson, PersonView>({ revokes: true, usesReserve: true }),
+    changePerson: write<ChangePerson, PersonView>({
+      revokes: true,
+      usesReserve: ['user.deprovisioned', 'user.renamed'],
+    }),
+    deletePerson: write<DeleteEntry, void>({ revokes: true, usesReserve: true }),
+    createGroup: write<CreateGroup, GroupView>({ revokes: true }),
+    /** Uses the disk reserve only if it removes a member. */
+    changeGroup: write<ChangeGroup, GroupView>({ revokes: true }),
+    deleteGroup: write<DeleteEntry, void>({ revokes: true, usesReserve: true }),
+  },
+);

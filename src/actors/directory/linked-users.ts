@@ -1,0 +1,73 @@
+/** Deprovisioning, reinstatement and sign-out apply to every name of an identity. */
+
+import { isAdministrator } from '#storage/writes/audit-event-kinds.js';
+import type { CombinedDraft, DirectoryView } from './combined-draft.js';
+import type {
+  Deprovision,
+  DirectoryUser,
+  Reinstate,
+  SignedOutUser,
+  SignOutUser,
+  UserIdentity,
+} from './contract.js';
+import { isByAdministrator } from './draft.js';
+import { type DirectoryState, userIn } from './state.js';
+
+/**
+ * The deprovisioned names that block the whole identity. A SCIM rename also deprovisions the old
+ * name, but that does not count while the user is active in SCIM under another name.
+ */
+export function blockingNames(
+  users: Pick<DirectoryState, 'get'>,
+  names: readonly string[],
+): readonly DirectoryUser[] {
+  const all = names.map((name) => userIn(users, name));
+  const isActiveInScim = all.some(({ active, isProvisioned }) => active && isProvisioned);
+  return all.filter((user) => !user.active && (isByAdministrator(user) || !isActiveInScim));
+}
+
+/** Deprovisions the user and their linked names. Returns the record of the given name. */
+export function deprovisionAll(
+  { users, bindings }: CombinedDraft,
+  { user, by, reason }: Deprovision,
+): DirectoryUser {
+  const deprovisioned = users.deprovision(user, by, reason);
+  for (const name of bindings.namesOf(user).slice(1)) {
+    const { active, isProvisioned } = users.get(name);
+    // A SCIM client deactivates each of its users separately, so only an administrator's
+    // deprovisioning extends to another provisioned name.
+    const isAffected = isProvisioned ? isAdministrator(by) : active;
+    if (isAffected) users.deprovision(name, by, reason);
+  }
+  return deprovisioned;
+}
+
+/** For administrators. Names that a SCIM rename retired stay inactive. */
+export function reinstateAll(
+  { users, bindings }: CombinedDraft,
+  { user, by, reason }: Reinstate,
+): DirectoryUser {
+  const reinstated = users.reinstate(user, by, reason);
+  for (const other of blockingNames(users, bindings.namesOf(user)))
+    users.activate(other, by, reason);
+  return reinstated;
+}
+
+export function signOutAll(
+  { users, bindings }: CombinedDraft,
+  { user, by }: SignOutUser,
+): SignedOutUser {
+  const signedOut = users.signOut(user, by);
+  for (const name of bindings.namesOf(user).slice(1)) users.signOut(name, by);
+  return signedOut;
+}
+
+export function identityOf({ users, bindings }: DirectoryView, user: string): UserIdentity {
+  const { endedAtMs, isProvisioned } = userIn(users, user);
+  const binding = bindings.ofName(user);
+  const names = bindings.namesOf(user);
+  const endedNames = names.filter(
+    (name) => name === user || (endedAtMs > 0 && userIn(users, name).endedAtMs === endedAtMs),
+  );
+  return { isKnown: isProvisioned || binding !== undefined, names, endedNames, binding };
+}

@@ -1,0 +1,27 @@
+import { teamsFile } from '#policy/files/teams-file.js';
+import { defineModule } from '#storage/writes/module.js';
+import { directoryAuditEvents } from './audit-events.js';
+import { directory } from './contract.js';
+
+export const directoryModule = defineModule({
+  contract: directory,
+  settings: [teamsFile],
+  stored: { journal: ['bindings', 'directory', 'scim'] },
+  auditEvents: directoryAuditEvents,
+  writes: {
+    deprovision: ['user.deprovisioned'],
+    reinstate: ['user.reinstated'],
+    signOut: ['user.signed-out'],
+    require: ['directory.required-set'],
+    relink: ['user.relinked'],
+    relinkAll: ['user.relinked'],
+    seedBindings: 'It indexes users whose provisioning is already recorded.',
+    createPerson: ['user.provisioned', 'user.reinstated', 'user.name-linked'],
+    createInactivePerson: ['user.provisioned', 'user.deprovisioned'],
+    changePerson: ['user.renamed', 'user.deprovisioned', 'user.reinstated'],
+    deletePerson: ['user.deprovisioned', 'directory.mass-removal'],
+    createGroup: ['directory-group.created', 'directory-group.members-changed'],
+    changeGroup: ['directory-group.renamed', 'directory-group.members-changed'],
+    deleteGroup: ['directory-group.deleted'],
+  },
+});

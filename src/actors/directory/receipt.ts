@@ -1,0 +1,100 @@
+/** The response of the user routes, gathered from every actor that holds data about a user. */
+
+import type { Answer } from '#http/routes/route.js';
+import { isClosed } from '#identity/bindings/record.js';
+import type { Ask } from '#runtime/actors/contract.js';
+import { timeText } from '#runtime/time/instant.js';
+import { type DirectoryUser, directory, type UserIdentity } from './contract.js';
+
+/** Counts the sessions, devices, requests or keys that the user's last deprovisioning ended. */
+export type CountEnded = (ask: Ask, user: string) => Promise<number>;
+
+/** Whether an actor has ever stored something for the user. */
+export type KnowsUser = (ask: Ask, user: string) => Promise<boolean>;
+
+/**
+ * A working device credential, gateway token or API key that the user created, directly or through
+ * an enrollment token.
+ */
+export interface CreatedCredential {
+  /** Such as `device`, `gateway` or `api-key`. */
+  readonly kind: string;
+  readonly id: string;
+  readonly name: string;
+  /** The owner, for a device or an API key. */
+  readonly user?: string;
+}
+
+export type ListCreated = (ask: Ask, user: string) => Promise<readonly CreatedCredential[]>;
+
+/** What the directory's routes need from actors that it cannot import. */
+export interface UserSources {
+  readonly ended: Readonly<Record<'sessions' | 'devices' | 'requests' | 'keys', CountEnded>>;
+  readonly knows: readonly KnowsUser[];
+  readonly created: readonly ListCreated[];
+  readonly seedBindings: (ask: Ask) => Promise<void>;
+}
+
+/** Keeps the receipt small; `total` is always exact. */
+const LISTED_MAX = 1_000;
+
+/** Deprovisioning a name does not make it known: it may have been a typo. */
+export async function isKnown(
+  ask: Ask,
+  user: string,
+  identity: UserIdentity,
+  { knows }: UserSources,
+): Promise<boolean> {
+  if (identity.isKnown) return true;
+  return (await Promise.all(knows.map((source) => source(ask, user)))).includes(true);
+}
+
+/**
+ * Call after the commit, so that a credential issued concurrently is either counted or was
+ * rejected.
+ */
+export async function receiptOf(
+  ask: Ask,
+  found: DirectoryUser,
+  sources: UserSources,
+): Promise<Answer> {
+  const { user, active, generation, groups, last } = found;
+  const identity = await ask(directory).identityOf(user);
+  const { names, endedNames, binding } = identity;
+  const total = async (countEnded: CountEnded): Promise<number> => {
+    const counts = await Promise.all(endedNames.map((one) => countEnded(ask, one)));
+    return counts.reduce((sum, one) => sum + one);
+  };
+  const [known, sessions, devices, requests, keys, lists] = await Promise.all([
+    isKnown(ask, user, identity, sources),
+    total(sources.ended.sessions),
+    total(sources.ended.devices),
+    total(sources.ended.requests),
+    total(sources.ended.keys),
+    Promise.all(sources.created.flatMap((list) => names.map((one) => list(ask, one)))),
+  ]);
+  const created = lists.flat();
+  const body = {
+    user,
+    known,
+    active,
+    generation,
+    groups,
+    otherNames: names.length > 1 ? names.slice(1) : undefined,
+    identity:
+      binding && isClosed(binding)
+        ? { issuer: binding.issuer, subject: binding.subject }
+        : undefined,
+    externalId: binding?.externalId || undefined,
+    ended: { sessions, devices, requests, ...(keys > 0 && { keys }) },
+    created:
+      created.length > 0
+        ? { total: created.length, items: created.slice(0, LISTED_MAX) }
+        : undefined,
+    by: last?.by.id,
+    reason: last?.reason,
+    at: timeText(last?.atMs),
+    ref: last?.ref,
+  };
+  return { status: 200, body, ...(last === undefined ? {} : { ref: last.ref }) };
+}

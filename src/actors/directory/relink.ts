@@ -1,0 +1,90 @@
+/** Releases user names from their identities, so that other identities can take them. */
+import type { Party } from '#audit/format/event.js';
+import { distinct } from '#identity/bindings/draft.js';
+import { type OidcIdentity, oidcKey } from '#identity/bindings/record.js';
+import { canonicalUser } from '#policy/request/user-name.js';
+import { problemError } from '#runtime/problem.js';
+import { bindingProblems } from './binding-problems.js';
+import type { CombinedDraft } from './combined-draft.js';
+import type { Relink, RelinkAll, RelinkedPage, StatusChange } from './contract.js';
+import { seedPerson } from './scim/identity-binding.js';
+
+/** Identities per commit. */
+const RELINK_BATCH_MAX = 250;
+
+/** Throws `relink_own` or `identity_conflict`. */
+export function relink(draft: CombinedDraft, input: Relink): StatusChange {
+  const { bindings, scim } = draft;
+  const { user, to, by } = input;
+  seedPerson(draft, scim.people.named(user));
+  const barred = barredBy(draft, by, user);
+  if (isOwnName(draft, by, user) || (to !== undefined && oidcKey(to) === barred)) {
+    throw problemError(bindingProblems.relink_own);
+  }
+  const holder = to && bindings.ofOidc(to);
+  if (holder !== undefined && !holder.isOpen && !holder.names.includes(user)) {
+    const detail = `That identity is bound to ${holder.names.join(', ')}. Relink that user first.`;
+    throw problemError(bindingProblems.identity_conflict, detail);
+  }
+  const { evidence, nowMs } = draft.unit;
+  const ref = release(draft, input, barred);
+  return { by, reason: evidence.mask('reason', input.reason), atMs: nowMs, ref };
+}
+
+/** Relinks one page of all bindings, except the names of a signed-in caller. */
+export function relinkAll(draft: CombinedDraft, input: RelinkAll): RelinkedPage {
+  const { bindings } = draft;
+  const { by, reason, page: { from, end } = { from: 0, end: bindings.nextOrdinal } } = input;
+  const upTo = Math.min(end, from + RELINK_BATCH_MAX);
+  let relinked = 0;
+  for (let ordinal = from; ordinal < upTo; ordinal += 1) {
+    for (const user of bindings.byOrdinal.get(ordinal)?.names ?? []) {
+      if (isOwnName(draft, by, user)) continue;
+      release(draft, { user, by, reason }, barredBy(draft, by, user));
+      relinked += 1;
+    }
+  }
+  return upTo < end ? { relinked, next: { from: upTo, end } } : { relinked };
+}
+
+function isOwnName({ bindings }: CombinedDraft, by: Party, user: string): boolean {
+  return by.type === 'user' && bindings.namesOf(by.id).includes(user);
+}
+
+/**
+ * The OIDC identity of the administrator, which may not take over the name. As with approvals, an
+ * admin token named after a user counts as that user.
+ */
+function barredBy({ bindings }: CombinedDraft, by: Party, user: string): string {
+  const own = bindings.ofName(canonicalUser(by.id));
+  return own === undefined || own.names.includes(user) ? '' : oidcKey(own);
+}
+
+function release(draft: CombinedDraft, { user, to, by, reason }: Relink, barred: string): string {
+  const { bindings, users, scim, unit } = draft;
+  const before = bindings.ofName(user);
+  const ref = unit.evidence.record({
+    kind: 'user.relinked',
+    by,
+    data: { user, before: audited(before), to: audited(to), reason },
+  });
+  users.endCredentials(user);
+  bindings.detach(user);
+  const scimId = scim.people.named(user)?.id ?? '';
+  // The SCIM user and the new OIDC identity move with the name.
+  const scimHolder = bindings.ofScimId(scimId);
+  if (scimHolder) bindings.put({ ...scimHolder, scimId: '', externalId: '' });
+  const oidcHolder = to && bindings.ofOidc(to);
+  if (oidcHolder) bindings.put({ ...oidcHolder, issuer: '', subject: '', isOpen: true });
+  // An open binding keeps its old OIDC identity, so that this identity cannot escape a
+  // revocation by signing in under another name.
+  const named = bindings.ofName(user);
+  const { issuer = '', subject = '' } = to ?? named ?? {};
+  const change = { issuer, subject, scimId, externalId: '', isOpen: to === undefined, barred };
+  bindings.merge(distinct(named), user, change);
+  return ref;
+}
+
+function audited(identity: OidcIdentity | undefined): { issuer: string; subject: string } | null {
+  return identity?.subject ? { issuer: identity.issuer, subject: identity.subject } : null;
+}

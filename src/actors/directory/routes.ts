@@ -1,0 +1,149 @@
+import { optional } from 'superstruct';
+import { httpProblems } from '#http/problems/problems.js';
+import {
+  administrator,
+  asAdmin,
+  defineRoute,
+  principalOf,
+  type Route,
+  requirePermanentAdmin,
+} from '#http/routes/route.js';
+import { fields, name, userName } from '#http/schema/schema.js';
+import type { Ask } from '#runtime/actors/contract.js';
+import { problemError } from '#runtime/problem.js';
+import { bindingProblems } from './binding-problems.js';
+import { directory, type RelinkAll } from './contract.js';
+import { directoryProblems } from './problems.js';
+import { isKnown, receiptOf, type UserSources } from './receipt.js';
+import { oidcIdentity, receipt, relinkedUsers } from './schemas.js';
+
+const byUser = fields({ user: userName() });
+const reason = name('The reason; it is recorded in the audit log.');
+const USER_ROUTE = {
+  pathParameters: byUser,
+  answers: [{ status: 200, description: 'The user’s current state.', body: receipt }],
+};
+const RELINK_PROBLEMS = [httpProblems.permanent_role_needed];
+
+function getUser(sources: UserSources): Route {
+  return defineRoute({
+    ...USER_ROUTE,
+    operationId: 'getUser',
+    summary: 'Get a user’s status and what their last deprovisioning ended',
+    method: 'GET',
+    path: '/api/v1/users/{user}',
+    callers: ['viewer'],
+    caching: 'entity-tag',
+    handle: async ({ path }, { ask }) =>
+      receiptOf(ask, await ask(directory).get(path.user), sources),
+  });
+}
+
+const SUMMARIES = {
+  deprovision: 'Deprovision a user and revoke everything that was issued to them',
+  reinstate: 'Reinstate a user; what was issued before stays revoked',
+} as const;
+
+function changeStatus(verb: keyof typeof SUMMARIES, sources: UserSources): Route {
+  return defineRoute({
+    ...USER_ROUTE,
+    operationId: `${verb}User`,
+    summary: SUMMARIES[verb],
+    method: 'POST',
+    path: `/api/v1/users/{user}/${verb}`,
+    callers: ['admin'],
+    problems: verb === 'reinstate' ? [directoryProblems.user_not_in_directory] : [],
+    body: { struct: fields({ reason }), example: { reason: 'Requested by her manager.' } },
+    handle: async (call, { ask }) => {
+      const input = { ...call.path, ...call.body, ...asAdmin(call) };
+      return receiptOf(ask, await ask(directory)[verb](input), sources);
+    },
+  });
+}
+
+async function seedAll(ask: Ask, { seedBindings }: UserSources): Promise<void> {
+  await seedBindings(ask);
+  let hasMore = true;
+  while (hasMore) hasMore = await ask(directory).seedBindings();
+}
+
+function relinkUser(sources: UserSources): Route {
+  return defineRoute({
+    ...USER_ROUTE,
+    operationId: 'relinkUser',
+    summary: 'Release a user name from its identity, and end the user’s sessions and devices',
+    method: 'POST',
+    path: '/api/v1/users/{user}/relink',
+    callers: ['admin'],
+    problems: [...RELINK_PROBLEMS, ...Object.values(bindingProblems)],
+    body: {
+      struct: fields({ reason, to: optional(oidcIdentity) }),
+      example: { reason: 'Her account was re-created.' },
+    },
+    handle: async (call, { ask }) => {
+      requirePermanentAdmin(call.caller);
+      const { user } = call.path;
+      const { reason, to } = call.body;
+      await seedAll(ask, sources);
+      const identity = await ask(directory).identityOf(user);
+      if (!(await isKnown(ask, user, identity, sources)))
+        throw problemError(bindingProblems.user_unknown);
+      const last = await ask(directory).relink({
+        user,
+        reason,
+        ...(to && { to }),
+        ...asAdmin(call),
+      });
+      return receiptOf(ask, { ...(await ask(directory).get(user)), last }, sources);
+    },
+  });
+}
+
+function relinkAllUsers(sources: UserSources): Route {
+  return defineRoute({
+    operationId: 'relinkAllUsers',
+    summary: 'Relink every user but the caller, after a change of identity provider',
+    method: 'POST',
+    path: '/api/v1/directory/relink',
+    callers: ['admin'],
+    problems: RELINK_PROBLEMS,
+    body: { struct: fields({ reason }), example: { reason: 'We moved to another provider.' } },
+    answers: [
+      {
+        status: 200,
+        description: 'Each name goes to the next identity that signs in under it.',
+        body: relinkedUsers,
+      },
+    ],
+    handle: async (call, { ask }) => {
+      requirePermanentAdmin(call.caller);
+      await seedAll(ask, sources);
+      const by = administrator(call.caller);
+      let relinked = 0;
+      let page: RelinkAll['page'];
+      do {
+        // One key per page: a retry continues where the first attempt stopped.
+        const idempotency = call.idempotency(`${page?.from ?? 0}:${principalOf(by)}`);
+        const done = await ask(directory).relinkAll({
+          ...call.body,
+          by,
+          ...(page && { page }),
+          ...(idempotency && { idempotency }),
+        });
+        relinked += done.relinked;
+        page = done.next;
+      } while (page !== undefined);
+      return { status: 200, body: { relinked } };
+    },
+  });
+}
+
+export function directoryRoutes(sources: UserSources): readonly Route[] {
+  return [
+    getUser(sources),
+    changeStatus('deprovision', sources),
+    changeStatus('reinstate', sources),
+    relinkUser(sources),
+    relinkAllUsers(sources),
+  ];
+}

@@ -1,0 +1,45 @@
+import { array, boolean, optional } from 'superstruct';
+import { count, fields, name, time, userName } from '#http/schema/schema.js';
+
+export const oidcIdentity = fields({
+  issuer: name('The `iss` claim of the ID token.'),
+  subject: name('Its `sub` claim.'),
+});
+
+export const receipt = fields({
+  user: userName(),
+  known: optional(boolean()),
+  active: boolean(),
+  generation: count('How often the user was deprovisioned or relinked.'),
+  groups: array(name('A group of the user.')),
+  otherNames: optional(array(userName())),
+  identity: optional(oidcIdentity),
+  externalId: optional(name('The SCIM `externalId` that the name is bound to.')),
+  ended: fields({
+    sessions: count('Sessions that the last deprovisioning or relink ended.'),
+    devices: count('Devices that the last deprovisioning or relink revoked.'),
+    requests: count('Access requests that the last deprovisioning or relink ended.'),
+    keys: optional(count('API keys that it ended, if any. New keys replace them over time.')),
+  }),
+  created: optional(
+    fields({
+      total: count('Working credentials that came from tokens the user created.'),
+      items: array(
+        fields({
+          kind: name('The kind of credential, such as `device`, `gateway` or `api-key`.'),
+          id: name('Its ID.'),
+          name: name('Its name.'),
+          user: optional(userName()),
+        }),
+      ),
+    }),
+  ),
+  by: optional(
+    name('Who last deprovisioned or reinstated the user, if anyone; for a relink, who made it.'),
+  ),
+  reason: optional(name('The reason given.')),
+  at: optional(time('When it happened.')),
+  ref: optional(name('The audit record.')),
+});
+
+export const relinkedUsers = fields({ relinked: count('The number of user names.') });

@@ -1,0 +1,92 @@
+import type { Party } from '#audit/format/event.js';
+import type { Condition } from './http/filters.js';
+import type { GroupChange, NewGroup } from './http/parse-group.js';
+import type { NewPerson, PersonChange } from './http/parse-user.js';
+
+export interface EntryView {
+  readonly id: string;
+  readonly writtenName: string;
+  readonly externalId: string | null;
+  readonly createdAtMs: number;
+  readonly changedAtMs: number;
+}
+
+export interface NamedEntry {
+  readonly id: string;
+  readonly name: string;
+}
+
+export interface PersonView extends EntryView {
+  /** The effective status: false also if an administrator deprovisioned the user. */
+  readonly active: boolean;
+  /** JSON; see `attributes.ts`. */
+  readonly attributes: string;
+  readonly groups: readonly NamedEntry[];
+  /** Set by a write: the identity has several names, to which its kills have to be copied. */
+  readonly hasOtherNames?: true;
+}
+
+export interface GroupView extends EntryView {
+  /** Absent unless requested. */
+  readonly members?: readonly NamedEntry[];
+}
+
+/** A page of the entries that meet all conditions. */
+export interface FindEntries {
+  readonly conditions: readonly Condition[];
+  /** The offset of the page. */
+  readonly skip: number;
+  readonly limit: number;
+}
+
+export interface FindGroups extends FindEntries {
+  readonly withMembers: boolean;
+}
+
+export interface GetGroup {
+  readonly id: string;
+  readonly withMembers: boolean;
+}
+
+export interface Found<View> {
+  /** The number of matches across all pages. */
+  readonly total: number;
+  readonly items: readonly View[];
+}
+
+/** `by` is the SCIM client. */
+interface ByScimClient {
+  readonly by: Party;
+}
+
+/** Codes: `user_name_taken`, `directory_value_invalid`. */
+export interface CreatePerson extends ByScimClient {
+  /** The ID for a new user. A reactivated user keeps their old one. */
+  readonly id: string;
+  readonly person: NewPerson;
+}
+
+/** Codes: those of `CreatePerson`, and `directory_entry_not_found`. */
+export interface ChangePerson extends ByScimClient {
+  readonly id: string;
+  readonly change: PersonChange;
+}
+
+/** Deletes a person or a group. Code: `directory_entry_not_found`. */
+export interface DeleteEntry extends ByScimClient {
+  readonly id: string;
+}
+
+/** Codes: `group_name_taken`, `directory_value_invalid`. */
+export interface CreateGroup extends ByScimClient {
+  readonly id: string;
+  readonly group: NewGroup;
+  readonly withMembers: boolean;
+}
+
+/** Codes: those of `CreateGroup`, and `directory_entry_not_found`. */
+export interface ChangeGroup extends ByScimClient {
+  readonly id: string;
+  readonly change: GroupChange;
+  readonly withMembers: boolean;
+}

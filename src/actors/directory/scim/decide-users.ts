@@ -1,0 +1,161 @@
+import type { Party } from '#audit/format/event.js';
+import { canonicalUser } from '#policy/request/user-name.js';
+import { problemError } from '#runtime/problem.js';
+import type { CombinedDraft } from '../combined-draft.js';
+import { isByAdministrator } from '../draft.js';
+import { deprovisionAll } from '../linked-users.js';
+import type { ChangePerson, CreatePerson, DeleteEntry, PersonView } from './calls.js';
+import { edited } from './edits.js';
+import { valueInvalid } from './http/values.js';
+import { bindPerson, type Claim, mayBeNewUser, seedPerson } from './identity-binding.js';
+import { scimProblems } from './problems.js';
+import type { KnownPerson } from './records.js';
+import { viewOfPerson } from './views.js';
+
+/** Attributes are kept in memory for up to 100,000 users, so each user's must be small. */
+const ATTRIBUTES_LENGTH_MAX = 32 * 1024;
+
+/**
+ * A user whom the SCIM client deactivated is reactivated under their old ID, as happens when Okta
+ * reassigns a user.
+ */
+export function createPerson(draft: CombinedDraft, { id, person, by }: CreatePerson): PersonView {
+  const { scim, users, unit } = draft;
+  const name = canonicalUser(person.userName);
+  const known = scim.people.named(name);
+  const isNew = known === undefined;
+  if (!isNew) {
+    const user = users.get(name);
+    const isReactivation = !user.active && !isByAdministrator(user) && person.active !== false;
+    if (!isReactivation) throw problemError(scimProblems.user_name_taken);
+  }
+  requireBounded(person.attributes);
+  const { nowMs } = unit;
+  const stored: KnownPerson = {
+    ordinal: known?.ordinal ?? scim.people.takeOrdinal(),
+    id: known?.id ?? id,
+    name,
+    writtenName: person.userName,
+    externalId: person.externalId ?? null,
+    createdAtMs: known?.createdAtMs ?? nowMs,
+    changedAtMs: nowMs,
+    attributes: person.attributes,
+    removedAtMs: null,
+  };
+  const isActive = person.active ?? true;
+  const bound = bind(draft, { before: known, after: stored, isActive, isCreation: true, by });
+  if (isNew) {
+    unit.evidence.record({ kind: 'user.provisioned', by, data: { user: name, id: stored.id } });
+  }
+  users.provision(name);
+  return { ...put(draft, stored, isActive, by), ...bound };
+}
+
+/** Atomic. A new `userName` is a different Halos user, so the old name is deprovisioned. */
+export function changePerson(draft: CombinedDraft, { id, change, by }: ChangePerson): PersonView {
+  const { scim, unit } = draft;
+  const before = requirePerson(scim.people.get(id));
+  const writtenName = change.userName ?? before.writtenName;
+  const name = canonicalUser(writtenName);
+  const holder = scim.people.named(name);
+  if (holder !== undefined && holder.id !== id) throw problemError(scimProblems.user_name_taken);
+  const attributes = edited(change.attributes ?? before.attributes, change.edits ?? []);
+  requireBounded(attributes);
+  const { externalId = before.externalId } = change;
+  const after = { ...before, name, writtenName, externalId, attributes };
+  const isActive = change.active ?? before.removedAtMs === null;
+  const bound = bind(draft, { before, after, isActive, isCreation: false, by });
+  if (name !== before.name) rename(draft, before, name, by);
+  return { ...put(draft, { ...after, changedAtMs: unit.nowMs }, change.active, by), ...bound };
+}
+
+/** Binds the name, or throws `user_name_taken`. Returns overrides for the response's fields. */
+function bind(draft: CombinedDraft, claim: Claim): Partial<PersonView> {
+  seedPerson(draft, claim.before);
+  const isNewcomer = mayBeNewUser(draft, claim);
+  bindPerson(draft, claim);
+  if (isNewcomer) leaveGroups(draft, claim);
+  const hasOtherNames = draft.bindings.namesOf(claim.after.name).length > 1;
+  return { ...(isNewcomer && { groups: [] }), ...(hasOtherNames && { hasOtherNames }) };
+}
+
+function leaveGroups({ scim, unit }: CombinedDraft, { after, by }: Claim): void {
+  const person = after.ordinal;
+  for (const ordinal of scim.memberships.groupsOf(person)) {
+    const group = scim.groups.at(ordinal);
+    if (group === undefined) continue;
+    const data = { group: group.writtenName, id: group.id, added: [], removed: [after.name] };
+    unit.evidence.record({ kind: 'directory-group.members-changed', by, data });
+    scim.memberships.set(ordinal, person, false);
+    scim.append('member', { group: ordinal, person, isIn: false });
+  }
+}
+
+/** Revokes everything issued under the old name, in the same commit. */
+function rename(
+  { users, unit }: CombinedDraft,
+  before: KnownPerson,
+  name: string,
+  by: Party,
+): void {
+  const user = users.get(before.name);
+  unit.evidence.record({ kind: 'user.renamed', by, data: { user: name, before: before.name } });
+  users.deprovision(before.name, by, 'Renamed by the SCIM client.');
+  users.release(before.name);
+  users.provision(name);
+  if (user.active) users.reinstate(name, by, 'The SCIM client assigned this name to a user.');
+  else users.carryOverDeprovisioning(name, user, by, 'Deprovisioned under their previous name.');
+}
+
+export function deletePerson(draft: CombinedDraft, { id, by }: DeleteEntry): void {
+  const { scim, users, unit } = draft;
+  const person = requirePerson(scim.people.get(id));
+  const wasActive = person.removedAtMs === null;
+  if (wasActive) scim.noteRemoval();
+  seedPerson(draft, person);
+  deprovisionAll(draft, { user: person.name, by, reason: 'Deleted by the SCIM client.' });
+  users.release(person.name);
+  scim.people.forget(person);
+  scim.append('person-deleted', { ordinal: person.ordinal, atMs: unit.nowMs, wasActive });
+}
+
+/** Stores the user, and reinstates or deprovisions them if `active` is given. */
+function put(
+  draft: CombinedDraft,
+  person: KnownPerson,
+  active: boolean | undefined,
+  by: Party,
+): PersonView {
+  const { scim, users, unit } = draft;
+  let { removedAtMs } = person;
+  if (active === true) {
+    users.reinstate(person.name, by, 'Activated by the SCIM client.');
+    removedAtMs = null;
+  } else if (active === false) {
+    const reason = 'Deactivated by the SCIM client.';
+    deprovisionAll(draft, { user: person.name, by, reason });
+    if (removedAtMs === null && person.createdAtMs !== unit.nowMs) scim.noteRemoval();
+    removedAtMs ??= unit.nowMs;
+  }
+  const stored = withChangeTime(scim.people.get(person.id), { ...person, removedAtMs });
+  scim.people.put(stored);
+  scim.append('person', stored);
+  return viewOfPerson(scim.state, stored, users.get(stored.name).active);
+}
+
+/** A request that changes nothing keeps `meta.lastModified` (RFC 7644 §3.5.2.1). */
+function withChangeTime(before: KnownPerson | undefined, after: KnownPerson): KnownPerson {
+  const fields = ['writtenName', 'externalId', 'attributes', 'removedAtMs'] as const;
+  const isSame = before !== undefined && fields.every((field) => before[field] === after[field]);
+  return isSame ? { ...after, changedAtMs: before.changedAtMs } : after;
+}
+
+function requirePerson(person: KnownPerson | undefined): KnownPerson {
+  if (person === undefined) throw problemError(scimProblems.directory_entry_not_found);
+  return person;
+}
+
+function requireBounded(attributes: string): void {
+  if (attributes.length <= ATTRIBUTES_LENGTH_MAX) return;
+  throw valueInvalid('A user', `at most ${ATTRIBUTES_LENGTH_MAX} characters of attributes`);
+}

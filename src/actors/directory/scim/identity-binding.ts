@@ -1,0 +1,161 @@
+/** Binds user names to SCIM identities (`id` and `externalId`). */
+
+import type { Party } from '#audit/format/event.js';
+import { distinct, mergedNames } from '#identity/bindings/draft.js';
+import { type Binding, isClosed, NAMES_MAX, oidcKey } from '#identity/bindings/record.js';
+import { problemError } from '#runtime/problem.js';
+import type { CombinedDraft, DirectoryView } from '../combined-draft.js';
+import { isByAdministrator } from '../draft.js';
+import { blockingNames } from '../linked-users.js';
+import { isDeprovisioned, isUserKilled } from '../user-block.js';
+import { scimProblems } from './problems.js';
+import type { KnownPerson } from './records.js';
+
+/** Users per commit; the rest follow in the next background round. */
+const SEED_BATCH_MAX = 1_000;
+
+/** A SCIM write, as it affects the binding. */
+export interface Claim {
+  /** The stored record that the write changes or revives. */
+  readonly before: KnownPerson | undefined;
+  readonly after: KnownPerson;
+  /** Whether the user is active in SCIM after the write. */
+  readonly isActive: boolean;
+  /** A POST has no `id`, so only `externalId` identifies the user. */
+  readonly isCreation: boolean;
+  readonly by: Party;
+}
+
+function taken(): Error {
+  const detail =
+    'This userName is bound to another identity. An administrator can release it with ' +
+    '`halo user relink`.';
+  return problemError(scimProblems.user_name_taken, detail);
+}
+
+/**
+ * Binds the claimed name. Throws `user_name_taken`, in which case the only change is that missing
+ * bindings of stored users were created.
+ */
+export function bindPerson(draft: CombinedDraft, claim: Claim): void {
+  const { bindings, scim, users, unit } = draft;
+  const { before, after, isActive, by } = claim;
+  const { name, id, externalId } = after;
+  const sameExternalId = externalId === null ? [] : scim.state.people.byExternalId.of(externalId);
+  for (const person of [before, ...sameExternalId]) {
+    seedPerson(draft, person && scim.people.get(person.id));
+  }
+  const own = before && bindings.ofName(before.name);
+  if (own !== undefined && isRevivedAsAnother(own, claim)) throw taken();
+  const named = bindings.ofName(name);
+  const isVacated =
+    named !== undefined && named !== own && validateNameClaim(draft, named, own, after);
+  const previous = previousBinding(draft, externalId);
+  const parts = distinct(own, isVacated ? undefined : named, previous);
+  const names = mergedNames(parts, name);
+  if (parts.filter(isClosed).length > 1 || names.length > NAMES_MAX) throw taken();
+  if (previous !== undefined && previous !== own && previous !== named) {
+    const data = { user: name, names: [...previous.names] };
+    unit.evidence.record({ kind: 'user.name-linked', by, data });
+  }
+  if (isVacated) bindings.detach(name);
+  const blocked = blockingNames(users, names).find(isByAdministrator);
+  // The `externalId` of an inactive user stays bound: a later reactivation is compared with it.
+  const isFrozen = own !== undefined && (!isActive || blocked !== undefined);
+  const ids = externalId === null || isFrozen ? { scimId: id } : { scimId: id, externalId };
+  bindings.merge(parts, name, ids);
+  if (blocked !== undefined && blocked.user !== name && blocked.user !== before?.name) {
+    users.carryOverDeprovisioning(name, blocked, by, 'Deprovisioned under another name.');
+  }
+}
+
+/**
+ * Whether a former user's record is being reactivated for a different user. That happens because
+ * SCIM clients match records by `userName`.
+ */
+function isRevivedAsAnother(own: Binding, { before, after, isActive, isCreation }: Claim): boolean {
+  if (own.externalId === '' || own.externalId === after.externalId) return false;
+  return isCreation || (isActive && before?.removedAtMs !== null && after.externalId !== null);
+}
+
+/**
+ * Throws unless `person` may take a name that is bound to `named`. Returns whether the name has to
+ * be detached first, because that binding's SCIM user still exists under another name.
+ */
+function validateNameClaim(
+  { scim }: CombinedDraft,
+  named: Binding,
+  own: Binding | undefined,
+  person: KnownPerson,
+): boolean {
+  if (own !== undefined && named.barred !== '' && named.barred === oidcKey(own)) throw taken();
+  if (named.externalId === person.externalId) return false;
+  const isRenamed = scim.people.get(named.scimId) !== undefined;
+  if (named.externalId !== '' || (isRenamed && isClosed(named))) throw taken();
+  return isRenamed;
+}
+
+/**
+ * The binding that a re-created user with this `externalId` inherits. The binding of an active user
+ * who is not killed is never reassigned, because Entra's default ID, `mailNickname`, is not unique
+ * across domains.
+ */
+function previousBinding(draft: CombinedDraft, externalId: string | null): Binding | undefined {
+  const { bindings, scim, users, view, unit } = draft;
+  const binding = externalId === null ? undefined : bindings.ofExternalId(externalId);
+  const holder = binding && scim.people.get(binding.scimId);
+  if (holder === undefined) return binding;
+  const isKilled = bindings
+    .namesOf(holder.name)
+    .some((name) => isUserKilled(view.kills, name, unit.nowMs));
+  return isKilled || isDeprovisioned(users.get(holder.name)) ? binding : undefined;
+}
+
+/**
+ * Whether a stored record may now describe another user, who must not inherit its groups. Call it
+ * before `bindPerson`.
+ */
+export function mayBeNewUser({ bindings }: CombinedDraft, claim: Claim): boolean {
+  const { before, after, isCreation } = claim;
+  if (before === undefined) return false;
+  const isSame = before.externalId === after.externalId;
+  if (isCreation) return !isSame || after.externalId === null;
+  if (isSame || before.externalId === null || after.externalId === null) return false;
+  // While the name has an OIDC identity, no other user can sign in under it.
+  return before.name === after.name && !isClosed(bindings.ofName(before.name));
+}
+
+/** Creates the missing binding of a SCIM user whom an earlier release stored or renamed. */
+export function seedPerson({ bindings }: CombinedDraft, person: KnownPerson | undefined): void {
+  if (person === undefined) return;
+  const named = bindings.ofName(person.name);
+  if (named?.scimId) return;
+  const both = distinct(bindings.ofScimId(person.id), named);
+  const isOne =
+    both.filter(isClosed).length < 2 && mergedNames(both, person.name).length <= NAMES_MAX;
+  const ids = { scimId: person.id, externalId: person.externalId ?? '' };
+  bindings.merge(isOne ? both : distinct(named), person.name, ids);
+}
+
+/** Whether some SCIM user has no binding. Drops those that have one from `unseeded` as it scans. */
+export function hasUnseededPeople({ scim, bindings }: DirectoryView): boolean {
+  for (const id of scim.unseeded) {
+    const person = scim.people.byId.get(id);
+    if (person !== undefined && !bindings.ofName(person.name)?.scimId) return true;
+    scim.unseeded.delete(id);
+  }
+  return false;
+}
+
+/** Binds a batch of SCIM users that have no binding. Returns whether more remain. */
+export function seedPeople(draft: CombinedDraft): boolean {
+  let seeded = 0;
+  for (const id of draft.scim.state.unseeded) {
+    const person = draft.scim.people.get(id);
+    if (person === undefined || draft.bindings.ofName(person.name)?.scimId) continue;
+    if (seeded === SEED_BATCH_MAX) return true;
+    seedPerson(draft, person);
+    seeded += 1;
+  }
+  return false;
+}

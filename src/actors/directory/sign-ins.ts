@@ -1,0 +1,111 @@
+/**
+ * The groups of each user's last sign-in, which outlive its session, and when the next is due. The
+ * sessions actor writes this stream. Release 1.0 does not read it.
+ */
+import { decodedFields, decodeEnvelope, encodeFields, type Format } from '#storage/envelope.js';
+import type { Append, StoredRecord } from '#storage/store.js';
+import { StoreError } from '#storage/store-error.js';
+
+export const SIGN_INS_STREAM = 'sign-ins';
+
+/** The most groups that a user keeps from earlier sign-ins: twice what a claim can have. */
+const UNCONFIRMED_MAX = 2_000;
+
+export interface LastSignIn {
+  readonly user: string;
+  readonly signedInAtMs: number;
+  readonly groups: readonly string[];
+  /** Groups of earlier sign-ins that an incomplete claim neither confirmed nor ended. */
+  readonly unconfirmed: readonly string[];
+}
+
+/** Only a complete claim ends a membership. */
+export function afterSignIn(
+  before: LastSignIn | undefined,
+  claim: Omit<LastSignIn, 'unconfirmed'>,
+  isComplete: boolean,
+): LastSignIn {
+  if (isComplete || before === undefined) return { ...claim, unconfirmed: [] };
+  const claimed = new Set(claim.groups);
+  const earlier = [...before.groups, ...before.unconfirmed].filter((one) => !claimed.has(one));
+  return { ...claim, unconfirmed: earlier.slice(0, UNCONFIRMED_MAX) };
+}
+
+/** Postpones sign-ins that would be due. */
+export interface Extension {
+  readonly untilMs: number;
+  /** It does not cover a user whose last sign-in was before this time. 0 covers everyone. */
+  readonly coversSinceMs: number;
+}
+
+export class SignIns {
+  readonly byUser = new Map<string, LastSignIn>();
+  /** Undefined until a maximum age has first been set. */
+  extension: Extension | undefined;
+  /** One copy of every name that a sign-in has claimed, which its records share. */
+  private readonly names = new Map<string, string>();
+
+  get groupNames(): string[] {
+    return [...this.names.keys()];
+  }
+
+  has(group: string): boolean {
+    return this.names.has(group);
+  }
+
+  /** When a user with these linked names must sign in again. Infinity without a maximum age. */
+  dueAtMs(users: readonly string[], maxAgeMs: number | undefined): number {
+    if (maxAgeMs === undefined || this.extension === undefined) return Infinity;
+    const { untilMs, coversSinceMs } = this.extension;
+    const lastMs = this.latest(users)?.signedInAtMs;
+    const ownMs = lastMs === undefined ? coversSinceMs : lastMs + maxAgeMs;
+    return (lastMs ?? 0) >= coversSinceMs ? Math.max(untilMs, ownMs) : ownMs;
+  }
+
+  latest(users: readonly string[]): LastSignIn | undefined {
+    const all = users.flatMap((user) => this.byUser.get(user) ?? []);
+    return all.sort((one, other) => other.signedInAtMs - one.signedInAtMs)[0];
+  }
+
+  apply({ body }: StoredRecord): void {
+    const envelope = decodeEnvelope(body);
+    if (envelope.type === 'extension') {
+      const times = decodedFields(envelope, ['untilMs', 'coversSinceMs']);
+      const [untilMs, coversSinceMs] = times as [number, number];
+      this.extension = { untilMs, coversSinceMs };
+      return;
+    }
+    if (envelope.type !== 'sign-in') {
+      throw new StoreError('incompatible', 'The sign-ins stream contains an unknown record.');
+    }
+    const fields = decodedFields(envelope, ['user', 'signedInAtMs', 'groups', 'unconfirmed']);
+    const [user, signedInAtMs, groups, unconfirmed] = fields as [
+      string,
+      number,
+      string[],
+      string[],
+    ];
+    this.byUser.set(user, {
+      user,
+      signedInAtMs,
+      groups: this.shared(groups),
+      unconfirmed: this.shared(unconfirmed),
+    });
+  }
+
+  private shared(groups: readonly string[]): string[] {
+    for (const name of groups) if (!this.names.has(name)) this.names.set(name, name);
+    return groups.map((name) => this.names.get(name) ?? name);
+  }
+}
+
+export function signInRecord(last: LastSignIn, format: Format): Append {
+  const { user, signedInAtMs, groups, unconfirmed } = last;
+  const body = encodeFields(format, 'sign-in', { user, signedInAtMs, groups, unconfirmed });
+  return { stream: SIGN_INS_STREAM, key: `user/${user}`, body };
+}
+
+export function extensionRecord({ untilMs, coversSinceMs }: Extension, format: Format): Append {
+  const body = encodeFields(format, 'extension', { untilMs, coversSinceMs });
+  return { stream: SIGN_INS_STREAM, key: 'extension', body };
+}

@@ -1,0 +1,55 @@
+/** Whether a user is blocked: deprovisioned in the user directory, or on the kill list. */
+import type { KillListState } from '../kill-list/state.js';
+import type { DirectoryUser } from './contract.js';
+import type { DirectoryState } from './state.js';
+
+export interface UserBlock {
+  readonly cause: 'deprovisioned' | 'killed';
+  /** The user's name, or the linked name that is killed. */
+  readonly name: string;
+}
+
+export interface BlockViews {
+  readonly directory: Pick<DirectoryState, 'get'>;
+  readonly kills: KillListState;
+  /** A kill is copied to a user's new name only later. With these links, it applies immediately. */
+  readonly bindings?: { namesOf(user: string): readonly string[] };
+}
+
+/** The generation of a credential that would be issued now, which no deprovisioning has ended. */
+const CURRENT = Number.POSITIVE_INFINITY;
+
+/** Deprovisioning takes precedence. `generation` is that of the user's credential, if any. */
+export function userBlockOf(
+  { directory, kills, bindings }: BlockViews,
+  user: string,
+  nowMs: number,
+  generation = CURRENT,
+): UserBlock | undefined {
+  if (isDeprovisioned(directory.get(user), generation))
+    return { cause: 'deprovisioned', name: user };
+  if (kills.entries.size === 0) return undefined;
+  const names = bindings?.namesOf(user) ?? [user];
+  const name = names.find((one) => isUserKilled(kills, one, nowMs));
+  return name === undefined ? undefined : { cause: 'killed', name };
+}
+
+/**
+ * Whether the user is inactive, or was deprovisioned after a credential was issued under
+ * `generation`. On the hot path, so it does not allocate.
+ */
+export function isDeprovisioned(user: DirectoryUser | undefined, generation = CURRENT): boolean {
+  return user !== undefined && (!user.active || wasDeprovisionedSince(user, generation));
+}
+
+/** Permanent, unlike a lack of SCIM provisioning: reinstating the user revives no credential. */
+export function wasDeprovisionedSince(
+  user: DirectoryUser | undefined,
+  generation: number,
+): boolean {
+  return user !== undefined && generation < user.generation;
+}
+
+export function isUserKilled(kills: KillListState, user: string, nowMs: number): boolean {
+  return kills.isKilled('user', user, nowMs);
+}

@@ -1,0 +1,24 @@
+/**
+ * The OpenAPI entry of posture enforcement, which `http/forward-auth/` serves. It has its own path,
+ * because an older replica would ignore a query parameter and allow the device.
+ */
+import type { AuthenticationRoute } from '#http/routes/route.js';
+import { deviceAuthentication } from '../devices/authentication-route.js';
+import { fleetProblems } from './problems.js';
+
+export const COMPLIANT_DEVICE_PATHS = [
+  '/api/v1/auth/compliant-device',
+  '/api/v1/auth/compliant-device/*',
+] as const;
+
+export const compliantDeviceAuthentication: AuthenticationRoute = {
+  ...deviceAuthentication,
+  operationId: 'authenticateCompliantDevice',
+  summary: 'Authenticate a device and require a compliant posture; accepts any method and subpath',
+  path: COMPLIANT_DEVICE_PATHS[0],
+  problems: [
+    ...deviceAuthentication.problems,
+    fleetProblems.posture_noncompliant,
+    fleetProblems.posture_unknown,
+  ],
+};

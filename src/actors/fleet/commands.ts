@@ -1,0 +1,73 @@
+import type { Api } from '#cli/api/api.js';
+import { fetchItems, LIMIT, limitOf, moreText } from '#cli/api/pages.js';
+import { readAs } from '#cli/api/read-response.js';
+import { forKnownUser } from '#cli/api/unknown-user.js';
+import { parseChoice } from '#cli/options/option-values.js';
+import type { CommandGroup, CommandOutput, CommandSpec } from '#cli/program/command.js';
+import { UsageError } from '#cli/program/exit-codes.js';
+import { devicesText, deviceText, summaryText } from './cli-output.js';
+import { DEVICE_KIND } from './contract.js';
+import { POINTER_COMMANDS } from './pointer/commands.js';
+import { devicePosture, fleetDevice, fleetSummary, POSTURES, report } from './schemas.js';
+
+const PATH = '/api/v1/fleet';
+const PAGE_LIMIT_MAX = 500;
+
+const LIST: CommandSpec = {
+  usage: 'list',
+  description: 'List devices with their posture, version and last report (default)',
+  isDefault: true,
+  options: [
+    {
+      name: 'posture',
+      value: 'POSTURE',
+      help: 'Only compliant, noncompliant or unknown devices; not_compliant selects the last two',
+    },
+    { name: 'silent', help: 'Only devices whose last report is missing or too old' },
+    { name: 'user', value: 'USER', help: 'Only this user’s devices' },
+    { name: 'platform', value: 'NAME', help: 'Only devices of this platform' },
+    LIMIT,
+  ],
+  prepare: ({ given }) => {
+    const posture = given.text('posture');
+    const query = {
+      limit: limitOf(given),
+      posture: posture && parseChoice('--posture', posture, [...POSTURES, 'not_compliant']),
+      reporting: given.on('silent') ? 'silent' : undefined,
+      user: given.text('user'),
+      platform: given.text('platform'),
+    };
+    return forKnownUser(query.user, async (api) => {
+      const value = await fetchItems(api, `${PATH}/devices`, fleetDevice, query, PAGE_LIMIT_MAX);
+      return { value, text: devicesText(value.items) + moreText(value.more, query.limit) };
+    });
+  },
+};
+
+const SHOW: CommandSpec = {
+  usage: 'show [device-id]',
+  description: 'Show the fleet’s counts and release pointer, or one device’s posture and facts',
+  prepare:
+    ({ words: [id] }) =>
+    async (api) => {
+      if (id !== undefined) return showDevice(api, id.trim());
+      const value = await api.get(PATH);
+      return { value, text: summaryText(readAs(fleetSummary, value)) };
+    },
+};
+
+async function showDevice(api: Api, id: string): Promise<CommandOutput> {
+  if (id === '') throw new UsageError('[device-id] is empty');
+  const path = `/api/v1/devices/${encodeURIComponent(id)}/posture`;
+  const posture = readAs(devicePosture, await api.get(path));
+  const query = { limit: 1, kind: DEVICE_KIND, reporter: id };
+  const [latest] = (await fetchItems(api, `${PATH}/reports`, report, query, 1)).items;
+  const facts = latest?.data ?? {};
+  return { value: { id, ...posture, facts }, text: deviceText(id, posture, facts) };
+}
+
+export const FLEET_COMMANDS: CommandGroup = {
+  name: 'fleet',
+  description: 'Show device posture and versions, and sign release pointers',
+  commands: [LIST, SHOW, ...POINTER_COMMANDS],
+};

@@ -1,0 +1,90 @@
+import type { KeyPage } from '#http/routes/paging.js';
+import type { View } from '#http/schema/view.js';
+import type { ForgetCredentials, StillAllowed } from '#identity/auth-cache.js';
+import { actor, broadcast, read, write } from '#runtime/actors/contract.js';
+import { POINTER_CALLS } from './pointer/contract.js';
+import { PROFILE_CALLS } from './profiles/contract.js';
+import type {
+  devicePosture,
+  fleetDevice,
+  fleetSummary,
+  POSTURES,
+  reason,
+  report,
+  reportReceipt,
+  userPosture,
+} from './schemas.js';
+
+export type Posture = (typeof POSTURES)[number];
+export type Reason = View<typeof reason>;
+export type Report = View<typeof report>;
+export type ReportReceipt = View<typeof reportReceipt>;
+export type DevicePosture = View<typeof devicePosture>;
+export type UserPosture = View<typeof userPosture>;
+export type FleetDevice = View<typeof fleetDevice>;
+export type FleetSummary = View<typeof fleetSummary>;
+
+/** The kind of report that posture is evaluated on. */
+export const DEVICE_KIND = 'device';
+/** The prefix of a device's `reporter`, followed by the device ID. */
+export const DEVICE_REPORTER = 'device:';
+/** The audience that an agent token needs to report. */
+export const REPORTS_AUDIENCE = 'halo:reports';
+
+/** The caller has authenticated the reporter and validated the facts. */
+export type PutReport = Omit<Report, 'receivedAtMs'>;
+
+/** One page of reports. `after` is a `reportKey`. */
+export interface ListReports extends KeyPage {
+  readonly kind?: string | undefined;
+  readonly reporter?: string | undefined;
+}
+
+/** One page of the unrevoked devices that match every filter, in enrollment order. */
+export interface ListFleetDevices {
+  readonly limit: number;
+  /** Ordinal of the last device of the previous page; 0 for the first page. */
+  readonly after: number;
+  readonly posture?: Posture | 'not_compliant' | undefined;
+  readonly release?: FleetDevice['release'] | undefined;
+  readonly reporting?: 'fresh' | 'silent' | undefined;
+  readonly platform?: string | undefined;
+  readonly version?: string | undefined;
+  readonly user?: string | undefined;
+  /** The beginning of the name, ID or user, in lowercase. */
+  readonly prefix?: string | undefined;
+}
+
+/** A cursor is valid only within its epoch. */
+export interface FleetDevicePage {
+  readonly items: readonly FleetDevice[];
+  readonly next?: number;
+  readonly epoch: string;
+}
+
+/** Sorts by reporter, then by kind. Neither contains a control character. */
+export function reportKey({ reporter, kind }: Pick<Report, 'reporter' | 'kind'>): string {
+  return `${reporter}\t${kind}`;
+}
+
+/** On the thread of the devices actor, whose views it shares. */
+export const fleet = actor(
+  'fleet',
+  { threadIndex: 0, broadcast: broadcast<ForgetCredentials>() },
+  {
+    /** Like the devices actor's call, but also fails unless the device is compliant. */
+    authenticate: read<string, string>(),
+    /** Whether cached results are still valid: see `http/forward-auth/`. */
+    stillAllowed: read<void, StillAllowed>({ shared: true }),
+    /** With `ofUser`, another user's device is `device_not_found`. */
+    devicePosture: read<{ readonly id: string; readonly ofUser?: string }, DevicePosture>(),
+    userPosture: read<string, UserPosture>(),
+    devices: read<ListFleetDevices, FleetDevicePage>(),
+    reports: read<ListReports, readonly Report[]>(),
+    summary: read<void, FleetSummary>({ shared: true }),
+    /** A report can end compliance, so the response waits for read leases. */
+    putReport: write<PutReport, ReportReceipt>({ revokes: true }),
+    ...POINTER_CALLS,
+    ...PROFILE_CALLS,
+  },
+);

@@ -1,0 +1,70 @@
+import type { OverlaidMap } from '#runtime/collections/overlaid-map.js';
+import { failure, toError } from '#runtime/failure.js';
+import { problemError } from '#runtime/problem.js';
+import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
+import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+import {
+  DEVICE_KIND,
+  type PutReport,
+  type Report,
+  type ReportReceipt,
+  reportKey,
+} from './contract.js';
+import { PointerDraft } from './pointer/decide.js';
+import { postureOf, type Snapshot } from './posture.js';
+import { fleetProblems } from './problems.js';
+import type { ReportRate } from './report-rate.js';
+import type { PostureSettings } from './settings.js';
+import { deviceOf, type FleetState, reportRecord } from './state.js';
+
+const KINDS_MAX = 8;
+
+export class FleetDraft implements Snapshot {
+  readonly nowMs: number;
+  readonly pointer: PointerDraft;
+  private readonly reports: OverlaidMap<string, Report>;
+  private readonly kinds: OverlaidMap<string, number>;
+  /** The number of this batch's reports, by `reportKey`. */
+  private readonly accepted = new Map<string, number>();
+
+  constructor(
+    readonly state: FleetState,
+    readonly unit: OpenUnitOfWork,
+    readonly settings: PostureSettings | null,
+    private readonly services: { readonly rate: ReportRate; readonly evidence: EvidenceRecorder },
+  ) {
+    this.nowMs = unit.nowMs;
+    this.pointer = new PointerDraft(state, unit);
+    this.reports = unit.over(state.reports);
+    this.kinds = unit.over(state.kinds);
+  }
+
+  putReport({ reporter, kind, atMs, data }: PutReport): ReportReceipt {
+    const key = reportKey({ reporter, kind });
+    const pending = this.accepted.get(key) ?? 0;
+    const waitSeconds = this.services.rate.waitSeconds(key, pending);
+    if (waitSeconds > 0) {
+      const { code, detail } = fleetProblems.report_rate_exceeded;
+      throw toError(failure(code, detail, waitSeconds));
+    }
+    const kinds = (this.kinds.get(reporter) ?? 0) + (this.reports.get(key) === undefined ? 1 : 0);
+    if (kinds > KINDS_MAX) throw problemError(fleetProblems.report_kinds_exceeded);
+    const receipt = { reporter, kind, receivedAtMs: this.nowMs };
+    const report = { ...receipt, atMs, data: this.services.evidence.maskData(data) };
+    this.reports.set(key, report);
+    this.kinds.set(reporter, kinds);
+    this.accepted.set(key, pending + 1);
+    this.unit.append(reportRecord(report, this.unit.format));
+    const device = this.state.devices.byId.get(deviceOf(report) ?? '');
+    if (device === undefined) return receipt;
+    const latest = this.reports.get(reportKey({ reporter, kind: DEVICE_KIND }));
+    return { ...receipt, ...postureOf(this, device, latest) };
+  }
+
+  /** A batch may be decided more than once, so only its commit counts toward the rate limit. */
+  committed(): void {
+    for (const [key, count] of this.accepted) {
+      for (let added = 0; added < count; added += 1) this.services.rate.add(key);
+    }
+  }
+}

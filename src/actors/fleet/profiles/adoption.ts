@@ -1,0 +1,176 @@
+/** Compares the profiles and client versions that devices report with the assigned ones. */
+import { boundsOf, exclusionOf, PROFILE_CLIENTS } from '#coding-agents/profiles/client-version.js';
+import { PROFILE_REPORT_KIND, type ProfileReport } from '#coding-agents/profiles/delivery.js';
+import type { Clock } from '#runtime/time/clock.js';
+import type { Device } from '../../devices/state.js';
+import type { Staging } from '../../releases/contract.js';
+import { DEVICE_REPORTER, reportKey } from '../contract.js';
+import { addTo, scan, topCounts } from '../inventory.js';
+import type { Snapshot } from '../posture.js';
+import { assignVersion, isPilotStep, profileOf, stableVersion } from './assignment.js';
+import type {
+  ArmUsers,
+  FleetProfiles,
+  ProfileDevice,
+  Staged,
+  TrialReports,
+  Tried,
+} from './contract.js';
+import { membershipOf, type ProfileSnapshot } from './offers.js';
+import type { Profiles } from './settings.js';
+
+/** More than an administrator works through at a time. */
+const LISTED_MAX = 200;
+const PROBLEM_LENGTH_MAX = 500;
+const WORD = /^[!-~]{1,64}$/;
+const CLIENT_VERSION = /^\d{1,6}\.\d{1,6}\.\d{1,6}(?:-[\w.]{1,16})?$/;
+/** The devices that need a decision come before those that only have to be used again. */
+const ORDER = ['rejected', 'excluded', 'behind', 'unreported'] as const;
+
+/** Any holder of the device's credential can report anything, so each fact is validated. */
+function reportOf(
+  { state }: Snapshot,
+  { id }: Device,
+): (ProfileReport & { readonly atMs: number }) | undefined {
+  const key = reportKey({ reporter: DEVICE_REPORTER + id, kind: PROFILE_REPORT_KIND });
+  const report = state.reports.get(key);
+  if (report === undefined) return undefined;
+  const fact = (name: keyof ProfileReport, pattern = WORD): string | undefined => {
+    const value = report.data[name];
+    return typeof value === 'string' && pattern.test(value) ? value : undefined;
+  };
+  return {
+    atMs: report.receivedAtMs,
+    version: fact('version'),
+    digest: fact('digest'),
+    rejectedRun: fact('rejectedRun'),
+    problem: fact('problem', /^\P{Cc}+$/u)
+      ?.slice(0, PROBLEM_LENGTH_MAX)
+      .toWellFormed(),
+    'claude-code': fact('claude-code', CLIENT_VERSION),
+    codex: fact('codex', CLIENT_VERSION),
+  };
+}
+
+function itemOf(
+  at: ProfileSnapshot,
+  profiles: Profiles,
+  device: Device,
+  { staging, version: wanted }: Staged,
+): ProfileDevice {
+  const { id, user, name } = device;
+  const membership = membershipOf(at, user);
+  const assigned = assignVersion(profiles, staging, id, membership.teams)?.version;
+  const item = { id, user, name, ...(assigned && { assigned }) };
+  const report = reportOf(at, device);
+  if (report === undefined) return { ...item, state: 'unreported', exclusions: [] };
+  const { version, digest, problem } = report;
+  const due = profileOf(profiles, assigned ?? '', membership);
+  const bounded = wanted === undefined ? due : profileOf(profiles, wanted, membership);
+  const exclusions = PROFILE_CLIENTS.flatMap(
+    (client) =>
+      exclusionOf(client, report[client], boundsOf(bounded?.settings[client] ?? {})) ?? [],
+  );
+  const isCurrent = version === assigned && digest === due?.digest;
+  const state = problem !== undefined ? 'rejected' : isCurrent ? 'current' : 'behind';
+  const reported = { ...(version && { version }), ...(problem && { problem }) };
+  return { ...item, ...reported, state, exclusions, reportedAtMs: report.atMs };
+}
+
+export async function summarizeProfiles(
+  at: ProfileSnapshot,
+  clock: Clock,
+  staged: Staged,
+): Promise<FleetProfiles & { readonly users: ArmUsers }> {
+  const { profiles } = at;
+  const states = { current: 0, behind: 0, rejected: 0, unreported: 0 };
+  const versions = new Map<string, number>();
+  const assigned = new Map<string, number>();
+  const clients = PROFILE_CLIENTS.map((client) => ({ client, counts: new Map<string, number>() }));
+  const listed = new Map(ORDER.map((reason) => [reason as string, [] as ProfileDevice[]]));
+  /** Null for a user whose devices differ. */
+  const versionByUser = new Map<string, string | null>();
+  let excluded = 0;
+  await scan(at, clock, { after: 0 }, (device) => {
+    if (profiles === null) return false;
+    const item = itemOf(at, profiles, device, staged);
+    const { state, version, user } = item;
+    const isExcluded = item.exclusions.length > 0;
+    states[state] += 1;
+    if (isExcluded) excluded += 1;
+    if (item.assigned !== undefined) addTo(assigned, item.assigned);
+    if (version !== undefined) {
+      addTo(versions, version);
+      const isMixed = versionByUser.has(user) && versionByUser.get(user) !== version;
+      versionByUser.set(user, isMixed ? null : version);
+    }
+    const report = reportOf(at, device);
+    for (const { client, counts } of clients) if (report?.[client]) addTo(counts, report[client]);
+    const list = listed.get(isExcluded && state !== 'rejected' ? 'excluded' : state);
+    if (list !== undefined && list.length <= LISTED_MAX) list.push(item);
+    return true;
+  });
+  const items = [...listed.values()].flat();
+  const usersOf = (version: string | undefined): string[] =>
+    [...versionByUser].flatMap(([user, own]) => (own === version ? user : []));
+  const { current, candidate } = staged.staging?.config ?? {};
+  return {
+    configured: profiles !== null,
+    enforceVersions: profiles?.enforceVersions ?? false,
+    ...(profiles && releaseFacts(profiles, staged.staging, assigned)),
+    states,
+    excluded,
+    versions: topCounts(versions),
+    clients: clients.map(({ client, counts }) => ({ client, versions: topCounts(counts) })),
+    items: items.slice(0, LISTED_MAX),
+    more: items.length > LISTED_MAX,
+    users: { stable: candidate ? usersOf(current) : [], candidate: usersOf(candidate) },
+  };
+}
+
+function releaseFacts(
+  profiles: Profiles,
+  staging: Staging | null,
+  assigned: ReadonlyMap<string, number>,
+): Pick<FleetProfiles, 'stable' | 'problem' | 'stage'> {
+  const stable = stableVersion(profiles, staging);
+  const effect = 'so devices keep the profile that they have';
+  if (stable === undefined) {
+    return { problem: `The release ${profiles.release} is not active yet, ${effect}.` };
+  }
+  const problem = `profiles.yaml lacks the stable version ${stable}, ${effect}.`;
+  const facts = profiles.versions.has(stable) ? { stable } : { stable, problem };
+  const { id = '', kind, candidate, share = 0, killed } = staging?.config ?? {};
+  if (staging === null || kind === undefined || candidate === undefined || killed) return facts;
+  const armOf = (version: string) => ({ version, devices: assigned.get(version) ?? 0 });
+  const stage = {
+    release: id,
+    kind,
+    step: staging.step,
+    steps: staging.steps,
+    share: isPilotStep(profiles, staging) ? 0 : share,
+    pilot: kind === 'rollout' ? profiles.pilot : [],
+    sinceMs: staging.sinceMs,
+    stable: armOf(stable),
+    candidate: armOf(candidate),
+  };
+  return { ...facts, stage };
+}
+
+/** Counts users rather than devices, because one user can enroll several. */
+export async function trialReports(
+  at: Snapshot,
+  clock: Clock,
+  { candidate, runs }: Tried,
+): Promise<TrialReports> {
+  const rejections = new Map<string, string>();
+  const counts = { accepting: 0, others: 0 };
+  await scan(at, clock, { after: 0 }, (device) => {
+    const report = reportOf(at, device);
+    if (report === undefined) return true;
+    if (runs.includes(report.rejectedRun ?? '')) rejections.set(device.user, report.problem ?? '');
+    counts[report.version === candidate ? 'accepting' : 'others'] += 1;
+    return true;
+  });
+  return { ...counts, rejections: [...rejections.values()] };
+}

@@ -1,0 +1,66 @@
+/** Decides which version of the profile a device gets. Pure. */
+import { assign } from '#client/releases/assignment.js';
+import {
+  type Membership,
+  type UserProfile,
+  userProfile,
+} from '#coding-agents/profiles/user-profile.js';
+import type { Staging } from '../../releases/contract.js';
+import type { Profiles } from './settings.js';
+
+export interface Assignment {
+  readonly version: string;
+  /** For a candidate: its run, and the version to use instead if the device rejects it. */
+  readonly trial?: { readonly run: string; readonly stable: string };
+}
+
+/** During a rollout's first step, only the pilot teams get the candidate. */
+export function isPilotStep({ pilot }: Profiles, staging: Staging | null): boolean {
+  return pilot.length > 0 && staging?.config.kind === 'rollout' && staging.step === 1;
+}
+
+/** Undefined until the leader has stored the release. */
+export function stableVersion(profiles: Profiles, staging: Staging | null): string | undefined {
+  return profiles.release === undefined
+    ? [...profiles.versions.keys()][0]
+    : staging?.config.current;
+}
+
+export function assignVersion(
+  profiles: Profiles,
+  staging: Staging | null,
+  device: string,
+  teams: readonly string[],
+): Assignment | undefined {
+  const stable = stableVersion(profiles, staging);
+  if (stable === undefined) return undefined;
+  if (staging === null) return { version: stable };
+  const { config } = staging;
+  const isPilot = config.kind === 'rollout' && profiles.pilot.some((one) => teams.includes(one));
+  const others = isPilotStep(profiles, staging) ? 0 : (config.share ?? 0);
+  const { value, run, arm } = assign({ ...config, share: isPilot ? 1 : others }, device);
+  const isTried = arm === 'candidate' && run !== undefined;
+  return isTried ? { version: value, trial: { run, stable } } : { version: value };
+}
+
+/** Most users share their teams with others. Cleared when full, which a fleet hardly reaches. */
+const MERGED_MAX = 2_000;
+const merged = new WeakMap<Profiles, Map<string, UserProfile>>();
+
+/** Undefined if the file no longer has that version. */
+export function profileOf(
+  profiles: Profiles,
+  name: string,
+  { teams, unconfirmed = [] }: Membership,
+): UserProfile | undefined {
+  const version = profiles.versions.get(name);
+  if (version === undefined) return undefined;
+  const cache = merged.get(profiles) ?? new Map<string, UserProfile>();
+  merged.set(profiles, cache);
+  const membership = { teams: teams.filter((team) => version.teams.has(team)), unconfirmed };
+  const key = JSON.stringify([name, membership]);
+  const profile = cache.get(key) ?? userProfile(version, membership);
+  if (cache.size >= MERGED_MAX) cache.clear();
+  cache.set(key, profile);
+  return profile;
+}

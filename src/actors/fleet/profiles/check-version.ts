@@ -1,0 +1,103 @@
+/** Validates one version of `profiles.yaml`: each key, and what its layers leave when merged. */
+
+import { PROFILE_CLIENTS, type ProfileClient } from '#coding-agents/profiles/client-version.js';
+import { entriesOf, problemText } from '#coding-agents/profiles/entries.js';
+import { type Layer, mergeLayers } from '#coding-agents/profiles/merge.js';
+import {
+  type ClientSettings,
+  layersOf,
+  type ProfileVersion,
+} from '#coding-agents/profiles/user-profile.js';
+import type { Teams } from '#policy/files/teams-file.js';
+import type { YamlReader } from '#runtime/yaml/yaml-reader.js';
+
+/** Claude Code accepts 1 MB, and a response to a device holds two merged profiles. */
+const VERSION_BYTES_MAX = 262_144;
+/** Bounds the pairs that are compared. A device still rejects a conflict among the others. */
+const COMPARED_TEAMS_MAX = 100;
+const CONFLICTING: readonly unknown[] = ['models', 'highest', 'lowest'];
+const MODEL_ALIASES = ['default', 'best', 'fable', 'opus', 'opusplan', 'sonnet', 'haiku'];
+
+type Path = readonly string[];
+
+export function checkVersion(
+  yaml: YamlReader,
+  name: string,
+  version: ProfileVersion,
+  teams: Teams,
+): void {
+  const root = ['versions', name];
+  if (Buffer.byteLength(JSON.stringify([version.base, ...version.teams])) > VERSION_BYTES_MAX) {
+    yaml.atPath(root, `the version ${name} is larger than 256 KB`);
+    return;
+  }
+  checkKeys(yaml, [...root, 'base'], version.base);
+  for (const [team, settings] of version.teams) checkKeys(yaml, [...root, 'teams', team], settings);
+  for (const client of PROFILE_CLIENTS) checkMerges(yaml, root, { version, client, teams });
+}
+
+function checkKeys(yaml: YamlReader, root: Path, settings: ClientSettings): void {
+  for (const client of PROFILE_CLIENTS) {
+    const { entries, problems } = entriesOf(client, settings[client]);
+    for (const problem of problems) {
+      yaml.atPath([...root, client, ...problem.path], problemText(client, problem));
+    }
+    for (const { path } of entries.filter(({ rule, value }) => !rule.isSafe(value))) {
+      const message = 'applies only on devices whose consent file lists it';
+      yaml.warnAt([...root, client, ...path], problemText(client, { path, message }));
+    }
+  }
+  const { model, availableModels } = settings['claude-code'] ?? {};
+  for (const [key, value] of Object.entries({ model, availableModels })) {
+    for (const name of [value].flat().filter(isDoubtfulModel)) {
+      const message = `names ${name}, which works only if your gateway has a model of that name`;
+      yaml.warnAt([...root, 'claude-code', key], `claude-code.${key} ${message}`);
+    }
+  }
+}
+
+/** A single word that is no alias is usually a typo, with which every prompt would fail. */
+function isDoubtfulModel(name: unknown): boolean {
+  return typeof name === 'string' && /^[a-z]+$/i.test(name) && !MODEL_ALIASES.includes(name);
+}
+
+interface Merging {
+  readonly version: ProfileVersion;
+  readonly client: ProfileClient;
+  readonly teams: Teams;
+}
+
+function checkMerges(yaml: YamlReader, root: Path, { version, client, teams }: Merging): void {
+  const names = [...version.teams.keys()];
+  const [base, ...ofTeams] = layersOf(version, client, { teams: names }) as [Layer, ...Layer[]];
+  const report = (layers: readonly Layer[], place: Path, isError = true): boolean => {
+    const { problems } = mergeLayers(layers);
+    for (const problem of problems) {
+      const path = [...root, ...place, client, ...problem.path];
+      if (isError) yaml.atPath(path, problemText(client, problem));
+      else yaml.warnAt(path, `for a user in both teams, ${problemText(client, problem)}`);
+    }
+    return problems.length > 0;
+  };
+  if (report([base], ['base'])) return;
+  const compared: { readonly team: string; readonly layer: Layer }[] = [];
+  for (const [at, all] of ofTeams.entries()) {
+    const team = names[at] ?? '';
+    const entries = all.entries.filter(({ rule }) => CONFLICTING.includes(rule.merge));
+    const layer = { ...all, entries };
+    if (entries.length === 0 || report([base, layer], ['teams', team])) continue;
+    for (const other of compared) {
+      report([other.layer, layer], ['teams', team], overlap(teams, team, other.team));
+    }
+    if (compared.length < COMPARED_TEAMS_MAX) compared.push({ team, layer });
+  }
+}
+
+/** As far as `teams.yaml` shows: different groups can have common members too. */
+function overlap({ all }: Teams, ...names: readonly string[]): boolean {
+  const [one, other] = all.filter(({ name }) => names.includes(name));
+  return (['users', 'groups'] as const).some((kind) => {
+    const members = new Set(other?.[kind]);
+    return one?.[kind].some((member) => members.has(member));
+  });
+}

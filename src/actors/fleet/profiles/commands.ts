@@ -1,0 +1,114 @@
+import { type Received, readAs } from '#cli/api/read-response.js';
+import { forKnownUser } from '#cli/api/unknown-user.js';
+import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
+import { type Column, factsText, tableText, timeColumn } from '#cli/program/console.js';
+import { fleetProfiles, userProfiles } from './schemas.js';
+
+type Summary = Received<typeof fleetProfiles>;
+type OfUser = Received<typeof userProfiles>;
+type Fact = readonly [name: string, value: string];
+
+const NO_FILE = 'There is no profiles.yaml.\n';
+
+const VALUES: ReadonlyArray<Column<OfUser['items'][number]['values'][number]>> = [
+  { heading: 'CLIENT', value: ({ client }) => client },
+  { heading: 'KEY', value: ({ key }) => key },
+  {
+    heading: 'FROM',
+    value: ({ from, needsConsent }) => from.join(', ') + (needsConsent ? ' (needs consent)' : ''),
+  },
+  { heading: 'VALUE', value: ({ value }) => value },
+];
+
+const DEVICES: ReadonlyArray<Column<Summary['items'][number]>> = [
+  { heading: 'DEVICE', value: ({ name }) => name },
+  { heading: 'USER', value: ({ user }) => user },
+  { heading: 'STATE', value: ({ state }) => state },
+  { heading: 'HAS', value: ({ version }) => version ?? '-' },
+  { heading: 'ASSIGNED', value: ({ assigned }) => assigned ?? '-' },
+  timeColumn('REPORTED', ({ reportedAt }) => reportedAt),
+  {
+    heading: 'REASON',
+    value: ({ problem, exclusions }) => [problem ?? [], exclusions].flat().join(' '),
+  },
+];
+
+function userText({ user, teams, items }: OfUser): string {
+  if (items.length === 0) return 'No profile applies. `halo profile status` shows why.\n';
+  const texts = items.map(({ version, devices, values, problems }) => {
+    const facts = factsText([
+      ['user', user],
+      ['teams', teams.join(', ') || '-'],
+      ['version', version],
+      ['devices', devices.join(', ') || '-'],
+      ...problems.map((problem): Fact => ['problem', problem]),
+    ]);
+    return `${facts}\n${values.length === 0 ? 'No settings.\n' : tableText(VALUES, values)}`;
+  });
+  return texts.join('\n');
+}
+
+function stageFacts({ stage }: Summary): Fact[] {
+  if (stage === undefined) return [];
+  const { release, step, steps, share, pilot } = stage;
+  const others = share > 0 ? [`${Number((share * 100).toPrecision(3))}% of devices`] : [];
+  const who = [...pilot.map((team) => `team ${team}`), ...others].join(' and ');
+  const arms = [stage.stable, stage.candidate].map((arm): Fact => {
+    const dollars = ((arm.microusdPerPrompt ?? 0) / 1e6).toFixed(4);
+    const cost = arm.prompts ? `$${dollars} per prompt, prompts: ${arm.prompts}` : 'no prompts';
+    return [`  ${arm.version}`, `devices: ${arm.devices}, ${cost}`];
+  });
+  return [['stage', `${release}, step ${step} of ${steps}: ${who}`], ...arms];
+}
+
+function summaryText(summary: Summary, version: string | undefined): string {
+  if (!summary.configured) return NO_FILE;
+  const { states, excluded, problem, items } = summary;
+  const tally = (all: Summary['versions']) =>
+    all.map(({ name, devices }) => `${name}: ${devices}`).join(', ') || '-';
+  const bounds = version === undefined ? 'their version bounds' : `the bounds of ${version}`;
+  const gateway = summary.enforceVersions ? 'enforced' : 'not enforced';
+  const facts = factsText([
+    ['stable', summary.stable ?? '-'],
+    ...(problem === undefined ? [] : [['problem', problem] as const]),
+    ...stageFacts(summary),
+    ['devices', tally(Object.entries(states).map(([name, devices]) => ({ name, devices })))],
+    ['profiles', tally(summary.versions)],
+    ...summary.clients.map(({ client, versions }): Fact => [client, tally(versions)]),
+    ['excluded', `${excluded} by ${bounds} (${gateway} at gateways)`],
+  ]);
+  const more = summary.more ? `Only the first ${items.length} devices are listed.\n` : '';
+  return items.length === 0 ? facts : `${facts}\n${tableText(DEVICES, items)}${more}`;
+}
+
+function queryOf(version: string | undefined): string {
+  return version === undefined ? '' : `?version=${encodeURIComponent(version)}`;
+}
+
+const STATUS: CommandSpec = {
+  usage: 'status [version]',
+  description: 'Show the stage, and the devices that are behind or that a version’s bounds exclude',
+  prepare:
+    ({ words: [version] }) =>
+    async (api) => {
+      const value = await api.get(`/api/v1/fleet/profiles${queryOf(version)}`);
+      return { value, text: summaryText(readAs(fleetProfiles, value), version) };
+    },
+};
+
+const SHOW: CommandSpec = {
+  usage: 'show <user> [version]',
+  description: 'Show a user’s merged settings, and where each value came from',
+  prepare: ({ words: [user = '', version] }) =>
+    forKnownUser(user, async (api) => {
+      const path = `/api/v1/users/${encodeURIComponent(user)}/profile`;
+      const value = await api.get(path + queryOf(version));
+      return { value, text: userText(readAs(userProfiles, value)) };
+    }),
+};
+
+export const PROFILE_COMMANDS: CommandGroup = {
+  name: 'profile',
+  description: 'Show the settings of coding agents, and which devices have them',
+  commands: [STATUS, SHOW],
+};

@@ -1,0 +1,43 @@
+/** The fleet actor's calls for profiles. Callers pass in the state of the profiles' release. */
+
+import type { ProfileOffer } from '#coding-agents/profiles/delivery.js';
+import type { View } from '#http/schema/view.js';
+import { read } from '#runtime/actors/contract.js';
+import type { Staging } from '../../releases/contract.js';
+import type { fleetProfiles, profileDevice, userProfiles } from './schemas.js';
+
+export type FleetProfiles = View<typeof fleetProfiles>;
+export type ProfileDevice = View<typeof profileDevice>;
+export type UserProfiles = View<typeof userProfiles>;
+
+export interface Staged {
+  /** Null if `profiles.yaml` names no release, or the leader has not stored it yet. */
+  readonly staging: Staging | null;
+  /** Evaluates this version instead of the assigned ones. Code: `profile_version_unknown`. */
+  readonly version?: string | undefined;
+}
+
+/** The users whose devices all report the stable version, or all the candidate. */
+export type ArmUsers = Readonly<Record<'stable' | 'candidate', readonly string[]>>;
+
+export interface Tried {
+  readonly candidate: string;
+  /** The current run, and those of the earlier steps. */
+  readonly runs: readonly string[];
+}
+
+/** What devices have reported about a candidate. */
+export interface TrialReports {
+  readonly accepting: number;
+  readonly others: number;
+  /** One for each user with a device that has rejected it. */
+  readonly rejections: readonly string[];
+}
+
+export const PROFILE_CALLS = {
+  /** Null if the device must keep what it has, because its version is not available. */
+  profileOffer: read<Staged & { readonly device: string }, ProfileOffer | null>(),
+  userProfiles: read<Staged & { readonly user: string }, UserProfiles>(),
+  fleetProfiles: read<Staged, FleetProfiles & { readonly users: ArmUsers }>(),
+  trialReports: read<Tried, TrialReports>(),
+};

@@ -1,0 +1,39 @@
+/** The fleet actor's side of `contract.ts`. */
+import { httpProblems } from '#http/problems/problems.js';
+import { teamsFile } from '#policy/files/teams-file.js';
+import { problemError } from '#runtime/problem.js';
+import type { Clock } from '#runtime/time/clock.js';
+import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
+import type { Reads } from '#storage/writes/stream.js';
+import type { fleet } from '../contract.js';
+import { fleetProblems } from '../problems.js';
+import { postureFile } from '../settings.js';
+import type { FleetState } from '../state.js';
+import { summarizeProfiles, trialReports } from './adoption.js';
+import type { PROFILE_CALLS } from './contract.js';
+import { offerFor, type ProfileSnapshot, profilesOfUser } from './offers.js';
+import { profilesFile } from './settings.js';
+
+export function profileReads(
+  settings: AcceptedSettings,
+  clock: Clock,
+): Pick<Reads<typeof fleet, FleetState>, keyof typeof PROFILE_CALLS> {
+  const at = (state: FleetState, nowMs: number, version?: string): ProfileSnapshot => {
+    // Before the policy is loaded, "no profile" would make devices remove theirs.
+    if (settings.isAwaited) throw problemError(httpProblems.stale);
+    const profiles = settings.of(profilesFile);
+    if (version !== undefined && !profiles?.versions.has(version)) {
+      throw problemError(fleetProblems.profile_version_unknown);
+    }
+    const teams = settings.of(teamsFile);
+    return { state, nowMs, profiles, teams, settings: settings.of(postureFile) };
+  };
+  return {
+    profileOffer: (state, input, view) => offerFor(at(state, view.storeTimeMs), input),
+    userProfiles: (state, input, view) =>
+      profilesOfUser(at(state, view.storeTimeMs, input.version), clock, input),
+    fleetProfiles: (state, input, view) =>
+      summarizeProfiles(at(state, view.storeTimeMs, input.version), clock, input),
+    trialReports: (state, input, view) => trialReports(at(state, view.storeTimeMs), clock, input),
+  };
+}

@@ -1,0 +1,65 @@
+/** Connects the profiles to their release, for routes and for the release controller. */
+import type { ClientVersions } from '#client/admissions/admission-types.js';
+import { boundsOf, PROFILE_CLIENTS } from '#coding-agents/profiles/client-version.js';
+import type { Ask } from '#runtime/actors/contract.js';
+import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
+import { releases, type Staging, type Trial, type Verdict } from '../../releases/contract.js';
+import { fleet } from '../contract.js';
+import { assignVersion, profileOf } from './assignment.js';
+import type { TrialReports } from './contract.js';
+import { profilesFile } from './settings.js';
+
+/** Fewer could be explained by their own machines. */
+const REJECTING_USERS_MIN = 3;
+
+export interface StagingContext {
+  readonly ask: Ask;
+  readonly settings: AcceptedSettings;
+}
+
+export async function stagingOf({ ask, settings }: StagingContext): Promise<Staging | null> {
+  const release = settings.of(profilesFile)?.release;
+  return release === undefined ? null : await ask(releases).staging(release);
+}
+
+/** The bounds that a gateway applies to the device. Undefined unless they are enforced. */
+export async function clientVersionsOf(
+  context: StagingContext,
+  device: string,
+  teams: readonly string[],
+): Promise<ClientVersions | undefined> {
+  const profiles = context.settings.of(profilesFile);
+  if (!profiles?.enforceVersions) return undefined;
+  const assigned = assignVersion(profiles, await stagingOf(context), device, teams);
+  const profile = assigned && profileOf(profiles, assigned.version, { teams });
+  return PROFILE_CLIENTS.map((client) => ({
+    client,
+    ...boundsOf(profile?.settings[client] ?? {}),
+  }));
+}
+
+/** Undefined for any other release. */
+export async function profileVerdict(
+  { ask, settings }: StagingContext,
+  release: string,
+  { candidate, run, earlierRuns }: Trial,
+): Promise<Verdict | undefined> {
+  if (settings.of(profilesFile)?.release !== release) return undefined;
+  const reports = await ask(fleet).trialReports({ candidate, runs: [run, ...earlierRuns] });
+  const requests = { current: 0, candidate: 0 };
+  return { ...ruleFor(reports), requests, ratio: 'unknown', intervals: [] };
+}
+
+/** Never promotes: nothing that devices report shows that a profile is good. */
+function ruleFor(reports: TrialReports): Pick<Verdict, 'action' | 'reason' | 'explanation'> {
+  const { accepting, others, rejections } = reports;
+  if (rejections.length > 0) {
+    const who = rejections.length === 1 ? 'one user' : `${rejections.length} users`;
+    const explanation = `Devices of ${who} rejected the profile: ${rejections[0]}`;
+    return rejections.length >= REJECTING_USERS_MIN
+      ? { action: 'rollback', reason: 'candidate_failing', explanation }
+      : { action: 'hold', reason: 'probably_worse', explanation };
+  }
+  const explanation = `${accepting} of ${accepting + others} reporting devices use the candidate.`;
+  return { action: 'hold', reason: accepting > 0 ? 'undecided' : 'insufficient_data', explanation };
+}

@@ -1,0 +1,213 @@
+/**
+ * The gateways actor.
+ *
+ * Owns the `gateways` stream (gateways and removals) and the KV rows of its idempotent calls.
+ * Follows the kill list for its version, and the user directory for the creators of tokens.
+ * Collects the HTTP threads' reports of open WebSocket connections and writes them in the
+ * background. Calls: `contract.ts`. Logic: `decide.ts`.
+ *
+ * After a crash the view is replayed, and the HTTP threads receive all tokens that are still valid.
+ * Bounds: `GATEWAYS_MAX` gateways, and the runtime's queues and batches.
+ */
+
+import { httpProblems } from '#http/problems/problems.js';
+import { isLiveSecret } from '#identity/rotation.js';
+import type { ActorDefinition, WriteAsk } from '#runtime/actors/actor.js';
+import type { Failure } from '#runtime/failure.js';
+import { problemFailure } from '#runtime/problem.js';
+import type { Random } from '#runtime/random.js';
+import type { ReadView } from '#runtime/streams/stream-behavior.js';
+import type { Clock } from '#runtime/time/clock.js';
+import type { StoredRecord } from '#storage/store.js';
+import type { StorageTypes, Views } from '#storage/writes/storage-types.js';
+import {
+  type Reads,
+  type StreamEnvironment,
+  type StreamParts,
+  streamActor,
+} from '#storage/writes/stream.js';
+import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+import { directoryView } from '../directory/shared-view.js';
+import { KILL_LIST_STREAM } from '../kill-list/state.js';
+import {
+  type GatewayList,
+  type GatewayPosition,
+  type GatewayReport,
+  type GatewaysBroadcast,
+  type GatewayView,
+  gateways,
+  type ListGateways,
+} from './contract.js';
+import { GatewaysWithCreators } from './creators.js';
+import { decideGateways, GatewaysDraft } from './decide.js';
+import { type ConnectionSummary, OpenConnections } from './open-connections.js';
+import { applyGatewaysRecord, GATEWAYS_STREAM, type Gateway } from './state.js';
+
+export interface GatewaysEnvironment extends StreamEnvironment {
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+const UNKNOWN: Failure = problemFailure(httpProblems.token_unknown);
+/** Bounds how late a removal on another replica closes connections here, if no NOTIFY arrives. */
+const POLL_MS = 200;
+/** Length of the random ID that distinguishes each start of a replica. */
+const START_BYTES = 8;
+
+export function gatewaysActor(environment: GatewaysEnvironment): ActorDefinition {
+  const start = Buffer.from(environment.random.bytes(START_BYTES)).toString('hex');
+  const parts = (): GatewaysParts => new GatewaysParts(environment, start);
+  return streamActor(gateways, environment, parts, { backgroundPeriodMs: POLL_MS });
+}
+
+class GatewaysParts implements StreamParts<typeof gateways, GatewaysWithCreators, GatewaysDraft> {
+  readonly follows = [GATEWAYS_STREAM, KILL_LIST_STREAM];
+  readonly shares = [directoryView];
+  readonly appendsTo = [GATEWAYS_STREAM];
+  readonly writes = decideGateways;
+  private readonly connections: OpenConnections;
+  private epoch = '';
+
+  constructor(
+    private readonly environment: GatewaysEnvironment,
+    start: string,
+  ) {
+    const { store, clock, log } = environment;
+    this.connections = new OpenConnections(store.sql, clock, log, start);
+  }
+
+  readonly reads: Reads<typeof gateways, GatewaysWithCreators> = {
+    authenticate: (state, digest, view) => authenticate(state, digest, view.storeTimeMs),
+    list: (state, input, view) => this.list(state, input, view),
+    createdBy: (state, user, view) => state.createdBy(user, view.storeTimeMs),
+    report: (state, report, view) => this.report(state, report, view.position.epoch),
+  };
+
+  emptyState(views: Views): GatewaysWithCreators {
+    return new GatewaysWithCreators(views);
+  }
+
+  draft(state: GatewaysWithCreators, unit: OpenUnitOfWork): GatewaysDraft {
+    return new GatewaysDraft(state, unit, this.environment.random);
+  }
+
+  apply(state: GatewaysWithCreators, record: StoredRecord): void {
+    applyGatewaysRecord(state, record);
+  }
+
+  due(state: GatewaysWithCreators, storeTimeMs: number): readonly WriteAsk[] {
+    const isDue = state.unsettled(storeTimeMs).length > 0;
+    return isDue ? [{ kind: 'settleTokens', payload: undefined }] : [];
+  }
+
+  async background(): Promise<void> {
+    if (this.epoch !== '') await this.connections.flushIfDue(this.epoch);
+  }
+
+  broadcast(
+    state: GatewaysWithCreators,
+    { position, storeTimeMs }: ReadView<StorageTypes>,
+    routine: boolean,
+  ): GatewaysBroadcast | undefined {
+    this.epoch = position.epoch;
+    for (const [digest, untilMs] of state.ending) {
+      if (storeTimeMs < untilMs) continue;
+      state.ending.delete(digest);
+      state.pendingBroadcast.push(digest);
+    }
+    const ended = state.pendingBroadcast;
+    if (routine && !state.isAnnounced) {
+      state.isAnnounced = true;
+      state.pendingBroadcast = [];
+      return { type: 'live', credentials: liveTokens(state, storeTimeMs) };
+    }
+    if (ended.length === 0) return undefined;
+    state.pendingBroadcast = [];
+    return { type: 'ended', credentials: ended };
+  }
+
+  async close(): Promise<void> {
+    await this.connections.close();
+  }
+
+  inspect(state: GatewaysWithCreators): Readonly<Record<string, unknown>> {
+    return {
+      gateways: state.byId.size,
+      removed: state.removals.size,
+      connections: this.connections.connections,
+    };
+  }
+
+  private report(state: GatewaysWithCreators, report: GatewayReport, epoch: string): true {
+    const isCurrentEpoch = report.epoch === epoch;
+    this.connections.report(
+      isCurrentEpoch ? report : { ...report, gateways: [] },
+      state.kills.version,
+    );
+    return true;
+  }
+
+  private async list(
+    state: GatewaysWithCreators,
+    { behind, limit, after }: ListGateways,
+    { position: { epoch }, storeTimeMs, staleMs }: ReadView<StorageTypes>,
+  ): Promise<GatewayList> {
+    const { version } = state.kills;
+    const gateways = [...state.byId.values()]
+      .filter((gateway) => after === undefined || byAge(gateway, after) > 0)
+      .sort(byAge);
+    const open = await this.connections.open(epoch, storeTimeMs, staleMs !== undefined);
+    const isBehind = ({ id }: Gateway): boolean => {
+      const ackVersion = open.get(id)?.ackVersion;
+      return ackVersion !== undefined && ackVersion < version;
+    };
+    const wanted = behind ? gateways.filter(isBehind) : gateways;
+    const page = wanted.slice(0, limit);
+    const last = page.at(-1);
+    return {
+      items: page.map((gateway) => viewOf(gateway, open.get(gateway.id))),
+      ...(last && wanted.length > limit
+        ? { next: { createdAtMs: last.createdAtMs, id: last.id } }
+        : {}),
+      epoch,
+      version,
+      ...(staleMs === undefined ? {} : { staleMs }),
+    };
+  }
+}
+
+function authenticate(
+  state: GatewaysWithCreators,
+  digest: string,
+  storeTimeMs: number,
+): string | Failure {
+  const gateway = state.byDigest.get(digest);
+  if (gateway === undefined || !isLiveSecret(gateway, digest, storeTimeMs)) return UNKNOWN;
+  return digest !== gateway.digest || state.use(gateway, storeTimeMs) ? gateway.id : UNKNOWN;
+}
+
+function liveTokens(state: GatewaysWithCreators, storeTimeMs: number): string[] {
+  return [...state.byDigest]
+    .filter(([digest, gateway]) => isLiveSecret(gateway, digest, storeTimeMs))
+    .map(([digest]) => digest);
+}
+
+/** Gives the same order on every replica, regardless of record order. */
+function byAge(one: GatewayPosition, other: GatewayPosition): number {
+  const tie = one.id < other.id ? -1 : Number(one.id !== other.id);
+  return one.createdAtMs - other.createdAtMs || tie;
+}
+
+function viewOf(gateway: Gateway, open: ConnectionSummary | undefined): GatewayView {
+  const { id, name, createdAtMs, rotatedAtMs, creator } = gateway;
+  return {
+    id,
+    name,
+    createdAtMs,
+    ...(rotatedAtMs === undefined ? {} : { rotatedAtMs }),
+    ...(creator && { createdBy: creator.user }),
+    ...(creator?.status === 'void' && { tokenVoided: true }),
+    connections: open?.connections ?? 0,
+    ...(open ? { ackVersion: open.ackVersion, ackAtMs: open.ackAtMs } : {}),
+  };
+}

@@ -1,0 +1,98 @@
+import type { Api } from '#cli/api/api.js';
+import { type Received, readAs } from '#cli/api/read-response.js';
+import type { CommandOutput } from '#cli/program/command.js';
+import { type Column, factsText, tableText, timeColumn } from '#cli/program/console.js';
+import {
+  createdGateway,
+  type gateway,
+  gatewayPage,
+  removedGateway,
+  rotatedGateway,
+} from './schemas.js';
+
+type Gateway = Received<typeof gateway>;
+
+interface GatewayList {
+  readonly items: readonly Gateway[];
+  readonly epoch: string;
+  readonly version: number;
+}
+
+const PATH = '/api/v1/gateways';
+/** The API's maximum page size. */
+const PAGE_LIMIT_MAX = 500;
+
+function columns(version: number): ReadonlyArray<Column<Gateway>> {
+  return [
+    { heading: 'ID', value: ({ id }) => id },
+    { heading: 'NAME', value: ({ name }) => name },
+    timeColumn('CREATED', ({ createdAt }) => createdAt),
+    { heading: 'STREAMS', value: ({ connections }) => String(connections) },
+    { heading: 'VERSION', value: ({ ackVersion }) => String(ackVersion ?? '-') },
+    { heading: 'STATE', value: (gateway) => stateOf(gateway, version) },
+  ];
+}
+
+function stateOf({ ackVersion }: Gateway, version: number): string {
+  if (ackVersion === undefined) return 'not connected';
+  return ackVersion < version ? `behind (newest: ${version})` : 'current';
+}
+
+export async function listGateways(api: Api, behind: boolean): Promise<CommandOutput> {
+  const value = await allGateways(api, behind);
+  const { items, version } = value;
+  const none = behind ? `No gateway is behind version ${version}.\n` : 'No gateways.\n';
+  return { value, text: items.length === 0 ? none : tableText(columns(version), items) };
+}
+
+/** Fetches every page. The returned version is that of the last page. */
+export async function allGateways(api: Api, behind: boolean): Promise<GatewayList> {
+  const items: Gateway[] = [];
+  let cursor: string | undefined;
+  for (;;) {
+    const parameters = new URLSearchParams({
+      limit: String(PAGE_LIMIT_MAX),
+      ...(behind ? { behind: 'true' } : {}),
+      ...(cursor === undefined ? {} : { cursor }),
+    });
+    const page = readAs(gatewayPage, await api.get(`${PATH}?${parameters.toString()}`));
+    items.push(...page.items);
+    cursor = page.next;
+    if (cursor === undefined) return { items, epoch: page.epoch, version: page.version };
+  }
+}
+
+export async function createGateway(api: Api, name: string): Promise<CommandOutput> {
+  const value = await api.post(PATH, { name });
+  const { id, token } = readAs(createdGateway, value);
+  return {
+    value,
+    text: factsText([
+      ['id', id],
+      ['token', token],
+    ]),
+  };
+}
+
+export async function rotateGateway(
+  api: Api,
+  id: string,
+  overlapSeconds: number | undefined,
+): Promise<CommandOutput> {
+  const body = overlapSeconds === undefined ? {} : { overlapSeconds };
+  const value = await api.post(`${PATH}/${encodeURIComponent(id)}/rotate`, body);
+  const { token } = readAs(rotatedGateway, value);
+  return { value, text: `${token}\n` };
+}
+
+export async function removeGateway(api: Api, id: string): Promise<CommandOutput> {
+  const value = await api.delete(`${PATH}/${encodeURIComponent(id)}`);
+  const { removedAt } = readAs(removedGateway, value);
+  return {
+    value,
+    text: factsText([
+      ['id', id],
+      ['removed', removedAt],
+    ]),
+  };
+}

@@ -1,0 +1,67 @@
+import { parseDurationMs } from '#cli/options/option-values.js';
+import { OVERLAP, overlapSeconds } from '#cli/options/overlap-option.js';
+import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
+import { createGateway, listGateways, removeGateway, rotateGateway } from './cli-output.js';
+
+/** Up to a day. To watch for longer, omit `--for`. */
+const WATCH_BOUNDS = { minMs: 100, maxMs: 24 * 3_600_000 };
+
+const LIST: CommandSpec = {
+  usage: 'list',
+  description: 'List gateways and their acknowledged versions (default)',
+  isDefault: true,
+  options: [{ name: 'behind', help: 'Only connected gateways that are behind the newest version' }],
+  prepare: ({ given }) => {
+    const behind = given.on('behind');
+    return (api) => listGateways(api, behind);
+  },
+};
+
+const CREATE: CommandSpec = {
+  usage: 'create <name>',
+  description: 'Create a gateway and print its token',
+  prepare:
+    ({ words: [name = ''] }) =>
+    (api) =>
+      createGateway(api, name),
+};
+
+const ROTATE: CommandSpec = {
+  usage: 'rotate <id>',
+  description: 'Rotate a gateway’s token and print the new one',
+  options: [OVERLAP],
+  prepare: ({ words: [id = ''], given }) => {
+    const overlap = overlapSeconds(given);
+    return (api) => rotateGateway(api, id, overlap);
+  },
+};
+
+const REMOVE: CommandSpec = {
+  usage: 'remove <id>',
+  description: 'Permanently remove a gateway on every replica',
+  prepare:
+    ({ words: [id = ''] }) =>
+    (api) =>
+      removeGateway(api, id),
+};
+
+const WATCH: CommandSpec = {
+  usage: 'watch',
+  description: 'Follow the kill list as a gateway and print each update',
+  tokenHelp: 'File with a gateway token from `halo gateway create` (required)',
+  options: [{ name: 'for', value: 'DURATION', help: 'Stop after this duration (default: never)' }],
+  prepare: ({ given }) => {
+    const text = given.text('for');
+    const forMs = text === undefined ? undefined : parseDurationMs('--for', text, WATCH_BOUNDS);
+    return async (api, output) => {
+      const { watchKillList } = await import('./watch-command.js');
+      return watchKillList(api, output, forMs);
+    };
+  },
+};
+
+export const GATEWAY_COMMANDS: CommandGroup = {
+  name: 'gateway',
+  description: 'List, create, rotate, remove and watch gateways',
+  commands: [LIST, CREATE, ROTATE, REMOVE, WATCH],
+};

@@ -1,0 +1,78 @@
+/**
+ * Gateway tokens that signed-in users created. One that was never used is void once its creator is
+ * deprovisioned or their temporary admin role expires. One in use keeps working, because voiding it
+ * would stop a gateway; the deprovisioning receipt lists it.
+ */
+
+import type { Views } from '#storage/writes/storage-types.js';
+import type { CreatedCredential } from '../directory/receipt.js';
+import { directoryView } from '../directory/shared-view.js';
+import { type DirectoryState, userIn } from '../directory/state.js';
+import { wasDeprovisionedSince } from '../directory/user-block.js';
+import type { CreateGateway } from './contract.js';
+import { type Gateway, GatewaysState, type TokenCreator } from './state.js';
+
+export class GatewaysWithCreators extends GatewaysState {
+  readonly directory: DirectoryState;
+  /**
+   * Digests of tokens first used on this replica. `settleTokens` stores their `used` status later.
+   */
+  readonly firstUses = new Set<string>();
+
+  constructor(views: Views) {
+    super();
+    this.directory = views.use(directoryView);
+  }
+
+  /**
+   * Whether a signed-in user created the current token and it is not known to have authenticated.
+   */
+  isUnused({ creator, digest }: Gateway): boolean {
+    return creator?.status === 'unused' && !this.firstUses.has(digest);
+  }
+
+  /**
+   * Whether the token is unused, and its creator was deprovisioned or their temporary role ended.
+   */
+  hasLapsed(gateway: Gateway, nowMs: number): boolean {
+    const { creator } = gateway;
+    if (creator === undefined || !this.isUnused(gateway)) return false;
+    return (
+      wasDeprovisionedSince(this.directory.get(creator.user), creator.generation) ||
+      nowMs >= (creator.useByMs ?? Number.POSITIVE_INFINITY)
+    );
+  }
+
+  /** Marks the gateway's current token as used. Returns false instead if it has lapsed. */
+  use(gateway: Gateway, nowMs: number): boolean {
+    if (gateway.creator?.status !== 'unused') return true;
+    if (this.hasLapsed(gateway, nowMs)) return false;
+    this.firstUses.add(gateway.digest);
+    return true;
+  }
+
+  /** Gateways whose token must be stored as `used` or `void`. Also prunes `firstUses`. */
+  unsettled(nowMs: number): readonly Gateway[] {
+    for (const digest of this.firstUses) {
+      if (this.byDigest.get(digest)?.creator?.status !== 'unused') this.firstUses.delete(digest);
+    }
+    return [...this.byId.values()].filter(
+      (gateway) => this.firstUses.has(gateway.digest) || this.hasLapsed(gateway, nowMs),
+    );
+  }
+
+  /** Gateways with a working token that this user created. */
+  createdBy(user: string, nowMs: number): readonly CreatedCredential[] {
+    return [...this.byId.values()]
+      .filter(({ creator }) => creator?.user === user && creator.status !== 'void')
+      .filter((gateway) => !this.hasLapsed(gateway, nowMs))
+      .map(({ id, name }) => ({ kind: 'gateway', id, name }));
+  }
+
+  /** The creator to store with a new gateway token; undefined if the caller used an admin token. */
+  creatorOf({ by, temporary }: Pick<CreateGateway, 'by' | 'temporary'>): TokenCreator | undefined {
+    if (by.type !== 'user') return undefined;
+    const { generation } = userIn(this.directory, by.id);
+    return { user: by.id, generation, useByMs: temporary?.adminUntilMs ?? null, status: 'unused' };
+  }
+}

@@ -1,0 +1,42 @@
+import { array, boolean, optional } from 'superstruct';
+import { BY_EPOCH_POSITION, paging } from '#http/routes/paging.js';
+import { count, fields, name, opaque, time } from '#http/schema/schema.js';
+
+/** Times are from the storage clock. */
+export const gateway = fields({
+  id: name('`gw_` followed by a UUID.'),
+  name: name('The display name.'),
+  createdAt: time('When it was created.'),
+  rotatedAt: optional(time('When its token was last rotated.')),
+  createdBy: optional(name('The signed-in user who created its current token.')),
+  tokenVoided: optional(boolean()),
+  connections: count('Its open WebSocket connections across all replicas.'),
+  ackVersion: optional(
+    count('The lowest version acknowledged by any of its connections; absent if there is none.'),
+  ),
+  ackAt: optional(time('When that was last confirmed.')),
+});
+
+const SECRET_LENGTH_MAX = 256;
+
+export const gatewayPages = paging('Gateways', BY_EPOCH_POSITION);
+
+export const createdGateway = fields({
+  id: name('`gw_` followed by a UUID.'),
+  name: name('The display name from the request.'),
+  token: opaque(SECRET_LENGTH_MAX, 'The token.'),
+});
+
+export const gatewayPage = fields({
+  items: array(gateway),
+  ...gatewayPages.next,
+  epoch: name('Identifies the history that versions belong to.'),
+  version: count('The kill list version at the time of the request.'),
+});
+
+export const rotatedGateway = fields({ token: opaque(SECRET_LENGTH_MAX, 'The token.') });
+
+export const removedGateway = fields({
+  id: name('The gateway ID.'),
+  removedAt: time('When it was removed.'),
+});

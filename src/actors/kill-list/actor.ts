@@ -1,0 +1,95 @@
+/**
+ * The kill-list actor.
+ *
+ * Owns the `kill-list` stream: kills, lifts and expirations. An expiration is a lift that a replica
+ * writes once the storage clock has passed it. Follows identity bindings, so that a kill covers all
+ * of a user's names. Calls: `contract.ts`. Logic: `decide.ts`.
+ *
+ * After a crash the view is replayed. Bounds: `KILL_LIST_ENTRIES_MAX` entries, and the runtime's
+ * queues and batches.
+ */
+
+import { bindingsView } from '#identity/bindings/shared-views.js';
+import type { ActorDefinition, WriteAsk } from '#runtime/actors/actor.js';
+import type { ReadView } from '#runtime/streams/stream-behavior.js';
+import { AcceptedSettings } from '#storage/writes/accepted-settings.js';
+import type { StorageTypes, Views } from '#storage/writes/storage-types.js';
+import { type StreamEnvironment, streamActor } from '#storage/writes/stream.js';
+import { type KillListBroadcast, type KillListVersion, killList } from './contract.js';
+import { decideKills, KillListDraft, missingKills } from './decide.js';
+import { KilledMembers } from './killed-members.js';
+import {
+  applyKillRecord,
+  isKillActive,
+  KILL_LIST_STREAM,
+  type KillListState,
+  LinkedKillList,
+} from './state.js';
+
+/** Bounds how late another replica's change is seen if no NOTIFY arrives. */
+const POLL_MS = 200;
+const FOLLOW_RENAMES: WriteAsk = { kind: 'followRenames', payload: undefined };
+const FOLLOW_TEAMS: WriteAsk = { kind: 'followTeams', payload: undefined };
+const LIFT_EXPIRED: WriteAsk = { kind: 'liftExpired', payload: undefined };
+
+export function killListActor(
+  environment: StreamEnvironment & { readonly settings?: AcceptedSettings },
+): ActorDefinition {
+  const members = new KilledMembers(environment.settings ?? new AcceptedSettings());
+  return streamActor(
+    killList,
+    environment,
+    () => ({
+      follows: [KILL_LIST_STREAM],
+      shares: [bindingsView],
+      appendsTo: [KILL_LIST_STREAM],
+      emptyState: (views: Views) => new LinkedKillList(views.use(bindingsView)),
+      apply: (state, record) => {
+        state.pendingBroadcast.push(applyKillRecord(state, record));
+      },
+      reads: {
+        version: (state, _, view) => versionOf(state, view),
+        list: (state, _, view) => ({
+          ...versionOf(state, view),
+          entries: [...state.entries.values()],
+        }),
+        firstOf: (state, targets, { storeTimeMs }) => {
+          const killed = targets.find(({ kind, id }) => state.isKilled(kind, id, storeTimeMs));
+          return (killed && state.find(killed.kind, killed.id)) ?? null;
+        },
+      },
+      draft: (state, unit) => new KillListDraft(state, unit, members),
+      writes: decideKills,
+      broadcast: broadcastOf,
+      due: (state, storeTimeMs) => {
+        for (const entry of state.entries.values()) {
+          if (!isKillActive(entry, storeTimeMs)) return [LIFT_EXPIRED];
+        }
+        if (members.outdatedKills(state).length > 0) return [FOLLOW_TEAMS];
+        return missingKills(state, state.entries, storeTimeMs).length > 0 ? [FOLLOW_RENAMES] : [];
+      },
+      inspect: (state) => ({ version: state.version, entries: state.entries.size }),
+    }),
+    { backgroundPeriodMs: POLL_MS },
+  );
+}
+
+function versionOf(state: KillListState, view: ReadView<StorageTypes>): KillListVersion {
+  return { epoch: view.position.epoch, version: state.version, asOfMs: view.storeTimeMs };
+}
+
+function broadcastOf(
+  state: KillListState,
+  view: ReadView<StorageTypes>,
+  routine: boolean,
+): KillListBroadcast | undefined {
+  const changes = state.pendingBroadcast.splice(0);
+  const [first] = changes;
+  if (first) {
+    // If a record was replaced before it was read, signal a gap so that mirrors reload the list.
+    const isContiguous = changes.every(({ version }, index) => version === first.version + index);
+    const from = (isContiguous ? first.version : state.version) - 1;
+    return { type: 'changes', ...versionOf(state, view), from, changes };
+  }
+  return routine ? { type: 'unchanged', ...versionOf(state, view) } : undefined;
+}

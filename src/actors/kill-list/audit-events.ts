@@ -1,0 +1,66 @@
+import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
+import { apiCall, type LostEvent, type RedoEvent } from '#storage/writes/redo.js';
+
+const TARGET = '`kind` and `id`';
+const VERSION = 'resulting kill list version';
+const EPOCH = 'epoch of that version';
+const KILL = 'the removed entry: `reason`, `by`, `at`, `expiresAt`';
+
+function killOf({ text }: LostEvent): { readonly target: string; readonly path: string[] } {
+  const words = [text('target.kind'), text('target.id')];
+  return { target: words.join('/'), path: ['kill-list', ...words] };
+}
+
+const killAgain: RedoEvent = (event) => {
+  const { target, path } = killOf(event);
+  const reason = event.text('reason');
+  const expiresAt = event.text('expiresAt') || undefined;
+  if (Date.parse(expiresAt ?? '') <= event.nowMs) {
+    // Even a kill that has ended voids the mandates from before it.
+    const calls = [apiCall('put', path, { reason }), apiCall('delete', path)];
+    return [{ target, what: `repeat the expired kill of ${target}`, calls, grants: true }];
+  }
+  return [{ target, what: `kill ${target}`, calls: [apiCall('put', path, { reason, expiresAt })] }];
+};
+
+const liftAgain: RedoEvent = (event) => {
+  const { target, path } = killOf(event);
+  return [{ target, what: `lift ${target}`, calls: [apiCall('delete', path)], grants: true }];
+};
+
+export const killListAuditEvents = {
+  'kill-list.killed': {
+    when:
+      'A kill was created, copied to a user’s new name, given another expiration, or updated ' +
+      'to its team’s new members.',
+    by: ['admin', 'user', 'server'],
+    data: {
+      target: TARGET,
+      reason: 'stated reason',
+      expiresAt: 'expiration time, or null',
+      replaced: 'the previous entry (`reason`, `by`, `at`, `expiresAt`), or null',
+      version: VERSION,
+      epoch: EPOCH,
+    },
+    sentence: '{by} killed {target.kind} {target.id}',
+    restore: { repeated: killAgain },
+  },
+  'kill-list.lifted': {
+    when: 'A kill was lifted.',
+    by: ['admin', 'user'],
+    data: { target: TARGET, lifted: KILL, version: VERSION, epoch: EPOCH },
+    sentence: '{by} lifted the kill of {target.kind} {target.id}',
+    restore: { repeated: liftAgain },
+  },
+  'kill-list.expired': {
+    when: 'A kill expired.',
+    by: ['server'],
+    data: { target: TARGET, lifted: KILL, version: VERSION, epoch: EPOCH },
+    sentence: 'The kill of {target.kind} {target.id} expired',
+    restore: { repeated: liftAgain },
+  },
+} as const satisfies AuditEventTable;
+
+declare module '#storage/writes/audit-event-kinds.js' {
+  interface AuditEventKinds extends Readonly<typeof killListAuditEvents> {}
+}

@@ -1,0 +1,95 @@
+import type { View } from '#http/schema/view.js';
+import { actor, broadcast, type Client, read, write } from '#runtime/actors/contract.js';
+import type { ByAdmin } from '#storage/writes/idempotency.js';
+import type { killEntry } from './schemas.js';
+
+export interface KillTarget {
+  /** A lowercase word, such as `agent`. Device authentication enforces `device` and `user`. */
+  readonly kind: string;
+  readonly id: string;
+}
+
+/** `by` identifies the administrator who created the kill. */
+export type KillEntry = View<typeof killEntry>;
+
+/** Creates a kill or changes its expiration. Changing only the reason has no effect. */
+export interface Kill extends KillTarget, ByAdmin {
+  readonly reason: string;
+  readonly expiresAtMs?: number;
+}
+
+/** `entry` is the active kill, which may predate this call. */
+export interface Killed {
+  readonly epoch: string;
+  readonly version: number;
+  readonly entry: KillEntry;
+}
+
+/** Does nothing if the target is not killed. */
+export interface Lift extends KillTarget, ByAdmin {}
+
+/** The list's version after a lift. */
+export interface Lifted {
+  readonly epoch: string;
+  readonly version: number;
+  /**
+   * Whether the target had a kill to lift. Absent in responses that an older release stored for
+   * retries.
+   */
+  readonly lifted?: boolean;
+}
+
+export interface KillListView {
+  readonly epoch: string;
+  /** The number of changes so far. It is the same on every replica. */
+  readonly version: number;
+  /** The storage time at which the list was confirmed, in ms since the Unix epoch. */
+  readonly asOfMs: number;
+  readonly entries: readonly KillEntry[];
+}
+
+/** The current version, which a reconnecting gateway's version is compared with. */
+export interface KillListVersion {
+  readonly epoch: string;
+  readonly version: number;
+  readonly asOfMs: number;
+}
+
+/** Sent to every HTTP thread, in order with the actor's responses. */
+export type KillListBroadcast =
+  /** The changes after `from` up to `version`, oldest first. */
+  | (KillListVersion & {
+      readonly type: 'changes';
+      readonly from: number;
+      readonly changes: readonly KillListChange[];
+    })
+  /** Confirms the version as of `asOfMs`. */
+  | (KillListVersion & { readonly type: 'unchanged' });
+
+export type KillListChange =
+  | { readonly type: 'kill'; readonly version: number; readonly entry: KillEntry }
+  | { readonly type: 'lift'; readonly version: number; readonly target: KillTarget };
+
+/** Kills and lifts may use the queue capacity that is reserved for operators. */
+export const killList = actor(
+  'kill-list',
+  { threadIndex: 2, hints: 'kill-list', broadcast: broadcast<KillListBroadcast>() },
+  {
+    /** Reflects every change committed before the call. */
+    version: read<void, KillListVersion>(),
+    /** The whole list. Also reflects every change committed before the call. */
+    list: read<void, KillListView>(),
+    /** The kill of the first of these targets that has one. */
+    firstOf: read<readonly KillTarget[], KillEntry | null>(),
+    kill: write<Kill, Killed>({ operator: true, revokes: true, usesReserve: true }),
+    lift: write<Lift, Lifted>({ operator: true }),
+    /** Internal: copies each kill of a user to names that the identity has gained since. */
+    followRenames: write<void, Lifted>({ operator: true, revokes: true, usesReserve: true }),
+    /** Internal: updates the members that are stored with the kills of teams. */
+    followTeams: write<void, Lifted>({ operator: true, usesReserve: true }),
+    /** Internal: lifts the kills that have expired by the storage clock. */
+    liftExpired: write<void, Lifted>(),
+  },
+);
+
+export type KillListClient = Client<typeof killList>;

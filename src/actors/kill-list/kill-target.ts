@@ -1,0 +1,96 @@
+/**
+ * Checks the target of `halo kill`: a mistyped name would block nothing but look like a success.
+ */
+
+import { type Api, ApiError } from '#cli/api/api.js';
+import { nameWarnings } from '#cli/api/unknown-name.js';
+import { isUnknownUser, unknownUserText } from '#cli/api/unknown-user.js';
+import type { Output } from '#cli/program/command.js';
+import { printable } from '#cli/program/console.js';
+import { canonicalHostPattern } from '#policy/request/resource-groups.js';
+
+/** The built-in kinds. Users may define others. */
+const KINDS = [
+  'device',
+  'user',
+  'team',
+  'agent',
+  'workload',
+  'model',
+  'provider',
+  'mcp-server',
+  'tool',
+  'host',
+  'skill',
+  'experiment',
+  'rollout',
+  'mandate',
+];
+
+export interface Target {
+  readonly kind: string;
+  readonly id: string;
+}
+
+/**
+ * Runs the kill. A target that looks wrong gets a warning and, on a terminal without `skipPrompt`,
+ * needs confirmation. Otherwise the check does not delay the kill. Rejects with `ApiError` if the
+ * user declines.
+ */
+export async function killChecked<Killed>(
+  api: Api,
+  target: Target,
+  { err, confirm }: Pick<Output, 'err' | 'confirm'>,
+  skipPrompt: boolean,
+  kill: () => Promise<Killed>,
+): Promise<Killed> {
+  const isSuspicious = targetWarning(api, target).then((warning) => {
+    if (warning !== undefined) err(`halo: ${printable(warning)}\n`);
+    return warning !== undefined;
+  });
+  if (confirm !== undefined && !skipPrompt && (await isSuspicious)) {
+    if (!(await confirm('Kill it anyway?'))) throw new ApiError('nothing was killed');
+  }
+  const killed = await kill();
+  await isSuspicious;
+  return killed;
+}
+
+async function targetWarning(api: Api, { kind, id }: Target): Promise<string | undefined> {
+  if (!KINDS.includes(kind)) {
+    return `${kind} is a custom kind; the built-in kinds are ${KINDS.join(', ')}`;
+  }
+  if (kind === 'device' && (await isMissing(api, `/api/v1/devices/${encodeURIComponent(id)}`))) {
+    return `no device has the ID ${id}; \`halo devices\` lists them`;
+  }
+  if (['tool', 'mcp-server', 'model'].includes(kind) && id.includes('*')) {
+    return `* is not a wildcard in a kill of kind ${kind}`;
+  }
+  if (kind === 'tool' && !id.includes('/')) return 'the gateway names a tool as SERVER/TOOL';
+  if (kind === 'host' && canonicalHostPattern(id) === undefined) {
+    return `${id} matches no host; write HOST, HOST:PORT or *.DOMAIN`;
+  }
+  if (kind === 'user' && (await isUnknownUser(api, id))) return unknownUserText(id);
+  const warnings = await nameWarnings(api, kind, id);
+  return warnings === undefined && kind === 'team' ? teamWarning(api, id) : warnings?.[0];
+}
+
+/** True only for a 404. Other errors must not prevent a kill. */
+async function isMissing(api: Api, path: string): Promise<boolean> {
+  try {
+    await api.get(path);
+    return false;
+  } catch (error) {
+    return error instanceof ApiError && error.problem.status === 404;
+  }
+}
+
+/** For a server without the name check. An error must not prevent the kill. */
+async function teamWarning(api: Api, id: string): Promise<string | undefined> {
+  const listed = await api.get('/api/v1/teams').catch(() => undefined);
+  const { items } = (listed ?? {}) as { items?: { name: string; unknownGroups: string[] }[] };
+  const team = items?.find(({ name }) => name === id);
+  if (items && !team) return `teams.yaml has no team ${id}; \`halo teams\` lists them`;
+  const [group] = team?.unknownGroups ?? [];
+  return group && `unknown group ${group}, so the kill may miss members of ${id}`;
+}

@@ -1,0 +1,48 @@
+/** Keeps a team's members with its kill, so that a policy without the team cannot free them. */
+import { type Members, type Team, teamsFile } from '#policy/files/teams-file.js';
+import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
+import type { KillEntry, KillTarget } from './contract.js';
+import type { KillListState } from './state.js';
+
+export class KilledMembers {
+  /**
+   * This replica's definitions that it has found in the kill list. It does not store them again, or
+   * replicas with different policies would overwrite each other without end.
+   */
+  private readonly stored = new WeakSet<Team>();
+
+  constructor(private readonly settings: AcceptedSettings) {}
+
+  /** The members for a new record of this kill. Those of a removed team carry over. */
+  toStore(state: KillListState, { kind, id }: KillTarget): Members | undefined {
+    if (kind !== 'team') return undefined;
+    const team = this.teams.find(({ name }) => name === id) ?? storedTeam(state, id);
+    return team && membersOf(team);
+  }
+
+  /** The kills whose stored members are missing, or predate this replica's policy. */
+  outdatedKills(state: KillListState): KillEntry[] {
+    return this.teams.flatMap((team) => {
+      const entry = state.find('team', team.name);
+      if (entry === undefined) return [];
+      const before = storedTeam(state, team.name);
+      if (before === undefined) return entry;
+      if (this.stored.has(team)) return [];
+      if (JSON.stringify(membersOf(before)) !== JSON.stringify(membersOf(team))) return entry;
+      this.stored.add(team);
+      return [];
+    });
+  }
+
+  private get teams(): readonly Team[] {
+    return this.settings.of(teamsFile).all;
+  }
+}
+
+function storedTeam({ killedTeams }: KillListState, name: string): Team | undefined {
+  return killedTeams.get(name)?.all[0];
+}
+
+function membersOf({ groups, users, agents }: Team): Members {
+  return { groups, users, agents };
+}

@@ -1,0 +1,17 @@
+import { defineModule } from '#storage/writes/module.js';
+import { killListAuditEvents } from './audit-events.js';
+import { killList } from './contract.js';
+
+export const killListModule = defineModule({
+  contract: killList,
+  settings: [],
+  stored: { journal: ['kill-list'] },
+  auditEvents: killListAuditEvents,
+  writes: {
+    kill: ['kill-list.killed'],
+    lift: ['kill-list.lifted'],
+    followRenames: ['kill-list.killed'],
+    followTeams: ['kill-list.killed'],
+    liftExpired: ['kill-list.expired'],
+  },
+});

@@ -1,0 +1,98 @@
+import { optional } from 'superstruct';
+import { asAdmin, defineRoute, type Route } from '#http/routes/route.js';
+import { fields, instant, name, userName } from '#http/schema/schema.js';
+import { validated } from '#http/schema/validation.js';
+import { viewOf } from '#http/schema/view.js';
+import { canonicalHostPattern } from '#policy/request/resource-groups.js';
+import { type KillTarget, killList } from './contract.js';
+import { killListProblems } from './problems.js';
+import { killEntry, killListDocument, killResult, liftResult } from './schemas.js';
+
+/** IDs of this kind are user names, which must be normalized. */
+const USER = 'user';
+
+const byTarget = fields({ kind: killEntry.schema.kind, id: killEntry.schema.id });
+const userById = fields({ id: userName() });
+
+const getKillList = defineRoute({
+  operationId: 'getKillList',
+  summary: 'Get the whole kill list, for gateways that poll',
+  method: 'GET',
+  path: '/api/v1/kill-list',
+  callers: ['gateway', 'viewer'],
+  answers: [
+    {
+      status: 200,
+      description: 'The kill list. Its ETag is `"<epoch>.<version>"` on every replica.',
+      body: killListDocument,
+    },
+  ],
+  caching: 'entity-tag',
+  handle: async (call, { killList }) => {
+    const { entityTag, body } = await killList();
+    return { status: 200, body: call.matches(entityTag) ? undefined : body(), entityTag };
+  },
+});
+
+const killBody = fields({
+  reason: name('Human-readable reason.'),
+  expiresAt: optional(instant('When the kill expires.')),
+});
+
+const kill = defineRoute({
+  operationId: 'kill',
+  summary: 'Kill a target everywhere (idempotent)',
+  method: 'PUT',
+  path: '/api/v1/kill-list/{kind}/{id}',
+  callers: ['admin'],
+  pathParameters: byTarget,
+  body: { struct: killBody, example: { reason: 'Its key leaked.' } },
+  answers: [
+    {
+      status: 200,
+      description: 'The active kill, and the first kill list version that contains it.',
+      body: killResult,
+    },
+  ],
+  problems: [killListProblems.kill_list_full, killListProblems.kill_already_expired],
+  handle: async (call, { ask }) => {
+    const request = {
+      ...killable(canonical(call.path)),
+      ...viewOf(killBody)(call.body),
+      ...asAdmin(call),
+    };
+    return { status: 200, view: await ask(killList).kill(request) };
+  },
+});
+
+const lift = defineRoute({
+  operationId: 'lift',
+  summary: 'Lift a kill; does nothing if the target is not killed',
+  method: 'DELETE',
+  path: '/api/v1/kill-list/{kind}/{id}',
+  callers: ['admin'],
+  pathParameters: byTarget,
+  answers: [
+    {
+      status: 200,
+      description: 'The current kill list version. `lifted` reports whether the target was killed.',
+      body: liftResult,
+    },
+  ],
+  handle: async (call, { ask }) => ({
+    status: 200,
+    view: await ask(killList).lift({ ...canonical(call.path), ...asAdmin(call) }),
+  }),
+});
+
+/** Normalizes a user name, so that killing `Alice` kills `alice`. */
+function canonical({ kind, id }: { kind: string; id: string }): { kind: string; id: string } {
+  return { kind, id: kind === USER ? validated('path', { id }, userById).id : id };
+}
+
+/** Normalizes a host pattern, because a kill with any other spelling would match nothing. */
+function killable({ kind, id }: KillTarget): KillTarget {
+  return { kind, id: kind === 'host' ? (canonicalHostPattern(id) ?? id) : id };
+}
+
+export const killListRoutes: readonly Route[] = [getKillList, kill, lift];

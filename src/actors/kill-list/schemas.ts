@@ -1,0 +1,32 @@
+import { array, boolean, optional } from 'superstruct';
+import { count, fields, name, textLike, time } from '#http/schema/schema.js';
+
+/** One kill list entry. Killed devices and users also fail authentication. */
+export const killEntry = fields({
+  kind: textLike(
+    /^[a-z][a-z0-9-]{0,63}$/,
+    'a lowercase word of up to 64 letters, digits and hyphens',
+    '`device`, `user`, `agent`, `model`, `skill`, `experiment`, `rollout`, `mandate` or ' +
+      'a custom kind.',
+  ),
+  id: name('The ID of the target. User names are canonicalized.'),
+  reason: name('The stated reason.'),
+  by: name('Who created the kill.'),
+  at: time('When it happened.'),
+  expiresAt: optional(time('When the kill expires. Absent if it never does.')),
+});
+
+const listPosition = {
+  epoch: name('Identifies the history that versions belong to.'),
+  version: count('Increases by one with each change.'),
+};
+
+export const killListDocument = fields({
+  ...listPosition,
+  asOf: time('When the list was confirmed current.'),
+  entries: array(killEntry),
+});
+
+export const killResult = fields({ ...listPosition, entry: killEntry });
+
+export const liftResult = fields({ ...listPosition, lifted: optional(boolean()) });

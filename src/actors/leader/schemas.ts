@@ -1,0 +1,54 @@
+import { array, boolean, optional, string } from 'superstruct';
+import { count, fields, name, textLike, time } from '#http/schema/schema.js';
+import { verification } from '../audit-chain/schemas.js';
+
+export const leaseName = textLike(
+  /^[a-z][a-z0-9-]{0,127}$/,
+  'a lowercase name of up to 128 letters, digits and hyphens',
+  '`controller`, `audit-archive`, or `audit-export-` followed by a sink name.',
+);
+const term = {
+  holder: name('The holder: its replica ID, a period, and an identifier of its candidacy.'),
+  token: count('The term’s fencing token.'),
+};
+
+/** A lease as currently stored. Every replica reports the same. */
+export const lease = fields({
+  lease: leaseName,
+  ...term,
+  remainingMs: count('Time until the lease expires unless it is renewed; 0 if it has no holder.'),
+});
+
+/** A term's end is not stored; it ended no later than the next one started. */
+export const begunTerm = fields({ ...term, beganAt: time('When the term started.') });
+
+export const endingTerm = fields({ lease: leaseName, ...term });
+
+export const leaseList = fields({ items: array(lease) });
+
+export const termList = fields({ items: array(begunTerm) });
+
+export const replicaStatus = fields({
+  id: name('The replica ID.'),
+  version: name('The server version.'),
+  backend: name('`file` or `postgres`.'),
+  ready: boolean(),
+  reasons: array(string()),
+  startedAt: time('When the replica started.'),
+  leases: array(name('A lease that the replica holds.')),
+  policy: fields({
+    digest: optional(name('The digest of the active policy.')),
+    issues: array(
+      fields({
+        severity: string(),
+        code: string(),
+        file: string(),
+        line: count('The line in the file.'),
+        message: string(),
+      }),
+    ),
+  }),
+  auditBacklog: optional(count('Audit events waiting to be appended to the audit log.')),
+  auditError: optional(string()),
+  auditVerification: optional(verification),
+});

@@ -1,0 +1,136 @@
+import { array } from 'superstruct';
+import { type Api, ApiError } from '#cli/api/api.js';
+import { readAs } from '#cli/api/read-response.js';
+import { replacePrivateFile } from '#cli/files/private-file.js';
+import type { OptionSpec } from '#cli/options/option-table.js';
+import { reasonOf } from '#cli/options/reason-option.js';
+import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
+import { fields } from '#http/schema/schema.js';
+import { systemRandom } from '#runtime/random.js';
+import { analysisText, type Details, detailsText, listText, type Summary } from './cli-output.js';
+import { TRIAL_KINDS, trial, trialDetails } from './schemas.js';
+
+const REASON: OptionSpec<'reason'> = {
+  name: 'reason',
+  value: 'TEXT',
+  help: 'Reason, recorded in the audit log (required)',
+};
+const page = fields({ items: array(trial) });
+
+async function allTrials(api: Api): Promise<Summary[]> {
+  const pages = await Promise.all(TRIAL_KINDS.map((kind) => api.get(`/api/v1/${kind}s`)));
+  return pages.flatMap((one) => readAs(page, one).items);
+}
+
+/** Experiment names and release IDs never collide, so a name identifies its kind too. */
+async function find(api: Api, name: string): Promise<Summary> {
+  const found = (await allTrials(api)).find((one) => one.name === name);
+  if (found !== undefined) return found;
+  throw new ApiError(`no experiment or rollout is named ${name}; \`halo exp\` lists them`);
+}
+
+function pathOf({ kind, name }: Summary): string {
+  return `/api/v1/${kind}s/${encodeURIComponent(name)}`;
+}
+
+function output(response: unknown): { value: Details; text: string } {
+  const value = readAs(trialDetails, response);
+  return { value, text: detailsText(value) };
+}
+
+const LIST: CommandSpec = {
+  usage: 'list',
+  description: 'List experiments and rollouts (default)',
+  isDefault: true,
+  prepare: () => async (api) => {
+    const items = await allTrials(api);
+    return { value: { items }, text: listText(items) };
+  },
+};
+
+const SHOW: CommandSpec = {
+  usage: 'show <name>',
+  description: 'Show an experiment or rollout with its intervals and history',
+  prepare:
+    ({ words: [name = ''] }) =>
+    async (api) =>
+      output(await api.get(pathOf(await find(api, name)))),
+};
+
+const ANALYZE: CommandSpec = {
+  usage: 'analyze [name]',
+  description: 'Show the latest verdict and intervals of one or all experiments and rollouts',
+  options: [
+    { name: 'verdicts-file', value: 'FILE', help: 'Also write the verdicts to this JSON file' },
+  ],
+  prepare:
+    ({ words: [name], given }) =>
+    async (api) => {
+      const items: Omit<Details, 'history'>[] = [];
+      for (const one of name === undefined ? await allTrials(api) : [await find(api, name)]) {
+        const { history: _history, ...rest } = readAs(trialDetails, await api.get(pathOf(one)));
+        items.push(rest);
+      }
+      const file = given.text('verdicts-file');
+      if (file !== undefined) {
+        const text = `${JSON.stringify({ items }, null, 2)}\n`;
+        await replacePrivateFile(file, text, systemRandom).catch(({ message }: Error) => {
+          throw new ApiError(message);
+        });
+      }
+      return {
+        value: { items },
+        text: items.length === 0 ? listText([]) : items.map(analysisText).join('\n'),
+      };
+    },
+};
+
+const APPROVE: CommandSpec = {
+  usage: 'approve <name>',
+  description: 'Advance a waiting rollout by one step, or promote a waiting experiment',
+  options: [
+    { name: 'run', value: 'RUN', help: 'Approve only this run (default: the one that is waiting)' },
+    { ...REASON, help: 'Reason, recorded in the audit log' },
+  ],
+  prepare:
+    ({ words: [name = ''], given }) =>
+    async (api) => {
+      const found = await find(api, name);
+      const body = {
+        run: given.text('run') ?? found.run,
+        step: found.step,
+        reason: given.text('reason'),
+      };
+      return output(await api.post(`${pathOf(found)}/approve`, body));
+    },
+};
+
+const ACTIONS = {
+  pause: 'Freeze the share and the timer; automatic rollback stays on',
+  resume: 'Continue after a pause',
+  restart: 'Start again with a new run, also after a rollback',
+  rollback: 'Kill the candidate immediately and return to the stable value',
+} as const;
+
+export const EXP_COMMANDS: CommandGroup = {
+  name: 'exp',
+  description: 'Watch and steer experiments and rollouts',
+  commands: [
+    LIST,
+    SHOW,
+    ANALYZE,
+    APPROVE,
+    ...Object.entries(ACTIONS).map(
+      ([action, description]): CommandSpec => ({
+        usage: `${action} <name>`,
+        description,
+        options: [REASON],
+        prepare: ({ words: [name = ''], given }) => {
+          const reason = reasonOf(given);
+          return async (api) =>
+            output(await api.post(`${pathOf(await find(api, name))}/${action}`, { reason }));
+        },
+      }),
+    ),
+  ],
+};

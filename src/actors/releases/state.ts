@@ -1,0 +1,85 @@
+/** The `releases` stream: one record for each release, with its full state. */
+import type { ReleaseConfig } from '#client/releases/assignment.js';
+import { decodedFields, decodeEnvelope, encodeFields, type Format } from '#storage/envelope.js';
+import type { Append, StoredRecord } from '#storage/store.js';
+import { StoreError } from '#storage/store-error.js';
+import { followGateways, GATEWAYS_STREAM, GatewaysState } from '../gateways/state.js';
+import { applyKillRecord, KILL_LIST_STREAM, KillListState } from '../kill-list/state.js';
+import type { Release, Trial } from './contract.js';
+
+export const RELEASES_STREAM = 'releases';
+
+/** The view of the releases and reports actors. Only the releases actor follows the kill list. */
+export class ReleasesState {
+  readonly byId = new Map<string, Release>();
+  /** The trials that accept reports. */
+  readonly byActiveRun = new Map<string, Trial>();
+  readonly gateways = new GatewaysState();
+  readonly kills = new KillListState();
+
+  isKilled({ kind, run }: Trial, nowMs: number): boolean {
+    return this.kills.isKilled(kind, run, nowMs);
+  }
+
+  configOf(release: Release, nowMs: number): ReleaseConfig {
+    const { spec, stable, salt, rejected } = release;
+    const force = spec.force.filter(({ value }) => !rejected.includes(value));
+    const trial = activeTrial(release);
+    if (trial === undefined) return { id: spec.id, current: stable, salt, force };
+    const { run, kind, candidate, share } = trial;
+    const metrics = trial.metrics.map(({ name }) => name);
+    const killed = this.isKilled(trial, nowMs);
+    return {
+      id: spec.id,
+      current: stable,
+      salt,
+      force,
+      run,
+      kind,
+      candidate,
+      share,
+      metrics,
+      killed,
+    };
+  }
+}
+
+/** Whether the trial's candidate gets traffic, unless its run is killed. */
+export function isActive(trial: Trial | undefined): boolean {
+  return trial?.state === 'running' || trial?.state === 'waiting' || trial?.state === 'paused';
+}
+
+/** The release's one running, waiting or paused trial, if any. */
+export function activeTrial(release: Release | undefined): Trial | undefined {
+  return [release?.rollout, release?.experiment].find(isActive);
+}
+
+/** A removed release has a record without state. */
+export function releaseRecord(id: string, release: Release | undefined, format: Format): Append {
+  const body = encodeFields(format, 'release', { id, release: release ?? null });
+  return { stream: RELEASES_STREAM, key: id, body };
+}
+
+export function decodeRelease(body: string): readonly [id: string, release: Release | null] {
+  const envelope = decodeEnvelope(body);
+  if (envelope.type !== 'release') {
+    throw new StoreError(
+      'incompatible',
+      'The releases stream contains a record of an unknown type.',
+    );
+  }
+  return decodedFields(envelope, ['id', 'release']) as [string, Release | null];
+}
+
+export function applyRecord(state: ReleasesState, record: StoredRecord): void {
+  if (record.stream === GATEWAYS_STREAM) followGateways(state.gateways, record);
+  else if (record.stream === KILL_LIST_STREAM) applyKillRecord(state.kills, record);
+  else {
+    const [id, release] = decodeRelease(record.body);
+    state.byActiveRun.delete(activeTrial(state.byId.get(id))?.run ?? '');
+    if (release === null) state.byId.delete(id);
+    else state.byId.set(id, release);
+    const trial = activeTrial(release ?? undefined);
+    if (trial !== undefined) state.byActiveRun.set(trial.run, trial);
+  }
+}

@@ -1,0 +1,46 @@
+/**
+ * The reports actor.
+ *
+ * Owns the outcomes that gateways report for experiments and rollouts, as documents
+ * (`../releases/report-rows.ts`). It is separate from the releases actor so that reports never take
+ * that stream's lock. Follows the releases, to know which runs are active, and the gateways.
+ *
+ * Keeps nothing else in memory, so a crash loses nothing. Bounds: `ROWS_MAX` rows per run,
+ * then `shared-rows.ts`.
+ */
+import type { ActorDefinition } from '#runtime/actors/actor.js';
+import { type StreamEnvironment, streamActor } from '#storage/writes/stream.js';
+import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+import { GATEWAYS_STREAM } from '../gateways/state.js';
+import { observedKey } from '../releases/report-rows.js';
+import { applyRecord, RELEASES_STREAM, ReleasesState } from '../releases/state.js';
+import { type Observe, type Report, reports } from './contract.js';
+import { ReportsDraft, rowsOf } from './state.js';
+
+/** Bounds the locks of one commit: each report locks four rows. */
+const BOUNDS = { writeBatchMax: 256 };
+
+export function reportsActor(environment: StreamEnvironment): ActorDefinition {
+  return streamActor(
+    reports,
+    environment,
+    () => ({
+      follows: [RELEASES_STREAM, GATEWAYS_STREAM],
+      appendsTo: [],
+      emptyState: () => new ReleasesState(),
+      apply: applyRecord,
+      reads: {},
+      draft: (state: ReleasesState, unit: OpenUnitOfWork) => new ReportsDraft(state, unit),
+      writes: {
+        put: { rows: rowsOf, decide: (draft: ReportsDraft, report: Report) => draft.put(report) },
+        observe: {
+          rows: ({ run }: Observe) => [observedKey(run)],
+          decide: (draft: ReportsDraft, input: Observe) => draft.observe(input),
+        },
+      },
+      decided: (draft: ReportsDraft) => draft.finish(),
+      inspect: () => ({}),
+    }),
+    BOUNDS,
+  );
+}

@@ -1,0 +1,130 @@
+/**
+ * A batch of reports. Each replaces its row and adds the difference to its reporter's totals, so a
+ * lost, repeated or reordered report changes nothing in the end.
+ */
+import { problemError } from '#runtime/problem.js';
+import type { DocumentKey } from '#storage/store.js';
+import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+import { budgetProblems } from '../budgets/problems.js';
+import { requireLiveGateway } from '../gateways/state.js';
+import type { AsGateway, Trial } from '../releases/contract.js';
+import { merged, NOTHING_OBSERVED, type Observed } from '../releases/observed.js';
+import {
+  observedKey,
+  rowCountKey,
+  rowKey,
+  sharedRowsKey,
+  totalsKey,
+} from '../releases/report-rows.js';
+import type { MetricSpec } from '../releases/settings.js';
+import type { ReleasesState } from '../releases/state.js';
+import type { Arm, Totals } from '../releases/verdict.js';
+import type { Observe, Report, ReportedArm } from './contract.js';
+import { reportProblems } from './problems.js';
+import { NO_SHARED_ROWS, placeOf, type Row, type SharedRows, withRow } from './shared-rows.js';
+
+/** About 150 gateway processes that each serve all 64 reporters. Later ones share rows. */
+export const ROWS_MAX = 10_000;
+
+export function rowsOf({
+  run,
+  reporter,
+  gateway,
+  instance,
+}: Report): [DocumentKey, DocumentKey, DocumentKey, DocumentKey] {
+  const shared = sharedRowsKey(run, reporter, placeOf(gateway, instance).document);
+  const own = rowKey(run, reporter, gateway, instance);
+  return [own, totalsKey(run, reporter), rowCountKey(run), shared];
+}
+
+/** Collects the changes of a batch, to write each document once. */
+export class ReportsDraft {
+  private readonly changed = new Map<string, readonly [DocumentKey, unknown]>();
+
+  constructor(
+    private readonly state: ReleasesState,
+    private readonly unit: OpenUnitOfWork,
+  ) {}
+
+  /** Returns false if the same or a higher sequence is already stored. */
+  put(report: Report): boolean {
+    const trial = this.trialOf(report);
+    const current = armOf(report.current, trial.metrics);
+    const candidate = armOf(report.candidate, trial.metrics);
+    const [ownRow, totalsRow, countRow, sharedRow] = rowsOf(report);
+    const row = { sequence: report.sequence, current, candidate };
+    const rows = this.get<number>(countRow) ?? 0;
+    const shared = this.get<SharedRows>(sharedRow) ?? NO_SHARED_ROWS;
+    const { process } = placeOf(report.gateway, report.instance);
+    const own = this.get<Row>(ownRow);
+    const before = own ?? shared.rows.find((one) => one.process === process);
+    if (before !== undefined && before.sequence >= row.sequence) return false;
+    if (before === undefined && this.unit.fill >= 1) throw problemError(budgetProblems.store_full);
+    if (own !== undefined || rows < ROWS_MAX) {
+      if (own === undefined) this.set(countRow, rows + 1);
+      this.set(ownRow, row);
+    } else {
+      this.set(sharedRow, withRow(shared, process, row));
+      // This process's row was evicted, so an unknown part of the report is already in the totals.
+      // Store it only as the baseline for the next report.
+      if (shared.evicted.includes(process)) return true;
+    }
+    const totals = this.get<Totals>(totalsRow);
+    this.set(totalsRow, {
+      current: replaced(totals?.current, before?.current, current),
+      candidate: replaced(totals?.candidate, before?.candidate, candidate),
+    });
+    return true;
+  }
+
+  observe(input: Observe): boolean {
+    this.trialOf(input);
+    const key = observedKey(input.run);
+    const stored = this.get<Observed>(key);
+    if (stored === undefined && this.unit.fill >= 1) throw problemError(budgetProblems.store_full);
+    const gateway = this.state.gateways.byId.get(input.gateway)?.name ?? input.gateway;
+    const after = merged(stored ?? NOTHING_OBSERVED, { ...input, gateway }, this.unit.nowMs);
+    if (after !== stored) this.set(key, after);
+    return after !== stored;
+  }
+
+  finish(): void {
+    for (const [key, value] of this.changed.values())
+      this.unit.putDocument(key, JSON.stringify(value), null);
+  }
+
+  private trialOf({ gateway, gatewayToken, run }: AsGateway & { readonly run: string }): Trial {
+    const { state, unit } = this;
+    if (gatewayToken !== undefined)
+      requireLiveGateway(state.gateways, gateway, gatewayToken, unit.nowMs);
+    const trial = state.byActiveRun.get(run);
+    if (trial === undefined) throw problemError(reportProblems.run_over);
+    return trial;
+  }
+
+  private get<Value>(key: DocumentKey): Value | undefined {
+    const changed = this.changed.get(key.id);
+    if (changed !== undefined) return changed[1] as Value;
+    const body = this.unit.document(key);
+    return body === undefined ? undefined : (JSON.parse(body) as Value);
+  }
+
+  private set(key: DocumentKey, value: unknown): void {
+    this.changed.set(key.id, [key, value]);
+  }
+}
+
+/** Sums of metrics that the run does not measure are ignored. */
+function armOf({ count, sums }: ReportedArm, metrics: readonly MetricSpec[]): Arm {
+  const missing = metrics.find(({ name }) => !Object.hasOwn(sums, name));
+  if (missing !== undefined)
+    throw problemError(reportProblems.metric_missing, `Both arms need a sum for ${missing.name}.`);
+  return { count, sums: metrics.map(({ name }) => sums[name] ?? 0) };
+}
+
+function replaced(total: Arm | undefined, before: Arm | undefined, after: Arm): Arm {
+  return {
+    count: (total?.count ?? 0) - (before?.count ?? 0) + after.count,
+    sums: after.sums.map((sum, at) => (total?.sums[at] ?? 0) - (before?.sums[at] ?? 0) + sum),
+  };
+}

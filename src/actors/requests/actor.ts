@@ -1,0 +1,192 @@
+/**
+ * The access requests actor.
+ *
+ * Owns the `requests` stream: who requested access, who approved it, and until when. It grants
+ * nothing itself: the actors that enforce access follow the stream (`grants.ts`). Follows the user
+ * directory, because deprovisioning ends all of a user's requests. Calls: `contract.ts`. Logic:
+ * `decide.ts`. A request for more budget is the exception: `raises.ts` sets the limit.
+ *
+ * The leader replica delivers decisions to a webhook (`delivery.ts`), and opens pull requests for
+ * permanent access (`proposal.ts`).
+ *
+ * After a crash the view is replayed. Bounds: the runtime's queues and batches, and one pending
+ * request per user and item. Old requests' slots are reused.
+ */
+
+import { Outbox } from '#delivery/outbox/outbox.js';
+import { type ForgeEnvironment, forgeDestination } from '#delivery/pull-requests/pull-requests.js';
+import { bindingsView } from '#identity/bindings/shared-views.js';
+import type { SettingsFile } from '#policy/files/settings-file.js';
+import type { ActorDefinition, WriteAsk } from '#runtime/actors/actor.js';
+import { type Failure, isFailure } from '#runtime/failure.js';
+import { problemFailure } from '#runtime/problem.js';
+import type { Views } from '#storage/writes/storage-types.js';
+import { type SettingsEnvironment, type StreamParts, streamActor } from '#storage/writes/stream.js';
+import { TeamBudgets } from '../budgets/team-budgets.js';
+import { groupsView } from '../directory/scim/user-groups.js';
+import { directoryView } from '../directory/shared-view.js';
+import { type GetRequest, type ListRequests, type RequestView, requests } from './contract.js';
+import { decideRequests } from './decide.js';
+import { type DeliveryEnvironment, notificationOutbox } from './delivery.js';
+import { RequestsDraft } from './draft.js';
+import { accessEdit } from './edit-files.js';
+import { requestProblems } from './problems.js';
+import { accessProposals, withProposals } from './proposal.js';
+import { isForLead } from './raises.js';
+import { type AccessRequest, REQUESTS_STREAM, requestStateOf } from './record.js';
+import { type RequestSettings, requestsFile } from './settings.js';
+import { applyRecord, insertionIndex, RequestsState, unrecordedEnds, viewOf } from './state.js';
+
+export interface RequestsEnvironment
+  extends SettingsEnvironment,
+    DeliveryEnvironment,
+    ForgeEnvironment {}
+
+/** Far more than a lead leaves undecided. */
+const LEAD_REQUESTS_MAX = 100;
+const RECORD_ENDS: WriteAsk = { kind: 'endOver', payload: undefined };
+
+/** `rolesFile` validates proposed changes to that file. */
+export function requestsActor(
+  environment: RequestsEnvironment,
+  rolesFile: SettingsFile<unknown>,
+): ActorDefinition {
+  const { settings, random, store, forge } = environment;
+  const known = (): RequestSettings | undefined =>
+    settings.isAwaited ? undefined : settings.of(requestsFile);
+  const teamBudgets = new TeamBudgets(settings);
+  const outboxes = [
+    notificationOutbox(environment),
+    new Outbox(
+      environment,
+      forgeDestination(environment, accessProposals, (change) => accessEdit(change, rolesFile)),
+    ),
+  ];
+  const shown = (views: readonly RequestView[], isStale?: boolean) =>
+    withProposals(store, settings.of(requestsFile).offers, views, isStale);
+  const parts = (): StreamParts<
+    typeof requests,
+    RequestsState,
+    RequestsDraft,
+    RequestSettings | undefined
+  > => ({
+    follows: [REQUESTS_STREAM],
+    shares: [directoryView, bindingsView, groupsView],
+    appendsTo: [REQUESTS_STREAM],
+    emptyState: (views: Views) => {
+      teamBudgets.use({ links: views.use(bindingsView), groups: views.use(groupsView) });
+      return new RequestsState(views);
+    },
+    apply: applyRecord,
+    reads: {
+      get: (state, query, { storeTimeMs }) => {
+        const found = getRequest(state, query, storeTimeMs);
+        return isFailure(found) ? found : shown([found]).then(([view = found]) => view);
+      },
+      list: (state, page, { storeTimeMs }) => listRequests(state, page, storeTimeMs),
+      page: async (state, page, { storeTimeMs, staleMs }) => ({
+        items: await shown(listRequests(state, page, storeTimeMs), staleMs !== undefined),
+        ...(staleMs === undefined ? {} : { staleMs }),
+      }),
+      pendingForLead: (state, { lead, teams }, { storeTimeMs }) => {
+        const isDecidable = (request: AccessRequest): boolean =>
+          request.decision === undefined &&
+          !state.links.namesOf(lead).includes(request.user) &&
+          isForLead(teamBudgets, request, lead, teams, storeTimeMs);
+        const page = { limit: LEAD_REQUESTS_MAX, after: '', status: 'pending' } as const;
+        return listRequests(state, page, storeTimeMs, isDecidable);
+      },
+      countPending: (state, _none, { storeTimeMs }) => countPending(state, storeTimeMs),
+      offers: () => settings.of(requestsFile).offers,
+      endedOf: (state, user) => countEnded(state, user),
+    },
+    settings: known,
+    draft: (state: RequestsState, unit, current: RequestSettings | undefined) =>
+      new RequestsDraft(state, unit, current, random, teamBudgets, forge !== undefined),
+    writes: decideRequests,
+    due: (state, storeTimeMs) =>
+      unrecordedEnds(state, storeTimeMs).length > 0 ? [RECORD_ENDS] : [],
+    close: async () => void (await Promise.all(outboxes.map((outbox) => outbox.end()))),
+    background: async () =>
+      void (await Promise.all(outboxes.map((outbox) => outbox.refreshStatus()))),
+    inspect: (state) => ({
+      requests: state.byId.size,
+      deliveries: outboxes.flatMap((outbox) => outbox.status()),
+    }),
+  });
+  return streamActor(requests, environment, () => {
+    for (const outbox of outboxes) outbox.begin();
+    return parts();
+  });
+}
+
+function getRequest(
+  state: RequestsState,
+  { id, ofUser }: GetRequest,
+  nowMs: number,
+): RequestView | Failure {
+  const request = state.byId.get(id);
+  const isOwn = ofUser === undefined || request?.user === ofUser;
+  if (request === undefined || !isOwn) return problemFailure(requestProblems.request_unknown);
+  return viewOf(request, state.directory, nowMs);
+}
+
+function listRequests(
+  state: RequestsState,
+  { limit, after, user, status }: ListRequests,
+  nowMs: number,
+  isWanted: (request: AccessRequest) => boolean = () => true,
+): readonly RequestView[] {
+  const found: RequestView[] = [];
+  for (const request of newestFirst(state, after, user)) {
+    if (found.length === limit) break;
+    if (!isWanted(request)) continue;
+    const matches =
+      status === undefined || requestStateOf(request, state.directory, nowMs).status === status;
+    if (matches) found.push(viewOf(request, state.directory, nowMs));
+  }
+  return found;
+}
+
+function* newestFirst(
+  state: RequestsState,
+  after: string,
+  user: string | undefined,
+): Generator<AccessRequest> {
+  const ids =
+    user === undefined
+      ? state.ids
+      : state.byUser
+          .of(user)
+          .map(({ id }) => id)
+          .sort();
+  const end = after === '' ? ids.length : insertionIndex(ids, after);
+  for (let at = end - 1; at >= 0; at -= 1) {
+    const request = state.byId.get(ids[at] ?? '');
+    if (request !== undefined) yield request;
+  }
+}
+
+/** Counts the pending or active requests that the user's last deprovisioning ended. */
+function countEnded(state: RequestsState, user: string): number {
+  const { generation = 0, endedAtMs = 0 } = state.directory.get(user) ?? {};
+  const emptyDirectory = { get: () => undefined };
+  return state.byUser.of(user).filter((request) => {
+    if (request.generation !== generation - 1) return false;
+    const { finalAtMs: overAtMs = Number.POSITIVE_INFINITY } = requestStateOf(
+      request,
+      emptyDirectory,
+      endedAtMs,
+    );
+    return overAtMs >= endedAtMs;
+  }).length;
+}
+
+function countPending(state: RequestsState, nowMs: number): number {
+  let pending = 0;
+  for (const request of state.byId.values()) {
+    if (request.decision !== undefined) continue;
+    if (requestStateOf(request, state.directory, nowMs).status === 'pending') pending += 1;
+  }
+  return pending;
+}

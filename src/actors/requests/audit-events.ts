@@ -1,0 +1,56 @@
+import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
+import { ONLY_GRANTS, postVerb, type RedoEvent } from '#storage/writes/redo.js';
+
+const WHAT = {
+  request: 'request ID',
+  user: 'user who needs access',
+  kind: '`role`, or another kind',
+  item: 'requested item',
+} as const;
+
+const endAgain: RedoEvent = ({ text, by }) => {
+  // The cause is repeated, so the server ends it again.
+  if (by.type === 'server') return [];
+  const ending = postVerb('requests', text('request'), 'end', text('reason'));
+  return [{ ...ending, what: `revoke ${text('kind')} ${text('item')} from ${text('user')}` }];
+};
+
+export const requestAuditEvents = {
+  'access-request.made': {
+    when: 'Temporary access was requested.',
+    by: ['user', 'device', 'admin'],
+    data: {
+      ...WHAT,
+      seconds: 'duration, counted from approval',
+      reason: 'stated reason',
+      raise: 'for more budget: `subject`, `amount` and `unit`; otherwise null',
+    },
+    sentence: '{user} requested {kind} {item}',
+    restore: { harmless: ONLY_GRANTS },
+  },
+  'access-request.approved': {
+    when: 'An access request was approved.',
+    by: ['user', 'admin'],
+    data: { ...WHAT, endsAt: 'expiration time', reason: 'stated reason' },
+    sentence: '{by} approved {kind} {item} for {user}',
+    restore: { harmless: ONLY_GRANTS },
+  },
+  'access-request.denied': {
+    when: 'An access request was denied.',
+    by: ['user', 'admin'],
+    data: { ...WHAT, reason: 'stated reason' },
+    sentence: '{by} denied {kind} {item} to {user}',
+    restore: { harmless: 'The request is pending again, which grants nothing.' },
+  },
+  'access-request.ended': {
+    when: 'Temporary access was revoked, expired, or ended by deprovisioning the user.',
+    by: ['user', 'device', 'admin', 'server'],
+    data: { ...WHAT, reason: 'stated reason' },
+    sentence: '{by} ended the access of {user} to {kind} {item}',
+    restore: { repeated: endAgain },
+  },
+} as const satisfies AuditEventTable;
+
+declare module '#storage/writes/audit-event-kinds.js' {
+  interface AuditEventKinds extends Readonly<typeof requestAuditEvents> {}
+}

@@ -1,0 +1,80 @@
+import { type Received, readAs } from '#cli/api/read-response.js';
+import { formatDuration } from '#cli/options/option-values.js';
+import type { CommandOutput } from '#cli/program/command.js';
+import { type Column, factsText, tableText, timeColumn } from '#cli/program/console.js';
+import { pullRequestFacts } from '#delivery/pull-requests/proposal.js';
+import { roundedText } from '../budgets/dollars.js';
+import { accessRequest } from './schemas.js';
+
+type Request = Received<typeof accessRequest>;
+
+const COLUMNS: ReadonlyArray<Column<Request>> = [
+  { heading: 'ID', value: ({ id }) => id },
+  { heading: 'STATUS', value: ({ status }) => status },
+  { heading: 'USER', value: ({ user }) => user },
+  { heading: 'WHAT', value: whatOf },
+  { heading: 'FOR', value: timeOf },
+  timeColumn('CREATED', ({ askedAt }) => askedAt),
+  timeColumn('UNTIL', untilOf),
+  { heading: 'REASON', value: ({ reason }) => reason },
+];
+
+/** `value` is the `--json` output. */
+export function requestListOutput(value: unknown, requests: readonly Request[]): CommandOutput {
+  const text = requests.length === 0 ? 'No access requests.\n' : tableText(COLUMNS, requests);
+  return { value, text };
+}
+
+export function requestOutput(response: unknown): CommandOutput {
+  const value = readAs(accessRequest, response);
+  const { id, status, user, reason, askedBy, askedAt } = value;
+  const { decision, expiresAt, endedAt, endedBy, endReason } = value;
+  const facts: [string, string][] = [
+    ['id', id],
+    ['status', status],
+    ['user', user],
+    ['what', whatOf(value)],
+    ['for', timeOf(value)],
+    ['reason', reason],
+    ['created', eventText(askedAt, askedBy)],
+  ];
+  if (expiresAt !== undefined) facts.push(['expires', momentText(expiresAt)]);
+  if (decision !== undefined) {
+    const { status: word, at, by, reason: why, endsAt } = decision;
+    facts.push([word, eventText(at, by, why)]);
+    if (endsAt !== undefined && endedAt === undefined) facts.push(['ends', momentText(endsAt)]);
+  }
+  if (endedAt !== undefined) facts.push(['ended', eventText(endedAt, endedBy, endReason)]);
+  if (value.proposesPermanentAccess) {
+    facts.push([
+      'warning',
+      'Approval also proposes permanent access. Merged access does not expire.',
+    ]);
+  }
+  return { value, text: factsText([...facts, ...pullRequestFacts(value.pullRequest)]) };
+}
+
+function whatOf({ kind, item, raise }: Request): string {
+  const more = raise && `: ${roundedText(raise.amount, raise.unit)} more for ${raise.subject}`;
+  return `${kind} ${item}${more ?? ''}`;
+}
+
+function timeOf({ seconds, raise }: Request): string {
+  return raise === undefined ? formatDuration(seconds * 1_000) : 'this period';
+}
+
+/** When the request ended, or will next end or expire. */
+function untilOf({ expiresAt, endedAt, decision }: Request): string | undefined {
+  return endedAt ?? decision?.endsAt ?? expiresAt ?? decision?.at;
+}
+
+/** Truncated to the minute, as in tables. */
+function momentText(at: string): string {
+  return `${at.slice(0, 16).replace('T', ' ')} UTC`;
+}
+
+function eventText(at: string, by: string | undefined, why?: string): string {
+  const who = by === undefined ? '' : ` by ${by}`;
+  const reasonText = why === undefined ? '' : `: ${why}`;
+  return `${momentText(at)}${who}${reasonText}`;
+}

@@ -1,0 +1,123 @@
+import type { Api } from '#cli/api/api.js';
+import { fetchItems, LIMIT, limitOf, moreText } from '#cli/api/pages.js';
+import { forKnownUser } from '#cli/api/unknown-user.js';
+import type { GivenOptions, OptionSpec } from '#cli/options/option-table.js';
+import { parseDurationMs } from '#cli/options/option-values.js';
+import { reasonOf } from '#cli/options/reason-option.js';
+import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
+import { UsageError } from '#cli/program/exit-codes.js';
+import { requestListOutput, requestOutput } from './cli-output.js';
+import { accessRequest, STATUSES } from './schemas.js';
+
+const PATH = '/api/v1/requests';
+/** The API's maximum page size. */
+const PAGE_LIMIT_MAX = 500;
+const REASON: OptionSpec<'reason'> = {
+  name: 'reason',
+  value: 'TEXT',
+  help: 'Reason, recorded in the audit log (required)',
+};
+/** Deliberately wide: the server enforces each item's maximum. */
+const TIME_BOUNDS = { minMs: 1_000, maxMs: 365 * 86_400_000 };
+
+const LIST: CommandSpec = {
+  usage: 'list',
+  description: 'List access requests, newest first (default)',
+  isDefault: true,
+  options: [
+    {
+      name: 'status',
+      value: 'STATUS',
+      help: `Only requests with this status: ${STATUSES.join(', ')}`,
+    },
+    { name: 'user', value: 'USER', help: 'Only requests for this user' },
+    LIMIT,
+  ],
+  prepare: ({ given }) => {
+    const status = given.text('status');
+    if (status !== undefined && !STATUSES.some((known) => known === status)) {
+      throw new UsageError(`--status must be one of ${STATUSES.join(', ')}`);
+    }
+    const limit = limitOf(given);
+    const query = { limit, status, user: given.text('user') };
+    return forKnownUser(query.user, async (api) => {
+      const found = await fetchItems(api, PATH, accessRequest, query, PAGE_LIMIT_MAX);
+      const { value, text } = requestListOutput(found, found.items);
+      return { value, text: text + moreText(found.more, limit) };
+    });
+  },
+};
+
+const CREATE: CommandSpec = {
+  usage: 'create <kind> <item>',
+  description: 'Request an item listed in requests.yaml, such as role approver',
+  options: [
+    { name: 'user', value: 'USER', help: 'User who gets access (required with an admin token)' },
+    {
+      name: 'for',
+      value: 'TIME',
+      help: 'Duration, such as 2h (default 1h, capped at the maximum)',
+    },
+    REASON,
+  ],
+  prepare: ({ words: [kind, item], given }) => {
+    const body = {
+      kind,
+      item,
+      user: given.text('user'),
+      ...timeIn(given),
+      reason: reasonOf(given),
+    };
+    return forKnownUser(body.user, async (api) => requestOutput(await api.post(PATH, body)));
+  },
+};
+
+const SHOW: CommandSpec = {
+  usage: 'show <id>',
+  description: 'Show an access request',
+  prepare:
+    ({ words: [id = ''] }) =>
+    async (api) =>
+      requestOutput(await api.get(pathOf(id))),
+};
+
+const ACTIONS = {
+  approve: 'Approve a request; access starts immediately',
+  deny: 'Deny a request',
+  end: 'End granted access before it expires',
+} as const;
+
+function actionCommand(word: keyof typeof ACTIONS): CommandSpec {
+  return {
+    usage: `${word} <id>`,
+    description: ACTIONS[word],
+    options: [REASON],
+    prepare: ({ words: [id = ''], given }) => {
+      const reason = reasonOf(given);
+      return async (api: Api) => requestOutput(await api.post(`${pathOf(id)}/${word}`, { reason }));
+    },
+  };
+}
+
+export const REQUEST_COMMANDS: CommandGroup = {
+  name: 'request',
+  description: 'Request and approve just-in-time access',
+  commands: [
+    LIST,
+    CREATE,
+    SHOW,
+    actionCommand('approve'),
+    actionCommand('deny'),
+    actionCommand('end'),
+  ],
+};
+
+function timeIn(given: GivenOptions<string>): { readonly seconds?: number } {
+  const text = given.text('for');
+  if (text === undefined) return {};
+  return { seconds: Math.floor(parseDurationMs('--for', text, TIME_BOUNDS) / 1_000) };
+}
+
+function pathOf(id: string): string {
+  return `${PATH}/${encodeURIComponent(id.trim())}`;
+}

@@ -1,0 +1,111 @@
+import type { View } from '#http/schema/view.js';
+import type { Role, TemporaryRoles } from '#identity/roles.js';
+import { actor, read, write } from '#runtime/actors/contract.js';
+import type { AllowsStale } from '#runtime/streams/stream-behavior.js';
+import type { ByAdmin } from '#storage/writes/idempotency.js';
+import type { BudgetSubject } from '../budgets/contract.js';
+import type { accessRequest, STATUSES } from './schemas.js';
+
+export type RequestView = View<typeof accessRequest>;
+export type RequestStatus = (typeof STATUSES)[number];
+
+/** Codes: `request_not_listed`, `request_too_long`, `user_inactive`, `requests_awaited`. */
+export interface CreateRequest extends ByAdmin {
+  /** The recipient. */
+  readonly user: string;
+  readonly kind: string;
+  readonly item: string;
+  readonly reason: string;
+  /** Default: one hour, or the item's maximum if that is shorter. */
+  readonly seconds?: number;
+  /** With the kind `budget`. The caller has checked that the subject is one of the user's. */
+  readonly raise?: { readonly subject: string; readonly amount: number };
+}
+
+/** The usage row that approving or ending a budget request must lock; see `raisedRowOf`. */
+export interface WithRaisedRow {
+  readonly raised?: BudgetSubject | undefined;
+}
+
+/** The new request, or the pending duplicate that blocked it. */
+export interface CreatedRequest {
+  readonly isNew: boolean;
+  readonly request: RequestView;
+}
+
+/**
+ * Codes: `request_unknown`, `request_own`. An approval can also fail with `role_not_held`,
+ * `request_not_listed`, `request_too_long`, `raise_not_allowed` or `requests_awaited`.
+ */
+export interface DecideRequest extends ByAdmin, WithRaisedRow {
+  readonly id: string;
+  readonly reason: string;
+  /** The approver's roles. */
+  readonly roles: readonly Role[];
+  readonly temporary?: TemporaryRoles;
+  /** Set if the caller acts as a lead of this team, not by a role. */
+  readonly team?: string;
+}
+
+export interface DecidedRequest {
+  /** False if nothing changed, because the request's status does not allow the action. */
+  readonly isDone: boolean;
+  readonly request: RequestView;
+  /** The audit record's ref. */
+  readonly ref?: string;
+}
+
+/** Ends a grant, or withdraws the caller's own pending request. Code: `request_unknown`. */
+export interface EndRequest extends ByAdmin, WithRaisedRow {
+  readonly id: string;
+  readonly reason: string;
+  /** If set, the request must be for this user. */
+  readonly ofUser?: string;
+  /**
+   * The calling user, or the device's owner. They may withdraw a pending request for themselves.
+   */
+  readonly asUser?: string;
+}
+
+/** A page of requests, newest first. */
+export interface ListRequests {
+  readonly limit: number;
+  /** The last ID of the previous page; '' for the first page. */
+  readonly after: string;
+  readonly user?: string;
+  readonly status?: RequestStatus;
+}
+
+/** With `ofUser`, finds only a request for that user. */
+export interface GetRequest {
+  readonly id: string;
+  readonly ofUser?: string;
+}
+
+/** `end` may use the queue capacity that is reserved for operators. */
+export const requests = actor(
+  'requests',
+  { threadIndex: 2 },
+  {
+    /** Code: `request_unknown`. */
+    get: read<GetRequest, RequestView>(),
+    list: read<ListRequests, readonly RequestView[]>(),
+    /** Like `list`, and may be served from an outdated view. */
+    page: read<ListRequests & AllowsStale, { items: readonly RequestView[]; staleMs?: number }>(),
+    /** The newest pending budget requests that the lead may decide for those teams. */
+    pendingForLead: read<{ lead: string; teams: readonly string[] }, readonly RequestView[]>(),
+    countPending: read<void, number>(),
+    offers: read<void, readonly Pick<RequestView, 'kind' | 'item' | 'seconds'>[]>(),
+    /** How many of that user's requests their last deprovisioning ended. */
+    endedOf: read<string, number>(),
+    create: write<CreateRequest, CreatedRequest>({ replaysItself: true }),
+    /** Waits for caches like a revocation, so that afterward no replica denies the new access. */
+    approve: write<DecideRequest, DecidedRequest>({ revokes: true }),
+    deny: write<DecideRequest, DecidedRequest>(),
+    end: write<EndRequest, DecidedRequest>({ operator: true, revokes: true, usesReserve: true }),
+    /**
+     * Internal: records the end of grants that expired or were invalidated, and returns how many.
+     */
+    endOver: write<void, number>({ usesReserve: true }),
+  },
+);

@@ -1,0 +1,347 @@
+import type { Party } from '#audit/format/event.js';
+import { mayActAs, type Role } from '#identity/roles.js';
+import { canonicalUser } from '#policy/request/user-name.js';
+import { problemError } from '#runtime/problem.js';
+import { uuidV7 } from '#runtime/random.js';
+import { eventTime, isAdministrator, SERVER } from '#storage/writes/audit-event-kinds.js';
+import type { Writes } from '#storage/writes/stream.js';
+import { directoryProblems } from '../directory/problems.js';
+import { wasDeprovisionedSince } from '../directory/user-block.js';
+import type {
+  CreatedRequest,
+  CreateRequest,
+  DecidedRequest,
+  DecideRequest,
+  EndRequest,
+  requests,
+} from './contract.js';
+import type { RequestsDraft } from './draft.js';
+import { backingGrants, cappedBy } from './grants.js';
+import type { NotificationEvent } from './notifications.js';
+import { requestProblems } from './problems.js';
+import {
+  applyRaise,
+  isForLead,
+  isRaise,
+  type RaiseRequest,
+  raisableBudget,
+  raisedRows,
+  raiseEndsAtMs,
+  revertRaise,
+} from './raises.js';
+import { type AccessRequest, holdersOf, ROLE_KIND } from './record.js';
+import { SECONDS_DEFAULT } from './settings.js';
+
+/** The most items that an error message lists. */
+const ITEMS_NAMED_MAX = 20;
+
+const MS_PER_SECOND = 1_000;
+
+const BACKING_ENDED = 'The approver’s own temporary role ended.';
+
+/** The item's maximum duration. Throws `requests_awaited` or `request_not_listed`. */
+function longestSeconds(
+  { settings }: RequestsDraft,
+  { kind, item }: Pick<AccessRequest, 'kind' | 'item'>,
+): number {
+  if (settings === undefined) throw problemError(requestProblems.requests_awaited);
+  const { offers } = settings;
+  const listed = offers.find((offer) => offer.kind === kind && offer.item === item);
+  if (listed !== undefined) return listed.seconds;
+  const named = offers.slice(0, ITEMS_NAMED_MAX).map((offer) => `${offer.kind} ${offer.item}`);
+  const more = offers.length > named.length ? ', …' : '';
+  throw problemError(
+    requestProblems.request_not_listed,
+    named.length === 0
+      ? 'Nothing can be requested: requests.yaml in the policy directory is missing or empty.'
+      : `These can be requested (kind and item): ${named.join(', ')}${more}.`,
+  );
+}
+
+function requireTime(seconds: number, longest: number): void {
+  if (seconds <= longest) return;
+  throw problemError(
+    requestProblems.request_too_long,
+    `The maximum duration is ${longest} seconds.`,
+  );
+}
+
+/** A retry gets the stored response, unless the first call created nothing. */
+function create(draft: RequestsDraft, input: CreateRequest): CreatedRequest {
+  const wasCreated = (before: CreatedRequest): boolean => before.isNew;
+  return draft.unit.once(input.idempotency, () => createOne(draft, input), wasCreated);
+}
+
+function termsOf(
+  draft: RequestsDraft,
+  input: CreateRequest,
+): Pick<AccessRequest, 'seconds' | 'raise'> {
+  const { nowMs } = draft;
+  if (input.raise !== undefined) {
+    const budget = raisableBudget(draft, input.item);
+    const seconds = Math.ceil((raiseEndsAtMs(budget, nowMs) - nowMs) / MS_PER_SECOND);
+    return { seconds, raise: { ...input.raise, unit: budget.unit } };
+  }
+  const longest = longestSeconds(draft, input);
+  const seconds = input.seconds ?? Math.min(SECONDS_DEFAULT, longest);
+  requireTime(seconds, longest);
+  return { seconds };
+}
+
+function createOne(draft: RequestsDraft, input: CreateRequest): CreatedRequest {
+  const { user, kind, item, reason, by } = input;
+  const { seconds, raise } = termsOf(draft, input);
+  const { active, generation } = draft.directoryUser(user);
+  if (!active) throw problemError(directoryProblems.user_inactive);
+  const pending = draft.pending(user, kind, item);
+  if (pending !== undefined) return { isNew: false, request: draft.view(pending) };
+  const { unit, nowMs } = draft;
+  const id = `req_${uuidV7(draft.random, nowMs)}`;
+  const data = {
+    request: id,
+    user,
+    kind,
+    item,
+    seconds,
+    reason,
+    raise: raise ? { ...raise } : null,
+  };
+  unit.evidence.record({ kind: 'access-request.made', by, data });
+  const request: AccessRequest = {
+    slot: draft.takeSlot(),
+    id,
+    user,
+    generation,
+    kind,
+    item,
+    seconds,
+    reason: unit.evidence.mask('reason', reason),
+    askedByType: by.type,
+    askedBy: by.id,
+    askedAtMs: nowMs,
+    decision: undefined,
+    decidedBy: undefined,
+    decisionReason: undefined,
+    decidedAtMs: undefined,
+    endsAtMs: undefined,
+    endedBy: undefined,
+    endReason: undefined,
+    endedAtMs: undefined,
+    raise,
+  };
+  draft.put(request);
+  return { isNew: true, request: draft.view(request) };
+}
+
+function requireRequest(draft: RequestsDraft, id: string, ofUser?: string): AccessRequest {
+  const request = draft.find(id);
+  const isOwn = ofUser === undefined || request?.user === ofUser;
+  if (request === undefined || !isOwn) throw problemError(requestProblems.request_unknown);
+  return request;
+}
+
+/** A lead finds only the budget requests of the team's members. */
+function requireDecidable(draft: RequestsDraft, { id, by, team }: DecideRequest): AccessRequest {
+  const request = requireRequest(draft, id);
+  if (team !== undefined && !isForLead(draft.teamBudgets, request, by.id, [team], draft.nowMs)) {
+    throw problemError(requestProblems.request_unknown);
+  }
+  requireOther(draft, request, by);
+  return request;
+}
+
+/**
+ * Separation of duties: neither the requester nor the recipient may decide, even with an admin
+ * token named after them.
+ */
+function requireOther(draft: RequestsDraft, request: AccessRequest, by: Party): void {
+  const { user, askedByType: type, askedBy: id } = request;
+  const interested = [user];
+  if (isAdministrator({ type, id })) interested.push(canonicalUser(id));
+  const names = draft.namesOf(canonicalUser(by.id));
+  if (interested.some((party) => names.includes(party)))
+    throw problemError(requestProblems.request_own);
+}
+
+function requireHeld({ kind, item }: AccessRequest, roles: readonly Role[]): void {
+  if (kind !== ROLE_KIND || mayActAs(roles, item as Role)) return;
+  throw problemError(requestProblems.role_not_held);
+}
+
+/** The approver's temporary grants that this approval relies on, checked again under the lock. */
+function backingOf(
+  draft: RequestsDraft,
+  { kind, item }: AccessRequest,
+  { by, temporary }: DecideRequest,
+): readonly AccessRequest[] {
+  if (temporary === undefined) return [];
+  const needed: Role[] = kind === ROLE_KIND ? ['approver', item as Role] : ['approver'];
+  const own = draft.active(({ user }) => user === by.id);
+  const backing = backingGrants(own, temporary.permanent, needed);
+  if (backing === undefined) throw problemError(requestProblems.role_not_held);
+  return backing;
+}
+
+function dependencyOn(
+  backing: readonly AccessRequest[],
+): Pick<AccessRequest, 'backedBy' | 'backers'> {
+  if (backing.length === 0) return {};
+  return {
+    backedBy: backing.map(({ id }) => id),
+    backers: [...new Map(backing.flatMap(holdersOf))],
+  };
+}
+
+function approve(draft: RequestsDraft, input: DecideRequest): DecidedRequest {
+  const { by, reason, roles } = input;
+  const request = requireDecidable(draft, input);
+  if (draft.stateOf(request).status !== 'pending') return unchanged(draft, request);
+  if (isRaise(request)) return approveRaise(draft, request, input);
+  requireHeld(request, roles);
+  requireTime(request.seconds, longestSeconds(draft, request));
+  const backing = backingOf(draft, request, input);
+  const endsAtMs = cappedBy(backing, draft.nowMs + request.seconds * MS_PER_SECOND);
+  const data = { ...named(request), endsAt: eventTime(endsAtMs), reason };
+  const ref = draft.unit.evidence.record({ kind: 'access-request.approved', by, data });
+  const approved = { ...request, ...decided(draft, by, reason, 'approved'), endsAtMs };
+  const result = applied(draft, { ...approved, ...dependencyOn(backing) }, 'approved', ref);
+  const pullRequest = draft.propose(approved);
+  return pullRequest ? { ...result, request: { ...result.request, pullRequest } } : result;
+}
+
+function approveRaise(
+  draft: RequestsDraft,
+  request: RaiseRequest,
+  input: DecideRequest,
+): DecidedRequest {
+  const { by, reason } = input;
+  const raised = applyRaise(draft, request, input);
+  const data = { ...named(request), endsAt: eventTime(raised.endsAtMs), reason };
+  const ref = draft.unit.evidence.record({ kind: 'access-request.approved', by, data });
+  const approved = { ...request, ...decided(draft, by, reason, 'approved'), ...raised };
+  return applied(draft, approved, 'approved', ref);
+}
+
+function deny(draft: RequestsDraft, input: DecideRequest): DecidedRequest {
+  const { by, reason } = input;
+  const request = requireDecidable(draft, input);
+  if (draft.stateOf(request).status !== 'pending') return unchanged(draft, request);
+  const data = { ...named(request), reason };
+  const ref = draft.unit.evidence.record({ kind: 'access-request.denied', by, data });
+  return applied(draft, { ...request, ...decided(draft, by, reason, 'denied') }, 'denied', ref);
+}
+
+/**
+ * Ends an active grant. The requester or recipient can also withdraw a pending request, which would
+ * otherwise block a new one.
+ */
+function end(draft: RequestsDraft, input: EndRequest): DecidedRequest {
+  const { id, by, reason } = input;
+  const request = requireRequest(draft, id, input.ofUser);
+  const { status } = draft.stateOf(request);
+  const isRequester = request.askedByType === by.type && request.askedBy === by.id;
+  const isOwnRequest = isRequester || request.user === input.asUser;
+  if (status !== 'approved' && !(status === 'pending' && isOwnRequest)) {
+    return unchanged(draft, request);
+  }
+  if (status === 'approved' && isRaise(request)) revertRaise(draft, request, input);
+  const data = { ...named(request), reason };
+  const ref = draft.unit.evidence.record({ kind: 'access-request.ended', by, data });
+  const endReason = draft.unit.evidence.mask('reason', reason);
+  const ended = { ...request, endedBy: by.id, endReason, endedAtMs: draft.nowMs };
+  const result = applied(draft, ended, status === 'approved' ? 'ended' : undefined, ref);
+  if (status === 'approved') draft.withdrawProposal(request);
+  endDependents(draft, id);
+  return result;
+}
+
+/** Ends the grants whose approver relied on this grant, transitively. */
+function endDependents(draft: RequestsDraft, id: string): void {
+  const ended = [id];
+  for (const parent of ended) {
+    for (const grant of draft.active(({ backedBy }) => backedBy?.includes(parent) === true)) {
+      endByServer(draft, grant, BACKING_ENDED, draft.nowMs);
+      ended.push(grant.id);
+    }
+  }
+}
+
+function endByServer(
+  draft: RequestsDraft,
+  request: AccessRequest,
+  reason: string,
+  endedAtMs: number,
+): void {
+  const data = { ...named(request), reason };
+  draft.unit.evidence.record({ kind: 'access-request.ended', by: SERVER, data });
+  const ended = { ...request, endedBy: SERVER.id, endReason: reason, endedAtMs };
+  draft.put(ended);
+  draft.notify(ended, 'ended');
+  if (endedAtMs < (request.endsAtMs ?? 0)) draft.withdrawProposal(request);
+}
+
+function named({ id, user, kind, item }: AccessRequest): {
+  readonly request: string;
+  readonly user: string;
+  readonly kind: string;
+  readonly item: string;
+} {
+  return { request: id, user, kind, item };
+}
+
+function decided(
+  { unit, nowMs }: RequestsDraft,
+  by: Party,
+  reason: string,
+  decision: 'approved' | 'denied',
+): Pick<AccessRequest, 'decision' | 'decidedBy' | 'decisionReason' | 'decidedAtMs'> {
+  const decisionReason = unit.evidence.mask('reason', reason);
+  return { decision, decidedBy: by.id, decisionReason, decidedAtMs: nowMs };
+}
+
+/** `event` is sent to the webhook. It is undefined for a withdrawn request. */
+function applied(
+  draft: RequestsDraft,
+  request: AccessRequest,
+  event: NotificationEvent | undefined,
+  ref: string,
+): DecidedRequest {
+  draft.put(request);
+  if (event !== undefined) draft.notify(request, event);
+  return { isDone: true, request: draft.view(request), ref };
+}
+
+/** Requests per commit. The rest follow in the next background round. */
+const END_BATCH_MAX = 500;
+
+/**
+ * Records the end of grants that expired or were invalidated, for the webhook and the audit log.
+ * Decided under the stream's lock, so that only one replica records each. Enforcement does not wait
+ * for this record.
+ */
+function endOver(draft: RequestsDraft): number {
+  const ended = draft.unrecordedEnds().slice(0, END_BATCH_MAX);
+  for (const request of ended) {
+    const { finalAtMs: endedAtMs = draft.nowMs } = draft.stateOf(request);
+    const endedEarly = endedAtMs < (request.endsAtMs ?? 0);
+    const isDeprovisioned = wasDeprovisionedSince(
+      draft.directoryUser(request.user),
+      request.generation,
+    );
+    const early = isDeprovisioned ? 'The user was deprovisioned.' : BACKING_ENDED;
+    endByServer(draft, request, endedEarly ? early : 'The grant expired.', endedAtMs);
+  }
+  return ended.length;
+}
+
+function unchanged(draft: RequestsDraft, request: AccessRequest): DecidedRequest {
+  return { isDone: false, request: draft.view(request) };
+}
+
+export const decideRequests: Writes<typeof requests, RequestsDraft, RequestsDraft['settings']> = {
+  create,
+  approve: { rows: raisedRows, decide: approve },
+  deny,
+  end: { rows: raisedRows, decide: end },
+  endOver,
+};

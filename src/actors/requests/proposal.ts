@@ -1,0 +1,76 @@
+/** Proposes permanent access as a pull request, for offers with `pullRequest: true`. */
+
+import {
+  code,
+  type Proposal,
+  ProposalQueue,
+  type PullRequestView,
+} from '#delivery/pull-requests/proposal.js';
+import type { Store } from '#storage/store.js';
+import type { RequestView } from './contract.js';
+import { type AccessRequest, ROLE_KIND } from './record.js';
+import type { Offer } from './settings.js';
+
+export type AccessChange = Pick<AccessRequest, 'user' | 'kind' | 'item'>;
+
+export const accessProposals = new ProposalQueue<AccessChange>('access-request');
+
+export function proposalKeyOf(id: string): string {
+  return `${id}.pull-request`;
+}
+
+/** Whether approving a request for this item also proposes permanent access. */
+export function proposes(
+  offers: readonly Offer[],
+  { kind, item }: Pick<AccessChange, 'kind' | 'item'>,
+): boolean {
+  return offers.some((offer) => offer.kind === kind && offer.item === item && offer.pullRequest);
+}
+
+/** For a request that was just approved. */
+export function proposalOf(request: AccessRequest, atMs: number): Proposal<AccessChange> {
+  const { id, user, kind, item, reason, decidedBy = '', decisionReason = '' } = request;
+  const who = JSON.stringify(user);
+  const what = JSON.stringify(item);
+  return {
+    key: proposalKeyOf(id),
+    atMs,
+    title: `Make access request ${id} permanent`,
+    body: [
+      `Gives ${code(user)} permanent access to ${code(kind)} ${code(item)}. **Merged ` +
+        'access does not expire.**',
+      '',
+      `- Requested because: ${code(reason)}`,
+      `- Temporary access approved by ${code(decidedBy)}: ${code(decisionReason)}`,
+    ].join('\n'),
+    summary:
+      kind === ROLE_KIND
+        ? `In roles.yaml, add ${who} to the users of ${item}.`
+        : `In halos.yaml, add {kind: ${JSON.stringify(kind)}, item: ${what}} to the grants ` +
+          `of User ${who}.`,
+    change: { user, kind, item },
+  };
+}
+
+/**
+ * Adds the status of each approved request's proposal, and marks pending ones that will have one.
+ */
+export async function withProposals(
+  store: Store,
+  offers: readonly Offer[],
+  views: readonly RequestView[],
+  isStale = false,
+): Promise<RequestView[]> {
+  const keys = views
+    .filter(({ decision }) => decision?.status === 'approved')
+    .map(({ id }) => accessProposals.keyOf(proposalKeyOf(id)));
+  const documents = keys.length === 0 || isStale ? [] : await store.documents(keys);
+  const bodies = new Map(documents.map(({ id, body }) => [id, body]));
+  return views.map((view) => {
+    const body = bodies.get(proposalKeyOf(view.id));
+    if (body !== undefined) return { ...view, pullRequest: JSON.parse(body) as PullRequestView };
+    return view.status === 'pending' && proposes(offers, view)
+      ? { ...view, proposesPermanentAccess: true }
+      : view;
+  });
+}

@@ -1,0 +1,151 @@
+/**
+ * Requests for more budget. Approval sets the subject's temporary limit in the commit that records
+ * it, under the lock of the subject's usage row, so it happens exactly once.
+ */
+import type { Party } from '#audit/format/event.js';
+import { httpProblems } from '#http/problems/problems.js';
+import { mayActAs } from '#identity/roles.js';
+import { problemError } from '#runtime/problem.js';
+import type { RowKey } from '#storage/store.js';
+import { removeLimit, setLimit } from '../budgets/admin/limits.js';
+import { roundedText } from '../budgets/dollars.js';
+import { BudgetsDraft } from '../budgets/draft.js';
+import { slotsAt } from '../budgets/periods.js';
+import { AMOUNT_MAX } from '../budgets/schemas.js';
+import { type Budget, defaultLimit } from '../budgets/settings.js';
+import { usageKey } from '../budgets/state.js';
+import type { TeamBudgets } from '../budgets/team-budgets.js';
+import { GatewaysState } from '../gateways/state.js';
+import type { DecideRequest, WithRaisedRow } from './contract.js';
+import type { RequestsDraft } from './draft.js';
+import { requestProblems } from './problems.js';
+import type { AccessRequest, Raise } from './record.js';
+import { SECONDS_MAX } from './settings.js';
+
+export type RaiseRequest = AccessRequest & { readonly raise: Raise };
+
+export function isRaise(request: AccessRequest): request is RaiseRequest {
+  return request.raise !== undefined;
+}
+
+export function raisedRows({ raised }: WithRaisedRow): RowKey[] {
+  return raised === undefined ? [] : [usageKey(raised.budget, raised.subject)];
+}
+
+/** Throws `requests_awaited` or `request_not_listed`. */
+export function raisableBudget(draft: RequestsDraft, name: string, unit?: string): Budget {
+  if (draft.settings === undefined) throw problemError(requestProblems.requests_awaited);
+  const budget = draft.teamBudgets.known.get(name);
+  if (budget && budget.per !== 'prompt' && budget.unit === (unit ?? budget.unit)) return budget;
+  throw problemError(requestProblems.request_not_listed, `No budget ${name} can be raised.`);
+}
+
+/** The end of the budget's period. A `total` budget has none, so its raise lasts 30 days. */
+export function raiseEndsAtMs(budget: Budget, nowMs: number): number {
+  return slotsAt(budget, nowMs).periodEndsAtMs ?? nowMs + SECONDS_MAX * 1_000;
+}
+
+/** Sets the limit, and returns the fields that the approved request gets. */
+export function applyRaise(
+  draft: RequestsDraft,
+  request: RaiseRequest,
+  input: DecideRequest,
+): { readonly raise: Raise; readonly endsAtMs: number } {
+  const { subject, amount, unit } = request.raise;
+  const budget = raisableBudget(draft, request.item, unit);
+  const budgets = lockedBudgets(draft, request, input);
+  const { limit } = budgets.use(budget, subject);
+  const isByLead = !mayActAs(input.roles, 'admin');
+  const objection = isByLead ? objectionToLead(draft, request, budget, limit) : undefined;
+  if (objection !== undefined) throw problemError(requestProblems.raise_not_allowed, objection);
+  // The new limit includes the current override, so it must not outlast that.
+  const overriddenUntilMs = budgets.row(budget.name, subject).ownLimit(budget)?.untilMs ?? Infinity;
+  const endsAtMs = Math.min(raiseEndsAtMs(budget, draft.nowMs), overriddenUntilMs);
+  changeLimit(budgets, request, Math.min(limit + amount, AMOUNT_MAX), endsAtMs, input.by);
+  return { raise: { ...request.raise, ...(isByLead && { isByLead }) }, endsAtMs };
+}
+
+/** Takes back an active raise, unless an administrator has since replaced its override. */
+export function revertRaise(
+  draft: RequestsDraft,
+  request: RaiseRequest,
+  input: WithRaisedRow & { readonly by: Party },
+): void {
+  const { subject, amount, unit } = request.raise;
+  const budget = draft.teamBudgets.known.get(request.item);
+  if (budget?.unit !== unit) return;
+  const budgets = lockedBudgets(draft, request, input);
+  const own = budgets.row(budget.name, subject).ownLimit(budget);
+  if (own === undefined || own.untilMs !== request.endsAtMs || own.limit < amount) return;
+  const limit = own.limit - amount;
+  if (own.revertsTo !== undefined || limit !== defaultLimit(budget, subject, draft.nowMs)) {
+    changeLimit(budgets, request, limit, own.untilMs, input.by);
+    return;
+  }
+  // An override that repeats the default would hide later changes of the file or the user's team.
+  removeLimit(budgets, { budget: budget.name, subject, by: input.by });
+  budgets.putChanged();
+}
+
+/** Whether the request is for the own limit of a member of one of the lead's teams. */
+export function isForLead(
+  teamBudgets: TeamBudgets,
+  request: AccessRequest,
+  lead: string,
+  teams: readonly string[],
+  nowMs: number,
+): boolean {
+  if (!isRaise(request) || !isPersonal(request, teamBudgets.known.get(request.item))) return false;
+  return teams.some((team) => teamBudgets.leads(lead, team, request.user, nowMs));
+}
+
+function isPersonal({ user, raise }: RaiseRequest, budget: Budget | undefined): boolean {
+  return budget?.subjects === 'user' && raise.subject === user;
+}
+
+function objectionToLead(
+  draft: RequestsDraft,
+  request: RaiseRequest,
+  budget: Budget,
+  limit: number,
+): string | undefined {
+  const { subject, amount } = request.raise;
+  const { name, unit, leadsMayAdd } = budget;
+  if (!isPersonal(request, budget)) return 'Only an administrator can raise a shared limit.';
+  if (leadsMayAdd === undefined) {
+    return `The budget ${name} has no leadsMayAdd, so only an administrator can raise it.`;
+  }
+  if (limit === 0 || limit < defaultLimit(budget, subject, draft.nowMs)) {
+    return 'An administrator has restricted this limit, so only an administrator can raise it.';
+  }
+  const earlier = draft.active(
+    ({ item, raise }) => item === name && raise?.subject === subject && raise.isByLead === true,
+  );
+  const added = earlier.reduce((sum, { raise }) => sum + (raise?.amount ?? 0), 0);
+  if (added + amount <= leadsMayAdd) return undefined;
+  const [most, left] = [leadsMayAdd, Math.max(0, leadsMayAdd - added)].map((one) =>
+    roundedText(one, unit),
+  );
+  return `Leads can add ${most} per user and period, and ${left} is left. Ask an administrator.`;
+}
+
+function lockedBudgets(
+  { unit, teamBudgets }: RequestsDraft,
+  { item, raise }: RaiseRequest,
+  { raised }: WithRaisedRow,
+): BudgetsDraft {
+  const isLocked = raised?.budget === item && raised.subject === raise.subject;
+  if (!isLocked) throw problemError(httpProblems.stale);
+  return new BudgetsDraft(unit, teamBudgets.known, new GatewaysState());
+}
+
+function changeLimit(
+  budgets: BudgetsDraft,
+  { id, item: budget, raise: { subject } }: RaiseRequest,
+  limit: number,
+  untilMs: number,
+  by: Party,
+): void {
+  setLimit(budgets, { budget, subject, limit, untilMs, reason: `Access request ${id}`, by });
+  budgets.putChanged();
+}

@@ -1,0 +1,310 @@
+import { array, optional } from 'superstruct';
+import { HttpProblem } from '#http/problems/problem-details.js';
+import { httpProblems } from '#http/problems/problems.js';
+import { BY_KEY, paging } from '#http/routes/paging.js';
+import {
+  defineRoute,
+  principalOf,
+  type Route,
+  type RouteCaller,
+  type RouteInput,
+  temporaryRoles,
+} from '#http/routes/route.js';
+import { ageHeader, STALE_HEADERS, staleOption, staleQuery } from '#http/routes/stale.js';
+import {
+  fields,
+  integerBetween,
+  nameWithText,
+  timeText,
+  userName,
+  word,
+} from '#http/schema/schema.js';
+import { fieldProblem } from '#http/schema/validation.js';
+import { mayActAs, type Role } from '#identity/roles.js';
+import type { Ask } from '#runtime/actors/contract.js';
+import type { ByAdmin } from '#storage/writes/idempotency.js';
+import { DEVICE_REJECTIONS } from '../devices/problems.js';
+import { requesterOf } from '../devices/requester.js';
+import { directoryProblems } from '../directory/problems.js';
+import type { CountEnded } from '../directory/receipt.js';
+import {
+  type CreatedRequest,
+  type DecidedRequest,
+  type RequestView,
+  requests,
+  type WithRaisedRow,
+} from './contract.js';
+import { requestProblems } from './problems.js';
+import { accessRequest, STATUSES } from './schemas.js';
+
+const pages = paging('Requests', BY_KEY);
+const byId = fields({ id: accessRequest.schema.id });
+const reasoned = { struct: fields({ reason: nameWithText('Human-readable reason.') }) };
+
+const createRequest = defineRoute({
+  operationId: 'createRequest',
+  summary: 'Request a role or other access for a limited time',
+  method: 'POST',
+  path: '/api/v1/requests',
+  callers: ['session', 'device', 'admin'],
+  body: {
+    struct: fields({
+      kind: accessRequest.schema.kind,
+      item: accessRequest.schema.item,
+      reason: nameWithText('The reason, shown to approvers.'),
+      seconds: optional(
+        integerBetween(
+          1,
+          Number.MAX_SAFE_INTEGER,
+          'The duration. Default: one hour, or the item’s maximum if shorter.',
+        ),
+      ),
+      user: optional(userName()),
+    }),
+    example: { kind: 'role', item: 'viewer', reason: 'On call tonight.', user: 'ann@example.com' },
+  },
+  answers: [{ status: 201, description: 'The pending request.', body: accessRequest }],
+  problems: [
+    requestProblems.request_not_listed,
+    requestProblems.request_too_long,
+    requestProblems.request_pending,
+    requestProblems.requests_awaited,
+    directoryProblems.user_inactive,
+    ...DEVICE_REJECTIONS,
+  ],
+  handle: async (call, { ask }) => {
+    const requester = await resolveRequester(call, ask);
+    const { user: specified, seconds, ...what } = call.body;
+    if (requester.user !== undefined && specified !== undefined && specified !== requester.user) {
+      throw fieldProblem(
+        'body',
+        '/user',
+        'must be omitted: users and devices request access for themselves',
+      );
+    }
+    const user = requester.user ?? specified;
+    if (user === undefined) {
+      throw fieldProblem(
+        'body',
+        '/user',
+        'must be specified: an admin token requests on behalf of a user',
+      );
+    }
+    const created = await ask(requests).create({
+      ...what,
+      user,
+      ...requester.as,
+      ...(seconds === undefined ? {} : { seconds }),
+    });
+    return creationResponse(created);
+  },
+});
+
+export function creationResponse({ isNew, request }: CreatedRequest): {
+  status: number;
+  view: RequestView;
+} {
+  if (isNew) return { status: 201, view: request };
+  const { id } = request;
+  const advice = request.raise === undefined ? '' : ' To change it, withdraw it in My access.';
+  const detail = `A request for the same item is still pending: ${id}.${advice}`;
+  throw new HttpProblem(requestProblems.request_pending, { detail, id });
+}
+
+const listRequests = defineRoute({
+  operationId: 'listRequests',
+  summary: 'List access requests, newest first; callers without a role see only their own',
+  method: 'GET',
+  path: '/api/v1/requests',
+  callers: ['session', 'device', 'viewer'],
+  query: fields({
+    ...pages.query,
+    ...staleQuery,
+    status: optional(word(STATUSES, 'Only requests with this status.')),
+    user: optional(userName()),
+  }),
+  answers: [
+    {
+      status: 200,
+      description: 'One page.',
+      headers: STALE_HEADERS,
+      body: fields({ items: array(accessRequest), ...pages.next }),
+    },
+  ],
+  problems: DEVICE_REJECTIONS,
+  caching: 'private-entity-tag',
+  handle: async (call, { ask }) => {
+    const { limit, after = '' } = pages.parse(call.query);
+    const { status, user: specified } = call.query;
+    const only = (await resolveRequester(call, ask)).onlyUser('viewer');
+    const user = only ?? specified;
+    const isOthers = only !== undefined && specified !== undefined && specified !== only;
+    const { items, staleMs } = isOthers
+      ? { items: [] }
+      : await ask(requests).page({
+          after,
+          limit: limit + 1,
+          ...staleOption(call.query),
+          ...(user === undefined ? {} : { user }),
+          ...(status === undefined ? {} : { status }),
+        });
+    const view = pages.pageOf(items, limit, ({ id }) => id);
+    return { status: 200, view, headers: ageHeader(staleMs) };
+  },
+});
+
+const getRequest = defineRoute({
+  operationId: 'getRequest',
+  summary: 'Get an access request',
+  method: 'GET',
+  path: '/api/v1/requests/{id}',
+  callers: ['session', 'device', 'viewer'],
+  pathParameters: byId,
+  answers: [{ status: 200, description: 'The request.', body: accessRequest }],
+  problems: [requestProblems.request_unknown, ...DEVICE_REJECTIONS],
+  handle: async (call, { ask }) => {
+    const ofUser = (await resolveRequester(call, ask)).onlyUser('viewer');
+    const lookup = { ...call.path, ...(ofUser === undefined ? {} : { ofUser }) };
+    return { status: 200, view: await ask(requests).get(lookup) };
+  },
+});
+
+const DECIDING = {
+  approve: 'Approve an access request; access starts immediately',
+  deny: 'Deny an access request',
+} as const;
+
+function decideRoute(word: keyof typeof DECIDING): Route {
+  return defineRoute({
+    operationId: `${word}Request`,
+    summary: DECIDING[word],
+    method: 'POST',
+    path: `/api/v1/requests/{id}/${word}`,
+    callers: ['approver'],
+    pathParameters: byId,
+    body: { ...reasoned, example: { reason: 'She is on call tonight.' } },
+    answers: [{ status: 200, description: 'The updated request.', body: accessRequest }],
+    problems: [
+      requestProblems.request_unknown,
+      requestProblems.request_own,
+      httpProblems.already_decided,
+      ...(word === 'approve'
+        ? [
+            requestProblems.role_not_held,
+            requestProblems.raise_not_allowed,
+            requestProblems.request_not_listed,
+            requestProblems.request_too_long,
+            requestProblems.requests_awaited,
+          ]
+        : []),
+    ],
+    handle: async (call, { ask }) => {
+      const { as } = await resolveRequester(call, ask);
+      const input = {
+        ...call.path,
+        ...call.body,
+        ...as,
+        roles: rolesOf(call.caller),
+        ...temporaryRoles(call.caller),
+        raised: await raisedRowOf(ask, call.path.id),
+      };
+      return decisionResponse(await ask(requests)[word](input), httpProblems.already_decided);
+    },
+  });
+}
+
+const endRequest = defineRoute({
+  operationId: 'endRequest',
+  summary: 'End granted access early, or withdraw your own pending request',
+  method: 'POST',
+  path: '/api/v1/requests/{id}/end',
+  callers: ['session', 'device', 'approver'],
+  pathParameters: byId,
+  body: { ...reasoned, example: { reason: 'The work is done.' } },
+  answers: [{ status: 200, description: 'The updated request.', body: accessRequest }],
+  problems: [requestProblems.request_unknown, requestProblems.not_in_force, ...DEVICE_REJECTIONS],
+  handle: async (call, { ask }) => {
+    const { as, user, onlyUser } = await resolveRequester(call, ask);
+    const ofUser = onlyUser('approver');
+    const ended = await ask(requests).end({
+      ...call.path,
+      ...call.body,
+      ...as,
+      raised: await raisedRowOf(ask, call.path.id),
+      ...(user === undefined ? {} : { asUser: user }),
+      ...(ofUser === undefined ? {} : { ofUser }),
+    });
+    return decisionResponse(ended, requestProblems.not_in_force);
+  },
+});
+
+/**
+ * The usage row of a budget request, which a write must name before it can read the request. If
+ * this read fails, the write reports an unknown request itself, and any other kind still succeeds.
+ */
+export async function raisedRowOf(ask: Ask, id: string): Promise<WithRaisedRow['raised']> {
+  const request = await ask(requests)
+    .get({ id })
+    .catch(() => undefined);
+  return request?.raise && { budget: request.item, subject: request.raise.subject };
+}
+
+interface Requester {
+  readonly as: ByAdmin;
+  /** Undefined for an admin token, which belongs to no user. */
+  readonly user: string | undefined;
+  /** The user that the caller is restricted to, or undefined if the caller has the role. */
+  readonly onlyUser: (role: Role) => string | undefined;
+}
+
+export async function resolveRequester(
+  call: Pick<RouteInput<unknown, unknown, unknown>, 'caller' | 'idempotency'>,
+  ask: Ask,
+): Promise<Requester> {
+  const party = await requesterOf(call.caller, ask);
+  const by = { type: party.type, id: party.id };
+  const user = party.type === 'device' ? party.user : party.type === 'user' ? party.id : undefined;
+  const idempotency = call.idempotency(principalOf(by));
+  const onlyUser = (role: Role): string | undefined =>
+    mayActAs(rolesOf(call.caller), role) ? undefined : user;
+  return { as: { by, ...(idempotency === undefined ? {} : { idempotency }) }, user, onlyUser };
+}
+
+function rolesOf(caller: RouteCaller): readonly Role[] {
+  if (caller.kind === 'admin') return [caller.role];
+  return caller.kind === 'person' ? caller.roles : [];
+}
+
+/** If nothing changed, throws an error that reports the request's current state. */
+export function decisionResponse(
+  { isDone, request, ref }: DecidedRequest,
+  otherwise: typeof httpProblems.already_decided | typeof requestProblems.not_in_force,
+): { status: number; view: RequestView; ref?: string } {
+  if (isDone) return { status: 200, view: request, ...(ref === undefined ? {} : { ref }) };
+  const { status, decision, endedAtMs } = request;
+  const { by, reason, atMs } = decision ?? {};
+  const whose = by === undefined ? '' : `; decided by ${by}`;
+  throw new HttpProblem(otherwise, {
+    detail: `The request is ${status}${whose}.`,
+    decision: {
+      status,
+      by,
+      reason,
+      at: timeText(atMs),
+      endsAt: timeText(decision?.endsAtMs),
+      endedAt: timeText(endedAtMs),
+    },
+  });
+}
+
+/** For the receipt of a deprovisioning. */
+export const countEndedRequests: CountEnded = (ask, user) => ask(requests).endedOf(user);
+
+export const requestRoutes: readonly Route[] = [
+  createRequest,
+  listRequests,
+  getRequest,
+  decideRoute('approve'),
+  decideRoute('deny'),
+  endRequest,
+];

@@ -1,0 +1,91 @@
+import type { Api } from '#cli/api/api.js';
+import { fetchItems, LIMIT, type ListQuery, limitOf, moreText } from '#cli/api/pages.js';
+import { type Received, readAs } from '#cli/api/read-response.js';
+import { forKnownUser } from '#cli/api/unknown-user.js';
+import { parseDurationMs } from '#cli/options/option-values.js';
+import { reasonOf } from '#cli/options/reason-option.js';
+import type { CommandGroup, CommandOutput } from '#cli/program/command.js';
+import { type Column, tableText, timeColumn } from '#cli/program/console.js';
+import { UsageError } from '#cli/program/exit-codes.js';
+import { EXTENSION_SECONDS_MAX, extendedSignIns, revokedSessions, session } from './schemas.js';
+
+type Session = Received<typeof session>;
+
+/** The API's maximum page size. */
+const PAGE_LIMIT_MAX = 500;
+
+const COLUMNS: ReadonlyArray<Column<Session>> = [
+  { heading: 'ID', value: ({ id }) => id },
+  { heading: 'USER', value: ({ user }) => user },
+  { heading: 'ROLES', value: ({ roles }) => roles.join(', ') },
+  timeColumn('SIGNED IN', ({ signedInAt }) => signedInAt),
+  timeColumn('LAST USED', ({ lastUsedAt }) => lastUsedAt),
+  timeColumn('ENDS', ({ expiresAt }) => expiresAt),
+];
+
+export const SESSION_COMMANDS: CommandGroup = {
+  name: 'session',
+  description: 'List and end sign-in sessions',
+  commands: [
+    {
+      usage: 'list',
+      description: 'List active sessions (default)',
+      isDefault: true,
+      options: [{ name: 'user', value: 'USER', help: 'Only this user’s sessions' }, LIMIT],
+      prepare: ({ given }) => {
+        const query = { limit: limitOf(given), user: given.text('user') };
+        return forKnownUser(query.user, (api) => listSessions(api, query));
+      },
+    },
+    {
+      usage: 'revoke [id]',
+      description: 'End one session, or all of a user’s with --user; the user can sign in again',
+      options: [{ name: 'user', value: 'USER', help: 'End all sessions of this user' }],
+      prepare: ({ words: [sessionId], given }) => {
+        const user = given.text('user');
+        if ((user === undefined) === (sessionId === undefined)) {
+          throw new UsageError('specify a session ID or --user');
+        }
+        return forKnownUser(user, async (api) =>
+          revoked(await api.post('/api/v1/sessions/revoke', { user, sessionId })),
+        );
+      },
+    },
+    {
+      usage: 'extend',
+      description: 'Let devices work without the new sign-in that signInMaxAge requires',
+      options: [
+        {
+          name: 'for',
+          value: 'TIME',
+          help: 'How long, from now (default 1d; 0s ends an extension)',
+        },
+        { name: 'reason', value: 'TEXT', help: 'Reason, recorded in the audit log (required)' },
+      ],
+      prepare: ({ given }) => {
+        const bounds = { minMs: 0, maxMs: EXTENSION_SECONDS_MAX * 1_000 };
+        const ms = parseDurationMs('--for', given.text('for') ?? '1d', bounds);
+        const body = { seconds: Math.floor(ms / 1_000), reason: reasonOf(given) };
+        return async (api) => {
+          const value = readAs(extendedSignIns, await api.post('/api/v1/sessions/extend', body));
+          return {
+            value,
+            text: `Sign-ins are extended until ${value.until}, except those over a week overdue.\n`,
+          };
+        };
+      },
+    },
+  ],
+};
+
+async function listSessions(api: Api, query: ListQuery): Promise<CommandOutput> {
+  const found = await fetchItems(api, '/api/v1/sessions', session, query, PAGE_LIMIT_MAX);
+  const sessions = found.items;
+  const text = sessions.length === 0 ? 'No active sessions.\n' : tableText(COLUMNS, sessions);
+  return { value: found, text: text + moreText(found.more, query.limit) };
+}
+
+function revoked(value: unknown): CommandOutput {
+  const { revoked: count } = readAs(revokedSessions, value);
+  return { value, text: `${count} ${count === 1 ? 'session' : 'sessions'} ended.\n` };
+}

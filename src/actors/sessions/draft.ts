@@ -1,0 +1,70 @@
+import { BindingsDraft } from '#identity/bindings/draft.js';
+import type { Random } from '#runtime/random.js';
+import { Slots } from '#storage/writes/slots.js';
+import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+import type { DirectoryUser } from '../directory/contract.js';
+import type { LastSignIn } from '../directory/sign-ins.js';
+import { userIn } from '../directory/state.js';
+import { hasEnded, type Session, type SessionsState, sessionRecord } from './state.js';
+
+/**
+ * How long an ended session keeps its slot, so that a deprovisioning receipt can count it and a
+ * late sign-out can find it.
+ */
+export const KEPT_MS = 24 * 3600 * 1000;
+
+export class SessionsDraft {
+  private readonly changed = new Map<string, Session>();
+  private readonly slots: Slots;
+  readonly bindings: BindingsDraft;
+  /** Names to take out of `SessionsState.unseeded` after the commit. */
+  readonly seeded = new Set<string>();
+  /** This batch's sign-ins, by user. */
+  readonly signIns = new Map<string, LastSignIn>();
+
+  constructor(
+    readonly state: SessionsState,
+    readonly unit: OpenUnitOfWork,
+    readonly random: Random,
+    readonly signInMaxAgeMs: number | undefined,
+  ) {
+    this.bindings = new BindingsDraft(state.bindings, unit);
+    this.slots = new Slots(state.byAge.values(), (slot) => this.isFree(slot), state.nextSlot);
+  }
+
+  get nowMs(): number {
+    return this.unit.nowMs;
+  }
+
+  directoryUser(user: string): DirectoryUser {
+    return userIn(this.state.directory, user);
+  }
+
+  /** The matching active sessions among `known` and this batch's. Ignores the idle timeout. */
+  activeSessions(
+    known: readonly Session[],
+    matches: (session: Session) => boolean,
+  ): readonly Session[] {
+    const created = [...this.changed.values()].filter(({ id }) => !this.state.byId.has(id));
+    return [...known.map((session) => this.changed.get(session.id) ?? session), ...created].filter(
+      (session) => matches(session) && !hasEnded(this.state, session, this.nowMs),
+    );
+  }
+
+  /** Reuses the slot of a long-ended session, or allocates a new one. */
+  takeSlot(): number {
+    return this.slots.take();
+  }
+
+  private isFree(slot: number): boolean {
+    const session = this.state.bySlot[slot];
+    if (session === undefined) return false;
+    const { endedAtMs = Number.POSITIVE_INFINITY, expiresAtMs } = session;
+    return Math.min(endedAtMs, expiresAtMs) + KEPT_MS < this.nowMs;
+  }
+
+  put(session: Session): void {
+    this.changed.set(session.id, session);
+    this.unit.append(sessionRecord(session, this.unit.format));
+  }
+}

@@ -1,0 +1,21 @@
+import type { Api } from '#cli/api/api.js';
+import { readAs } from '#cli/api/read-response.js';
+import type { CommandSpec } from '#cli/program/command.js';
+import { loginLink } from './schemas.js';
+
+export const LOGIN_LINK_COMMAND: CommandSpec = {
+  usage: 'login-link <user>',
+  description: 'Print a single-use sign-in link (with --dev or halo up)',
+  options: [
+    { name: 'group', value: 'GROUP', help: 'A group for the user; can be repeated', repeats: true },
+  ],
+  prepare:
+    ({ words: [user = ''], given }) =>
+    async (api: Api) => {
+      const groups = given.text('group')?.split('\n');
+      const body = groups === undefined ? { user } : { user, groups };
+      const value = await api.post('/api/v1/login-links', body);
+      const { url } = readAs(loginLink, value);
+      return { value, text: `${url}\n` };
+    },
+};

@@ -1,0 +1,248 @@
+/** Parses the sign-in options of `serve` into one consistent value. */
+
+import type { GivenOptions, OptionSpec } from '#cli/options/option-table.js';
+import {
+  formatDuration,
+  isLoopback,
+  type ListenAddress,
+  parseDurationMs,
+  parsePath,
+} from '#cli/options/option-values.js';
+import { UsageError } from '#cli/program/exit-codes.js';
+
+export interface ProviderOptions {
+  /** Exactly as the provider reports it. */
+  readonly issuer: string;
+  readonly clientId: string;
+  readonly clientSecretFile: string;
+  /** Separated by spaces. */
+  readonly scopes: string;
+  readonly userClaim: string;
+  /** Whether to accept email addresses that the provider does not mark as verified. */
+  readonly trustsEmail: boolean;
+  readonly groupsClaim: string;
+}
+
+export interface SignInOptions {
+  /** The browser-facing origin, such as `https://halo.example.com`. Null: the listen address. */
+  readonly publicUrl: string | null;
+  /** Hosts in this domain share the sign-in. Null disables sharing. */
+  readonly cookieDomain: string | null;
+  readonly idleMs: number;
+  /** The maximum lifetime, regardless of activity. */
+  readonly maxMs: number;
+  /** Null: no SSO, so only dev-mode login links work. */
+  readonly provider: ProviderOptions | null;
+  readonly allowsLinks: boolean;
+}
+
+const SIGN_IN = 'Single sign-on (OIDC):';
+const IDLE_DEFAULT_MS = 2 * 3_600_000;
+const MAX_DEFAULT = '12h';
+/** A shorter session would end while a page is read; a longer one defeats reauthentication. */
+const SESSION_BOUNDS = { minMs: 60_000, maxMs: 30 * 24 * 3_600_000 };
+
+/** Merged into the option table of `serve`. */
+export const SIGN_IN_OPTIONS = [
+  {
+    name: 'public-url',
+    value: 'URL',
+    group: SIGN_IN,
+    help: 'URL at which browsers reach this server, such as https://halo.example.com',
+  },
+  {
+    name: 'oidc-issuer',
+    value: 'URL',
+    group: SIGN_IN,
+    help: 'Issuer URL of the OIDC identity provider, exactly as the provider reports it',
+  },
+  {
+    name: 'oidc-client-id',
+    value: 'ID',
+    group: SIGN_IN,
+    help: 'Client ID of Halos at the provider',
+  },
+  {
+    name: 'oidc-client-secret-file',
+    value: 'FILE',
+    group: SIGN_IN,
+    help: 'File with the client secret; reread at each sign-in',
+  },
+  {
+    name: 'oidc-scopes',
+    value: 'SCOPES',
+    group: SIGN_IN,
+    help: 'Scopes to request (default "openid email profile")',
+  },
+  {
+    name: 'oidc-user-claim',
+    value: 'CLAIM',
+    group: SIGN_IN,
+    help: 'Claim that contains the user name (default email)',
+  },
+  {
+    name: 'oidc-trust-email',
+    group: SIGN_IN,
+    help: 'Accept email addresses that the provider does not mark as verified (needed for Entra)',
+  },
+  {
+    name: 'oidc-groups-claim',
+    value: 'CLAIM',
+    group: SIGN_IN,
+    help: 'Claim with the groups; may be nested, as in realm_access.roles (default groups)',
+  },
+  {
+    name: 'session-idle',
+    value: 'DURATION',
+    group: SIGN_IN,
+    help: 'Idle timeout of a session (default 2h)',
+  },
+  {
+    name: 'session-max',
+    value: 'DURATION',
+    group: SIGN_IN,
+    help: `Maximum lifetime of a session (default ${MAX_DEFAULT})`,
+  },
+  {
+    name: 'cookie-domain',
+    value: 'DOMAIN',
+    group: SIGN_IN,
+    help: 'Share the session cookie with all hosts in this domain, such as example.com',
+  },
+] as const satisfies ReadonlyArray<OptionSpec<string>>;
+
+type Given = GivenOptions<(typeof SIGN_IN_OPTIONS)[number]['name']>;
+
+const PROVIDER_ONLY = [
+  'oidc-client-id',
+  'oidc-client-secret-file',
+  'oidc-scopes',
+  'oidc-user-claim',
+  'oidc-trust-email',
+  'oidc-groups-claim',
+] as const;
+
+export function readSignInOptions(
+  given: Given,
+  { dev, listen }: { readonly dev: boolean; readonly listen: ListenAddress },
+): SignInOptions {
+  const publicUrl = readPublicUrl(given);
+  const provider = readProvider(given, publicUrl);
+  return {
+    publicUrl: publicUrl?.origin ?? null,
+    cookieDomain: readCookieDomain(given, publicUrl),
+    ...readSessionTimes(given),
+    provider,
+    allowsLinks: dev && provider === null && isLoopback(listen.host),
+  };
+}
+
+function readPublicUrl(given: Given): URL | undefined {
+  const text = given.text('public-url');
+  if (text === undefined) return undefined;
+  const url = readAddress(given.origin('public-url'), text, 'https://halo.example.com');
+  if (url.pathname === '/' && url.search === '' && url.hash === '') return url;
+  throw new UsageError(`${given.origin('public-url')} must not have a path: use ${url.origin}`);
+}
+
+/** Requires https, or http on loopback. The error omits the URL, which could hold a password. */
+function readAddress(origin: string, text: string, example: string): URL {
+  const url = URL.canParse(text) ? new URL(text) : undefined;
+  const isSafe =
+    url?.protocol === 'https:' || (url?.protocol === 'http:' && isLoopback(url.hostname));
+  if (url !== undefined && isSafe && url.username === '' && url.password === '') return url;
+  throw new UsageError(
+    `${origin} must be a URL such as ${example}; http is allowed only on this machine, for ` +
+      'testing',
+  );
+}
+
+function readProvider(given: Given, publicUrl: URL | undefined): ProviderOptions | null {
+  const issuer = given.text('oidc-issuer');
+  if (issuer === undefined) {
+    const stray = PROVIDER_ONLY.find((name) => given.on(name) || given.text(name) !== undefined);
+    if (stray === undefined) return null;
+    throw new UsageError(
+      `${given.origin(stray)} requires --oidc-issuer URL, the identity provider where users sign ` +
+        'in',
+    );
+  }
+  const origin = given.origin('oidc-issuer');
+  const { href, search, hash } = readAddress(origin, issuer, 'https://login.example.com');
+  if (search !== '' || hash !== '' || href.includes('/.well-known/')) {
+    throw new UsageError(`${origin} must not include /.well-known/openid-configuration`);
+  }
+  if (publicUrl === undefined) {
+    throw new UsageError(
+      `${origin} requires --public-url https://halo.example.com: the provider redirects users ` +
+        'there',
+    );
+  }
+  return {
+    issuer,
+    clientId: required(given, 'oidc-client-id', 'ID'),
+    clientSecretFile: parsePath(
+      given.origin('oidc-client-secret-file'),
+      required(given, 'oidc-client-secret-file', 'FILE'),
+    ),
+    scopes: readScopes(given),
+    userClaim: given.text('oidc-user-claim') ?? 'email',
+    trustsEmail: given.on('oidc-trust-email'),
+    groupsClaim: given.text('oidc-groups-claim') ?? 'groups',
+  };
+}
+
+function required(
+  given: Given,
+  name: 'oidc-client-id' | 'oidc-client-secret-file',
+  value: string,
+): string {
+  const text = given.text(name);
+  if (text !== undefined) return text;
+  throw new UsageError(
+    `${given.origin('oidc-issuer')} requires --${name} ${value}: register Halos at the provider`,
+  );
+}
+
+function readScopes(given: Given): string {
+  const scopes = (given.text('oidc-scopes') ?? 'openid email profile').split(/[\s,]+/);
+  if (scopes.includes('openid')) return scopes.filter((scope) => scope !== '').join(' ');
+  throw new UsageError(
+    `${given.origin('oidc-scopes')} must include the openid scope, as in "openid email profile"`,
+  );
+}
+
+function readSessionTimes(given: Given): Pick<SignInOptions, 'idleMs' | 'maxMs'> {
+  const read = (name: 'session-idle' | 'session-max', otherwise: string): number =>
+    parseDurationMs(given.origin(name), given.text(name) ?? otherwise, SESSION_BOUNDS);
+  const maxMs = read('session-max', MAX_DEFAULT);
+  const idleMs = read('session-idle', formatDuration(Math.min(IDLE_DEFAULT_MS, maxMs)));
+  if (idleMs <= maxMs) return { idleMs, maxMs };
+  const idle = given.origin('session-idle');
+  const max = given.origin('session-max');
+  throw new UsageError(
+    `${idle} is longer than ${max}: use ${max} ${formatDuration(idleMs)} or more`,
+  );
+}
+
+function readCookieDomain(given: Given, publicUrl: URL | undefined): string | null {
+  const text = given.text('cookie-domain');
+  if (text === undefined) return null;
+  const origin = given.origin('cookie-domain');
+  const domain = text.replace(/^\./, '').toLowerCase();
+  if (!/^[a-z0-9-]+(\.[a-z0-9-]+)*\.[a-z][a-z0-9-]*$/.test(domain)) {
+    throw new UsageError(`${origin} must be a domain such as example.com`);
+  }
+  if (publicUrl === undefined) {
+    throw new UsageError(`${origin} requires --public-url https://halo.${domain}`);
+  }
+  if (publicUrl.protocol === 'https:' && isWithinDomain(publicUrl.hostname, domain)) return domain;
+  throw new UsageError(
+    `${origin} does not contain the host of ${given.origin('public-url')}, so browsers would ` +
+      `reject the cookie: use --public-url https://halo.${domain}, or another domain`,
+  );
+}
+
+export function isWithinDomain(host: string, domain: string): boolean {
+  return host === domain || host.endsWith(`.${domain}`);
+}

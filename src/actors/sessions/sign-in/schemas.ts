@@ -1,0 +1,6 @@
+import { fields, opaque, time } from '#http/schema/schema.js';
+
+export const loginLink = fields({
+  url: opaque(16_384, 'The URL to open in a browser on the same machine.'),
+  expiresAt: time('When the link expires.'),
+});

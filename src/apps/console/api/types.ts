@@ -1,0 +1,112 @@
+/** Response types. Most come from the routes' schemas, so an API change can fail the build. */
+
+import type { agentSummary, explanation, revocation, teamSummary } from '#actors/agents/schemas.js';
+import type { apiKey } from '#actors/api-keys/schemas.js';
+import type { sink } from '#actors/audit-export/schemas.js';
+import type { budget, budgetHistory, explainedSubject, openHold } from '#actors/budgets/schemas.js';
+import type { call, callReach, callSession, spendReport } from '#actors/calls/schemas.js';
+import type { catalog } from '#actors/catalog/schemas.js';
+import type { connection } from '#actors/connections/schemas.js';
+import type { mandate } from '#actors/decisions/mandates/schemas.js';
+import type { caller, pendingApproval } from '#actors/decisions/schemas.js';
+import type { device } from '#actors/devices/schemas.js';
+import type { fleetProfiles } from '#actors/fleet/profiles/schemas.js';
+import type { devicePosture, fleetDevice, fleetSummary, report } from '#actors/fleet/schemas.js';
+import type { gateway } from '#actors/gateways/schemas.js';
+import type { killEntry } from '#actors/kill-list/schemas.js';
+import type { lease } from '#actors/leader/schemas.js';
+import type { trial, trialDetails } from '#actors/releases/schemas.js';
+import type { accessRequest } from '#actors/requests/schemas.js';
+import type { session } from '#actors/sessions/schemas.js';
+import type { confirmation } from '#apps/server/hooks/schemas.js';
+import type { listedUser, me, overview, searchResult } from '#apps/server/portal/schemas.js';
+
+export type AccessRequest = typeof accessRequest.TYPE;
+export type Connection = typeof connection.TYPE;
+export type Agent = typeof agentSummary.TYPE;
+export type TokenExplanation = typeof explanation.TYPE;
+export type TokenRevocation = typeof revocation.TYPE;
+export type ApiKey = typeof apiKey.TYPE;
+export type Catalog = typeof catalog.TYPE;
+export type Budget = typeof budget.TYPE;
+export type ActivityCall = typeof call.TYPE;
+export type CallReach = typeof callReach.TYPE;
+export type CallSession = typeof callSession.TYPE;
+export type SpendReport = typeof spendReport.TYPE;
+export type Caller = typeof caller.TYPE;
+export type Confirmation = typeof confirmation.TYPE;
+export type Device = typeof device.TYPE;
+export type DevicePosture = typeof devicePosture.TYPE;
+export type Fleet = typeof fleetSummary.TYPE;
+export type FleetDevice = typeof fleetDevice.TYPE;
+export type FleetProfiles = typeof fleetProfiles.TYPE;
+export type FleetReport = typeof report.TYPE;
+export type Gateway = typeof gateway.TYPE;
+export type KillEntry = typeof killEntry.TYPE;
+export type Lease = typeof lease.TYPE;
+export type History = typeof budgetHistory.TYPE;
+export type ListedUser = typeof listedUser.TYPE;
+export type Mandate = typeof mandate.TYPE;
+export type Me = typeof me.TYPE;
+export type OpenHold = typeof openHold.TYPE;
+export type Overview = typeof overview.TYPE;
+export type PendingDecision = typeof pendingApproval.TYPE;
+export type SearchResult = typeof searchResult.TYPE;
+export type Session = typeof session.TYPE;
+export type Team = typeof teamSummary.TYPE;
+export type Trial = typeof trial.TYPE;
+export type TrialDetails = typeof trialDetails.TYPE;
+export type Sink = typeof sink.TYPE;
+export type Subject = typeof explainedSubject.TYPE;
+
+/** A principal, a resource or the initiator of a change. */
+export interface Entity {
+  readonly type: string;
+  readonly id: string;
+}
+
+/** A version of the kill list. Versions compare only within one epoch. */
+export interface ListVersion {
+  readonly epoch: string;
+  readonly version: number;
+}
+
+/** One record of the audit log; `data` depends on `kind`. */
+export interface AuditRecord {
+  readonly seq: number;
+  readonly ref: string;
+  readonly kind?: string;
+  readonly at?: string;
+  readonly by?: Entity;
+  readonly data?: Readonly<Record<string, unknown>>;
+}
+
+export type Role = Session['roles'][number];
+
+/** `GET /users/{user}`, and the receipt of a deprovisioning. */
+export interface UserStatus {
+  readonly user: string;
+  readonly known: boolean;
+  readonly active: boolean;
+  readonly groups: readonly string[];
+  readonly otherNames?: readonly string[];
+  readonly ended: {
+    readonly sessions: number;
+    readonly devices: number;
+    readonly requests: number;
+    readonly keys?: number;
+  };
+  readonly created?: {
+    readonly total: number;
+    readonly items: readonly {
+      kind: string;
+      user?: string;
+      id: string;
+      name: string;
+    }[];
+  };
+  readonly by?: string;
+  readonly reason?: string;
+  readonly at?: string;
+  readonly ref?: string;
+}

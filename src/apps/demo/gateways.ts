@@ -1,0 +1,59 @@
+/** Three sample gateways: two real ones in front of a mock provider, and one that lags. */
+import { once } from 'node:events';
+import { WebSocket } from 'ws';
+import { SUBPROTOCOL } from '#actors/gateways/push/frames.js';
+import { STREAM_PATH } from '#actors/gateways/push/routes.js';
+import { openMockProvider } from '#apps/gateway/mock-provider.js';
+import { systemClock } from '#runtime/time/clock.js';
+import type { Demo, Sample } from './demo.js';
+import { startDemoGateway } from './demo-gateway.js';
+import { AGENT_BUDGET, USER_BUDGET } from './spending.js';
+
+/** Long enough to watch a kill wait for the slow gateway. */
+const LAG_MS = 6_000;
+/** Slow enough to kill a streamed response while it is in progress. */
+const WORD_MS = 200;
+const GATEWAYS = [
+  { name: 'edge-us-east', budget: { name: USER_BUDGET, unit: 'microusd', per: 'user' } },
+  { name: 'edge-eu-west', budget: { name: AGENT_BUDGET, unit: 'microusd', per: 'agent' } },
+] as const;
+
+async function createGateway(demo: Demo, name: string): Promise<string> {
+  return (await demo.call<{ token: string }>('POST', '/api/v1/gateways', { name })).token;
+}
+
+/** Misses the first change, so it lags from the start, and acknowledges later ones slowly. */
+async function connectSlowGateway(demo: Demo, token: string): Promise<void> {
+  const headers = { authorization: `Bearer ${token}` };
+  const socket = new WebSocket(demo.url.replace('http', 'ws') + STREAM_PATH, SUBPROTOCOL, {
+    headers,
+  });
+  demo.onStop(() => socket.terminate());
+  // If the user removes this gateway, it stays disconnected.
+  socket.on('error', () => socket.terminate());
+  let changes = 0;
+  socket.on('message', (data) => {
+    const { type, version } = JSON.parse(String(data)) as { type: string; version: number };
+    const acknowledge = (): void => socket.send(JSON.stringify({ type: 'ack', version }));
+    if (type === 'snapshot') acknowledge();
+    if (type !== 'delta') return;
+    changes += 1;
+    if (changes > 1) systemClock.schedule(acknowledge, LAG_MS);
+  });
+  await once(socket, 'message');
+}
+
+/** Also kills one model, which the slow gateway has not acknowledged. */
+export const gatewaySample: Sample = {
+  async seed(demo) {
+    const provider = await openMockProvider(WORD_MS);
+    demo.onStop(provider.close);
+    for (const gateway of GATEWAYS) {
+      demo.gateways.push(await startDemoGateway(demo, { ...gateway, providerUrl: provider.url }));
+    }
+    await connectSlowGateway(demo, await createGateway(demo, 'ci-runners'));
+    await demo.call('PUT', '/api/v1/kill-list/model/legacy-chat-v1', {
+      reason: 'Retired by the provider.',
+    });
+  },
+};

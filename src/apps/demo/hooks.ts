@@ -1,0 +1,65 @@
+/** A Claude Code session under the starter policy. Its `terraform apply` waits for approval. */
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { HOOK_POLICIES, HOOK_SCHEMA } from '#apps/halo/init/hook-policy.js';
+import { bodyOf } from '#apps/halod/hook/event.js';
+import { shellWord } from '#cli/program/shell-word.js';
+import { systemClock } from '#runtime/time/clock.js';
+import type { Demo, Sample } from './demo.js';
+
+const EGRESS = `entity Host;
+action "egress" appliesTo { principal: [Agent], resource: [Host], context: { local?: Bool } };
+`;
+const COMMANDS = [
+  'git pull && npm test',
+  'cat ~/.aws/credentials',
+  'terraform plan',
+  'terraform apply',
+];
+const HOME = '/Users/demo';
+const STATE = 'halod';
+const EVENT = 'terraform-apply.json';
+
+function eventOf(command: string): string {
+  const event = { session_id: 'demo-deploy', cwd: `${HOME}/infra`, tool_name: 'Bash' };
+  return JSON.stringify({ ...event, tool_input: { command } });
+}
+
+/**
+ * The shell command that runs the real hook on the `terraform apply` event. Terraform never runs.
+ */
+export function hookCommand({ directory }: Demo): string {
+  const [state, event] = [STATE, EVENT].map((name) => shellWord(join(directory, name)));
+  return `halod hook claude-code --state-dir ${state} < ${event}`;
+}
+
+/** Must follow `agentSample`, because it appends to that sample's `personal` list. */
+export const hookSample: Sample = {
+  policy: {
+    'schema.cedarschema': EGRESS + HOOK_SCHEMA,
+    ...HOOK_POLICIES,
+    'workloads.yaml':
+      '  - { agent: claude-code, scope: [], audiences: ["halo:gateway"], everyone: true }\n',
+  },
+  async seed(demo) {
+    // Uses the employee's device, because the admin and the approver cannot approve their own
+    // calls.
+    const credential = demo.deviceCredentials[12];
+    const source = {
+      client: 'claude-code',
+      home: HOME,
+      environment: {},
+      gatewayServers: [],
+    } as const;
+    for (const command of COMMANDS) {
+      const body = await bodyOf(eventOf(command), source);
+      await demo.call('POST', '/api/v1/hooks/calls', body, credential);
+    }
+    type Known = { device: { id: string; user: string } };
+    const { device } = await demo.call<Known>('GET', '/api/v1/auth/device', undefined, credential);
+    const identity = { ...device, url: demo.url, credential, rotatedAtMs: systemClock.wallMs() };
+    mkdirSync(join(demo.directory, STATE), { mode: 0o700 });
+    writeFileSync(join(demo.directory, STATE, 'device.json'), JSON.stringify(identity));
+    writeFileSync(join(demo.directory, EVENT), eventOf('terraform apply'));
+  },
+};

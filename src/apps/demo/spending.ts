@@ -1,0 +1,94 @@
+/** Sample budgets: a month of spend, in which one agent overspends, and users' live calls. */
+import { systemRandom, uuidV7 } from '#runtime/random.js';
+import { systemClock } from '#runtime/time/clock.js';
+import { type DaySpend, seedCalls } from './calls.js';
+import type { Demo, DemoGateway, Sample } from './demo.js';
+import { callModel } from './demo-gateway.js';
+import { teamOf, USERS } from './people.js';
+
+export const RUNAWAY_AGENT = 'runaway-refactor';
+/** Agents with normal spending. */
+export const AGENTS = [
+  'support-triage',
+  'code-review',
+  'invoice-matcher',
+  'docs-writer',
+  'release-notes',
+];
+
+export const USER_BUDGET = 'llm-spend';
+export const AGENT_BUDGET = 'agent-spend';
+const USD = 1_000_000;
+const DAY_MS = 86_400_000;
+/** Relative spend per day, today first. */
+const WEEK = [0.6, 1.1, 1.25, 0.9, 1, 0.45, 0.35];
+const DAYS = 30;
+const ACTIVE_USERS = USERS.slice(0, -1);
+
+/** Empty for days that are older than a week, because budgets reject such usage. */
+function usageOf({ caller: { user, agent }, daysAgo, microusd: amount }: DaySpend): object[] {
+  const at = new Date(systemClock.wallMs() - daysAgo * DAY_MS).toISOString();
+  const budget = agent === undefined ? USER_BUDGET : AGENT_BUDGET;
+  return daysAgo < WEEK.length ? [{ budget, subject: agent ?? user, amount, at }] : [];
+}
+
+function report(demo: Demo, token: string, records: readonly object[]): Promise<unknown> {
+  return demo.call(
+    'POST',
+    '/api/v1/usage',
+    { batchId: uuidV7(systemRandom, systemClock.wallMs()), records },
+    token,
+  );
+}
+
+function pastMonth(demo: Demo): DaySpend[] {
+  const habits = ACTIVE_USERS.map(() => 2 + 16 * demo.random() ** 2);
+  return Array.from({ length: DAYS }, (_, daysAgo) => {
+    const share = (WEEK[daysAgo % WEEK.length] ?? 1) * (1 - daysAgo / (2 * DAYS));
+    const vary = (usd: number): number => usd * share * (0.7 + 0.6 * demo.random());
+    const spent = (caller: DaySpend['caller'], usd: number): DaySpend => ({
+      caller,
+      daysAgo,
+      microusd: Math.round(usd * USD),
+    });
+    return [
+      ...ACTIVE_USERS.map((user, at) => spent({ user, team: teamOf(at) }, vary(habits[at] ?? 0))),
+      ...AGENTS.map((agent, at) => spent({ agent }, vary(45 - 8 * at))),
+      spent({ agent: RUNAWAY_AGENT }, daysAgo === 0 ? 365 : 8),
+    ];
+  }).flat();
+}
+
+async function callAsUser(demo: Demo): Promise<void> {
+  const fields = { max_tokens: Math.ceil(250 * demo.random()) };
+  const credential = demo.pick(demo.deviceCredentials);
+  await (await callModel(demo.gateways[0] as DemoGateway, credential, fields)).text();
+}
+
+/** The agents' period is rolling, so the runaway agent is near its limit on any day. */
+export const spendingSample: Sample = {
+  policy: {
+    'budgets.yaml': `budgets:
+  - { name: ${USER_BUDGET}, unit: microusd, period: week, limit: ${250 * USD}, subjects: user }
+  - { name: ${AGENT_BUDGET}, unit: microusd, period: 7d, limit: ${500 * USD} }
+`,
+  },
+  async seed(demo) {
+    const { token } = demo.pick(demo.gateways);
+    const month = pastMonth(demo);
+    await report(demo, token, month.flatMap(usageOf));
+    await seedCalls(demo, token, month);
+    const items = [{ budget: AGENT_BUDGET, subject: 'code-review', amount: 25 * USD }];
+    await demo.call(
+      'POST',
+      '/api/v1/holds',
+      { id: 'nightly-review', items, ttlSeconds: 86_400 },
+      token,
+    );
+    await demo.call('PUT', `/api/v1/budgets/${USER_BUDGET}/limits/${USERS[5]}`, {
+      limit: 600 * USD,
+      reason: 'Runs the model evaluation.',
+    });
+    demo.every(1_000, () => callAsUser(demo));
+  },
+};

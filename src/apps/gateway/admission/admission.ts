@@ -1,0 +1,379 @@
+/**
+ * Admission, independent of any route. `open` checks a caller before its body is read, and `admit`
+ * has Halos decide on the call. An admitted call ends on a kill, a revocation, a timeout or
+ * shutdown.
+ */
+
+import type { Admissions } from '#client/admissions/admission-client.js';
+import type {
+  AdmissionRequest,
+  Admitted,
+  Identified,
+  NotAdmitted,
+  Resource,
+} from '#client/admissions/admission-types.js';
+import { planHold } from '#client/admissions/hold-plan.js';
+import {
+  followKillList,
+  type HoldItem,
+  type KillList,
+  type KillListEvent,
+} from '#client/gateway.js';
+import type { Log } from '#runtime/log/log.js';
+import type { Random } from '#runtime/random.js';
+import { type Clock, delay, repeat, type Timer } from '#runtime/time/clock.js';
+import type { GatewayConfig } from '../config/config.js';
+import { allowanceUsed, Rejection, unavailable } from '../errors.js';
+import type { Limits } from '../limits.js';
+import { Balances } from './balances.js';
+import {
+  AcceptedCredentials,
+  GATEWAY_AUDIENCE,
+  keyOf,
+  type Presented,
+  requireWellFormed,
+} from './credentials.js';
+import { KillRejections } from './kills.js';
+import { ObserveMode, REPEATABLE_MS } from './observe-mode.js';
+import { OutageReports } from './outage-reports.js';
+import { OutageWatch } from './outage-watch.js';
+import { Pass } from './pass.js';
+import { BudgetBusy, rejectionOf, rejectsCredential } from './rejections.js';
+import { WaitingCalls } from './waiting-calls.js';
+
+export const KILL_LIST_AWAITED = 'the kill list is not loaded yet';
+/** For this long after a credential was last accepted, `open` skips its request to the server. */
+const ACCEPTED_MS = 10 * 60_000;
+/** The most resources that the server accepts in one `list`. */
+const LISTED_MAX = 1_000;
+const RECHECK_RETRY_MS = 500;
+
+export interface AdmissionOptions {
+  readonly urls: readonly string[];
+  readonly token: () => Promise<string>;
+  readonly client: Admissions;
+  readonly config: Pick<
+    GatewayConfig,
+    'budgets' | 'onOutage' | 'requireAgent' | 'requirePosture' | 'showKillReasons'
+  >;
+  readonly usageDir: string;
+  readonly limits: Limits;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Log;
+}
+
+/** The checks that a call must pass in addition to authentication. */
+export type Needs = Pick<AdmissionRequest, 'decision' | 'hold' | 'list' | 'callerTokenFor'>;
+
+/** `unheld`: the items to charge without a hold, for a call that was allowed during an outage. */
+export type Grant = Admitted & { readonly unheld?: readonly HoldItem[] };
+
+/** Sends an admission request to a route of its own. Never rejects. */
+type Send = (request: AdmissionRequest) => Promise<Admitted | NotAdmitted>;
+
+/** A pass, or a caller that has none yet. */
+interface Asker extends Pick<Pass, 'presented' | 'key'>, Partial<Pick<Pass, 'claims'>> {
+  readonly identified: Identified | undefined;
+}
+
+/** Follows the kill list from construction until `close`. */
+export class Admission {
+  readonly outage: OutageWatch;
+  readonly kills: KillList;
+  readonly waiting: WaitingCalls;
+  readonly observeMode: ObserveMode;
+  readonly outageReports: OutageReports;
+  private readonly balances: Balances;
+  private readonly killRejections: KillRejections;
+  private readonly accepted: AcceptedCredentials;
+  private readonly passes = new Set<Pass>();
+  /** One timer for all passes costs less than several for each. */
+  private readonly sweeping: Timer;
+  private closedBy: Rejection | undefined;
+  /** The rechecks that team kills have started. */
+  private rechecking: Promise<void> | undefined;
+
+  constructor(private readonly options: AdmissionOptions) {
+    const { urls, token, clock, log, limits } = options;
+    this.outage = new OutageWatch(urls, clock, log);
+    const access = { url: urls, token };
+    this.outageReports = new OutageReports({ ...options, access, outage: this.outage });
+    this.balances = new Balances(options.client, clock);
+    this.waiting = new WaitingCalls(clock, limits);
+    this.accepted = new AcceptedCredentials(clock);
+    this.kills = followKillList({
+      url: urls,
+      token,
+      onEvent: (event) => this.onKillList(event),
+      beforeAck: () => this.rechecking,
+    });
+    this.killRejections = new KillRejections(this.kills, options.config);
+    const isAuto = (): boolean => options.config.onOutage.isAuto;
+    this.observeMode = new ObserveMode(access, isAuto, clock);
+    this.sweeping = repeat(clock, limits.sweepMs, () => this.sweep());
+  }
+
+  get isReady(): boolean {
+    return this.kills.version >= 0;
+  }
+
+  get running(): number {
+    return this.passes.size;
+  }
+
+  /** Nothing may be forwarded before `admit`. `release` the pass later. Throws `Rejection`. */
+  async open(presented: Presented): Promise<Pass> {
+    if (!this.isReady) {
+      const message = `The gateway is not ready: ${KILL_LIST_AWAITED}.`;
+      throw new Rejection('not_ready', message, { 'retry-after': '1' });
+    }
+    requireWellFormed(presented, this.options.config.requireAgent, this.options.clock.wallMs());
+    const key = keyOf(presented);
+    let identified = this.accepted.find(key, ACCEPTED_MS);
+    // Ask the server again if a cached target is killed: the caller may have left that team.
+    if (
+      identified === undefined ||
+      identified.watch.some(({ kind, id }) => this.kills.find(kind, id))
+    ) {
+      identified = await this.request({ presented, key, identified }, {});
+    }
+    if (this.closedBy !== undefined) throw this.closedBy;
+    // Checked and registered in one step, so that no kill falls in between.
+    const nowMs = this.options.clock.monotonicMs();
+    const pass = new Pass(identified, presented, key, nowMs, this.killRejections);
+    pass.endIfKilled();
+    pass.throwIfEnded();
+    this.passes.add(pass);
+    return pass;
+  }
+
+  /** The caller must settle the grant's hold exactly once. Throws `Rejection`. */
+  async admit(pass: Pass, needs: Needs, send?: Send): Promise<Grant> {
+    pass.throwIfEnded();
+    const grant = await this.request(pass, needs, send);
+    // This also ends the pass for a kill that arrived while the request was in flight.
+    pass.identify(grant);
+    pass.checkedAtMs = this.options.clock.monotonicMs();
+    if (pass.hasEnded && grant.hold !== undefined) this.options.client.release(grant.hold);
+    pass.throwIfEnded();
+    return grant;
+  }
+
+  /** Like `admit`, but waits while only other calls' holds block it and `isWanted` returns true. */
+  async admitOrWait(pass: Pass, needs: Needs, isWanted: () => boolean): Promise<Grant> {
+    let busy: BudgetBusy | undefined;
+    const attempt = (some: Needs): Promise<Grant | undefined> =>
+      this.admit(pass, some).catch((error: unknown) => {
+        if (!(error instanceof BudgetBusy)) throw error;
+        busy = error;
+        return undefined;
+      });
+    const first = await attempt(needs);
+    if (first !== undefined) return first;
+    // Polls leave out the decision, because each would add an audit record.
+    const poll = () => attempt({ hold: needs.hold });
+    const grant = await this.waiting.until((busy as BudgetBusy).item, pass, isWanted, poll);
+    if (grant === undefined) throw busy;
+    if (needs.decision === undefined) return grant;
+    try {
+      return { ...grant, ...(await this.admit(pass, { decision: needs.decision })) };
+    } catch (error) {
+      if (grant.hold !== undefined) this.options.client.release(grant.hold);
+      throw error;
+    }
+  }
+
+  /** Returns the items on which the policy always denies the action to the caller. */
+  async alwaysDenied<Item>(
+    pass: Pass,
+    action: string,
+    items: readonly Item[],
+    resourceOf: (item: Item) => Resource,
+  ): Promise<Set<Item>> {
+    const found = new Set<Item>();
+    for (let first = 0; first < items.length; first += LISTED_MAX) {
+      const some = items.slice(first, first + LISTED_MAX);
+      const list = { action, resources: some.map(resourceOf) };
+      const { denied = [] } = await this.admit(pass, { list });
+      for (const index of denied) found.add(some[index] as Item);
+    }
+    return found;
+  }
+
+  /** Idempotent. */
+  release(pass: Pass): void {
+    pass.onEnd = undefined;
+    pass.onSweep = undefined;
+    for (const claim of pass.claims) claim.end();
+    this.passes.delete(pass);
+  }
+
+  /** Ends every pass, and admits no more. */
+  endAll(reason: Rejection): void {
+    this.closedBy = reason;
+    for (const pass of this.passes) pass.end(reason);
+  }
+
+  close(): void {
+    this.sweeping.cancel();
+    this.kills.close();
+    this.outage.close();
+    this.observeMode.close();
+  }
+
+  /** The SDK acknowledges a version after this returns, so killed passes have ended by then. */
+  private onKillList(event: KillListEvent): void {
+    const { log } = this.options;
+    if (event.type === 'list' || (event.type === 'change' && event.set.length > 0)) {
+      for (const pass of this.passes) pass.endIfKilled();
+      const kills = event.type === 'list' ? event.entries : event.set;
+      // A caller may have joined the team since its admission.
+      if (kills.some(({ kind }) => kind === 'team'))
+        this.rechecking = this.recheckAll(this.rechecking);
+    } else if (event.type === 'connected') {
+      log.info({ url: event.url }, 'Following the kill list.');
+    } else if (event.type === 'refused') {
+      log.error({ retryInMs: event.retryInMs }, 'The server rejected the gateway token.');
+    } else if (event.type === 'disconnected') {
+      const { reason, retryInMs } = event;
+      log.warn({ reason, retryInMs }, 'Disconnected from the kill list.');
+    }
+  }
+
+  private async request(
+    asker: Asker,
+    needs: Needs,
+    send: Send = (request) => this.options.client.admit(request, asker.identified),
+  ): Promise<Grant> {
+    const { client, config, clock } = this.options;
+    const { presented, key, identified: last } = asker;
+    const checks = { budgets: config.budgets, ...this.credentialChecks(presented) };
+    const { isUp, isDiskFull } = this.outage;
+    const sentBefore = this.balances.sent;
+    let result: Admitted | NotAdmitted | undefined;
+    if (isUp) result = await send({ ...checks, ...needs });
+    // A server on a full disk records revocations, so it is still asked about the credential.
+    else if (isDiskFull) result = await client.admit(checks);
+    if (result?.admitted) {
+      this.accepted.add(key, result);
+      if (!isUp) return this.duringOutage(asker, needs, undefined);
+      if (result.hold !== undefined && config.onOutage.isAuto) {
+        this.balances.learn(result.hold.items, result.usage ?? [], sentBefore);
+        asker.claims?.push(this.balances.claim(result.hold.items));
+      }
+      // An approval or a mandate covers only a counted number of calls.
+      const { approval, mandate } = result.decision ?? {};
+      this.observeMode.note(result, needs, (approval ?? mandate) === undefined);
+      return result;
+    }
+    if (result === undefined || (result.retryable && result.code !== 'server_outdated')) {
+      if (result !== undefined) this.outage.suspect();
+      return this.duringOutage(asker, needs, result);
+    }
+    this.balances.learnDenial(result.refusedBy ?? [], sentBefore);
+    if (rejectsCredential(result)) this.accepted.delete(key);
+    // A denied caller may have new teams and budgets too.
+    else if (result.caller !== undefined) this.accepted.add(key, result as Identified);
+    if (result.caller !== undefined) this.observeMode.note(result as Identified, needs, false);
+    const rejection = rejectionOf(result, needs, clock.wallMs());
+    const kill = this.killRejections.messageOf(result, last);
+    throw (kill === undefined ? rejection : rejection.withMessage(kill)).because(result);
+  }
+
+  /** The gateway itself applies `requireAgent` to every credential but an API key. */
+  private credentialChecks(presented: Presented): AdmissionRequest {
+    const { requireAgent, requirePosture } = this.options.config;
+    const isKey = presented.credential.startsWith('halo_key_');
+    return { requirePosture, ...presented, ...(requireAgent && isKey && { requireAgent }) };
+  }
+
+  /** Applies `onOutage`. A posture check always needs a server. */
+  private duringOutage(
+    { presented: { audience }, key, claims }: Asker,
+    needs: Needs,
+    result: NotAdmitted | undefined,
+  ): Grant {
+    const { onOutage, requirePosture } = this.options.config;
+    const isOnlyBudgets = result?.code === 'budgets_unavailable';
+    const isModelCall = audience === GATEWAY_AUDIENCE;
+    const recent = isModelCall ? this.accepted.find(key, REPEATABLE_MS) : undefined;
+    const isObserved = recent !== undefined && this.observeMode.covers(recent, needs);
+    const cached = isObserved ? recent : this.accepted.find(key, onOutage.credentialsMs);
+    const last = isOnlyBudgets ? (result as Identified) : cached;
+    if (last === undefined) throw unavailable('authentication');
+    if (!isOnlyBudgets && requirePosture) throw unavailable('the posture check');
+    const isDecided = isOnlyBudgets || isObserved;
+    if (!isDecided && (needs.decision || needs.list)) throw unavailable('authorization');
+    const { caller, identity, watch, budgets } = last;
+    const { items: unheld = [], lacking } = needs.hold ? planHold(budgets, needs.hold) : {};
+    if (lacking !== undefined) throw new Rejection('budget_subject_missing', lacking);
+    const mayBeUnbudgeted = isObserved || onOutage.allowsUnbudgeted;
+    if (unheld.length > 0 && !mayBeUnbudgeted) throw unavailable('budgets');
+    const exceeded = onOutage.allowsUnbudgeted ? undefined : this.balances.exceeded(unheld);
+    if (exceeded !== undefined) throw allowanceUsed(exceeded);
+    // Claimed in the same step as the check, so that concurrent calls share one allowance.
+    if (needs.hold !== undefined) {
+      const report = this.outageReports.add(caller, needs.hold.amounts.microusd ?? 0);
+      claims?.push(this.balances.claim(unheld), report);
+    }
+    return { admitted: true, caller, identity, watch, budgets, unheld };
+  }
+
+  private sweep(): void {
+    const { clock, limits } = this.options;
+    const nowMs = clock.monotonicMs();
+    const canRecheck = this.outage.isUp || this.outage.isDiskFull;
+    const due: Pass[] = [];
+    for (const pass of this.passes) {
+      if (pass.hasMoved) pass.movedAtMs = nowMs;
+      pass.hasMoved = false;
+      pass.onSweep?.();
+      if (nowMs - pass.admittedAtMs >= limits.callMs) {
+        pass.end(new Rejection('call_timeout', 'The call reached the maximum duration.'));
+      } else if (nowMs - pass.movedAtMs >= (pass.silenceMs ?? limits.silenceMs)) {
+        pass.end(new Rejection('call_timeout', 'The call was silent for too long.'));
+      } else if (nowMs - pass.checkedAtMs >= limits.recheckMs && canRecheck) {
+        pass.checkedAtMs = nowMs;
+        due.push(pass);
+      }
+    }
+    for (const passes of byCredential(due)) void this.recheck(passes);
+  }
+
+  /** Resolves when each pass that is running now has been rechecked or has ended. */
+  private async recheckAll(earlier: Promise<void> | undefined): Promise<void> {
+    const isRunning = (pass: Pass): boolean => this.passes.has(pass) && !pass.hasEnded;
+    const checks = byCredential(this.passes).map(async (passes) => {
+      while (passes.some(isRunning) && !(await this.recheck(passes))) {
+        await delay(this.options.clock, RECHECK_RETRY_MS);
+      }
+    });
+    await Promise.all([earlier, ...checks]);
+  }
+
+  /** Returns false if no server responded. Neither an outage nor token expiry ends the passes. */
+  private async recheck(passes: PassGroup): Promise<boolean> {
+    const { client, clock } = this.options;
+    const [{ presented, key }] = passes;
+    const result = await client.admit({ ...this.credentialChecks(presented), recheck: true });
+    if (result.admitted) {
+      for (const pass of passes) pass.identify(result);
+    } else if (result.retryable) {
+      this.outage.suspect();
+    } else if (rejectsCredential(result) || result.code.startsWith('posture_')) {
+      this.accepted.delete(key);
+      for (const pass of passes) pass.end(rejectionOf(result, {}, clock.wallMs()));
+    }
+    return result.admitted || !result.retryable;
+  }
+}
+
+/** The passes of one credential. */
+type PassGroup = [Pass, ...Pass[]];
+
+function byCredential(passes: Iterable<Pass>): PassGroup[] {
+  const groups = new Map<string, PassGroup>();
+  for (const pass of passes) if (!groups.get(pass.key)?.push(pass)) groups.set(pass.key, [pass]);
+  return [...groups.values()];
+}

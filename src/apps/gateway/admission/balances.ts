@@ -1,0 +1,166 @@
+/**
+ * What this process last knew to be left of each budget, which is its allowance during an outage.
+ * The server's figure lacks the charges that are still on their way to it, so those are added.
+ */
+import type { BudgetUse } from '#client/admissions/admission-types.js';
+import type { FullBudget, HoldItem } from '#client/budgets/hold-types.js';
+import type { UsageCounts } from '#client/usage/usage-events.js';
+import type { Clock } from '#runtime/time/clock.js';
+import { periodMinutes } from '../http/budget-headers.js';
+
+/** A few budgets for each of several thousand users. Those confirmed longest ago are dropped. */
+const BALANCES_MAX = 50_000;
+/** Further charges join the last entry, which can only understate what is left. */
+const UNSENT_MAX = 1_000;
+const CALENDAR_PERIODS = new Set(['day', 'week', 'month']);
+
+export type Amounts = Readonly<Record<NonNullable<HoldItem['unit']>, number>>;
+
+interface Balance {
+  limit: number;
+  period: string;
+  /** Wall time at which everything in `spent` has expired. */
+  renewsAtMs: number;
+  spent: number;
+  /** What this process's running calls hold. */
+  running: number;
+  /** All that this process has charged. */
+  charged: number;
+  /** Recent charges: their place in the usage queue, and `charged` before each. */
+  readonly unsent: { readonly place: number; readonly before: number }[];
+}
+
+/** One call's part in the balances. */
+export interface Claim {
+  /** Call it after the usage is queued. Without amounts, it only releases what the call held. */
+  end(amounts?: Amounts): void;
+}
+
+export class Balances {
+  private readonly balances = new Map<string, Balance>();
+
+  constructor(
+    private readonly usage: { readonly counts: UsageCounts },
+    private readonly clock: Clock,
+  ) {}
+
+  /** How many usage records have left the queue. Read it before a request, for `learn`. */
+  get sent(): number {
+    const { counted, refused, lost } = this.usage.counts;
+    return counted + refused + lost;
+  }
+
+  /** Adopts the usage that the server reported with an admission of these items. */
+  learn(items: readonly HoldItem[], usage: readonly BudgetUse[], sentBefore: number): void {
+    for (const { budget, period, limit, settled, resetAt } of usage) {
+      const item = items.find((one) => one.budget === budget);
+      if (item === undefined) continue;
+      const balance = this.touch(keyOf(item));
+      balance.period = period;
+      this.adopt(balance, { limit, settled, resetAt }, sentBefore);
+    }
+  }
+
+  /** A denial tells of budgets that other callers share too. */
+  learnDenial(refusedBy: readonly FullBudget[], sentBefore: number): void {
+    for (const full of refusedBy) {
+      const { limit, used, held = 0, resetAt } = full;
+      const balance = this.balances.get(keyOf(full));
+      if (balance) this.adopt(balance, { limit, settled: used - held, resetAt }, sentBefore);
+    }
+  }
+
+  /** The first item that exceeds what is left. An unknown balance limits nothing. */
+  exceeded(items: readonly HoldItem[]): HoldItem | undefined {
+    return items.find((item) => {
+      const balance = this.balances.get(keyOf(item));
+      if (balance === undefined) return false;
+      this.renewIfDue(balance);
+      const left = balance.limit - balance.spent - balance.running;
+      return left <= 0 || item.amount > left;
+    });
+  }
+
+  /** Counts the items as held until the claim ends. */
+  claim(items: readonly HoldItem[]): Claim {
+    const parts = items.flatMap((item) => {
+      const balance = this.balances.get(keyOf(item));
+      if (balance === undefined) return [];
+      balance.running += item.amount;
+      return { balance, held: item.amount, unit: item.unit ?? 'microusd' };
+    });
+    return {
+      end: (amounts) => {
+        for (const part of parts) {
+          part.balance.running -= part.held;
+          part.held = 0;
+          if (amounts !== undefined) this.charge(part.balance, amounts[part.unit]);
+        }
+      },
+    };
+  }
+
+  private charge(balance: Balance, amount: number): void {
+    this.renewIfDue(balance);
+    const { unsent } = balance;
+    const merged = unsent.length < UNSENT_MAX ? undefined : unsent.pop();
+    const place = this.sent + this.usage.counts.waiting;
+    unsent.push({ place, before: merged?.before ?? balance.charged });
+    balance.charged += amount;
+    balance.spent += amount;
+  }
+
+  /**
+   * The server may or may not have counted the charges that were sent during the request. This
+   * process's own count decides, within those two bounds.
+   */
+  private adopt(
+    balance: Balance,
+    told: { limit: number; settled: number; resetAt: string | undefined },
+    sentBefore: number,
+  ): void {
+    const { unsent, charged, period } = balance;
+    const chargedAfter = (sent: number): number =>
+      charged - (unsent.find(({ place }) => place > sent)?.before ?? charged);
+    const least = told.settled + chargedAfter(this.sent);
+    const most = told.settled + chargedAfter(sentBefore);
+    balance.spent = Math.min(Math.max(balance.spent, least), most);
+    balance.limit = told.limit;
+    const isCalendar = CALENDAR_PERIODS.has(period) && told.resetAt !== undefined;
+    balance.renewsAtMs = isCalendar ? Date.parse(told.resetAt ?? '') : this.afterPeriod(period);
+    const first = unsent.findIndex(({ place }) => place > sentBefore);
+    unsent.splice(0, first < 0 ? unsent.length : first);
+  }
+
+  private renewIfDue(balance: Balance): void {
+    if (this.clock.wallMs() < balance.renewsAtMs) return;
+    balance.spent = 0;
+    balance.unsent.length = 0;
+    balance.renewsAtMs = this.afterPeriod(balance.period);
+  }
+
+  private afterPeriod(period: string): number {
+    return this.clock.wallMs() + (periodMinutes(period) ?? Infinity) * 60_000;
+  }
+
+  private touch(key: string): Balance {
+    const { balances } = this;
+    const balance = balances.get(key) ?? newBalance();
+    balances.delete(key);
+    balances.set(key, balance);
+    if (balances.size <= BALANCES_MAX) return balance;
+    for (const oldest of balances.keys()) {
+      if (balances.size <= BALANCES_MAX * 0.9) break;
+      balances.delete(oldest);
+    }
+    return balance;
+  }
+}
+
+function newBalance(): Balance {
+  return { limit: 0, period: '', renewsAtMs: 0, spent: 0, running: 0, charged: 0, unsent: [] };
+}
+
+function keyOf({ budget, subject }: Pick<HoldItem, 'budget' | 'subject'>): string {
+  return `${budget}\n${subject}`;
+}

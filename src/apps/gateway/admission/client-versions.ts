@@ -1,0 +1,20 @@
+/** Applies the version bounds of a device's profile to the user agent of its model calls. */
+import type { IncomingMessage } from 'node:http';
+import type { Admitted } from '#client/admissions/admission-types.js';
+import { exclusionOf, installCommand } from '#coding-agents/profiles/client-version.js';
+import { originOf } from '../calls/call-origin.js';
+import { Rejection } from '../errors.js';
+
+/** A user agent without a version passes: the bounds prevent accidents, and anyone can forge it. */
+export function versionRejection(
+  request: IncomingMessage,
+  { clientVersions }: Admitted,
+): Rejection | undefined {
+  if (clientVersions === undefined) return undefined;
+  const [name, version] = originOf(request).client?.split('/') ?? [];
+  const bounds = clientVersions.find(({ client }) => client === name);
+  const reason = bounds && exclusionOf(bounds.client, version, bounds);
+  if (bounds === undefined || reason === undefined) return undefined;
+  const advice = `Run \`${installCommand(bounds.client, bounds)}\`, and start it again.`;
+  return new Rejection('client_version_denied', `${reason} ${advice}`);
+}

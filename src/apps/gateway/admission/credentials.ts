@@ -1,0 +1,81 @@
+/** Cached authentication: credentials that Halos has accepted, with their latest caller details. */
+import { hash } from 'node:crypto';
+import type { Identified } from '#client/admissions/admission-types.js';
+import { decodeNotice } from '#runtime/text/token-notice.js';
+import type { Clock } from '#runtime/time/clock.js';
+import { FOREIGN_KEY, Rejection } from '../errors.js';
+
+/** Agent tokens for models must be issued for this audience. */
+export const GATEWAY_AUDIENCE = 'halo:gateway';
+/** About 100 MB. The credentials that were accepted longest ago are dropped first. */
+const ACCEPTED_MAX = 100_000;
+/** Visible ASCII, up to the size of the longest agent token. */
+const WELL_FORMED = /^[!-~]{1,6144}$/;
+/** A client that has kept a notice for longer must run its helper again. */
+const NOTICE_MS_MAX = 2_000;
+
+export interface Presented {
+  /** A secret. Empty if there is none. */
+  readonly credential: string;
+  /** The audience that an agent token must have. */
+  readonly audience: string;
+  /** `X-Forwarded-For`, ending with the client's address, for the server's rate limiter. */
+  readonly clientAddress: string;
+}
+
+/** Rejects locally, so that a provider key that was sent by mistake never reaches Halos. */
+export function requireWellFormed(
+  { credential }: Presented,
+  requireAgent: boolean,
+  nowMs: number,
+): void {
+  if (credential === '') {
+    const message = 'Send a Halos API key, device credential or agent token as the API key.';
+    throw new Rejection('credential_missing', message);
+  }
+  const isDevice = credential.startsWith('halo_device_');
+  if (!(isDevice || /^(?:eyJ|halo_key_)/.test(credential)) || !WELL_FORMED.test(credential)) {
+    const notice = decodeNotice(credential);
+    const rejection = new Rejection('credential_invalid', notice?.text ?? FOREIGN_KEY);
+    rejection.isRenewable = notice !== undefined && Math.abs(nowMs - notice.atMs) > NOTICE_MS_MAX;
+    throw rejection;
+  }
+  if (isDevice && requireAgent) {
+    const message = 'This gateway accepts no device credentials. Use `halod token --agent NAME`.';
+    throw new Rejection('agent_required', message);
+  }
+}
+
+export function keyOf({ audience, credential }: Presented): string {
+  return hash('sha256', `${audience} ${credential}`, 'base64');
+}
+
+export class AcceptedCredentials {
+  private readonly entries = new Map<string, { identified: Identified; atMs: number }>();
+
+  constructor(private readonly clock: Clock) {}
+
+  /** Undefined unless the credential was accepted within `withinMs` and has not expired. */
+  find(key: string, withinMs: number): Identified | undefined {
+    const { identified, atMs = -Infinity } = this.entries.get(key) ?? {};
+    if (this.clock.monotonicMs() - atMs >= withinMs) return undefined;
+    const expiresAt = identified?.expiresAt;
+    return expiresAt && this.clock.wallMs() >= Date.parse(expiresAt) ? undefined : identified;
+  }
+
+  add(key: string, identified: Identified): void {
+    const { entries } = this;
+    entries.delete(key);
+    entries.set(key, { identified, atMs: this.clock.monotonicMs() });
+    if (entries.size <= ACCEPTED_MAX) return;
+    // Evicts a tenth at a time: finding a map's first key is slow after many deletions.
+    for (const oldest of entries.keys()) {
+      if (entries.size <= ACCEPTED_MAX * 0.9) break;
+      entries.delete(oldest);
+    }
+  }
+
+  delete(key: string): void {
+    this.entries.delete(key);
+  }
+}

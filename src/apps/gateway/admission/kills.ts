@@ -1,0 +1,39 @@
+/** The rejection of a killed call, and whether it discloses the kill's reason. */
+import type { Identified, NotAdmitted } from '#client/admissions/admission-types.js';
+import { RESOURCE_KINDS } from '#client/catalog.js';
+import type { KillList, KillTarget } from '#client/gateway.js';
+import type { GatewayConfig } from '../config/config.js';
+import { Rejection } from '../errors.js';
+
+/** The ways in which the server names a kill: in an error's detail, and in a decision's reason. */
+const NAMED_KILL = [/^([a-z0-9-]+)\/(.+) is on the kill list\.$/s, /^killed:([^/]+)\/(.+)$/s];
+
+export class KillRejections {
+  constructor(
+    private readonly kills: Pick<KillList, 'find'>,
+    private readonly config: Pick<GatewayConfig, 'showKillReasons'>,
+  ) {}
+
+  /** Undefined unless the target is killed. For a caller that the server has identified. */
+  of(target: KillTarget): Rejection | undefined {
+    const { kind } = target;
+    const kill = this.kills.find(kind, target.id);
+    if (kill === undefined) return undefined;
+    const isShown = RESOURCE_KINDS.has(kind) || this.config.showKillReasons !== false;
+    const message = `The ${kind} ${kill.id} is killed${isShown ? `: ${kill.reason}` : '.'}`;
+    return new Rejection('killed', message).because({ kill: { kind, id: kill.id } });
+  }
+
+  /**
+   * The message for a kill that the server reported, if this gateway knows the kill. `last` is the
+   * caller's previous identification, because the server does not name a killed device.
+   */
+  messageOf({ code, detail, decision }: NotAdmitted, last?: Identified): string | undefined {
+    if (this.config.showKillReasons === undefined) return undefined;
+    const text = decision?.reasons[0] ?? detail;
+    const [, kind, id] = NAMED_KILL.map((one) => one.exec(text)).find(Boolean) ?? [];
+    const unnamed = code.endsWith('_killed') ? (last?.watch ?? []) : [];
+    const targets = kind !== undefined && id !== undefined ? [{ kind, id }] : unnamed;
+    return targets.map((target) => this.of(target)).find(Boolean)?.message;
+  }
+}

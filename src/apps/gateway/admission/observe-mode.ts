@@ -1,0 +1,90 @@
+/**
+ * `onOutage.codingAgents: auto`. While the policy is in observe mode and lets tools run during an
+ * outage, the model calls of those coding agents must continue too.
+ */
+import type { AdmissionRequest, Identified, Intent } from '#client/admissions/admission-types.js';
+import type { ServerAccess } from '#client/transport/server-access.js';
+import { ServerCalls } from '#client/transport/server-calls.js';
+import { HOOK_CLIENTS } from '#coding-agents/hooks/actions.js';
+import { type Clock, repeat, type Timer } from '#runtime/time/clock.js';
+
+/** How soon after a switch to enforce mode an outage fails closed. */
+const POLL_MS = 2_000;
+const CALL_MS_MAX = 3_000;
+/** The lifetime of the starter setup's agent tokens. */
+export const REPEATABLE_MS = 3_600_000;
+/** A few models for each of several thousand users. The oldest decisions are dropped first. */
+const DECISIONS_MAX = 20_000;
+
+type Needs = Pick<AdmissionRequest, 'decision' | 'list'>;
+
+export class ObserveMode {
+  private isObserving = false;
+  private isPolling = false;
+  /** When each caller was last admitted for each model. */
+  private readonly allowed = new Map<string, number>();
+  private readonly calls: ServerCalls;
+  private readonly closing = new AbortController();
+  private readonly polling: Timer;
+
+  constructor(
+    access: ServerAccess,
+    private readonly isEnabled: () => boolean,
+    private readonly clock: Clock,
+  ) {
+    this.calls = new ServerCalls(access, clock);
+    this.polling = repeat(clock, POLL_MS, () => void this.poll());
+    void this.poll();
+  }
+
+  /** As of the server's last response. */
+  get allowsOutage(): boolean {
+    return this.isObserving && this.isEnabled();
+  }
+
+  /** Call this with each response of the server for an identified caller. */
+  note(identified: Identified, { decision }: Needs, isRepeatable: boolean): void {
+    if (decision?.action !== 'model:call' || !this.isEnabled()) return;
+    const { allowed } = this;
+    const key = keyOf(identified, decision);
+    allowed.delete(key);
+    if (isRepeatable) allowed.set(key, this.clock.monotonicMs());
+    if (allowed.size <= DECISIONS_MAX) return;
+    for (const oldest of allowed.keys()) {
+      if (allowed.size <= DECISIONS_MAX * 0.9) break;
+      allowed.delete(oldest);
+    }
+  }
+
+  /** Whether a coding agent's call may pass, because its last call to that model did. */
+  covers(identified: Identified, { decision, list }: Needs): boolean {
+    const isCodingAgent = HOOK_CLIENTS.some((name) => name === identified.caller.agent);
+    if (!this.allowsOutage || !isCodingAgent || list !== undefined) return false;
+    if (decision === undefined) return true;
+    const atMs = this.allowed.get(keyOf(identified, decision)) ?? -Infinity;
+    return this.clock.monotonicMs() - atMs < REPEATABLE_MS;
+  }
+
+  close(): void {
+    this.polling.cancel();
+    this.closing.abort();
+  }
+
+  private async poll(): Promise<void> {
+    if (this.isPolling || !this.isEnabled()) return;
+    this.isPolling = true;
+    const result = await this.calls.call('GET', '/api/v1/hooks', {
+      withinMs: CALL_MS_MAX,
+      isValidBody: () => true,
+      signal: this.closing.signal,
+    });
+    this.isPolling = false;
+    if (result.isAway) return;
+    // An older server rejects the request, and the gateway then fails closed.
+    this.isObserving = result.body['mode'] === 'observe' && result.body['onOutage'] === 'allow';
+  }
+}
+
+function keyOf({ identity }: Identified, { action, resource }: Intent): string {
+  return JSON.stringify([identity, action, resource.id]);
+}

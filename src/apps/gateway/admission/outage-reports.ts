@@ -1,0 +1,177 @@
+/**
+ * Counts the model calls that were admitted without a server, and has the server record them in the
+ * audit log afterward. A report covers one outage, or `OUTAGE_CALLERS_MAX` callers of it.
+ */
+import type { Caller } from '#client/admissions/admission-types.js';
+import type { ServerAccess } from '#client/transport/server-access.js';
+import { ServerCalls } from '#client/transport/server-calls.js';
+import {
+  OUTAGE_CALLERS_MAX,
+  type OutageCaller,
+  OutageFiles,
+  type OutageReport,
+} from '#client/usage/outage-files.js';
+import type { Log } from '#runtime/log/log.js';
+import { type Random, uuidV7 } from '#runtime/random.js';
+import { type Clock, repeat, type Timer } from '#runtime/time/clock.js';
+import type { Claim } from './balances.js';
+
+const TICK_MS = 500;
+/** An outage has ended when a server is ready, and no call has passed without one for this long. */
+const QUIET_MS = 1_000;
+const CALL_MS = 5_000;
+/** An older server lacks the route until it is upgraded. */
+const RETRY_MS = 5_000;
+const TAKE_OVER_PERIOD_MS = 60_000;
+/** About 100 MB at most. Beyond it, the oldest report is logged and dropped. */
+const REPORTS_MAX = 5_000;
+const NOT_RECORDED = 'The calls of an outage were not recorded in the audit log.';
+
+export interface OutageReportsOptions {
+  readonly access: ServerAccess;
+  readonly usageDir: string;
+  readonly outage: { readonly isUp: boolean };
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Log;
+}
+
+interface Pending {
+  readonly report: OutageReport;
+  /** Its calls that have not ended. */
+  running: number;
+  isSaved: boolean;
+}
+
+export class OutageReports {
+  private readonly pending = new Set<Pending>();
+  /** The reports of the current outage, with each caller's entry. */
+  private readonly entries = new Map<string, readonly [Pending, OutageCaller]>();
+  private newest: Pending | undefined;
+  private lastCallMs = 0;
+  private sendAtMs = 0;
+  private takeOverAtMs = 0;
+  private isClosed = false;
+  private readonly files: OutageFiles;
+  private readonly calls: ServerCalls;
+  private readonly ticking: Timer;
+
+  constructor(private readonly options: OutageReportsOptions) {
+    const { access, usageDir, clock, random } = options;
+    this.files = new OutageFiles(usageDir, random);
+    this.calls = new ServerCalls(access, clock);
+    this.ticking = repeat(clock, TICK_MS, () => this.tick());
+  }
+
+  /** The call counts with its estimated cost until it ends, in case the process dies. */
+  add(caller: Caller, estimateMicrousd: number): Claim {
+    const [pending, entry] = this.entryOf(caller);
+    this.lastCallMs = this.options.clock.monotonicMs();
+    let counted = estimateMicrousd;
+    let isRunning = true;
+    entry.calls += 1;
+    entry.microusd += counted;
+    pending.running += 1;
+    this.changed(pending);
+    return {
+      end: (amounts) => {
+        if (!isRunning && amounts === undefined) return;
+        if (isRunning) pending.running -= 1;
+        isRunning = false;
+        entry.microusd += (amounts?.microusd ?? 0) - counted;
+        counted = amounts?.microusd ?? 0;
+        this.changed(pending);
+      },
+    };
+  }
+
+  /** Also tries a server that is not ready: on a full disk, reports may be only in memory. */
+  async close(withinMs: number): Promise<void> {
+    const { clock, log } = this.options;
+    this.isClosed = true;
+    this.ticking.cancel();
+    const endMs = clock.monotonicMs() + withinMs;
+    for (const pending of this.pending) {
+      if (!(await this.send(pending, endMs - clock.monotonicMs()))) break;
+    }
+    for (const { report, isSaved } of this.pending) {
+      if (!isSaved && !this.files.save(report)) log.error({ ...report }, NOT_RECORDED);
+    }
+    this.files.close();
+  }
+
+  private entryOf({ user, agent, device, workload, key }: Caller) {
+    const { clock, random } = this.options;
+    const name = JSON.stringify([user, agent, device, workload, key]);
+    const known = this.entries.get(name);
+    if (known !== undefined) return known;
+    if (this.newest === undefined || this.newest.report.callers.length >= OUTAGE_CALLERS_MAX) {
+      const from = new Date(clock.wallMs()).toISOString();
+      const report = { id: uuidV7(random, clock.wallMs()), from, to: from, callers: [] };
+      this.newest = { report, running: 0, isSaved: false };
+      this.keep(this.newest);
+    }
+    const caller = { user, agent, device, workload, key, calls: 0, microusd: 0 };
+    this.newest.report.callers.push(caller);
+    const entry = [this.newest, caller] as const;
+    this.entries.set(name, entry);
+    return entry;
+  }
+
+  private keep(pending: Pending): void {
+    this.pending.add(pending);
+    const [oldest] = this.pending;
+    if (oldest === undefined || this.pending.size <= REPORTS_MAX) return;
+    this.options.log.error({ ...oldest.report }, NOT_RECORDED);
+    this.forget(oldest);
+  }
+
+  private changed(pending: Pending): void {
+    if (this.isClosed || !this.pending.has(pending)) return;
+    pending.report.to = new Date(this.options.clock.wallMs()).toISOString();
+    pending.isSaved = this.files.save(pending.report);
+  }
+
+  private async tick(): Promise<void> {
+    const { clock, outage } = this.options;
+    if (clock.monotonicMs() >= this.takeOverAtMs) {
+      this.takeOverAtMs = clock.monotonicMs() + TAKE_OVER_PERIOD_MS;
+      await this.files.takeOver(
+        () => !this.isClosed && this.pending.size < REPORTS_MAX,
+        (report) => this.keep({ report, running: 0, isSaved: true }),
+      );
+    }
+    const nowMs = clock.monotonicMs();
+    if (!outage.isUp || nowMs - this.lastCallMs < QUIET_MS) return;
+    this.entries.clear();
+    this.newest = undefined;
+    if (nowMs < this.sendAtMs) return;
+    for (const pending of [...this.pending].filter(({ running }) => running === 0)) {
+      if (this.isClosed || (await this.send(pending, CALL_MS))) continue;
+      this.sendAtMs = clock.monotonicMs() + RETRY_MS;
+      return;
+    }
+  }
+
+  /** Returns false if it must be sent again. */
+  private async send(pending: Pending, withinMs: number): Promise<boolean> {
+    const result = await this.calls.post('/api/v1/outage-reports', {
+      body: JSON.stringify(pending.report),
+      withinMs,
+      isValidBody: ({ ref }) => typeof ref === 'string',
+      needsRoute: true,
+    });
+    const isInvalid = [400, 413, 422].includes(result.status);
+    if (result.isAway || (result.status !== 200 && !isInvalid)) return false;
+    const { log } = this.options;
+    if (isInvalid) log.error({ ...pending.report, reason: result.body['detail'] }, NOT_RECORDED);
+    else log.info({ ref: result.body['ref'] }, 'Recorded the calls of an outage.');
+    this.forget(pending);
+    return true;
+  }
+
+  private forget(pending: Pending): void {
+    this.pending.delete(pending);
+    this.files.remove(pending.report);
+  }
+}

@@ -1,0 +1,65 @@
+/** Probes the servers after a failed request. While probes fail, calls skip the server. */
+import { ServerTransport } from '#client/transport/server-transport.js';
+import { DISK_FULL } from '#runtime/disk-full.js';
+import type { Log } from '#runtime/log/log.js';
+import type { Clock, Timer } from '#runtime/time/clock.js';
+
+const PROBE = { method: 'GET', path: '/readyz', headers: {}, withinMs: 3_000 };
+const PROBE_PERIOD_MS = 1_000;
+/** Of the file backend, and of PostgreSQL. */
+const DISK_FULL_REASONS = [DISK_FULL, 'its disk is full'];
+
+export class OutageWatch {
+  /** False from a failed probe until one succeeds. */
+  isUp = true;
+  /** No server is ready, but one only lacks disk space, so it can still authenticate. */
+  isDiskFull = false;
+  private readonly transport: ServerTransport;
+  private readonly closing = new AbortController();
+  private isProbing = false;
+  private timer: Timer | undefined;
+
+  constructor(
+    url: readonly string[],
+    private readonly clock: Clock,
+    private readonly log: Log,
+  ) {
+    this.transport = new ServerTransport({ url }, clock);
+  }
+
+  suspect(): void {
+    if (this.isProbing) return;
+    this.isProbing = true;
+    void this.probe();
+  }
+
+  close(): void {
+    this.closing.abort();
+    this.timer?.cancel();
+  }
+
+  private async probe(): Promise<void> {
+    const isUp = await this.isAnyReady();
+    if (this.closing.signal.aborted) return;
+    if (isUp && !this.isUp) this.log.info({}, 'The control plane is available again.');
+    if (!isUp && this.isUp) this.log.warn({}, 'The control plane is unavailable.');
+    this.isUp = isUp;
+    this.isProbing = !isUp;
+    if (!isUp) this.timer = this.clock.schedule(() => void this.probe(), PROBE_PERIOD_MS);
+  }
+
+  private async isAnyReady(): Promise<boolean> {
+    const probe = { ...PROBE, signal: this.closing.signal };
+    let isReady = false;
+    let isDiskFull = false;
+    for (let left = this.transport.addresses; left > 0 && !isReady; left -= 1) {
+      const { isAway } = await this.transport.send(probe, ({ status, text }) => {
+        isDiskFull ||= DISK_FULL_REASONS.some((reason) => text.includes(reason));
+        return { isAway: status !== 200 };
+      });
+      isReady = !isAway;
+    }
+    this.isDiskFull = isDiskFull && !isReady;
+    return isReady;
+  }
+}

@@ -1,0 +1,92 @@
+/**
+ * A pass tracks one admitted call or tunnel for kills and timeouts, until its owner releases it.
+ */
+
+import type { Identified } from '#client/admissions/admission-types.js';
+import type { Caller, KillTarget } from '#client/gateway.js';
+import type { Rejection } from '../errors.js';
+import type { Claim } from './balances.js';
+import type { Presented } from './credentials.js';
+import type { KillRejections } from './kills.js';
+
+/** Created by `Admission.open`. */
+export class Pass {
+  /** Called synchronously, at most once. Nothing may be forwarded after it returns. */
+  onEnd: ((reason: Rejection) => void) | undefined;
+  /** Called about once a second. */
+  onSweep: (() => void) | undefined;
+  /** Set this whenever data moves; a pass that stays silent for too long is ended. */
+  hasMoved = false;
+  /** Overrides the default idle timeout. */
+  silenceMs: number | undefined;
+  /** Monotonic times, which `Admission` maintains. */
+  movedAtMs: number;
+  checkedAtMs: number;
+  /** The kill targets being called, such as a model. The caller's own are in `identified`. */
+  private readonly targets: KillTarget[] = [];
+  /** The kill targets of the provider that is serving the call. They change with a failover. */
+  providerTargets: readonly KillTarget[] = [];
+  /** Where a model call counts: in the budgets' balances, and in the report of an outage. */
+  readonly claims: Claim[] = [];
+  private endedBy: Rejection | undefined;
+
+  constructor(
+    public identified: Identified,
+    readonly presented: Presented,
+    /** Identifies the credential. */
+    readonly key: string,
+    readonly admittedAtMs: number,
+    private readonly kills: KillRejections,
+  ) {
+    this.movedAtMs = admittedAtMs;
+    this.checkedAtMs = admittedAtMs;
+  }
+
+  get caller(): Caller {
+    return this.identified.caller;
+  }
+
+  /** Updates the caller's identity, and ends the pass if it now includes a killed target. */
+  identify(identified: Identified): void {
+    this.identified = identified;
+    this.endIfKilled(identified.watch);
+  }
+
+  get hasEnded(): boolean {
+    return this.endedBy !== undefined;
+  }
+
+  /** From now on, a kill of these targets ends the pass too. Throws if one is killed already. */
+  watch(targets: readonly KillTarget[]): void {
+    this.targets.push(...targets);
+    this.endIfKilled(targets);
+    this.throwIfEnded();
+  }
+
+  /** Call this after every `await`, before anything is forwarded. */
+  throwIfEnded(): void {
+    if (this.endedBy !== undefined) throw this.endedBy;
+  }
+
+  endIfKilled(
+    targets: readonly KillTarget[] = [
+      ...this.identified.watch,
+      ...this.targets,
+      ...this.providerTargets,
+    ],
+  ): void {
+    for (const target of targets) {
+      const rejection = this.kills.of(target);
+      if (rejection === undefined) continue;
+      this.end(rejection);
+      return;
+    }
+  }
+
+  /** Idempotent. */
+  end(reason: Rejection): void {
+    if (this.endedBy !== undefined) return;
+    this.endedBy = reason;
+    this.onEnd?.(reason);
+  }
+}

@@ -1,0 +1,89 @@
+/** The record of a model call. */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { CallRecord } from '#client/calls/call-record.js';
+import type { Grant } from '../admission/admission.js';
+import type { Pass } from '../admission/pass.js';
+import type { Model } from '../config/config.js';
+import type { Rejection } from '../errors.js';
+import { presentedBy } from '../http/headers.js';
+import { requestIdOf } from '../http/request-id.js';
+import type { Charge } from '../models/charge.js';
+import type { Endpoint } from '../models/endpoints.js';
+import type { RelayResult } from '../models/relay-contract.js';
+import { originOf } from './call-origin.js';
+import type { CallRecorder } from './call-recorder.js';
+
+export interface ModelCall {
+  readonly endpoint: Endpoint;
+  readonly request: IncomingMessage;
+  readonly response: ServerResponse;
+  readonly startMs: number;
+  readonly pass: Pass | undefined;
+  readonly model: Model | undefined;
+  readonly grant: Grant | undefined;
+  /** The prompt that the cap counts it toward, which a report must use too. */
+  readonly prompt: string | undefined;
+  readonly charge: Charge;
+  isRecorded: boolean;
+}
+
+export interface ModelCallEnd extends Partial<RelayResult> {
+  readonly outcome: string;
+  readonly rejection: Rejection | undefined;
+  readonly audience: string;
+}
+
+/** Does nothing if the call is already recorded, which normally happens when it is settled. */
+export function recordModelCall(
+  recorder: CallRecorder,
+  call: ModelCall,
+  end: ModelCallEnd,
+  settle?: () => void,
+): void {
+  if (call.isRecorded) return;
+  call.isRecorded = true;
+  const { context, facts } = describe(call, end);
+  recorder.record(context, facts, settle);
+}
+
+/** The record that an admitted call would have if it ended now. */
+export function draftModelCall(
+  recorder: CallRecorder,
+  call: ModelCall,
+  end: ModelCallEnd,
+): CallRecord {
+  const { context, facts } = describe(call, end);
+  return recorder.draft(context, facts) as CallRecord;
+}
+
+function describe(
+  call: ModelCall,
+  { outcome, rejection, status, firstByteMs, audience }: ModelCallEnd,
+) {
+  const { request, response, startMs, pass, endpoint, model, charge } = call;
+  const presented = () => presentedBy(request, audience);
+  const requestId = requestIdOf(response);
+  const context = { request, requestId, startMs, pass, presented, rejection, endpoint };
+  const facts = {
+    kind: 'model',
+    outcome,
+    model: model?.name,
+    provider: model?.provider.name,
+    status: status || undefined,
+    ...originOf(request),
+    ...(call.prompt !== undefined && { promptId: call.prompt }),
+    decision: call.grant?.decision?.ref,
+    inputTokens: charge.inputTokens,
+    cachedTokens: charge.cachedTokens,
+    cacheWriteTokens: charge.cacheWriteTokens || undefined,
+    cacheWrite1hTokens: charge.cacheWrite1hTokens || undefined,
+    outputTokens: charge.outputTokens,
+    tier: charge.tier,
+    microusd: charge.microusd,
+    toolMicrousd: charge.toolMicrousd || undefined,
+    estimated: charge.isEstimated || charge.isPriceEstimated,
+    fallback: (charge.microusd > 0 && model?.fallback) || undefined,
+    firstByteMs: firstByteMs === undefined ? undefined : Math.round(firstByteMs),
+  } as const;
+  return { context, facts };
+}

@@ -1,0 +1,142 @@
+/** Publishes the gateway's URL, models and MCP servers, for `halod setup` and the console. */
+import { hash } from 'node:crypto';
+import { reachableUrl } from '#cli/api/local-server.js';
+import { CATALOG_LIMITS } from '#client/catalog.js';
+import type { ServerAccess } from '#client/transport/server-access.js';
+import { ServerCalls } from '#client/transport/server-calls.js';
+import type { Log } from '#runtime/log/log.js';
+import { type Clock, repeat, type Timer } from '#runtime/time/clock.js';
+import type { GatewayConfig, Model } from './config/config.js';
+import { offered } from './config/model.js';
+import type { FailingProvider } from './models/provider-health.js';
+
+const CHECK_MS = 1_000;
+/** The server keeps a catalog for 20 minutes. */
+const REFRESH_MS = 5 * 60_000;
+/** Retry delay after a failure. An older server lacks the route until it is upgraded. */
+const RETRY_MS = 10_000;
+/** Provider health is sampled this often, so that flapping causes few writes. */
+const HEALTH_MS = 5_000;
+const CALL_MS = 5_000;
+
+export interface Published {
+  readonly config: GatewayConfig;
+  readonly problem: string | undefined;
+  /** The names of the models that patterns have served. It only grows. */
+  readonly served: ReadonlySet<string>;
+  readonly failing: readonly FailingProvider[];
+}
+
+export class CatalogPublisher {
+  private readonly calls: ServerCalls;
+  private readonly stopping = new AbortController();
+  private timer: Timer | undefined;
+  private last: readonly unknown[] = [];
+  private dueMs = 0;
+  private health = { text: '', dueMs: 0 };
+
+  constructor(
+    access: ServerAccess,
+    private readonly source: Published,
+    private readonly clock: Clock,
+    private readonly log: Log,
+  ) {
+    this.calls = new ServerCalls(access, clock);
+  }
+
+  /** Resolves after the first attempt. */
+  async start(listenUrl: string): Promise<void> {
+    await this.publishIfDue(listenUrl);
+    if (this.stopping.signal.aborted) return;
+    this.timer = repeat(this.clock, CHECK_MS, () => this.publishIfDue(listenUrl));
+  }
+
+  close(): void {
+    this.timer?.cancel();
+    this.stopping.abort();
+  }
+
+  private async publishIfDue(listenUrl: string): Promise<void> {
+    const { source, clock } = this;
+    if (clock.monotonicMs() >= this.health.dueMs) {
+      this.health = {
+        text: JSON.stringify(source.failing),
+        dueMs: clock.monotonicMs() + HEALTH_MS,
+      };
+    }
+    const now = [source.config, source.problem, source.served.size, this.health.text];
+    if (now.every((one, at) => one === this.last[at]) && clock.monotonicMs() < this.dueMs) return;
+    this.last = now;
+    const publication = publicationOf(source, listenUrl);
+    let result = await this.publish(publication);
+    if (!result.isAway && result.status === 422) {
+      result = await this.publish({
+        ...publication,
+        models: publication.models.map(forOlderServer),
+        showKillReasons: undefined,
+      });
+    }
+    const isInvalid = !result.isAway && [400, 413, 422].includes(result.status);
+    if (!result.isAway && isInvalid) {
+      this.log.warn({ reason: result.body['detail'] }, 'Cannot publish the models.');
+    }
+    this.dueMs = clock.monotonicMs() + (isInvalid || result.status === 200 ? REFRESH_MS : RETRY_MS);
+  }
+
+  private publish(publication: object): ReturnType<ServerCalls['call']> {
+    return this.calls.call('PUT', '/api/v1/catalog', {
+      body: JSON.stringify(publication),
+      withinMs: CALL_MS,
+      isValidBody: () => true,
+      needsRoute: true,
+      signal: this.stopping.signal,
+    });
+  }
+}
+
+/** Release 1.0.0 rejects `estimatedFrom`, and flags only fallback prices. */
+function forOlderServer(model: ReturnType<typeof described>): ReturnType<typeof described> {
+  if (model.price?.estimatedFrom === undefined) return model;
+  return { ...model, price: { ...model.price, source: 'fallback', estimatedFrom: undefined } };
+}
+
+function publicationOf({ config, problem, served, failing }: Published, listenUrl: string) {
+  const { models, mcp, sources } = config;
+  const url = mcp.publicUrl || reachableUrl(listenUrl);
+  const used = [...served].flatMap((name) => models.get(name) ?? []);
+  const listed = [...used, ...models.declared, ...models.values()].flatMap(offered);
+  const all = new Map(listed.map((model) => [`${model.provider.dialect} ${model.name}`, model]));
+  return {
+    url,
+    revision: hash('sha256', JSON.stringify([...sources.values()]), 'base64url'),
+    models: [...all.values()]
+      .slice(0, CATALOG_LIMITS.models)
+      .map((model) => ({ ...described(model), used: served.has(model.name) || undefined })),
+    mcp: mcp.servers
+      .slice(0, CATALOG_LIMITS.mcp)
+      .map(({ name }) => ({ name, url: `${url}/mcp/${name}` })),
+    failing: failing.slice(0, CATALOG_LIMITS.models),
+    showKillReasons: config.showKillReasons || undefined,
+    problem: problem?.slice(0, CATALOG_LIMITS.problem).toWellFormed(),
+  };
+}
+
+function described(model: Model) {
+  const { name, provider, candidates, maxInputTokens, providerTools, rates, priceSource } = model;
+  const { input, output, cacheRead } = rates ?? {};
+  return {
+    name,
+    provider: provider.name,
+    failover: candidates?.slice(1, CATALOG_LIMITS.tools).map((one) => one.provider.name),
+    dialect: provider.dialect,
+    maxInputTokens,
+    providerTools: providerTools.slice(0, CATALOG_LIMITS.tools),
+    price: rates && {
+      input,
+      output,
+      cacheRead,
+      source: priceSource,
+      estimatedFrom: model.estimatedFrom,
+    },
+  };
+}

@@ -1,0 +1,141 @@
+/** Adapts a request's path, headers and body to one provider. It never changes the dialect. */
+import { isRecord } from '#runtime/json.js';
+import { CLAUDE_CODE_AGENT } from '../http/coding-agents.js';
+import { JsonObject } from '../http/json-object.js';
+import { type Cloud, type CloudOf, cloudModel } from './cloud.js';
+import { type Adaptation, type AllRewrites, isListed, rewritesFor } from './rewrites.js';
+
+/** Dropped for clouds: they select guardrails, tiers or the billed project, or are signed. */
+const CLOUD_HEADER = /^x-(amz|goog-|vertex-|ms-)/;
+/** Vertex has its own name for Anthropic's first API version. */
+const FIRST_VERSION = '2023-06-01';
+const FIRST_VERTEX_VERSION = 'vertex-2023-10-16';
+
+export interface Outgoing {
+  /** Relative to the base URL. */
+  readonly path: string;
+  /** Alternating lowercase names and values. */
+  readonly headers: string[];
+  readonly body: Buffer | null;
+}
+
+/** The body must already have been accepted as a `JsonObject`. */
+export function adapted(given: Outgoing, settings: Adaptation): Outgoing {
+  const { cloud } = settings;
+  const kind = { path: given.path, isClaudeCode: isFromClaudeCode(given.headers) };
+  const rewrites = rewritesFor(settings, kind);
+  const { dropFields } = rewrites;
+  const headers = keptHeaders(given.headers, cloud, rewrites);
+  const isRenamed = cloud?.type === 'bedrock' && cloud.inferenceProfile !== undefined;
+  const isEdited = cloud?.type === 'vertex' || isRenamed || dropFields.length > 0;
+  if (given.body === null || !isEdited) return { ...given, headers };
+  const body = new Fields(given.body);
+  for (const field of dropFields) body.drop(field.split('.'));
+  const model = cloudModel(cloud, String(body.get('model')));
+  body.set('model', model);
+  const path =
+    cloud?.type === 'vertex' ? forVertex(cloud, given.path, headers, body, model) : given.path;
+  return { path, headers, body: body.bytes() };
+}
+
+function isFromClaudeCode(headers: readonly string[]): boolean {
+  return headers.some((value, at) => {
+    const name = at % 2 === 1 ? headers[at - 1] : undefined;
+    if (name === 'user-agent') return CLAUDE_CODE_AGENT.test(value);
+    return name === 'anthropic-beta' && value.includes('claude-code-');
+  });
+}
+
+function keptHeaders(
+  headers: readonly string[],
+  cloud: Cloud | undefined,
+  rewrites: AllRewrites,
+): string[] {
+  const kept: string[] = [];
+  for (let at = 0; at < headers.length; at += 2) {
+    const name = headers[at] as string;
+    const value = headers[at + 1] as string;
+    if (cloud !== undefined && CLOUD_HEADER.test(name)) continue;
+    if (isListed(rewrites.dropHeaders, name)) continue;
+    const sent = name === 'anthropic-beta' ? keptFlags(value, rewrites) : value;
+    if (sent !== undefined) kept.push(name, sent);
+  }
+  return kept;
+}
+
+/** Undefined if none remains. */
+function keptFlags(header: string, { dropBetas, renameBetas }: AllRewrites): string | undefined {
+  const flags = header
+    .split(',')
+    .map((flag) => flag.trim())
+    .filter((flag) => flag !== '' && !isListed(dropBetas, flag))
+    .map((flag) => (Object.hasOwn(renameBetas, flag) ? (renameBetas[flag] as string) : flag))
+    .filter((flag) => !isListed(dropBetas, flag));
+  return [...new Set(flags)].join(',') || undefined;
+}
+
+/** Moves the API version into the body and the model into the path, which it returns. */
+function forVertex(
+  { project, region }: CloudOf<'vertex'>,
+  path: string,
+  headers: string[],
+  body: Fields,
+  model: string,
+): string {
+  const location = `/projects/${project}/locations/${region}`;
+  if (!path.startsWith('/messages')) return `${location}/endpoints/openapi${path}`;
+  const at = headers.findIndex((name, index) => index % 2 === 0 && name === 'anthropic-version');
+  const [, version = FIRST_VERSION] = at < 0 ? [] : headers.splice(at, 2);
+  if (!body.get('anthropic_version')) {
+    body.set('anthropic_version', version === FIRST_VERSION ? FIRST_VERTEX_VERSION : version);
+  }
+  const models = `${location}/publishers/anthropic/models`;
+  if (path === '/messages/count_tokens') return `${models}/count-tokens:rawPredict`;
+  body.drop(['model']);
+  const method = body.get('stream') === true ? 'streamRawPredict' : 'rawPredict';
+  return `${models}/${encodeURIComponent(model).replaceAll('%40', '@')}:${method}`;
+}
+
+/** A body's top-level fields. Those that are not changed keep their bytes. */
+class Fields {
+  private readonly values: Map<string, Buffer>;
+
+  constructor(bytes: Buffer) {
+    this.values = new JsonObject(bytes).rawFields();
+  }
+
+  get(key: string): unknown {
+    const value = this.values.get(key);
+    return value && JSON.parse(value.toString());
+  }
+
+  set(key: string, value: unknown): void {
+    this.values.set(key, Buffer.from(JSON.stringify(value)));
+  }
+
+  drop([key = '', ...rest]: readonly string[]): void {
+    const last = rest.at(-1);
+    if (last === undefined) {
+      this.values.delete(key);
+    } else if (this.values.get(key)?.includes(`"${last}"`)) {
+      const value = this.get(key);
+      if (dropIn(value, rest)) this.set(key, value);
+    }
+  }
+
+  bytes(): Buffer {
+    const parts = [...this.values].flatMap(([key, value], at) => [
+      Buffer.from(`${at === 0 ? '' : ','}${JSON.stringify(key)}:`),
+      value,
+    ]);
+    return Buffer.concat([Buffer.from('{'), ...parts, Buffer.from('}')]);
+  }
+}
+
+/** Returns whether anything was removed. */
+function dropIn(value: unknown, path: readonly string[]): boolean {
+  if (Array.isArray(value)) return value.filter((one) => dropIn(one, path)).length > 0;
+  const [key = '', ...rest] = path;
+  if (!isRecord(value) || !Object.hasOwn(value, key)) return false;
+  return rest.length === 0 ? Reflect.deleteProperty(value, key) : dropIn(value[key], rest);
+}

@@ -1,0 +1,133 @@
+/** Keeps one upstream server's credential fresh, with one request for all concurrent calls. */
+import type { Dispatcher } from 'undici';
+import type { Clock, Timer } from '#runtime/time/clock.js';
+import type { KeyMask } from '../http/key-mask.js';
+import {
+  type Credential,
+  CredentialError,
+  type CredentialSource,
+  failure,
+  type Unsigned,
+} from './credential.js';
+import type { TokenClient } from './token-client.js';
+
+/** Renew this long before expiry, but not before half the lifetime. AWS rotates 5 min ahead. */
+const AHEAD_MS = 4 * 60_000;
+/** Stop using a credential this long before expiry, so that it cannot expire in transit. */
+const MARGIN_MS = 10_000;
+/** A credential without an expiry is read again this often, in case its file has changed. */
+const REREAD_MS = 5 * 60_000;
+/** The longest that calls wait for a credential. */
+const OBTAIN_MS = 10_000;
+/** The pause after a failed renewal, and between renewals that 401 or 403 responses trigger. */
+const PAUSE_MS = 2_000;
+/** AWS's 403 errors for a bad credential. They become 401, since no permission is missing. */
+const AWS_REJECTION = /^(ExpiredToken|UnrecognizedClient|InvalidSignature|InvalidClientTokenId)/;
+
+type Handlers = Dispatcher.DispatchHandlers;
+
+/** Times are monotonic. */
+interface Held {
+  readonly credential: Credential;
+  readonly renewAtMs: number;
+  readonly usableUntilMs: number;
+  isRejected: boolean;
+}
+
+export class RenewedCredential {
+  private held: Held | undefined;
+  private renewing: Promise<void> | undefined;
+  private failed: CredentialError | undefined;
+  private pausedUntilMs = -Infinity;
+
+  constructor(
+    private readonly source: CredentialSource,
+    private readonly client: TokenClient,
+    private readonly mask: KeyMask,
+    private readonly clock: Clock,
+  ) {}
+
+  /** All headers of the request, and handlers that notice a rejection. Throws `CredentialError`. */
+  async authorize(request: Unsigned, handlers: Handlers): Promise<[string[], Handlers]> {
+    const held = await this.current();
+    const added = await held.credential.headersFor(request, this.clock.wallMs());
+    return [[...request.headers, ...added], watching(handlers, held)];
+  }
+
+  private async current(): Promise<Held> {
+    const nowMs = this.clock.monotonicMs();
+    const before = this.usable();
+    const mustWait = before === undefined || before.isRejected;
+    const isPaused = nowMs < this.pausedUntilMs && (before ?? this.failed) !== undefined;
+    if ((mustWait || nowMs >= before.renewAtMs) && !isPaused) {
+      this.renewing ??= this.renew().finally(() => {
+        this.renewing = undefined;
+      });
+    }
+    if (mustWait) await this.renewing;
+    // If renewal fails, a rejected credential is still tried: the 403 may concern one model only.
+    const held = this.usable();
+    if (held === undefined) throw this.failed ?? this.errorOf(failure('expired'));
+    return held;
+  }
+
+  private usable(): Held | undefined {
+    const { held } = this;
+    return held !== undefined && this.clock.monotonicMs() < held.usableUntilMs ? held : undefined;
+  }
+
+  /** Never rejects. */
+  private async renew(): Promise<void> {
+    const { clock } = this;
+    let timer: Timer | undefined;
+    const timeout = new Promise<never>((_, reject) => {
+      timer = clock.schedule(() => reject(failure('timeout')), OBTAIN_MS);
+    });
+    try {
+      const wasRejected = this.held?.isRejected;
+      const obtaining = this.source.obtain(this.client, clock.wallMs());
+      this.held = this.heldOf(await Promise.race([obtaining, timeout]));
+      this.failed = undefined;
+      if (wasRejected) this.pausedUntilMs = clock.monotonicMs() + PAUSE_MS;
+    } catch (error) {
+      this.failed = this.errorOf(error);
+      this.pausedUntilMs = clock.monotonicMs() + PAUSE_MS;
+    } finally {
+      timer?.cancel();
+    }
+  }
+
+  private heldOf(credential: Credential): Held {
+    const { token, expiresAtMs = Infinity } = credential;
+    const nowMs = this.clock.monotonicMs();
+    const leftMs = expiresAtMs - this.clock.wallMs();
+    if (!(leftMs > 0)) throw failure('expired');
+    if (token !== undefined) this.mask.add(token);
+    const freshMs = leftMs === Infinity ? REREAD_MS : leftMs - Math.min(AHEAD_MS, leftMs / 2);
+    const usableUntilMs = nowMs + leftMs - Math.min(MARGIN_MS, leftMs / 10);
+    return { credential, renewAtMs: nowMs + freshMs, usableUntilMs, isRejected: false };
+  }
+
+  private errorOf(cause: unknown): CredentialError {
+    return new CredentialError(this.source, cause, this.source.hint);
+  }
+}
+
+function watching(handlers: Handlers, held: Held): Handlers {
+  return {
+    onConnect: (abort) => handlers.onConnect?.(abort),
+    onHeaders(status, raw, resume, text) {
+      if (status === 401 || status === 403) held.isRejected = true;
+      const reported = status === 403 && isAwsRejection(raw) ? 401 : status;
+      return handlers.onHeaders?.(reported, raw, resume, text) ?? true;
+    },
+    onData: (chunk) => handlers.onData?.(chunk) ?? true,
+    onComplete: (trailers) => handlers.onComplete?.(trailers),
+    onError: (error) => handlers.onError?.(error),
+  };
+}
+
+function isAwsRejection(raw: readonly Buffer[]): boolean {
+  const at = raw.findIndex((one, index) => index % 2 === 0 && /^x-amzn-errortype$/i.test(`${one}`));
+  return at >= 0 && AWS_REJECTION.test(`${raw[at + 1]}`);
+}

@@ -1,0 +1,49 @@
+/** The HTTP client of token requests. Unlike the libraries' own, it ignores `HTTPS_PROXY`. */
+import { Agent, type buildConnector, fetch, type RequestInit, type Response } from 'undici';
+import type { Clock } from '#runtime/time/clock.js';
+
+/** A token response has a few kilobytes. */
+const RESPONSE_BYTES_MAX = 1024 * 1024;
+/** Ends a request that is still open after `RenewedCredential` has stopped waiting for it. */
+const REQUEST_MS = 10_000;
+
+const LIMITS = {
+  maxResponseSize: RESPONSE_BYTES_MAX,
+  headersTimeout: REQUEST_MS,
+  bodyTimeout: REQUEST_MS,
+};
+
+/** Never closed: Azure's library keeps the first client that it is given, also across reloads. */
+let direct: Agent | undefined;
+
+export class TokenClient {
+  private readonly proxied: Agent | undefined;
+
+  constructor(
+    connect: buildConnector.connector | undefined,
+    private readonly clock: Clock,
+  ) {
+    this.proxied = connect && new Agent({ ...LIMITS, connect });
+  }
+
+  /** Only HTTPS goes through the proxy: metadata services are local, and use plain HTTP. */
+  async fetch(url: string | URL, init: RequestInit): Promise<Response> {
+    direct ??= new Agent(LIMITS);
+    const dispatcher = (String(url).startsWith('https:') && this.proxied) || direct;
+    try {
+      return await fetch(url, { ...init, dispatcher, redirect: 'manual' });
+    } catch (error) {
+      throw (error as Error).cause ?? error;
+    }
+  }
+
+  signalAfter(timeoutMs: number): AbortSignal {
+    const controller = new AbortController();
+    this.clock.schedule(() => controller.abort(), timeoutMs);
+    return controller.signal;
+  }
+
+  async close(): Promise<void> {
+    await this.proxied?.destroy();
+  }
+}

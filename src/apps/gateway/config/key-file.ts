@@ -1,0 +1,33 @@
+/** Key files that can be replaced while the gateway runs. */
+import { describe } from '#runtime/failure.js';
+import { FaultSeries } from '#runtime/log/fault-series.js';
+import type { Log } from '#runtime/log/log.js';
+import { type Clock, repeat, type Timer } from '#runtime/time/clock.js';
+
+const RELOAD_EVERY_MS = 1_000;
+
+export interface KeyFile {
+  readonly path: string;
+  key: string;
+  /** Rejects if the file has no valid key, with a message that never contains one. */
+  read(): Promise<string>;
+}
+
+/** Polls, so that calls never wait for the disk. A missing or invalid file keeps its last key. */
+export function watchKeyFiles(files: () => readonly KeyFile[], clock: Clock, log: Log): Timer {
+  const series = new WeakMap<KeyFile, FaultSeries>();
+  return repeat(clock, RELOAD_EVERY_MS, async () => {
+    for (const file of files()) {
+      const faults = series.get(file) ?? new FaultSeries(log, clock, { path: file.path });
+      series.set(file, faults);
+      try {
+        const key = await file.read();
+        if (key !== file.key) log.info({ path: file.path }, 'Loaded a new key.');
+        file.key = key;
+        faults.succeeded();
+      } catch (error) {
+        faults.failed({ reason: describe(error) }, 'Cannot reload a key; using the previous one.');
+      }
+    }
+  });
+}

@@ -1,0 +1,230 @@
+/** The models of a configuration: those that it names, and those that its patterns match. */
+import { ALIAS_SUFFIX } from '#client/catalog.js';
+import { isSameModel } from '#policy/names/aliases.js';
+import type { CatalogData } from '#pricing/catalog-data.js';
+import { Price } from '#pricing/price.js';
+import type { Prices } from '#pricing/price-file.js';
+import type { PriceCatalog } from '#pricing/published-prices.js';
+import type { Dialect } from '#pricing/usage.js';
+import { BedrockCatalog, type Listing } from '../clouds/bedrock-catalog.js';
+import { usesCatalogIds, type Vendor, vendorOf } from '../clouds/cloud.js';
+import type { ConfigFile } from './config-file.js';
+import { type Model, offered, type Provider, perApi } from './model.js';
+import { ModelAliases } from './model-aliases.js';
+import { ModelPrices, ownName } from './model-prices.js';
+
+/** One provider of a model. `model` is its name there; `*` stands for the requested name. */
+interface Server {
+  readonly provider: Provider;
+  readonly model?: string | undefined;
+}
+
+/** An entry of `models`, with at least one provider. */
+export interface Entry extends Omit<ConfigFile['models'][number], 'provider' | 'providers'> {
+  readonly servers: readonly Server[];
+}
+
+/** The catalog has no output limits. Both defaults are high, because they size holds. */
+const OUTPUT_TOKENS_DEFAULT = 128_000;
+const INPUT_TOKENS_DEFAULT = 1_000_000;
+/** Callers choose the names, so the cache is emptied when it is full. */
+const RESOLVED_MAX = 1_000;
+/**
+ * The text that `*` can match: lowercase, without special characters. Otherwise a provider that
+ * ignores case, or decodes or trims names, could serve a model under a spelling that kills and
+ * policies miss.
+ */
+const WILDCARD = /^(?:[a-z0-9._-]{0,99}[a-z0-9])?(?:@\d{8})?$/;
+
+export function isPattern(name: string): boolean {
+  return name.endsWith('*');
+}
+
+function dialectsOf({ servers }: Entry): Dialect[] {
+  return [...new Set(servers.map(({ provider }) => provider.dialect))];
+}
+
+/** The vendors whose models a pattern is meant for. */
+function vendorsOf(pattern: Entry): Vendor[] {
+  return dialectsOf(pattern).map((dialect) => vendorOf(pattern.name, dialect));
+}
+
+/** Whether `/v1/models` lists a pattern's match: its price and its ID are known, not guessed. */
+function isKnown({ price, fallback, estimatedFrom, provider, cloudId, providerModel }: Model) {
+  const hasId = !usesCatalogIds(provider.cloud) || (cloudId ?? providerModel) !== undefined;
+  return price !== undefined && !fallback && !estimatedFrom && hasId;
+}
+
+function matches({ name: pattern }: Entry, name: string): boolean {
+  const prefix = pattern.slice(0, -1);
+  return name !== '' && name.startsWith(prefix) && WILDCARD.test(name.slice(prefix.length));
+}
+
+/**
+ * Iteration yields the named models and the catalog's matches. `get` also resolves any other name
+ * that a pattern matches. A dated alias gets the `name` of its model, so that permits, prices and
+ * reports cover it, and keeps its own as `providerModel`.
+ */
+export class ModelTable extends Map<string, Model> {
+  /** One for each entry of the file and each of its APIs, including patterns. */
+  readonly declared: readonly Model[];
+  readonly aliases: ModelAliases;
+  private readonly named: ReadonlyMap<string, Entry>;
+  /** The longest first. */
+  private readonly patterns: readonly Entry[];
+  private readonly modelPrices: ModelPrices;
+  private readonly bedrock: BedrockCatalog | undefined;
+  private readonly resolved = new Map<string, Model>();
+
+  static async open(
+    entries: readonly Entry[],
+    prices: Prices | undefined,
+    update?: CatalogData,
+  ): Promise<ModelTable> {
+    const isNeeded = entries.some(
+      ({ name, maxInputTokens, servers }) =>
+        isPattern(name) ||
+        !maxInputTokens ||
+        servers.some(({ provider }) => usesCatalogIds(provider.cloud)),
+    );
+    const library = isNeeded ? await import('#pricing/published-prices.js') : undefined;
+    return new ModelTable(entries, prices, library && new library.PriceCatalog(update));
+  }
+
+  private constructor(
+    entries: readonly Entry[],
+    private readonly prices: Prices | undefined,
+    private readonly catalog: PriceCatalog | undefined,
+  ) {
+    super();
+    this.modelPrices = new ModelPrices(prices, catalog);
+    this.bedrock = catalog && new BedrockCatalog(catalog);
+    this.named = new Map(entries.map((entry) => [entry.name, entry]));
+    this.patterns = entries
+      .filter(({ name }) => isPattern(name))
+      .sort((one, other) => other.name.length - one.name.length);
+    const models = entries.map((entry) => this.modelOf(entry));
+    this.declared = models.flatMap(perApi);
+    for (const model of models) if (!isPattern(model.name)) this.set(model.name, model);
+    this.aliases = new ModelAliases([...this.values()].flatMap(perApi));
+    for (const vendor of new Set(this.patterns.flatMap(vendorsOf))) {
+      for (const id of catalog?.models(vendor) ?? []) {
+        const model = this.get(id);
+        if (model?.name === id && offered(model).some(isKnown)) this.set(id, model);
+      }
+    }
+  }
+
+  override get(name: string): Model | undefined {
+    return super.get(name) ?? this.resolved.get(name) ?? this.resolve(name);
+  }
+
+  /** For a name that `get` does not resolve: a pattern that only its spelling keeps it from. */
+  nearPattern(name: string): string | undefined {
+    return this.patterns.find((one) => name.startsWith(one.name.slice(0, -1)))?.name;
+  }
+
+  /** One for each provider of an entry that the catalog does not list under its profile. */
+  unlistedWarnings(): string[] {
+    return [...this.named.values()].flatMap(({ name, providerModel = name, servers }) =>
+      servers.flatMap(({ provider, model: template }) => {
+        const own = ownName({ template, providerModel }) ?? providerModel;
+        const { unlisted } = this.bedrock?.find(provider.cloud, own) ?? {};
+        const effect = usesCatalogIds(provider.cloud) ? 'does not' : 'may not';
+        return unlisted
+          ? [`${unlisted} The provider ${provider.name} ${effect} serve ${name}.`]
+          : [];
+      }),
+    );
+  }
+
+  private resolve(requested: string): Model | undefined {
+    const pattern = this.patterns.find((one) => matches(one, requested));
+    if (pattern === undefined) return undefined;
+    const name = this.undated(requested, dialectsOf(pattern));
+    const entry = this.named.get(name) ?? {
+      ...pattern,
+      name,
+      outputCap: this.lowestCap(requested, pattern),
+    };
+    const { providerModel = name === requested ? undefined : requested } = entry;
+    const model = this.modelOf({ ...entry, providerModel }, pattern, providerModel === requested);
+    if (this.resolved.size >= RESOLVED_MAX) this.resolved.clear();
+    this.resolved.set(requested, model);
+    return model;
+  }
+
+  /** A pattern must not bypass the cap that an entry sets on another name of the model. */
+  private lowestCap(requested: string, pattern: Entry): number | undefined {
+    const caps = [...this.named.values()]
+      .filter((one) => one.outputCap !== undefined)
+      .filter((one) => one === pattern || isSameModel(one.name, requested))
+      .flatMap(({ outputCap }) => outputCap ?? []);
+    return caps.length === 0 ? undefined : Math.min(...caps);
+  }
+
+  /** Adds `-0` where the catalog does: `claude-sonnet-4-20250514` becomes `claude-sonnet-4-0`. */
+  private undated(requested: string, dialects: readonly Dialect[]): string {
+    const name = requested.replace(ALIAS_SUFFIX, '') || requested;
+    const hasZero = dialects.some((dialect) => this.catalog?.models(dialect).includes(`${name}-0`));
+    return hasZero ? `${name}-0` : name;
+  }
+
+  private modelOf(entry: Entry, matched?: Entry, isAlias = false): Model {
+    const all = entry.servers.map((server) => this.servedBy(server, entry, matched, isAlias));
+    const [model, otherApi] = dialectsOf(entry).map((dialect) =>
+      withFailover(all.filter(({ provider }) => provider.dialect === dialect)),
+    ) as [Model, Model?];
+    return otherApi ? { ...model, otherApi } : model;
+  }
+
+  private servedBy(server: Server, whole: Entry, matched?: Entry, isAlias = false): Model {
+    const { servers: _, ...entry } = whole;
+    const { name, providerModel = name } = entry;
+    const { provider, model: template } = server;
+    const own = ownName({ template, providerModel });
+    const { id: cloudId, unlisted }: Listing =
+      (usesCatalogIds(provider.cloud) &&
+        this.bedrock?.find(provider.cloud, own ?? providerModel)) ||
+      {};
+    const pattern = matched ?? this.patterns.find((one) => matches(one, name));
+    const { rates, priceSource, estimatedFrom, contextWindow } = this.modelPrices.find({
+      provider,
+      template,
+      name,
+      providerModel,
+      cloudId,
+      isAlias,
+      pattern: pattern?.name,
+      isAutomatic: pattern !== undefined || isPattern(name) || !entry.maxInputTokens,
+    });
+    const gaps = this.prices?.estimates ? 'gaps' : 'none';
+    const isGuess = estimatedFrom !== undefined || (priceSource === 'fallback' && gaps !== 'none');
+    const estimates = isGuess ? 'all' : gaps;
+    return {
+      ...entry,
+      ...(own !== undefined && { providerModel: own }),
+      provider,
+      cloudId,
+      unavailable: unlisted,
+      maxInputTokens: entry.maxInputTokens ?? contextWindow ?? INPUT_TOKENS_DEFAULT,
+      maxOutputTokens: entry.maxOutputTokens ?? OUTPUT_TOKENS_DEFAULT,
+      price: rates && new Price(rates, provider.dialect, provider.priceFactor, estimates),
+      rates,
+      priceSource,
+      estimatedFrom,
+      fallback: priceSource === 'fallback',
+      pattern: this.named.has(name) ? undefined : pattern?.name,
+    };
+  }
+}
+
+/** Combines the providers of one API. Those without a price are left out, unless none has one. */
+function withFailover(all: readonly Model[]): Model {
+  const preferred = all[0] as Model;
+  // Otherwise every call would go to a fallback, which may be in another geography.
+  if (preferred.unavailable !== undefined) return preferred;
+  const candidates = all.filter(({ price, unavailable }) => price !== undefined && !unavailable);
+  const first = candidates[0] ?? preferred;
+  return candidates.length < 2 ? first : { ...first, candidates };
+}

@@ -1,0 +1,58 @@
+/** A configured model and its provider. */
+import type { Price } from '#pricing/price.js';
+import type { PriceEntry } from '#pricing/price-file.js';
+import type { Dialect } from '#pricing/usage.js';
+import type { UpstreamSettings } from '../http/upstream.js';
+import type { ConfigFile } from './config-file.js';
+
+/** A provider account. Its `url` includes any `/v1`; an `Endpoint.path` is appended. */
+export interface Provider extends UpstreamSettings {
+  readonly name: string;
+  readonly dialect: Dialect;
+  /** The chat completion field that `outputCap` inserts. */
+  readonly outputLimit: string;
+  /** How long a small streamed call waits for headers before it moves. Undefined: no deadline. */
+  readonly stallTimeoutMs: number | undefined;
+  /** Multiplies the prices of tokens. */
+  readonly priceFactor?: number | undefined;
+}
+
+export interface Model extends Omit<ConfigFile['models'][number], 'provider' | 'providers'> {
+  readonly provider: Provider;
+  /** With several providers: the model as each of them serves it, in order of preference. */
+  readonly candidates?: readonly Model[] | undefined;
+  /** The same model as its providers of the other dialect serve it. */
+  readonly otherApi?: Model | undefined;
+  /** The ID that the catalog lists for it at a cloud with `catalogIds`. */
+  readonly cloudId?: string | undefined;
+  /** Why its provider does not serve it; its calls are then rejected. */
+  readonly unavailable?: string | undefined;
+  readonly maxInputTokens: number;
+  readonly maxOutputTokens: number;
+  /** Undefined if it has none; its calls are then rejected. */
+  readonly price: Price | undefined;
+  /** The unprocessed price entry. `priceSource` is where it comes from. */
+  readonly rates?: PriceEntry | undefined;
+  readonly priceSource?: 'file' | 'catalog' | 'fallback' | undefined;
+  /** The model of the same family whose price it takes, because it has none of its own. */
+  readonly estimatedFrom?: string | undefined;
+  /** Whether the price is the price file's fallback. */
+  readonly fallback?: boolean;
+  /** The pattern that matched, if the file does not name the model. */
+  readonly pattern?: string | undefined;
+}
+
+/** The model once for each API through which it is served. */
+export function perApi(model: Model): Model[] {
+  return model.otherApi ? [model, model.otherApi] : [model];
+}
+
+/** As `perApi`, without the APIs whose calls are rejected as unavailable. */
+export function offered(model: Model): Model[] {
+  return perApi(model).filter(({ unavailable }) => unavailable === undefined);
+}
+
+/** The model as it is served through this API, or else through its only one. */
+export function forApi(model: Model, dialect: Dialect): Model {
+  return model.otherApi?.provider.dialect === dialect ? model.otherApi : model;
+}

@@ -1,0 +1,122 @@
+/** Turns `providers` and `mcp` entries into settings whose secrets reload with their files. */
+import { resolve } from 'node:path';
+import { isLoopback } from '#cli/options/option-values.js';
+import { cloudUrl } from '../clouds/cloud.js';
+import type { SecretHeader, UpstreamSettings } from '../http/upstream.js';
+import type { KeyFile } from './key-file.js';
+import type { Provider } from './model.js';
+import { configMs, type WrittenProvider, type WrittenServer } from './upstream-file.js';
+
+/** An MCP server that clients reach at `/mcp/{name}`. */
+export interface McpServer extends UpstreamSettings {
+  readonly name: string;
+  /** Whether it receives a signed statement of who is calling. */
+  readonly callerToken: boolean;
+}
+
+/** An MCP server with `auth: user`. Halos supplies its URL and proxy with each token. */
+export interface UserServerSettings {
+  readonly name: string;
+  readonly auth: 'user';
+  readonly proxyKeyFile: KeyFile | undefined;
+}
+
+export interface SecretFiles {
+  /** The configuration file's directory. */
+  readonly directory: string;
+  /** A file with one word, and possibly comments. */
+  key(name: string): Promise<KeyFile>;
+  /** A file with one line, which is taken literally. */
+  line(name: string): Promise<KeyFile>;
+}
+
+/** By each SDK's convention, an OpenAI base URL includes `/v1` and an Anthropic one does not. */
+export async function providerOf(written: WrittenProvider, files: SecretFiles): Promise<Provider> {
+  const { name, dialect, outputLimit, priceFactor, keyFile } = written;
+  const { renameBetas, dropBetas, dropFields, adapt, keep, stallTimeout } = written;
+  const dropHeaders = written.dropHeaders?.map((header) => header.toLowerCase());
+  const rewrites = { renameBetas, dropBetas, dropFields, dropHeaders, adapt, keep };
+  let { cloud } = written;
+  if (cloud?.type === 'vertex' && cloud.credentialsFile !== undefined) {
+    cloud = { ...cloud, credentialsFile: resolve(files.directory, cloud.credentialsFile) };
+  }
+  const url = new URL(written.url ?? (cloud === undefined ? '' : cloudUrl(cloud, dialect)));
+  if (dialect === 'anthropic') url.pathname = `${url.pathname.replace(/(\/v1)?\/*$/, '')}/v1`;
+  const usualHeader =
+    dialect === 'anthropic' && cloud?.type !== 'bedrock' ? 'x-api-key' : 'authorization';
+  const keyHeader = written.keyHeader?.toLowerCase() ?? usualHeader;
+  const own = { name, dialect, outputLimit, priceFactor, cloud, ...rewrites };
+  const key = keyFile === undefined ? null : await files.key(keyFile);
+  const stallTimeoutMs = stallTimeout === undefined ? undefined : configMs(stallTimeout);
+  const proxy = await proxyOf(written, files);
+  return withKey({ ...own, url: url.href, keyHeader, stallTimeoutMs, proxy }, key);
+}
+
+export async function mcpServerOf(
+  written: WrittenServer,
+  files: SecretFiles,
+): Promise<McpServer | UserServerSettings> {
+  const { name, url, keyFile, keyHeader = 'authorization', basic, callerToken = false } = written;
+  if (url === undefined) {
+    const { proxyKeyFile: file } = written;
+    return { name, auth: 'user', proxyKeyFile: file ? await files.line(file) : undefined };
+  }
+  const headers: SecretHeader[] = [];
+  for (const [header, file] of Object.entries(written.headerFiles ?? {})) {
+    headers.push(withKey({ name: header.toLowerCase() }, await files.line(file)) as SecretHeader);
+  }
+  if (basic !== undefined) {
+    const password = await files.line(basic.passwordFile);
+    headers.push(withKey({ name: 'authorization', user: basic.user }, password) as SecretHeader);
+  }
+  const settings = {
+    name,
+    url,
+    callerToken,
+    keyHeader: keyHeader.toLowerCase(),
+    headers: headers.length === 0 ? undefined : headers,
+    oauth: written.oauth && (await oauthOf(written.oauth, files)),
+    proxy: await proxyOf(written, files),
+  };
+  return withKey(settings, keyFile === undefined ? null : await files.key(keyFile));
+}
+
+async function oauthOf(written: NonNullable<WrittenServer['oauth']>, files: SecretFiles) {
+  const { tokenUrl, clientId, clientSecretFile, ...optional } = written;
+  const given = Object.entries(optional).filter(([, value]) => value !== undefined);
+  const parameters = Object.fromEntries(given) as Record<string, string>;
+  return withKey({ tokenUrl, clientId, parameters }, await files.line(clientSecretFile));
+}
+
+async function proxyOf(written: WrittenProvider | WrittenServer, files: SecretFiles) {
+  const { proxy: url, proxyKeyFile } = written;
+  if (url === undefined) return undefined;
+  return withKey({ url }, proxyKeyFile === undefined ? null : await files.line(proxyKeyFile));
+}
+
+function withKey<T extends object>(settings: T, file: KeyFile | null) {
+  return {
+    ...settings,
+    get key() {
+      return file?.key ?? null;
+    },
+  };
+}
+
+export function withoutTls(
+  providers: readonly Provider[],
+  mcp: readonly (McpServer | UserServerSettings)[],
+): string[] {
+  const servers = mcp.filter((one) => 'url' in one);
+  const isExposed = (url: string): boolean => {
+    const { protocol, hostname } = new URL(url);
+    return protocol !== 'https:' && !isLoopback(hostname);
+  };
+  return Object.entries({ provider: providers, 'MCP server': servers }).flatMap(([kind, all]) =>
+    all.flatMap(({ name, url, key, cloud, headers, oauth }) => {
+      const hasSecret = (key ?? cloud ?? headers ?? oauth) !== undefined;
+      const isSent = (hasSecret && isExposed(url)) || (oauth && isExposed(oauth.tokenUrl));
+      return isSent ? [`The key of ${kind} ${name} is sent without TLS.`] : [];
+    }),
+  );
+}

@@ -1,0 +1,99 @@
+/** The gateway's own responses, with errors in the format that each dialect's clients read. */
+
+import type { ServerResponse } from 'node:http';
+import { cutResponse } from '#http/front/cut-connection.js';
+import type { Dialect } from '#pricing/usage.js';
+import type { Rejection } from '../errors.js';
+import { codingAgentOf, statusFor } from './coding-agents.js';
+import { forCaller } from './request-id.js';
+
+/** Both dialects' SDKs know these types. */
+const ERROR_TYPES: Readonly<Record<number, string>> = {
+  400: 'invalid_request_error',
+  401: 'authentication_error',
+  403: 'permission_error',
+  404: 'not_found_error',
+  413: 'request_too_large',
+  429: 'rate_limit_error',
+};
+
+/** A `Rejection`, or a provider's error. */
+export interface ErrorFields {
+  readonly code: string;
+  readonly message: string;
+  readonly status: number;
+  readonly type?: string | undefined;
+}
+
+/** The body of an error response, and the data of an error event. */
+export function errorBody(dialect: Dialect, error: ErrorFields): object {
+  const { code, message, type = ERROR_TYPES[error.status] ?? 'api_error' } = error;
+  if (dialect === 'anthropic') return { type: 'error', error: { type, code, message } };
+  return {
+    error: { type: code === 'insufficient_quota' ? code : type, code, message, param: null },
+  };
+}
+
+export function sendJson(
+  response: ServerResponse,
+  status: number,
+  body: object,
+  headers: Readonly<Record<string, string>> = {},
+): void {
+  send(response, status, JSON.stringify(body), headers);
+}
+
+function send(
+  response: ServerResponse,
+  status: number,
+  text: string,
+  headers: Readonly<Record<string, string>>,
+): void {
+  const { req: request } = response;
+  // After a request that offers an upgrade, as Java's default client does, Node drops the rest of
+  // the same read. An early response would let the client's next request arrive in that read.
+  const isEarlyForOffer = request.headers.upgrade !== undefined && !request.complete;
+  const mayWithholdBody = request.headers.expect !== undefined;
+  if (isEarlyForOffer && mayWithholdBody) response.shouldKeepAlive = false;
+  response.writeHead(status, {
+    'content-type': 'application/json',
+    'content-length': Buffer.byteLength(text),
+    'cache-control': 'no-store',
+    ...headers,
+  });
+  if (isEarlyForOffer && !mayWithholdBody) request.resume().once('end', () => response.end(text));
+  else response.end(text);
+}
+
+/** Sends the error, or closes the connection if a response has already begun. */
+export function sendError(response: ServerResponse, dialect: Dialect, error: Rejection): void {
+  if (response.headersSent) {
+    if (!response.writableEnded) cutResponse(response);
+    return;
+  }
+  const { req: request } = response;
+  const agent = codingAgentOf(request);
+  const status = statusFor(request, error);
+  const headers: Record<string, string> = {
+    'x-should-retry': String(error.isTransient),
+    ...(status === 401 && { 'www-authenticate': 'Bearer' }),
+    ...error.headers,
+  };
+  // Both show the message only after a few attempts, which their own backoff reaches sooner.
+  if (agent !== undefined) delete headers['retry-after'];
+  // Codex prints the whole body of a 400. Its model calls do not ask for JSON.
+  if (agent === 'codex' && status === 400 && request.headers.accept === 'text/event-stream') {
+    const text = { 'content-type': 'text/plain; charset=utf-8', 'x-halo-error': error.code };
+    send(response, status, error.message, { ...text, ...headers });
+  } else {
+    sendJson(response, status, errorBody(dialect, error), headers);
+  }
+}
+
+/** The error of a streamed response that has already begun, as its caller receives it. */
+export function streamError(rejection: Rejection, response: ServerResponse): ErrorFields {
+  const { code, message, status, isTransient } = forCaller(rejection, response);
+  // For other codes, Codex retries, or replaces the message with advice about an OpenAI plan.
+  const isFinalForCodex = codingAgentOf(response.req) === 'codex' && !isTransient && status < 500;
+  return { code: isFinalForCodex ? 'invalid_prompt' : code, message, status };
+}

@@ -1,0 +1,13 @@
+import type { ConnectionTimeouts } from '#http/front/connection-watch.js';
+
+/** Longer than the 60 seconds of most load balancers, so that they close idle connections first. */
+export const KEEP_ALIVE_MS = 75_000;
+
+/** For the gateway's listeners. Node also allows a request at most five minutes to arrive. */
+export const CONNECTION_TIMEOUTS: ConnectionTimeouts = {
+  receivingMs: KEEP_ALIVE_MS + 5_000,
+  bodyBytesMin: 1,
+  sendingMs: 60_000,
+  // A call has its own deadlines, and a user may suspend a client in the middle of a stream.
+  streamingMs: Number.POSITIVE_INFINITY,
+};

@@ -1,0 +1,161 @@
+/** A server that the gateway forwards to, with its connections and its credentials. */
+import { type Dispatcher, Pool } from 'undici';
+import { type ProxySettings, proxyConnector } from '#http/outbound/proxy-connector.js';
+import { type Clock, systemClock } from '#runtime/time/clock.js';
+import { adapted, type Outgoing } from '../clouds/adapt.js';
+import { credentialSource, type SourceSettings } from '../clouds/credential-source.js';
+import { RenewedCredential } from '../clouds/renewed-credential.js';
+import type { Adaptation } from '../clouds/rewrites.js';
+import { TokenClient } from '../clouds/token-client.js';
+import { type ClientRequest, requestHeaders } from './headers.js';
+import { KeyMask } from './key-mask.js';
+
+/** A header whose value is a secret, which changes with its file. */
+export interface SecretHeader {
+  /** Lowercase. */
+  readonly name: string;
+  readonly key: string;
+  /** With a user, the key is the password of Basic authentication. */
+  readonly user?: string | undefined;
+}
+
+export interface UpstreamSettings extends Adaptation, SourceSettings {
+  /** May have a path and a query. */
+  readonly url: string;
+  /** A secret, which changes with its file; null if the server needs none. */
+  readonly key: string | null;
+  /** Lowercase. `authorization` carries the key as a bearer token. */
+  readonly keyHeader: string;
+  readonly headers?: readonly SecretHeader[] | undefined;
+  readonly proxy?: ProxySettings | undefined;
+}
+
+interface Forwarded {
+  readonly path: string;
+  readonly body: Buffer | null;
+  readonly credential: string;
+  /** Headers that are sent with these values instead of the client's. */
+  readonly replaced?: readonly (readonly [name: string, value: string])[] | undefined;
+}
+
+/** Follows no redirect and repeats no request. */
+export class Upstream {
+  /** Hides the tokens that are obtained at run time. */
+  private readonly obtained: KeyMask | undefined;
+  private masked: { readonly keys: string | null; readonly mask: KeyMask } | undefined;
+  private readonly pool: Pool;
+  private readonly tokens: TokenClient | undefined;
+  private readonly renewed: RenewedCredential | undefined;
+  private readonly isAdapted: boolean;
+  private readonly host: string;
+  private readonly path: string;
+  private readonly query: URLSearchParams;
+  private readonly search: string;
+
+  constructor(
+    private readonly settings: UpstreamSettings,
+    clock: Clock = systemClock,
+  ) {
+    const url = new URL(settings.url);
+    const { cloud, proxy, renameBetas, dropBetas, dropFields, dropHeaders } = settings;
+    const connect = proxy && proxyConnector(proxy);
+    // Disable undici's five-minute timeouts; `Admission` ends idle calls instead.
+    const timeouts = { headersTimeout: 0, bodyTimeout: 0 };
+    this.pool = new Pool(url.origin, { ...timeouts, ...(connect && { connect }) });
+    this.host = url.host;
+    this.path = url.pathname.replace(/\/+$/, '');
+    this.query = url.searchParams;
+    this.search = url.search;
+    this.isAdapted = (cloud ?? renameBetas ?? dropBetas ?? dropFields ?? dropHeaders) !== undefined;
+    const source = settings.key === null ? credentialSource(settings) : undefined;
+    if (source === undefined) return;
+    this.obtained = new KeyMask();
+    this.tokens = new TokenClient(connect, clock);
+    this.renewed = new RenewedCredential(source, this.tokens, this.obtained, clock);
+  }
+
+  /**
+   * Hides the current keys, and every token that is obtained later. Read it in the same event-loop
+   * iteration as the call to `forward`.
+   */
+  get mask(): KeyMask {
+    const { key, headers } = this.settings;
+    const keys = headers === undefined ? key : [key, ...headers.map((one) => one.key)].join('\n');
+    if (this.masked === undefined || keys !== this.masked.keys) {
+      const secrets = [...(key === null ? [] : [key]), ...(headers ?? []).flatMap(secretsOf)];
+      this.masked = { keys, mask: new KeyMask(secrets, this.obtained) };
+    }
+    return this.masked.mask;
+  }
+
+  /**
+   * Sends the body to `path` under the upstream URL, with the client's method, query and headers.
+   * If no credential can be obtained, `onError` gets a `CredentialError` before any `onConnect`.
+   */
+  forward(
+    request: ClientRequest,
+    { path, body, credential, replaced }: Forwarded,
+    handlers: Dispatcher.DispatchHandlers,
+  ): void {
+    const { settings, renewed } = this;
+    const { key, keyHeader } = settings;
+    const headers = requestHeaders(request, credential, keyHeader);
+    for (const [name, value] of replaced ?? []) replace(headers, name, value);
+    for (const one of settings.headers ?? []) replace(headers, one.name, headerValue(one));
+    // The server must parse the body as the gateway did, whatever the client declared.
+    if (body !== null) headers.push('content-type', 'application/json');
+    if (key !== null)
+      headers.push(keyHeader, keyHeader === 'authorization' ? `Bearer ${key}` : key);
+    const method = request.method as Dispatcher.HttpMethod;
+    const search = this.searchFor(request.url ?? '', credential);
+    const given: Outgoing = { path, headers, body };
+    const sent = this.isAdapted ? adapted(given, settings) : given;
+    const target = (`${this.path}${sent.path}` || '/') + search;
+    const options = { method, path: target, headers: sent.headers, body: sent.body };
+    if (renewed === undefined) {
+      this.pool.dispatch(options, handlers);
+      return;
+    }
+    renewed.authorize({ ...options, host: this.host }, handlers).then(
+      ([all, watched]) => this.pool.dispatch({ ...options, headers: all }, watched),
+      (error: Error) => handlers.onError?.(error),
+    );
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([this.pool.destroy(), this.tokens?.close()]);
+  }
+
+  /** The client cannot override a parameter of the configured URL. */
+  private searchFor(url: string, credential: string): string {
+    const start = url.indexOf('?');
+    if (start < 0) return this.search;
+    const { cloud } = this.settings;
+    const passes = (pair: string): boolean => {
+      // Dropped for clouds, where parameters can select the billed project or hide usage.
+      if (cloud !== undefined && (pair !== 'beta=true' || cloud.type === 'vertex')) return false;
+      const [name = '', value = ''] = [...new URLSearchParams(pair)][0] ?? [];
+      return !this.query.has(name) && !`${name}=${value}`.includes(credential);
+    };
+    const given = url.slice(start + 1).split('&');
+    const pairs = [this.search.slice(1), ...given.filter(passes)].filter((pair) => pair !== '');
+    return pairs.length === 0 ? '' : `?${pairs.join('&')}`;
+  }
+}
+
+/** Removes every header of that name, and appends one. */
+function replace(headers: string[], name: string, value: string): void {
+  for (let at = headers.length - 2; at >= 0; at -= 2) {
+    if (headers[at] === name) headers.splice(at, 2);
+  }
+  headers.push(name, value);
+}
+
+function headerValue({ key, user }: SecretHeader): string {
+  return user === undefined ? key : `Basic ${Buffer.from(`${user}:${key}`).toString('base64')}`;
+}
+
+/** A server may echo a value without its scheme, such as `Basic` or `Token`. */
+function secretsOf(header: SecretHeader): string[] {
+  return [header.key, headerValue(header).replace(/^\S+ +/, '')];
+}

@@ -1,0 +1,73 @@
+/** Asks Halos for a caller's admission together with its user's access token. */
+import { notAdmitted } from '#client/admissions/admission-requests.js';
+import type { Admission } from '#client/admissions/admission-types.js';
+import {
+  type CallerConnection,
+  CONNECTION_PATH,
+  type ConnectionRequest,
+} from '#client/admissions/connection-types.js';
+import type { ServerAccess } from '#client/transport/server-access.js';
+import {
+  ServerCalls,
+  type ServerResult,
+  type Unavailable,
+} from '#client/transport/server-calls.js';
+import { type Random, uuidV7 } from '#runtime/random.js';
+import { type Clock, delay } from '#runtime/time/clock.js';
+
+/** Longer than the server waits for a refresh. */
+const ATTEMPT_MS = 12_000;
+/** In addition to one per server, which may have closed an idle connection. */
+const EXTRA_ATTEMPTS = 1;
+/** For a server that responds with 503, as it does when a stall makes it miss its deadlines. */
+const BUSY_PAUSES_MS = [100, 300, 1_000, 2_000];
+
+export type ConnectionAdmission = Admission & { readonly connection?: CallerConnection };
+
+export class ConnectionClient {
+  private readonly calls: ServerCalls;
+
+  constructor(
+    access: ServerAccess,
+    private readonly clock: Clock,
+    private readonly random: Random,
+  ) {
+    this.calls = new ServerCalls(access, clock);
+  }
+
+  /** Never rejects. Retries are safe, because the server refreshes each token only once. */
+  async admit(request: ConnectionRequest): Promise<ConnectionAdmission> {
+    const body = JSON.stringify({ ...request, id: uuidV7(this.random, this.clock.wallMs()) });
+    const pausesMs = [...BUSY_PAUSES_MS];
+    for (let attempt = 1; ; attempt += 1) {
+      const outcome = await this.send(body);
+      const result = admissionOf(outcome);
+      if (result.admitted || !result.retryable) return result;
+      if (attempt < this.calls.addresses + EXTRA_ATTEMPTS) continue;
+      const isBusy = !outcome.isAway || outcome.retryAfterMs !== undefined;
+      const pauseMs = isBusy ? pausesMs.shift() : undefined;
+      if (pauseMs === undefined) return result;
+      await delay(this.clock, pauseMs);
+    }
+  }
+
+  private send(body: string): Promise<ServerResult | Unavailable> {
+    return this.calls.post(CONNECTION_PATH, {
+      body,
+      withinMs: ATTEMPT_MS,
+      isValidBody: ({ admitted }) => typeof admitted === 'boolean',
+      needsRoute: true,
+    });
+  }
+}
+
+function admissionOf(outcome: ServerResult | Unavailable): ConnectionAdmission {
+  if (outcome.isAway) {
+    return outcome.status === 404
+      ? notAdmitted('server_outdated', 'Upgrade the server to use auth: user.', true)
+      : notAdmitted('unavailable', `No server responded (${outcome.reason}).`, true);
+  }
+  if (outcome.status === 200) return outcome.body as unknown as ConnectionAdmission;
+  const detail = `Halos rejected the gateway (${outcome.body['code']}).`;
+  return notAdmitted('gateway_rejected', detail, false);
+}

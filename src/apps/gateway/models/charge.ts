@@ -1,0 +1,153 @@
+/** What a call holds and is charged, in each unit that a budget can have. Pure. */
+import { inputTokens, type Usage } from '#pricing/usage.js';
+import { BYTES_PER_TOKEN } from './input-size.js';
+import type { ModelRequest } from './model-request.js';
+
+/** Reasoning is billed but can be hidden, so an unfinished call is also metered by its time. */
+const TOKENS_PER_SECOND = 50;
+
+export interface Charge {
+  readonly microusd: number;
+  readonly tokens: number;
+  readonly requests: number;
+  readonly inputTokens: number;
+  /** The part of `inputTokens` that was read from the provider's cache. */
+  readonly cachedTokens: number;
+  /** The parts of `inputTokens` that were written to it, for the default lifetime or an hour. */
+  readonly cacheWriteTokens: number;
+  readonly cacheWrite1hTokens: number;
+  readonly outputTokens: number;
+  /** Which prices applied: see `Price.tierName`. */
+  readonly tier?: string;
+  /** The part of `microusd` that is for the provider's tools. */
+  readonly toolMicrousd?: number;
+  /** The provider reported no final usage. */
+  readonly isEstimated: boolean;
+  /** The model, tier or a tool has no price of its own, so `microusd` uses an estimated one. */
+  readonly isPriceEstimated?: boolean;
+}
+
+/** The state of a response so far. */
+export interface Progress {
+  /** Undefined until the provider has reported any. */
+  readonly usage: Usage | undefined;
+  readonly isFinal: boolean;
+  readonly generatedBytes: number;
+  readonly elapsedMs: number;
+}
+
+const NO_USAGE: Usage = { input: 0, cacheRead: 0, cacheWrite: 0, cacheWrite1h: 0, output: 0 };
+
+/** For a call that the provider did not bill. */
+export const NO_CHARGE: Charge = { ...chargeOf(0, NO_USAGE, false), requests: 0 };
+
+/** The most that the request can cost. */
+export function maximumCharge({ price, bounds }: ModelRequest): Charge {
+  const usage = { ...NO_USAGE, input: bounds.inputTokens, output: bounds.outputTokens };
+  return chargeOf(price.maxCost(bounds), usage, true);
+}
+
+/** The reported input, or else the estimate with this share read from the cache, plus `output`. */
+export function estimatedCharge(
+  request: ModelRequest,
+  output: number,
+  reported?: Usage,
+  cachedShare = 0,
+): Charge {
+  const cacheRead = Math.floor(request.likelyInputTokens * cachedShare);
+  const input = request.likelyInputTokens - cacheRead;
+  // Drop `steps`, which would be priced with the reported output instead of `output`.
+  const { steps: _, ...counts } = reported ?? { ...NO_USAGE, input, cacheRead };
+  return priced(request, { ...counts, output }, true);
+}
+
+/** The reported usage, or else an estimate. Only an unmetered estimate is capped at the maximum. */
+export function finalCharge(
+  request: ModelRequest,
+  progress: Progress,
+  { isMetered, cachedShare }: { readonly isMetered: boolean; readonly cachedShare: number },
+): Charge {
+  const { usage, isFinal } = progress;
+  if (usage !== undefined && isFinal) return priced(request, usage, false);
+  const charge = estimatedCharge(request, meteredOutput(request, progress), usage, cachedShare);
+  if (isMetered) return charge;
+  const most = maximumCharge(request);
+  const microusd = Math.min(charge.microusd, most.microusd);
+  return { ...charge, microusd, tokens: Math.min(charge.tokens, most.tokens) };
+}
+
+/** A session's previous call, whose input the provider reported. */
+export interface LastCall {
+  readonly provider: string;
+  readonly inputTokens: number;
+  readonly cachedTokens: number;
+  /** What the gateway had estimated. */
+  readonly likelyInputTokens: number;
+}
+
+/**
+ * The likely input of a call that extends the session's previous one. It favors the caller, so it
+ * is only for calls that the provider broke off.
+ */
+export function continuedUsage(
+  { model, likelyInputTokens }: ModelRequest,
+  last: LastCall | undefined,
+): Usage | undefined {
+  if (last?.provider !== model.provider.name) return undefined;
+  if (likelyInputTokens < last.likelyInputTokens) return undefined;
+  const input = likelyInputTokens - last.likelyInputTokens;
+  return { ...NO_USAGE, cacheRead: last.inputTokens, input };
+}
+
+export function meteredOutput(request: ModelRequest, progress: Progress): number {
+  const bySize = progress.generatedBytes / BYTES_PER_TOKEN;
+  const byTime = (progress.elapsedMs * TOKENS_PER_SECOND) / 1000;
+  const assumed = Math.min(byTime, request.bounds.outputTokens);
+  return withinLimit(request, Math.ceil(Math.max(bySize, assumed, progress.usage?.output ?? 0)));
+}
+
+/** Caps `output` only if the provider enforces a limit, as `maxOutputTokens` may be too low. */
+export function withinLimit({ bounds, isOutputLimited }: ModelRequest, output: number): number {
+  return isOutputLimited ? Math.min(output, bounds.outputTokens) : output;
+}
+
+/** A provider that does not report the tier or region is assumed to have used the requested one. */
+function priced(request: ModelRequest, usage: Usage, isEstimated: boolean): Charge {
+  const { price, bounds, impliedTools, otherPrices } = request;
+  const { tier = bounds.tier, region = bounds.region, tools = impliedTools } = usage;
+  const { input, cacheRead, cacheWrite, cacheWrite1h, output, steps } = usage;
+  const whole = {
+    input,
+    cacheRead,
+    cacheWrite,
+    cacheWrite1h,
+    output,
+    steps,
+    tier,
+    region,
+    tools,
+  } as Usage;
+  // A provider may report a model under its dated name.
+  const priceOf = (model: string) =>
+    otherPrices.get(model) ?? otherPrices.get(model.replace(/-\d{8}$/, ''));
+  const charge = Object.assign(chargeOf(price.cost(whole, priceOf), usage, isEstimated), {
+    tier: price.tierName(whole, priceOf),
+    toolMicrousd: price.toolCost(whole),
+  });
+  return price.isEstimate(whole, priceOf) ? { ...charge, isPriceEstimated: true } : charge;
+}
+
+function chargeOf(microusd: number, usage: Usage, isEstimated: boolean): Charge {
+  const input = inputTokens(usage);
+  return {
+    microusd,
+    tokens: input + usage.output,
+    requests: 1,
+    inputTokens: input,
+    cachedTokens: usage.cacheRead,
+    cacheWriteTokens: usage.cacheWrite,
+    cacheWrite1hTokens: usage.cacheWrite1h,
+    outputTokens: usage.output,
+    isEstimated,
+  };
+}

@@ -1,0 +1,45 @@
+/** The model APIs that the gateway forwards, and what differs between them. */
+import type { Dialect } from '#pricing/usage.js';
+
+export interface Endpoint {
+  readonly name:
+    | ('chat' | 'responses' | 'compact' | 'input_tokens' | 'embeddings')
+    | ('messages' | 'count_tokens');
+  /** Below `/v1` at the gateway, and below the base URL at the provider. */
+  readonly path: string;
+  readonly dialect: Dialect;
+  /** Request fields that limit the output. Empty if the route has none. */
+  readonly outputLimits: readonly string[];
+  /** The provider does not bill it. */
+  readonly isFree?: true;
+}
+
+/**
+ * An allowlist: other routes could read or change what other callers stored under the provider key.
+ */
+export const ENDPOINTS: readonly Endpoint[] = [
+  {
+    name: 'chat',
+    path: '/chat/completions',
+    dialect: 'openai',
+    outputLimits: ['max_completion_tokens', 'max_tokens'],
+  },
+  { name: 'responses', path: '/responses', dialect: 'openai', outputLimits: ['max_output_tokens'] },
+  { name: 'compact', path: '/responses/compact', dialect: 'openai', outputLimits: [] },
+  {
+    name: 'input_tokens',
+    path: '/responses/input_tokens',
+    dialect: 'openai',
+    outputLimits: [],
+    isFree: true,
+  },
+  { name: 'embeddings', path: '/embeddings', dialect: 'openai', outputLimits: [] },
+  { name: 'messages', path: '/messages', dialect: 'anthropic', outputLimits: ['max_tokens'] },
+  {
+    name: 'count_tokens',
+    path: '/messages/count_tokens',
+    dialect: 'anthropic',
+    outputLimits: [],
+    isFree: true,
+  },
+];

@@ -1,0 +1,395 @@
+/** The routes below `/v1`: each call is admitted, held, forwarded, settled and logged. */
+
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { unescape as percentDecode } from 'node:querystring';
+import type { Resource } from '#client/admissions/admission-types.js';
+import type { Budgets, KillTarget, Releases } from '#client/gateway.js';
+import type { RunningCalls } from '#client/usage/running-calls.js';
+import type { Log } from '#runtime/log/log.js';
+import type { Admission, Grant } from '../admission/admission.js';
+import { versionRejection } from '../admission/client-versions.js';
+import { GATEWAY_AUDIENCE } from '../admission/credentials.js';
+import type { Pass } from '../admission/pass.js';
+import { APPROVAL_HEADER } from '../admission/rejections.js';
+import type { CallRecorder } from '../calls/call-recorder.js';
+import { draftModelCall, recordModelCall } from '../calls/model-call.js';
+import type { GatewayConfig, Model } from '../config/config.js';
+import { forApi, offered } from '../config/model.js';
+import { Rejection } from '../errors.js';
+import { setBudgetHeaders } from '../http/budget-headers.js';
+import { clientSession } from '../http/client-session.js';
+import { codingAgentOf, statusFor } from '../http/coding-agents.js';
+import { presentedBy } from '../http/headers.js';
+import { JsonObject } from '../http/json-object.js';
+import type { Handler } from '../http/listener.js';
+import { promptIdOf } from '../http/prompt-id.js';
+import type { Allocation } from '../http/request-body.js';
+import { requestIdOf } from '../http/request-id.js';
+import { sendJson } from '../http/respond.js';
+import { Upstream } from '../http/upstream.js';
+import type { GatewayMetrics } from '../metrics.js';
+import { type Charge, NO_CHARGE } from './charge.js';
+import { Checkpoint, CRASHED } from './checkpoint.js';
+import { ENDPOINTS, type Endpoint } from './endpoints.js';
+import { Failover, providerTargets } from './failover.js';
+import type { HookWatch } from './hook-watch.js';
+import { Meter } from './meter.js';
+import { modelListBody } from './model-list.js';
+import { type ModelRequest, modelOf, prepareRequest } from './model-request.js';
+import type { ModelState } from './model-state.js';
+import { Relay } from './relay.js';
+import type { RelayHost, RelayOptions, RelayResult } from './relay-contract.js';
+import { ReleaseCall } from './releases.js';
+import type { ResponseReader } from './response-reader.js';
+import type { ShadowQueue } from './shadow-queue.js';
+import { firstHold, settle } from './spending.js';
+import { withCapableProviders } from './web-search.js';
+
+const MODEL_ACTION = 'model:call';
+
+export interface ModelRoutesOptions extends RelayHost {
+  readonly config: GatewayConfig;
+  readonly admission: Admission;
+  readonly budgets: Budgets;
+  readonly journal: RunningCalls;
+  readonly state: ModelState;
+  readonly shadow: ShadowQueue | undefined;
+  readonly hooks: HookWatch;
+  /** Undefined if no model has a `release`. */
+  readonly releases: Releases | undefined;
+  readonly metrics: GatewayMetrics;
+  readonly recorder: CallRecorder;
+  readonly log: Log;
+}
+
+/** One call. Its fields are filled in as it proceeds. */
+class Call implements Allocation {
+  bytes = 0;
+  pass: Pass | undefined;
+  model: Model | undefined;
+  release: ReleaseCall | undefined;
+  grant: Grant | undefined;
+  /** Identifies the caller, the model and the client's session. */
+  session = '';
+  /** The user's prompt that caused the call, if the client identifies it. */
+  prompt: string | undefined;
+  charge: Charge = NO_CHARGE;
+  result: RelayResult | undefined;
+  isRecorded = false;
+
+  constructor(
+    readonly endpoint: Endpoint,
+    readonly request: IncomingMessage,
+    readonly response: ServerResponse,
+    readonly startMs: number,
+  ) {}
+}
+
+export class ModelRoutes {
+  private readonly upstreams: ReadonlyMap<string, Upstream>;
+
+  constructor(private readonly options: ModelRoutesOptions) {
+    const { providers } = options.config;
+    this.upstreams = new Map(providers.map((provider) => [provider.name, new Upstream(provider)]));
+  }
+
+  routes(): [string, Handler][] {
+    const calls = ENDPOINTS.map((endpoint): [string, Handler] => [
+      `POST /v1${endpoint.path}`,
+      (request, response) =>
+        this.serve(new Call(endpoint, request, response, this.options.clock.monotonicMs())),
+    ]);
+    const list: Handler = (request, response) => this.list(request, response);
+    return [...calls, ['GET /v1/models', list], ['GET /v1/models/*', list]];
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.upstreams.values()].map((upstream) => upstream.close()));
+  }
+
+  private async serve(call: Call): Promise<void> {
+    const { admission, buffers } = this.options;
+    try {
+      const pass = await admission.open(presentedBy(call.request, GATEWAY_AUDIENCE));
+      call.pass = pass;
+      pass.throwIfEnded();
+      const bytes = await buffers.read(call.request, call.response, pass, call);
+      if (bytes !== undefined) await this.forward(call, pass, this.prepare(call, pass, bytes));
+      const rejection = call.result?.rejection;
+      if (rejection !== undefined) throw rejection;
+      this.record(call, undefined);
+    } catch (error) {
+      if (error instanceof Rejection) this.record(call, error);
+      throw error;
+    } finally {
+      if (call.pass !== undefined) admission.release(call.pass);
+      buffers.free(call);
+    }
+  }
+
+  /** The parsed body is not kept while the call runs, so a failover parses it again. */
+  private prepare(call: Call, pass: Pass, bytes: Buffer): Failover {
+    const { config, state, admission } = this.options;
+    const { endpoint } = call;
+    let parsed: JsonObject | undefined = new JsonObject(bytes);
+    const modelNamed = (name: unknown): Model => modelOf(name, endpoint, config.models);
+    const requested = modelNamed(parsed.decoded('model'));
+    let model = requested;
+    if (model.release !== undefined) {
+      // Killing the name that clients request stops all of its variants.
+      pass.watch([{ kind: 'model', id: model.name }]);
+      call.release = new ReleaseCall(this.options, call, pass.caller);
+      model = call.release.choose(model.release, modelNamed) ?? model;
+    }
+    call.model = model;
+    pass.watch(config.models.aliases.killTargets(model));
+    const session = clientSession(call.request);
+    this.options.hooks.observe(pass.caller, session, parsed);
+    call.session = `${pass.identified.identity}\n${model.name}\n${session ?? ''}`;
+    const { headers } = call.request;
+    const id = promptIdOf(headers);
+    const ownSession = `${pass.identified.identity}\n${session}`;
+    call.prompt = id && state.prompts.rootOf(ownSession, id, parsed, headers);
+    const routed = withCapableProviders(model, parsed);
+    const sticky = session && routed.candidates && call.session;
+    const caller = pass.caller.user ?? pass.identified.identity;
+    const isCodex = codingAgentOf(call.request) === 'codex';
+    const host = { state, admission, clock: this.options.clock, caller, isCodex };
+    const failover = new Failover(host, routed, sticky, (candidate) => {
+      const body = parsed ?? new JsonObject(bytes);
+      parsed = undefined;
+      if (model.name !== requested.name && !candidate.providerModel) body.set('model', model.name);
+      const reader = `${caller}\n${candidate.provider.name}`;
+      const reasoningMark = isCodex && model.candidates && state.reasoning.omit(body, reader);
+      const ready = prepareRequest(body, endpoint, candidate, { stored: state.stored, modelNamed });
+      return reasoningMark ? { ...ready, reasoningMark } : ready;
+    });
+    for (const id of failover.request.otherModels) {
+      const other = config.models.get(id);
+      pass.watch([
+        { kind: 'model', id },
+        ...(other ? config.models.aliases.killTargets(forApi(other, endpoint.dialect)) : []),
+      ]);
+    }
+    pass.watch(failover.blockingTargets);
+    return failover;
+  }
+
+  private async admit(call: Call, pass: Pass, request: ModelRequest): Promise<Meter> {
+    const { admission, config } = this.options;
+    const approval = (call.request.headers[APPROVAL_HEADER] as string | undefined) || undefined;
+    for (const written of config.decide ? request.otherModels : []) {
+      const other = config.models.get(written);
+      const served = other && forApi(other, call.endpoint.dialect);
+      const resource = served ? this.resourceOf(served) : { type: 'Model', id: written };
+      await admission.admit(pass, { decision: { action: MODEL_ACTION, resource } });
+    }
+    const isMetered = config.holds === 'metered';
+    const { held, hold } = firstHold(request, call.model?.candidates, isMetered);
+    const resource = this.resourceOf(call.model ?? request.model);
+    const { prompt } = call;
+    const isCodex = codingAgentOf(call.request) === 'codex';
+    const withUsage = isCodex || config.onOutage.isAuto || undefined;
+    const needs = {
+      decision: config.decide ? { action: MODEL_ACTION, resource, approval } : undefined,
+      hold: hold && { aliases: resource.aliases, prompt, withUsage, ...hold },
+    };
+    const grant = await admission.admitOrWait(pass, needs, () => !call.response.destroyed);
+    call.grant = grant;
+    const excluded = versionRejection(call.request, grant);
+    if (excluded !== undefined) {
+      settle(this.options.budgets, grant, NO_CHARGE);
+      throw excluded;
+    }
+    if (isCodex && grant.usage !== undefined) setBudgetHeaders(call.response, grant.usage);
+    const last = this.options.state.lastCalls.get(call.session);
+    const cachedShare = last === undefined ? 0 : last.cachedTokens / last.inputTokens;
+    // Without a session, the previous call may belong to another conversation.
+    const continued = clientSession(call.request) === undefined ? undefined : last;
+    return new Meter(this.options, { pass, grant, held, isMetered, cachedShare, continued });
+  }
+
+  /** Keeps the session's cached share and stored context sizes, to estimate later calls' input. */
+  private learn(call: Call, request: ModelRequest, reader: ResponseReader): void {
+    const { inputTokens, cachedTokens, outputTokens, isEstimated } = call.charge;
+    if (isEstimated || inputTokens === 0) return;
+    const { likelyInputTokens, model } = request;
+    const last = { provider: model.provider.name, inputTokens, cachedTokens, likelyInputTokens };
+    this.options.state.lastCalls.set(call.session, last);
+    if (!request.isStored) return;
+    this.options.state.stored.add(
+      reader.storedIds,
+      request.model.provider.name,
+      inputTokens,
+      outputTokens,
+    );
+  }
+
+  private async forward(call: Call, pass: Pass, failover: Failover): Promise<void> {
+    const { budgets, metrics, log } = this.options;
+    const meter = await this.admit(call, pass, failover.request);
+    failover.first();
+    pass.endIfKilled(failover.targets);
+    if (pass.hasEnded || call.response.destroyed) {
+      settle(budgets, call.grant as Grant, NO_CHARGE);
+      pass.throwIfEnded();
+      return;
+    }
+    const sample = this.options.shadow?.sample(failover.request);
+    const sentAtMs = this.options.clock.monotonicMs();
+    const onText = call.release?.watch(sample?.add) ?? sample?.add;
+    while (call.result === undefined) {
+      const { model } = failover.request;
+      call.model = model;
+      call.result = await this.attempt(call, { pass, failover, meter, onText });
+      if (call.result !== undefined) break;
+      metrics.failedOver(model.provider.name);
+      const providers = { from: model.provider.name, to: failover.request.model.provider.name };
+      const requestId = requestIdOf(call.response);
+      log.warn(
+        { requestId, model: model.name, ...providers, cause: failover.cause },
+        'Failing over.',
+      );
+    }
+    if (outcomeOf(call.result) === 'ok')
+      sample?.submit(this.options.clock.monotonicMs() - sentAtMs);
+  }
+
+  /** Resolves with undefined if the call moves to another provider. */
+  private attempt(
+    call: Call,
+    parts: Pick<RelayOptions, 'pass' | 'meter' | 'onText'> & { readonly failover: Failover },
+  ): Promise<RelayResult | undefined> {
+    const { admission, budgets } = this.options;
+    const { pass, failover, meter, onText } = parts;
+    const { request } = failover;
+    const grant = call.grant as Grant;
+    const upstream = this.upstreams.get(request.model.provider.name) as Upstream;
+    pass.providerTargets = failover.targets;
+    return new Promise((resolve) => {
+      let checkpoint: Checkpoint | undefined;
+      const onEnd = (result: RelayResult | undefined): void => {
+        checkpoint?.end();
+        resolve(result);
+      };
+      const onCharge = (charge: Charge, reader: ResponseReader): void => {
+        call.charge = charge;
+        checkpoint?.end();
+        this.store(call, relay.result, undefined, () => {
+          settle(budgets, grant, charge);
+          meter.close();
+        });
+        for (const claim of pass.claims) claim.end(charge);
+        admission.waiting.onSettled(grant.hold?.items ?? []);
+        this.learn(call, request, reader);
+      };
+      const relay = new Relay(this.options, {
+        request,
+        response: call.response,
+        pass,
+        mask: upstream.mask,
+        meter,
+        failover,
+        allocation: call,
+        onText,
+        onProgress: () => checkpoint?.update(),
+        onCharge,
+        onEnd,
+      });
+      if (!request.endpoint.isFree) checkpoint = this.checkpointOf(call, meter, relay);
+      const { credential } = pass.presented;
+      const { endpoint, body } = request;
+      upstream.forward(call.request, { path: endpoint.path, body, credential }, relay);
+    });
+  }
+
+  private checkpointOf(call: Call, meter: Meter, relay: Relay): Checkpoint {
+    const { journal, recorder } = this.options;
+    const recordOf = (charge: Charge) => {
+      const end = { outcome: CRASHED, audience: GATEWAY_AUDIENCE, ...relay.result };
+      return draftModelCall(recorder, { ...call, charge }, end);
+    };
+    return new Checkpoint({ journal, grant: call.grant as Grant, meter, relay, recordOf });
+  }
+
+  private store(call: Call, result?: RelayResult, denial?: Rejection, settling?: () => void): void {
+    const rejection = denial ?? result?.rejection;
+    const outcome = rejection?.code ?? outcomeOf(result);
+    const end = { outcome, audience: GATEWAY_AUDIENCE, ...result, rejection };
+    recordModelCall(this.options.recorder, call, end, settling);
+  }
+
+  /** Logs who called which model and what it cost, but nothing of the request or the response. */
+  private record(call: Call, rejection: Rejection | undefined): void {
+    const { metrics, log, clock } = this.options;
+    const { model, charge, result, response } = call;
+    const outcome = rejection?.code ?? outcomeOf(result);
+    if (model !== undefined) metrics.called(model, outcome, charge, result?.firstByteMs);
+    call.release?.end(result, charge.microusd);
+    if (!call.isRecorded) this.store(call, result, rejection);
+    const fields = {
+      requestId: requestIdOf(response),
+      route: call.endpoint.name,
+      status: response.headersSent
+        ? response.statusCode
+        : rejection && statusFor(call.request, rejection),
+      outcome,
+      client: call.request.socket.remoteAddress,
+      ...call.pass?.caller,
+      model: model?.name,
+      provider: model?.provider.name,
+      inputTokens: charge.inputTokens,
+      outputTokens: charge.outputTokens,
+      costMicrousd: charge.microusd,
+      estimated: charge.isEstimated || charge.isPriceEstimated,
+      hold: call.grant?.hold?.id,
+      durationMs: Math.round(clock.monotonicMs() - call.startMs),
+    };
+    if (rejection === undefined || rejection.status < 500) log.info(fields, 'Call completed.');
+    else log.warn({ ...fields, reason: rejection.message }, 'Call failed.');
+  }
+
+  private async list(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { models } = this.options.config;
+    const [, encoded] = /^\/v1\/models\/([^?]+)/.exec(request.url ?? '') ?? [];
+    const wanted = encoded === undefined ? undefined : percentDecode(encoded);
+    // A pattern also serves names that are not listed.
+    const known = wanted === undefined ? [...models.values()] : [models.get(wanted) ?? []].flat();
+    const usable = await this.usableModels(request, known.flatMap(offered));
+    const distinct = usable.filter(({ name }, at) => name !== usable[at - 1]?.name);
+    sendJson(response, 200, modelListBody(distinct, wanted, request.headers));
+  }
+
+  /** Omits the models that are killed, or that the policy always denies to the caller. */
+  private async usableModels(request: IncomingMessage, known: readonly Model[]): Promise<Model[]> {
+    const { admission, config } = this.options;
+    const pass = await admission.open(presentedBy(request, GATEWAY_AUDIENCE));
+    const isKilled = ({ kind, id }: KillTarget) => admission.kills.find(kind, id) !== undefined;
+    try {
+      const models = known.filter(
+        (model) =>
+          !config.models.aliases.killTargets(model).some(isKilled) &&
+          (model.candidates ?? [model]).some((one) => !providerTargets(one).some(isKilled)),
+      );
+      // A call to a model with a release is decided for the variant that serves it.
+      const decided = config.decide ? models.filter(({ release }) => release === undefined) : [];
+      if (decided.length === 0) await admission.admit(pass, {});
+      const denied = await admission.alwaysDenied(pass, MODEL_ACTION, decided, (model) =>
+        this.resourceOf(model),
+      );
+      return models.filter((model) => !denied.has(model));
+    } finally {
+      admission.release(pass);
+    }
+  }
+
+  private resourceOf(model: Model): Resource {
+    const aliases = this.options.config.models.aliases.of(model);
+    return { type: 'Model', id: model.name, ...(aliases.length > 0 && { aliases }) };
+  }
+}
+
+function outcomeOf(result: RelayResult | undefined): string {
+  if (result === undefined || result.isClientGone) return 'client_closed';
+  return result.rejection?.code ?? (result.hasFailed ? 'provider_error' : 'ok');
+}

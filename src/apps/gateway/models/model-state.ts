@@ -1,0 +1,33 @@
+/** A gateway's state about running and earlier model calls. It outlives a configuration reload. */
+import { RecentMap } from '#runtime/collections/recent-map.js';
+import type { Clock } from '#runtime/time/clock.js';
+import type { LastCall } from './charge.js';
+import { ForeignReasoning } from './foreign-reasoning.js';
+import type { Meter } from './meter.js';
+import { PromptChains } from './prompt-chains.js';
+import { ProviderHealth } from './provider-health.js';
+import { StoredContext } from './stored-context.js';
+
+const SESSIONS_KEPT = 10_000;
+
+interface LastProvider {
+  readonly provider: string;
+  /** The session's next call prefers any other provider. */
+  readonly hasFailed: boolean;
+  readonly atMs: number;
+}
+
+export class ModelState {
+  readonly stored = new StoredContext();
+  readonly lastCalls = new RecentMap<string, LastCall>(SESSIONS_KEPT);
+  readonly prompts = new PromptChains();
+  readonly reasoning = new ForeignReasoning();
+  readonly meters = new Set<Meter>();
+  readonly health: ProviderHealth;
+  /** Prompt caches are per provider, so a session stays with the one that last served it. */
+  readonly sessionProviders = new RecentMap<string, LastProvider>(SESSIONS_KEPT);
+
+  constructor(clock: Clock) {
+    this.health = new ProviderHealth(clock);
+  }
+}

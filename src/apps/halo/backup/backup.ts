@@ -1,0 +1,168 @@
+/** `halo backup`: copies a setup and its data to a new folder, and verifies the copy. */
+import { existsSync, lstatSync, statSync } from 'node:fs';
+import { rename, rm } from 'node:fs/promises';
+import { basename, dirname, join, relative, resolve } from 'node:path';
+import { ENVIRONMENT_FILE } from '#cli/api/local-server.js';
+import { type Console, printable } from '#cli/program/console.js';
+import { EXIT_DONE, EXIT_FAILED, UsageError } from '#cli/program/exit-codes.js';
+import { numberText } from '#cli/program/progress-line.js';
+import { CATALOG_FILE } from '#pricing/catalog-file.js';
+import { isDiskFull } from '#runtime/disk-full.js';
+import { CodedError } from '#runtime/failure.js';
+import { systemClock } from '#runtime/time/clock.js';
+import { chainDirectory } from '#storage/file/chain/chain-files.js';
+import { syncFolder } from '#storage/file/directory/atomic-file.js';
+import { makeFolder } from '#storage/file/directory/make-folder.js';
+import { setupPath } from '../up/options.js';
+import { copyTree, isBelow, namesIn, syncTree } from './copy-files.js';
+import { copyData } from './live-copy.js';
+import { DATA, ELSEWHERE, POLICY, SETUP, writeManifest } from './manifest.js';
+import { type NamedFile, namedFiles, SECRETS } from './named-files.js';
+import { readSetup, type Setup } from './setup.js';
+import { SigningKeys } from './signing-keys.js';
+import { type VerifiedData, verifyData } from './verify-data.js';
+
+export interface BackupRequest {
+  readonly folder: string;
+  readonly directory: string | undefined;
+  readonly withKeys: boolean;
+}
+
+/** With these, only the files that they name are copied, because any other could be a key. */
+const SETTINGS = [
+  ENVIRONMENT_FILE,
+  'gateway.yaml',
+  'prices.yaml',
+  CATALOG_FILE,
+  'Caddyfile',
+  'compose.yaml',
+  'systemd',
+  '.gitignore',
+];
+const DRAFT_NAME = /^\..+\.\d+\.part$/;
+
+/** Returns the exit code. */
+export async function runBackup(request: BackupRequest, console: Console): Promise<number> {
+  const setup = await readSetup(setupPath(request.directory), console);
+  const folder = resolve(request.folder);
+  const named: NamedFile[] = [];
+  for await (const file of namedFiles(setup)) named.push(file);
+  await requireUsable(folder, setup, named);
+  const present = named.filter(({ path }) => existsSync(path));
+  // Under another name until it is verified, so that no script takes a part for a backup.
+  const draft = join(dirname(folder), `.${basename(folder)}.${process.pid}.part`);
+  let verified: VerifiedData;
+  try {
+    verified = await writeBackup(setup, present, draft, request.withKeys);
+    await syncTree(draft);
+    await rename(draft, folder);
+    await syncFolder(dirname(folder));
+  } catch (error) {
+    if (!isDiskFull(error)) throw error;
+    const message = `there is no space for ${folder}, so no backup was made: free some up`;
+    throw new CodedError('disk_full', `${message}, or name a folder on another disk`);
+  } finally {
+    await rm(draft, { recursive: true, force: true });
+  }
+  const lines = [
+    `Backed up to ${folder}, and verified through audit record ${numberText(verified.head.seq)}.`,
+    ...keyNotes(present, request.withKeys),
+    ...verified.notes,
+    ...(await draftNotes(dirname(folder))),
+  ];
+  console.out(lines.map((line) => `${printable(line)}\n`).join(''));
+  const absent = named.filter((file) => !file.isOptional && !present.includes(file));
+  // A secret that is left out anyway can belong to another user, or appear only with the service.
+  const gaps = absent
+    .filter(({ isSecret }) => request.withKeys || !isSecret)
+    .map(({ path }) => `The settings name ${path}, which is missing.`)
+    .concat(verified.gaps);
+  for (const gap of gaps) console.err(`halo: ${printable(gap)}\n`);
+  return gaps.length === 0 ? EXIT_DONE : EXIT_FAILED;
+}
+
+async function requireUsable(
+  folder: string,
+  setup: Setup,
+  named: readonly NamedFile[],
+): Promise<void> {
+  if (!existsSync(chainDirectory(setup.dataDir))) {
+    throw new CodedError('data_missing', `${setup.dataDir} has no data: run \`halo up\` first`);
+  }
+  if (!isReplaceable(folder)) {
+    throw new UsageError(`${folder} is a file, a link or a mount point: name a new folder`);
+  }
+  if ((await namesIn(folder)).length > 0) {
+    throw new UsageError(`${folder} is not empty: name a new folder`);
+  }
+  const copied = [SECRETS, ...SETTINGS].map((name) => join(setup.directory, name));
+  const parent = [
+    setup.dataDir,
+    setup.server.policyDir,
+    ...copied,
+    ...named.map(({ path }) => path),
+  ].find((one) => one !== null && isBelow(folder, one));
+  if (parent) throw new UsageError(`${folder} is inside ${parent}: name a folder outside it`);
+}
+
+/** Whether the finished backup can be renamed to this path. */
+function isReplaceable(folder: string): boolean {
+  const found = lstatSync(folder, { throwIfNoEntry: false });
+  if (found === undefined) return true;
+  return found.isDirectory() && found.dev === statSync(dirname(folder)).dev;
+}
+
+/** They are not removed, because one can belong to a backup that runs on another machine. */
+async function draftNotes(parent: string): Promise<string[]> {
+  const drafts = (await namesIn(parent)).filter((name) => DRAFT_NAME.test(name));
+  return drafts
+    .map((name) => join(parent, name))
+    .filter((path) => existsSync(join(path, SETUP)))
+    .map((path) => `${path} is an unfinished backup. Delete it, unless that is still running.`);
+}
+
+async function writeBackup(
+  setup: Setup,
+  files: readonly NamedFile[],
+  folder: string,
+  withKeys: boolean,
+): Promise<VerifiedData> {
+  const { directory, server } = setup;
+  const omitted = withKeys ? [] : files.filter(({ isSecret }) => isSecret);
+  const skipped = new Set(omitted.map(({ path }) => path));
+  makeFolder(folder);
+  for (const name of withKeys ? [...SETTINGS, SECRETS] : SETTINGS) {
+    await copyTree(join(directory, name), join(folder, SETUP, name), skipped);
+  }
+  if (server.policyDir !== null) await copyTree(server.policyDir, join(folder, POLICY), skipped);
+  const named: Record<string, string> = {};
+  for (const [number, { id, path }] of files.entries()) {
+    if (skipped.has(path)) continue;
+    named[id] = placeOf(setup, path) ?? join(ELSEWHERE, String(number), basename(path));
+    await copyTree(path, join(folder, named[id]), skipped);
+  }
+  await copyData(setup, join(folder, DATA));
+  const createdAt = new Date(systemClock.wallMs()).toISOString();
+  const facts = { createdAt, named, omitted: omitted.map(({ id }) => id) };
+  const manifest = await writeManifest(folder, facts);
+  return verifyData(folder, await SigningKeys.read(server.signingKeyFile), manifest);
+}
+
+/** A named file's path in the backup, if it has a place among the data or the settings. */
+function placeOf({ directory, dataDir }: Setup, path: string): string | undefined {
+  if (isBelow(path, dataDir)) return join(DATA, relative(dataDir, path));
+  const [top = ''] = relative(directory, path).split('/');
+  // The backup's `policy` is the active policy, and a restore must not create `data` for one file.
+  const hasPlace =
+    isBelow(path, directory) && top !== 'policy' && !isBelow(dataDir, join(directory, top));
+  return hasPlace ? join(SETUP, relative(directory, path)) : undefined;
+}
+
+function keyNotes(files: readonly NamedFile[], withKeys: boolean): string[] {
+  if (withKeys) return ['It contains keys: protect it as you protect secrets/.'];
+  const secrets = files.filter(({ isSecret }) => isSecret).map(({ path }) => path);
+  return [
+    'It has no keys. A restore needs them, so keep secrets/ and these somewhere safe:',
+    ...[...new Set(secrets)].map((path) => `  ${path}`),
+  ];
+}

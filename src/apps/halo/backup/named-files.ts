@@ -1,0 +1,119 @@
+/** Finds the files that a setup's settings name, by the naming convention of options and keys. */
+import { existsSync } from 'node:fs';
+import { dirname, isAbsolute, join, resolve } from 'node:path';
+import { isAlias, isScalar, parseDocument, visit } from 'yaml';
+import { retiredKeyFiles } from '#apps/server/audit/retired-keys.js';
+import { readText } from '#cli/files/private-file.js';
+import { catalogPath } from '#pricing/catalog-file.js';
+import { isBelow, namesIn } from './copy-files.js';
+import type { Setup } from './setup.js';
+
+export interface NamedFile {
+  /** What names it. It stays the same if the setup moves. */
+  readonly id: string;
+  /** A file or a folder. */
+  readonly path: string;
+  readonly isSecret: boolean;
+  /** Halos creates it, or works without it. */
+  readonly isOptional?: boolean;
+}
+
+export const SECRETS = 'secrets';
+export const SIGNING_KEY_ID = 'signing-key-file';
+/** Followed by the key's ID. */
+export const RETIRED_KEY_ID = 'retired key ';
+
+/** These name data or output, which a backup copies in its own way or not at all. */
+const NOT_SETTINGS = [
+  'data-dir',
+  'audit-archive-dir',
+  'checkpoint-file',
+  'ready-file',
+  'policy-dir',
+];
+/** Every other option and key is taken to name a secret, so that a new one is safe. */
+const NOT_SECRET = [
+  'forge-file',
+  'audit-sinks-file',
+  'outbound-ca-file',
+  'pricesFile',
+  'jwksFile',
+  'caFile',
+];
+
+const FILE_KEY = /File$/;
+const WEBHOOK_SECRET_KEY = /^(secret|previousSecret)File$/;
+
+/** A file is read only after it has been yielded, so a restore can put it in place first. */
+export async function* namedFiles(setup: Setup): AsyncGenerator<NamedFile> {
+  const secrets = join(setup.directory, SECRETS);
+  for await (const file of allNamed(setup)) {
+    yield { ...file, isSecret: file.isSecret || isBelow(file.path, secrets) };
+  }
+}
+
+async function* allNamed({ directory, server, paths }: Setup): AsyncGenerator<NamedFile> {
+  const { signingKeyFile, adminTokenFile, agents, connections, policyDir } = server;
+  const defaults = {
+    [SIGNING_KEY_ID]: signingKeyFile,
+    'admin-token-file': adminTokenFile,
+    'token-key-file': agents.keyFile,
+    'connection-key-file': connections.keyFile,
+  };
+  for (const [id, given] of Object.entries({ ...defaults, ...paths })) {
+    if (given === null || NOT_SETTINGS.includes(id)) continue;
+    const path = resolve(given);
+    const isSecret = !NOT_SECRET.includes(id);
+    // The URL of a Slack webhook is its secret.
+    const hasSlack = !isSecret && (await entriesOf(path)).some(([key]) => key === 'format');
+    yield { id, path, isSecret: isSecret || hasSlack, isOptional: isSecret };
+    if (!isSecret) yield* namedIn(id, path, dirname(path));
+  }
+  for (const [keyId, path] of await retiredKeyFiles(signingKeyFile)) {
+    yield { id: RETIRED_KEY_ID + keyId, path: resolve(path), isSecret: true };
+  }
+  yield* namedIn('gateway.yaml', join(directory, 'gateway.yaml'), directory);
+  if (policyDir === null) return;
+  const folders: Readonly<Record<string, string | null>> = {
+    'workloads.yaml': agents.filesDir,
+    'connections.yaml': connections.filesDir,
+  };
+  for (const name of existsSync(policyDir) ? await namesIn(policyDir) : []) {
+    if (!name.endsWith('.yaml')) continue;
+    // The others can hold keys that are not Halos's, and name only the secrets of webhooks.
+    const keys = name in folders ? FILE_KEY : WEBHOOK_SECRET_KEY;
+    yield* namedIn(name, join(policyDir, name), folders[name] ?? null, keys);
+  }
+}
+
+async function* namedIn(parent: string, file: string, folder: string | null, keys = FILE_KEY) {
+  for (const [key, value] of await entriesOf(file)) {
+    if (!keys.test(key) || (folder === null && !isAbsolute(value))) continue;
+    const id = `${parent}: ${value}`;
+    const path = resolve(folder ?? '/', value);
+    yield { id, path, isSecret: !NOT_SECRET.includes(key) };
+    if (key !== 'pricesFile') continue;
+    yield { id: `${id} catalog`, path: catalogPath(path), isSecret: false, isOptional: true };
+  }
+}
+
+/** Where the file sinks write. */
+export async function sinkFiles(sinksFile: string | null): Promise<string[]> {
+  if (!sinksFile) return [];
+  const paths = (await entriesOf(sinksFile)).filter(([key]) => key === 'path');
+  return paths.map(([, path]) => resolve(dirname(sinksFile), path));
+}
+
+/** The keys with a text value, at any depth. A mistake elsewhere in the file does not hide them. */
+async function entriesOf(file: string): Promise<[key: string, value: string][]> {
+  const document = parseDocument(await readText(file).catch(() => ''));
+  const entries: [string, string][] = [];
+  visit(document, {
+    Pair: (_, { key, value }) => {
+      const node = isAlias(value) ? value.resolve(document) : value;
+      if (!isScalar(key) || !isScalar(node) || typeof node.value !== 'string') return;
+      entries.push([String(key.value), node.value]);
+    },
+  });
+  return entries;
+}

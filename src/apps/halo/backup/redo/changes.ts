@@ -1,0 +1,71 @@
+/** Applies the restore rules of the event kinds to audit records. Pure. */
+import type { Fields } from '#actors/audit-chain/source.js';
+import { AUDIT_EVENT_KINDS } from '#apps/server/modules.js';
+import { KIND_CHECKPOINT, KIND_KEY_ROTATED } from '#audit/format/format.js';
+import { textOf } from '#cli/api/api.js';
+import { isRecord } from '#runtime/json.js';
+import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
+import { ONLY_GRANTS, type Redo, type RedoContext } from '#storage/writes/redo.js';
+
+const KINDS: AuditEventTable = AUDIT_EVENT_KINDS;
+const OWN_KINDS = /^chain\./;
+/** Yields every change that another context can. */
+const WIDEST = { nowMs: 0, isLost: () => false, backupPolicy: '', isBackupToken: () => true };
+
+export function textAt(value: unknown, path: string): string {
+  const field = (parent: unknown, name: string) => (isRecord(parent) ? parent[name] : undefined);
+  return textOf(path.split('.').reduce(field, value)) ?? '';
+}
+
+/** The key that signs the record after this one. */
+export function keyIdAfter(record: Fields): string {
+  return textAt(record, record['kind'] === KIND_KEY_ROTATED ? 'data.next_key_id' : 'key_id');
+}
+
+/** Whether a restore has to look at the record. Most are decisions that used up nothing. */
+export function isRelevant(record: Fields): boolean {
+  const kind = textAt(record, 'kind');
+  if (OWN_KINDS.test(kind)) return kind !== KIND_CHECKPOINT;
+  // Whether an expired change matters depends on the time.
+  const hasExpiration = textAt(record, 'data.until') !== '';
+  return hasExpiration || changesOf(record, WIDEST).length > 0;
+}
+
+/** A grant that is harmless to lose is a report without advice. */
+export function changesOf(record: Fields, context: RedoContext): readonly Redo[] {
+  const kind = textAt(record, 'kind');
+  const data = isRecord(record['data']) ? record['data'] : {};
+  const text = (path: string): string => textAt(data, path);
+  if (OWN_KINDS.test(kind)) return [];
+  const rule = Object.hasOwn(KINDS, kind) ? KINDS[kind]?.restore : undefined;
+  if (rule === undefined) {
+    const advice = 'are from a newer version of Halos, and cannot be repeated';
+    return [{ target: kind, what: `events of kind ${kind}`, advice, needsAcceptance: true }];
+  }
+  if ('harmless' in rule) {
+    const hasExpired = Date.parse(text('expiresAt') || text('endsAt')) <= context.nowMs;
+    if (rule.harmless !== ONLY_GRANTS || hasExpired) return [];
+    const target = text('mandate') || text('request') || text('decision') || textAt(record, 'ref');
+    return [{ target, what: `${kind} ${text('user') || target}`, advice: '', grants: true }];
+  }
+  const by = { type: textAt(record, 'by.type'), id: textAt(record, 'by.id') };
+  const ageMs = context.nowMs - Date.parse(textAt(record, 'at'));
+  return ('repeated' in rule ? rule.repeated : rule.reported)({
+    data,
+    text,
+    by,
+    ageMs,
+    ...context,
+  });
+}
+
+/** The refs and targets of the grants among the records. */
+export function grantIds(records: readonly Fields[]): Set<string> {
+  const ids = new Set<string>();
+  for (const record of records) {
+    for (const { grants, target } of changesOf(record, WIDEST)) {
+      if (grants) ids.add(target).add(textAt(record, 'ref'));
+    }
+  }
+  return ids;
+}

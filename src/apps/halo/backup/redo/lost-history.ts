@@ -1,0 +1,179 @@
+/** Finds what a restore loses, and whether the sources have all of it. */
+import type { Fields } from '#actors/audit-chain/source.js';
+import { KIND_RESTORE_ACCEPTED } from '#audit/format/format.js';
+import { isRecord } from '#runtime/json.js';
+import { isRepeat } from '#storage/writes/redo.js';
+import { type Branch, Branches, type KeptLog } from './branches.js';
+import { changesOf } from './changes.js';
+import {
+  fingerprintAt,
+  type ReadSource,
+  type Run,
+  readSource,
+  TrustedKeys,
+  timeOf,
+} from './runs.js';
+import type { LogSource } from './sources.js';
+
+export interface LostHistory {
+  /** The history that was current just before the restore. Undefined if no source has one. */
+  readonly latest: Branch | undefined;
+  /** Histories that earlier restores left behind. */
+  readonly abandoned: readonly Branch[];
+  /** The kept log's events after the oldest fork. */
+  readonly keptEvents: readonly Fields[];
+  readonly unchained: readonly Fields[];
+  /** When the last record that is not lost was written; empty if that is unknown. */
+  readonly restorePoint: string;
+  /** Each is a reason why changes may be missing. */
+  readonly doubts: readonly string[];
+}
+
+/** `publishedSeq` is a record that the lost history is known to have reached. */
+export async function findLostHistory(
+  kept: KeptLog,
+  sources: readonly LogSource[],
+  publishedSeq = -1,
+): Promise<LostHistory> {
+  const isOld = ({ endsBefore = Infinity }: LogSource): boolean => endsBefore <= kept.head.seq;
+  const older = sources.filter(isOld);
+  older.sort((one, other) => (other.endsBefore ?? 0) - (one.endsBefore ?? 0));
+  const read: ReadSource[] = [];
+  // Archives can go back for years, so ever more of them are read until no gap is left.
+  for (let batch = sources.filter((source) => !isOld(source)); ; ) {
+    for (const source of batch) read.push(await readSource(source));
+    // A record beyond the head counts as lost, so the head must be newer than what was read.
+    await kept.catchUp();
+    const search = new Search(kept, read);
+    const latest = await search.latest();
+    if (older.length === 0 || !latest?.gaps.length) return search.finish(latest, publishedSeq);
+    batch = older.splice(0, read.length);
+  }
+}
+
+/** Whether the operator relies on the source to have the newest records. */
+function isRelied({ role }: LogSource): boolean {
+  return role === 'named' || role === 'current';
+}
+
+class Search {
+  private readonly branches: Branches;
+  /** The signed runs, newest first. */
+  private readonly ends: Run[] = [];
+  private readonly doubts = new Set<string>();
+
+  constructor(
+    private readonly kept: KeptLog,
+    private readonly read: readonly ReadSource[],
+  ) {
+    const runs = read.flatMap((one) => one.runs);
+    const keys = new TrustedKeys(kept.keys, runs);
+    for (const run of runs.filter(({ source }) => source.role !== 'kept')) {
+      const signed = keys.signedPart(run);
+      if (signed !== undefined) this.ends.push(signed);
+      const isLast = read.some((one) => one.runs.at(-1) === run);
+      if (signed !== run && isLast)
+        this.reject(run, 'has records that this log’s key did not sign');
+    }
+    this.ends.sort(
+      (one, other) =>
+        Date.parse(timeOf(other.last)) - Date.parse(timeOf(one.last)) ||
+        other.last.seq - one.last.seq ||
+        Number(isRelied(other.source)) - Number(isRelied(one.source)),
+    );
+    this.branches = new Branches(kept, runs, this.ends);
+  }
+
+  async latest(): Promise<Branch | undefined> {
+    const whole = this.read.find(({ source, fault }) => source.isWhole && !fault)?.runs.at(-1);
+    const preferred = this.ends.filter((run) => run === whole);
+    // The newest records in a server's sink are from after the restore.
+    for (const run of this.kept.isServing ? this.ends : []) {
+      if (await this.branches.isLost(run)) preferred.push(run);
+    }
+    const others = this.ends.filter(({ source }) => !this.kept.isServing || isRelied(source));
+    for (const run of [...preferred, ...others]) {
+      const branch = await this.branches.trace(run);
+      if (!branch.isForeign) return branch;
+      this.reject(run, 'is from another audit log');
+    }
+    return undefined;
+  }
+
+  async finish(latest: Branch | undefined, publishedSeq: number): Promise<LostHistory> {
+    const abandoned = await this.abandoned(latest);
+    const forks = [latest ?? [], abandoned].flat().map(({ forkSeq }) => forkSeq);
+    const keptEvents = await this.branches.keptEventsAfter(Math.min(this.kept.head.seq, ...forks));
+    for (const gap of latest?.gaps ?? []) this.doubts.add(gap);
+    this.checkSources(latest);
+    if (latest !== undefined) this.checkEnd(latest, keptEvents, publishedSeq);
+    else if (this.doubts.size === 0)
+      this.doubtAfter(this.kept.isServing ? '' : this.kept.head.time);
+    const fork = await this.kept.at(latest?.forkSeq ?? this.kept.head.seq);
+    return {
+      latest,
+      abandoned,
+      keptEvents,
+      unchained: this.read.flatMap(({ source, unchained }) => (isRelied(source) ? unchained : [])),
+      restorePoint: fork?.time ?? '',
+      doubts: [...this.doubts],
+    };
+  }
+
+  private async abandoned(latest: Branch | undefined): Promise<Branch[]> {
+    const found: Branch[] = [];
+    const traced = latest === undefined ? [] : [latest.end];
+    for (const run of this.ends) {
+      const { seq } = run.last;
+      const isCovered = traced.some((one) => fingerprintAt(one, seq) === fingerprintAt(run, seq));
+      if (isCovered || !(await this.branches.isLost(run))) continue;
+      traced.push(run);
+      const branch = await this.branches.trace(run);
+      if (branch.isForeign) this.reject(run, 'is from another audit log');
+      else if (branch.gaps.length === 0) found.push(branch);
+    }
+    return found;
+  }
+
+  /** Data that a new setup has created in place of the lost data usually forbids nothing. */
+  private reject({ source, events }: Run, why: string): void {
+    const context = { nowMs: 0, isLost: () => true };
+    const hasChanges = events.some(({ fields }) => changesOf(fields, context).some(isRepeat));
+    if (source.role === 'named' || (source.role === 'current' && hasChanges)) {
+      this.doubts.add(`${source.name} ${why}`);
+    }
+  }
+
+  /** Damage at a source's end does not matter if the history is known beyond it. */
+  private checkSources(latest: Branch | undefined): void {
+    for (const { source, runs, fault } of this.read) {
+      if (fault === undefined || !isRelied(source)) continue;
+      const lastSeq = runs.at(-1)?.last.seq;
+      if (lastSeq === undefined && source.role === 'current') continue;
+      const isPassed = latest?.end.source.isWhole || (latest?.end.last.seq ?? -1) > (lastSeq ?? 0);
+      if (lastSeq === undefined || !isPassed) this.doubts.add(fault);
+    }
+  }
+
+  private checkEnd({ end, forkSeq }: Branch, keptEvents: readonly Fields[], publishedSeq: number) {
+    const { kept } = this;
+    const { source, last } = end;
+    if (source.isWhole) return;
+    const accepted = keptEvents.filter(
+      (fields) => fields['kind'] === KIND_RESTORE_ACCEPTED && timeOf({ fields }) > timeOf(last),
+    );
+    const published = accepted.map(({ data }) => (isRecord(data) ? Number(data['lost_to']) : -1));
+    const isVouchedFor =
+      isRelied(source) || (source.role === 'sink' && this.ends.some((run) => isRelied(run.source)));
+    const isOutdated = !kept.isServing && forkSeq < kept.head.seq && timeOf(last) < kept.head.time;
+    if (isOutdated) this.doubtAfter(kept.head.time);
+    else if (!isVouchedFor || last.seq < Math.max(publishedSeq, ...published)) {
+      this.doubtAfter(timeOf(last));
+    }
+  }
+
+  private doubtAfter(time: string): void {
+    const since = time || 'the restore point';
+    this.doubts.add(`no source is known to have the audit records after ${since}`);
+  }
+}

@@ -1,0 +1,82 @@
+/** Repeats changes through the API, and words the results. */
+import { type Api, ApiError } from '#cli/api/api.js';
+import { systemClock } from '#runtime/time/clock.js';
+import { isRepeat, type Redo, type Repeat } from '#storage/writes/redo.js';
+import type { LostHistory } from './lost-history.js';
+import { timeOf } from './runs.js';
+
+export interface RedoOutcome {
+  readonly what: string;
+  readonly outcome: string;
+  /** Something that was forbidden is allowed again. */
+  readonly needsAcceptance?: true;
+}
+
+/** The errors for a target that no longer allows anything. */
+const ENDED = new Set([
+  'already_decided',
+  'device_revoked',
+  'kill_already_expired',
+  'limit_already_expired',
+  'trial_inactive',
+]);
+
+export const ACCEPT = '--accept-lost-changes';
+
+/** Without `api`, it only reports what would be done. */
+export async function redoOne(redo: Redo, api?: Api): Promise<RedoOutcome> {
+  const { what, advice } = redo;
+  if (!isRepeat(redo)) {
+    return { what, outcome: redo.advice, ...(redo.needsAcceptance && { needsAcceptance: true }) };
+  }
+  return api === undefined ? { what, outcome: advice ?? 'would be done' } : repeat(redo, api);
+}
+
+/** Returns an error response as the outcome, so that the remaining changes still run. */
+async function repeat(redo: Repeat, api: Api): Promise<RedoOutcome> {
+  const { what, advice, ifGone } = redo;
+  try {
+    for (const { method, path, body } of redo.calls) {
+      const sent = typeof body === 'function' ? body(systemClock.wallMs()) : body;
+      await (method === 'delete' ? api.delete(path) : api[method](path, sent));
+    }
+    return { what, outcome: advice ?? 'done' };
+  } catch (error) {
+    if (!(error instanceof ApiError) || error.problem.status === undefined) throw error;
+    const { status, code = '' } = error.problem;
+    // The target was created after the backup, so the restore removed it.
+    if (status === 404 && code !== 'route_unknown') {
+      return { what, outcome: ifGone ?? advice ?? 'is not there any more' };
+    }
+    if (ENDED.has(code)) return { what, outcome: 'has already ended' };
+    // A user whom SCIM provisioned after the backup stays deprovisioned, which allows nothing.
+    if (code === 'user_not_in_directory') return { what, outcome: 'must be provisioned again' };
+    return { what, outcome: `failed: ${error.message}`, needsAcceptance: true };
+  }
+}
+
+export function outcomeLine({ what, outcome }: RedoOutcome): string {
+  return `${what}: ${outcome}`;
+}
+
+/** What the sources cover, and the spend that no restore brings back. */
+export function historyLines({ latest, restorePoint }: LostHistory): string[] {
+  const since = restorePoint === '' ? 'the backup' : `the backup (${restorePoint})`;
+  const spend = `Spend since ${since} is lost: budgets and reports do not count it.`;
+  if (latest === undefined) return [spend];
+  return [`The audit log has the later changes until ${timeOf(latest.end.last)}.`, spend];
+}
+
+/** What the operator has to accept. Undefined if the rule holds. */
+export function riskText(
+  { doubts }: LostHistory,
+  outcomes: readonly RedoOutcome[],
+): string | undefined {
+  const open = outcomes.filter(({ needsAcceptance }) => needsAcceptance).map(({ what }) => what);
+  const risks = [
+    doubts.length > 0 &&
+      `Kills and revocations since the backup may be undone: ${doubts.join('; ')}.`,
+    open.length > 0 && `The restore can give access back through: ${open.join('; ')}.`,
+  ];
+  return risks.filter(Boolean).join(' ') || undefined;
+}

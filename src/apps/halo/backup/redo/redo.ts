@@ -1,0 +1,88 @@
+/** `halo audit redo`: applies the restore rule to a server that already runs on restored data. */
+import { join } from 'node:path';
+import type { RedoRequest } from '#actors/audit-chain/redo-command.js';
+import { serverSource } from '#actors/audit-chain/source.js';
+import { ARCHIVE_FOLDER, KIND_KEY_ROTATED } from '#audit/format/format.js';
+import type { Api } from '#cli/api/api.js';
+import { findLocalServer, findSetupDirectory } from '#cli/api/local-server.js';
+import type { CommandOutput, Output } from '#cli/program/command.js';
+import { printable } from '#cli/program/console.js';
+import { systemClock } from '#runtime/time/clock.js';
+import { apiCall, type Redo } from '#storage/writes/redo.js';
+import { sinkFiles } from '../named-files.js';
+import { readServerOptions } from '../setup.js';
+import { keyIdAfter } from './changes.js';
+import { findLostHistory, type LostHistory } from './lost-history.js';
+import {
+  ACCEPT,
+  historyLines,
+  outcomeLine,
+  type RedoOutcome,
+  redoOne,
+  riskText,
+} from './outcomes.js';
+import { planRedo, withoutGrants } from './plan.js';
+import { timeOf } from './runs.js';
+import { type ServerLog, withServerLog } from './server-log.js';
+import { fileSource, folderSources, type LogSource, namedSources } from './sources.js';
+
+/**
+ * The restore has already happened, so restrictions are repeated even if the operator has not
+ * accepted what is missing. Grants wait for that.
+ */
+export async function runRedo(
+  { paths, isDry, acceptsLoss }: RedoRequest,
+  api: Api,
+  output: Output,
+): Promise<CommandOutput> {
+  const { history, rotation } = await withServerLog(serverSource(api), async (kept) => {
+    const named = await Promise.all(paths.map(namedSources));
+    const history = await findLostHistory(kept, [...named.flat(), ...(await localSources(api))]);
+    return { history, rotation: lostRotation(history, kept) };
+  });
+  const plan = planRedo(history, { nowMs: systemClock.wallMs(), isServing: true });
+  const isHeld = history.doubts.length > 0 && !acceptsLoss;
+  const redos = isHeld ? withoutGrants(plan, `waits for ${ACCEPT}`) : plan;
+  const outcomes: RedoOutcome[] = [];
+  for (const redo of [...rotation, ...redos]) {
+    const outcome = await redoOne(redo, isDry ? undefined : api);
+    outcomes.push(outcome);
+    if (!output.isJson) await output.write(`${printable(outcomeLine(outcome))}\n`);
+  }
+  const risk = riskText(history, outcomes);
+  const hasFailed = risk !== undefined && !acceptsLoss;
+  const advice = hasFailed
+    ? ` Name more sources, such as the audit archives, or add ${ACCEPT}.`
+    : '';
+  if (risk !== undefined) output.err(`halo: ${printable(risk)}${advice}\n`);
+  const isComplete = risk === undefined && outcomes.length === 0;
+  const lines = [...historyLines(history), ...(isComplete ? ['Nothing to redo.'] : [])];
+  return { value: outcomes, text: `${lines.join('\n')}\n`, hasFailed };
+}
+
+/** A replaced signing key must not go on signing. */
+function lostRotation({ latest, keptEvents }: LostHistory, kept: ServerLog): Redo[] {
+  const rotation = latest?.events.findLast(({ kind }) => kind === KIND_KEY_ROTATED);
+  if (rotation === undefined) return [];
+  const nextKeyId = keyIdAfter(rotation.fields);
+  const isSuperseded = keptEvents.some(
+    (fields) => fields['kind'] === KIND_KEY_ROTATED && timeOf({ fields }) > timeOf(rotation),
+  );
+  if (isSuperseded || nextKeyId === kept.keyId) return [];
+  const calls = [apiCall('post', ['audit', 'rotate-key'], { nextKeyId })];
+  return [{ target: 'signing key', what: `rotate to the signing key ${nextKeyId}`, calls }];
+}
+
+/** The archives and file sinks of the server, if this machine has its settings. */
+async function localSources(api: Api): Promise<LogSource[]> {
+  const { env } = process;
+  const directory = findLocalServer()?.url === api.url ? findSetupDirectory() : undefined;
+  const server = directory === undefined ? undefined : await readServerOptions(directory, env);
+  const dataDir = server?.backend.kind === 'file' ? server.backend.dataDir : undefined;
+  const archiveDir =
+    server?.auditRetention?.directory ??
+    (dataDir === undefined ? env['HALO_AUDIT_ARCHIVE_DIR'] : join(dataDir, ARCHIVE_FOLDER));
+  const sinks = await sinkFiles(server?.auditSinksFile ?? env['HALO_AUDIT_SINKS_FILE'] ?? null);
+  const archives = archiveDir ? await folderSources(archiveDir, 'part') : [];
+  return [...archives, ...sinks.map((path) => fileSource(path, 'sink'))];
+}

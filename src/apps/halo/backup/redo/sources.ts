@@ -1,0 +1,114 @@
+/** Finds the files that can hold audit records. */
+import { createReadStream, existsSync } from 'node:fs';
+import { stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { pipeline } from 'node:stream';
+import { createGunzip } from 'node:zlib';
+import { ARCHIVE_FOLDER } from '#audit/format/format.js';
+import { splitLines, textLines } from '#cli/files/text-lines.js';
+import { chainDirectory } from '#storage/file/chain/chain-files.js';
+import { StoppedStore } from '#storage/file/directory/stopped-store.js';
+import { isIntact, lineJson, type Operation } from '#storage/file/log/line-format.js';
+import { namesIn } from '../copy-files.js';
+
+export interface LogSource {
+  readonly name: string;
+  /**
+   * - `current`: the end of the data that is being replaced.
+   * - `named`: the operator named it, and so vouches that it is recent.
+   * - `sink`: a file sink of the setup, which can be behind.
+   * - `part`: a file that others follow, or that an earlier restore replaced.
+   * - `kept`: a file of the backup.
+   */
+  readonly role: 'current' | 'named' | 'sink' | 'part' | 'kept';
+  /** It is known to end with the newest record. */
+  readonly isWhole?: boolean;
+  /** The sequence number of the next file, if there is one. */
+  readonly endsBefore?: number | undefined;
+  lines(): AsyncIterable<string> | Iterable<string>;
+}
+
+const LOG_FILE = /^\d{16}\.jsonl(\.gz)?$/;
+/** An archive that one with the same numbers took the place of, after a restore. */
+const REPLACED_ARCHIVE = /^\d{16}\.jsonl\.gz\.replaced-/;
+const COMMIT_LOG = /^log-\d+\.jsonl$/;
+const COMPRESSED = /\.gz(\.replaced-\w+)?$/;
+
+export function fileSource(path: string, role: LogSource['role']): LogSource {
+  return { name: path, role, lines: () => linesOf(path) };
+}
+
+/** An export, a sink's file, an archive, a folder of segments or archives, or a data directory. */
+export async function namedSources(path: string): Promise<LogSource[]> {
+  const found = await stat(path).catch(() => undefined);
+  if (!found?.isDirectory()) return [fileSource(path, 'named')];
+  if (existsSync(chainDirectory(path))) return dataSources(path, 'named');
+  const sources = await folderSources(path, 'named');
+  return sources.length > 0 ? sources : [fileSource(path, 'named')];
+}
+
+/** The newest segment gets `role`. An archive is never the end of a log. */
+export async function folderSources(folder: string, role: LogSource['role']): Promise<LogSource[]> {
+  const names = (await namesIn(folder).catch(() => [])).sort();
+  const files = names.filter((name) => LOG_FILE.test(name));
+  const partRole = role === 'kept' ? role : 'part';
+  const sources = files.map((name, at): LogSource => {
+    const next = files[at + 1];
+    const isEnd = next === undefined && !COMPRESSED.test(name);
+    const endsBefore = next === undefined ? undefined : Number.parseInt(next, 10);
+    return { endsBefore, ...fileSource(join(folder, name), isEnd ? role : partRole) };
+  });
+  const replaced = names.filter((name) => REPLACED_ARCHIVE.test(name));
+  return [...sources, ...replaced.map((name) => fileSource(join(folder, name), partRole))];
+}
+
+/** A directory that no longer loads still has its segments, and the intact commits. */
+export async function dataSources(
+  dataDir: string,
+  role: LogSource['role'],
+  holdsLock = false,
+): Promise<LogSource[]> {
+  const archives = await folderSources(join(dataDir, ARCHIVE_FOLDER), role);
+  const store = await StoppedStore.open({ dataDir, holdsLock }).catch(() => undefined);
+  const isPart = store !== undefined && role !== 'kept';
+  const segments = await folderSources(chainDirectory(dataDir), isPart ? 'part' : role);
+  if (store === undefined) {
+    const commits = {
+      name: `the commit logs in ${dataDir}`,
+      role,
+      lines: () => committed(dataDir),
+    };
+    return [...archives, ...segments, ...(role === 'current' ? [commits] : [])];
+  }
+  const lastSegmentFrom = Math.max(0, ...segments.map(({ endsBefore = 0 }) => endsBefore));
+  function* lines(): Generator<string> {
+    for (const { texts, firstSeq } of store?.chain() ?? []) {
+      if (firstSeq + texts.length >= lastSegmentFrom) yield* texts;
+    }
+  }
+  const end = { name: `the audit log in ${dataDir}`, role, isWhole: role === 'current', lines };
+  return [...archives, ...segments, end];
+}
+
+/** After a power loss, the newest audit records can be only in the commit logs. */
+async function* committed(dataDir: string): AsyncGenerator<string> {
+  for (const name of (await namesIn(dataDir)).filter((one) => COMMIT_LOG.test(one)).sort()) {
+    for await (const line of textLines(join(dataDir, name))) {
+      const bytes = Buffer.from(line);
+      const commit = isIntact(bytes, 0, bytes.length) && lineJson(bytes, 0, bytes.length);
+      for (const operation of Array.isArray(commit) ? (commit.slice(2) as Operation[]) : []) {
+        if (operation[0] === 'e') yield operation[4];
+      }
+    }
+  }
+}
+
+async function* linesOf(path: string): AsyncGenerator<string> {
+  const isCompressed = COMPRESSED.test(path);
+  // A pipe can be read only once, so its encoding cannot be checked first.
+  if (!isCompressed && (await stat(path)).isFile()) return yield* textLines(path);
+  const file = createReadStream(path);
+  // The reader receives the error of either stream.
+  const input = isCompressed ? pipeline(file, createGunzip(), () => undefined) : file;
+  yield* splitLines(input.setEncoding('utf8'));
+}

@@ -1,0 +1,107 @@
+/** What `halo restore` repeats and reports, from every audit log that the setup has. */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { parseFields } from '#actors/audit-chain/source.js';
+import { readPolicyDirectory } from '#apps/server/policy/policy-directory.js';
+import { KIND_KEY_ROTATED } from '#audit/format/format.js';
+import { readText } from '#cli/files/private-file.js';
+import { policyDigest } from '#policy/validation/check-policy.js';
+import { systemClock } from '#runtime/time/clock.js';
+import { parseAdminTokens } from '#startup/admin-tokens.js';
+import type { ChainTail } from '#storage/evidence-store.js';
+import { checkpointFile } from '#storage/file/chain/checkpoint-file.js';
+import type { Redo, RedoContext } from '#storage/writes/redo.js';
+import { DATA, type Manifest, POLICY, SETUP } from './manifest.js';
+import { SECRETS, sinkFiles } from './named-files.js';
+import { backupLog } from './redo/branches.js';
+import { keyIdAfter } from './redo/changes.js';
+import { findLostHistory, type LostHistory } from './redo/lost-history.js';
+import { planRedo } from './redo/plan.js';
+import { keptRecord } from './redo/server-log.js';
+import { dataSources, fileSource, folderSources, namedSources } from './redo/sources.js';
+import type { Setup } from './setup.js';
+import type { SigningKeys } from './signing-keys.js';
+
+export interface PlanInput {
+  readonly folder: string;
+  readonly manifest: Manifest;
+  readonly setup: Setup;
+  readonly auditLogs: readonly string[];
+  /** The data directories that earlier restores replaced. */
+  readonly replaced: readonly string[];
+  /** Otherwise this process holds the lock of the data directory. */
+  readonly isDry: boolean;
+  readonly head: ChainTail;
+  readonly keys: SigningKeys;
+}
+
+export interface RestorePlan {
+  readonly history: LostHistory;
+  readonly redos: readonly Redo[];
+  /** The key that the backup's audit log continues with. */
+  readonly keyId: string;
+  /** The key that it is handed over to, if that one has been replaced. */
+  readonly nextKeyId: string | undefined;
+}
+
+export async function planRestore(input: PlanInput): Promise<RestorePlan> {
+  const { keys } = input;
+  const last = parseFields(input.head.record);
+  const kept = backupLog(keptRecord(last), keys.publicKeys);
+  const published = await checkpointFile(input.setup.server.checkpointFile)
+    .read()
+    .catch(() => []);
+  const own = published.filter(({ chain }) => chain === input.head.chainId);
+  const history = await findLostHistory(kept, await sourcesOf(input), own.at(-1)?.seq);
+  const options = { nowMs: systemClock.wallMs(), isServing: false, ...(await oldSettings(input)) };
+  const redos = planRedo(history, options);
+
+  const keyId = keyIdAfter(last);
+  const rotation = history.latest?.events.findLast(({ kind }) => kind === KIND_KEY_ROTATED);
+  const rotatedTo = rotation && keyIdAfter(rotation.fields);
+  if (rotatedTo !== undefined && keys.isInFile(rotatedTo)) {
+    return { history, redos, keyId, nextKeyId: rotatedTo === keyId ? undefined : rotatedTo };
+  }
+  const isKnownToSign = keys.isInFile(keyId) && history.doubts.length === 0 && !rotation;
+  const nextKeyId = !isKnownToSign && keys.isRetired(keyId) ? keys.successorOf(keyId) : undefined;
+  if (rotation !== undefined && nextKeyId === undefined) {
+    const what = `the replaced signing key ${keyId}`;
+    const advice = `signs again, because the key file lacks ${rotatedTo}`;
+    redos.push({ target: what, what, advice, needsAcceptance: true });
+  }
+  return { history, redos, keyId, nextKeyId };
+}
+
+async function sourcesOf({ folder, setup, auditLogs, replaced, isDry }: PlanInput) {
+  const sinks = await sinkFiles(setup.server.auditSinksFile);
+  const sources = [
+    await dataSources(join(folder, DATA), 'kept'),
+    await dataSources(setup.dataDir, 'current', !isDry),
+    setup.hasOwnArchiveDir ? await folderSources(setup.archiveDir, 'part') : [],
+    sinks.map((path) => fileSource(path, 'sink')),
+  ];
+  for (const path of replaced) sources.push(await dataSources(path, 'part'));
+  for (const path of auditLogs) sources.push(await namedSources(path));
+  return sources.flat();
+}
+
+/** Settings that are those of the backup, or will be, lack their later changes. */
+async function oldSettings({ folder, manifest, setup }: PlanInput): Promise<Partial<RedoContext>> {
+  const { policyDir, adminTokenFile } = setup.server;
+  const digestOf = (path: string) => readPolicyDirectory(path).then(policyDigest, () => undefined);
+  const digest = await digestOf(join(folder, POLICY));
+  const isOldPolicy =
+    policyDir !== null && (!existsSync(policyDir) || (await digestOf(policyDir)) === digest);
+  const copy = manifest.named?.['admin-token-file'] ?? join(SETUP, SECRETS, 'admin-token');
+  const tokens = await readText(join(folder, copy)).catch(() => '');
+  const isOldTokens = (await readText(adminTokenFile).catch(() => tokens)) === tokens;
+  const names = isOldTokens ? await tokenNames(tokens).catch((): string[] => []) : [];
+  return {
+    backupPolicy: isOldPolicy ? digest : undefined,
+    isBackupToken: (name) => names.includes(name),
+  };
+}
+
+async function tokenNames(text: string): Promise<string[]> {
+  return parseAdminTokens(text).map(({ name }) => name);
+}

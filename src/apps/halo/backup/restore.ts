@@ -1,0 +1,188 @@
+/**
+ * `halo restore`. The data is prepared in a folder of its own, so the setup's data is unchanged
+ * until the last step, and no client ever sees data that lacks a later kill.
+ */
+import { existsSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { join, relative, resolve } from 'node:path';
+import { DEFAULT_SETUP_DIR, ENVIRONMENT_FILE } from '#cli/api/local-server.js';
+import { type Console, printable } from '#cli/program/console.js';
+import { isDiskFull } from '#runtime/disk-full.js';
+import { CodedError } from '#runtime/failure.js';
+import { systemRandom } from '#runtime/random.js';
+import { keepProcessAlive } from '#runtime/time/keep-alive.js';
+import { type DirectoryLock, lockDirectory } from '#storage/file/directory/directory-lock.js';
+import { systemFileSystem } from '#storage/file/directory/file-system.js';
+import { isRepeat } from '#storage/writes/redo.js';
+import { setupPath } from '../up/options.js';
+import { isBelow } from './copy-files.js';
+import { DataSwap } from './data-swap.js';
+import { DATA, type Manifest, POLICY, readVerified, SETUP } from './manifest.js';
+import { addMissingFiles, addMissingPolicy, addMissingSettings } from './missing-settings.js';
+import { namedFiles, RETIRED_KEY_ID, SIGNING_KEY_ID } from './named-files.js';
+import { privateOptions, reapply, recordRestore } from './prepare-data.js';
+import {
+  ACCEPT,
+  historyLines,
+  outcomeLine,
+  type RedoOutcome,
+  redoOne,
+  riskText,
+} from './redo/outcomes.js';
+import { planRestore, type RestorePlan } from './restore-plan.js';
+import { readSetup, type Setup } from './setup.js';
+import { SigningKeys } from './signing-keys.js';
+import { publishArchives, publishCheckpoints, stageFiles } from './stage-files.js';
+import { verifyData } from './verify-data.js';
+
+export interface RestoreRequest {
+  readonly folder: string;
+  readonly directory: string | undefined;
+  readonly auditLogs: readonly string[];
+  readonly acceptsLoss: boolean;
+  readonly isDry: boolean;
+}
+
+interface Restore extends RestoreRequest {
+  readonly manifest: Manifest;
+  readonly setup: Setup;
+  readonly swap: DataSwap;
+  readonly print: (line: string) => void;
+}
+
+export async function runRestore(request: RestoreRequest, console: Console): Promise<void> {
+  process.umask(0o077);
+  const print = (line: string): void => console.out(`${printable(line)}\n`);
+  const folder = resolve(request.folder);
+  const manifest = await readVerified(folder);
+  const path = targetPath(request.directory);
+  const settings = existsSync(join(path, ENVIRONMENT_FILE)) ? path : join(folder, SETUP);
+  const setup = await readSetup(path, console, join(settings, ENVIRONMENT_FILE));
+  const swap = new DataSwap(setup.dataDir);
+  const restore = { ...request, folder, manifest, setup, swap, print };
+  const allowExit = keepProcessAlive();
+  let lock: DirectoryLock | undefined;
+  try {
+    if (!request.isDry) {
+      lock = await lockData(swap.dataDir);
+      await swap.recover();
+      lock ??= await lockData(swap.dataDir);
+      await addSettings(restore, path);
+    }
+    await restoreData(restore);
+  } catch (error) {
+    if (!isDiskFull(error)) throw error;
+    const advice = 'It keeps the replaced data, so free up as much as the backup takes';
+    const { message } = error as Error;
+    throw new CodedError(
+      'disk_full',
+      `there is no space for the restore (${message}). ${advice}, and run it again.`,
+    );
+  } finally {
+    lock?.release();
+    allowExit();
+  }
+}
+
+/** On a new machine, the keys are all that marks the working directory as the setup. */
+function targetPath(named: string | undefined): string {
+  const isHere = !existsSync(DEFAULT_SETUP_DIR) && existsSync('secrets/signing-key.pem');
+  return setupPath(named ?? (isHere ? '.' : undefined));
+}
+
+async function lockData(dataDir: string): Promise<DirectoryLock | undefined> {
+  if (!existsSync(dataDir)) return undefined;
+  const environment = { dataDir, fileSystem: systemFileSystem, random: systemRandom };
+  return lockDirectory(environment).catch((error: unknown) => {
+    if (!(error instanceof CodedError) || error.code !== 'directory_held') throw error;
+    throw new CodedError(error.code, `${error.message} Stop \`halo up\` first.`);
+  });
+}
+
+async function addSettings({ folder, manifest, setup, print }: Restore, path: string) {
+  const added = await addMissingSettings(folder, manifest, path);
+  if (added.length > 0) print(`Added to ${path} from the backup: ${added.join(', ')}.`);
+  const { policyDir } = setup.server;
+  const isApart = policyDir !== null && !isBelow(policyDir, setup.dataDir);
+  if (isApart && (await addMissingPolicy(folder, manifest, policyDir))) {
+    print(`Added the policy in ${policyDir} from the backup.`);
+  }
+  for (const file of await addMissingFiles(folder, manifest, setup)) {
+    print(`Added ${file} from the backup.`);
+  }
+}
+
+async function restoreData(restore: Restore): Promise<void> {
+  const { folder, manifest, setup, swap, print } = restore;
+  const keys = await signingKeysOf(restore);
+  const { head, gaps, notes } = await verifyData(folder, keys, manifest);
+  print(`The backup of ${manifest.createdAt} is intact.`);
+  for (const line of [...gaps, ...notes, ...(await lackingFiles(restore))]) print(line);
+  const plan = await planRestore({ ...restore, head, keys, replaced: await swap.replaced() });
+  for (const line of historyLines(plan.history)) print(line);
+  if (plan.nextKeyId !== undefined) {
+    print(`The retired signing key ${plan.keyId} signs only the handover to ${plan.nextKeyId}.`);
+  }
+  const foreseen = await Promise.all(plan.redos.map((redo) => redoOne(redo)));
+  const isStopped = riskText(plan.history, foreseen) !== undefined && !restore.acceptsLoss;
+  if (restore.isDry || isStopped) return report(restore, plan, foreseen);
+  try {
+    await stageFiles(restore, swap.staged, plan.history.doubts.length === 0);
+    const { policyDir } = setup.server;
+    const policy = policyDir && existsSync(policyDir) ? policyDir : join(folder, POLICY);
+    const options = privateOptions(setup, swap.staged, policy);
+    await recordRestore(swap.staged, options, keys, plan);
+    const hasCalls = plan.redos.some(isRepeat);
+    report(restore, plan, hasCalls ? await reapply(options, plan.redos) : foreseen);
+    await publishArchives(setup, swap.staged);
+  } catch (error) {
+    await rm(swap.staged, { recursive: true, force: true });
+    throw error;
+  }
+  const replaced = await swap.swap();
+  await publishCheckpoints(setup);
+  if (replaced !== undefined) print(`The replaced data is in ${replaced}.`);
+  print('Restored. Start Halos again.');
+}
+
+/** Throws if the restore would allow something that the operator has not accepted. */
+function report(restore: Restore, { history }: RestorePlan, outcomes: readonly RedoOutcome[]) {
+  const { print } = restore;
+  for (const outcome of outcomes) print(outcomeLine(outcome));
+  const risk = riskText(history, outcomes);
+  if (risk === undefined) return;
+  const hasDoubts = history.doubts.length > 0;
+  if (!restore.acceptsLoss && !restore.isDry) {
+    const advice = hasDoubts ? 'Name a log that has them with --audit-log, or add' : 'Add';
+    const message = `${risk} Nothing was restored. ${advice} ${ACCEPT} and repeat them yourself.`;
+    throw new CodedError('changes_unknown', message);
+  }
+  print(risk);
+  if (!hasDoubts) return;
+  print('Every device that has enrolled or rotated its credential since then must enroll again.');
+}
+
+async function signingKeysOf({ folder, manifest, setup }: Restore): Promise<SigningKeys> {
+  const own = resolve(setup.server.signingKeyFile);
+  const named = Object.entries(manifest.named ?? {});
+  const copies = [
+    ...named.flatMap(([id, copy]) => (id === SIGNING_KEY_ID ? copy : [])),
+    // Where release 1.1 has put it.
+    join(DATA, relative(setup.dataDir, own)),
+    join(SETUP, relative(setup.directory, own)),
+  ].filter((copy) => copy in manifest.files);
+  const retired = named.flatMap(([id, copy]) => (id.startsWith(RETIRED_KEY_ID) ? copy : []));
+  const inBackup = (copy: string): string => join(folder, copy);
+  const file = [own, ...copies.map(inBackup)].find(existsSync);
+  if (file !== undefined) return SigningKeys.read(file, [...copies, ...retired].map(inBackup));
+  const message = `the backup has no keys, and ${own} is missing: put back your copy of secrets/`;
+  throw new CodedError('signing_key_missing', message);
+}
+
+async function lackingFiles({ manifest, setup }: Restore): Promise<string[]> {
+  const lacking = new Set<string>();
+  for await (const { id, path } of namedFiles(setup)) {
+    if (manifest.omitted?.includes(id) && !existsSync(path)) lacking.add(path);
+  }
+  return [...lacking].map((path) => `${path} is missing, and the backup has no keys: put it back.`);
+}

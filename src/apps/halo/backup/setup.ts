@@ -1,0 +1,41 @@
+/** Where a setup keeps what a backup copies. */
+import { join, resolve } from 'node:path';
+import type { ServeOptions } from '#apps/server/options.js';
+import { ARCHIVE_FOLDER } from '#audit/format/format.js';
+import type { Console } from '#cli/program/console.js';
+import { UsageError } from '#cli/program/exit-codes.js';
+import { readUpOptions, type UpOptions } from '../up/options.js';
+
+export interface Setup {
+  readonly directory: string;
+  readonly dataDir: string;
+  readonly archiveDir: string;
+  /** The archives are not in their default place. */
+  readonly hasOwnArchiveDir: boolean;
+  readonly server: ServeOptions;
+  readonly paths: UpOptions['paths'];
+}
+
+const NO_FLAGS = { text: () => undefined, origin: (name: string) => name, on: () => false };
+
+/** For a setup on either backend. */
+export async function readServerOptions(
+  path: string,
+  environment: Console['environment'],
+): Promise<ServeOptions> {
+  return (await readUpOptions(path, NO_FLAGS, { environment })).server;
+}
+
+export async function readSetup(path: string, console: Console, file?: string): Promise<Setup> {
+  const { directory, server, paths } = await readUpOptions(path, NO_FLAGS, console, file);
+  if (server.backend.kind !== 'file') {
+    throw new UsageError(
+      'this setup stores its data in PostgreSQL: back up and restore the database with its own ' +
+        'tools, as docs/operations/backup.md describes',
+    );
+  }
+  const dataDir = resolve(server.backend.dataDir);
+  const usual = join(dataDir, ARCHIVE_FOLDER);
+  const archiveDir = resolve(paths['audit-archive-dir'] ?? usual);
+  return { directory, dataDir, archiveDir, hasOwnArchiveDir: archiveDir !== usual, server, paths };
+}

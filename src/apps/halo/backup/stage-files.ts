@@ -1,0 +1,92 @@
+/** The files that a restore moves into the new data directory, and out of it. */
+import { chownSync, existsSync, statSync } from 'node:fs';
+import { readFile, rename, rm } from 'node:fs/promises';
+import { dirname, join, relative, resolve } from 'node:path';
+import { hashFile, replacedName } from '#actors/audit-retention/archive-files.js';
+import { ARCHIVE_FOLDER } from '#audit/format/format.js';
+import { CHECKPOINTS_NAME } from '#cli/options/data-location.js';
+import { checkpointFile } from '#storage/file/chain/checkpoint-file.js';
+import { replaceFile } from '#storage/file/directory/atomic-file.js';
+import { giveToFolderOwner } from '#storage/file/directory/folder-owner.js';
+import { makeFolder } from '#storage/file/directory/make-folder.js';
+import { copyOne, copyTree, isBelow, namesIn, syncTree } from './copy-files.js';
+import { DATA, filesIn, type Manifest } from './manifest.js';
+import { addMissingPolicy } from './missing-settings.js';
+import { namedFiles, sinkFiles } from './named-files.js';
+import type { Setup } from './setup.js';
+
+interface Staging {
+  readonly folder: string;
+  readonly manifest: Manifest;
+  readonly setup: Setup;
+}
+
+/**
+ * Settings that are inside the data directory win over the backup's. If the history `isKnown`, so
+ * do the published checkpoints, which show which records are lost.
+ */
+export async function stageFiles(
+  { folder, manifest, setup }: Staging,
+  staged: string,
+  isKnown: boolean,
+): Promise<void> {
+  const { dataDir, server } = setup;
+  await rm(staged, { recursive: true, force: true });
+  makeFolder(staged);
+  // A link can lead to a volume that belongs to root, unlike the data on it.
+  const replaced = statSync(dataDir, { throwIfNoEntry: false });
+  if (replaced && process.getuid?.() === 0) chownSync(staged, replaced.uid, replaced.gid);
+  for (const path of filesIn(manifest, DATA)) {
+    await copyOne(join(folder, DATA, path), join(staged, path));
+  }
+  const own = [server.policyDir ?? [], await sinkFiles(server.auditSinksFile)].flat();
+  for await (const { path } of namedFiles(setup)) own.push(path);
+  for (const path of own.filter((one) => isBelow(one, dataDir) && one !== dataDir)) {
+    const to = join(staged, relative(dataDir, path));
+    if (!existsSync(path)) {
+      if (path === server.policyDir) await addMissingPolicy(folder, manifest, to);
+      continue;
+    }
+    await rm(to, { recursive: true, force: true });
+    await copyTree(path, to);
+  }
+  const published = await checkpointFile(server.checkpointFile)
+    .read()
+    .catch(() => []);
+  if (published.length > 0 && (isKnown || !isBelow(resolve(server.checkpointFile), dataDir))) {
+    await copyOne(server.checkpointFile, join(staged, CHECKPOINTS_NAME));
+  }
+}
+
+/** Moves the archives to a directory of their own. One with the same name is kept under another. */
+export async function publishArchives(setup: Setup, staged: string): Promise<void> {
+  if (!setup.hasOwnArchiveDir) return;
+  const from = join(staged, ARCHIVE_FOLDER);
+  const { dataDir, archiveDir } = setup;
+  const isInData = isBelow(archiveDir, dataDir);
+  const to = isInData ? join(staged, relative(dataDir, archiveDir)) : archiveDir;
+  if (isInData) makeFolder(to);
+  for (const name of await namesIn(from)) {
+    const path = join(to, name);
+    const present = existsSync(path) ? await hashFile(path) : undefined;
+    if (present === (await hashFile(join(from, name)))) continue;
+    const draft = join(to, `.${name}.restoring`);
+    await copyOne(join(from, name), draft);
+    if (present !== undefined) await rename(path, replacedName(path, present));
+    await rename(draft, path);
+  }
+  if (existsSync(to)) await syncTree(to);
+  await rm(from, { recursive: true, force: true });
+}
+
+/** Until the data is replaced, a checkpoint file of its own still belongs to the old data. */
+export async function publishCheckpoints({ dataDir, server }: Setup): Promise<void> {
+  const staged = join(dataDir, CHECKPOINTS_NAME);
+  if (resolve(server.checkpointFile) === staged || !existsSync(staged)) return;
+  makeFolder(dirname(server.checkpointFile));
+  const file = await replaceFile(server.checkpointFile, 0o600);
+  await file.write(await readFile(staged));
+  await file.keep();
+  giveToFolderOwner(server.checkpointFile);
+  await rm(staged);
+}

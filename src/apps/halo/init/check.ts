@@ -1,0 +1,143 @@
+/**
+ * `halo init --check`: lists what a setup lacks, and changes nothing. It compares the setup with
+ * the very files that `halo init` would write for it, so it has no list of its own to maintain.
+ */
+
+import { ENVIRONMENT_FILE } from '#cli/api/local-server.js';
+import type { GivenOptions } from '#cli/options/option-table.js';
+import { parsePath } from '#cli/options/option-values.js';
+import { type Console, printable } from '#cli/program/console.js';
+import { EXIT_DONE, EXIT_FAILED, UsageError } from '#cli/program/exit-codes.js';
+import { shellWord } from '#cli/program/shell-word.js';
+import { systemRandom } from '#runtime/random.js';
+import { ExistingSetup } from './existing-setup.js';
+import { type StarterFile, starterFiles } from './files.js';
+import { installationIn, readDomain, readUser } from './init.js';
+import {
+  type MissingPart,
+  missingAssignments,
+  missingKeys,
+  missingLines,
+  missingRules,
+  purposeOf,
+  ruleCount,
+} from './template-parts.js';
+
+/** Without `key`, the whole file is missing. */
+type Missing = { readonly file: string; readonly reason: string } & Partial<MissingPart>;
+
+const EXAMPLE_DOMAIN = 'halo.example.com';
+
+/** Returns the exit code: 1 if the setup lacks something. */
+export function checkSetup(
+  directory: string,
+  given: GivenOptions<string>,
+  console: Console,
+): number {
+  const setup = new ExistingSetup(parsePath('the directory', directory), console.environment);
+  const domain = readDomain(given) ?? setup.domain();
+  const choices = {
+    providers: setup.providers(),
+    user: readUser(given),
+    installation: installationIn(directory),
+  };
+  const filesFor = (domain?: string) => starterFiles({ ...choices, domain }, systemRandom);
+  const wanted = given.text('print');
+  if (wanted !== undefined) {
+    console.out(textOf(wanted, filesFor(domain), setup));
+    return EXIT_DONE;
+  }
+  const missing = missingFrom(setup, filesFor(domain));
+  const lines = missing.length === 0 ? [] : [...report(missing), ''];
+  if (missing.length === 0) lines.push('The setup has every file and key that `halo init` writes.');
+  else {
+    const host = given.text('domain') === undefined ? '' : ` --domain ${domain}`;
+    lines.push(
+      `${missing.length} missing. Nothing was changed. Add keys only once every server and gateway`,
+      'runs this release. To see a file as `halo init` would write it for this setup, run:',
+      `  halo init ${shellWord(directory)} --check${host} --print FILE`,
+    );
+  }
+  if (domain === undefined) {
+    const known = new Set(missing.map(nameOf));
+    const more = missingFrom(setup, filesFor(EXAMPLE_DOMAIN)).map(nameOf);
+    lines.push(
+      '',
+      'The setup has no public URL. To run it as a service, check with --domain HOST:',
+    );
+    lines.push(...more.filter((name) => !known.has(name)).map((name) => `  ${name}`));
+  }
+  console.out(lines.map((line) => `${printable(line)}\n`).join(''));
+  return missing.length === 0 ? EXIT_DONE : EXIT_FAILED;
+}
+
+function textOf(wanted: string, files: readonly StarterFile[], setup: ExistingSetup): string {
+  const found = files.find(([name]) => name === wanted || setup.pathOf(name) === wanted);
+  if (found !== undefined) return found[1];
+  throw new UsageError(`--print must be one of ${files.map(([name]) => name).join(', ')}`);
+}
+
+function missingFrom(setup: ExistingSetup, files: readonly StarterFile[]): Missing[] {
+  const environment = files.find(([name]) => name === ENVIRONMENT_FILE)?.[1] ?? '';
+  const variables = missingAssignments(environment, '');
+  const rules = setup.rules();
+  return files.flatMap(([name, template]): Missing[] => {
+    if (name.startsWith('secrets/')) return missingSecret(setup, name, variables);
+    const file = setup.pathOf(name);
+    const own = setup.text(file);
+    const whole = [{ file, reason: purposeOf(template) }];
+    if (name.endsWith('.cedar')) {
+      const lacking = missingRules(template, rules);
+      const isWhole = own === undefined && lacking.length === ruleCount(template);
+      return isWhole ? whole : lacking.map((part) => ({ file, ...part }));
+    }
+    if (own === undefined) return whole;
+    return missingParts(setup, file, template, own).map((part) => ({ file, ...part }));
+  });
+}
+
+function missingParts(
+  setup: ExistingSetup,
+  file: string,
+  template: string,
+  own: string,
+): MissingPart[] {
+  if (file.endsWith('.yaml')) return missingKeys(template, setup.yaml(file));
+  if (file.startsWith('systemd/')) return missingAssignments(template, own);
+  if (file !== ENVIRONMENT_FILE) return missingLines(template, own);
+  const isDatabase = setup.variables.has('HALO_DATABASE_URL_FILE');
+  const parts = missingAssignments(template, own);
+  return parts.filter(({ key }) => !isDatabase || key !== 'HALO_DATA_DIR');
+}
+
+/** A secret is never read. It can be wherever the variable that names it points. */
+function missingSecret(
+  setup: ExistingSetup,
+  name: string,
+  variables: readonly MissingPart[],
+): Missing[] {
+  const variable = variables.find(({ key, line }) => line === `${key}=${name}`);
+  const own = setup.variables.get(variable?.key ?? '');
+  if (setup.has(own || name)) return [];
+  const reason = own
+    ? `${variable?.key} names it. If it existed before, restore it instead of creating a new one.`
+    : `A secret${variable ? ` for ${variable.key}` : ''}. Create it with mode 0600.`;
+  return [{ file: own || name, reason }];
+}
+
+function nameOf({ file, key }: Missing): string {
+  return key === undefined ? file : `${file}: ${key}`;
+}
+
+/** Consecutive findings with one reason state it once. */
+function* report(missing: readonly Missing[]): Generator<string> {
+  for (const [index, { file, key, line, reason }] of missing.entries()) {
+    yield `${file}: missing ${key ?? 'file'}`;
+    if (line !== undefined && line !== key) yield `    ${line}`;
+    const next = missing[index + 1];
+    if (next?.file === file && next.reason === reason) continue;
+    const [first, ...rest] = reason.split('\n');
+    yield `    Reason: ${first}`;
+    yield* rest.map((more) => `            ${more}`);
+  }
+}

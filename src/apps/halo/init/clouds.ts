@@ -1,0 +1,72 @@
+/** Turns the cloud options of `halo init` and `halo-gateway init` into settings. */
+
+import { BedrockCatalog } from '#apps/gateway/clouds/bedrock-catalog.js';
+import { CLOUD_TYPES, type Cloud, cloudSettings, isRegional } from '#apps/gateway/clouds/cloud.js';
+import type { GivenOptions } from '#cli/options/option-table.js';
+import { UsageError } from '#cli/program/exit-codes.js';
+
+const GEOGRAPHY = /^(us-gov|us|eu)-/;
+const PROFILE_OPTION = 'aws-inference-profile';
+
+/** A line of each `providers` entry. */
+export const STALL_LINE = '    stallTimeout: 1m # a stream without headers by then fails over\n';
+
+/** Undefined if the provider is not a cloud. Throws `UsageError`. */
+export function readCloud(provider: string, given: GivenOptions<string>): Cloud | undefined {
+  const type = CLOUD_TYPES.find((one) => one === provider);
+  if (type === undefined) return undefined;
+  const text = (option: string) => given.text(option)?.toLowerCase();
+  const region = text(type === 'bedrock' ? 'aws-region' : 'gcp-region');
+  // For US and EU regions, the profile keeps requests within that geography.
+  const inferenceProfile = text(PROFILE_OPTION) ?? GEOGRAPHY.exec(region ?? '')?.[1] ?? 'global';
+  const settings = {
+    bedrock: { region, inferenceProfile },
+    vertex: { project: text('gcp-project'), region: region ?? 'global' },
+    azure: { resource: text('azure-resource') },
+  }[type];
+  const [wrong, cloud] = cloudSettings.validate({ type, ...settings });
+  if (wrong === undefined) return cloud;
+  const prefix = { bedrock: 'aws', vertex: 'gcp', azure: 'azure' }[type];
+  const isProfile = wrong.key === 'inferenceProfile';
+  const option = isProfile ? `--${PROFILE_OPTION}` : `--${prefix}-${wrong.key}`;
+  throw new UsageError(
+    wrong.value === undefined
+      ? `--provider ${type} needs ${option}`
+      : `${option} ${wrong.failures()[0]?.message}`,
+  );
+}
+
+/** A warning if calls may leave the region's geography, unless the user chose that. */
+export function geographyWarning(
+  cloud: Cloud | undefined,
+  given: GivenOptions<string>,
+): string | undefined {
+  const isChosen = given.text(PROFILE_OPTION) !== undefined;
+  if (cloud?.type !== 'bedrock' || isRegional(cloud) || isChosen) return undefined;
+  return (
+    `With inferenceProfile: global, Bedrock may run calls in any country, not only near ` +
+    `${cloud.region}. To limit that, set a profile such as apac, au, in or jp in the gateway’s ` +
+    `configuration, or with --${PROFILE_OPTION}.`
+  );
+}
+
+/** Why the catalog rules out this model or pattern at the cloud, if it does. */
+export async function whyUnlisted(
+  cloud: Cloud | undefined,
+  model: string,
+): Promise<string | undefined> {
+  if (cloud?.type !== 'bedrock') return undefined;
+  const { PriceCatalog } = await import('#pricing/published-prices.js');
+  return new BedrockCatalog(new PriceCatalog()).find(cloud, model).unlisted;
+}
+
+/** The lines of a `providers` entry that describe its cloud. */
+export function cloudLines(cloud: Cloud): string {
+  const hasProfile = cloud.type === 'bedrock' && cloud.inferenceProfile !== undefined;
+  const written = hasProfile ? { ...cloud, catalogIds: true } : cloud;
+  const ids = hasProfile ? ' # catalogIds: use the model IDs that the catalog lists' : '';
+  const fields = Object.entries(written).map(([key, value]) => `${key}: ${JSON.stringify(value)}`);
+  const surcharge = '    priceFactor: 1.1 # regional endpoints cost more than global ones\n';
+  const adapt = '    adapt: true # omit the flags, fields and headers that this cloud rejects\n';
+  return `    cloud: {${fields.join(', ')}}${ids}\n${adapt}${isRegional(cloud) ? surcharge : ''}`;
+}

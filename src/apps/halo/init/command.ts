@@ -1,0 +1,66 @@
+/** Declares `halo init`. */
+import type { Command } from 'commander';
+import { DEFAULT_SETUP_DIR } from '#cli/api/local-server.js';
+import { declareOptions, gatherOptions } from '#cli/options/option-table.js';
+import type { Console } from '#cli/program/console.js';
+import { UsageError } from '#cli/program/exit-codes.js';
+import { CLOUD_OPTIONS } from './cloud-options.js';
+
+const OPTIONS = [
+  {
+    name: 'provider',
+    value: 'NAME',
+    help: 'anthropic, openai, bedrock, vertex or azure (required); repeatable',
+    repeats: true,
+  },
+  {
+    name: 'provider-key-file',
+    value: 'FILE',
+    help: 'File with the API key, or /dev/stdin; once per provider except clouds (default: prompt)',
+    repeats: true,
+  },
+  {
+    name: 'provider-url',
+    value: 'URL',
+    help: 'Base URL, once per provider (default: the provider’s own)',
+    repeats: true,
+  },
+  ...CLOUD_OPTIONS,
+  {
+    name: 'domain',
+    value: 'HOST',
+    help: 'Public host name; adds a Caddyfile for TLS, systemd units and a Compose file',
+  },
+  { name: 'user', value: 'USER', help: 'The first administrator (default: your login name)' },
+  {
+    name: 'check',
+    help: 'Write nothing; list the files and keys that an existing setup lacks (exit code 1)',
+  },
+  { name: 'print', value: 'FILE', help: 'With --check: print this file as it would be written' },
+] as const;
+
+export function declareInit(
+  program: Command,
+  console: Console,
+  setExitCode: (exitCode: number) => void,
+): void {
+  const command = program
+    .command('init [dir]')
+    .description(
+      `Write a working setup for \`halo up\` (default directory: ./${DEFAULT_SETUP_DIR})`,
+    )
+    .copyInheritedSettings(program);
+  declareOptions(command, OPTIONS);
+  command.action(async (directory?: string) => {
+    const given = gatherOptions(command, OPTIONS, {});
+    if (given.on('check')) {
+      const { setupPath } = await import('../up/options.js');
+      const { checkSetup } = await import('./check.js');
+      setExitCode(checkSetup(setupPath(directory), given, console));
+      return;
+    }
+    if (given.text('print') !== undefined) throw new UsageError('--print requires --check');
+    const { init } = await import('./init.js');
+    await init(directory ?? DEFAULT_SETUP_DIR, given, console);
+  });
+}

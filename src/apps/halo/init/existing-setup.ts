@@ -1,0 +1,100 @@
+/** Reads an existing setup, and infers the choices from which `halo init` would write it. */
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { parseDocument } from 'yaml';
+import { cloudSettings } from '#apps/gateway/clouds/cloud.js';
+import { ENVIRONMENT_FILE } from '#cli/api/local-server.js';
+import { hasCode, whyUnreadable } from '#cli/files/private-file.js';
+import type { Console } from '#cli/program/console.js';
+import { UsageError } from '#cli/program/exit-codes.js';
+import { POLICY_FILE } from '#policy/validation/cedar-source.js';
+import { isRecord } from '#runtime/json.js';
+import { decodeText } from '#runtime/text/decode-text.js';
+import { EnvironmentFileError, readAssignments } from '../up/environment-file.js';
+import { PROVIDERS, type Provider, type ProviderName } from './files.js';
+
+const POLICY_FOLDER = 'policy/';
+
+/** Its methods throw an error that names the file if one cannot be read. */
+export class ExistingSetup {
+  /** The variables of `server.env`. */
+  readonly variables = new Map<string, string>();
+
+  constructor(
+    readonly directory: string,
+    environment: Console['environment'],
+  ) {
+    const path = join(directory, ENVIRONMENT_FILE);
+    const text = this.text(ENVIRONMENT_FILE);
+    if (text === undefined) {
+      throw new UsageError(`${path} does not exist: name the directory that \`halo init\` wrote`);
+    }
+    try {
+      for (const { name, value } of readAssignments(text, environment)) {
+        this.variables.set(name, value);
+      }
+    } catch (error) {
+      if (!(error instanceof EnvironmentFileError)) throw error;
+      throw new UsageError(`${path}, line ${error.line}: ${error.message}`);
+    }
+  }
+
+  /** Where this setup keeps a file of the template, relative to its directory or absolute. */
+  pathOf(name: string): string {
+    const policyDir = this.variables.get('HALO_POLICY_DIR');
+    if (!name.startsWith(POLICY_FOLDER) || !policyDir) return name;
+    return join(policyDir, name.slice(POLICY_FOLDER.length));
+  }
+
+  has(path: string): boolean {
+    return existsSync(resolve(this.directory, path));
+  }
+
+  /** Undefined if the file does not exist. */
+  text(path: string): string | undefined {
+    const full = resolve(this.directory, path);
+    try {
+      return decodeText(readFileSync(full));
+    } catch (error) {
+      if (hasCode(error, 'ENOENT')) return undefined;
+      throw new UsageError(`cannot read ${full} (${whyUnreadable(error)})`);
+    }
+  }
+
+  /** The parser's message is withheld, because it quotes the text. */
+  yaml(path: string): unknown {
+    const document = parseDocument(this.text(path) ?? '', { merge: true });
+    const [error] = document.errors;
+    if (error === undefined) return document.toJS();
+    const line = error.linePos?.[0].line ?? 1;
+    throw new UsageError(`${resolve(this.directory, path)}, line ${line}: invalid YAML`);
+  }
+
+  /** The text of all Cedar policies. */
+  rules(): string {
+    const folder = this.pathOf(POLICY_FOLDER);
+    const names = this.has(folder) ? readdirSync(resolve(this.directory, folder)) : [];
+    const files = names.filter((name) => POLICY_FILE.test(name));
+    return files.map((name) => this.text(join(folder, name))).join('\n');
+  }
+
+  /** Undefined for a setup that serves only its own machine. */
+  domain(): string | undefined {
+    const url = this.variables.get('HALO_PUBLIC_URL') ?? '';
+    return url.startsWith('https://') && URL.canParse(url) ? new URL(url).host : undefined;
+  }
+
+  /** Those of a kind that `halo init` can write, without their keys. */
+  providers(): Provider[] {
+    const config = this.yaml('gateway.yaml');
+    const entries = [isRecord(config) && config['providers']].flat().filter(isRecord);
+    return entries.flatMap(({ name, dialect, cloud: settings }): Provider[] => {
+      if (typeof name !== 'string' || !/^[\w.-]+$/.test(name)) return [];
+      if (!Object.hasOwn(PROVIDERS, String(dialect))) return [];
+      const provider = { name, dialect: dialect as ProviderName, url: undefined, key: undefined };
+      if (settings === undefined) return [provider];
+      const [, cloud] = cloudSettings.validate(settings);
+      return cloud === undefined ? [] : [{ ...provider, cloud }];
+    });
+  }
+}

@@ -1,0 +1,211 @@
+/** `halo init`: validates the choices, then writes every file or none. */
+import { lstatSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { createInterface } from 'node:readline';
+import { Writable } from 'node:stream';
+import { fileURLToPath } from 'node:url';
+import { CLOUD_TYPES, isRegional } from '#apps/gateway/clouds/cloud.js';
+import { upstreamUrl } from '#apps/gateway/config/upstream-file.js';
+import { DEFAULT_SETUP_DIR } from '#cli/api/local-server.js';
+import { readText, whyUnreadable } from '#cli/files/private-file.js';
+import { systemUser } from '#cli/files/system-user.js';
+import type { GivenOptions } from '#cli/options/option-table.js';
+import { parseChoice, parsePath } from '#cli/options/option-values.js';
+import type { Console } from '#cli/program/console.js';
+import { UsageError } from '#cli/program/exit-codes.js';
+import { shellWord } from '#cli/program/shell-word.js';
+import { userName } from '#http/schema/schema.js';
+import { programFile } from '#runtime/program-file.js';
+import { systemRandom } from '#runtime/random.js';
+import { onlySecret } from '#runtime/text/secret-lines.js';
+import { geographyWarning, readCloud, whyUnlisted } from './clouds.js';
+import {
+  keyPath,
+  PROVIDERS,
+  type Provider,
+  type ProviderName,
+  type StarterFile,
+  starterFiles,
+} from './files.js';
+import type { Installation } from './services.js';
+
+const HOST_NAME = /^(?=.{1,253}$)[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$/;
+
+const ANTHROPIC_PATH = /\/anthropic(\/v1)?\/*(?=\?|$)/;
+
+type Given = GivenOptions<string>;
+
+export async function init(directory: string, given: Given, console: Console): Promise<void> {
+  parsePath('the directory', directory);
+  const domain = readDomain(given);
+  const user = readUser(given);
+  const warnings: string[] = [];
+  const providers = await readProviders(given, warnings);
+  const installation = installationIn(directory);
+  // Checked before the prompt, so that the user does not enter a key for nothing.
+  const existing = starterFiles({ providers, user, domain, installation }, systemRandom)
+    .map(([path]) => join(directory, path))
+    .find(exists);
+  if (existing !== undefined) throw new Error(`${existing} already exists; nothing was written`);
+  for (const [at, provider] of providers.entries()) {
+    const { name, key } = provider;
+    if (key !== '' || console.confirm === undefined) continue;
+    providers[at] = { ...provider, key: checkedKey(await promptSecret(`API key of ${name}: `)) };
+  }
+  writeAll(directory, starterFiles({ providers, user, domain, installation }, systemRandom));
+  for (const warning of [...warnings, ...failoverWarnings(providers)]) {
+    console.err(`warning: ${warning}\n`);
+  }
+
+  const where = directory === DEFAULT_SETUP_DIR ? '' : ` ${shellWord(directory)}`;
+  const check = 'halo-gateway check --connect';
+  const config = shellWord(join(directory, 'gateway.yaml'));
+  const steps = [
+    ...providers
+      .filter(({ key }) => key === '')
+      .map(({ name }) => `Put your API key into ${join(directory, keyPath(name))}`),
+    ...(providers.some(({ cloud }) => cloud) ? [`${check} --config-file ${config}`] : []),
+    `halo up${where}`,
+    ...(domain ? [`caddy run --config ${shellWord(join(directory, 'Caddyfile'))}`] : []),
+  ];
+  console.out(`Wrote ${directory}. Everything except secrets/ and data/ belongs in git.
+
+Next:
+${steps.map((step) => `  ${step}\n`).join('')}`);
+  if (domain) console.out('\nFor a service, use systemd/halos.service or compose.yaml.\n');
+}
+
+export function readDomain(given: Given): string | undefined {
+  const domain = given.text('domain')?.toLowerCase();
+  if (domain === undefined || HOST_NAME.test(domain.replace(/:\d{1,5}$/, ''))) return domain;
+  throw new UsageError(
+    '--domain must be a host name such as halo.example.com, with an optional port',
+  );
+}
+
+export function readUser(given: Given): string {
+  const user = given.text('user') ?? systemUser();
+  if (!userName().is(user)) throw new UsageError('--user must be a user name');
+  return user;
+}
+
+/** A service must not run as root, so root's setup names an account that is created later. */
+export function installationIn(directory: string): Installation {
+  const uid = process.getuid?.() ?? 0;
+  const isNamed = uid !== 0 && /^[\w.-]+$/.test(systemUser());
+  return {
+    directory: resolve(directory),
+    program: [process.execPath, fileURLToPath(programFile('cli/halo.js'))],
+    user: isNamed ? systemUser() : 'halos',
+    owner: uid === 0 ? '1000:1000' : `${uid}:${process.getgid?.()}`,
+  };
+}
+
+/** A provider in one geography does not keep calls there if their model has others too. */
+function failoverWarnings(providers: readonly Provider[]): string[] {
+  return providers.flatMap(({ name, dialect, cloud }) => {
+    const others = providers.filter((one) => one.dialect === dialect && one.name !== name);
+    if (!isRegional(cloud) || others.length === 0) return [];
+    const names = others.map((one) => one.name).join(' and ');
+    return [`The models of ${name} also run at ${names}, so calls can leave its geography.`];
+  });
+}
+
+async function readProviders(given: Given, warnings: string[]): Promise<Provider[]> {
+  const choices = [...Object.keys(PROVIDERS), ...CLOUD_TYPES];
+  const chosen = given.text('provider')?.toLowerCase().split(/[\n,]/);
+  if (chosen === undefined) throw new UsageError(`specify --provider ${choices.join(' or ')}`);
+  const names = chosen.map((text) => parseChoice('--provider', text, choices));
+  if (new Set(names).size < names.length) throw new UsageError('--provider repeats a name');
+  const valuesOf = (option: string, takers: readonly string[], which: string) => {
+    const values = given.text(option)?.split('\n');
+    if (values !== undefined && values.length !== takers.length) {
+      throw new UsageError(`specify --${option} once per provider, in the same order${which}`);
+    }
+    return new Map(takers.map((name, at) => [name, values?.[at]]));
+  };
+  const keyed = names.filter((name) => name in PROVIDERS);
+  const urls = valuesOf('provider-url', names, '');
+  const exception = keyed.length < names.length ? ', except for clouds' : '';
+  const keyFiles = valuesOf('provider-key-file', keyed, exception);
+  const providers = names.map(async (name): Promise<Provider[]> => {
+    const url = urls.get(name);
+    const file = keyFiles.get(name);
+    const cloud = readCloud(name, given);
+    const [wrong] = url === undefined ? [] : upstreamUrl.validate(url);
+    if (wrong !== undefined) throw new UsageError(`--provider-url ${wrong.message}`);
+    if (cloud === undefined) {
+      const dialect = name as ProviderName;
+      const key = file === undefined ? '' : await readKey(file);
+      return [{ name, dialect, url: url ?? PROVIDERS[dialect].url, key }];
+    }
+    const claude = { name, dialect: 'anthropic', url, cloud, key: undefined } as const;
+    const leaves = geographyWarning(cloud, given);
+    if (leaves !== undefined) warnings.push(leaves);
+    const openAiUrl = url?.replace(ANTHROPIC_PATH, '/openai/v1');
+    // Vertex does not serve Codex's models, and a URL of another form covers only one dialect.
+    if (cloud.type === 'vertex' || (url !== undefined && openAiUrl === url)) return [claude];
+    const unlisted = await whyUnlisted(cloud, 'gpt-*');
+    if (unlisted !== undefined) {
+      warnings.push(`${unlisted} Codex does not use Bedrock in this setup.`);
+      return [claude];
+    }
+    return [claude, { ...claude, name: `${name}-openai`, dialect: 'openai', url: openAiUrl }];
+  });
+  return (await Promise.all(providers)).flat();
+}
+
+/** The message omits the path, which may be the key itself by mistake. */
+async function readKey(file: string): Promise<string> {
+  const key = await readText(file)
+    .then(onlySecret)
+    .catch((error: unknown) => {
+      throw new UsageError(`cannot read --provider-key-file (${whyUnreadable(error)})`);
+    });
+  if (key === '') throw new UsageError('--provider-key-file contains no key');
+  return checkedKey(key);
+}
+
+function checkedKey(key: string): string {
+  if (/^[!-~]*$/.test(key)) return key;
+  throw new UsageError('the provider key must be one word of ASCII characters');
+}
+
+/** Reads a line from the terminal without showing it. */
+async function promptSecret(question: string): Promise<string> {
+  const output = new Writable({ write: (_chunk, _encoding, done) => done() });
+  const lines = createInterface({ input: process.stdin, output, terminal: true });
+  process.stderr.write(question);
+  try {
+    for await (const line of lines) return line.trim();
+    throw new Error('canceled; nothing was written');
+  } finally {
+    lines.close();
+    process.stderr.write('\n');
+  }
+}
+
+/** A dangling symbolic link counts too. */
+function exists(path: string): boolean {
+  try {
+    return lstatSync(path) !== undefined;
+  } catch {
+    return false;
+  }
+}
+
+function writeAll(directory: string, files: readonly StarterFile[]): void {
+  const written: string[] = [];
+  for (const [name, text] of files) {
+    const path = join(directory, name);
+    const isSecret = name.startsWith('secrets/');
+    try {
+      mkdirSync(dirname(path), { recursive: true, mode: isSecret ? 0o700 : 0o777 });
+      writeFileSync(path, text, { flag: 'wx', mode: isSecret ? 0o600 : 0o666 });
+      written.push(path);
+    } catch (error) {
+      for (const one of written) rmSync(one);
+      throw new Error(`cannot write ${path} (${whyUnreadable(error)}); nothing was written`);
+    }
+  }
+}

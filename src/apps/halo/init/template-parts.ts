@@ -1,0 +1,141 @@
+/**
+ * Finds the parts of a file from `halo init` that a setup's own version lacks. Values are the
+ * user's choice and are never compared. A part's reason is its comment in the template.
+ */
+import { isMap, isScalar, isSeq, type Node, parseDocument } from 'yaml';
+import { isRecord } from '#runtime/json.js';
+
+export interface MissingPart {
+  /** A variable, a path of YAML keys, a rule's ID, or else the line itself. */
+  readonly key: string;
+  /** The template's line. */
+  readonly line: string;
+  /** It can have several lines. */
+  readonly reason: string;
+}
+
+const COMMENT = /^\s*(?:#|\/\/) ?(.*)$/;
+const TRAILING_COMMENT = /\s+# (.*)$/;
+/** A setting that is commented out, which explains nothing. */
+const EXAMPLE = /^(\s*- |HALO_\w+=|@id|forbid )/;
+const ASSIGNMENT = /^\s*(?:export\s+)?([A-Za-z_]\w*)=/;
+const RULE_ID = /^\s*@id\(\s*"([^"]+)"\s*\)/;
+const WORD = /[\w./@-]+/g;
+/** Keys that name the entries of a list. Entries without a name are examples. */
+const ENTRY_NAMES = new Set(['name', 'agent']);
+/** Keys that hold the user's own choices, or that have alternatives. */
+const CHOICES = new Set([
+  'users',
+  'groups',
+  'everyone',
+  'keyFile',
+  'provider',
+  'providers',
+  'user',
+]);
+
+/** The comment that a template starts with. */
+export function purposeOf(template: string): string {
+  const lines = template.trimStart().split('\n');
+  const end = lines.findIndex((line) => !COMMENT.test(line));
+  return commentAbove(lines, end);
+}
+
+function commentAbove(lines: readonly string[], index: number): string {
+  const block: string[] = [];
+  for (let at = index - 1; at >= 0; at -= 1) {
+    const text = COMMENT.exec(lines[at] ?? '')?.[1];
+    if (text === undefined) break;
+    if (!EXAMPLE.test(text)) block.unshift(text);
+  }
+  return block.join('\n');
+}
+
+function ownComment(lines: readonly string[], index: number): string {
+  return TRAILING_COMMENT.exec(lines[index] ?? '')?.[1] ?? commentAbove(lines, index);
+}
+
+/** Without a comment of its own, a line has that of its paragraph, or else that of its file. */
+function partAt(lines: readonly string[], index: number, key: string): MissingPart {
+  let reason = ownComment(lines, index);
+  for (let at = index - 1; reason === '' && at >= 0 && lines[at] !== ''; at -= 1) {
+    reason = commentAbove(lines, at);
+  }
+  const line = (lines[index] ?? '').replace(TRAILING_COMMENT, '').trim();
+  return { key, line, reason: reason || purposeOf(lines.join('\n')) };
+}
+
+function namesIn(text: string, pattern: RegExp): string[] {
+  return text.split(/\r?\n/).flatMap((line) => pattern.exec(line)?.[1] ?? []);
+}
+
+function missingNames(template: string, own: string, pattern: RegExp): MissingPart[] {
+  const present = new Set(namesIn(own, pattern));
+  const lines = template.split('\n');
+  return lines.flatMap((line, index) => {
+    const name = pattern.exec(line)?.[1];
+    return name === undefined || present.has(name) ? [] : [partAt(lines, index, name)];
+  });
+}
+
+/** For `server.env` and systemd units. */
+export function missingAssignments(template: string, own: string): MissingPart[] {
+  return missingNames(template, own, ASSIGNMENT);
+}
+
+/** `own` is the text of all policy files, because a rule can be in any of them. */
+export function missingRules(template: string, own: string): MissingPart[] {
+  return missingNames(template, own, RULE_ID);
+}
+
+export function ruleCount(template: string): number {
+  return namesIn(template, RULE_ID).length;
+}
+
+/** For other formats: the lines with a word that the setup's file does not have anywhere. */
+export function missingLines(template: string, own: string): MissingPart[] {
+  const active = own.split(/\r?\n/).filter((line) => !COMMENT.test(line));
+  const present = new Set(active.join('\n').match(WORD));
+  const lines = template.split('\n');
+  return lines.flatMap((line, index) => {
+    const words = COMMENT.test(line) ? [] : (line.match(WORD) ?? []);
+    return words.every((word) => present.has(word)) ? [] : [partAt(lines, index, line.trim())];
+  });
+}
+
+/** `own` is the parsed file. Entries of a list are matched by name. */
+export function missingKeys(template: string, own: unknown): MissingPart[] {
+  const lines = template.split('\n');
+  const indexOf = (node: Node): number => template.slice(0, node.range?.[0]).split('\n').length - 1;
+  const inMap = (node: unknown, value: unknown, path: string): MissingPart[] => {
+    if (isSeq(node)) return node.items.flatMap((item) => inList(item, value, path));
+    if (!isMap(node)) return [];
+    return node.items.flatMap(({ key, value: inner }) => {
+      if (!isScalar(key)) return [];
+      const name = String(key.value);
+      const full = path === '' ? name : `${path}.${name}`;
+      if (isRecord(value) && Object.hasOwn(value, name)) return inMap(inner, value[name], full);
+      if (isEmpty(inner) || CHOICES.has(name)) return [];
+      // The keys of a block have lines and comments of their own.
+      if (isMap(inner) && !inner.flow) return inMap(inner, undefined, full);
+      return [partAt(lines, indexOf(key), full)];
+    });
+  };
+  const inList = (item: unknown, list: unknown, path: string): MissingPart[] => {
+    const [first] = isMap(item) ? item.items : [];
+    if (!isMap(item) || !isScalar(first?.key) || !isScalar(first.value)) return [];
+    const field = String(first.key.value);
+    if (!ENTRY_NAMES.has(field)) return [];
+    const name = first.value.value;
+    const full = `${path}[${String(name)}]`;
+    const entry = [list].flat().find((one) => isRecord(one) && one[field] === name);
+    if (entry !== undefined) return inMap(item, entry, full);
+    // An entry without a comment of its own is an example, such as a team.
+    return ownComment(lines, indexOf(item)) === '' ? [] : [partAt(lines, indexOf(item), full)];
+  };
+  return inMap(parseDocument(template).contents, own, '');
+}
+
+function isEmpty(node: unknown): boolean {
+  return isSeq(node) ? node.items.length === 0 : isScalar(node) && node.value === null;
+}

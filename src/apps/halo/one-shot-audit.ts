@@ -1,0 +1,97 @@
+/**
+ * Direct audit log access for `halo audit tail` and `export` without a server, on either backend.
+ */
+
+import { chainLines } from '#actors/audit-chain/chain-lines.js';
+import type { WithChain } from '#actors/audit-chain/commands.js';
+import { publishedAs, requirePublished } from '#actors/audit-chain/published.js';
+import { readPage, readTail } from '#actors/audit-chain/reading.js';
+import { drainWaiting } from '#actors/audit-chain/settle.js';
+import {
+  type AuditSource,
+  type Fields,
+  PAGE_LIMIT,
+  type PageQuery,
+} from '#actors/audit-chain/source.js';
+import { ApiError } from '#cli/api/api.js';
+import { systemUser } from '#cli/files/system-user.js';
+import type { Output } from '#cli/program/command.js';
+import { printable } from '#cli/program/console.js';
+import { parseObject } from '#runtime/json.js';
+import { openData } from '#startup/open-data.js';
+import type { ChainedRecord, EvidenceStore } from '#storage/evidence-store.js';
+import type { PublishedCheckpoints } from '#storage/published-checkpoints.js';
+import { adminParty } from '#storage/writes/audit-event-kinds.js';
+import { commandEvidence } from './one-shot.js';
+
+export const withChain: WithChain = async (where, key, output, work) => {
+  const evidence = key && (await commandEvidence(key.signingKeyFile, key.checkpointFile));
+  try {
+    const { store, close } = await openData(where, evidence);
+    try {
+      return await work(storeSource(store.evidence, evidence?.chaining.published, output));
+    } finally {
+      await close();
+    }
+  } finally {
+    await evidence?.close();
+  }
+};
+
+function storeSource(
+  store: EvidenceStore,
+  published: PublishedCheckpoints | undefined,
+  output: Output,
+): AuditSource {
+  return {
+    page: async (query) => {
+      const { records, nextAfterSeq, nextBeforeSeq, head } = await readQuery(store, query);
+      const next = nextAfterSeq ?? nextBeforeSeq;
+      const items = records.map(fieldsOf);
+      return { items, headSeq: head.seq, ...(next === undefined ? {} : { next }) };
+    },
+    exported: async () => {
+      const isSigned = published !== undefined;
+      const last = isSigned ? await checkpoint(store, published, output) : await store.head();
+      if (last.seq < 0) throw new ApiError('the audit log is empty');
+      const waiting = await store.pending();
+      if (waiting > 0) output.err(`halo: ${waiting} more events are waiting to be chained\n`);
+      const pieces = chainLines(({ afterSeq, limit }) => store.page(afterSeq, limit), last.seq);
+      return { headSeq: last.seq, pieces, isSigned };
+    },
+  };
+}
+
+function readQuery(store: EvidenceStore, query: PageQuery): ReturnType<typeof readPage> {
+  const { filter } = query;
+  if ('after' in query) {
+    return readPage(store, { afterSeq: query.after, limit: PAGE_LIMIT, ...filter });
+  }
+  const older = query.before === undefined ? {} : { beforeSeq: query.before };
+  return readTail(store, { limit: query.tail, ...older, ...filter });
+}
+
+function fieldsOf({ seq, ref, text }: ChainedRecord): Fields {
+  return parseObject(text) ?? { seq, ref, damaged: true };
+}
+
+/**
+ * Appends pending events first, because there may be no server to do so. Events that cannot be
+ * appended are reported and stay in the outbox, so that they do not block an export.
+ */
+async function checkpoint(
+  store: EvidenceStore,
+  published: PublishedCheckpoints,
+  output: Output,
+): Promise<ChainedRecord> {
+  await requirePublished(store, published);
+  await drainWaiting(store).catch((error: unknown) => {
+    const why = error instanceof Error ? error.message : 'unknown';
+    output.err(`halo: some audit events cannot be chained: ${printable(why)}\n`);
+  });
+  const by = adminParty(systemUser());
+  const record = (await store.append({ kind: 'checkpoint', by })).at(-1);
+  if (record === undefined) throw new RangeError('A checkpoint produced no record.');
+  await published.add(publishedAs(record));
+  return record;
+}

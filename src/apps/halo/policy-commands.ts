@@ -1,0 +1,102 @@
+/**
+ * `halo policy check` and `test`, which need no server and suit a policy repository's CI, `sync`,
+ * and `show`, which retrieves the policy behind a decision in the audit log.
+ */
+
+import { join, resolve } from 'node:path';
+import { policyFiles } from '#actors/decisions/schemas.js';
+import { readAs } from '#cli/api/read-response.js';
+import { parsePath } from '#cli/options/option-values.js';
+import type { CommandGroup } from '#cli/program/command.js';
+import { type CommandSpec, Offline } from '#cli/program/command.js';
+import { printable } from '#cli/program/console.js';
+import { UsageError } from '#cli/program/exit-codes.js';
+
+const CHECK: CommandSpec = {
+  usage: 'check <DIR>',
+  description: 'Validate a policy directory; with a server, also find names that match nothing',
+  prepare: ({ words: [path = ''] }) => {
+    const directory = parsePath('DIR', path);
+    return new Offline(async (output, _, openApi) => {
+      const { checkPolicy } = await import('./policy-check.js');
+      const { fetchObservedNames } = await import('./policy-names.js');
+      return (await checkPolicy(directory, () => fetchObservedNames(openApi, output))).output;
+    });
+  },
+};
+
+const TEST: CommandSpec = {
+  usage: 'test <DIR> [FILE]',
+  description: 'Check the example requests in FILE (default: DIR/tests.yaml), without a server',
+  prepare: ({ words: [path = '', file] }) => {
+    const directory = parsePath('DIR', path);
+    const tests = file === undefined ? join(directory, 'tests.yaml') : parsePath('FILE', file);
+    return new Offline(async () => {
+      const { checkPolicy } = await import('./policy-check.js');
+      const { policy, output } = await checkPolicy(directory);
+      const { testPolicy } = await import('./policy-tests.js');
+      return policy === undefined ? output : testPolicy(policy, tests);
+    });
+  },
+};
+
+const STARTER: CommandSpec = {
+  usage: 'starter <DIR>',
+  description: 'Write this release’s starter policy to a new directory, to compare it with yours',
+  prepare: ({ words: [path = ''] }) => {
+    const directory = parsePath('DIR', path);
+    return new Offline(async () => (await import('./policy-starter.js')).writeStarter(directory));
+  },
+};
+
+const SYNC: CommandSpec = {
+  usage: 'sync <DIR>',
+  description: 'Fetch a Git branch, and link DIR/current to its policy if check and test pass',
+  options: [
+    { name: 'repository', value: 'URL', help: 'The Git repository (required)' },
+    { name: 'branch', value: 'NAME', help: 'The branch to deploy (default main)' },
+    {
+      name: 'folder',
+      value: 'PATH',
+      help: 'The policy directory in it (default policy; . for its root)',
+    },
+  ],
+  prepare: ({ words: [path = ''], given }) => {
+    const directory = resolve(parsePath('DIR', path));
+    const repository = given.text('repository');
+    if (!repository) throw new UsageError('--repository is required');
+    const branch = given.text('branch') ?? 'main';
+    if (!/^[^\s:*]+$/.test(branch)) throw new UsageError('--branch must be the name of a branch');
+    const parts = (given.text('folder') ?? 'policy').split('/');
+    const folder = parts.filter((part) => part !== '' && part !== '.').join('/');
+    return new Offline(async () => {
+      const { syncPolicy } = await import('./policy-sync.js');
+      return syncPolicy(directory, { repository, branch, folder });
+    });
+  },
+};
+
+const SHOW: CommandSpec = {
+  usage: 'show <digest>',
+  description: 'Show the files of an accepted policy, by the digest in the audit log',
+  prepare:
+    ({ words: [digest = ''] }) =>
+    async (api) => {
+      const value = await api.get(`/api/v1/policies/${encodeURIComponent(digest)}`);
+      const { files } = readAs(policyFiles, value);
+      return { value, text: files.map(fileText).join('\n') };
+    },
+};
+
+/** In help order. */
+export const POLICY_COMMANDS: CommandGroup = {
+  name: 'policy',
+  description: 'Validate policies before deployment, and show accepted policies',
+  commands: [CHECK, TEST, STARTER, SYNC, SHOW],
+};
+
+function fileText({ name, text }: { readonly name: string; readonly text: string }): string {
+  const lines = text.trimEnd().split(/\r?\n/);
+  const shown = lines.map((line) => printable(line.replaceAll('\t', '  ')));
+  return `--- ${printable(name)}\n${shown.join('\n')}\n`;
+}

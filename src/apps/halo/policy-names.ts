@@ -1,0 +1,57 @@
+/** The part of `halo policy check` that looks for names that match nothing. */
+
+import { observedNames } from '#apps/server/names/schemas.js';
+import type { Api } from '#cli/api/api.js';
+import { readAs } from '#cli/api/read-response.js';
+import type { Output } from '#cli/program/command.js';
+import { printable } from '#cli/program/console.js';
+import { matches } from '#client/admissions/hold-plan.js';
+import { NameCheck, type ObservedNames, unknownNameText } from '#policy/names/name-check.js';
+import { isNameKind, type PolicyNames } from '#policy/names/references.js';
+import type { PolicyIssue } from '#policy/validation/issue.js';
+
+/** Undefined without a server. One that cannot be reached does not fail the check. */
+export async function fetchObservedNames(
+  openApi: () => Promise<Api | undefined>,
+  output: Output,
+): Promise<ObservedNames | undefined> {
+  try {
+    const api = await openApi();
+    if (api === undefined) return undefined;
+    const found = readAs(observedNames, await api.get('/api/v1/names'));
+    const names = found.names.flatMap(({ kind, name }) => (isNameKind(kind) ? { kind, name } : []));
+    return { ...found, names };
+  } catch (error) {
+    const reason = printable((error as Error).message);
+    output.err(`halo: warning: names were not checked against the server: ${reason}\n`);
+    return undefined;
+  }
+}
+
+/** Adds a warning for each unknown name, or a suggestion to the warning that it already has. */
+export function withNameIssues(
+  issues: readonly PolicyIssue[],
+  { defined, references }: PolicyNames,
+  observed: ObservedNames | undefined,
+): PolicyIssue[] {
+  const names = new NameCheck(defined, observed, matches);
+  const earlier = [...issues];
+  const added: PolicyIssue[] = [];
+  for (const reference of references) {
+    const { status, suggestion } = names.check(reference);
+    if (status !== 'unknown') continue;
+    const { file, line, column } = reference;
+    const quoted = JSON.stringify(reference.name);
+    const at = earlier.findIndex(
+      (one) => one.file === file && one.line === line && one.message.includes(quoted),
+    );
+    const same = earlier[at];
+    if (same === undefined) {
+      const message = printable(unknownNameText(reference, suggestion));
+      added.push({ severity: 'warning', code: 'name_unmatched', file, line, column, message });
+    } else if (suggestion !== undefined) {
+      earlier[at] = { ...same, message: `${same.message}; did you mean ${printable(suggestion)}?` };
+    }
+  }
+  return [...earlier, ...added];
+}

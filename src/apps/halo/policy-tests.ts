@@ -1,0 +1,214 @@
+/** `halo policy test`: decides example requests as a server that enforces the policy would. */
+
+import { posix } from 'node:path';
+import { array, define, type Infer, object, optional, refine } from 'superstruct';
+import { DecisionsState } from '#actors/decisions/state.js';
+import { teamsOf } from '#actors/directory/teams.js';
+import type { JsonObject } from '#audit/format/canonical-json.js';
+import { loadConfigFile, USAGE_ERRORS } from '#cli/files/config-file.js';
+import type { CommandOutput } from '#cli/program/command.js';
+import { printable } from '#cli/program/console.js';
+import { COMMAND_BYTES_MAX, type LocalCall, UnusableCall } from '#coding-agents/hooks/actions.js';
+import type { Loss } from '#coding-agents/hooks/files.js';
+import { assumedRepositories } from '#coding-agents/hooks/git.js';
+import { isWithin } from '#coding-agents/hooks/places.js';
+import {
+  type LocalResult,
+  localRequest,
+  RESULTS,
+  resultOf,
+  strictest,
+} from '#coding-agents/hooks/requests.js';
+import { localCall } from '#coding-agents/hooks/tool-calls.js';
+import { teamsFile } from '#policy/files/teams-file.js';
+import type { Policy } from '#policy/policy.js';
+import { isAgentType } from '#policy/request/agent-context.js';
+import { canonicalHost, isEgress } from '#policy/request/egress.js';
+import { entityNamed } from '#policy/request/entity-name.js';
+import { canonicalRequest, type PolicyRequest } from '#policy/request/request.js';
+import { canonicalUser, isUserType } from '#policy/request/user-name.js';
+import { CodedError } from '#runtime/failure.js';
+import { isRecord } from '#runtime/json.js';
+import { instantMs, isInstant } from '#runtime/time/instant.js';
+import type { YamlReader } from '#runtime/yaml/yaml-reader.js';
+import { name, text, word } from '#runtime/yaml/yaml-values.js';
+
+const long = optional(text(COMMAND_BYTES_MAX));
+const json = optional(define<JsonObject>('map', (value) => isRecord(value) || 'must be a map'));
+const entity = optional(
+  refine(text(1_024), 'entity', (one) => !!entityNamed(one) || 'must have the form Type::id'),
+);
+const absolute = optional(
+  refine(text(1_024), 'path', (one) => one.startsWith('/') || 'must be an absolute path'),
+);
+/** Fields that a test can set, and that the top of the file can set for all tests. */
+const sharedFields = {
+  agent: optional(name),
+  user: optional(name),
+  teams: optional(array(name)),
+  posture: optional(word('compliant', 'noncompliant', 'unknown')),
+  at: optional(refine(name, 'time', (one) => isInstant(one) || 'must be an RFC 3339 time')),
+  home: absolute,
+  directory: absolute,
+  project: absolute,
+  branch: optional(name),
+  /** Files from before the session that Git cannot restore. */
+  unsaved: optional(array(text(1_024))),
+  uncommitted: optional(
+    define<boolean>('flag', (one) => typeof one === 'boolean' || 'must be true or false'),
+  ),
+};
+const KINDS = ['shell', 'read', 'write', 'fetch', 'tool', 'action'] as const;
+const example = object({
+  ...sharedFields,
+  shell: long,
+  read: long,
+  write: long,
+  fetch: long,
+  tool: long,
+  action: optional(name),
+  principal: entity,
+  resource: entity,
+  attrs: json,
+  context: json,
+  arguments: json,
+  expect: word(...RESULTS),
+  /** A policy that must be among the reasons. */
+  policy: optional(name),
+});
+const testsFile = object({ ...sharedFields, tests: array(example) });
+
+type Example = Infer<typeof example>;
+
+interface Outcome {
+  readonly result: LocalResult;
+  readonly reasons: readonly string[];
+  readonly request?: PolicyRequest;
+}
+
+export async function testPolicy(policy: Policy, path: string): Promise<CommandOutput> {
+  const examples = await readExamples(path);
+  const failures = examples.flatMap((one, index) => {
+    const { result, reasons, request } = outcomeOf(policy, one);
+    if (result === one.expect && (!one.policy || reasons.includes(one.policy))) return [];
+    const decided =
+      request && `${request.action} on ${request.resource.type}::${request.resource.id}`;
+    const what = KINDS.flatMap((kind) => one[kind] ?? []).join();
+    const expected = one.policy ? `${one.expect} (${one.policy})` : one.expect;
+    return { test: index + 1, request: what, expected, result, reasons, decided };
+  });
+  const lines = failures.flatMap(({ test, request, expected, result, reasons, decided }) => [
+    `test ${test}: ${request}`,
+    `  expected ${expected}, got ${result} (${reasons.join(', ')})`.concat(
+      decided ? ` for ${decided}` : '',
+    ),
+  ]);
+  const passed = examples.length - failures.length;
+  lines.push(`${passed} passed, ${failures.length} failed`);
+  return {
+    value: { passed, failures },
+    text: lines.map((line) => `${printable(line)}\n`).join(''),
+    hasFailed: failures.length > 0,
+  };
+}
+
+function readExamples(path: string): Promise<Example[]> {
+  return loadConfigFile(path, { parse: parseExamples, errors: USAGE_ERRORS });
+}
+
+function parseExamples(yaml: YamlReader): Example[] | undefined {
+  const file = yaml.read(testsFile);
+  if (file === undefined) return undefined;
+  const { tests = [], ...shared } = file;
+  if (tests.length === 0) yaml.atPath(['tests'], 'must not be empty');
+  for (const [index, one] of tests.entries()) {
+    if (KINDS.filter((kind) => one[kind] !== undefined).length !== 1) {
+      yaml.atPath(['tests', index], `needs exactly one of ${KINDS.join(', ')}`);
+    } else if ((one.action === undefined) !== (one.resource === undefined)) {
+      yaml.atPath(['tests', index], 'action and resource go together');
+    } else if (!one.action && (one.principal ?? one.attrs ?? one.context) !== undefined) {
+      yaml.atPath(['tests', index], 'principal, attrs and context need action');
+    }
+  }
+  const given = (one: Example) => Object.entries(one).filter(([, value]) => value !== undefined);
+  return tests.map((one) => ({ ...shared, ...Object.fromEntries(given(one)) }) as Example);
+}
+
+function outcomeOf(policy: Policy, one: Example): Outcome {
+  const { agent = 'claude-code', home = '/Users/ann', directory = `${home}/project` } = one;
+  const principal = entityNamed(one.principal ?? '') ?? { type: 'Agent', id: agent };
+  try {
+    const resource = entityNamed(one.resource ?? '');
+    if (resource === undefined) {
+      const call = callOf(one, home, directory);
+      const requests = call.actions.map((action) =>
+        localRequest(principal, action, directory, one.project),
+      );
+      return strictest(requests.map((request) => decide(policy, one, request, call.arguments)));
+    }
+    const { action = '', attrs = {}, context = {} } = one;
+    const id = (isEgress(action, resource.type) && canonicalHost(resource.id, 443)) || resource.id;
+    const request = { principal, action, resource: { ...resource, id, attrs }, context };
+    return decide(policy, one, canonicalRequest(request), one.arguments);
+  } catch (error) {
+    if (!(error instanceof UnusableCall || error instanceof CodedError)) throw error;
+    return { result: 'deny', reasons: [error.message] };
+  }
+}
+
+/** Treats every file as absent, except `unsaved`, so the result is the same on every machine. */
+function callOf(one: Example, home: string, directory: string): LocalCall {
+  const unsaved = (one.unsaved ?? []).map((path) =>
+    posix.resolve(
+      directory,
+      path.replace(/^~(?=\/)/, () => home),
+    ),
+  );
+  const workspace = {
+    home,
+    directory,
+    projects: [one.project ?? directory],
+    repositories: assumedRepositories(one.uncommitted ?? true, one.branch),
+    losesWork: (path: string, loss: Loss) =>
+      unsaved.some((file) => file === path || (loss === 'tree' && isWithin(file, path))),
+    realPath: (path: string) => path,
+    exists: () => false,
+  };
+  const call = (tool: string, input: JsonObject): LocalCall =>
+    localCall('claude-code', tool, input, workspace);
+  if (one.shell) return call('Bash', { command: one.shell });
+  if (one.read) return call('Read', { file_path: one.read });
+  if (one.write) return call('Write', { file_path: one.write });
+  if (one.fetch) return call('WebFetch', { url: one.fetch });
+  const actions = [{ action: 'tool:call', resource: one.tool ?? '' }] as const;
+  return { actions, arguments: one.arguments ?? {} };
+}
+
+function decide(policy: Policy, one: Example, sent: PolicyRequest, all?: JsonObject): Outcome {
+  const { type, id } = sent.principal;
+  const isAgent = isAgentType(type);
+  // Without an explicit `user`, an agent that is given as `principal` is a workload and has no
+  // user.
+  const named = one.user ?? (one.principal === undefined ? 'ann' : undefined);
+  const user = isUserType(type) ? id : named && canonicalUser(named);
+  const agent = { ...(user && { user }), actor: id, actors: [id], depth: 0, scope: [] };
+  const listed = (of: string | undefined, agents: string[] = []): readonly string[] =>
+    teamsOf(policy.settings(teamsFile), new DecisionsState(), of, agents);
+  const teams = one.teams ?? listed(user, isAgent ? [id] : []);
+  const request = policy.normalize(sent, isAgent ? agent : undefined, all);
+  const verdict = policy.decide(
+    request,
+    { type: one.action ? 'gateway' : 'device', id: 'test' },
+    one.at === undefined ? undefined : instantMs(one.at),
+    undefined,
+    one.posture,
+    {
+      actsFor: isAgent ? user : undefined,
+      teams,
+      teamsOf: (other) => (other === user && one.teams) || listed(other),
+    },
+  );
+  // Only a hook call can prompt its user for confirmation, and Codex does not support that.
+  const result = resultOf(verdict, one.action === undefined && id !== 'codex');
+  return { result, reasons: verdict.reasons, request };
+}

@@ -1,0 +1,134 @@
+/** `halo prices update`: validates newer price data, shows what changes, and saves it. */
+import { existsSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { REMOTE_DATA_JSON_URL } from '@pydantic/genai-prices';
+import { DEFAULT_SETUP_DIR } from '#cli/api/local-server.js';
+import { whyUnreadable } from '#cli/files/private-file.js';
+import { parsePath } from '#cli/options/option-values.js';
+import type { CommandOutput } from '#cli/program/command.js';
+import { type Column, printable, tableText } from '#cli/program/console.js';
+import { UsageError } from '#cli/program/exit-codes.js';
+import { compareCatalogs, type PriceChange, pricesIn } from '#pricing/catalog-changes.js';
+import { parseCatalogData } from '#pricing/catalog-data.js';
+import { catalogPath, catalogText, readCatalogFile } from '#pricing/catalog-file.js';
+import { type Prices, readPrices } from '#pricing/price-file.js';
+import { systemClock } from '#runtime/time/clock.js';
+import { replaceFile } from '#storage/file/directory/atomic-file.js';
+import { readPriceSource } from './prices-source.js';
+
+const PRICES_FILE = 'prices.yaml';
+/** The most that a gateway reads. */
+const CATALOG_BYTES_MAX = 1024 * 1024;
+const DOUBTS_SHOWN = 10;
+const MAIN_PRICES = ['input', 'cacheRead', 'output'];
+
+export interface PriceUpdate {
+  readonly pricesPath: string | undefined;
+  readonly from: string | undefined;
+  readonly isDryRun: boolean;
+  readonly isForced: boolean;
+}
+
+export async function updatePrices(update: PriceUpdate): Promise<CommandOutput> {
+  const { from = REMOTE_DATA_JSON_URL, isDryRun, isForced } = update;
+  const pricesPath = findPriceFile(update.pricesPath);
+  const prices = await readPrices(pricesPath);
+  const file = catalogPath(pricesPath);
+  const current = await readCatalogFile(file);
+  const source = await readPriceSource(from, dirname(pricesPath));
+  const now = new Date(systemClock.wallMs());
+  const { merged, changes, doubts } = explained(from, () =>
+    compareCatalogs(current, parseCatalogData(parseJson(source)), now),
+  );
+  const isRejected = doubts.length > 0 && !isForced;
+  const saved = !isRejected && !isDryRun;
+  if (saved) await save(file, catalogText(merged, now.toISOString()));
+  const lines = [
+    changes.length === 0 ? 'No price changes.' : changesText(changes, prices),
+    ...doubts.slice(0, DOUBTS_SHOWN).map((doubt) => `Implausible: ${printable(doubt)}.`),
+    doubts.length > DOUBTS_SHOWN && `And ${doubts.length - DOUBTS_SHOWN} more; see --json.`,
+    isRejected && 'Nothing was saved. If the data is right, repeat with --force.',
+    !isRejected && isDryRun && 'Nothing was saved, because of --dry-run.',
+    saved && `Saved ${printable(file)}. Gateways that read this directory need no restart.`,
+  ];
+  const text = `${lines.filter(Boolean).join('\n')}\n`;
+  return { value: { file, saved, changes, doubts }, text, hasFailed: isRejected };
+}
+
+function findPriceFile(given: string | undefined): string {
+  if (given !== undefined) {
+    const path = parsePath('PRICE-FILE', given);
+    const isDirectory = statSync(path, { throwIfNoEntry: false })?.isDirectory();
+    return isDirectory ? join(path, PRICES_FILE) : path;
+  }
+  const usual = [join(DEFAULT_SETUP_DIR, PRICES_FILE), PRICES_FILE];
+  const found = usual.find((path) => existsSync(path));
+  if (found !== undefined) return found;
+  throw new UsageError(`there is no ${usual.join(' or ')}: specify the gateway’s price file`);
+}
+
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    throw new Error('it is not valid JSON');
+  }
+}
+
+function explained<Result>(source: string, work: () => Result): Result {
+  try {
+    return work();
+  } catch (error) {
+    throw new Error(`${source} cannot be used: ${(error as Error).message}`);
+  }
+}
+
+async function save(path: string, text: string): Promise<void> {
+  try {
+    if (Buffer.byteLength(text) > CATALOG_BYTES_MAX) throw new Error('it would exceed 1 MiB');
+    const draft = await replaceFile(path, 0o644);
+    await draft.write(text).catch(async (error: unknown) => {
+      await draft.drop();
+      throw error;
+    });
+    await draft.keep();
+  } catch (error) {
+    throw new Error(`cannot write ${path} (${whyUnreadable(error)})`);
+  }
+}
+
+function changesText(changes: readonly PriceChange[], { byModel }: Prices): string {
+  const note = (change: PriceChange): string => {
+    const notes = [
+      change.before === undefined ? 'new' : otherChanges(change),
+      byModel.has(change.model) && 'the price file overrides it',
+    ];
+    return notes.filter(Boolean).join('; ');
+  };
+  const columns: Column<PriceChange>[] = [
+    { heading: 'MODEL', value: ({ provider, model }) => `${provider}/${model}` },
+    { heading: 'INPUT', value: (change) => priceText(change, 'input') },
+    { heading: 'CACHED', value: (change) => priceText(change, 'cacheRead') },
+    { heading: 'OUTPUT', value: (change) => priceText(change, 'output') },
+    { heading: 'NOTE', value: note },
+  ];
+  const added = changes.filter(({ before }) => before === undefined).length;
+  const counts = `${added} new and ${changes.length - added} changed`;
+  return `${tableText(columns, changes)}${counts}, in US dollars per million tokens.`;
+}
+
+function priceText({ before, after }: PriceChange, kind: 'input' | 'cacheRead' | 'output'): string {
+  const later = String(after?.[kind] ?? '-');
+  const earlier = String(before?.[kind] ?? '-');
+  return before === undefined || earlier === later ? later : `${earlier} -> ${later}`;
+}
+
+/** Names the changed keys of the price file that have no column. */
+function otherChanges({ before = { input: 0, output: 0 }, after }: PriceChange): string {
+  const earlier = pricesIn(before);
+  const later = pricesIn(after ?? {});
+  const keys = [...earlier.keys(), ...later.keys()]
+    .filter((kind) => !MAIN_PRICES.includes(kind) && earlier.get(kind) !== later.get(kind))
+    .map((kind) => kind.split('.')[0]);
+  return keys.length === 0 ? '' : `changes ${[...new Set(keys)].join(', ')}`;
+}

@@ -1,0 +1,296 @@
+import { existsSync } from 'node:fs';
+import { Command, CommanderError } from 'commander';
+import { declareVerify } from '#apps/verify/program.js';
+import { Api, ApiError, type ApiOptions } from '#cli/api/api.js';
+import {
+  DEV_TOKEN_FILE,
+  findDevServerUrl,
+  findLocalServer,
+  findSetupDirectory,
+} from '#cli/api/local-server.js';
+import { unmatchedNamesText } from '#cli/api/unknown-name.js';
+import { othersCanRead } from '#cli/files/private-file.js';
+import {
+  declareOptions,
+  type GivenOptions,
+  gatherOptions,
+  type OptionSpec,
+} from '#cli/options/option-table.js';
+import { parsePath } from '#cli/options/option-values.js';
+import {
+  type CommandOutput,
+  type CommandSpec,
+  Offline,
+  type Output,
+  OutputClosed,
+  type ServerCommand,
+} from '#cli/program/command.js';
+import { applyConsole, type Console, printable } from '#cli/program/console.js';
+import {
+  EXIT_DONE,
+  EXIT_FAILED,
+  EXIT_USAGE,
+  exitCodeOf,
+  UsageError,
+} from '#cli/program/exit-codes.js';
+import { packageVersion } from '#cli/program/version.js';
+import { unusedProxy } from '#runtime/proxy-environment.js';
+import { keepProcessAlive } from '#runtime/time/keep-alive.js';
+import { declareBackup } from './backup/command.js';
+import { CHAOS_COMMAND } from './chaos-command.js';
+import { declareInit } from './init/command.js';
+import { MODULE_COMMANDS } from './module-commands.js';
+import { POLICY_COMMANDS } from './policy-commands.js';
+import { PRICE_COMMANDS } from './prices-command.js';
+import { showStatus } from './status.js';
+import { declareUp } from './up/command.js';
+
+/** Where `halo-server serve --dev` listens and keeps its token. */
+const DEFAULT_URL = 'http://127.0.0.1:8080';
+const DEFAULT_TOKEN_FILE = `./${DEV_TOKEN_FILE}`;
+
+const COMMON_OPTIONS = [
+  { name: 'url', value: 'URL', help: `Server URL (default ${DEFAULT_URL})` },
+  {
+    name: 'token-file',
+    value: 'FILE',
+    help: `File with an admin token (default ${DEFAULT_TOKEN_FILE})`,
+  },
+  { name: 'json', help: 'Print JSON for scripts' },
+] as const satisfies ReadonlyArray<OptionSpec<string>>;
+
+const EPILOGUE = `
+--url, --token-file and --json can also be set with the environment variables HALO_URL,
+HALO_TOKEN_FILE and HALO_JSON. A running \`halo up\` in ./halos supplies the first two.
+Exit codes: 0 success, 1 failure, 2 usage error.
+`;
+
+export async function runHalo(args: readonly string[], console: Console): Promise<number> {
+  try {
+    const end = { exitCode: EXIT_DONE };
+    await buildProgram(console, end).parseAsync([...args], { from: 'user' });
+    return end.exitCode;
+  } catch (error) {
+    return exitCodeFor(error, console);
+  }
+}
+
+function exitCodeFor(error: unknown, console: Console): number {
+  if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT_DONE : EXIT_USAGE;
+  if (error instanceof OutputClosed) return EXIT_DONE;
+  const message = error instanceof Error ? error.message : 'failed';
+  console.err(
+    `halo: ${printable(message)}${error instanceof ApiError ? errorDetails(error) : ''}\n`,
+  );
+  return exitCodeOf(error);
+}
+
+/** The error code and request ID, with which an operator finds the request in the server's log. */
+function errorDetails({ problem }: ApiError): string {
+  const known = [
+    problem.code,
+    problem.requestId === undefined ? undefined : `request ${problem.requestId}`,
+  ].filter((fact) => fact !== undefined);
+  const hint = problem.retryable === true ? '; retrying may help' : '';
+  return known.length === 0 ? '' : ` (${printable(known.join(', '))})${hint}`;
+}
+
+const STATUS: CommandSpec = {
+  usage: 'status',
+  description: 'Show the server’s status, and fail if it is not ready',
+  prepare: () => async (api, output) => {
+    const status = await showStatus(api);
+    const warnings = status.hasFailed ? '' : await unmatchedNamesText(api);
+    if (output.isJson) output.err(warnings);
+    return { ...status, text: status.text + warnings };
+  },
+};
+
+/** The exit code of a command that did not throw. */
+interface ExitStatus {
+  exitCode: number;
+}
+
+function buildProgram(console: Console, end: ExitStatus): Command {
+  const program = applyConsole(new Command('halo'), console)
+    .description('Manage a running Halos server.')
+    .version(packageVersion())
+    .addHelpText('after', EPILOGUE);
+  const setExitCode = (exitCode: number): void => {
+    end.exitCode = exitCode;
+  };
+  declareInit(program, console, setExitCode);
+  declareUp(program, console, setExitCode);
+  declareBackup(program, console, setExitCode);
+  const commands = [
+    STATUS,
+    ...Object.values(MODULE_COMMANDS).flat(),
+    POLICY_COMMANDS,
+    PRICE_COMMANDS,
+    CHAOS_COMMAND,
+  ];
+  for (const one of commands) {
+    if (!('commands' in one)) {
+      addCommand(program, one, console, end);
+      continue;
+    }
+    const group = program
+      .command(one.name)
+      .description(one.description)
+      .copyInheritedSettings(program);
+    for (const spec of one.commands) addCommand(group, spec, console, end);
+    if (one.name !== 'audit') continue;
+    const verify = group.command('verify').copyInheritedSettings(group);
+    declareVerify(verify, console, { isTerminal: console.isTerminal === true }, setExitCode);
+  }
+  return program;
+}
+
+function addCommand(parent: Command, spec: CommandSpec, console: Console, end: ExitStatus): void {
+  const command = parent
+    .command(spec.usage, { isDefault: spec.isDefault ?? false })
+    .description(spec.description)
+    .copyInheritedSettings(parent);
+  declareOptions(command, spec.options ?? []);
+  declareOptions(command, globalOptionsFor(spec));
+  // Otherwise a mistyped subcommand is reported as an excess argument of the default one.
+  if (spec.isDefault === true) command.allowExcessArguments();
+  command.action(async () => {
+    if (spec.isDefault === true) rejectExtraArguments(parent, command);
+    rejectEmptyArguments(command);
+    const common = gatherOptions(command, COMMON_OPTIONS, console.environment);
+    const given = gatherOptions(command, spec.options ?? [], {});
+    const isJson = common.on('json');
+    const output = outputTo(console, isJson);
+    const work = spec.prepare({ words: command.args, given });
+    const shown =
+      work instanceof Offline
+        ? await withKeepAlive(() =>
+            work.run(
+              output,
+              () => readUrl(common),
+              () => openNamedServer(common),
+            ),
+          )
+        : await callServer(
+            work,
+            { ...readApiOptions(common), unusedProxy: unusedProxy(console.environment) },
+            output,
+          );
+    if (shown) console.out(isJson ? `${JSON.stringify(shown.value)}\n` : shown.text);
+    if (shown?.hasFailed === true) end.exitCode = EXIT_FAILED;
+  });
+}
+
+function rejectExtraArguments(group: Command, { args: [word], parent }: Command): void {
+  if (word === undefined) return;
+  const names = group.commands.map((command) => command.name());
+  throw new UsageError(
+    parent?.args[0] === word
+      ? `\`halo ${group.name()}\` has no command ${word}; use one of ${names.join(', ')}`
+      : `unexpected argument ${word}`,
+  );
+}
+
+/** An empty argument is usually `"$ID"` with the variable unset. */
+function rejectEmptyArguments({ registeredArguments, args }: Command): void {
+  const empty = registeredArguments.find(
+    (one, index) => one.required && args[index]?.trim() === '',
+  );
+  if (empty !== undefined) throw new UsageError(`<${empty.name()}> is empty`);
+}
+
+async function callServer(
+  work: ServerCommand,
+  options: ApiOptions,
+  output: Output,
+): Promise<CommandOutput | undefined> {
+  const api = await Api.open(options);
+  if (await othersCanRead(options.tokenFile)) {
+    output.err(`halo: ${options.tokenFile} is readable by other users: run chmod 600 on it\n`);
+  }
+  return work(api, output);
+}
+
+/** Keeps the process alive, because the timers and ports that `work` starts do not. */
+async function withKeepAlive<T>(work: () => Promise<T>): Promise<T> {
+  const allowExit = keepProcessAlive();
+  try {
+    return await work();
+  } finally {
+    allowExit();
+  }
+}
+
+function outputTo(console: Console, isJson: boolean): Output {
+  return {
+    isJson,
+    isTerminal: console.isTerminal === true,
+    ...(console.confirm === undefined ? {} : { confirm: console.confirm }),
+    err: (text) => console.err(text),
+    write: async (text) => {
+      console.out(text);
+      if ((await console.drained?.()) === false) throw new OutputClosed();
+    },
+  };
+}
+
+function globalOptionsFor({ tokenHelp }: CommandSpec): ReadonlyArray<OptionSpec<string>> {
+  if (tokenHelp === undefined) return COMMON_OPTIONS;
+  return COMMON_OPTIONS.map((option) =>
+    option.name === 'token-file' ? { ...option, help: tokenHelp } : option,
+  );
+}
+
+async function openNamedServer(
+  given: GivenOptions<'url' | 'token-file' | 'json'>,
+): Promise<Api | undefined> {
+  const isNamed =
+    (given.text('url') ?? given.text('token-file') ?? findLocalServer()) !== undefined;
+  return isNamed ? Api.open(readApiOptions(given)) : undefined;
+}
+
+/** A token that the user did not name is sent only to the server that it belongs to. */
+function defaultTokenFile(url: string): string | undefined {
+  const local = findLocalServer();
+  const origin = url.replace(/\/$/, '').replace('//localhost:', '//127.0.0.1:');
+  if (url === local?.url || origin === local?.url) return local?.adminTokenFile;
+  const own = findDevServerUrl() ?? DEFAULT_URL;
+  return url === own || origin === own ? DEFAULT_TOKEN_FILE : undefined;
+}
+
+function readUrl(given: GivenOptions<'url' | 'token-file' | 'json'>): string {
+  const ofDefaultToken = given.text('token-file') === undefined ? findDevServerUrl() : undefined;
+  const url = given.text('url') ?? findLocalServer()?.url ?? ofDefaultToken ?? DEFAULT_URL;
+  if (!/^https?:\/\/[^\s/@?#]+\/?$/.test(url)) {
+    throw new UsageError(`${given.origin('url')} must be a URL such as ${DEFAULT_URL}`);
+  }
+  return url;
+}
+
+/** In a setup, an error about the development server's token would point the wrong way. */
+function rejectStoppedSetup(): void {
+  const setup = findLocalServer() === undefined ? findSetupDirectory() : undefined;
+  if (setup === undefined) return;
+  throw new ApiError(
+    `this account runs no \`halo up\` for ${setup}, or it is still starting: start it, use the ` +
+      'account that runs it, or specify --url and --token-file',
+  );
+}
+
+function readApiOptions(given: GivenOptions<'url' | 'token-file' | 'json'>): ApiOptions {
+  const url = readUrl(given);
+  const tokenFile = given.text('token-file') ?? defaultTokenFile(url);
+  if (tokenFile === undefined) {
+    throw new UsageError(
+      `${given.origin('url')} names another server: specify its token with --token-file`,
+    );
+  }
+  if (given.text('token-file') === undefined && !existsSync(tokenFile)) rejectStoppedSetup();
+  const origin = given.origin('token-file');
+  return {
+    url,
+    tokenFile: parsePath(origin, tokenFile),
+    ...(origin.startsWith('--') ? {} : { tokenVariable: origin }),
+  };
+}

@@ -1,0 +1,138 @@
+import type { Api } from '#cli/api/api.js';
+import { formatDuration } from '#cli/options/option-values.js';
+import type { CommandOutput } from '#cli/program/command.js';
+import { type Column, factsText, printable, tableText } from '#cli/program/console.js';
+import { type DeliveryStatus, deliveriesOf } from '#delivery/outbox/status.js';
+import { isRecord } from '#runtime/json.js';
+
+/** Up to 80 columns that end with a whole word, or one longer word. */
+const WRAPPED_LINE = /\S.{0,79}(?= |$)|\S+/g;
+
+/** Also prints the fields that only a newer server returns. */
+export async function showStatus(api: Api): Promise<CommandOutput> {
+  const value = await api.get('/v1/status');
+  if (!isRecord(value)) return { value, text: `${JSON.stringify(value)}\n` };
+  const { readiness, actors, leader, leases, auditVerification, ...rest } = value;
+  const fields = { ...readinessFacts(readiness), ...rest, ...leadershipFacts(leader, leases) };
+  if (isRecord(rest['policy']) && rest['policy']['digest'] === null) fields['policy'] = 'none';
+  if (fields['chain_lag_records'] === null) fields['chain_lag_records'] = 'unknown';
+  if (isRecord(auditVerification)) fields['audit log'] = verificationText(auditVerification);
+  const facts = Object.entries(fields).map(([name, fact]) => [name, oneLine(fact)] as const);
+  const rows = Array.isArray(actors) ? actors.filter(isRecord) : [];
+  const deliveries = deliveriesOf(rows).map(deliveryFact);
+  return {
+    value,
+    hasFailed: isRecord(readiness) && readiness['ready'] === false,
+    text:
+      factsText([...facts, ...deliveries, ...rows.flatMap(sinkFacts)]) +
+      adviceText(auditVerification) +
+      actorsText(rows),
+  };
+}
+
+function verificationText({ status, completedAt, failure }: Row): string {
+  if (isRecord(failure)) {
+    const { seq, check } = failure;
+    return `BROKEN: record ${oneLine(seq)} fails the check ${oneLine(check)}.`;
+  }
+  const state = status === 'unverified' ? 'unverified: a signing key is missing' : oneLine(status);
+  return completedAt === undefined ? state : `${state}; last full pass ${oneLine(completedAt)}`;
+}
+
+function adviceText(verification: unknown): string {
+  const nextStep = isRecord(verification) ? verification['nextStep'] : undefined;
+  if (typeof nextStep !== 'string') return '';
+  return `\n${printable(nextStep).match(WRAPPED_LINE)?.join('\n') ?? ''}\n`;
+}
+
+function sinkFacts({ sinks }: Row): (readonly [string, string])[] {
+  return (Array.isArray(sinks) ? sinks.filter(isRecord) : []).map(({ name, lagRecords }) => [
+    `audit sink ${String(name)}`,
+    lagRecords === 0 ? 'up to date' : `${String(lagRecords)} waiting; see halo audit sinks`,
+  ]);
+}
+
+function deliveryFact(status: DeliveryStatus): readonly [string, string] {
+  const { destination, backlog, oldestSeconds, lastError } = status;
+  if (backlog === 0) return [destination, 'up to date'];
+  const waiting = `${backlog} waiting, the oldest for ${formatDuration(oldestSeconds * 1_000)}`;
+  return [destination, lastError === undefined ? waiting : `${waiting}; failing: ${lastError}`];
+}
+
+/** Shown first, because the rest can look healthy during a database outage. */
+function readinessFacts(readiness: unknown): Record<string, unknown> {
+  if (!isRecord(readiness)) return {};
+  const { ready, reasons } = readiness;
+  return { ready: ready === true ? 'yes' : `no: ${oneLine(reasons)}` };
+}
+
+/** Summarizes the leases: the holder of the controller lease, and how many this replica holds. */
+function leadershipFacts(leader: unknown, leases: unknown): Record<string, unknown> {
+  const rows = Array.isArray(leases) ? leases.filter(isRecord) : [];
+  const held = rows.filter(({ isLeader }) => isLeader === true).length;
+  return {
+    ...(isRecord(leader) ? { leader: holderText(leader) } : {}),
+    ...(rows.length > 0 ? { leases: `${held} of ${rows.length} held` } : {}),
+  };
+}
+
+function holderText({ isLeader, holder, token, remainingMs }: Row): string {
+  if (holder === '') return '-';
+  const term = `term ${oneLine(token)}`;
+  if (isLeader === true) return `this replica, ${term}`;
+  return `${oneLine(holder)}, ${term}${remainingMs === 0 ? ', expired' : ''}`;
+}
+
+type Row = Readonly<Record<string, unknown>>;
+
+/** Fields that every actor has, each shown in its own column. */
+const SHARED: ReadonlyArray<readonly [heading: string, name: string]> = [
+  ['NAME', 'name'],
+  ['THREAD', 'thread'],
+  ['STATE', 'state'],
+  ['READS WAITING', 'readDepth'],
+  ['WRITES WAITING', 'writeDepth'],
+  ['RESTARTS', 'restarts'],
+];
+/** Fields that are already shown above the table, or are useful only to programs. */
+const OMITTED = new Set([
+  'epoch',
+  'cursors',
+  'replayedRecords',
+  'digest',
+  'deliveries',
+  'verification',
+]);
+
+/** One line per actor: common fields in columns, and the rest as `name value` pairs. */
+function actorsText(rows: readonly Row[]): string {
+  if (rows.length === 0) return '';
+  const columns = SHARED.map(
+    ([heading, name]): Column<Row> => ({ heading, value: (row) => oneLine(row[name]) }),
+  );
+  const shared = new Set(SHARED.map(([, name]) => name));
+  const specificFacts = (row: Row): string => {
+    const facts = Object.entries(row).filter(
+      ([name, fact]) => !shared.has(name) && !OMITTED.has(name) && !isAllZero(fact),
+    );
+    return oneLine(Object.fromEntries(facts));
+  };
+  return `\n${tableText([...columns, { heading: 'MORE', value: specificFacts }], rows)}`;
+}
+
+/** Empty values and all-zero counters are omitted to keep lines short. */
+function isAllZero(fact: unknown): boolean {
+  if (fact === '' || (Array.isArray(fact) && fact.length === 0)) return true;
+  return isRecord(fact) && Object.values(fact).every((count) => count === 0);
+}
+
+function oneLine(value: unknown): string {
+  if (value === null || value === undefined) return '-';
+  if (Array.isArray(value)) return value.map(oneLine).join(', ');
+  if (isRecord(value)) {
+    return Object.entries(value)
+      .map(([name, inner]) => `${name} ${oneLine(inner)}`)
+      .join(', ');
+  }
+  return String(value);
+}

@@ -1,0 +1,47 @@
+/** The banner that `halo up` prints once it is ready. */
+import { resolve } from 'node:path';
+import type { GatewayConfig } from '#apps/gateway/config/config.js';
+import { DEFAULT_SETUP_DIR, type LocalServer } from '#cli/api/local-server.js';
+import { printable } from '#cli/program/console.js';
+import { shellWord } from '#cli/program/shell-word.js';
+import { PROVIDERS } from '../init/files.js';
+import type { UpOptions } from './options.js';
+
+interface Facts {
+  readonly up: UpOptions;
+  readonly config: GatewayConfig;
+  readonly ready: LocalServer;
+  /** A single-use sign-in link. */
+  readonly link: string | undefined;
+}
+
+export function bannerText(facts: Facts): string {
+  const { up, config, ready } = facts;
+  const isFound = [DEFAULT_SETUP_DIR, '.'].some((one) => resolve(one) === up.directory);
+  const where = isFound ? 'this directory' : up.directory;
+  const clients = new Set(config.providers.map(({ dialect }) => PROVIDERS[dialect].client));
+  return `
+Halos is ready.
+
+  console:  ${up.server.signIn.publicUrl ?? ready.url}/console
+  gateway:  ${config.mcp.publicUrl || ready.gatewayUrl}
+
+${signInText(facts)}
+
+To connect a coding agent on this machine, run this in ${where}:
+
+${[...clients].map((client) => `  halod setup ${client}\n`).join('')}
+\`halo\` commands work there without options. Stop with Ctrl-C.
+`;
+}
+
+function signInText({ up, ready, link }: Facts): string {
+  const { provider, allowsLinks } = up.server.signIn;
+  if (provider !== null) return 'Sign in to the console with single sign-on.';
+  if (!allowsLinks || ready.user === undefined) {
+    return `Sign in to the console with the admin token in ${ready.adminTokenFile}.`;
+  }
+  const command = `halo login-link ${printable(shellWord(ready.user))}`;
+  if (link === undefined) return `To sign in, open the link that this prints:\n\n  ${command}`;
+  return `Sign in with this link within ten minutes. For another, run \`${command}\`.\n\n  ${link}`;
+}

@@ -1,0 +1,121 @@
+/** The options of `halo up`: its flags, then the environment, then the setup's `server.env`. */
+import { existsSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { isatty } from 'node:tty';
+import { Command } from 'commander';
+import { type GatewayOptions, readGatewayOptions } from '#apps/gateway/options.js';
+import { readServeOptions, SERVE_OPTIONS, type ServeOptions } from '#apps/server/options.js';
+import { DEFAULT_SETUP_DIR, ENVIRONMENT_FILE } from '#cli/api/local-server.js';
+import { readText, whyUnreadable } from '#cli/files/private-file.js';
+import {
+  declareOptions,
+  environmentName,
+  type GivenOptions,
+  gatherOptions,
+} from '#cli/options/option-table.js';
+import type { Console } from '#cli/program/console.js';
+import { UsageError } from '#cli/program/exit-codes.js';
+import { EnvironmentFileError, readAssignments } from './environment-file.js';
+
+const SPECS = [
+  ...SERVE_OPTIONS,
+  { name: 'gateway-listen', value: 'HOST:PORT', help: '' },
+  { name: 'egress-listen', value: 'HOST:PORT', help: '' },
+];
+const VARIABLES = new Set(SPECS.map(({ name }) => environmentName(name)));
+
+export interface UpOptions {
+  /** Absolute. */
+  readonly directory: string;
+  readonly server: ServeOptions;
+  /** The server's URL is known only once it listens. */
+  readonly gateway: Omit<GatewayOptions, 'serverUrls'>;
+  /** The files and directories that options name, by option. */
+  readonly paths: Readonly<Record<string, string>>;
+  readonly readyFile: string | null;
+  /** Whether the setup has run before, and `--new-storage` is not given. */
+  readonly needsData: boolean;
+}
+
+/** The directory that the user named, or else `./halos`, or else a setup in the working one. */
+export function setupPath(named: string | undefined): string {
+  const isHere = !existsSync(DEFAULT_SETUP_DIR) && existsSync(ENVIRONMENT_FILE);
+  return named ?? (isHere ? '.' : DEFAULT_SETUP_DIR);
+}
+
+/** `file` can be a backup's copy of the setup's `server.env`. */
+export async function readUpOptions(
+  path: string,
+  flags: GivenOptions<string>,
+  { environment }: Pick<Console, 'environment'>,
+  file = join(path, ENVIRONMENT_FILE),
+): Promise<UpOptions> {
+  const directory = resolve(path);
+  const set = Object.entries(environment).filter(([, value]) => value);
+  const command = new Command();
+  declareOptions(command, SPECS);
+  const others = gatherOptions(command, SPECS, {
+    HALO_LOG_LEVEL: isatty(1) ? 'warn' : 'info',
+    ...(await readEnvironmentFile(file, path, environment)),
+    ...Object.fromEntries(set),
+  });
+  const text = (name: string) => flags.text(name) ?? others.text(name);
+  const origin = (name: string) => (flags.text(name) === undefined ? others : flags).origin(name);
+  // The file backend gets dev mode, which creates missing keys and allows sign-in links.
+  const isSingle = text('database-url-file') === undefined;
+  const on = (name: string) => (name === 'dev' ? isSingle : others.on(name));
+  const server = readServeOptions({ text, origin, on });
+  const own: Readonly<Record<string, string | undefined>> = {
+    'config-file': join(directory, 'gateway.yaml'),
+    'server-url': 'http://127.0.0.1',
+    'gateway-token-file': join(directory, 'secrets/gateway-token'),
+    'usage-dir': join(directory, 'data/usage'),
+    listen: text('gateway-listen') ?? (server.listen.port === 0 ? '127.0.0.1:0' : undefined),
+    'egress-listen': text('egress-listen'),
+    'shutdown-grace': text('shutdown-grace'),
+    'log-level': server.logLevel,
+  };
+  const gateway = readGatewayOptions({
+    text: (name) => own[name],
+    origin: (name) => origin(name === 'listen' ? 'gateway-listen' : name),
+    on: () => false,
+  });
+  const { readyFile } = server;
+  // The first `halo up` writes the gateway's token, outside the storage.
+  const needsData = !flags.on('new-storage') && existsSync(gateway.gatewayTokenFile);
+  const paths = SPECS.flatMap(({ name }) =>
+    /-(file|dir)$/.test(name) && text(name) !== undefined ? [[name, text(name)]] : [],
+  );
+  return {
+    directory,
+    paths: Object.fromEntries(paths),
+    server: { ...server, dev: false, readyFile: null },
+    gateway,
+    readyFile,
+    needsData,
+  };
+}
+
+async function readEnvironmentFile(
+  path: string,
+  directory: string,
+  environment: Console['environment'],
+): Promise<Record<string, string>> {
+  const text = await readText(path).catch((error: unknown) => {
+    const advice = 'run `halo init`, or name the directory that it wrote';
+    throw new UsageError(`cannot read ${path} (${whyUnreadable(error)}): ${advice}`);
+  });
+  const values: Record<string, string> = {};
+  try {
+    for (const { line, name, value } of readAssignments(text, environment)) {
+      if (!VARIABLES.has(name)) {
+        throw new EnvironmentFileError(line, `${name} is not an option of the server`);
+      }
+      values[name] = value && /_(FILE|DIR)$/.test(name) ? resolve(directory, value) : value;
+    }
+  } catch (error) {
+    if (!(error instanceof EnvironmentFileError)) throw error;
+    throw new UsageError(`${path}, line ${error.line}: ${error.message}`);
+  }
+  return values;
+}

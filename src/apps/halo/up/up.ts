@@ -1,0 +1,230 @@
+/** `halo up`: a server that registers a gateway and runs it on another thread. */
+
+import { existsSync } from 'node:fs';
+import { mkdir } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
+import { isatty } from 'node:tty';
+import { Worker } from 'node:worker_threads';
+import { type Remote, wrap } from 'comlink';
+import nodeEndpoint from 'comlink/dist/esm/node-adapter.mjs';
+import { rolesFile } from '#actors/sessions/settings.js';
+import { type GatewayConfig, readGatewayConfig } from '#apps/gateway/config/config.js';
+import { STOP_EXTRA_MS } from '#apps/gateway/gateway.js';
+import { Server } from '#apps/server/server.js';
+import { Api, ApiError } from '#cli/api/api.js';
+import {
+  ENVIRONMENT_FILE,
+  type LocalServer,
+  RUNNING_FILE,
+  reachableUrl,
+} from '#cli/api/local-server.js';
+import { unmatchedNamesText } from '#cli/api/unknown-name.js';
+import { readText, replacePrivateFile } from '#cli/files/private-file.js';
+import type { GivenOptions } from '#cli/options/option-table.js';
+import type { Console } from '#cli/program/console.js';
+import type { MetricFamily } from '#http/metrics/families.js';
+import { isDiskFull } from '#runtime/disk-full.js';
+import { CodedError, describe } from '#runtime/failure.js';
+import type { Log } from '#runtime/log/log.js';
+import { programFile } from '#runtime/program-file.js';
+import { systemRandom } from '#runtime/random.js';
+import { proveFreePort } from '#runtime/threads/exclusive-port.js';
+import { YamlReader } from '#runtime/yaml/yaml-reader.js';
+import { type ReadyFacts, removeReadyFile, writeReadyFile } from '#startup/ready-file.js';
+import { runService } from '#startup/run-service.js';
+import type { ServerStorage } from '#startup/storage.js';
+import { withReserve } from '#storage/disk-reserve.js';
+import { chainDirectory } from '#storage/file/chain/chain-files.js';
+import { bannerText } from './banner.js';
+import type { GatewayControl } from './gateway-thread.js';
+import { readUpOptions, setupPath, type UpOptions } from './options.js';
+
+const GATEWAY_NAME = 'local';
+const DISK_FULL_WARNING =
+  'halo: warning: The disk is full. Only kills, revocations and retention work.\n';
+
+/** Runs until a signal or a fatal fault; resolves with the exit code. */
+export async function runUp(
+  directory: string | undefined,
+  flags: GivenOptions<string>,
+  console: Console,
+): Promise<number> {
+  const up = await readUpOptions(setupPath(directory), flags, console);
+  if (up.needsData) requireStorage(up);
+  // Read here too, so that a mistake ends the command before anything starts.
+  const config = await readGatewayConfig(up.gateway.configFile);
+  const shutdownGraceMs = up.gateway.shutdownGraceMs + STOP_EXTRA_MS + up.server.shutdownGraceMs;
+  return runService(
+    { logLevel: up.server.logLevel, shutdownGraceMs },
+    (log) => new UpServer(up, config, console, log),
+  );
+}
+
+const NEW_STORAGE_ADVICE = 'To start without any earlier device, key or kill, add --new-storage.';
+
+/** Empty storage has no kills and no revocations. */
+function requireStorage({ directory, server }: UpOptions): void {
+  const { backend } = server;
+  if (!('dataDir' in backend) || existsSync(chainDirectory(backend.dataDir))) return;
+  throw new CodedError(
+    'data_missing',
+    `this setup has run before, but ${backend.dataDir} has no data. Check HALO_DATA_DIR in ` +
+      `${join(directory, ENVIRONMENT_FILE)} and that its disk is mounted, or restore a backup. ` +
+      NEW_STORAGE_ADVICE,
+  );
+}
+
+/** A database can be inspected only once the server runs. Every setup has created a gateway. */
+async function requireDatabase(admin: Api): Promise<void> {
+  for (const path of ['/api/v1/gateways', '/api/v1/audit?kind=gateway.created&limit=1']) {
+    if (((await admin.get(path)) as { items: unknown[] }).items.length > 0) return;
+  }
+  throw new CodedError(
+    'data_missing',
+    'this setup has run before, but its database has none of its data. Check ' +
+      `HALO_DATABASE_URL_FILE, or import the data into a new database. ${NEW_STORAGE_ADVICE}`,
+  );
+}
+
+class UpServer extends Server {
+  private worker: Worker | undefined;
+  /** Undefined unless its thread is alive. */
+  private gateway: Remote<GatewayControl> | undefined;
+  private readonly written: string[] = [];
+  private isStopping = false;
+
+  constructor(
+    private readonly up: UpOptions,
+    private readonly config: GatewayConfig,
+    private readonly console: Console,
+    log: Log,
+  ) {
+    super(up.server, log);
+  }
+
+  override async start(): Promise<void> {
+    await super.start();
+    const { host, port } = this.up.gateway.listen;
+    // A check for any free port would briefly take the one that the server is about to listen on.
+    if (port === 0) return;
+    await proveFreePort(host, port).catch(async ({ message }: Error) => {
+      await this.stop();
+      throw new CodedError('gateway_port_taken', `${message} Use another --gateway-listen.`);
+    });
+  }
+
+  /** The gateway stops first, because it delivers its last usage to the server. */
+  override async stop(): Promise<void> {
+    this.isStopping = true;
+    await Promise.all(this.written.map(removeReadyFile));
+    await this.gateway?.stop();
+    await this.worker?.terminate();
+    await super.stop();
+  }
+
+  protected override async moreMetrics(): Promise<readonly MetricFamily[]> {
+    return (await this.gateway?.metrics()) ?? [];
+  }
+
+  protected override onReady(facts: ReadyFacts): void {
+    this.startGateway({ ...facts, url: reachableUrl(facts.url) }).catch((error: Error) => {
+      if (!this.isStopping) this.reportFatal(`the gateway cannot start: ${error.message}`);
+    });
+  }
+
+  private async startGateway(facts: ReadyFacts): Promise<void> {
+    const { up, options } = this;
+    const adminTokenFile = resolve(options.adminTokenFile);
+    const api = await Api.open({ url: facts.url, tokenFile: adminTokenFile });
+    if (up.needsData && !('dataDir' in options.backend)) await requireDatabase(api);
+    await registerGateway(api, up.gateway.gatewayTokenFile, this.storage);
+    if (this.isStopping) return;
+    const workerData = { ...up.gateway, serverUrls: [facts.url] };
+    const worker = new Worker(programFile('apps/halo/up/gateway-thread.js'), { workerData });
+    worker.on('error', (error) => this.reportFatal(`the gateway failed: ${describe(error)}`));
+    worker.on('exit', () => this.reportFatal('the gateway’s thread ended'));
+    for (const event of ['error', 'exit']) {
+      worker.on(event, () => {
+        this.gateway = undefined;
+      });
+    }
+    this.worker = worker;
+    this.gateway = wrap<GatewayControl>(nodeEndpoint(worker));
+    const gatewayUrl = reachableUrl(await this.gateway.start());
+    const user = await firstAdministrator(options.policyDir);
+    const ready: ReadyFacts & LocalServer = { ...facts, gatewayUrl, adminTokenFile, user };
+    // A link is a secret, so it must not end up in a log.
+    const wantsLink = isatty(1) && options.signIn.allowsLinks && user !== undefined;
+    const link = wantsLink ? await signInLink(api, user) : undefined;
+    const warnings = await unmatchedNamesText(api);
+    const reserve = await this.storage?.reserve?.status();
+    if (this.isStopping) return;
+    await this.writeReadyFiles(ready);
+    const { config, console } = this;
+    if (reserve?.isDiskFull) console.err(DISK_FULL_WARNING);
+    console.out(bannerText({ up, config, ready, link }));
+    if (warnings !== '') console.err(warnings);
+  }
+
+  private async writeReadyFiles(ready: ReadyFacts): Promise<void> {
+    const { directory, readyFile } = this.up;
+    const running = join(directory, RUNNING_FILE);
+    for (const path of readyFile === null ? [running] : [running, readyFile]) {
+      this.written.push(path);
+      const write = async (): Promise<void> => {
+        if (path === running) await mkdir(dirname(running), { recursive: true });
+        await writeReadyFile(path, ready);
+      };
+      await withReserve(this.storage, { path }, write).catch((error: unknown) => {
+        if (!isDiskFull(error)) throw error;
+        this.log.warn(
+          { readyFile: path, error: describe(error) },
+          'Failed to write the ready file.',
+        );
+      });
+    }
+  }
+}
+
+/**
+ * Keeps a token that the server accepts, so that restarts use one gateway. Otherwise the gateway's
+ * token is rotated, or the gateway is created.
+ */
+async function registerGateway(
+  admin: Api,
+  tokenFile: string,
+  storage?: ServerStorage,
+): Promise<void> {
+  try {
+    await (await Api.open({ url: admin.url, tokenFile })).get('/api/v1/kill-list');
+    return;
+  } catch (error) {
+    if (!(error instanceof ApiError) || (error.problem.status ?? 401) !== 401) throw error;
+  }
+  const { items } = (await admin.get('/api/v1/gateways')) as { items: Record<string, string>[] };
+  const id = items.find(({ name }) => name === GATEWAY_NAME)?.['id'];
+  const { token } = (await (id === undefined
+    ? admin.post('/api/v1/gateways', { name: GATEWAY_NAME })
+    : admin.post(`/api/v1/gateways/${id}/rotate`, { overlapSeconds: 0 }))) as { token: string };
+  await withReserve(storage, { path: tokenFile }, async () => {
+    await mkdir(dirname(tokenFile), { recursive: true });
+    await replacePrivateFile(tokenFile, `${token}\n`, systemRandom);
+  });
+}
+
+async function firstAdministrator(policyDir: string | null): Promise<string | undefined> {
+  const { name } = rolesFile;
+  const text = await readText(join(policyDir ?? '', name)).catch(() => '');
+  const { ofUsers = [] } = rolesFile.read(new YamlReader({ name, text }, []), {}) ?? {};
+  return [...ofUsers].find(([, roles]) => roles.includes('admin'))?.[0];
+}
+
+/** Undefined if storage cannot record the link, as on a full disk. */
+async function signInLink(api: Api, user: string): Promise<string | undefined> {
+  try {
+    return ((await api.post('/api/v1/login-links', { user })) as { url: string }).url;
+  } catch (error) {
+    if (error instanceof ApiError && error.problem.status === 503) return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,127 @@
+/** `halod budget`: shows the user's budgets, asks for more, and changes the cap per prompt. */
+import { parseDollars, roundedText } from '#actors/budgets/dollars.js';
+import type { ownBudget } from '#apps/server/portal/schemas.js';
+import { formatDuration, parseChoice, parseDurationMs } from '#cli/options/option-values.js';
+import { type Console, factsText, printable } from '#cli/program/console.js';
+import { EXIT_DONE, UsageError } from '#cli/program/exit-codes.js';
+import type { Device } from './device.js';
+import { deviceOf, type Given, SHARED } from './device-options.js';
+import type { Host } from './host.js';
+
+export type OwnBudget = typeof ownBudget.TYPE;
+
+const CAP_BOUNDS = { minMs: 60_000, maxMs: 3 * 86_400_000 };
+
+export const BUDGET_OPTIONS = [
+  { name: 'reason', value: 'TEXT', help: 'With request: why you need more (required)' },
+  {
+    name: 'budget',
+    value: 'NAME',
+    help: 'The budget (default: the fullest, or the cap per prompt)',
+  },
+  { name: 'for', value: 'DURATION', help: 'With cap: how long it applies (default: 12h)' },
+  ...SHARED,
+];
+
+export async function budgetCommand(
+  given: Given,
+  console: Console,
+  host: Host,
+  [word = 'list', amount]: string[],
+): Promise<number> {
+  const action = parseChoice('the action', word, ['list', 'request', 'cap']);
+  if (action !== 'list' && amount === undefined) {
+    const example = action === 'cap' ? '200 --for 12h' : '50 --reason "A large migration"';
+    throw new UsageError(`specify an amount, as in \`halod budget ${action} ${example}\``);
+  }
+  const device = await deviceOf(given, console, host);
+  const own = await fetchBudgets(device);
+  if (action === 'list') {
+    console.out(own.length === 0 ? 'No budget applies to you.\n' : factsText(own.map(budgetRow)));
+    return EXIT_DONE;
+  }
+  const change = action === 'request' ? requestMore : setCap;
+  console.out(`${printable(await change(device, own, amount ?? '', given))}\n`);
+  return EXIT_DONE;
+}
+
+export async function fetchBudgets(device: Device): Promise<readonly OwnBudget[]> {
+  return (await device.call<{ items: OwnBudget[] }>({ path: '/me/budgets' })).items ?? [];
+}
+
+export function budgetRow(usage: OwnBudget): [string, string] {
+  const { budget, subject, limit, used, held, resetAt } = usage;
+  const [spent, most] = [used - held, limit].map((amount) => roundedText(amount, budget.unit));
+  if (budget.per === 'prompt') return ['budget', `${budget.name}: at most ${most} per prompt`];
+  const whose = budget.subjects === 'user' ? '' : ` (${budget.per === 'all' ? 'shared' : subject})`;
+  const models = budget.models === undefined ? '' : ` on ${budget.models.join(', ')}`;
+  const reset =
+    resetAt === undefined ? '' : `, resets ${resetAt.slice(0, 16).replace('T', ' ')} UTC`;
+  return ['budget', `${budget.name}${whose}: ${spent} of ${most} used${models}${reset}`];
+}
+
+async function requestMore(
+  device: Device,
+  own: readonly OwnBudget[],
+  text: string,
+  given: Given,
+): Promise<string> {
+  const reason = given.text('reason');
+  if (!reason?.trim()) throw new UsageError('--reason is required');
+  const fullest = own
+    .filter(({ budget }) => budget.per !== 'prompt')
+    .sort((one, other) => share(other) - share(one));
+  const { budget, subject } = chosen(fullest, given, 'no budget applies to you');
+  const amount = amountOf(text, budget.unit);
+  const path = `/me/budgets/${encodeURIComponent(budget.name)}/requests`;
+  const { id } = await device.call<{ id: string }>({ path, body: { amount, reason, subject } });
+  const isForLeads = amount <= (budget.leadsMayAdd ?? 0);
+  const who = isForLeads ? 'A lead of your team or an administrator' : 'An administrator';
+  return (
+    `Requested ${roundedText(amount, budget.unit)} more in ${budget.name} for ${subject}. ` +
+    `${who} can approve it in the console (${id}).`
+  );
+}
+
+/** A rate limit is often full, but a raise of it would last only a minute. */
+function share({ budget, used, limit }: OwnBudget): number {
+  if (budget.period === '1m') return -1;
+  return limit === 0 ? 1 : used / limit;
+}
+
+async function setCap(
+  device: Device,
+  own: readonly OwnBudget[],
+  text: string,
+  given: Given,
+): Promise<string> {
+  const ms = parseDurationMs(given.origin('for'), given.text('for') ?? '12h', CAP_BOUNDS);
+  const caps = own.filter(({ budget }) => budget.per === 'prompt');
+  const { budget } = chosen(caps, given, 'no cap per prompt applies to you');
+  const limit = amountOf(text, budget.unit);
+  const path = `/me/budgets/${encodeURIComponent(budget.name)}/cap`;
+  await device.call({ path, body: { limit, seconds: Math.floor(ms / 1_000) } });
+  const cap = roundedText(limit, budget.unit);
+  return `For ${formatDuration(ms)}, each prompt can use ${cap}. Your other budgets still apply.`;
+}
+
+function chosen(candidates: readonly OwnBudget[], given: Given, ifNone: string): OwnBudget {
+  const name = given.text('budget');
+  const found = candidates.find(({ budget }) => budget.name === (name ?? budget.name));
+  if (found !== undefined) return found;
+  const names = new Set(candidates.map(({ budget }) => budget.name));
+  throw new UsageError(
+    names.size === 0 ? ifNone : `--budget must be one of ${[...names].join(', ')}`,
+  );
+}
+
+/** Dollars need no sign, because a shell turns an unquoted `$50` into `0`. */
+function amountOf(text: string, unit: string): number {
+  const isMoney = unit === 'microusd';
+  const count = /^\d{1,15}$/.test(text) ? Number(text) : undefined;
+  const amount = isMoney ? parseDollars(text.startsWith('$') ? text : `$${text}`) : count;
+  if (amount !== undefined && amount > 0) return amount;
+  const form = isMoney ? 'dollars without a $ sign, such as 50' : `a whole number of ${unit}`;
+  const range = amount === undefined ? 'is not a usable number' : 'must be above 0';
+  throw new UsageError(`the amount ${range}: write ${form}`);
+}

@@ -1,0 +1,131 @@
+/** `halod run`: reports the device's facts, and rotates its credential when that is due. */
+import { type Console, printable } from '#cli/program/console.js';
+import type { Device } from './device.js';
+import { collectFacts, type Facts } from './facts.js';
+import type { Host } from './host.js';
+import { postureSummary } from './posture.js';
+import { usesProfile } from './profile/cache.js';
+import { refreshProfile } from './profile/refresh.js';
+import { sendReport } from './report.js';
+import { type Attempt, Schedule } from './schedule.js';
+import { CallError, isRejected } from './server-client.js';
+import type { Contact, StateDirectory } from './state.js';
+import { PROFILE_MS, RETRY_MS_MAX } from './upkeep.js';
+
+/** After a failure, the calls of clients start no background attempt for this long. */
+const RETRY_MS = 60_000;
+
+/** Needs the directory's lock. Its methods throw only if the device is revoked. */
+export class Daemon {
+  /** The last message per topic, so that an unchanged condition is logged once. */
+  private readonly logged = new Map<string, string>();
+  private reported = '';
+  private contact: Contact;
+
+  constructor(
+    private readonly device: Device,
+    private readonly state: StateDirectory,
+    private readonly console: Console,
+    private readonly host: Host,
+    private readonly stop?: AbortSignal,
+  ) {
+    this.contact = state.contact(device.identity);
+  }
+
+  /** Resolves when `stop` aborts. */
+  async run(intervalMs: number, stop: AbortSignal): Promise<void> {
+    const schedule = new Schedule(intervalMs, this.host, stop);
+    const haveFactsChanged = (): boolean => JSON.stringify(this.facts()) !== this.reported;
+    while (!stop.aborted) await schedule.wait(await this.runOnce(), haveFactsChanged);
+  }
+
+  /** Reports without rotating. */
+  async reportOnce(timeoutMs?: number): Promise<CallError | undefined> {
+    this.state.sweep();
+    const failure = await this.attempt('report', async () => {
+      const data = this.facts();
+      const contact = await sendReport(this.device, data, this.host, timeoutMs);
+      this.reported = JSON.stringify(data);
+      this.record(contact);
+      const hasRecovered = this.logged.get('report');
+      if (hasRecovered) this.logged.delete('posture');
+      this.log('posture', [`reported, ${postureSummary(contact.posture)}`]);
+    });
+    this.recordFailure(failure);
+    return failure;
+  }
+
+  async runOnce(): Promise<Attempt> {
+    const failure = await this.reportOnce();
+    // Rotation must continue even if the facts are rejected or the reports route is missing.
+    const isReachable =
+      failure === undefined ||
+      [404, 413, 422].includes(failure.status) ||
+      failure.code === 'report_rate_exceeded';
+    const rotation =
+      isReachable && this.device.isRotationDue
+        ? await this.attempt('rotate the credential', () => this.rotate())
+        : undefined;
+    this.recordFailure(rotation);
+    if (failure === undefined && usesProfile(this.device, this.state, this.contact)) {
+      const { device, state, console, host } = this;
+      const surroundings = { state, environment: console.environment, host };
+      await this.attempt('refresh the profile', () => refreshProfile(device, surroundings));
+    }
+    return {
+      withinMs: this.contact.hasProfile ? PROFILE_MS : undefined,
+      isFailed: failure !== undefined || rotation !== undefined,
+      retryAfterMs: Math.max(failure?.retryAfterMs ?? 0, rotation?.retryAfterMs ?? 0),
+    };
+  }
+
+  private recordFailure(failure: CallError | undefined): void {
+    if (failure === undefined || this.stop?.aborted) return;
+    const waitMs = Math.min(Math.max(RETRY_MS, failure.retryAfterMs), RETRY_MS_MAX);
+    this.record({ error: failure.message, retryAtMs: this.host.clock.wallMs() + waitMs });
+  }
+
+  private async rotate(): Promise<void> {
+    await this.device.rotate();
+    this.console.err('halod: rotated the credential\n');
+  }
+
+  private facts(): Facts {
+    const { facts, warnings } = collectFacts(this.state.factsPath, this.host.version);
+    this.log('facts', warnings);
+    return facts;
+  }
+
+  private async attempt(what: string, work: () => Promise<void>): Promise<CallError | undefined> {
+    try {
+      await work();
+      this.log(what, []);
+      return undefined;
+    } catch (error) {
+      if (isRejected(error, 'device_revoked')) {
+        this.record({ error: error.message, isRevoked: true, posture: undefined });
+        throw error;
+      }
+      const failure = error instanceof CallError ? error : new CallError((error as Error).message);
+      if (!this.stop?.aborted) this.log(what, [`cannot ${what}: ${failure.message}`]);
+      return failure;
+    }
+  }
+
+  /** A full disk must not stop the reports. */
+  private record(changes: Partial<Contact>): void {
+    this.contact = { ...this.contact, ...changes };
+    try {
+      this.state.saveContact(this.contact);
+      this.log('status', []);
+    } catch (error) {
+      this.log('status', [(error as Error).message]);
+    }
+  }
+
+  private log(topic: string, lines: readonly string[]): void {
+    const text = lines.map((line) => `halod: ${printable(line)}\n`).join('');
+    if (text !== '' && text !== this.logged.get(topic)) this.console.err(text);
+    this.logged.set(topic, text);
+  }
+}

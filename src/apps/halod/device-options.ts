@@ -1,0 +1,54 @@
+/** The options that all commands share to locate the enrolled device and its CA. */
+import { X509Certificate } from 'node:crypto';
+import { homedir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { readText, whyUnreadable } from '#cli/files/private-file.js';
+import type { GivenOptions } from '#cli/options/option-table.js';
+import { parsePath } from '#cli/options/option-values.js';
+import type { Console } from '#cli/program/console.js';
+import { UsageError } from '#cli/program/exit-codes.js';
+import { Device } from './device.js';
+import type { Host } from './host.js';
+import { ServerClient } from './server-client.js';
+import { StateDirectory } from './state.js';
+
+export type Given = GivenOptions<string>;
+
+export const SHARED = [
+  { name: 'state-dir', value: 'DIR', help: 'State directory (default: ~/.halod)' },
+  { name: 'ca-file', value: 'FILE', help: 'PEM certificates of a private CA; enroll saves them' },
+];
+
+export function stateOf(given: Given, host: Host): StateDirectory {
+  const path = given.text('state-dir') ?? join(homedir(), '.halod');
+  return new StateDirectory(resolve(parsePath(given.origin('state-dir'), path)), host);
+}
+
+export async function deviceOf(
+  given: Given,
+  { environment }: Console,
+  host: Host,
+  stop?: AbortSignal,
+): Promise<Device> {
+  const state = stateOf(given, host);
+  const identity = state.requireIdentity();
+  const ca = (await caOf(given)) ?? identity.ca;
+  const client = new ServerClient({ url: identity.url, ca, environment, stop }, host);
+  return new Device(identity, client, state, host, given.text('ca-file'));
+}
+
+/** Node silently ignores a `ca` that is not a certificate, so it is parsed here. */
+export async function caOf(given: Given): Promise<string | undefined> {
+  const path = given.text('ca-file');
+  if (path === undefined) return undefined;
+  const origin = given.origin('ca-file');
+  const text = await readText(parsePath(origin, path)).catch((error: unknown) => {
+    throw new UsageError(`${origin}: cannot read ${path} as PEM (${whyUnreadable(error)})`);
+  });
+  const blocks = text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [''];
+  try {
+    return blocks.map((block) => new X509Certificate(block).toString()).join('');
+  } catch {
+    throw new UsageError(`${origin}: ${path} must contain PEM certificates`);
+  }
+}

@@ -1,0 +1,138 @@
+/**
+ * An enrolled device and its credential rotation.
+ *
+ * The next credential is saved before the server learns its digest, and the current one is dropped
+ * only after the next one has authenticated. Whatever is lost in between, and for however long,
+ * one of the two saved credentials is the one that the server accepts.
+ */
+import { printable } from '#cli/program/console.js';
+import { digestOf, mintSecret } from '#identity/secrets.js';
+import type { Host } from './host.js';
+import {
+  CallError,
+  type DeviceRequest,
+  isRejected,
+  type ServerClient,
+  SIGN_IN_REQUIRED,
+} from './server-client.js';
+import type { Identity, StateDirectory } from './state.js';
+
+const ROTATION_MS = 7 * 24 * 3_600_000;
+/**
+ * How long the old credential stays valid. This is the server's maximum, because agents cache the
+ * output of `halod token`.
+ */
+const OVERLAP_SECONDS = 3_600;
+/** Agents give their API key helper only a few seconds. */
+const PROBE_MS_MAX = 3_000;
+
+/** The route that only authenticates. Every server version has it. */
+export const AUTHENTICATE = '/auth/device';
+
+/** Calls the server as the device. Only `rotate` writes, and it needs the directory's lock. */
+export class Device {
+  constructor(
+    public identity: Identity,
+    readonly client: ServerClient,
+    private readonly state: StateDirectory,
+    private readonly host: Host,
+    /** The path that `--ca-file` named, which a background process needs too. */
+    readonly caFile?: string,
+  ) {}
+
+  /** Falls back to the next credential if the current one has expired. */
+  async call<T extends object>(
+    call: Omit<DeviceRequest, 'credential'>,
+    timeoutMs?: number,
+  ): Promise<Partial<T>> {
+    const { credential, nextCredential } = this.identity;
+    try {
+      return await this.client.call<T>({ ...call, credential }, timeoutMs);
+    } catch (error) {
+      if (nextCredential === undefined || !isUnknown(error)) throw error;
+      return this.client.call<T>({ ...call, credential: nextCredential }, timeoutMs);
+    }
+  }
+
+  /**
+   * Requests a token for an agent that acts for the device's user. `onceWithinMs` disables retries.
+   */
+  async agentToken(
+    body: { agent: string; [field: string]: unknown },
+    onceWithinMs?: number,
+  ): Promise<string> {
+    const attempt = () =>
+      this.call<{ access_token: string }>({ path: '/agent-credentials', body }, onceWithinMs);
+    const { access_token: token } = await (onceWithinMs === undefined
+      ? this.client.retrying(attempt)
+      : attempt());
+    if (typeof token !== 'string') throw new Error('the server returned no token');
+    return printable(token);
+  }
+
+  /** The credential for other programs. Calls the server only during a rotation. */
+  async usableCredential(): Promise<string> {
+    const { credential, nextCredential } = this.identity;
+    if (nextCredential === undefined) return credential;
+    const isAccepted = await this.isKnown(nextCredential, PROBE_MS_MAX).catch(() => false);
+    return isAccepted ? nextCredential : credential;
+  }
+
+  /**
+   * Also true if the last rotation is dated a week or more ahead, which means that the clock was
+   * wrong.
+   */
+  get isRotationDue(): boolean {
+    const ageMs = this.host.clock.wallMs() - this.identity.rotatedAtMs;
+    return this.identity.nextCredential !== undefined || Math.abs(ageMs) >= ROTATION_MS;
+  }
+
+  get path(): string {
+    return `/devices/${encodeURIComponent(this.identity.id)}`;
+  }
+
+  /** Starts or resumes a rotation. If it throws, both credentials stay saved. */
+  async rotate(): Promise<void> {
+    const { credential, nextCredential = mintSecret('device', this.host.random) } = this.identity;
+    // Also when resuming: the earlier process may have died before its write was flushed.
+    this.save({ nextCredential });
+    const body = { credentialDigest: digestOf(nextCredential), overlapSeconds: OVERLAP_SECONDS };
+    try {
+      await this.client.call({ path: `${this.path}/rotate`, credential, body });
+    } catch (error) {
+      if (isRejected(error, 'validation_failed')) {
+        // Letting an older server generate the credential would risk a lockout, so wait for the
+        // upgrade. If the current credential has expired, a newer replica has already rotated it.
+        if (await this.isKnown(credential)) throw new Error('the server must be upgraded first');
+      } else if (!isUnknown(error)) throw error;
+    }
+    if (!(await this.isKnown(nextCredential))) {
+      throw new Error('the server did not accept the new credential');
+    }
+    const rotatedAtMs = this.host.clock.wallMs();
+    this.save({ credential: nextCredential, nextCredential: undefined, rotatedAtMs });
+  }
+
+  /** Whether the server recognizes a credential as this device's. Throws if it cannot tell. */
+  async isKnown(credential: string, timeoutMs?: number): Promise<boolean> {
+    try {
+      const call = { path: AUTHENTICATE, credential };
+      const { device } = await this.client.call<{ device: { id: string } }>(call, timeoutMs);
+      return device?.id === this.identity.id;
+    } catch (error) {
+      if (isUnknown(error)) return false;
+      if (isRejected(error, 'device_killed', SIGN_IN_REQUIRED)) return true;
+      throw error;
+    }
+  }
+
+  private save(changes: Partial<Identity>): void {
+    const changed = { ...this.identity, ...changes };
+    this.state.saveIdentity(changed);
+    this.identity = changed;
+  }
+}
+
+function isUnknown(error: unknown): boolean {
+  return error instanceof CallError && error.isUnknownCredential;
+}

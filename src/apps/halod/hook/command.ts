@@ -1,0 +1,62 @@
+/** The command line of `halod hook`. */
+
+import { parseChoice, parseDurationMs } from '#cli/options/option-values.js';
+import type { Console } from '#cli/program/console.js';
+import { HOOK_CLIENTS } from '#coding-agents/hooks/actions.js';
+import { deviceOf, type Given, SHARED, stateOf } from '../device-options.js';
+import type { Host } from '../host.js';
+
+/**
+ * The maximum leaves time for the hook's server calls within the clients' ten-minute hook timeout.
+ */
+const WAIT_BOUNDS = { minMs: 0, maxMs: 8 * 60_000 };
+
+export const HOOK_OPTIONS = [
+  { name: 'wait', value: 'DURATION', help: 'Time to wait for an approver (default: 5m)' },
+  {
+    name: 'gateway-mcp',
+    value: 'NAMES',
+    help: 'Comma-separated MCP servers that a gateway decides',
+  },
+  ...SHARED,
+];
+
+export async function hookCommand(
+  given: Given,
+  console: Console,
+  host: Host,
+  [word = '']: string[],
+): Promise<number> {
+  const options = {
+    client: parseChoice('the client', word, HOOK_CLIENTS),
+    waitMs: parseDurationMs(given.origin('wait'), given.text('wait') ?? '5m', WAIT_BOUNDS),
+    gatewayServers: given.text('gateway-mcp')?.split(',') ?? [],
+    state: stateOf(given, host),
+    device: () => deviceOf(given, console, host),
+  };
+  // Loaded lazily, so that the daemon does not keep the shell parser in memory.
+  const { runHook } = await import('./hook.js');
+  return runHook(options, console, host);
+}
+
+/**
+ * Reads `hook CLIENT --name value …`, as setup writes it, without the time that a full parser takes
+ * to load. Undefined for any other command line, or if the environment sets an option.
+ */
+export function plainHookOptions(
+  [command, client = '-', ...rest]: readonly string[],
+  environment: Console['environment'],
+): Given | undefined {
+  if (command !== 'hook' || client.startsWith('-')) return undefined;
+  const flags = new Map<string, string>();
+  for (let at = 0; at < rest.length; at += 2) {
+    const option = HOOK_OPTIONS.find(({ name }) => rest[at] === `--${name}`);
+    const value = rest[at + 1];
+    if (option === undefined || value === undefined || flags.has(option.name)) return undefined;
+    flags.set(option.name, value);
+  }
+  const isSet = ({ name }: { name: string }): boolean =>
+    !flags.has(name) && !!environment[`HALO_${name.toUpperCase().replaceAll('-', '_')}`];
+  if (HOOK_OPTIONS.some(isSet)) return undefined;
+  return { text: (name) => flags.get(name), origin: (name) => `--${name}`, on: () => false };
+}

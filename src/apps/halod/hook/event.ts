@@ -1,0 +1,117 @@
+/** Reads a client's `PreToolUse` event, and turns it into the body of a hook call. */
+
+import { existsSync, readlinkSync, realpathSync } from 'node:fs';
+import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
+import type { JsonObject } from '#audit/format/canonical-json.js';
+import { type HookClient, type LocalCall, UnusableCall } from '#coding-agents/hooks/actions.js';
+import { localCall, toolId } from '#coding-agents/hooks/tool-calls.js';
+import { isRecord, parseObject } from '#runtime/json.js';
+import { readCapped } from '#runtime/read-capped.js';
+import { claudeCodeAsks } from './asking.js';
+import { isCursorEvent, translateCursorEvent } from './cursor.js';
+import { type EventSource, goesToGateway } from './gateway-route.js';
+import { repositoryName } from './remote.js';
+import { workspaceOf } from './workspace.js';
+
+/** Large, because the event for a file write includes the file's whole content. */
+const EVENT_BYTES_MAX = 16 * 1024 * 1024;
+/** The server's limit for arguments. */
+const CALL_BYTES_MAX = 1024 * 1024;
+/** As many links as Linux follows. */
+const LINKS_MAX = 40;
+
+export interface HookBody extends LocalCall {
+  readonly agent: HookClient;
+  readonly session: string;
+  readonly tool: string;
+  readonly directory: string;
+  readonly project: string;
+  readonly repository?: string;
+  readonly canConfirm: boolean;
+}
+
+export async function readEvent(input: NodeJS.ReadableStream): Promise<string> {
+  const tooLarge = (): Error => new UnusableCall('the event is larger than 16 MiB');
+  return (await readCapped(input, EVENT_BYTES_MAX, tooLarge)).toString();
+}
+
+/** Rejects with `UnusableCall`. */
+export async function bodyOf(text: string, source: EventSource): Promise<HookBody> {
+  const { client } = source;
+  const parsed = parseObject(text.trim());
+  if (parsed === undefined) throw new UnusableCall('the event is not a JSON object');
+  const isCursor = isCursorEvent(parsed);
+  const event = isCursor ? translateCursorEvent(parsed, source.home) : parsed;
+  const field = (key: string): string => {
+    const value = event[key];
+    if (typeof value === 'string' && value !== '') return value;
+    throw new UnusableCall(`the event has no ${key}`);
+  };
+  const tool = field('tool_name');
+  const session = field('session_id');
+  const directory = field('cwd');
+  if (!isAbsolute(directory)) throw new UnusableCall('the event’s cwd is not an absolute path');
+  const sent = event['tool_input'];
+  if (sent === undefined) throw new UnusableCall('the event has no tool_input');
+  // Codex's free-form tools have text as their input, instead of an object.
+  const input = (isRecord(sent) ? sent : { input: sent }) as JsonObject;
+  const { environment, home } = source;
+  // Codex reports a command's `workdir` as `cwd`, and runs the hook in the session's directory.
+  const ofCodex = 'turn_id' in event ? attempt(() => source.directory?.()) : undefined;
+  const ofOthers = isCursor ? field('project') : environment['CLAUDE_PROJECT_DIR'];
+  const start = client === 'codex' ? ofCodex : ofOthers;
+  const position = { cwd: directory, start, transcript: event['transcript_path'] };
+  const workspace = workspaceOf(position, input, source, realPath);
+  const mcpCall = { tool, directory, server: event['mcp_server'] };
+  // Cursor has MCP servers of its own.
+  const call =
+    !isCursor && (await goesToGateway(mcpCall, source))
+      ? { actions: [], arguments: {} }
+      : localCall(client, tool, input, workspace);
+  if (Buffer.byteLength(JSON.stringify(call)) > CALL_BYTES_MAX) {
+    throw new UnusableCall('its arguments are larger than 1 MiB');
+  }
+  // Codex ignores an `ask` decision and runs the tool, and Cursor is not known to enforce one.
+  const canConfirm =
+    client !== 'codex' && !isCursor && claudeCodeAsks(event['permission_mode'], environment);
+  const repository = repositoryName(workspace.directory, home);
+  const located = {
+    directory: workspace.directory,
+    project: workspace.projects[0] ?? directory,
+    ...(repository && { repository }),
+  };
+  return { ...call, agent: client, session, tool, ...located, canConfirm };
+}
+
+/** Stands in for an event that cannot be read, so that the server can still apply a kill. */
+export function unreadableCall(client: HookClient, home: string): HookBody {
+  const tool = 'unreadable_event';
+  return {
+    actions: [{ action: 'tool:call', resource: toolId(client, tool) }],
+    arguments: {},
+    agent: client,
+    session: 'unknown',
+    tool,
+    directory: home,
+    project: home,
+    canConfirm: false,
+  };
+}
+
+/** Also follows a link to a file that does not exist yet, which a write would create. */
+function realPath(path: string, links = 0): string {
+  if (existsSync(path)) return attempt(() => realpathSync.native(path)) ?? path;
+  if (dirname(path) === path) return path;
+  const parent = realPath(dirname(path), links);
+  const own = join(parent, basename(path));
+  const target = links < LINKS_MAX ? attempt(() => readlinkSync(own)) : undefined;
+  return target === undefined ? own : realPath(resolve(parent, target), links + 1);
+}
+
+function attempt(work: () => string | undefined): string | undefined {
+  try {
+    return work();
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,191 @@
+/**
+ * `halod hook`. Both clients run the tool if their hook crashes or times out, so every step here
+ * has a deadline, and a failure is exit code 2, which blocks the call. The exceptions are an outage
+ * after the server has sent `onOutage: allow`, and an unreadable event in observe mode.
+ */
+import { homedir } from 'node:os';
+import { type Console, printable } from '#cli/program/console.js';
+import { type HookClient, UnusableCall } from '#coding-agents/hooks/actions.js';
+import { parseObject } from '#runtime/json.js';
+import type { Device } from '../device.js';
+import type { Host } from '../host.js';
+import { CallError, isOutage, isRejected, SIGN_IN_REQUIRED } from '../server-client.js';
+import { decideOnce } from '../shared-decision.js';
+import type { StateDirectory } from '../state.js';
+import { startUpkeep } from '../upkeep.js';
+import { ApprovalWait } from './approval-wait.js';
+import { bodyOf, type HookBody, readEvent, unreadableCall } from './event.js';
+import type { EventSource } from './gateway-route.js';
+import { withFallback } from './older-servers.js';
+import { type HookResult, reasonOf, responseOf } from './responses.js';
+
+const EXIT_BLOCKED = 2;
+/** Clients write the whole event immediately. */
+const INPUT_MS_MAX = 10_000;
+/** The timeout of one attempt; a call has up to four. */
+const CALL_MS_MAX = 5_000;
+/** If an outage allows the call anyway, each tool call waits for one quick retry at most. */
+const ALLOWED_OUTAGE_MS = 200;
+const DECISIONS: readonly unknown[] = ['allow', 'confirm', 'needs_approval', 'deny'];
+
+export interface HookOptions {
+  readonly client: HookClient;
+  /** How long to wait for an approver. */
+  readonly waitMs: number;
+  readonly gatewayServers: readonly string[];
+  readonly state: StateDirectory;
+  readonly device: () => Promise<Device>;
+}
+
+/** Returns the exit code, and never rejects. */
+export async function runHook(options: HookOptions, console: Console, host: Host): Promise<number> {
+  try {
+    const { environment } = console;
+    const home = environment['HOME'] ?? homedir();
+    const source = { ...options, home, environment, directory: host.directory };
+    const event = eventText(host);
+    const result = await decideEvent(event, source, host).catch((error: unknown) => {
+      const isUnusable = error instanceof UnusableCall || isRejected(error, 'validation_failed');
+      if (!isUnusable) throw error;
+      return decideUnreadable(error, source, host);
+    });
+    const response = responseOf(result);
+    if (response !== '') console.out(response);
+    if (response === '' || !needsExitCode(await event.catch(() => ''), options, host)) return 0;
+    console.err(`${reasonOf(result)}\n`);
+    return EXIT_BLOCKED;
+  } catch (error) {
+    console.err(`${printable(explanationOf(error as Error))}\n`);
+    return EXIT_BLOCKED;
+  }
+}
+
+/**
+ * Codex runs the hook in the user's shell. If a startup file such as `.zshenv` prints anything,
+ * Codex cannot parse the denial and runs the tool. On Windows, the shell may change the exit code.
+ */
+function needsExitCode(event: string, { client }: HookOptions, { platform }: Host): boolean {
+  if (client !== 'codex' || platform === 'win32') return false;
+  return parseObject(event.trim())?.['turn_id'] !== undefined;
+}
+
+async function decideEvent(
+  arriving: Promise<string>,
+  source: HookOptions & EventSource,
+  host: Host,
+): Promise<Partial<HookResult>> {
+  const event = await arriving;
+  const body = await bodyOf(event, source);
+  const device = await source.device();
+  startUpkeep(device, source.state, host);
+  const hook = new Hook(body, device, source.state, host);
+  const call = { event, body, command: host.args };
+  return decideOnce(call, source.state, host, () => hook.decide(source.waitMs, event));
+}
+
+/**
+ * Other clients run this hook too, with events of their own. Observe mode blocks those only for a
+ * kill or a revocation. Enforce mode rejects with `cause`.
+ */
+async function decideUnreadable(
+  cause: Error,
+  source: HookOptions & EventSource,
+  host: Host,
+): Promise<Partial<HookResult>> {
+  const { state, client, home } = source;
+  const device = await source.device().catch(() => Promise.reject(cause));
+  try {
+    const { mode } = await device.call<{ mode: string }>({ path: '/hooks' }, CALL_MS_MAX);
+    if (mode !== 'observe') throw cause;
+  } catch (error) {
+    if (isDeviceRejected(error)) state.allowsDuringOutage = false;
+    if (isOutage(error) && state.allowsDuringOutage) return { decision: 'allow' };
+    throw isDeviceRejected(error) ? error : cause;
+  }
+  const result = await new Hook(unreadableCall(client, home), device, state, host).decide(0);
+  // The mode can have changed in the meantime.
+  if (result.decision !== 'deny' && result.onOutage !== undefined && !result.observed) throw cause;
+  return result;
+}
+
+function isDeviceRejected(error: unknown): boolean {
+  return error instanceof CallError && error.code.startsWith('device_');
+}
+
+function explanationOf(error: Error): string {
+  if (isOutage(error)) {
+    return (
+      `Halos blocked this call, because Halos is unavailable: ${error.message}. ` +
+      'Tell the user to try again later, or to run `halod status`.'
+    );
+  }
+  if (isRejected(error, 'device_killed', 'device_revoked')) {
+    return `Halos denied this call: ${error.message}. Tell the user to run \`halod status\`.`;
+  }
+  if (isRejected(error, SIGN_IN_REQUIRED)) {
+    return `Halos denied this call: ${error.message}. Show the user this link; do not open it.`;
+  }
+  const why = error instanceof UnusableCall ? 'cannot evaluate' : 'could not check';
+  return `Halos blocked this call, which it ${why}: ${error.message}`;
+}
+
+/** Ends the retries of a call that may run unchecked. */
+class AllowedOutage extends Error {}
+
+async function eventText(host: Host): Promise<string> {
+  const input = host.input() as NodeJS.ReadableStream & { destroy(error: Error): void };
+  const late = (): void => input.destroy(new UnusableCall('no event arrived on standard input'));
+  const timer = host.clock.schedule(late, INPUT_MS_MAX);
+  return readEvent(input).finally(() => timer.cancel());
+}
+
+class Hook {
+  constructor(
+    private readonly body: HookBody,
+    private readonly device: Device,
+    private readonly state: StateDirectory,
+    private readonly host: Host,
+  ) {}
+
+  async decide(waitMs: number, event = ''): Promise<Partial<HookResult>> {
+    const startMs = this.host.clock.monotonicMs();
+    const deadlineMs = startMs + waitMs;
+    // Before the first call, so that a signal during it cannot leave a request behind.
+    const stop = waitMs > 0 ? this.host.stopSignal() : undefined;
+    const allowsOutage = this.state.allowsDuringOutage;
+    let result: Partial<HookResult>;
+    try {
+      result = await this.send(allowsOutage ? startMs + ALLOWED_OUTAGE_MS : Infinity);
+    } catch (error) {
+      const isDown = error instanceof AllowedOutage || isOutage(error);
+      if (isDown && allowsOutage) return { decision: 'allow' };
+      throw error;
+    }
+    if (result.decision !== 'needs_approval' || stop === undefined) return result;
+    // From here on an outage blocks the call, which is known to need approval.
+    const wait = new ApprovalWait({ event, stop, deadlineMs }, this.device, this.state, this.host);
+    return wait.run(result, () => this.send());
+  }
+
+  /** An outage is retried until `retryUntilMs`, on the monotonic clock. */
+  private async send(retryUntilMs = Infinity): Promise<Partial<HookResult>> {
+    const { device, state } = this;
+    const post = (body: HookBody) =>
+      device.call<HookResult>({ path: '/hooks/calls', body }, CALL_MS_MAX);
+    const attempt = () =>
+      withFallback(this.body, post).catch((error: unknown) => {
+        const isLate = this.host.clock.monotonicMs() >= retryUntilMs;
+        throw isLate && isOutage(error) ? new AllowedOutage() : error;
+      });
+    try {
+      const result = await device.client.retrying(attempt);
+      if (!DECISIONS.includes(result.decision)) throw new Error('the server returned no decision');
+      if (result.onOutage !== undefined) state.allowsDuringOutage = result.onOutage === 'allow';
+      return result;
+    } catch (error) {
+      // A killed or revoked device must not regain access by going offline.
+      if (isDeviceRejected(error)) state.allowsDuringOutage = false;
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,37 @@
+import { withoutFacts } from '#coding-agents/hooks/facts.js';
+import { isRejected } from '../server-client.js';
+import type { HookBody } from './event.js';
+import type { HookResult } from './responses.js';
+
+/** With half of the replicas upgraded, 1 call in 64 still reaches none of them. */
+const CONFIRMATION_ATTEMPTS = 4;
+
+type Result = Partial<HookResult>;
+type Send = (body: HookBody) => Promise<Result>;
+
+/**
+ * Sends a call again without its facts if it is rejected, as release 1.0 does for unknown fields.
+ * The outcome is not cached, because during an upgrade each call can reach a different release.
+ */
+export async function withFallback(body: HookBody, send: Send): Promise<Result> {
+  const current = await unlessRejected(body, send);
+  if (current !== undefined) return current;
+  const result = await send({ ...withoutFacts(body), actions: body.actions.map(withoutFacts) });
+  const needsLink = result.decision === 'deny' && result.reasons?.[0] === 'confirmation_required';
+  if (!needsLink || result.link !== undefined) return result;
+  // Only a newer replica knows confirmations. A rejected attempt is quick and leaves no record.
+  for (let attempt = 0; attempt < CONFIRMATION_ATTEMPTS; attempt += 1) {
+    const newer = await unlessRejected(body, send);
+    if (newer !== undefined) return newer;
+  }
+  return result;
+}
+
+async function unlessRejected(body: HookBody, send: Send): Promise<Result | undefined> {
+  try {
+    return await send(body);
+  } catch (error) {
+    if (isRejected(error, 'validation_failed')) return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,160 @@
+/**
+ * Inspects Git repositories for the few commands that need it. Git gets a deadline, and runs no
+ * program that a repository configures: no hook, filter, file monitor or transport.
+ */
+import { spawnSync } from 'node:child_process';
+import { join, parse, relative, resolve, sep } from 'node:path';
+import type { Change, Repositories } from '#coding-agents/hooks/files.js';
+import { isWithin } from '#coding-agents/hooks/places.js';
+import { systemClock } from '#runtime/time/clock.js';
+import { gitDirectoryOf, repositoryOf, textOf } from './project.js';
+
+/** For all Git processes of one tool call together. */
+const DEADLINE_MS = 2_000;
+const OUTPUT_BYTES_MAX = 1024 * 1024;
+const SETTINGS = String.raw`^filter\.|^push\.default$|^remote\..*\.(push|mirror)$|\.merge$`;
+const KEPT_VARIABLES = ['PATH', 'HOME', 'XDG_CONFIG_HOME', 'USERPROFILE', 'SystemRoot'];
+/** The first two columns of `git status --porcelain`. */
+const STATUS: Readonly<Record<Change, RegExp>> = {
+  modified: /^.[MTU]/,
+  tracked: /^(?:[MTARCU]|.[MTAU])/,
+  untracked: /^\?\?/,
+  ignored: /^!!/,
+};
+
+export class LocalRepositories implements Repositories {
+  private deadlineMs: number | undefined;
+  /** By command, so that a delete of many files costs no more than a delete of one. */
+  private readonly outputs = new Map<string, string | undefined>();
+
+  constructor(private readonly environment: NodeJS.ProcessEnv) {}
+
+  hasChanges(directory: string, kinds: readonly Change[], paths: readonly string[]): boolean {
+    const entries = this.status(directory, kinds, paths);
+    return entries?.some((entry) => kinds.some((kind) => STATUS[kind].test(entry))) ?? true;
+  }
+
+  /**
+   * The parts of `paths` that Git cannot restore, or undefined if that is unknown. Ignored files
+   * below a path are left out, because they are mostly built from the files around them.
+   */
+  unsaved(repository: string, paths: readonly string[]): string[] | undefined {
+    // Git lists nothing for a path deep inside an ignored directory, so it gets the top one.
+    const tops = new Set(paths.map((path) => relative(repository, path).split(sep)[0] || '.'));
+    const names = [...tops].map((name) => `:(literal)${name}`);
+    return this.status(repository, ['untracked', 'ignored'], names)?.flatMap((entry) => {
+      const listed = resolve(repository, entry.slice(3));
+      const inside = paths.filter((path) => isWithin(path, listed));
+      if (inside.length > 0 || STATUS.ignored.test(entry)) return inside;
+      return paths.some((path) => isWithin(listed, path)) ? listed : [];
+    });
+  }
+
+  /**
+   * A squash merge leaves a branch's commits in no other branch. So a branch that was pushed and
+   * then deleted on the remote counts as merged.
+   */
+  losesCommits(directory: string, branches: readonly string[]): boolean {
+    // Such as `@{-1}`, which Git resolves to some branch.
+    if (branches.some((name) => name.includes('@{'))) return true;
+    const refs = branches.map((name) => `refs/heads/${name}`);
+    const format = '--format=%(refname) %(upstream:remoteref) %(upstream:track)';
+    const listed = this.git(directory, ['for-each-ref', format, ...refs]);
+    if (listed === undefined) return true;
+    const kept = listed.split('\n').flatMap((line) => {
+      const [ref = '', upstream, state] = line.split(' ');
+      const isMerged = upstream === ref && state === '[gone]';
+      return refs.includes(ref) && !isMerged ? ref : [];
+    });
+    if (kept.length === 0) return false;
+    const others = [...branches.map((name) => `--exclude=${name}`), '--branches'];
+    const elsewhere = ['--not', ...others, '--remotes', '--tags', '--'];
+    return this.git(directory, ['rev-list', '--max-count=1', ...kept, ...elsewhere]) !== '';
+  }
+
+  branch(directory: string): string | undefined {
+    const root = repositoryOf(directory);
+    const head = root && textOf(join(gitDirectoryOf(root), 'HEAD'));
+    const branch = /^ref: refs\/heads\/(.+)/.exec(head ?? '')?.[1];
+    // A repository with reftables has this placeholder.
+    if (branch !== '.invalid') return branch;
+    return this.git(directory, ['symbolic-ref', '--short', 'HEAD'])?.trim() || undefined;
+  }
+
+  pushTarget(directory: string, branch: string): string | undefined {
+    const settings = this.settings(directory) ?? new Map<string, string>();
+    const mode = settings.get('push.default');
+    const hasRefspec = [...settings.keys()].some((key) => key.startsWith('remote.'));
+    if (hasRefspec || mode === 'matching') return undefined;
+    if (mode !== 'upstream' && mode !== 'tracking') return branch;
+    return settings.get(`branch.${branch}.merge`)?.replace(/^refs\/heads\//, '') ?? branch;
+  }
+
+  /** Entries such as `?? notes/`. */
+  private status(
+    directory: string,
+    kinds: readonly Change[],
+    paths: readonly string[],
+  ): string[] | undefined {
+    const settings = this.settings(directory);
+    if (settings === undefined) return undefined;
+    const filters = [...settings.keys()].filter((key) => key.startsWith('filter.'));
+    // `-c` ends a name at its first `=`, so such a filter cannot be turned off.
+    if (filters.some((key) => key.includes('='))) return undefined;
+    const listsOthers = kinds.includes('untracked') || kinds.includes('ignored');
+    const status = this.git(directory, [
+      // An empty value is no program, and is false for `required`.
+      ...filters.flatMap((key) => ['-c', `${key}=`]),
+      'status',
+      '--porcelain',
+      '-z',
+      '--no-renames',
+      '--ignore-submodules=all',
+      `--untracked-files=${listsOthers ? 'normal' : 'no'}`,
+      ...(kinds.includes('ignored') ? ['--ignored=matching'] : []),
+      '--',
+      ...paths,
+    ]);
+    return status?.split('\0').filter(Boolean);
+  }
+
+  private settings(directory: string): Map<string, string> | undefined {
+    // Exit code 1 means that no setting matches.
+    const output = this.git(directory, ['config', '--null', '--get-regexp', SETTINGS], [0, 1]);
+    // A name that is not UTF-8 could not be passed back to Git.
+    if (output === undefined || output.includes('\ufffd')) return undefined;
+    const entries = output.split('\0').map((entry) => entry.split('\n'));
+    return new Map(entries.map(([key = '', value = '']) => [key, value]));
+  }
+
+  /** Undefined if Git is missing, fails or is too slow. */
+  private git(directory: string, args: readonly string[], codes = [0]): string | undefined {
+    const key = JSON.stringify([directory, args]);
+    if (!this.outputs.has(key)) this.outputs.set(key, this.run(directory, args, codes));
+    return this.outputs.get(key);
+  }
+
+  private run(directory: string, args: readonly string[], codes: number[]): string | undefined {
+    this.deadlineMs ??= systemClock.monotonicMs() + DEADLINE_MS;
+    const timeout = Math.floor(this.deadlineMs - systemClock.monotonicMs());
+    if (timeout <= 0 || [directory, ...args].some((arg) => arg.includes('\0'))) return undefined;
+    const kept = KEPT_VARIABLES.map((name) => [name, this.environment[name]]);
+    const safe = ['-c', 'core.fsmonitor=', '-c', 'core.hooksPath=/dev/null'];
+    const { status, stdout } = spawnSync('git', ['-C', directory, ...safe, ...args], {
+      // Outside the repository, so that a relative entry in PATH finds none of its programs.
+      cwd: parse(directory).root,
+      env: {
+        ...Object.fromEntries(kept),
+        GIT_OPTIONAL_LOCKS: '0',
+        GIT_NO_LAZY_FETCH: '1',
+        GIT_ALLOW_PROTOCOL: '',
+      },
+      encoding: 'utf8',
+      stdio: ['ignore', 'pipe', 'ignore'],
+      maxBuffer: OUTPUT_BYTES_MAX,
+      killSignal: 'SIGKILL',
+      timeout,
+    });
+    return status !== null && codes.includes(status) ? stdout : undefined;
+  }
+}

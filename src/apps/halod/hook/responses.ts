@@ -1,0 +1,99 @@
+/** Formats the hook's standard output. Claude Code and Codex read the same format. */
+import { printable } from '#cli/program/console.js';
+import { confirmationAdvice } from '#coding-agents/hooks/links.js';
+import type { LocalResult } from '#coding-agents/hooks/requests.js';
+
+/** The server's response to a hook call. */
+export interface HookResult {
+  readonly decision: LocalResult;
+  readonly reasons: readonly string[];
+  readonly ref: string;
+  readonly approval: string;
+  readonly message: string;
+  readonly action: string;
+  readonly resource: { readonly type: string; readonly id: string };
+  readonly observed: LocalResult;
+  readonly onOutage: 'deny' | 'allow';
+  readonly link: string;
+  readonly approvers: readonly string[];
+}
+
+/** The result of a call whose client no longer waits for it. */
+export const CANCELED = { decision: 'deny', reasons: ['call_canceled'] } as const;
+
+const EXPLANATIONS: Readonly<Record<string, string>> = {
+  confirmation_required:
+    'It needs the user’s confirmation, and this client cannot ask for one. Ask the user to run it.',
+  agent_not_personal: 'This agent has no personal entry for this user in workloads.yaml.',
+  approval_denied: 'An approver denied it.',
+  approval_withdrawn: 'Its approval was withdrawn.',
+  no_policy_permits: 'No policy permits it.',
+};
+
+/** Empty for an allowed call: an explicit `allow` would skip the user's own permission prompt. */
+export function responseOf(result: Partial<HookResult>): string {
+  if (result.decision === 'allow') return '';
+  const hookSpecificOutput = {
+    hookEventName: 'PreToolUse',
+    permissionDecision: result.decision === 'confirm' ? 'ask' : 'deny',
+    permissionDecisionReason: reasonOf(result),
+  };
+  return `${JSON.stringify({ hookSpecificOutput })}\n`;
+}
+
+export function reasonOf(result: Partial<HookResult>): string {
+  return printable(sentencesOf(result).filter(Boolean).join(' '));
+}
+
+function sentencesOf(result: Partial<HookResult>): (string | undefined)[] {
+  const {
+    decision,
+    reasons = [],
+    action,
+    resource,
+    message,
+    ref,
+    approval,
+    link,
+    approvers = [],
+  } = result;
+  const target = resource && `${resource.type}::${JSON.stringify(resource.id)}`;
+  const what = target ? `${action} on ${target}` : 'it';
+  if (decision === 'confirm') {
+    // A command can have many files, and a variable or a pattern can hide their names.
+    const file = resource?.type === 'File' ? `File: ${resource.id}` : undefined;
+    return ['Halos asks you to confirm this call.', message, file];
+  }
+  if (decision === 'needs_approval') {
+    return [
+      `Halos: ${what} needs approval ${approval}, which is still pending.`,
+      message,
+      approvers.length > 0 ? `It can be approved by ${approvers.join(', ')}.` : undefined,
+      link && `See ${link} for its status.`,
+      'Tell the user, and repeat the identical call once it is approved.',
+    ];
+  }
+  const [first = ''] = reasons;
+  if (first === CANCELED.reasons[0]) return ['Halos did not allow this call: it was canceled.'];
+  if (link !== undefined) {
+    return [
+      `Halos: ${what} needs the user’s confirmation, and this client cannot ask for one.`,
+      message,
+      // The server adds it to the message of a call without facts.
+      message?.includes(link) ? undefined : confirmationAdvice(link),
+      'Show the user this link, and do not open it yourself.',
+      'Once they have confirmed, repeat the identical call in the same directory.',
+      // In Codex's sandbox, `.git` is read-only, so a confirmed Git command fails there.
+      'That is its only attempt, so request any sandbox permission that it needs in that call.',
+      'Do not try to achieve the same in another way.',
+    ];
+  }
+  // Claude Code shows its user only about 170 characters, so the explanation precedes the details.
+  return [
+    `Halos denied ${action ?? 'this call'}.`,
+    message,
+    Object.hasOwn(EXPLANATIONS, first) ? EXPLANATIONS[first] : undefined,
+    `Details: ${reasons.join(', ')}${target ? `, for ${target}` : ''} (decision ${ref}).`,
+    'Do not try to achieve the same in another way.',
+  ];
+}

@@ -1,0 +1,33 @@
+import { existsSync } from 'node:fs';
+import { isAbsolute, resolve } from 'node:path';
+import type { JsonObject } from '#audit/format/canonical-json.js';
+import type { Workspace } from '#coding-agents/hooks/files.js';
+import { EarlierWork } from './earlier-work.js';
+import type { EventSource } from './gateway-route.js';
+import { type Position, projectsOf } from './project.js';
+import { LocalRepositories } from './repositories.js';
+
+/** This device, as a tool call in `cwd` sees it. */
+export function workspaceOf(
+  position: Position,
+  { command, workdir }: JsonObject,
+  source: EventSource,
+  realPath: Workspace['realPath'],
+): Workspace & { readonly projects: readonly string[] } {
+  const { home, environment } = source;
+  const { cwd } = position;
+  const temporary = environment['TMPDIR'];
+  const hasOwnDirectory = typeof command === 'string' && typeof workdir === 'string';
+  const repositories = new LocalRepositories(environment);
+  const earlierWork = new EarlierWork(position.transcript, repositories);
+  return {
+    home,
+    directory: hasOwnDirectory ? resolve(cwd, workdir) : cwd,
+    projects: projectsOf(position, home),
+    temporary: temporary && isAbsolute(temporary) ? temporary : undefined,
+    repositories,
+    losesWork: (path, loss) => earlierWork.isLost(path, loss),
+    realPath,
+    exists: existsSync,
+  };
+}

@@ -1,0 +1,138 @@
+/**
+ * The script that clients and services run instead of Node, whose path changes with every upgrade.
+ * It uses two links next to it, to Node and to `halod`, and recovers if either target is gone.
+ */
+import { existsSync, readlinkSync, realpathSync } from 'node:fs';
+import { chmod, mkdir, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises';
+import { delimiter, isAbsolute, join } from 'node:path';
+import type { Console } from '#cli/program/console.js';
+import { shellWord } from '#cli/program/shell-word.js';
+import { uuidV7 } from '#runtime/random.js';
+import type { Host } from './host.js';
+import type { StateDirectory } from './state.js';
+
+const NODE_LINK = 'halod-node';
+const PROGRAM_LINK = 'halod-program';
+/** A global npm package disappears together with its version of Node. */
+const PROGRAM_COPY = 'halod.cjs';
+const SYSTEM_NODES = ['/opt/homebrew/bin/node', '/usr/local/bin/node', '/usr/bin/node'];
+/** Relative to the home directory. An editor's `PATH` often lacks the user's version manager. */
+const MANAGED_NODES = [
+  '.nvm/versions/node/*/bin/node',
+  '.volta/bin/node',
+  '.local/share/fnm/aliases/default/bin/node',
+  '.local/share/mise/installs/node/*/bin/node',
+  '.asdf/installs/nodejs/*/bin/node',
+];
+/** By its real path in the package, the program would be an ES module, which starts more slowly. */
+const AS_COMMONJS = '--preserve-symlinks-main';
+const PACKAGE = '{ "type": "commonjs" }\n';
+/** Prints the real path, also behind a shim, unless this Node is older than 20.15. */
+const PROBE = 'require("zlib").crc32 ? process.execPath : ""';
+
+export function launcherPath(state: StateDirectory): string {
+  return join(state.path, 'bin', 'halod');
+}
+
+/** Returns the command that runs `halod`. Windows has no `sh`, so there it names Node itself. */
+export async function installLauncher(
+  state: StateDirectory,
+  environment: Console['environment'],
+  host: Host,
+): Promise<readonly string[]> {
+  if (host.platform === 'win32') return host.program();
+  const [node = '', program = ''] = host.program();
+  const bin = join(state.path, 'bin');
+  await mkdir(bin, { recursive: true, mode: 0o700 });
+  // Replaced atomically, because hooks and other setups may be running.
+  const replace = async (name: string, create: (path: string) => Promise<void>): Promise<void> => {
+    const draft = join(bin, `${name}.${uuidV7(host.random, host.clock.wallMs())}.tmp`);
+    try {
+      await create(draft);
+      await rename(draft, join(bin, name));
+    } finally {
+      await rm(draft, { force: true });
+    }
+  };
+  const bundle = await readFile(program);
+  await replace(PROGRAM_COPY, (path) => writeFile(path, bundle, { mode: 0o600, flush: true }));
+  // Otherwise Node would consult a `package.json` in the home directory, and fail if it is invalid.
+  await replace('package.json', (path) => writeFile(path, PACKAGE, { mode: 0o600, flush: true }));
+  await replace(PROGRAM_LINK, (path) => symlink(program, path));
+  await replace(NODE_LINK, (path) => symlink(node, path));
+  await replace('halod', async (path) => {
+    await writeFile(path, script(bin, node, environment, host), { flush: true });
+    await chmod(path, 0o700);
+  });
+  return [launcherPath(state)];
+}
+
+/** The path from which `halod` has disappeared, if the launcher runs its copy instead. */
+export function missingProgram(state: StateDirectory): string | undefined {
+  const link = join(state.path, 'bin', PROGRAM_LINK);
+  try {
+    return existsSync(link) ? undefined : readlinkSync(link);
+  } catch {
+    return undefined;
+  }
+}
+
+function script(
+  bin: string,
+  node: string,
+  environment: Console['environment'],
+  { systemRoot }: Host,
+): string {
+  const otherVersions = node
+    .split('/')
+    .map((part) => (/^v?\d+(\.\d+)*(_\d+)?$/.test(part) ? '*' : part && shellWord(part)))
+    .join('/');
+  const candidates = [
+    '"$link" "$node" "$(command -v node)"',
+    otherVersions,
+    ...SYSTEM_NODES.map((path) => shellWord(systemRoot + path)),
+    ...MANAGED_NODES.map((path) => `"$HOME"/${path}`),
+  ];
+  return `#!/bin/sh
+# Written by halod. Runs it, even after Node or halod itself was upgraded or moved.
+bin=${shellWord(bin)}
+link=${shellWord(linkTo(node, environment) ?? node)}
+node=$bin/${NODE_LINK}
+program=$bin/${PROGRAM_LINK}
+[ -f "$program" ] || program=$bin/${PROGRAM_COPY}
+
+# A project's preloads and debugger are not meant for halod, and can keep it from starting.
+case " $NODE_OPTIONS" in *' -r '* | *--require* | *--import* | *loader* | *--inspect*)
+  case $NODE_OPTIONS in
+    *--use-system-ca*) NODE_OPTIONS=--use-system-ca ;;
+    *--use-openssl-ca*) NODE_OPTIONS=--use-openssl-ca ;;
+    *) unset NODE_OPTIONS ;;
+  esac
+esac
+
+# Once a package manager moves its link, the previous version may have lost its libraries.
+if [ -x "$node" ] && { [ "$link" -ef "$node" ] || [ ! -e "$link" ]; }; then
+  exec "$node" ${AS_COMMONJS} "$program" "$@"
+fi
+
+for candidate in ${candidates.join(' \\\n  ')}
+do
+  case $candidate in /*) ;; *) continue ;; esac
+  found=$("$candidate" -p '${PROBE}' 2>/dev/null </dev/null)
+  [ -x "$found" ] || continue
+  { ln -s "$found" "$node.$$" && mv -f "$node.$$" "$node"; } 2>/dev/null
+  exec "$found" ${AS_COMMONJS} "$program" "$@"
+done
+
+echo 'Halos cannot find Node.js 20.15 or newer. Install it, then run: halod status' >&2
+exit 2
+`;
+}
+
+/** The entry on the `PATH` that leads to this Node, such as a package manager's link. */
+function linkTo(node: string, environment: Console['environment']): string | undefined {
+  return (environment['PATH'] ?? '')
+    .split(delimiter)
+    .map((directory) => join(directory, 'node'))
+    .find((path) => isAbsolute(path) && existsSync(path) && realpathSync(path) === node);
+}

@@ -1,0 +1,79 @@
+/** The entry of the `halod` bundle. */
+import { printable, processConsole } from '#cli/program/console.js';
+import { EXIT_USAGE } from '#cli/program/exit-codes.js';
+import { keepProcessAlive } from '#runtime/time/keep-alive.js';
+import { startDetached } from './detach.js';
+import { stateOf } from './device-options.js';
+import { hookCommand, plainHookOptions } from './hook/command.js';
+import { type Host, systemHost } from './host.js';
+
+/** Set by the bundler, because the bundle runs without its package. */
+declare const HALOD_VERSION: string;
+
+const SAMPLE = `b=c; cd a && sudo git diff "$b" ~/*.c 2>&1 | head >d; echo "$(cat <<'E'\nf\nE\n)"`;
+
+/** A hook has ended without any output, as it does when it allows a call. */
+let isSilent = false;
+
+/** Returns the exit code. */
+export async function run(args: readonly string[]): Promise<number> {
+  const version = HALOD_VERSION;
+  if (args.join(' ') === 'policy-helper')
+    return runForClaudeCode({ ...systemHost, version, startDetached });
+  const given = plainHookOptions(args, process.env);
+  if (given === undefined) {
+    const { runHalod } = await import('./program.js');
+    return runHalod(args, processConsole(), { version, startDetached });
+  }
+  // Most hooks print nothing and never wait on a timer, so the output streams and the keep-alive
+  // handle are created only when needed.
+  let hasPrinted = false;
+  const printer = (name: 'stdout' | 'stderr') => (text: string) => {
+    hasPrinted = true;
+    process[name].write(text);
+  };
+  const console = { environment: process.env, out: printer('stdout'), err: printer('stderr') };
+  let release = (): void => undefined;
+  const keepAlive = (): void => {
+    release = keepProcessAlive();
+  };
+  process.once('beforeExit', keepAlive);
+  // Exit code 2 blocks the call. Any other would let the tool run.
+  process.once('uncaughtException', ({ message }) => {
+    console.err(`halod: ${printable(message)}\n`);
+    process.exit(EXIT_USAGE);
+  });
+  try {
+    const host = { ...systemHost, version, startDetached };
+    return await hookCommand(given, console, host, args.slice(1));
+  } finally {
+    process.off('beforeExit', keepAlive);
+    release();
+    isSilent = !hasPrinted;
+  }
+}
+
+/** Skips Node's orderly shutdown, for which the client would wait. Output could be cut off. */
+export function exitIfSilent(): void {
+  if (isSilent) process.exit();
+}
+
+/** Claude Code waits for this when it starts, so the parser of the command line is not loaded. */
+async function runForClaudeCode(host: Host): Promise<number> {
+  const { printManagedOutput } = await import('./profile/managed-output.js');
+  const given = {
+    text: () => process.env['HALO_STATE_DIR'] || undefined,
+    origin: () => 'HALO_STATE_DIR',
+    on: () => false,
+  };
+  return printManagedOutput(() => stateOf(given, host), processConsole(), host);
+}
+
+/**
+ * Parses a sample command, so that the code cache includes the shell parser even if this hook call
+ * did not use it.
+ */
+export async function compileHook(): Promise<void> {
+  const { shellCall } = await import('#coding-agents/shell/shell.js');
+  shellCall(SAMPLE, { home: '/', directory: '/', realPath: (path) => path, exists: () => false });
+}

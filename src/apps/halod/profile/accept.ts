@@ -1,0 +1,80 @@
+/** Decides which keys of a profile apply here. Neither the server nor the cache is trusted. */
+import type { ProfileClient } from '#coding-agents/profiles/client-version.js';
+import {
+  type Entry,
+  entriesOf,
+  type Problem,
+  problemText,
+  type Settings,
+  valueIn,
+} from '#coding-agents/profiles/entries.js';
+import { type Merged, mergeLayers, tighten } from '#coding-agents/profiles/merge.js';
+import type { Consent } from './consent.js';
+
+export interface Accepted {
+  readonly entries: readonly Entry[];
+  /** One for each key that was left out. */
+  readonly problems: readonly string[];
+}
+
+/** With `managed`, the machine's own settings, the entries are those that tighten them. */
+export function acceptProfile(
+  client: ProfileClient,
+  settings: unknown,
+  consent: Consent,
+  managed?: Settings,
+): Accepted {
+  const valid = entriesOf(client, settings);
+  const problems: Problem[] = [...valid.problems];
+  const allowed = valid.entries.filter((entry) => {
+    const message = obstacleOf(client, entry, consent, managed ?? {});
+    if (message !== undefined) problems.push({ path: entry.path, message });
+    return message === undefined;
+  });
+  const merged =
+    managed === undefined
+      ? mergeLayers([{ name: 'the profile', entries: allowed }])
+      : tightenWithImplied(managed, 'this machine’s managed settings', allowed);
+  return {
+    entries: merged.entries,
+    problems: [...problems, ...merged.problems].map((problem) => problemText(client, problem)),
+  };
+}
+
+function obstacleOf(
+  client: ProfileClient,
+  { path, value, rule }: Entry,
+  consent: Consent,
+  managed: Settings,
+): string | undefined {
+  if (rule.isSafe(value)) return undefined;
+  if (!consent.allows(client, path)) return consent.requirement;
+  const lock = rule.lockedBy?.find((key) => (managed[key] ?? false) !== false);
+  return lock && `would loosen ${lock} in this machine’s managed settings`;
+}
+
+/** Like `tighten`. A key that conflicts with `own` is left out together with what it implies. */
+export function tightenWithImplied(
+  own: Settings,
+  owner: string,
+  entries: readonly Entry[],
+): Merged {
+  const { problems } = tighten(own, owner, entries);
+  const kept = entries.filter((entry) => !problems.some(({ path }) => path === entry.path));
+  return { entries: tighten(own, owner, withImplied(kept, own)).entries, problems };
+}
+
+/** Adds the switches without which a restriction would not hold, unless the profile sets them. */
+function withImplied(entries: readonly Entry[], own: Settings): readonly Entry[] {
+  const find = (key: string) => entries.find(({ path }) => path.join('.') === key);
+  const isNewSandbox =
+    find('sandbox.enabled')?.value === true && valueIn(own, ['sandbox', 'enabled']) !== true;
+  const implied = {
+    // By default, a sandboxed command runs without asking, so a new sandbox would also permit.
+    ...(isNewSandbox && { sandbox: { autoAllowBashIfSandboxed: false } }),
+    // By default, the list does not apply to the default model, which most users keep.
+    ...(find('availableModels') && { enforceAvailableModels: true }),
+  };
+  const added = entriesOf('claude-code', implied).entries;
+  return [...entries, ...added.filter(({ path }) => find(path.join('.')) === undefined)];
+}

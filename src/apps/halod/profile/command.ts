@@ -1,0 +1,104 @@
+/** `halod profile`, and the profile's part in `halod setup` and `halod status`. */
+import { existsSync } from 'node:fs';
+import { type Console, factsText, printable } from '#cli/program/console.js';
+import { EXIT_DONE, EXIT_FAILED } from '#cli/program/exit-codes.js';
+import {
+  boundsOf,
+  exclusionOf,
+  installCommand,
+  PROFILE_CLIENTS,
+  type ProfileClient,
+} from '#coding-agents/profiles/client-version.js';
+import { entriesOf } from '#coding-agents/profiles/entries.js';
+import type { Device } from '../device.js';
+import { deviceOf, type Given, stateOf } from '../device-options.js';
+import type { Host } from '../host.js';
+import { filesOf } from '../setup/clients.js';
+import { homeOf } from '../setup/machine.js';
+import type { StateDirectory } from '../state.js';
+import { type Finding, note } from '../status/finding.js';
+import { type Cache, readCache } from './cache.js';
+import { Delivery, type Surroundings } from './deliver.js';
+import { refreshProfile } from './refresh.js';
+import { writeSection } from './user-section.js';
+
+type Row = readonly [string, string];
+
+export async function profileCommand(given: Given, console: Console, host: Host): Promise<number> {
+  const device = await deviceOf(given, console, host);
+  const state = stateOf(given, host);
+  let exitCode = EXIT_DONE;
+  await refreshProfile(device, { state, environment: console.environment, host }).catch((error) => {
+    console.err(`halod: cannot refresh the profile: ${printable(error.message)}\n`);
+    exitCode = EXIT_FAILED;
+  });
+  console.out(profileText(readCache(state, device.identity.id)));
+  return exitCode;
+}
+
+function profileText(cache: Cache | undefined): string {
+  if (cache?.report.version === undefined) return 'This device has no profile.\n';
+  const values = PROFILE_CLIENTS.flatMap((client) =>
+    entriesOf(client, cache.settings[client]).entries.map(
+      ({ path, value }): Row => [client, `${path.join('.')}: ${JSON.stringify(value)}`],
+    ),
+  );
+  const notes = profileFindings(cache).map(({ text, fix }): Row => ['note', `${text} ${fix}`]);
+  return factsText([['profile', cache.report.version], ...notes, ...values]);
+}
+
+export function profileFindings(cache: Cache | undefined): Finding[] {
+  if (cache === undefined) return [];
+  const { problem, rejectedRun } = cache.report;
+  const what = rejectedRun
+    ? 'This device rejected a new profile'
+    : 'The profile applies only in part';
+  const advice = 'If that is not yours to fix, your Halos administrator sees it too.';
+  const exclusions = PROFILE_CLIENTS.flatMap((client) => {
+    const bounds = boundsOf(cache.settings[client] ?? {});
+    const text = exclusionOf(client, cache.report[client], bounds);
+    return text === undefined ? [] : note(text, `Run \`${installCommand(client, bounds)}\`.`);
+  });
+  return [...(problem === undefined ? [] : [note(`${what}: ${problem}.`, advice)]), ...exclusions];
+}
+
+/**
+ * Runs a setup or an undo while the client's file has no profile, so that neither records the
+ * other's values as the user's. The lock keeps a background refresh from writing meanwhile.
+ */
+export async function withoutSection(
+  client: ProfileClient,
+  surroundings: Surroundings,
+  work: () => Promise<void>,
+  isRestored: boolean,
+): Promise<void> {
+  const { state, environment } = surroundings;
+  if (!existsSync(state.profilePath)) return work();
+  const { file } = filesOf(client, homeOf(environment), environment);
+  await state.profileLocked(async () => {
+    await writeSection({ ...surroundings, client, file }, []);
+    try {
+      await work();
+    } finally {
+      const cache = isRestored ? readCache(state, state.requireIdentity().id) : undefined;
+      if (cache !== undefined) await (await Delivery.open(surroundings)).write(cache.settings);
+    }
+  });
+}
+
+/** Fetches the profile for a client that was just set up, so that its first start has it. */
+export async function refreshAfterSetup(
+  device: Device,
+  state: StateDirectory,
+  console: Console,
+  host: Host,
+): Promise<void> {
+  if (!state.contact(device.identity).hasProfile) return;
+  await refreshProfile(device, { state, environment: console.environment, host }).catch((error) =>
+    console.err(`halod: warning: cannot refresh the profile: ${printable(error.message)}\n`),
+  );
+  const version = readCache(state, device.identity.id)?.report.version;
+  if (version === undefined) return;
+  const text = `Your organization’s profile ${version} applies. \`halod profile\` shows it.`;
+  console.out(`${printable(text)}\n`);
+}

@@ -1,0 +1,47 @@
+/** The file in which a machine's administrator lets profiles set keys that run code or permit. */
+import { existsSync, realpathSync, statSync } from 'node:fs';
+import { dirname } from 'node:path';
+import type { ProfileClient } from '#coding-agents/profiles/client-version.js';
+import type { Path } from '#coding-agents/profiles/entries.js';
+import type { Host } from '../host.js';
+import { readJsonFile } from './cache.js';
+
+export const CONSENT_FILE = '/etc/halod/consent.json';
+const WRITABLE_BY_OTHERS = 0o022;
+
+export interface Consent {
+  /** Whether the file lists the key, or a section that contains it. */
+  allows(client: ProfileClient, path: Path): boolean;
+  /** What a key lacks that the file does not allow. */
+  readonly requirement: string;
+  /** Keys of the machine's own managed settings that the helper repeats without validating them. */
+  readonly unchecked: readonly unknown[];
+}
+
+export function readConsent(host: Host): Consent {
+  const file = host.systemRoot + CONSENT_FILE;
+  const none = (requirement: string): Consent => ({
+    allows: () => false,
+    requirement,
+    unchecked: [],
+  });
+  if (host.platform === 'win32') return none('needs consent, which Windows devices cannot give');
+  const requirement = `needs consent in ${CONSENT_FILE}`;
+  if (!existsSync(file)) return none(requirement);
+  try {
+    const places = [file, dirname(file), dirname(realpathSync(file))].map((one) => statSync(one));
+    if (places.some(({ uid, mode }) => uid !== host.rootId || mode & WRITABLE_BY_OTHERS)) {
+      return none(`${requirement}, which only root may be able to change`);
+    }
+    const listed = readJsonFile(file);
+    const allows = (client: ProfileClient, path: Path): boolean => {
+      const keys = listed[client];
+      const isListed = (_: string, at: number): boolean =>
+        Array.isArray(keys) && keys.includes(path.slice(0, at + 1).join('.'));
+      return path.some(isListed);
+    };
+    return { allows, requirement, unchecked: [listed['unchecked'] ?? []].flat() };
+  } catch {
+    return none(`${requirement}, which is unreadable or not a JSON object`);
+  }
+}

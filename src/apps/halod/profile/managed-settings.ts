@@ -1,0 +1,69 @@
+/** Reads Claude Code's managed settings as the client does: a helper's output replaces them. */
+import { execFileSync } from 'node:child_process';
+import { existsSync, readdirSync } from 'node:fs';
+import { userInfo } from 'node:os';
+import { basename, join } from 'node:path';
+import { without } from '#coding-agents/profiles/combine.js';
+import type { Settings } from '#coding-agents/profiles/entries.js';
+import { isRecord, parseObject } from '#runtime/json.js';
+import type { Host } from '../host.js';
+import { readJsonFile } from './cache.js';
+
+/** The name of the script that `policyHelper` points at. */
+const POLICY_SCRIPT = 'halod-policy-helper';
+export const POLICY_HELPER = `/opt/halod/${POLICY_SCRIPT}`;
+const DIRECTORIES: Readonly<Record<string, string>> = {
+  darwin: '/Library/Application Support/ClaudeCode',
+  win32: 'C:\\Program Files\\ClaudeCode',
+};
+const MDM_FILE = 'com.anthropic.claudecode.plist';
+/** Well within the helper's own timeout. */
+const PLUTIL_MS_MAX = 2_000;
+
+export function managedDirectory(platform: string): string {
+  return DIRECTORIES[platform] ?? '/etc/claude-code';
+}
+
+/** In the order in which they apply. The first may not exist. */
+export function claudeManagedFiles({ platform, systemRoot }: Host): string[] {
+  const directory = systemRoot + managedDirectory(platform);
+  const parts = join(directory, 'managed-settings.d');
+  const names = existsSync(parts) ? readdirSync(parts).sort() : [];
+  const read = names.filter((one) => one.endsWith('.json') && !one.startsWith('.'));
+  return [join(directory, 'managed-settings.json'), ...read.map((one) => join(parts, one))];
+}
+
+/** Throws if a source cannot be read, because leaving it out would lift its restrictions. */
+export function readManagedSettings(host: Host): Settings {
+  const files = (): Settings[] => claudeManagedFiles(host).filter(existsSync).map(readJsonFile);
+  return mdmSettings(host) ?? (files().reduce<unknown>(mergedFiles, {}) as Settings);
+}
+
+export function delegatesToHalod({ policyHelper }: Settings): boolean {
+  return isRecord(policyHelper) && basename(String(policyHelper['path'])) === POLICY_SCRIPT;
+}
+
+/** A configuration profile with any key hides the files. */
+function mdmSettings({ platform, systemRoot }: Host): Settings | undefined {
+  if (platform !== 'darwin') return undefined;
+  const directory = `${systemRoot}/Library/Managed Preferences`;
+  for (const file of [join(directory, userInfo().username, MDM_FILE), join(directory, MDM_FILE)]) {
+    if (!existsSync(file)) continue;
+    const args = ['-convert', 'json', '-o', '-', '--', file];
+    const options = { encoding: 'utf8', timeout: PLUTIL_MS_MAX } as const;
+    const settings = parseObject(execFileSync(`${systemRoot}/usr/bin/plutil`, args, options));
+    if (settings === undefined) throw new Error(`${file} does not contain a dictionary`);
+    if (Object.keys(settings).length > 0) return settings;
+  }
+  return undefined;
+}
+
+/** Lists add up, maps are merged, and a later file's other values win. */
+function mergedFiles(earlier: unknown, later: unknown): unknown {
+  if (Array.isArray(earlier) && Array.isArray(later)) {
+    return [...earlier, ...without(later, earlier)];
+  }
+  if (!isRecord(earlier) || !isRecord(later)) return later;
+  const both = Object.entries(later).map(([key, value]) => [key, mergedFiles(earlier[key], value)]);
+  return { ...earlier, ...Object.fromEntries(both) };
+}

@@ -1,0 +1,99 @@
+/**
+ * Fetches the device's profile with a fleet report, delivers it, and reports the outcome. A device
+ * takes a candidate whole or not at all. Of the stable version it takes every key that it can, so
+ * that a rollback always arrives, and a missing consent lifts no restriction.
+ */
+import { replacePrivateFile } from '#cli/files/private-file.js';
+import {
+  type OfferedProfile,
+  PROFILE_REPORT_KIND,
+  type ProfileOffer,
+  type ProfileReport,
+} from '#coding-agents/profiles/delivery.js';
+import { isRecord } from '#runtime/json.js';
+import type { Device } from '../device.js';
+import { type Cache, cachePath, readCache } from './cache.js';
+import { installedVersion } from './client-versions.js';
+import { Delivery, type Surroundings } from './deliver.js';
+
+/** Keeps the report within its 4 KB. */
+const PROBLEM_LENGTH_MAX = 500;
+
+interface Choice {
+  readonly profile: OfferedProfile | undefined;
+  readonly problems: readonly string[];
+  readonly rejectedRun?: string | undefined;
+}
+
+/** Throws if the server cannot be reached. The cached profile then stays. */
+export function refreshProfile(device: Device, surroundings: Surroundings): Promise<void> {
+  const { state, environment, host } = surroundings;
+  return state.profileLocked(async () => {
+    const { id } = device.identity;
+    const send = (data: ProfileReport) => {
+      const at = new Date(host.clock.wallMs()).toISOString();
+      const body = { kind: PROFILE_REPORT_KIND, at, data };
+      return device.call<{ profile: ProfileOffer }>({ path: '/fleet/reports', body });
+    };
+    const before = readCache(state, id);
+    const { profile: offer } = await send(before?.report ?? {});
+    if (!isOffer(offer)) return;
+    const delivery = await Delivery.open(surroundings);
+    const { profile, problems, rejectedRun } = choose(offer, delivery, before);
+    const settings = profile?.settings ?? {};
+    const failures = await delivery.write(settings);
+    const versionOf = (client: keyof Cache['programs']) => {
+      const known = { version: before?.report[client], program: before?.programs[client] };
+      return installedVersion(client, known, environment);
+    };
+    const [claude, codex] = await Promise.all([versionOf('claude-code'), versionOf('codex')]);
+    const report: ProfileReport = {
+      version: profile?.version,
+      digest: failures.length === 0 ? profile?.digest : undefined,
+      problem: [...problems, ...failures][0]?.slice(0, PROBLEM_LENGTH_MAX),
+      rejectedRun,
+      'claude-code': claude.version,
+      codex: codex.version,
+    };
+    const programs = { 'claude-code': claude.program, codex: codex.program };
+    const cache: Cache = { id, checkedAtMs: host.clock.wallMs(), settings, report, programs };
+    await replacePrivateFile(cachePath(state), JSON.stringify(cache), host.random);
+    // If this fails, the next refresh begins with the same report.
+    if (JSON.stringify(report) !== JSON.stringify(before?.report))
+      await send(report).catch(() => undefined);
+  });
+}
+
+/** An older server returns no offer, and neither does one that lacks the device's version. */
+function isOffer(offer: unknown): offer is ProfileOffer {
+  const isProfile = (one: unknown): boolean =>
+    isRecord(one) &&
+    [one['version'], one['digest']].every((text) => typeof text === 'string') &&
+    isRecord(one['settings']) &&
+    Array.isArray(one['problems']);
+  return (
+    isRecord(offer) &&
+    [offer['stable'], offer['candidate']].every((one) => one === undefined || isProfile(one))
+  );
+}
+
+function choose(offer: ProfileOffer, delivery: Delivery, before: Cache | undefined): Choice {
+  const { candidate, run } = offer;
+  const stable = offer.stable ?? (candidate && cachedProfile(before));
+  const problemsOf = (profile: OfferedProfile | undefined): string[] =>
+    profile ? [...profile.problems.map(String), ...delivery.problemsOf(profile.settings)] : [];
+  const known = problemsOf(stable);
+  if (candidate === undefined) return { profile: stable, problems: known };
+  const problems = problemsOf(candidate);
+  // A problem that the stable version has too is not the candidate's fault.
+  const added = problems.filter((problem) => !known.includes(problem));
+  if (added.length === 0) return { profile: candidate, problems };
+  return { profile: stable, problems: added, rejectedRun: run };
+}
+
+/** Stands in for a stable version that was removed from the policy during its rollout. */
+function cachedProfile(cache: Cache | undefined): OfferedProfile | undefined {
+  const { version, digest = '' } = cache?.report ?? {};
+  if (cache === undefined || version === undefined) return undefined;
+  return { version, digest, settings: cache.settings, problems: [] };
+}

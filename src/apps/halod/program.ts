@@ -1,0 +1,54 @@
+import { Command, CommanderError } from 'commander';
+import { declareOptions, gatherOptions } from '#cli/options/option-table.js';
+import { applyConsole, type Console, printable } from '#cli/program/console.js';
+import { EXIT_DONE, EXIT_FAILED, EXIT_USAGE, UsageError } from '#cli/program/exit-codes.js';
+import { keepProcessAlive } from '#runtime/time/keep-alive.js';
+import { COMMANDS, EXIT_REVOKED } from './commands.js';
+import { type Host, systemHost } from './host.js';
+import { isRejected } from './server-client.js';
+
+const EPILOGUE = `
+Options can also be set in the environment, such as HALO_STATE_DIR for --state-dir.
+HTTPS_PROXY and NO_PROXY select a proxy.
+Exit codes: 0 success, 1 failure or diagnosed problem, 2 usage error or not enrolled,
+3 device revoked.
+\`hook\` exits with 2 on any failure, which blocks the tool call.`;
+
+export async function runHalod(
+  args: readonly string[],
+  console: Console,
+  overrides: Partial<Host> = {},
+): Promise<number> {
+  const host = { ...systemHost, ...overrides };
+  let exitCode = EXIT_DONE;
+  const program = applyConsole(new Command('halod'), console)
+    .description('Enroll this device with Halos, report its facts and keep its credential fresh.')
+    .version(host.version)
+    .addHelpText('after', EPILOGUE);
+  for (const { name, description, options, run } of COMMANDS) {
+    const command = program.command(name).description(description);
+    declareOptions(command, options);
+    command.action(async () => {
+      exitCode = await run(
+        gatherOptions(command, options, console.environment),
+        console,
+        host,
+        command.args,
+      );
+    });
+  }
+  const release = keepProcessAlive();
+  try {
+    await program.parseAsync([...args], { from: 'user' });
+    return exitCode;
+  } catch (error) {
+    if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT_DONE : EXIT_USAGE;
+    const isRevoked = isRejected(error, 'device_revoked');
+    const advice = isRevoked ? ' Run `halod enroll` with a new token.' : '';
+    console.err(`halod: ${printable((error as Error).message)}${advice}\n`);
+    if (isRevoked) return EXIT_REVOKED;
+    return error instanceof UsageError ? EXIT_USAGE : EXIT_FAILED;
+  } finally {
+    release();
+  }
+}

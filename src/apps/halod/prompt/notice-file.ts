@@ -1,0 +1,82 @@
+/** The files through which `halod prompt` and its background process exchange notices. */
+import { hash } from 'node:crypto';
+import {
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { parseJson } from '#runtime/json.js';
+import type { StateDirectory } from '../state.js';
+
+export interface Notice {
+  readonly id: string;
+  /** With its link. */
+  readonly text: string;
+  readonly expiresAtMs: number;
+}
+
+/** The outcome of the latest call to the server. */
+export interface Fetched {
+  readonly startedAtMs: number;
+  /** It failed, or took longer than a prompt waits. */
+  readonly isSlow: boolean;
+  readonly notices: readonly Notice[];
+}
+
+const FOLDER = 'hook-notices';
+const SHOWN = 'shown-';
+
+export class NoticeFiles {
+  private readonly folder: string;
+  private readonly latest: string;
+
+  constructor(state: StateDirectory, client: string) {
+    this.folder = join(state.path, FOLDER);
+    this.latest = join(this.folder, `${client}.json`);
+  }
+
+  /** Undefined if the file is missing or damaged. */
+  read(): Fetched | undefined {
+    try {
+      const saved = parseJson(readFileSync(this.latest, 'utf8')) as Fetched;
+      return Array.isArray(saved.notices) ? saved : undefined;
+    } catch {
+      return undefined;
+    }
+  }
+
+  save(fetched: Fetched): void {
+    mkdirSync(this.folder, { recursive: true, mode: 0o700 });
+    const draft = `${this.latest}.${process.pid}`;
+    writeFileSync(draft, JSON.stringify(fetched), { mode: 0o600 });
+    renameSync(draft, this.latest);
+  }
+
+  /** True for exactly one caller among all sessions and clients, until the notice expires. */
+  claim({ id, expiresAtMs }: Notice): boolean {
+    const path = join(this.folder, SHOWN + hash('sha256', id, 'hex'));
+    try {
+      writeFileSync(path, '', { flag: 'wx', mode: 0o600 });
+      utimesSync(path, new Date(expiresAtMs), new Date(expiresAtMs));
+      return true;
+    } catch {
+      return false;
+    }
+  }
+
+  /** A claim's modification time is its expiration. */
+  forgetExpired(nowMs: number): void {
+    for (const name of readdirSync(this.folder).filter((one) => one.startsWith(SHOWN))) {
+      const path = join(this.folder, name);
+      const { mtimeMs = 0, ctimeMs = 0 } = statSync(path, { throwIfNoEntry: false }) ?? {};
+      // Both are equal while another process is between the two steps of `claim`.
+      if (mtimeMs <= nowMs && mtimeMs !== ctimeMs) rmSync(path, { force: true });
+    }
+  }
+}

@@ -1,0 +1,143 @@
+/**
+ * `halod prompt`: the hook that shows budget warnings and other notices when a user sends a prompt.
+ *
+ * It never blocks a prompt. A background process calls the server, so that not even a hanging name
+ * lookup can hold up the client. A response that comes too late is shown with the next prompt.
+ */
+import { homedir } from 'node:os';
+import { isAbsolute } from 'node:path';
+import { parseChoice } from '#cli/options/option-values.js';
+import { type Console, printable } from '#cli/program/console.js';
+import { EXIT_DONE } from '#cli/program/exit-codes.js';
+import { HOOK_CLIENTS } from '#coding-agents/hooks/actions.js';
+import { parseObject } from '#runtime/json.js';
+import { delay } from '#runtime/time/clock.js';
+import { deviceOf, type Given, SHARED, stateOf } from '../device-options.js';
+import { repositoryName } from '../hook/remote.js';
+import type { Host } from '../host.js';
+import { startUpkeep } from '../upkeep.js';
+import { showsNotices } from './audience.js';
+import { type Fetched, type Notice, NoticeFiles } from './notice-file.js';
+
+/** Enough to start a process and call a server on another continent, and hardly noticeable. */
+const WAIT_MS = 400;
+const POLL_MS = 10;
+/** An older response may describe a limit that has been raised since. */
+const USABLE_MS = 3_600_000;
+/** More would crowd out the user's work. The rest follow with the next prompts. */
+const SHOWN_MAX = 4;
+const SESSION_ID = /^[!-~]{1,128}$/;
+
+export const PROMPT_OPTIONS = [
+  {
+    name: 'fetch',
+    value: 'JSON',
+    help: 'Only call the server with this body, and save its notices',
+  },
+  ...SHARED,
+];
+
+interface Response {
+  readonly notices: readonly { id: string; text: string; path?: string; expiresAt: string }[];
+  readonly consoleUrl: string;
+}
+
+export async function promptCommand(
+  given: Given,
+  console: Console,
+  host: Host,
+  [word = '']: string[],
+): Promise<number> {
+  try {
+    const client = parseChoice('the client', word, HOOK_CLIENTS);
+    const files = new NoticeFiles(stateOf(given, host), client);
+    const body = given.text('fetch');
+    if (body === undefined) await showNotices(client, files, given, console, host);
+    else files.save(await fetchNotices(body, given, console, host));
+  } catch (error) {
+    console.err(`halod: ${printable((error as Error).message)}\n`);
+  }
+  return EXIT_DONE;
+}
+
+async function showNotices(
+  client: string,
+  files: NoticeFiles,
+  given: Given,
+  console: Console,
+  host: Host,
+): Promise<void> {
+  const { clock } = host;
+  const state = stateOf(given, host);
+  const event = await readEvent(host);
+  if (state.identity() === undefined) return;
+  const startedAtMs = clock.wallMs();
+  const { session_id: session, cwd } = event;
+  const home = console.environment['HOME'] ?? homedir();
+  const isPath = typeof cwd === 'string' && isAbsolute(cwd);
+  const repository = isPath ? repositoryName(cwd, home) : undefined;
+  const isSession = typeof session === 'string' && SESSION_ID.test(session);
+  const body = JSON.stringify({ agent: client, ...(isSession && { session, repository }) });
+  const caFile = given.text('ca-file');
+  const ca = caFile === undefined ? [] : ['--ca-file', caFile];
+  let fetched = files.read();
+  const before = fetched?.startedAtMs;
+  host.startDetached(['prompt', client, '--fetch', body, '--state-dir', state.path, ...ca]);
+  // Each notice is shown only once, so it is kept for a session in which the user sees it.
+  if (!showsNotices(client, event['transcript_path'], console.environment)) return;
+  // After a slow call, no prompt waits until one has been quick again.
+  const untilMs = clock.monotonicMs() + (fetched?.isSlow ? 0 : WAIT_MS);
+  while (fetched?.startedAtMs === before && clock.monotonicMs() < untilMs) {
+    await delay(clock, POLL_MS);
+    fetched = files.read();
+  }
+  if (fetched === undefined || Math.abs(startedAtMs - fetched.startedAtMs) > USABLE_MS) return;
+  const lines = claimed(files, fetched.notices, startedAtMs).map(({ text }) => `Halos: ${text}`);
+  if (lines.length > 0) console.out(`${JSON.stringify({ systemMessage: lines.join('\n') })}\n`);
+}
+
+function claimed(files: NoticeFiles, notices: readonly Notice[], nowMs: number): Notice[] {
+  files.forgetExpired(nowMs);
+  const own: Notice[] = [];
+  for (const notice of notices) {
+    if (own.length < SHOWN_MAX && notice.expiresAtMs > nowMs && files.claim(notice))
+      own.push(notice);
+  }
+  return own;
+}
+
+/** The prompt's text is in the event too. It never leaves this process. */
+async function readEvent(host: Host): Promise<Readonly<Record<string, unknown>>> {
+  const chunks: Buffer[] = [];
+  for await (const chunk of host.input()) chunks.push(Buffer.from(chunk));
+  return parseObject(new TextDecoder().decode(Buffer.concat(chunks))) ?? {};
+}
+
+/** Any failure, including a server that lacks the route, leaves nothing to show. */
+async function fetchNotices(
+  body: string,
+  given: Given,
+  console: Console,
+  host: Host,
+): Promise<Fetched> {
+  const startedAtMs = host.clock.wallMs();
+  try {
+    const device = await deviceOf(given, console, host);
+    // A conversation without tool calls must get a changed profile too.
+    const state = stateOf(given, host);
+    if (state.contact(device.identity).hasProfile) startUpkeep(device, state, host);
+    const call = { path: '/hooks/prompts', body: parseObject(body) ?? {} };
+    const { notices = [], consoleUrl = device.identity.url } = await device.call<Response>(call);
+    return {
+      startedAtMs,
+      isSlow: host.clock.wallMs() - startedAtMs > WAIT_MS,
+      notices: notices.map(({ id, text, path, expiresAt }) => ({
+        id,
+        text: printable(path === undefined ? text : `${text} ${consoleUrl}${path}`),
+        expiresAtMs: Date.parse(expiresAt),
+      })),
+    };
+  } catch {
+    return { startedAtMs, isSlow: true, notices: [] };
+  }
+}

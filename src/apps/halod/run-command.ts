@@ -1,0 +1,35 @@
+/** Runs another program to its end. */
+import { execFile } from 'node:child_process';
+import type { Console } from '#cli/program/console.js';
+
+/** Longer than `halod token` retries during a server restart. */
+const COMMAND_MS_MAX = 30_000;
+
+export interface Ran {
+  readonly out: string;
+  /** Undefined if it exited with code 0. */
+  readonly failure?: string;
+  /** Whether the program, or one that it needs, was not found. */
+  readonly isMissing?: boolean;
+}
+
+/** A string is a shell command. Never rejects. */
+export function runCommand(
+  command: string | readonly string[],
+  env: Console['environment'],
+): Promise<Ran> {
+  const shell = typeof command === 'string';
+  const [file = '', ...args] = shell ? [command] : command;
+  const options = { env, shell, timeout: COMMAND_MS_MAX, windowsHide: true };
+  return new Promise((resolve) => {
+    const child = execFile(file, args, options, (error, out, err) => {
+      if (error === null) return resolve({ out });
+      const lines = err.trim().split('\n');
+      const noModule = lines.find((line) => line.includes('Cannot find module'));
+      const fallback = error.killed ? 'it did not end in time' : `${file}: ${error.code}`;
+      const isMissing = noModule !== undefined || ['ENOENT', 126, 127].includes(error.code ?? '');
+      resolve({ out, failure: noModule ?? (lines.at(-1) || fallback), isMissing });
+    });
+    child.stdin?.on('error', () => undefined).end();
+  });
+}

@@ -1,0 +1,240 @@
+/** Calls the Halos API. Each call has its own connection, so an idle daemon holds none. */
+
+import { once } from 'node:events';
+import { request as httpRequest, type IncomingMessage } from 'node:http';
+import { request as httpsRequest, type RequestOptions } from 'node:https';
+import { isIP } from 'node:net';
+import { connect } from 'node:tls';
+import { isLoopback } from '#cli/options/option-values.js';
+import { type Console, printable } from '#cli/program/console.js';
+import { UsageError } from '#cli/program/exit-codes.js';
+import { hostOf } from '#http/outbound/no-proxy.js';
+import { parseObject } from '#runtime/json.js';
+import { readCapped } from '#runtime/read-capped.js';
+import { delay } from '#runtime/time/clock.js';
+import { retryAfterMs } from '#runtime/time/retry-after.js';
+import type { Host } from './host.js';
+import { openTunnel, proxyFor } from './proxy.js';
+
+/** Longer than the bundled proxies wait for Halos. */
+const CALL_MS_MAX = 15_000;
+/** A posture with 100 failing rules and their hints is far smaller. */
+const RESPONSE_BYTES_MAX = 1_048_576;
+/** Interactive commands ride out a restart or failover, and then give up. */
+const RETRY_DELAYS_MS = [250, 1_000, 2_000];
+const RETRY_AFTER_MS_MAX = 10_000;
+export const SIGN_IN_REQUIRED = 'device_sign_in_required';
+const BAD_CERTIFICATE = /CERT|UNABLE_TO_VERIFY/;
+const UNTRUSTED = /SELF_SIGNED|UNABLE_TO_(VERIFY|GET_ISSUER)/;
+
+/** `status` is 0 without a response. `code` is the server's, `certificate`, or empty. */
+export class CallError extends Error {
+  constructor(
+    message: string,
+    readonly status = 0,
+    readonly code = '',
+    readonly retryAfterMs = 0,
+  ) {
+    super(printable(message));
+  }
+
+  /** `too_many_failures` counts too: the server returns it only after rejecting the credential. */
+  get isUnknownCredential(): boolean {
+    return this.code === 'device_unknown' || this.code === 'too_many_failures';
+  }
+
+  get isTransient(): boolean {
+    const { status } = this;
+    if (status === 0) return this.code !== 'certificate';
+    return status === 408 || status === 429 || status >= 500;
+  }
+}
+
+export function isRejected(error: unknown, ...codes: readonly string[]): error is CallError {
+  return error instanceof CallError && codes.includes(error.code);
+}
+
+/**
+ * True if no server responded or it is unavailable. A 500 is not an outage, because the call itself
+ * may have caused it.
+ */
+export function isOutage(error: unknown): boolean {
+  return (
+    error instanceof CallError && error.isTransient && [0, 502, 503, 504].includes(error.status)
+  );
+}
+
+/** Validates a server URL, and returns it without a trailing slash. */
+export function serverUrl(origin: string, text: string): string {
+  const url = URL.canParse(text) ? new URL(text) : undefined;
+  if (url?.protocol !== 'https:' && !(url?.protocol === 'http:' && isLoopback(url.hostname))) {
+    throw new UsageError(`${origin} must be an https:// URL; http:// is allowed only on loopback`);
+  }
+  if (url.username || url.password || url.search || url.hash) {
+    throw new UsageError(`${origin} must have no user, password, query or fragment`);
+  }
+  return url.href.replace(/\/+$/, '');
+}
+
+/** A `body` makes the call a POST. */
+export interface DeviceRequest {
+  readonly path: string;
+  readonly credential?: string;
+  /** `URLSearchParams` are sent as a form, and any other object as JSON. */
+  readonly body?: object;
+  /** The path is not under `/api/v1`. */
+  readonly isAtRoot?: boolean;
+}
+
+export interface ServerAccess {
+  readonly url: string;
+  readonly ca?: string | undefined;
+  readonly environment: Console['environment'];
+  readonly stop?: AbortSignal | undefined;
+  /**
+   * Paths are then relative to `url` instead of `/api/v1`, and a 2xx response needs no JSON body.
+   */
+  readonly isGateway?: boolean;
+}
+
+/** Follows no redirects. */
+export class ServerClient {
+  private readonly url: string;
+
+  constructor(
+    private readonly access: ServerAccess,
+    private readonly host: Host,
+  ) {
+    this.url = serverUrl('the server URL', access.url);
+  }
+
+  /**
+   * Evaluated lazily, so that an invalid proxy setting does not break commands that make no call.
+   */
+  private get proxy(): URL | undefined {
+    return proxyFor(new URL(this.url), this.access.environment);
+  }
+
+  /** Returns `{}` for 204. Throws `CallError`, or `UsageError` for an invalid proxy setting. */
+  async call<T extends object>(call: DeviceRequest, timeoutMs = CALL_MS_MAX): Promise<Partial<T>> {
+    const { proxy } = this;
+    const { stop } = this.access;
+    const cancel = new AbortController();
+    const abort = (): void => cancel.abort();
+    const timer = this.host.clock.schedule(abort, timeoutMs);
+    stop?.addEventListener('abort', abort);
+    try {
+      stop?.throwIfAborted();
+      const response = await this.send(call, cancel.signal);
+      return this.interpret(call, response, await bodyOf(response));
+    } catch (error) {
+      if (error instanceof CallError) throw error;
+      const via = proxy === undefined ? '' : ` through the proxy ${proxy.host}`;
+      const why = cancel.signal.aborted ? 'no response in time' : reasonOf(error);
+      const isBad = BAD_CERTIFICATE.test(String((error as Error & { code?: string }).code));
+      throw new CallError(`cannot reach ${this.url}${via}: ${why}`, 0, isBad ? 'certificate' : '');
+    } finally {
+      timer.cancel();
+      stop?.removeEventListener('abort', abort);
+    }
+  }
+
+  /** Calls a gateway's URL with this client's CA and proxy. Throws unless the call succeeds. */
+  async callGateway(url: string, call: Omit<DeviceRequest, 'path'>): Promise<void> {
+    const { origin, pathname: path } = new URL(serverUrl(`the gateway’s publicUrl (${url})`, url));
+    const client = new ServerClient({ ...this.access, url: origin, isGateway: true }, this.host);
+    await this.retrying(() => client.call({ ...call, path }));
+  }
+
+  /** Repeats `work` a few times after transient failures. It must be safe to repeat. */
+  async retrying<T>(work: () => Promise<T>): Promise<T> {
+    for (const waitMs of RETRY_DELAYS_MS) {
+      try {
+        return await work();
+      } catch (error) {
+        const isTransient = error instanceof CallError && error.isTransient;
+        if (!isTransient || error.retryAfterMs > RETRY_AFTER_MS_MAX) throw error;
+        await delay(this.host.clock, Math.max(waitMs, error.retryAfterMs));
+      }
+    }
+    return work();
+  }
+
+  private urlOf({ path, isAtRoot }: DeviceRequest): string {
+    return `${this.url}${this.access.isGateway || isAtRoot ? '' : '/api/v1'}${path}`;
+  }
+
+  private async send(call: DeviceRequest, signal: AbortSignal): Promise<IncomingMessage> {
+    const url = new URL(this.urlOf(call));
+    const isForm = call.body instanceof URLSearchParams;
+    const body = isForm ? String(call.body) : call.body && JSON.stringify(call.body);
+    const type = isForm ? 'application/x-www-form-urlencoded' : 'application/json';
+    const headers = {
+      host: url.host,
+      accept: `application/json${this.access.isGateway ? ', text/event-stream' : ''}`,
+      'user-agent': `halod/${this.host.version}`,
+      ...(call.credential && { authorization: `Bearer ${call.credential}` }),
+      ...(body && { 'content-type': type }),
+    };
+    const options = { method: body ? 'POST' : 'GET', headers };
+    const request =
+      url.protocol === 'https:'
+        ? httpsRequest(url, { ...options, ...(await this.connection(url, signal)) })
+        : httpRequest(url, { ...options, agent: false });
+    // Node's `signal` option does the same, but its first use would slow down every hook.
+    const abort = (): void => void request.destroy(signal.reason);
+    if (signal.aborted) abort();
+    else signal.addEventListener('abort', abort);
+    // Errors after the headers also surface on the response.
+    request.on('error', () => undefined).end(body);
+    const [response] = await once(request, 'response');
+    return response as IncomingMessage;
+  }
+
+  private async connection(url: URL, signal: AbortSignal): Promise<RequestOptions> {
+    const { ca } = this.access;
+    if (this.proxy === undefined) return { agent: false, ca };
+    const socket = await openTunnel(this.proxy, url, signal);
+    const host = hostOf(url);
+    const servername = isIP(host) === 0 ? host : '';
+    return { createConnection: () => connect({ socket, host, servername, ca }) };
+  }
+
+  private interpret(
+    call: DeviceRequest,
+    response: IncomingMessage,
+    body: object | undefined,
+  ): object {
+    const { statusCode: status = 0, headers } = response;
+    if (status === 204 || (status < 300 && this.access.isGateway)) return {};
+    if (status < 300 && body !== undefined) return body;
+    const waitMs = retryAfterMs(headers['retry-after'], this.host.clock.wallMs());
+    const fields = (body ?? {}) as Record<string, unknown>;
+    const { code, detail = fields['error_description'], title, error } = fields;
+    const reason = (error as { message?: unknown } | undefined)?.message;
+    if (this.access.isGateway && typeof reason === 'string') throw new CallError(reason, status);
+    if (code === 'server_unreachable') {
+      throw new CallError(`the proxy at ${this.url} cannot reach the server`, status, code, waitMs);
+    }
+    if (typeof code === 'string' && code !== 'route_unknown') {
+      const link = code === SIGN_IN_REQUIRED ? ` Open ${this.url}/auth/login` : '';
+      throw new CallError(`${detail ?? title}${link} (${code})`, status, code, waitMs);
+    }
+    const redirect = headers.location === undefined ? '' : ` to ${headers.location}`;
+    const advice = status < 500 ? '; check the URL, the proxy’s routes and the Halos version' : '';
+    const message = `${this.urlOf(call)} returned ${status}${redirect}${advice}`;
+    throw new CallError(message, status, '', waitMs);
+  }
+}
+
+/** Undefined unless it is a JSON object: a captive portal returns 200 with a page. */
+async function bodyOf(response: IncomingMessage): Promise<object | undefined> {
+  const tooLarge = (): Error => new Error('the response is too large');
+  return parseObject((await readCapped(response, RESPONSE_BYTES_MAX, tooLarge)).toString());
+}
+
+function reasonOf(error: unknown): string {
+  const { code = '', message } = error as NodeJS.ErrnoException;
+  const advice = UNTRUSTED.test(code) ? '; for a private CA, use --ca-file' : '';
+  return (message.trim() || code) + advice;
+}

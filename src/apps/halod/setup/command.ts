@@ -1,0 +1,70 @@
+/** The command line of `halod setup`. */
+
+import { parseChoice } from '#cli/options/option-values.js';
+import type { Console } from '#cli/program/console.js';
+import { EXIT_DONE, UsageError } from '#cli/program/exit-codes.js';
+import { deviceOf, type Given, SHARED, stateOf } from '../device-options.js';
+import type { Host } from '../host.js';
+import { refreshAfterSetup, withoutSection } from '../profile/command.js';
+import { serverUrl } from '../server-client.js';
+import { WORKLOAD_OPTIONS, workloadOf } from '../workload.js';
+import { CLIENTS, type ClientName } from './clients.js';
+import { enrollIfLocal } from './local-enrollment.js';
+import { isInstalled } from './machine.js';
+import { printManagedScript } from './managed-script.js';
+import { printSettings, setUp, setUpWorkload, undo } from './setup.js';
+
+export const SETUP_OPTIONS = [
+  { name: 'hooks-only', help: 'Check tool calls, and leave model calls and the login alone' },
+  { name: 'if-installed', help: 'Do nothing if the client is not installed' },
+  { name: 'print', help: 'Print the settings for central management instead' },
+  { name: 'managed', help: 'With --print: an installation script for Jamf, Intune or Ansible' },
+  { name: 'undo', help: 'Restore the settings that setup replaced' },
+  { name: 'gateway', value: 'NAME', help: 'The gateway to use, if there are several' },
+  { name: 'dir', value: 'DIR', help: 'Enroll with the `halo up` there (default: ./halos)' },
+  { name: 'user', value: 'USER', help: 'Enroll for this user (default: its administrator)' },
+  ...WORKLOAD_OPTIONS,
+  { name: 'gateway-url', value: 'URL', help: 'With --workload: the gateway (default: --url)' },
+  ...SHARED,
+];
+
+export async function setupCommand(
+  given: Given,
+  console: Console,
+  host: Host,
+  [word = '']: string[],
+): Promise<number> {
+  const name = parseChoice('the client', word, Object.keys(CLIENTS) as ClientName[]);
+  if (given.on('print') && given.on('undo')) throw new UsageError('specify --print or --undo');
+  if (given.on('managed') && !given.on('print')) throw new UsageError('--managed needs --print');
+  const state = stateOf(given, host);
+  const surroundings = { state, environment: console.environment, host };
+  const isHooksOnly = given.on('hooks-only');
+  const setup = { name, state, console, host, isHooksOnly, gateway: given.text('gateway') };
+  if (given.on('undo')) {
+    await withoutSection(name, surroundings, () => undo(setup), false);
+    return EXIT_DONE;
+  }
+  if (given.on('if-installed') && !isInstalled(name, console.environment)) {
+    const later = `If you install it, run \`halod setup ${name}\`.`;
+    console.out(`Skipped ${CLIENTS[name].title}, which is not installed. ${later}\n`);
+    return EXIT_DONE;
+  }
+  const workload = await workloadOf(given, console, host);
+  if (workload === undefined) {
+    await enrollIfLocal({ directory: given.text('dir'), user: given.text('user') }, setup);
+    const device = await deviceOf(given, console, host);
+    if (given.on('print')) {
+      await (given.on('managed') ? printManagedScript : printSettings)(setup, device);
+    } else {
+      await withoutSection(name, surroundings, () => setUp(setup, device), true);
+      await refreshAfterSetup(device, state, console, host);
+    }
+  } else if (isHooksOnly || given.on('print')) {
+    throw new UsageError('--hooks-only and --print need a device, not --workload');
+  } else {
+    const url = serverUrl(given.origin('gateway-url'), given.text('gateway-url') ?? workload.url);
+    await setUpWorkload(setup, workload, url);
+  }
+  return EXIT_DONE;
+}

@@ -1,0 +1,72 @@
+/**
+ * Enrolls this machine with a local `halo up`, using its admin token. This grants nothing new: a
+ * user who can read that token can already create enrollment tokens.
+ */
+import { hostname } from 'node:os';
+import { findLocalServer, type LocalServer } from '#cli/api/local-server.js';
+import { readText } from '#cli/files/private-file.js';
+import { systemUser } from '#cli/files/system-user.js';
+import { printable } from '#cli/program/console.js';
+import { UsageError } from '#cli/program/exit-codes.js';
+import { firstToken } from '#runtime/text/secret-lines.js';
+import { Daemon } from '../daemon.js';
+import { Device } from '../device.js';
+import { enroll } from '../enroll.js';
+import { ServerClient } from '../server-client.js';
+import type { Setup } from './setup.js';
+
+interface EnrollOptions {
+  readonly directory: string | undefined;
+  readonly user: string | undefined;
+}
+
+/** Keeps an existing identity, unless the local server was reset and no longer recognizes it. */
+export async function enrollIfLocal(
+  { directory, user }: EnrollOptions,
+  setup: Setup,
+): Promise<void> {
+  const { state, console, host } = setup;
+  const local = findLocalServer(directory);
+  const identity = state.identity();
+  if (local === undefined && (identity === undefined || directory !== undefined)) {
+    throw new UsageError(
+      directory === undefined
+        ? 'this device is not enrolled: run the console’s command under “Enroll a device”, or ' +
+            'name the directory of a running `halo up` with --dir'
+        : `no \`halo up\` of yours runs in ${directory}`,
+    );
+  }
+  const url = local?.url ?? identity?.url ?? '';
+  const client = new ServerClient({ url, environment: console.environment }, host);
+  if (identity !== undefined) {
+    const device = new Device(identity, client, state, host);
+    const isLocal = identity.url === local?.url;
+    if (!isLocal || (await device.isKnown(await device.usableCredential()))) {
+      const isOtherUser = user !== undefined && user.normalize().toLowerCase() !== identity.user;
+      if (!isOtherUser && (isLocal || directory === undefined)) return;
+      const advice = 'use another --state-dir, or `halod enroll --force`';
+      throw new UsageError(`already enrolled at ${identity.url} for ${identity.user}: ${advice}`);
+    }
+  }
+  if (local !== undefined) await enrollWith(local, { user, replaces: identity?.id }, client, setup);
+}
+
+async function enrollWith(
+  { url, adminTokenFile, user: administrator = systemUser() }: LocalServer,
+  { user, replaces }: { readonly user: string | undefined; readonly replaces: string | undefined },
+  client: ServerClient,
+  { state, console, host }: Setup,
+): Promise<void> {
+  const credential = firstToken(await readText(adminTokenFile));
+  const call = { path: '/enrollment-tokens', credential, body: { user: user ?? administrator } };
+  await state.locked(async () => {
+    // Another setup may have enrolled while this one waited for the lock.
+    if (state.identity()?.id !== replaces) return;
+    const { token = '' } = await client.retrying(() => client.call<{ token: string }>(call));
+    const enrollment = { url, ca: undefined, token, name: hostname(), isForced: true };
+    const device = await enroll(enrollment, client, state, host);
+    console.err(`${printable(`Enrolled as ${device.identity.id} for ${device.identity.user}.`)}\n`);
+    // A new setup has no posture rules, so the report's result would only distract.
+    await new Daemon(device, state, { ...console, err: () => undefined }, host).runOnce();
+  });
+}

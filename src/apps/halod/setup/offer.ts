@@ -1,0 +1,98 @@
+/** What the server offers a client: its gateway, MCP servers and hook mode. */
+import type { Catalog } from '#actors/catalog/contract.js';
+import { isLoopback } from '#cli/options/option-values.js';
+import { UsageError } from '#cli/program/exit-codes.js';
+import type { Device } from '../device.js';
+import { CallError } from '../server-client.js';
+import type { StateDirectory } from '../state.js';
+import { CLIENTS, type ClientName, MODEL_AUDIENCE, type Target } from './clients.js';
+
+export const INITIALIZE = {
+  jsonrpc: '2.0',
+  id: 1,
+  method: 'initialize',
+  params: {
+    protocolVersion: '2025-06-18',
+    capabilities: {},
+    clientInfo: { name: 'halod', version: '1' },
+  },
+};
+
+export type Offer = Pick<
+  Target,
+  'gatewayUrl' | 'hookMode' | 'serverUrl' | 'allowsWebSearch' | 'mcp'
+>;
+
+export interface Choice {
+  readonly name: ClientName;
+  readonly state: StateDirectory;
+  /** The name of a gateway, if the user chose one. */
+  readonly gateway: string | undefined;
+  readonly isHooksOnly: boolean;
+}
+
+export async function offerOf(choice: Choice, device: Device): Promise<Offer> {
+  const { mode: hookMode, onOutage } = await device.client.retrying(() =>
+    device.call<{ mode: string; onOutage: string }>({ path: '/hooks' }),
+  );
+  // An outage can come before the hook's first call.
+  choice.state.allowsDuringOutage = onOutage === 'allow';
+  const serverUrl = device.identity.url;
+  if (!choice.isHooksOnly) return { ...(await gatewayOf(choice, device)), hookMode, serverUrl };
+  if (hookMode === undefined) {
+    const advice = 'ask an administrator to declare shell:run in its schema';
+    throw new UsageError(`the policy does not cover tool calls: ${advice}`);
+  }
+  return { gatewayUrl: undefined, hookMode, serverUrl, allowsWebSearch: true, mcp: [] };
+}
+
+async function gatewayOf(choice: Choice, device: Device): Promise<Omit<Offer, 'hookMode'>> {
+  const { dialect, title } = CLIENTS[choice.name];
+  const { items = [] } = await device.client.retrying(() =>
+    device.call<{ items: Catalog[] }>({ path: '/catalog' }),
+  );
+  // Prefers gateways with a public URL, because a loopback URL works only on the gateway's machine.
+  const all = items
+    .filter((one) => choice.gateway === undefined || one.name === choice.gateway)
+    .toSorted((one, other) => Number(isLocal(one)) - Number(isLocal(other)));
+  const modelsOf = ({ models }: Catalog) => models.filter((one) => one.dialect === dialect);
+  const gateway = all.find((one) => modelsOf(one).length > 0);
+  if (gateway === undefined) {
+    const which =
+      choice.gateway === undefined ? 'no gateway' : `no gateway named ${choice.gateway}`;
+    const advice = 'add a provider and a model to gateway.yaml, and check that the gateway runs';
+    throw new UsageError(`${which} serves the ${dialect} API, which ${title} needs: ${advice}`);
+  }
+  const mcp = all.flatMap((one) => one.mcp);
+  return {
+    gatewayUrl: gateway.url,
+    allowsWebSearch: modelsOf(gateway).every((one) => one.providerTools.includes('web_search')),
+    mcp: mcp.filter((one, at) => mcp.findIndex((first) => first.name === one.name) === at),
+  };
+}
+
+function isLocal({ url }: Catalog): boolean {
+  return isLoopback(new URL(url).hostname);
+}
+
+/** Obtains a token as the client's helper will, and makes a free call with it. */
+export async function verify(
+  device: Device,
+  agent: string,
+  call: { readonly audience: string; readonly url: string; readonly body?: object },
+): Promise<void> {
+  const { audience, url, body } = call;
+  const credential = await device.agentToken({ agent, audiences: [audience] }).catch((error) => {
+    if (error.code !== 'invalid_target') throw error;
+    throw new Error(`add ${audience} to the audiences of ${agent} in workloads.yaml`);
+  });
+  await device.client.callGateway(url, { credential, ...(body && { body }) });
+}
+
+/** Throws if the user may not run the agent, whose hook would then deny every call. */
+export async function verifyAgent(device: Device, agent: string): Promise<void> {
+  await device.agentToken({ agent, audiences: [MODEL_AUDIENCE] }).catch((error: unknown) => {
+    // A hook needs neither this audience nor a token.
+    if (error instanceof CallError && error.code === 'principal_not_own') throw error;
+  });
+}

@@ -1,0 +1,251 @@
+/** `halod setup`: verifies the gateway as the client's agent, and writes the settings. */
+import { hash } from 'node:crypto';
+import { join } from 'node:path';
+import { type Console, printable } from '#cli/program/console.js';
+import type { Device } from '../device.js';
+import type { Host } from '../host.js';
+import { installLauncher } from '../launcher.js';
+import { overridesOf } from '../status/overrides.js';
+import type { Workload } from '../workload.js';
+import {
+  CLIENTS,
+  type Client,
+  clientName,
+  filesOf,
+  MODEL_AUDIENCE,
+  movedDirectory,
+  type Target,
+} from './clients.js';
+import { isToolHook, trustCodexHooks } from './hook-settings.js';
+import {
+  FORK_ADVICE,
+  hasCodexSessions,
+  hasLogin,
+  homeOf,
+  managedFiles,
+  tableOrEmpty,
+} from './machine.js';
+import { type Choice, INITIALIZE, type Offer, offerOf, verify, verifyAgent } from './offer.js';
+import { originalTable, readTable, replaceSettings, settingsAlone } from './settings.js';
+import { valueAt } from './table.js';
+
+/** Enough to tell one user's directories apart. */
+const DIGEST_LENGTH = 12;
+const HALOS_SESSIONS =
+  'Codex cannot resume a session that began through Halos. To continue one, run `codex fork ID`.';
+
+export interface Setup extends Choice {
+  readonly console: Console;
+  readonly host: Host;
+}
+
+/** Changes nothing unless the gateway accepts the agent. */
+export async function setUp(setup: Setup, device: Device): Promise<void> {
+  const { name, console } = setup;
+  const { title, program } = CLIENTS[name];
+  const offer = await offerOf(setup, device);
+  const { gatewayUrl, hookMode } = offer;
+  if (gatewayUrl === undefined) await verifyAgent(device, name);
+  else await verify(device, name, { audience: MODEL_AUDIENCE, url: `${gatewayUrl}/v1/models` });
+  const mcp = await usableServers(setup, offer, device);
+  const isSignedIn = await hasLogin(name, console.environment);
+  const earlier = name === 'codex' && gatewayUrl !== undefined;
+  const earlierProviders = earlier ? await earlierProvidersOf(setup, isSignedIn) : [];
+  const wasRouted = await hasHalosSessions(setup);
+  const files = await write(setup, { ...offer, mcp, earlierProviders }, device);
+  const agent = `the agent ${name} of ${device.identity.user}`;
+  print(console, [
+    gatewayUrl === undefined
+      ? `${title} is ${agent}. It keeps its own login, and Halos sees none of its model calls.`
+      : `${title} uses ${gatewayUrl} as ${agent}.`,
+    mcp.length > 0 && `MCP servers: ${mcp.map((one) => one.name).join(', ')}`,
+    hookMode !== undefined && `Its tool calls are checked in ${hookMode} mode.`,
+    hookMode !== undefined &&
+      'Its commands and file paths are recorded in the audit log, in personal projects too.',
+    ...(gatewayUrl !== undefined && isSignedIn ? loginNotice(setup, hookMode) : []),
+    earlier && sessionNotice(setup, isSignedIn),
+    wasRouted && gatewayUrl === undefined && HALOS_SESSIONS,
+    ...files.map((file) => `Updated ${file}`),
+    `Run \`${program}\` as usual. To revert, run \`halod setup ${name} --undo\`.`,
+  ]);
+}
+
+/** A workload has no device, and therefore no hook and no list of MCP servers. */
+export async function setUpWorkload(
+  setup: Setup,
+  workload: Workload,
+  gatewayUrl: string,
+): Promise<void> {
+  const credential = await workload.token([MODEL_AUDIENCE]);
+  await workload.client.callGateway(`${gatewayUrl}/v1/models`, { credential });
+  const offer = { gatewayUrl, hookMode: undefined, allowsWebSearch: false, mcp: [] };
+  const files = await write(setup, { ...offer, workload: workload.options });
+  print(setup.console, [
+    `${CLIENTS[setup.name].title} uses ${gatewayUrl} as this workload, and renews its own token.`,
+    ...files.map((file) => `Updated ${file}`),
+  ]);
+}
+
+/** Prints settings for use on other machines, so they contain none of this machine's paths. */
+export async function printSettings(setup: Setup, device: Device): Promise<void> {
+  const { name, console, host } = setup;
+  const halod = (...words: string[]) => ['halod', ...words];
+  const offer = await offerOf(setup, device);
+  const target = { ...offer, agent: name, halod, home: '~', environment: {} };
+  const [main, ...others] = settingsAlone(CLIENTS[name].settings(target));
+  console.out(main?.[1] ?? '');
+  const trust =
+    name === 'codex' ? ' In a user’s own config.toml, Codex would not trust the hook.' : '';
+  console.err(
+    `\nSave this as ${managedFiles(name, host)[0]} on each machine.${trust}\n` +
+      'Each machine needs `halod` and `node` on its PATH, and an enrolled device for each user.\n' +
+      'For settings that users cannot override, including their profiles, add --managed.\n',
+  );
+  for (const [file, text] of others) console.err(`\nIn addition, for ${file}:\n${text}`);
+}
+
+/** Needs no server. The launcher stays, because a running client still calls it. */
+export async function undo(setup: Setup): Promise<void> {
+  const wasRouted = await hasHalosSessions(setup);
+  const files = await replaceSettings(
+    recordFile(setup),
+    [],
+    setup.host.random,
+    await readableFiles(setup),
+  );
+  const lines = files.map((file) => `Restored ${file}`);
+  print(
+    setup.console,
+    files.length === 0 ? ['Nothing to undo.'] : [...lines, wasRouted && HALOS_SESSIONS],
+  );
+}
+
+/** Returns the changed files. */
+async function write(
+  setup: Setup,
+  offer: Offer & Pick<Target, 'earlierProviders' | 'workload'>,
+  device?: Device,
+): Promise<string[]> {
+  const { name, state, console, host } = setup;
+  const { environment } = console;
+  const launcher = await installLauncher(state, environment, host);
+  const halod = (...words: string[]) => [...launcher, ...words, '--state-dir', state.path];
+  const target = {
+    ...offer,
+    agent: name,
+    halod,
+    home: homeOf(environment),
+    environment,
+    canExplain: true,
+  };
+  const settings = CLIENTS[name].settings(target);
+  const searched = await readableFiles(setup);
+  const files = await replaceSettings(recordFile(setup), settings, host.random, searched);
+  const hooks = settings.filter(({ path }) => path[0] === 'hooks');
+  if (hooks.length > 0 && name === 'codex') {
+    const trust = await trustCodexHooks(hooks, environment, host.clock);
+    await replaceSettings(recordFile(setup), [...settings, ...trust.settings], host.random);
+    if (trust.warning !== undefined) warn(console, trust.warning);
+  }
+  const { file } = ownFiles(setup);
+  const installed = { name, file, gatewayUrl: offer.gatewayUrl, hasHook: hooks.some(isToolHook) };
+  for (const { text, fix } of await overridesOf(installed, { environment, host, device })) {
+    warn(console, `${text} ${fix}`);
+  }
+  return files;
+}
+
+/** Leaves out the servers that fail, and those whose name the user has given to another one. */
+async function usableServers(setup: Setup, offer: Offer, device: Device): Promise<Offer['mcp']> {
+  if (offer.mcp.length === 0) return [];
+  const { mcpFile } = ownFiles(setup);
+  const table = await originalTable(recordFile(setup), mcpFile);
+  const usable: Offer['mcp'][number][] = [];
+  for (const { name, url } of offer.mcp) {
+    const path = [CLIENTS[setup.name].mcpKey, clientName(name)];
+    try {
+      if (valueAt(table, path) !== undefined && valueAt(table, [...path, 'url']) !== url) {
+        const advice = 'to add the gateway’s, rename yours and repeat this command';
+        throw new Error(`${mcpFile} has your own server of that name; ${advice}`);
+      }
+      await verify(device, setup.name, { audience: url, url, body: INITIALIZE });
+      usable.push({ name, url });
+    } catch (error) {
+      warn(setup.console, `skipped the MCP server ${name}: ${(error as Error).message}`);
+    }
+  }
+  return usable;
+}
+
+/**
+ * Codex resumes a session with the provider that started it. The built-in one always sends the
+ * user's own credential, so it is redirected only if that is not a ChatGPT login.
+ */
+async function earlierProvidersOf(setup: Setup, isSignedIn: boolean): Promise<string[]> {
+  const { file } = ownFiles(setup);
+  const table = await originalTable(recordFile(setup), file);
+  const previous = String(table['model_provider']);
+  const isOwn = valueAt(table, ['model_providers', previous, 'base_url']) !== undefined;
+  return [
+    ...(isSignedIn ? [] : ['openai']),
+    ...(isOwn && previous !== 'halos' && hasCodexSessions(file) ? [previous] : []),
+  ];
+}
+
+function sessionNotice(setup: Setup, isSignedIn: boolean): string | false {
+  if (!hasCodexSessions(ownFiles(setup).file)) return false;
+  const effect = isSignedIn
+    ? 'still uses your ChatGPT login, and bypasses the gateway'
+    : 'now calls the gateway, which rejects its old key';
+  return `A session that began with Codex’s built-in provider ${effect}. ${FORK_ADVICE}`;
+}
+
+async function hasHalosSessions(setup: Setup): Promise<boolean> {
+  const { file } = ownFiles(setup);
+  return hasCodexSessions(file) && (await tableOrEmpty(file))['model_provider'] === 'halos';
+}
+
+/** A file that setup has no other reason to change must not make it fail. */
+async function readableFiles(setup: Setup): Promise<string[]> {
+  const files = Object.values(ownFiles(setup)).map((file) =>
+    readTable(file).then(
+      () => [file],
+      () => [],
+    ),
+  );
+  return (await Promise.all(files)).flat();
+}
+
+function loginNotice({ name }: Setup, hookMode: string | undefined): (string | false)[] {
+  const { title, vendor } = CLIENTS[name];
+  return [
+    `${title} no longer uses your ${vendor} login: calls are billed at API prices to your ` +
+      'organization’s key, not to your subscription.',
+    name === 'claude-code' && 'Settings from the Claude admin console no longer reach it.',
+    hookMode !== undefined &&
+      `To keep your login, and check only tool calls, run \`halod setup ${name} --hooks-only\`.`,
+  ];
+}
+
+function ownFiles({ name, console: { environment } }: Setup): ReturnType<typeof filesOf> {
+  return filesOf(name, homeOf(environment), environment);
+}
+
+/** One per settings directory, so that setting up a second one does not revert the first. */
+function recordFile({ state, name, console }: Setup): string {
+  const { environment } = console;
+  const client: Client = CLIENTS[name];
+  const directory = movedDirectory(client, environment);
+  const usual = join(homeOf(environment), `.${client.program}`);
+  const isUsual = directory === undefined || directory === usual;
+  const suffix = isUsual ? '' : `-${hash('sha256', directory).slice(0, DIGEST_LENGTH)}`;
+  return join(state.path, `setup-${name}${suffix}.json`);
+}
+
+function print(console: Console, lines: readonly (string | false)[]): void {
+  console.out(lines.map((line) => (line === false ? '' : `${printable(line)}\n`)).join(''));
+}
+
+function warn(console: Console, message: string): void {
+  console.err(`halod: warning: ${printable(message)}\n`);
+}

@@ -1,0 +1,298 @@
+/**
+ * The state directory. The identity, key and status files are written only under its lock, and are
+ * replaced atomically, so `halod token` and `halod status` read them without the lock.
+ */
+
+import { createPrivateKey, generateKeyPairSync } from 'node:crypto';
+import { once } from 'node:events';
+import {
+  chmodSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { createServer } from 'node:net';
+import { join } from 'node:path';
+import { hasCode, whyUnreadable } from '#cli/files/private-file.js';
+import { UsageError } from '#cli/program/exit-codes.js';
+import { digestOf } from '#identity/secrets.js';
+import { parseJson } from '#runtime/json.js';
+import { delay } from '#runtime/time/clock.js';
+import { type DirectoryLock, lockDirectory } from '#storage/file/directory/directory-lock.js';
+import { writeAll } from '#storage/file/directory/file-system.js';
+import type { Host } from './host.js';
+import type { Posture } from './posture.js';
+
+/** The enrolled device. Both credentials are in one file, so they change together. */
+export interface Identity {
+  readonly url: string;
+  /** PEM certificates that replace the default roots. */
+  readonly ca?: string | undefined;
+  readonly id: string;
+  readonly user: string;
+  /** Identifies the token that enrolled it, so that repeating the command is harmless. */
+  readonly tokenDigest: string;
+  readonly credential: string;
+  /** Saved before the server learns its digest, and kept until it authenticates. */
+  readonly nextCredential?: string | undefined;
+  readonly rotatedAtMs: number;
+}
+
+/** The outcome of the latest report. Losing it is harmless. */
+export interface Contact {
+  /** The device ID. */
+  readonly id: string;
+  readonly reportedAtMs?: number | undefined;
+  readonly posture?: Posture | undefined;
+  readonly error?: string | undefined;
+  readonly isRevoked?: boolean;
+  /** The facts of the last report, as JSON. */
+  readonly reportedFacts?: string;
+  /** Set if the posture expires too soon for the usual interval. */
+  readonly reportEveryMs?: number | undefined;
+  /** After a failure, no background attempt starts before this time. */
+  readonly retryAtMs?: number | undefined;
+  /** Whether the server has a profile for the device. */
+  readonly hasProfile?: boolean | undefined;
+}
+
+const IDENTITY = 'device.json';
+const CONTACT = 'status.json';
+const KEY = 'device-key.pem';
+/** An empty file, which concurrent hooks can create and remove without the lock. */
+const ALLOWS_OUTAGE = 'hook-allows-outage';
+const FACTS = 'facts.d';
+/** Short-lived files through which concurrent processes coordinate without the lock. */
+const SCRATCH = 'hook-scratch';
+/** Longer than any hook runs. */
+const SCRATCH_MS = 900_000;
+/** The cached profile, and what was written to the clients' files from it. */
+const PROFILE = 'profile';
+/** Long enough for two calls to the server. */
+const PROFILE_LOCK_WAIT_MS = 30_000;
+const LOCK_POLL_MS = 100;
+/** Long enough for a background report and rotation to finish. */
+const LOCK_WAIT_MS = 5_000;
+const OWN_NAMES = [
+  /^(device(\.json|-key\.pem)|status\.json|facts\.d$|bin$|profile$|lock-.*\.sock$)/,
+  /^(hook|setup|workload|token)-/,
+];
+const IS_WINDOWS = process.platform === 'win32';
+
+/** Another process holds the directory's lock. */
+export class LockedError extends Error {}
+
+export class StateDirectory {
+  readonly factsPath: string;
+  readonly scratchPath: string;
+  readonly profilePath: string;
+
+  constructor(
+    readonly path: string,
+    private readonly host: Host,
+  ) {
+    this.factsPath = join(path, FACTS);
+    this.scratchPath = join(path, SCRATCH);
+    this.profilePath = join(path, PROFILE);
+  }
+
+  /** Creates the directory if needed, and runs `work` as its only writer. */
+  async locked<T>(work: () => Promise<T>, waitMs = LOCK_WAIT_MS): Promise<T> {
+    this.makePrivate();
+    return await this.lockedAt(this.path, work, waitMs);
+  }
+
+  /** A lock of its own, because a daemon holds the directory's for as long as it runs. */
+  async profileLocked<T>(work: () => Promise<T>): Promise<T> {
+    this.host.fileSystem.makeDirectory(this.profilePath);
+    return await this.lockedAt(this.profilePath, work, PROFILE_LOCK_WAIT_MS);
+  }
+
+  private async lockedAt<T>(path: string, work: () => Promise<T>, waitMs: number): Promise<T> {
+    let lock = await this.tryLock(path);
+    for (let waitedMs = 0; lock === undefined && waitedMs < waitMs; waitedMs += LOCK_POLL_MS) {
+      await delay(this.host.clock, LOCK_POLL_MS);
+      lock = await this.tryLock(path);
+    }
+    if (lock === undefined) {
+      throw new LockedError(`another halod is already running in ${path}`);
+    }
+    try {
+      return await work();
+    } finally {
+      lock.release();
+    }
+  }
+
+  /** Removes the scratch files that no process uses anymore. A failure is harmless. */
+  sweep(): void {
+    try {
+      for (const name of readdirSync(this.scratchPath)) {
+        const path = join(this.scratchPath, name);
+        const ageMs = this.host.clock.wallMs() - statSync(path).mtimeMs;
+        if (Math.abs(ageMs) > SCRATCH_MS) rmSync(path, { force: true });
+      }
+    } catch {
+      // Usually no hook has run yet.
+    }
+  }
+
+  /** Undefined before enrollment. */
+  identity(): Identity | undefined {
+    const text = this.read(IDENTITY);
+    if (text === undefined) return undefined;
+    const saved = parsed<Identity>(text);
+    const texts = [saved?.url, saved?.id, saved?.user, saved?.credential];
+    if (texts.every((one) => typeof one === 'string') && Number.isFinite(saved?.rotatedAtMs)) {
+      return saved;
+    }
+    throw new UsageError(
+      `${join(this.path, IDENTITY)} is damaged: use \`halod enroll --force\` with a new token`,
+    );
+  }
+
+  requireIdentity(): Identity {
+    const identity = this.identity();
+    if (identity !== undefined) return identity;
+    throw new UsageError(`no device is enrolled in ${this.path}: run \`halod enroll --url URL\``);
+  }
+
+  saveIdentity(identity: Identity): void {
+    this.write(IDENTITY, `${JSON.stringify(identity, undefined, 2)}\n`);
+  }
+
+  /** An unreadable file must not stop the reports or `halod token`. */
+  contact({ id }: Identity): Contact {
+    try {
+      const saved = parsed<Contact>(this.read(CONTACT) ?? '');
+      return saved?.id === id ? saved : { id };
+    } catch {
+      return { id };
+    }
+  }
+
+  saveContact(contact: Contact): void {
+    this.write(CONTACT, `${JSON.stringify(contact, undefined, 2)}\n`);
+  }
+
+  /** The policy's `hooks.onOutage`, as of the server's last response to a hook. */
+  get allowsDuringOutage(): boolean {
+    return existsSync(join(this.path, ALLOWS_OUTAGE));
+  }
+
+  set allowsDuringOutage(allows: boolean) {
+    if (allows === this.allowsDuringOutage) return;
+    const path = join(this.path, ALLOWS_OUTAGE);
+    if (allows) writeFileSync(path, '', { mode: 0o600 });
+    else rmSync(path, { force: true });
+  }
+
+  /** The last model token of a coding agent. */
+  savedToken(agent: string): string | undefined {
+    return this.read(`token-${agent}`)?.trim();
+  }
+
+  /** Undefined removes it. The copy is only a fallback, so a failure to write it is ignored. */
+  saveToken(agent: string, token: string | undefined): void {
+    try {
+      if (token === undefined) rmSync(join(this.path, `token-${agent}`), { force: true });
+      else this.write(`token-${agent}`, `${token}\n`);
+    } catch {
+      return;
+    }
+  }
+
+  /** The private key that makes enrollment safe to retry, in PEM. Created if missing or damaged. */
+  deviceKey(): string {
+    const saved = this.read(KEY);
+    if (saved !== undefined && isDeviceKey(saved)) return saved;
+    const { privateKey } = generateKeyPairSync('ed25519');
+    const pem = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
+    this.write(KEY, pem);
+    return pem;
+  }
+
+  private tryLock(path: string): Promise<DirectoryLock | undefined> {
+    const { fileSystem, random } = this.host;
+    const locking = IS_WINDOWS
+      ? lockPipe(path)
+      : lockDirectory({ dataDir: path, fileSystem, random });
+    return locking.catch((error: unknown) => {
+      if (hasCode(error, 'directory_held') || hasCode(error, 'EADDRINUSE')) return undefined;
+      throw error;
+    });
+  }
+
+  private makePrivate(): void {
+    const { fileSystem } = this.host;
+    try {
+      fileSystem.makeDirectory(this.path);
+    } catch (error) {
+      throw new UsageError(`cannot create ${this.path} (${whyUnreadable(error)})`);
+    }
+    if (!IS_WINDOWS && (statSync(this.path).mode & 0o077) !== 0) {
+      // Changing the mode of a directory with other uses, such as a home, would break them.
+      if (!fileSystem.list(this.path).every((name) => OWN_NAMES.some((own) => own.test(name)))) {
+        const advice = 'use a dedicated directory, or run chmod 700 on it';
+        throw new UsageError(`other users can access ${this.path}: ${advice}`);
+      }
+      chmodSync(this.path, 0o700);
+    }
+    fileSystem.makeDirectory(this.factsPath);
+  }
+
+  private read(name: string): string | undefined {
+    const path = join(this.path, name);
+    try {
+      return readFileSync(path, 'utf8');
+    } catch (error) {
+      if (hasCode(error, 'ENOENT')) return undefined;
+      throw new Error(`cannot read ${path} (${whyUnreadable(error)})`);
+    }
+  }
+
+  /** The temporary name is fixed, so crashes leave no growing pile of secrets. */
+  private write(name: string, text: string): void {
+    const { fileSystem } = this.host;
+    const path = join(this.path, name);
+    try {
+      const file = fileSystem.create(`${path}.tmp`);
+      try {
+        writeAll(fileSystem, file, Buffer.from(text), 0);
+        fileSystem.sync(file);
+      } finally {
+        fileSystem.close(file);
+      }
+      fileSystem.rename(`${path}.tmp`, path);
+      // Windows cannot flush a directory.
+      if (!IS_WINDOWS) fileSystem.syncDirectory(this.path);
+    } catch (error) {
+      throw new Error(`cannot write ${path} (${whyUnreadable(error)})`);
+    }
+  }
+}
+
+function isDeviceKey(pem: string): boolean {
+  try {
+    return createPrivateKey(pem).asymmetricKeyType === 'ed25519';
+  } catch {
+    return false;
+  }
+}
+
+function parsed<T>(text: string): T | undefined {
+  return parseJson(text.trim()) as T | undefined;
+}
+
+/** Node has no Unix sockets on Windows. A named pipe also disappears with its process. */
+async function lockPipe(path: string): Promise<DirectoryLock> {
+  const server = createServer((socket) => socket.destroy());
+  server.listen(`\\\\.\\pipe\\halod-${digestOf(realpathSync.native(path))}`);
+  await once(server, 'listening');
+  server.unref();
+  return { release: () => void server.close() };
+}

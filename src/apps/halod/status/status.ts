@@ -1,0 +1,172 @@
+/** `halod status`: the state of the device, and a diagnosis of each client's setup. */
+import { type Console, factsText } from '#cli/program/console.js';
+import { budgetRow, fetchBudgets, type OwnBudget } from '../budget.js';
+import type { Device } from '../device.js';
+import { collectFacts, type Facts } from '../facts.js';
+import type { Host } from '../host.js';
+import { missingProgram } from '../launcher.js';
+import { type Posture, postureIn, postureRows } from '../posture.js';
+import { readCache } from '../profile/cache.js';
+import { profileFindings } from '../profile/command.js';
+import { refreshPosture } from '../refresh-posture.js';
+import { CallError, isRejected, SIGN_IN_REQUIRED } from '../server-client.js';
+import type { StateDirectory } from '../state.js';
+import { type ClientStatus, inspectClients } from './clients.js';
+import { type Finding, note, problem } from './finding.js';
+
+type Row = readonly [string, string];
+
+/** The output of `--json`. It contains no secret. */
+export interface Status {
+  readonly device: string;
+  readonly user: string;
+  readonly url: string;
+  readonly state: 'active' | 'killed' | 'revoked' | 'unknown';
+  readonly rotatedAt: string;
+  readonly isRotating: boolean;
+  readonly lastContactAt: string | null;
+  readonly posture: Posture | null;
+  /** Empty if the server cannot be reached, or is too old to list them. */
+  readonly budgets: readonly OwnBudget[];
+  /** The version of the profile that the device has. */
+  readonly profile: string | null;
+  readonly errors: readonly string[];
+  readonly facts: Facts;
+  readonly warnings: readonly string[];
+  /** About the device. Each client has its own. */
+  readonly findings: readonly Finding[];
+  readonly clients: readonly ClientStatus[];
+}
+
+const ENROLL = 'In the console, select “Enroll a device”, and run its command.';
+const UNKNOWN_DEVICE = problem(
+  'The server does not know this device. It may have been restored from an older backup, or an ' +
+    'administrator has rotated the credential.',
+  `${ENROLL} Or give the new credential to \`halod enroll --url URL --force\`.`,
+);
+
+/** Works while the daemon runs. */
+export async function readStatus(
+  device: Device,
+  state: StateDirectory,
+  { environment }: Console,
+  host: Host,
+): Promise<Status> {
+  const path = `${device.path}/posture`;
+  const fetchPosture = async () => postureIn(await device.call({ path }));
+  let current: Posture | undefined;
+  let failure: unknown;
+  try {
+    current = await fetchPosture();
+    // Without a daemon, the last report of an idle device is old, which is normal.
+    if (await refreshPosture(device, state, host)) current = await fetchPosture();
+  } catch (error) {
+    failure = error;
+  }
+  const { id, user, url, rotatedAtMs, nextCredential } = device.identity;
+  const { reportedAtMs, posture = null, error, isRevoked } = state.contact(device.identity);
+  const saved = isRevoked ? 'revoked' : 'unknown';
+  const now = failure === undefined ? 'active' : (blockedState(failure) ?? saved);
+  const errors = [error, (failure as Error | undefined)?.message].flatMap((one) => one ?? []);
+  const accepted = now === 'active' ? device : undefined;
+  const clients = await inspectClients({ state, environment, host, device: accepted });
+  const cache = readCache(state, id);
+  return {
+    device: id,
+    user,
+    url,
+    state: now,
+    rotatedAt: new Date(rotatedAtMs).toISOString(),
+    isRotating: nextCredential !== undefined,
+    lastContactAt: reportedAtMs === undefined ? null : new Date(reportedAtMs).toISOString(),
+    posture: blockedState(failure) === undefined ? (current ?? posture) : null,
+    budgets: accepted ? await fetchBudgets(accepted).catch(() => []) : [],
+    profile: cache?.report.version ?? null,
+    errors: [...new Set(errors)],
+    ...collectFacts(state.factsPath, host.version),
+    findings: [
+      ...deviceFindings(failure, state),
+      ...profileFindings(cache),
+      ...(clients.length > 0 ? accessFindings(failure, state) : []),
+    ],
+    clients,
+  };
+}
+
+function blockedState(failure: unknown): 'revoked' | 'killed' | undefined {
+  if (isRejected(failure, 'device_revoked')) return 'revoked';
+  return isRejected(failure, 'device_killed') ? 'killed' : undefined;
+}
+
+function deviceFindings(failure: unknown, state: StateDirectory): Finding[] {
+  const findings: Finding[] = [];
+  if (failure instanceof CallError && failure.isUnknownCredential) findings.push(UNKNOWN_DEVICE);
+  if (blockedState(failure) === 'revoked')
+    findings.push(problem('The device was revoked.', ENROLL));
+  if (isRejected(failure, SIGN_IN_REQUIRED)) {
+    findings.push(problem('Your last sign-in is too old.', 'Open the link above in a browser.'));
+  }
+  const program = missingProgram(state);
+  if (program !== undefined) {
+    const text = `halod has moved from ${program}, so clients run a copy, which gets no updates.`;
+    findings.push(note(text, 'Run `halod setup` again for each client.'));
+  }
+  return findings;
+}
+
+/** What a kill or an outage means for the clients. */
+function accessFindings(failure: unknown, state: StateDirectory): Finding[] {
+  if (blockedState(failure) === 'killed') {
+    const text = 'Halos denies every call, because this device or its user is killed.';
+    return [problem(text, 'Only a Halos administrator can lift a kill.')];
+  }
+  const isOwnFinding = (error: CallError): boolean =>
+    error.isUnknownCredential || isRejected(error, 'device_revoked', SIGN_IN_REQUIRED);
+  if (failure === undefined || (failure instanceof CallError && isOwnFinding(failure))) return [];
+  const isAllowed = state.allowsDuringOutage && failure instanceof CallError && failure.isTransient;
+  const effect = isAllowed ? 'run unchecked' : 'are blocked';
+  const text = `Halos is unavailable, so tool calls ${effect}, and model calls may fail.`;
+  return [
+    problem(text, 'Check your network or VPN. If this lasts, tell your Halos administrator.'),
+  ];
+}
+
+export function hasProblems({ findings, clients }: Status): boolean {
+  return isBroken([...findings, ...clients.flatMap((one) => one.findings)]);
+}
+
+function isBroken(findings: readonly Finding[]): boolean {
+  return findings.some(({ severity }) => severity === 'problem');
+}
+
+export function statusText(status: Status): string {
+  const { posture, state, isRotating } = status;
+  const age = state === 'unknown' ? ' (at the last contact)' : '';
+  return factsText([
+    ['device', status.device],
+    ['user', status.user],
+    ['server', status.url],
+    ['state', state],
+    ['credential', `from ${status.rotatedAt}${isRotating ? ', rotation in progress' : ''}`],
+    ['last contact', status.lastContactAt ?? 'never'],
+    ...(posture === null ? [] : postureRows(posture, age)),
+    ...status.budgets.map(budgetRow),
+    ...(status.profile === null ? [] : [['profile', status.profile] as const]),
+    ...status.errors.map((error): Row => ['error', error]),
+    ...status.warnings.map((warning): Row => ['warning', warning]),
+    ...status.findings.flatMap(findingRows),
+    ...status.clients.flatMap(({ client, file, mode, findings }): Row[] => {
+      const healthy = state === 'active' ? 'ok' : 'settings ok';
+      const verdict = isBroken(findings) ? 'needs attention' : healthy;
+      const scope = mode === 'hooks-only' ? ', hooks only' : '';
+      return [[client, `${verdict}${scope} (${file})`], ...findings.flatMap(findingRows)];
+    }),
+  ]);
+}
+
+function findingRows({ severity, text, fix }: Finding): Row[] {
+  return [
+    [severity, text],
+    [severity === 'problem' ? 'fix' : 'hint', fix],
+  ];
+}

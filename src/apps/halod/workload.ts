@@ -1,0 +1,142 @@
+/** Agent tokens for a CI job or another workload, which has no enrolled device. */
+import { createPrivateKey, createPublicKey, generateKeyPairSync, sign } from 'node:crypto';
+import { join, resolve } from 'node:path';
+import { EXCHANGE_GRANT, JWT_TYPE, METADATA_PATH, TOKEN_PATH } from '#actors/agents/oauth-names.js';
+import { readOrCreatePrivateFile, readText, whyUnreadable } from '#cli/files/private-file.js';
+import { type Console, printable } from '#cli/program/console.js';
+import { UsageError } from '#cli/program/exit-codes.js';
+import { digestOf } from '#identity/secrets.js';
+import { uuidV7 } from '#runtime/random.js';
+import { firstToken } from '#runtime/text/secret-lines.js';
+import { caOf, type Given, stateOf } from './device-options.js';
+import type { Host } from './host.js';
+import { ServerClient, serverUrl } from './server-client.js';
+
+const GITHUB = 'github-actions';
+/** The `audience` of the entry in `workloads.yaml`, which GitHub puts into its token. */
+const GITHUB_AUDIENCE = 'halos';
+const HOLDER_KEY = 'workload-key.pem';
+
+export const WORKLOAD_OPTIONS = [
+  {
+    name: 'workload',
+    value: 'SOURCE',
+    help: `Without a device: exchange the token from ${GITHUB}, or from this file`,
+  },
+  { name: 'url', value: 'URL', help: 'With --workload: the Halos server' },
+];
+
+export interface Workload {
+  readonly url: string;
+  readonly client: ServerClient;
+  /** The options with which another process, in any directory, is the same workload. */
+  readonly options: readonly string[];
+  /** Each call does a new exchange, so repeating it renews the token. */
+  token(audiences: readonly string[], scope?: string): Promise<string>;
+}
+
+/** Undefined without `--workload`. */
+export async function workloadOf(
+  given: Given,
+  { environment }: Console,
+  host: Host,
+): Promise<Workload | undefined> {
+  const source = given.text('workload');
+  if (source === undefined) return undefined;
+  // Errors name the file, and end up in CI logs.
+  if (/^eyJ[\w-]+\.[\w-]+\./.test(source)) {
+    throw new UsageError(`--workload must be ${GITHUB} or a file name, not a token`);
+  }
+  const urlText = given.text('url');
+  if (urlText === undefined) throw new UsageError('--workload requires --url');
+  const url = serverUrl(given.origin('url'), urlText);
+  const client = new ServerClient({ url, ca: await caOf(given), environment }, host);
+  const caFile = given.text('ca-file');
+  const keyFile = join(stateOf(given, host).path, HOLDER_KEY);
+  return {
+    url,
+    client,
+    options: [
+      '--workload',
+      source === GITHUB ? source : resolve(source),
+      '--url',
+      url,
+      ...(caFile === undefined ? [] : ['--ca-file', resolve(caFile)]),
+    ],
+    token: async (audiences, scope) => {
+      const subject = await (source === GITHUB ? fromGitHub(environment, host) : fromFile(source));
+      const key = await readOrCreatePrivateFile(keyFile, newKey, host.random);
+      return client.retrying(() => exchange({ subject, key, audiences, scope }, client, host));
+    },
+  };
+}
+
+interface Exchange {
+  readonly subject: string;
+  /** The holder key in PEM, which allows exchanging one workload token repeatedly. */
+  readonly key: string;
+  readonly audiences: readonly string[];
+  readonly scope: string | undefined;
+}
+
+async function exchange(request: Exchange, client: ServerClient, host: Host): Promise<string> {
+  const { subject, audiences, scope } = request;
+  const key = createPrivateKey(request.key);
+  // The public URL, which may differ from the address that this client uses.
+  const { issuer } = await client.call<{ issuer: string }>({ path: METADATA_PATH, isAtRoot: true });
+  const nowMs = host.clock.wallMs();
+  const claims = {
+    aud: issuer,
+    iat: Math.floor(nowMs / 1000),
+    jti: uuidV7(host.random, nowMs),
+    ath: digestOf(subject),
+  };
+  const signed = [{ alg: 'ES256' }, claims]
+    .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
+    .join('.');
+  const signature = sign('sha256', Buffer.from(signed), { key, dsaEncoding: 'ieee-p1363' });
+  const body = new URLSearchParams({
+    grant_type: EXCHANGE_GRANT,
+    subject_token: subject,
+    subject_token_type: JWT_TYPE,
+    holder_key: JSON.stringify(createPublicKey(key).export({ format: 'jwk' })),
+    holder_proof: `${signed}.${signature.toString('base64url')}`,
+  });
+  for (const audience of audiences) body.append('audience', audience);
+  if (scope !== undefined) body.set('scope', scope);
+  const call = { path: TOKEN_PATH, isAtRoot: true, body };
+  const { access_token: token } = await client.call<{ access_token: string }>(call);
+  if (typeof token !== 'string') throw new Error('the server returned no token');
+  return printable(token);
+}
+
+/** GitHub's tokens expire within minutes, so each exchange requests a new one. */
+async function fromGitHub(environment: Console['environment'], host: Host): Promise<string> {
+  const { ACTIONS_ID_TOKEN_REQUEST_URL: address = '', ACTIONS_ID_TOKEN_REQUEST_TOKEN: credential } =
+    environment;
+  if (!URL.canParse(address) || !credential) {
+    throw new UsageError('GitHub offers no ID token: give the job the permission id-token: write');
+  }
+  const { origin, pathname, search } = new URL(address);
+  const path = `${pathname}${search ? `${search}&` : '?'}audience=${GITHUB_AUDIENCE}`;
+  const client = new ServerClient({ url: origin, environment }, host);
+  const call = { path, isAtRoot: true, credential };
+  const { value } = await client.retrying(() => client.call<{ value: string }>(call));
+  if (typeof value !== 'string') throw new Error('GitHub returned no ID token');
+  return value;
+}
+
+/** Read on every exchange, because its issuer may replace it. */
+async function fromFile(path: string): Promise<string> {
+  const text = await readText(path).catch((error: unknown) => {
+    throw new UsageError(`cannot read the workload token in ${path} (${whyUnreadable(error)})`);
+  });
+  const token = firstToken(text);
+  if (token === '') throw new UsageError(`${path} contains no token`);
+  return token;
+}
+
+function newKey(): string {
+  const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+  return privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
+}

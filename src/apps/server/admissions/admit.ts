@@ -1,0 +1,252 @@
+/**
+ * One admission: identifies the caller, checks its posture, decides, and takes the hold last, so
+ * that a denial reserves no budget. If the call would consume an approval or a mandate, the hold
+ * comes before the decision, so that an exhausted budget wastes neither.
+ */
+
+import { hash } from 'node:crypto';
+import type { Infer } from 'superstruct';
+import type { CredentialKind } from '#actors/agents/credential-kind.js';
+import { budgets } from '#actors/budgets/contract.js';
+import { release } from '#actors/budgets/release.js';
+import type { Decide } from '#actors/decisions/contract.js';
+import { resourceIdOf } from '#actors/decisions/credential.js';
+import { decide, listDenied } from '#actors/decisions/decision-flow.js';
+import { killTargetsOf } from '#actors/decisions/kill-history.js';
+import { fleet } from '#actors/fleet/contract.js';
+import { clientVersionsOf } from '#actors/fleet/profiles/staging.js';
+import type { JsonObject } from '#audit/format/canonical-json.js';
+import type {
+  Admission,
+  AdmissionRequest,
+  Admitted,
+  Decision,
+  Intent,
+  NotAdmitted,
+} from '#client/admissions/admission-types.js';
+import { planHold } from '#client/admissions/hold-plan.js';
+import type { HoldItem } from '#client/budgets/hold-types.js';
+import { parseJsonBody } from '#http/request/json-body.js';
+import type { RouteContext } from '#http/routes/route.js';
+import { timeText } from '#http/schema/schema.js';
+import { checkedArguments } from '#policy/request/arguments.js';
+import { canonicalRequest } from '#policy/request/request.js';
+import { isRecord } from '#runtime/json.js';
+import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
+import { callerToken } from './caller-token.js';
+import { type Found, identify } from './identify.js';
+import type { admissionRequest } from './schemas.js';
+
+const HOLD_TTL_SECONDS = 900;
+const MODEL_AUDIENCE = 'halo:gateway';
+
+declare module '#http/routes/route.js' {
+  interface RouteContext {
+    readonly settings: AcceptedSettings;
+    /**
+     * Converts an error to the form that the API reports. If `address` is given, an invalid
+     * credential counts as a failed attempt from it.
+     */
+    reportOf(error: unknown, address?: string): Promise<Omit<NotAdmitted, 'admitted'>>;
+  }
+}
+
+/** Ends an admission with a code that need not be in the API error catalog. */
+class Denial extends Error {
+  constructor(
+    readonly code: string,
+    detail: string,
+    readonly facts: Partial<NotAdmitted> = {},
+  ) {
+    super(detail);
+  }
+}
+
+/** Never rejects. */
+export async function admit(
+  sent: Infer<typeof admissionRequest>,
+  gateway: string,
+  context: RouteContext,
+  kinds: readonly CredentialKind[],
+): Promise<Admission> {
+  const request = sent as AdmissionRequest;
+  let found: Found | undefined;
+  try {
+    if (request.recheck && (request.decision || request.hold || request.list)) {
+      throw new Denial('validation_failed', 'A recheck takes no decision, hold or list.');
+    }
+    if (request.callerTokenFor !== undefined) {
+      if (!request.decision) throw new Denial('validation_failed', 'A token needs a decision.');
+      // Before the decision, which can use up an approval.
+      context.agentTokens.keys.requireEnabled();
+    }
+    found = await identify(request, context, kinds);
+    return await new Steps(sent.id, request, found, gateway, context).run();
+  } catch (error) {
+    const report =
+      error instanceof Denial
+        ? { code: error.code, detail: error.message, retryable: false, ...error.facts }
+        : await context.reportOf(error, request.recheck ? undefined : request.clientAddress);
+    return { admitted: false, ...found?.identified, ...report };
+  }
+}
+
+class Steps {
+  private posture: Decide['posture'];
+  private items: readonly HoldItem[] = [];
+  private isHeld = false;
+  private usage: Admitted['usage'];
+
+  constructor(
+    private readonly id: string,
+    private readonly request: AdmissionRequest,
+    private readonly found: Found,
+    private readonly gateway: string,
+    private readonly context: RouteContext,
+  ) {}
+
+  async run(): Promise<Admitted> {
+    const { requirePosture, hold, decision: intent, list, callerTokenFor } = this.request;
+    const { identified } = this.found;
+    if (requirePosture && !this.found.isPostureExempt) await this.requireCompliance();
+    const { items = [], lacking } = hold ? planHold(identified.budgets, hold) : {};
+    if (lacking !== undefined) throw new Denial('budget_subject_missing', lacking);
+    this.items = items;
+    const clientVersions = await this.clientVersions();
+    const denied = list && (await this.listDenied(list));
+    const decision = intent && (await this.decide(intent));
+    await this.hold().catch(async (error: unknown) => {
+      if (error instanceof Denial) throw error;
+      const { detail, retryable } = await this.context.reportOf(error);
+      // Everything else has passed, so a gateway that fails open on budgets can go ahead.
+      throw retryable ? new Denial('budgets_unavailable', detail, { retryable }) : error;
+    });
+    const resource = intent && { type: intent.resource.type, id: this.resourceId(intent) };
+    const aliases = intent?.resource.aliases;
+    return {
+      admitted: true,
+      ...identified,
+      ...(resource && { watch: [...identified.watch, ...killTargetsOf({ resource, aliases })] }),
+      ...(decision && { decision }),
+      ...(this.isHeld && { hold: { id: this.id, items } }),
+      ...(this.usage && { usage: this.usage }),
+      ...(denied && { denied }),
+      ...(clientVersions && { clientVersions }),
+      ...(callerTokenFor && {
+        callerToken: await callerToken(identified.caller, callerTokenFor, this.id, this.context),
+      }),
+    };
+  }
+
+  private clientVersions(): Promise<Admitted['clientVersions']> | undefined {
+    const { device, teams } = this.found.identified.caller;
+    const isModelCall = this.request.audience === MODEL_AUDIENCE && !this.request.recheck;
+    if (device === undefined || !isModelCall) return undefined;
+    return clientVersionsOf(this.context, device, teams);
+  }
+
+  private async requireCompliance(): Promise<void> {
+    const { device, key } = this.found.identified.caller;
+    if (key !== undefined) {
+      const detail = 'A compliant device is required, and this API key is not exempt.';
+      throw new Denial('posture_unknown', detail);
+    }
+    if (device === undefined) {
+      const detail =
+        'A compliant device is required, but a workload or a session obtained the token.';
+      throw new Denial('posture_unknown', detail);
+    }
+    const { posture, reasons } = await this.context.ask(fleet).devicePosture({ id: device });
+    this.posture = { subject: `device/${device}`, value: posture };
+    if (posture === 'compliant') return;
+    const detail =
+      posture === 'unknown'
+        ? `The posture of device ${device} is unknown.`
+        : `Device ${device} is not compliant.`;
+    throw new Denial(`posture_${posture}`, detail, { reasons });
+  }
+
+  private async decide(intent: Intent): Promise<Decision> {
+    const { id, gateway, context } = this;
+    const { approval, mandate, round } = intent;
+    const input = {
+      ...this.decisionRequest(intent),
+      ...(approval && { approval }),
+      ...(mandate && !approval && { mandate }),
+      ...(round !== undefined && { round }),
+      awaitsHold: this.items.length > 0,
+    };
+    const {
+      pending: _,
+      isFollowUp: __,
+      ...decision
+    } = await decide(context.ask, input, {
+      idempotency: () => ({
+        principal: `gateway:${gateway}`,
+        call: `admission ${id}`,
+        bodyHmac: hash('sha256', JSON.stringify([this.request.credential, intent])),
+      }),
+      hold: () => this.hold(),
+    });
+    if (decision.decision === 'allow') return decision;
+    // A concurrent call may have used the approval since the hold was taken.
+    if (this.isHeld) await release(context.ask, { gateway, id });
+    const isPending = decision.decision !== 'deny' || decision.reasons.includes('approval_pending');
+    const code = isPending ? 'approval_pending' : 'policy_denied';
+    throw new Denial(code, decision.reasons.join(', '), { decision });
+  }
+
+  private listDenied({ action, resources }: NonNullable<AdmissionRequest['list']>) {
+    const [resource = { type: '', id: '' }] = resources;
+    return listDenied(this.context.ask, {
+      ...this.decisionRequest({ action, resource }),
+      resources,
+    });
+  }
+
+  /** Passing arguments, even empty ones, lets the server find the approval of an identical call. */
+  private decisionRequest(intent: Intent): Decide {
+    const { identified, credential } = this.found;
+    const { agent, user = '' } = identified.caller;
+    const principal =
+      agent === undefined ? { type: 'User', id: user } : { type: 'Agent', id: agent };
+    const resource = { type: intent.resource.type, id: this.resourceId(intent) };
+    const all = intent.arguments === undefined ? {} : parseJsonBody(Buffer.from(intent.arguments));
+    if (!isRecord(all)) throw new Denial('validation_failed', 'arguments must be a JSON object.');
+    const request = canonicalRequest({ principal, action: intent.action, resource });
+    const { aliases } = intent.resource;
+    return {
+      request: aliases === undefined ? request : { ...request, aliases },
+      caller: { type: 'gateway', id: this.gateway },
+      credential,
+      arguments: checkedArguments(all as JsonObject),
+      ...(this.posture && { posture: this.posture }),
+    };
+  }
+
+  private resourceId(intent: Intent): string {
+    return resourceIdOf({ ...intent, credential: this.request.credential });
+  }
+
+  private async hold(): Promise<void> {
+    const { id, gateway, items } = this;
+    if (this.isHeld || items.length === 0) return;
+    const ttlMs = (this.request.hold?.ttlSeconds ?? HOLD_TTL_SECONDS) * 1_000;
+    const metered = this.request.hold?.metered ? 'start' : undefined;
+    const { prompt, withUsage } = this.request.hold ?? {};
+    const hold = { gateway, id, items, ttlMs, metered, prompt, withUsage, waits: true } as const;
+    const made = await this.context.ask(budgets).hold(hold);
+    this.isHeld = made.allowed;
+    if (made.allowed) {
+      this.usage = made.usage?.map(withResetAt);
+      return;
+    }
+    const refusedBy = made.refusedBy.map(withResetAt);
+    throw new Denial('budget_exhausted', 'A budget is full.', { items, refusedBy });
+  }
+}
+
+function withResetAt<Status extends { readonly resetAtMs: number | null }>(status: Status) {
+  const { resetAtMs, ...rest } = status;
+  return resetAtMs === null ? rest : { ...rest, resetAt: timeText(resetAtMs) as string };
+}

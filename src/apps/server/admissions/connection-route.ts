@@ -1,0 +1,117 @@
+/**
+ * The only route that returns a user's access token. It is apart from other admissions, because a
+ * refresh can take seconds and would delay their whole batch.
+ */
+import { optional, string } from 'superstruct';
+import type { CredentialKind } from '#actors/agents/credential-kind.js';
+import { serverName } from '#actors/connections/schemas.js';
+import { connectionsFile } from '#actors/connections/settings.js';
+import { gateways } from '#actors/gateways/contract.js';
+import {
+  CONNECTION_PATH,
+  CONNECTION_STATUSES,
+  type ConnectionAccess,
+  type ConnectionRequest,
+} from '#client/admissions/connection-types.js';
+import { defineRoute, type Route, type RouteContext } from '#http/routes/route.js';
+import { fields, name, word, yesOrNo } from '#http/schema/schema.js';
+import { fieldProblem } from '#http/schema/validation.js';
+import { admit } from './admit.js';
+import { admission, admissionRequest } from './schemas.js';
+
+const { id, credential, audience, clientAddress, requireAgent, requirePosture, budgets } =
+  admissionRequest.schema;
+
+const connectionRequest = fields({
+  id,
+  credential,
+  audience,
+  clientAddress,
+  requireAgent,
+  requirePosture,
+  budgets,
+  server: serverName,
+  rejected: optional(name('The `revision` of a token that the MCP server did not accept.')),
+  statusOnly: optional(yesOrNo('Return only the status, without a decision or a token.')),
+});
+
+const connection = fields({
+  status: word([...CONNECTION_STATUSES], 'Only `connected` has a token.'),
+  page: string(),
+  reason: optional(string()),
+  renewalRejected: optional(yesOrNo('With `unavailable`: the user should connect again.')),
+  token: optional(
+    fields({
+      url: string(),
+      proxy: optional(string()),
+      accessToken: string(),
+      revision: name('Changes with the access token.'),
+    }),
+  ),
+});
+
+export const connectionRoute = (kinds: readonly CredentialKind[]): Route =>
+  defineRoute({
+    operationId: 'admitConnection',
+    summary: 'Admit a caller to an MCP server with `mcp:use`, and get its user’s access token',
+    method: 'POST',
+    path: CONNECTION_PATH,
+    callers: ['gateway'],
+    isFrequent: true,
+    // A refresh can take longer than one check of the gateway's token stays fresh.
+    verifiesGatewayToken: true,
+    asks: 'mutation',
+    body: {
+      struct: connectionRequest,
+      example: {
+        id: 'call-1',
+        credential: 'eyJhbGci',
+        audience: 'https://gateway.example.com/mcp/issues',
+        clientAddress: '192.0.2.7',
+        server: 'issues',
+      },
+    },
+    answers: [
+      {
+        status: 200,
+        description: 'The admission, and for an admitted caller its user’s `connection`.',
+        body: fields({ ...admission.schema, connection: optional(connection) }),
+      },
+    ],
+    handle: async ({ body, caller }, context) => {
+      const digest = caller.kind === 'gateway' ? (caller.tokenDigest ?? '') : '';
+      const verifyGateway = () => context.ask(gateways).authenticate(digest);
+      const gateway = await verifyGateway();
+      const { server, rejected: _, statusOnly, ...checks } = body;
+      // A credential that was issued for models or another server must not open this one.
+      if (!checks.audience.endsWith(`/mcp/${server}`)) {
+        throw fieldProblem('body', '/audience', 'must be the URL of this server at the gateway');
+      }
+      const decision = { action: 'mcp:use', resource: { type: 'Mcp_Server', id: server } };
+      const request = statusOnly ? { ...checks, recheck: true } : { ...checks, decision };
+      const result = await admit(request, gateway, context, kinds);
+      if (!result.admitted) return { status: 200, body: result };
+      const access = await accessOf(result.caller.user, body, context);
+      await verifyGateway();
+      const page = context.connections.flow.pageOf(server);
+      return { status: 200, body: { ...result, connection: { ...access, page } } };
+    },
+  });
+
+async function accessOf(
+  user: string | undefined,
+  { server, rejected, statusOnly }: Pick<ConnectionRequest, 'server' | 'rejected' | 'statusOnly'>,
+  { connections, settings }: RouteContext,
+): Promise<ConnectionAccess> {
+  const declared = settings.of(connectionsFile).get(server);
+  if (declared === undefined) {
+    return { status: 'misconfigured', reason: 'connections.yaml does not declare it' };
+  }
+  if (!connections.hasKey) {
+    return { status: 'misconfigured', reason: 'the server has no --connection-key-file' };
+  }
+  if (user === undefined) return { status: 'no_user' };
+  if (!statusOnly) return connections.tokens.obtain(user, declared, rejected);
+  const { status } = await connections.tokens.obtain(user, declared);
+  return { status };
+}

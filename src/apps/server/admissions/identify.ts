@@ -1,0 +1,106 @@
+/** Determines an admission's caller from its credential, which is checked only here. */
+
+import { agentContextOf, callerOf, holderOf, isFor } from '#actors/agents/claims.js';
+import { agents } from '#actors/agents/contract.js';
+import type { CredentialKind, Identification } from '#actors/agents/credential-kind.js';
+import { agentProblems } from '#actors/agents/problems.js';
+import { budgetsFile } from '#actors/budgets/settings.js';
+import type { AgentCredential } from '#actors/decisions/credential.js';
+import { allowedId, allowedUser, devices } from '#actors/devices/contract.js';
+import { deviceProblems } from '#actors/devices/problems.js';
+import type {
+  AdmissionRequest,
+  Caller,
+  CallerBudget,
+  Identified,
+} from '#client/admissions/admission-types.js';
+import { httpProblems } from '#http/problems/problems.js';
+import type { RouteContext } from '#http/routes/route.js';
+import { digestOf, isWellFormedSecret } from '#identity/secrets.js';
+import { problemError } from '#runtime/problem.js';
+import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
+
+export interface Found {
+  readonly identified: Identified;
+  readonly credential: AgentCredential;
+  readonly isPostureExempt?: boolean;
+}
+
+/** Rejects with the credential's problem, or with that of a kill. */
+export async function identify(
+  request: AdmissionRequest,
+  context: RouteContext,
+  kinds: readonly CredentialKind[],
+): Promise<Found> {
+  if (context.settings.isAwaited) throw problemError(httpProblems.stale);
+  const kind = kinds.find(({ prefix }) => request.credential.startsWith(prefix));
+  const isToken = request.credential.startsWith('eyJ');
+  const identifyCaller = kind?.identify ?? (isToken ? identifyAgent : identifyDevice);
+  const { credential, isPostureExempt = false, ...found } = await identifyCaller(request, context);
+  const budgets = budgetsOf(found.caller, request, context.settings);
+  return { identified: { budgets, ...found }, credential, isPostureExempt };
+}
+
+async function identifyDevice(
+  { credential }: AdmissionRequest,
+  context: RouteContext,
+): Promise<Identification> {
+  const { ask } = context;
+  if (!isWellFormedSecret(credential, 'device')) throw problemError(deviceProblems.device_unknown);
+  const packed = await ask(devices).authenticate(digestOf(credential));
+  const caller = { user: allowedUser(packed), device: allowedId(packed) };
+  const targets = [
+    { kind: 'device', id: caller.device },
+    { kind: 'user', id: caller.user },
+  ];
+  const { teams, watch } = await ask(agents).identify({ caller, targets });
+  const identity = JSON.stringify(targets);
+  return { caller: { teams, ...caller }, identity, watch, credential: { caller } };
+}
+
+async function identifyAgent(
+  request: AdmissionRequest,
+  { ask, agentTokens }: RouteContext,
+): Promise<Identification> {
+  const claims = await agentTokens.keys.verify(request.credential);
+  if (claims === undefined) throw problemError(agentProblems.agent_token_invalid);
+  const caller = callerOf(claims);
+  const { targets, identity } = holderOf(claims);
+  const token = { exp: request.recheck ? Infinity : claims.exp, halo: claims.halo };
+  const { teams, watch } = await ask(agents).identify({ caller, token, targets });
+  if (!isFor(claims, request.audience)) {
+    throw problemError(agentProblems.audience_mismatch, `It needs ${request.audience}.`);
+  }
+  const expiresAt = new Date(claims.exp * 1000).toISOString();
+  const credential = { caller, agent: agentContextOf(claims) };
+  return { caller: { teams, ...caller }, identity, expiresAt, watch, credential };
+}
+
+/**
+ * The budgets that apply to the caller: those that the gateway lists, plus the server's own that
+ * have a `per`. If both define a name with a different `per` or unit, the gateway's version
+ * applies.
+ */
+function budgetsOf(
+  caller: Caller,
+  { budgets: listed = [], hold }: AdmissionRequest,
+  settings: AcceptedSettings,
+): CallerBudget[] {
+  const prompt = caller.user ?? `agent:${caller.agent}`;
+  const subjects = { team: caller.teams[0], all: 'all', prompt, ...caller };
+  const withSubject = (rule: CallerBudget): CallerBudget => {
+    const subject = subjects[rule.per];
+    return subject === undefined ? rule : { subject, ...rule };
+  };
+  const all = new Map(
+    listed.map(({ name, unit, per }) => [name, withSubject({ name, unit, per, listed: true })]),
+  );
+  for (const { name, unit, per, models, callers } of settings.of(budgetsFile).values()) {
+    if (callers === 'workloads' && caller.user !== undefined) continue;
+    if (per === 'prompt' && hold?.prompt === undefined) continue;
+    const same = all.get(name) ?? { unit, per };
+    if (per === undefined || same.per !== per || same.unit !== unit) continue;
+    all.set(name, withSubject(models ? { name, unit, per, models } : { name, unit, per }));
+  }
+  return [...all.values()];
+}

@@ -1,0 +1,43 @@
+/** What a server needs before it can record audit events: its keys and a checkpoint file. */
+import { constants } from 'node:fs';
+import { access } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import type { Keyring } from '#audit/format/keyring.js';
+import { CodedError } from '#runtime/failure.js';
+import type { Random } from '#runtime/random.js';
+import { makeFolder } from '#storage/file/directory/make-folder.js';
+import { sharedEvidenceNumbers } from '#storage/writes/audit-counters.js';
+import type { ServeOptions } from '../options.js';
+import { openSigningKeyFile } from './signing-key-file.js';
+import type { ThreadEvidenceData } from './thread-recorder.js';
+
+/** Held by the main thread, which passes `data` to each actor thread. */
+export interface ServerEvidence {
+  readonly keyring: Keyring;
+  readonly data: ThreadEvidenceData;
+}
+
+export async function openServerEvidence(
+  options: Pick<ServeOptions, 'signingKeyFile' | 'makeSigningKey' | 'checkpointFile'>,
+  replica: ThreadEvidenceData['replica'],
+  random: Random,
+): Promise<ServerEvidence> {
+  const { signingKeyFile, makeSigningKey, checkpointFile } = options;
+  const { keyring, pem } = await openSigningKeyFile(signingKeyFile, makeSigningKey, random);
+  await requireWritable(checkpointFile);
+  const shared = sharedEvidenceNumbers();
+  return { keyring, data: { signingKeyPem: pem, signingKeyFile, checkpointFile, shared, replica } };
+}
+
+/** Published checkpoints must be stored, so this fails at startup, not at the first checkpoint. */
+async function requireWritable(path: string): Promise<void> {
+  try {
+    makeFolder(dirname(path));
+    await access(dirname(path), constants.W_OK);
+  } catch (cause) {
+    const message =
+      `${dirname(path)} is not writable: specify a file for published checkpoints with ` +
+      '--checkpoint-file';
+    throw new CodedError('checkpoint_file_unwritable', message, { cause });
+  }
+}

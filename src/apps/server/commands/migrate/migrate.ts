@@ -1,0 +1,116 @@
+import { SupersededKills } from '#actors/kill-list/superseded.js';
+import { readDatabaseUrl } from '#cli/files/private-file.js';
+import type { Console } from '#cli/program/console.js';
+import { EXIT_DONE, exitCodeOf } from '#cli/program/exit-codes.js';
+import { CodedError } from '#runtime/failure.js';
+import { systemRandom } from '#runtime/random.js';
+import { FORMAT_NEWEST } from '#storage/envelope.js';
+import { finishUpgrade } from '#storage/file/directory/stopped-changes.js';
+import { compactStream } from '#storage/postgres/journal/compact.js';
+import { replaceEpoch } from '#storage/postgres/journal/replace-epoch.js';
+import {
+  check,
+  finish,
+  type MigrationPlan,
+  migrate,
+  plan,
+} from '#storage/postgres/migration/migrate.js';
+import { StoreError } from '#storage/store-error.js';
+import type { MigrateOptions } from './options.js';
+
+/** `value` is for `--json`, and `text` for human-readable output. */
+interface ActionResult {
+  readonly value: object;
+  readonly text: string;
+}
+
+type Access = Parameters<typeof migrate>[0];
+
+export async function runMigrate(options: MigrateOptions, console: Console): Promise<number> {
+  try {
+    const onWaiting = (message: string) => console.err(`halo-server: ${message}\n`);
+    const { value, text } = await run(options, onWaiting);
+    console.out(options.json ? `${JSON.stringify({ ok: true, ...value })}\n` : text);
+    return EXIT_DONE;
+  } catch (error) {
+    if (!(error instanceof CodedError)) throw error;
+    const { code, message } = error;
+    if (options.json) console.out(`${JSON.stringify({ ok: false, code, message })}\n`);
+    else console.err(`halo-server: ${message} (${code})\n`);
+    return exitCodeOf(error);
+  }
+}
+
+async function run(
+  { action, target, insecureTls }: MigrateOptions,
+  onWaiting: (message: string) => void,
+): Promise<ActionResult> {
+  if ('dataDir' in target) {
+    await finishUpgrade({ ...target, superseded: new SupersededKills() });
+    const text = `Records are now written in format ${FORMAT_NEWEST}.\n`;
+    return { value: { to: FORMAT_NEWEST }, text };
+  }
+  return ACTIONS[action]({ url: await readDatabaseUrl(target.urlFile), insecureTls, onWaiting });
+}
+
+const ACTIONS: Readonly<
+  Record<MigrateOptions['action'], (access: Access) => Promise<ActionResult>>
+> = {
+  migrate: async (access) => {
+    const done = await migrate(access);
+    const text =
+      done.applied.length === 0
+        ? `Nothing to do: the database is at schema version ${done.to}.\n`
+        : `Migrated from schema version ${done.from} to ${done.to}:\n${listed(done.applied)}`;
+    return { value: done, text };
+  },
+  plan: async (access) => {
+    const planned = await plan(access);
+    return { value: planned, text: planText(planned) };
+  },
+  check: async (access) => {
+    const checked = await check(access);
+    if (checked.readOnly !== undefined) {
+      const message = `The database is not writable: ${checked.readOnly}.`;
+      throw new StoreError('store_unavailable', message);
+    }
+    const at = `schema version ${checked.version}`;
+    const text = `The database is at ${at} and is compatible with this version.\n`;
+    return { value: checked, text: text + checked.hazards.map(hazardText).join('') };
+  },
+  finish: async (access) => {
+    const done = await finish(access);
+    const taken = await compactStream(access, new SupersededKills());
+    const before = taken === 0 ? 'Nothing to do: records' : 'Records';
+    const text =
+      done.from === done.to
+        ? `${before} are already written in format ${done.to}.\n`
+        : `Records are now written in format ${done.to} (previously ${done.from}).\n`;
+    return { value: done, text };
+  },
+  'new-epoch': async (access) => {
+    const done = await replaceEpoch(access, systemRandom);
+    const text = `The storage epoch is now ${done.to} (previously ${done.from}).\n`;
+    return { value: done, text };
+  },
+};
+
+function hazardText(setting: string): string {
+  return `Warning: ${setting} is off, so a crash of the database host can lose data.\n`;
+}
+
+function planText(planned: MigrationPlan): string {
+  const { version, target, pending } = planned;
+  if (pending.length > 0) {
+    return `The database is at schema version ${version}. To apply:\n${listed(pending)}`;
+  }
+  const newer =
+    version > target ? ` That is newer than this release’s schema version, ${target}.` : '';
+  return `Nothing to do: the database is at schema version ${version}.${newer}\n`;
+}
+
+function listed(migrations: MigrationPlan['pending']): string {
+  return migrations
+    .map(({ version, name }) => `  ${String(version).padStart(4, '0')} ${name}\n`)
+    .join('');
+}

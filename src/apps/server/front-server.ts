@@ -1,0 +1,303 @@
+/**
+ * The HTTP server of one thread: it turns requests into actor calls, and owns only sockets and
+ * caches. The thread must not exit while its server is open.
+ */
+
+import { agents } from '#actors/agents/contract.js';
+import { AgentCredentials, agentAuthenticatingActor } from '#actors/agents/http/authentication.js';
+import { agentAuthenticator } from '#actors/agents/http/bearer.js';
+import { AgentTokens } from '#actors/agents/tokens/agent-tokens.js';
+import { connectionService } from '#actors/connections/service.js';
+import { DeviceCredentials } from '#actors/devices/authentication.js';
+import { devices } from '#actors/devices/contract.js';
+import { deviceProblems } from '#actors/devices/problems.js';
+import { scimRoutes } from '#actors/directory/scim/http/routes.js';
+import { COMPLIANT_DEVICE_PATHS } from '#actors/fleet/authentication-route.js';
+import { fleet } from '#actors/fleet/contract.js';
+import { ReportPacer } from '#actors/fleet/report-pacer.js';
+import { gateways } from '#actors/gateways/contract.js';
+import type { PushSnapshot } from '#actors/gateways/push/counts.js';
+import { PushServer } from '#actors/gateways/push/push-server.js';
+import { limiter } from '#actors/limiter/contract.js';
+import { SessionCredentials } from '#actors/sessions/authentication.js';
+import { callerIn } from '#actors/sessions/caller.js';
+import { sessions } from '#actors/sessions/contract.js';
+import { sessionProblems } from '#actors/sessions/problems.js';
+import { SignIn } from '#actors/sessions/sign-in/sign-in.js';
+import {
+  adminAuthenticator,
+  deviceAuthenticator,
+  scimAuthenticator,
+} from '#http/callers/authenticators.js';
+import { AdminTokens } from '#http/callers/authorization.js';
+import { GatewayCallers } from '#http/callers/gateway-callers.js';
+import { UserCallers } from '#http/callers/user-callers.js';
+import { ForwardAuth } from '#http/forward-auth/forward-auth.js';
+import { CachedClock } from '#http/front/cached-clock.js';
+import {
+  type ConnectionCounts,
+  ConnectionLimit,
+  CROWDED_SHARE,
+} from '#http/front/connection-limit.js';
+import { idle } from '#http/front/drain.js';
+import type { CreateHttpServer, HttpServer } from '#http/front/http-server.js';
+import { LoadShedding } from '#http/front/load-shedding.js';
+import { serverHost } from '#http/front/server-host.js';
+import { FrontMetrics, type FrontSnapshot } from '#http/metrics/front-metrics.js';
+import { catalogOf } from '#http/problems/catalog.js';
+import { errorsPage } from '#http/problems/errors-page.js';
+import { ClientAddresses } from '#http/request/client-address.js';
+import { RequestIds } from '#http/request/request-id.js';
+import type { ExchangeHost } from '#http/routes/exchange.js';
+import { openApiDocument } from '#http/routes/openapi.js';
+import type { Readiness } from '#http/routes/probe-routes.js';
+import type { Route } from '#http/routes/route.js';
+import { RouteServer } from '#http/routes/route-server.js';
+import type { ForgetCredentials } from '#identity/auth-cache.js';
+import { errorReporter } from './admissions/error-reports.js';
+import { AUTHENTICATIONS } from './routes.js';
+import type { FrontOptions, FrontServices } from './services.js';
+import type { KnownTokens } from './token-files.js';
+
+export type ThreadSnapshot = FrontSnapshot & {
+  readonly connections: ConnectionCounts;
+  readonly push: PushSnapshot;
+};
+
+type AnyForwardAuth = Pick<
+  ForwardAuth<never, never>,
+  'register' | 'start' | 'stop' | 'onBroadcast'
+>;
+
+type State = 'new' | 'listening' | 'not-accepting' | 'closed';
+
+/** One per HTTP thread. Call in this order: `listen`, `stopAccepting`, `drain`, `close`. */
+export class FrontServer {
+  private readonly http: HttpServer;
+  private readonly metrics = new FrontMetrics();
+  private readonly host: ExchangeHost;
+  private readonly connectionLimit: ConnectionLimit;
+  private isDraining = false;
+  private readonly push: PushServer;
+  /** Keyed by the name of the authenticating actor. */
+  private readonly forwardAuths: ReadonlyMap<string, AnyForwardAuth>;
+  private readonly agentTokens: AgentTokens;
+  private state: State = 'new';
+  private port = 0;
+  private adminTokens: AdminTokens;
+  private directoryTokens: AdminTokens;
+  private readiness: Readiness = { ready: false, reasons: ['starting'] };
+
+  /** Throws if `trustedProxies` contains an invalid address. */
+  constructor(
+    private readonly options: FrontOptions,
+    private readonly services: FrontServices,
+    createServer: CreateHttpServer,
+    private readonly routes: readonly Route[],
+  ) {
+    this.adminTokens = new AdminTokens(options.adminTokens);
+    this.directoryTokens = new AdminTokens(options.directoryTokens);
+    const { metrics } = this;
+    const { log, clock } = services;
+    const sendAsks = (): void => services.sendAsks();
+    const requestIds = new RequestIds(services.random);
+    const { connectionsMax = Number.POSITIVE_INFINITY } = options;
+    const connectionLimit = new ConnectionLimit(
+      {
+        clock,
+        log,
+        open: () => this.connections,
+        stop: () => this.http.stopListening(),
+        resume: () => this.resume(),
+      },
+      connectionsMax,
+    );
+    this.connectionLimit = connectionLimit;
+    const isDraining = (): boolean => this.isDraining;
+    this.host = {
+      metrics,
+      log,
+      clock,
+      requestIds,
+      logAllowed: options.logAllowed === true,
+      shedding: new LoadShedding({ metrics, log, clock, requestIds, sendAsks }),
+      addresses: new ClientAddresses(options.trustedProxies),
+      catalog: catalogOf([...routes, ...scimRoutes, ...AUTHENTICATIONS]),
+      get draining() {
+        return isDraining();
+      },
+      get closesConnections() {
+        return isDraining() || connectionLimit.isCrowded;
+      },
+    };
+    this.http = createServer(serverHost(this.host, () => connectionLimit.opened()));
+    const { ask, random } = services;
+    this.push = new PushServer({
+      host: this.host,
+      ask,
+      random,
+      failures: ask(limiter),
+      streamsMax: connectionsMax * CROWDED_SHARE,
+    });
+    this.agentTokens = new AgentTokens(options.agents, services);
+    this.forwardAuths = this.openForwardAuths();
+    this.register();
+  }
+
+  private openForwardAuths(): ReadonlyMap<string, AnyForwardAuth> {
+    const { ask, clock } = this.services;
+    const shared = { exchanges: this.host, failures: ask(limiter), clock: new CachedClock(clock) };
+    const cookies = new SessionCredentials(this.options.signIn.publicUrl ?? undefined);
+    const agentActor = agentAuthenticatingActor(this.agentTokens.keys, ask(agents));
+    return new Map<string, AnyForwardAuth>([
+      [devices.name, new ForwardAuth(ask(devices), new DeviceCredentials(), shared)],
+      [sessions.name, new ForwardAuth(ask(sessions), cookies, shared)],
+      [agents.name, new ForwardAuth(agentActor, new AgentCredentials(), shared)],
+      [
+        fleet.name,
+        new ForwardAuth(ask(fleet), new DeviceCredentials(COMPLIANT_DEVICE_PATHS), shared),
+      ],
+    ]);
+  }
+
+  /** Resolves with the port, or rejects if it cannot be bound. Call it only once. */
+  async listen(): Promise<{ port: number }> {
+    if (this.state !== 'new') throw new Error('listen() was called before');
+    this.state = 'listening';
+    const { host } = this.options;
+    const port = await this.http.listen(host, this.options.port);
+    if (port === undefined) throw new Error(`cannot listen on ${host}:${this.options.port}`);
+    this.port = port;
+    this.push.start();
+    for (const forwardAuth of this.forwardAuths.values()) forwardAuth.start();
+    return { port };
+  }
+
+  /** Listens again after a pause, unless shutdown has begun. */
+  private async resume(): Promise<boolean> {
+    if (this.state !== 'listening') return false;
+    const port = await this.http.listen(this.options.host, this.port);
+    if (this.state !== 'listening') this.http.stopListening();
+    return port !== undefined;
+  }
+
+  /** Existing connections are still served. Idempotent. */
+  stopAccepting(): void {
+    if (this.state === 'listening') this.state = 'not-accepting';
+    this.connectionLimit.close();
+    this.http.stopListening();
+  }
+
+  /**
+   * Closes the WebSocket connections, and makes every further response close its connection.
+   * Resolves after `deadlineMs`, or earlier once no request is in flight and the remaining
+   * connections are idle (a client may have sent a request before it learned of the shutdown).
+   */
+  async drain(deadlineMs: number): Promise<void> {
+    this.isDraining = true;
+    await this.push.end();
+    await idle(this.metrics, this.services.clock, deadlineMs);
+  }
+
+  /** Closes every connection immediately. Idempotent, and safe before `listen`. */
+  close(): void {
+    if (this.state === 'closed') return;
+    this.stopAccepting();
+    this.state = 'closed';
+    this.push.stop();
+    for (const forwardAuth of this.forwardAuths.values()) forwardAuth.stop();
+    this.http.close();
+  }
+
+  setReadiness(readiness: Readiness): void {
+    this.readiness = readiness;
+  }
+
+  setTokens({ adminTokens, directoryTokens }: KnownTokens): void {
+    this.adminTokens = new AdminTokens(adminTokens);
+    this.directoryTokens = new AdminTokens(directoryTokens);
+  }
+
+  /** Plain data for the main thread, which renders the metrics of all threads. */
+  snapshot(): ThreadSnapshot {
+    const { pauses, max } = this.connectionLimit;
+    const connections = { open: this.connections, max, pauses };
+    return { ...this.metrics.snapshot(), connections, push: this.push.snapshot() };
+  }
+
+  /** Handles an actor's broadcast, which arrives in order with that actor's responses. */
+  onBroadcast(actor: string, message: unknown): void {
+    const forwardAuth = this.forwardAuths.get(actor);
+    if (forwardAuth === undefined) this.push.onBroadcast(actor, message);
+    else forwardAuth.onBroadcast(message as ForgetCredentials);
+  }
+
+  /** Includes WebSocket connections. */
+  private get connections(): number {
+    return this.metrics.connections + this.push.size;
+  }
+
+  private register(): void {
+    const { services, options } = this;
+    this.push.register(this.http);
+    for (const forwardAuth of this.forwardAuths.values()) forwardAuth.register(this.http);
+    let document: unknown;
+    const server = new RouteServer({
+      routes: [...this.routes, ...scimRoutes],
+      host: this.host,
+      context: {
+        ask: services.ask,
+        signIn: new SignIn(options.signIn, services),
+        connections: connectionService(options.connections, options.signIn.origin, services),
+        isAdminToken: (digest) => this.adminTokens.isAdmin(digest),
+        agentTokens: this.agentTokens,
+        verifyAgent: (token, audience) => this.agentTokens.credential(token, audience),
+        settings: services.settings,
+        reportOf: errorReporter(this.host, services.ask(limiter)),
+        reportPacer: new ReportPacer(services.clock),
+        killList: () => this.push.killList(),
+        verifyProof: (key, message, signature) => services.verifyProof(key, message, signature),
+        status: () => services.status(),
+        publicUrl: options.signIn.publicUrl ?? undefined,
+        policyDir: options.policyDir,
+        clock: services.clock,
+        random: services.random,
+        log: services.log,
+        readiness: () => this.readiness,
+        errorsPage: () => errorsPage(this.host.catalog),
+        openApi: () => {
+          document ??= openApiDocument(
+            { routes: this.routes, authentications: AUTHENTICATIONS },
+            options.version,
+          );
+          return document;
+        },
+      },
+      hmacKey: Buffer.from(options.hmacKey),
+      bearers: {
+        admin: adminAuthenticator(() => this.adminTokens),
+        scim: scimAuthenticator(() => this.directoryTokens),
+        agent: agentAuthenticator(this.agentTokens),
+        device: deviceAuthenticator(deviceProblems.device_unknown),
+        gateway: new GatewayCallers((digest, sink) =>
+          services.ask(gateways).authenticate(digest, sink),
+        ),
+      },
+      sessions: new UserCallers(
+        {
+          ask: (secretDigest, sink, isBackground) =>
+            services
+              .ask(sessions)
+              [isBackground ? 'authenticatePoll' : 'authenticate'](secretDigest, sink),
+          parseCaller: callerIn,
+          sessionOver: sessionProblems.session_over,
+        },
+        options.signIn.publicUrl ?? undefined,
+        services.clock,
+      ),
+      failures: services.ask(limiter),
+    });
+    this.http.route('/api/*', (request) => server.serveApi(request));
+    this.http.route('/*', (request) => server.serve(request));
+  }
+}

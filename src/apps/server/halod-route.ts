@@ -1,0 +1,34 @@
+/** Serves the `halod` bundle, so that device owners need no package installation. */
+import { readFileSync } from 'node:fs';
+import { string } from 'superstruct';
+import { entityTag } from '#http/response/entity-tag.js';
+import { defineRoute, type Route } from '#http/routes/route.js';
+import { programFile } from '#runtime/program-file.js';
+
+const HEADERS = {
+  'content-type': 'text/javascript; charset=utf-8',
+  'content-disposition': 'attachment; filename="halod.js"',
+  'cache-control': 'no-cache',
+  'x-content-type-options': 'nosniff',
+};
+
+let bundle: { readonly body: Buffer; readonly entityTag: string } | undefined;
+
+export const halodRoute: Route = defineRoute({
+  operationId: 'downloadHalod',
+  summary: 'Download the device daemon, a single JavaScript file',
+  method: 'GET',
+  path: '/api/v1/halod',
+  callers: ['anyone'],
+  caching: 'entity-tag',
+  answers: [
+    { status: 200, description: 'The file.', mediaType: 'text/javascript', body: string() },
+  ],
+  handle: () => {
+    if (bundle === undefined) {
+      const body = readFileSync(programFile('cli/halod.js'));
+      bundle = { body, entityTag: entityTag(body) };
+    }
+    return { status: 200, headers: HEADERS, ...bundle };
+  },
+});

@@ -1,0 +1,55 @@
+/** The facts in a hook call, and the requests that they become. */
+import { optional } from 'superstruct';
+import type { HookCall } from '#actors/decisions/hooks/contract.js';
+import {
+  COMMAND_BYTES_MAX,
+  type LocalAction,
+  PATH_LENGTH_MAX,
+} from '#coding-agents/hooks/actions.js';
+import { PLACES, STATEMENTS, SUBCOMMANDS_MAX } from '#coding-agents/hooks/facts.js';
+import { readingsOf } from '#coding-agents/hooks/older-devices.js';
+import { localRequest } from '#coding-agents/hooks/requests.js';
+import { listOf, opaque, word, yesOrNo } from '#http/schema/schema.js';
+import type { EntityUid } from '#policy/entity-uid.js';
+
+export const project = optional(
+  opaque(PATH_LENGTH_MAX, 'The session’s project. Without it, the server infers the facts.'),
+);
+
+export const actionFacts = {
+  subcommands: optional(
+    listOf(opaque(COMMAND_BYTES_MAX, 'Such as `git stash`.'), 0, SUBCOMMANDS_MAX),
+  ),
+  dryRun: optional(yesOrNo('Whether it only prints help, or what it would do.')),
+  printed: optional(yesOrNo('Whether the output or content reaches the model.')),
+  namesOnly: optional(yesOrNo('Whether the read only shows names and metadata to the model.')),
+  environment: optional(yesOrNo('Whether it outputs variables that may hold secrets.')),
+  sql: optional(listOf(word(STATEMENTS, 'A kind of statement.'), 0, STATEMENTS.length)),
+  discardsWork: optional(yesOrNo('Whether it would discard work that exists nowhere else.')),
+  branch: optional(opaque(COMMAND_BYTES_MAX, 'The branch that a push changes.')),
+  rewrites: optional(yesOrNo('Whether the push forces or deletes that branch.')),
+  place: optional(word(PLACES, 'Where the file is.')),
+  homePath: optional(opaque(COMMAND_BYTES_MAX, 'The path, starting with `~`.')),
+  projectPath: optional(opaque(COMMAND_BYTES_MAX, 'The path relative to the project.')),
+  deletes: optional(yesOrNo('Whether the write is a delete.')),
+  recursive: optional(yesOrNo('Whether the delete includes everything below the path.')),
+};
+
+interface Call {
+  readonly actions: readonly LocalAction[];
+  readonly directory: string;
+  readonly project?: string | undefined;
+}
+
+export function requestsOf(
+  principal: EntityUid,
+  { actions, directory, project }: Call,
+): Pick<HookCall, 'requests' | 'worstCases'> {
+  const request = (action: LocalAction) => localRequest(principal, action, directory, project);
+  if (project !== undefined) return { requests: actions.map(request) };
+  const readings = readingsOf(actions, directory);
+  return {
+    requests: readings.map(({ best }) => request(best)),
+    worstCases: readings.map(({ worst }) => request(worst)),
+  };
+}

@@ -1,0 +1,139 @@
+/**
+ * The routes that `halod hook` calls, and the one with which gateways check that a hook is running.
+ */
+import { optional } from 'superstruct';
+import { withKillMessage, withKillReason } from '#actors/catalog/kill-reasons.js';
+import { decisions } from '#actors/decisions/contract.js';
+import { WITHIN_MS_MAX } from '#actors/decisions/hooks/presence.js';
+import { decisionProblems } from '#actors/decisions/problems.js';
+import { DEVICE_REJECTIONS } from '#actors/devices/problems.js';
+import { requesterOf } from '#actors/devices/requester.js';
+import { httpProblems } from '#http/problems/problems.js';
+import { defineRoute, type Route } from '#http/routes/route.js';
+import { fields, integerBetween, name, userName, word, yesOrNo } from '#http/schema/schema.js';
+import { ARGUMENTS_BYTES_MAX } from '#policy/request/arguments.js';
+import { commandRoutes } from './command-routes.js';
+import { decideHookCall } from './decide-call.js';
+import { client, hookCall, hookResult, onOutage, session } from './schemas.js';
+import { userRoutes } from './user-routes.js';
+
+const decideCall = defineRoute({
+  operationId: 'decideHookCall',
+  summary: 'Authorize a coding agent’s tool call on a device; the strictest result applies',
+  method: 'POST',
+  path: '/api/v1/hooks/calls',
+  callers: ['device'],
+  isFrequent: true,
+  body: {
+    struct: hookCall,
+    example: {
+      agent: 'claude-code',
+      session: '5b1e0c52',
+      tool: 'Bash',
+      directory: '/Users/ann/shop',
+      arguments: { command: 'git push' },
+      actions: [
+        {
+          action: 'shell:run',
+          resource: 'git',
+          command: 'git push',
+          args: ['push'],
+          computed: false,
+        },
+      ],
+    },
+    bytesMax: 2 * ARGUMENTS_BYTES_MAX,
+  },
+  answers: [{ status: 200, description: 'What the client must do.', body: hookResult }],
+  problems: [...DEVICE_REJECTIONS, httpProblems.evidence_too_large, httpProblems.evidence_invalid],
+  handle: async ({ body, caller }, context) => {
+    const { ask } = context;
+    const device = await requesterOf(caller, ask).catch(withKillReason(caller, ask));
+    if (device.type !== 'device') throw new Error('only a device can run a hook');
+    const result = await decideHookCall(body, device, context);
+    return { status: 200, body: await withKillMessage(result, ask) };
+  },
+});
+
+const cancelCall = defineRoute({
+  operationId: 'cancelHookCall',
+  summary: 'Withdraw the device’s own approval, because the client has canceled its call',
+  method: 'POST',
+  path: '/api/v1/hooks/calls/{ref}/cancel',
+  callers: ['device'],
+  pathParameters: fields({ ref: name('The approval’s ref.') }),
+  answers: [
+    {
+      status: 200,
+      description: 'The result. An identical call requests a new approval.',
+      body: fields({ withdrawn: yesOrNo('False if the approval had already ended.') }),
+    },
+  ],
+  problems: [...DEVICE_REJECTIONS, decisionProblems.approval_unknown],
+  handle: async ({ path, caller }, { ask }) => {
+    const { id: device } = await requesterOf(caller, ask);
+    return { status: 200, body: { withdrawn: await ask(decisions).cancel({ ...path, device }) } };
+  },
+});
+
+const getSettings = defineRoute({
+  operationId: 'getHookSettings',
+  summary: 'Get how the policy treats hook calls',
+  method: 'GET',
+  path: '/api/v1/hooks',
+  callers: ['device', 'gateway'],
+  isFrequent: true,
+  answers: [
+    {
+      status: 200,
+      description: 'Empty if the schema does not declare `shell:run`.',
+      body: fields({
+        mode: optional(word(['enforce', 'observe'], 'As in `halos.yaml`.')),
+        onOutage: optional(onOutage),
+      }),
+    },
+  ],
+  problems: DEVICE_REJECTIONS,
+  handle: async ({ caller }, { ask }) => {
+    await requesterOf(caller, ask);
+    return { status: 200, body: { ...(await ask(decisions).hookSettings()) } };
+  },
+});
+
+const checkSession = defineRoute({
+  operationId: 'checkHook',
+  summary: 'Report that a session ran several tools; its device is flagged if no hook call came',
+  method: 'POST',
+  path: '/api/v1/hooks/checks',
+  callers: ['gateway'],
+  body: {
+    struct: fields({
+      device: name('The device ID.'),
+      user: userName(),
+      agent: client,
+      session,
+      withinMs: integerBetween(0, WITHIN_MS_MAX, 'All of the tools started within this time.'),
+    }),
+    example: { device: 'dev_1', user: 'ann', agent: 'codex', session: '5b1e0c52', withinMs: 9_000 },
+  },
+  answers: [
+    {
+      status: 200,
+      description: 'The result.',
+      body: fields({ missing: yesOrNo('Whether the hook is missing.') }),
+    },
+  ],
+  handle: async ({ body }, { ask }) => ({
+    status: 200,
+    body: { missing: await ask(decisions).checkHook(body) },
+  }),
+});
+
+export const hookRoutes: readonly Route[] = [
+  decideCall,
+  cancelCall,
+  getSettings,
+  checkSession,
+  ...commandRoutes,
+  ...userRoutes,
+];

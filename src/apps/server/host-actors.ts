@@ -1,0 +1,149 @@
+/** An actor thread: opens the thread's storage and hosts its actors. */
+
+import type { SinkSettings } from '#actors/audit-export/sink-settings.js';
+import { openSink } from '#actors/audit-export/sinks.js';
+import type { AuditRetention } from '#actors/audit-retention/options.js';
+import type { CallRetention } from '#actors/calls/options.js';
+import type { ConnectionSettings } from '#actors/connections/options.js';
+import type { ControllerTiming } from '#actors/releases/options.js';
+import { type OutboundSettings, openOutbound } from '#cli/options/outbound-settings.js';
+import type { ForgeSettings } from '#delivery/forge/forge.js';
+import type { CheckedPolicy } from '#policy/validation/check-policy.js';
+import type { ActorDefinition } from '#runtime/actors/actor.js';
+import { ActorHost } from '#runtime/actors/actor-host.js';
+import { type Ask, actorClients } from '#runtime/actors/contract.js';
+import { FrontActors } from '#runtime/actors/front-actors.js';
+import { describe } from '#runtime/failure.js';
+import { TermBoard, type TermBoardData } from '#runtime/leases/term-board.js';
+import { ThreadTerms } from '#runtime/leases/thread-terms.js';
+import { openLog } from '#runtime/log/pino-log.js';
+import { systemRandom } from '#runtime/random.js';
+import { actorThreadControl, serveControl, threadStart } from '#runtime/threads/thread-control.js';
+import { systemClock } from '#runtime/time/clock.js';
+import { openStore, type StoreSource } from '#storage/open-store.js';
+import { sweepRegularly } from '#storage/sweeper.js';
+import { AcceptedSettings, type SharedSettings } from '#storage/writes/accepted-settings.js';
+import type { ActorEnvironment } from './actors.js';
+import { type ThreadEvidenceData, threadEvidence } from './audit/thread-recorder.js';
+import { isActorWrite } from './contracts.js';
+import { followNotifications } from './notifications.js';
+import { PolicyWatch, policyPool } from './policy/policy-watch.js';
+
+export interface ActorThreadData {
+  readonly actors: readonly string[];
+  readonly store: StoreSource;
+  /** Whether this thread deletes expired data. True for one thread per process. */
+  readonly sweeps: boolean;
+  readonly logLevel: string;
+  readonly evidence: ThreadEvidenceData;
+  /** The deadlines of the process's leadership terms, in shared memory. */
+  readonly terms: TermBoardData;
+  /** Audit export destinations, including their secrets. */
+  readonly auditSinks: readonly SinkSettings[];
+  readonly connections?: ConnectionSettings | undefined;
+  /** Default: no proxy and no private CA. */
+  readonly outbound?: OutboundSettings | undefined;
+  readonly forge?: ForgeSettings | undefined;
+  readonly controller?: ControllerTiming | undefined;
+  readonly callRetention?: CallRetention | undefined;
+  readonly auditRetention?: AuditRetention | undefined;
+  readonly policyDir: string | null;
+}
+
+export type DefineActor = (name: string, environment: ActorEnvironment) => ActorDefinition;
+
+/** Resolves when the thread serves its control interface. */
+export async function hostActors(define: DefineActor): Promise<void> {
+  const { name, events, data, retained } = threadStart<ActorThreadData>();
+  const log = openLog(name, data.logLevel);
+  const clock = systemClock;
+  const random = systemRandom;
+  const evidence = threadEvidence(data.evidence, { clock, random });
+  const store = await openStore(data.store, { clock, random, log }, evidence.store);
+  const { recorder, chaining } = evidence;
+  const policySource =
+    data.policyDir === null
+      ? undefined
+      : new PolicyWatch(data.policyDir, clock, policyPool(), log, {
+          last: retained as CheckedPolicy | undefined,
+          retain: (value) => {
+            events.postMessage({ type: 'retain', value });
+            const shared: SharedSettings = {
+              digest: value.digest,
+              files: value.ready?.settings ?? {},
+              timeZone: value.ready?.timeZone,
+            };
+            events.postMessage({ type: 'share', name: value.digest, value: shared });
+          },
+        });
+  const settings = new AcceptedSettings(data.policyDir !== null);
+  const outbound = openOutbound(data.outbound);
+  const terms = new ThreadTerms({
+    board: new TermBoard(data.terms, clock),
+    clock,
+    log,
+    onFenced: (fence) => events.postMessage({ type: 'fenced', fence }),
+  });
+  const peers = new FrontActors(clock, isActorWrite);
+  const ask: Ask = actorClients((actor) =>
+    data.actors.includes(actor) ? host.localRef(actor) : peers.placed(actor),
+  );
+  const environment = {
+    ask,
+    store,
+    terms,
+    leases: data.terms.leases,
+    clock,
+    random,
+    log,
+    evidence: recorder,
+    chaining,
+    policySource,
+    settings,
+    outbound,
+    forge: data.forge,
+    connections: data.connections,
+    controller: data.controller,
+    callRetention: data.callRetention,
+    auditRetention: data.auditRetention,
+    sinks: data.auditSinks.map((settings) => openSink(settings, { clock, outbound })),
+  };
+  const host: ActorHost = new ActorHost(
+    data.actors.map((actor) => define(actor, environment)),
+    {
+      clock,
+      random,
+      log,
+      onExhausted: (actor, cause) => {
+        events.postMessage({ type: 'exhausted', actor, error: describe(cause) });
+      },
+    },
+  );
+  const hints = await followNotifications(host, data, { clock, random, log });
+  const sweeper = data.sweeps ? sweepRegularly(store, { clock, random, log }) : undefined;
+
+  serveControl(
+    actorThreadControl(
+      host,
+      terms,
+      (shared) => settings.accept(shared as SharedSettings),
+      {
+        facts: () => ({
+          ...store.facts(),
+          // All threads' values are summed, so only one reports `fill`, the used storage capacity.
+          ...(data.sweeps ? {} : { fill: 0 }),
+          dbOpenConnections: (store.facts()['dbOpenConnections'] ?? 0) + hints.open,
+          hintsListening: hints.isListening ? 1 : 0,
+        }),
+        close: async () => {
+          sweeper?.stop();
+          await hints.close();
+          await store.close();
+          await evidence.close();
+          await policySource?.close();
+        },
+      },
+      peers,
+    ),
+  );
+}

@@ -1,0 +1,59 @@
+import { agents } from '#actors/agents/contract.js';
+import { defineRoute, type Route } from '#http/routes/route.js';
+import { fields, name } from '#http/schema/schema.js';
+import { type NameCheck, unknownNameText } from '#policy/names/name-check.js';
+import type { Ask } from '#runtime/actors/contract.js';
+import { checkTarget, knownNames } from './known-names.js';
+import { checkedName, nameKind, observedNames } from './schemas.js';
+
+const listNames = defineRoute({
+  operationId: 'listNames',
+  summary: 'List the names known from gateways, SCIM and recent decisions',
+  method: 'GET',
+  path: '/api/v1/names',
+  callers: ['viewer'],
+  answers: [
+    {
+      status: 200,
+      description:
+        'The names, the MCP servers whose tools have been listed, and former names of SCIM groups.',
+      body: observedNames,
+    },
+  ],
+  handle: async (_, { ask }) => ({ status: 200, view: (await knownNames(ask)).observed }),
+});
+
+const checkName = defineRoute({
+  operationId: 'checkName',
+  summary: 'Check whether the target of a kill or a limit matches anything',
+  method: 'GET',
+  path: '/api/v1/names/{kind}/{name}',
+  callers: ['viewer'],
+  pathParameters: fields({ kind: nameKind, name: name('The name to check.') }),
+  answers: [
+    {
+      status: 200,
+      description: 'The result, the nearest known name, and warnings to show to the user.',
+      body: checkedName,
+    },
+  ],
+  handle: async ({ path }, { ask }) => {
+    const { names } = await knownNames(ask);
+    const result = await checkTarget(ask, names, path);
+    const own = result.status === 'unknown' ? [unknownNameText(path, result.suggestion)] : [];
+    const ofGroups = path.kind === 'team' ? await groupWarnings(ask, names, path.name) : [];
+    return { status: 200, view: { ...result, warnings: [...own, ...ofGroups] } };
+  },
+});
+
+async function groupWarnings(ask: Ask, names: NameCheck, team: string): Promise<string[]> {
+  const found = (await ask(agents).teams({})).find(({ name }) => name === team);
+  return (found?.groups ?? []).flatMap((name) => {
+    const group = { kind: 'group', name, usage: 'kill' } as const;
+    const { status, suggestion } = names.check(group);
+    if (status !== 'unknown') return [];
+    return `team ${team} may lack members: ${unknownNameText(group, suggestion)}`;
+  });
+}
+
+export const nameRoutes: readonly Route[] = [listNames, checkName];

@@ -1,0 +1,365 @@
+/**
+ * Parses the options of `halo-server serve` into one complete, consistent value, or throws a
+ * `UsageError`. Pure: files are read later.
+ */
+
+import { join } from 'node:path';
+import { AGENT_OPTIONS, type AgentOptions, TOKEN_KEY_NAME } from '#actors/agents/options.js';
+import {
+  type AuditRetention,
+  RETENTION_OPTIONS,
+  readAuditRetention,
+} from '#actors/audit-retention/options.js';
+import { CALL_OPTIONS, type CallRetention, readCallRetention } from '#actors/calls/options.js';
+import { CONNECTION_OPTIONS, type ConnectionOptions } from '#actors/connections/options.js';
+import {
+  type ControllerTiming,
+  RELEASE_OPTIONS,
+  readControllerTiming,
+} from '#actors/releases/options.js';
+import {
+  readSignInOptions,
+  SIGN_IN_OPTIONS,
+  type SignInOptions,
+} from '#actors/sessions/sign-in/options.js';
+import { CHECKPOINTS_NAME, SIGNING_KEY_NAME } from '#cli/options/data-location.js';
+import type { GivenOptions, OptionSpec } from '#cli/options/option-table.js';
+import {
+  type ListenAddress,
+  parseChoice,
+  parseDurationMs,
+  parseListenAddress,
+  parseNetworks,
+  parseWholeNumber,
+} from '#cli/options/option-values.js';
+import {
+  OUTBOUND_OPTIONS,
+  type OutboundChoices,
+  readOutboundOptions,
+} from '#cli/options/outbound-options.js';
+import { UsageError } from '#cli/program/exit-codes.js';
+import { FRONT_CHOICES, type FrontChoice } from '#http/front/choose-front.js';
+import { LEASE_TTL_MAX_MS, LEASE_TTL_MIN_MS } from '#runtime/leases/lease.js';
+import {
+  BACKEND_OPTIONS,
+  type BackendOptions,
+  LOG_LEVELS,
+  type LogLevel,
+  readBackend,
+  readPath,
+} from '#startup/backend-options.js';
+
+export interface ServeOptions {
+  /** Prints the welcome banner. */
+  readonly dev: boolean;
+  /** Set by `halo-server demo`; no option controls it. */
+  readonly demo?: boolean;
+  readonly listen: ListenAddress;
+  readonly metricsListen: ListenAddress;
+  readonly backend: BackendOptions;
+  /** Created with a new token if it does not exist. */
+  readonly adminTokenFile: string;
+  /** Also created if missing. If null, no SCIM client can authenticate. */
+  readonly scimTokenFile: string | null;
+  readonly signingKeyFile: string;
+  /** Whether to generate a missing signing key. Never with replicas, which must share one. */
+  readonly makeSigningKey: boolean;
+  /** Where this replica stores the audit log checkpoints that it has published. */
+  readonly checkpointFile: string;
+  /** null: every decision is `deny`. */
+  readonly policyDir: string | null;
+  /** Configures audit export. If null, nothing is exported. */
+  readonly auditSinksFile: string | null;
+  /** Null: proposed changes are only displayed. */
+  readonly forgeFile: string | null;
+  readonly controller: ControllerTiming;
+  readonly callRetention: CallRetention;
+  /** Undefined: the audit log keeps all records. */
+  readonly auditRetention: AuditRetention | undefined;
+  readonly signIn: SignInOptions;
+  readonly agents: AgentOptions;
+  readonly connections: ConnectionOptions;
+  readonly outbound: OutboundChoices;
+  /** If null, derived from the number of cores. */
+  readonly frontThreads: number | null;
+  readonly actorThreads: number | null;
+  readonly front: FrontChoice;
+  readonly uWebSocketsDir: string | undefined;
+  /** CIDR networks whose forwarded client addresses are trusted. */
+  readonly trustedProxies: readonly string[];
+  /** How long a lease outlives its holder. */
+  readonly leaseTtlMs: number;
+  readonly shutdownGraceMs: number;
+  readonly logLevel: LogLevel;
+  /** Written once `/readyz` returns 200. */
+  readonly readyFile: string | null;
+}
+
+const DEV_DATA_DIR = './.halos';
+const DEFAULT_LISTEN = '127.0.0.1:8080';
+/** The default port of OpenTelemetry's Prometheus exporters. */
+const DEFAULT_METRICS_LISTEN = '127.0.0.1:9464';
+const FREE_METRICS_LISTEN = '127.0.0.1:0';
+export const ADMIN_TOKEN_NAME = 'admin-token';
+
+/** Orchestrators wait 30 s by default, and rarely more than 5 minutes. */
+const SHUTDOWN_GRACE_BOUNDS = { minMs: 0, maxMs: 300_000 };
+const LEASE_TTL_BOUNDS = { minMs: LEASE_TTL_MIN_MS, maxMs: LEASE_TTL_MAX_MS };
+const THREAD_BOUNDS = { min: 1, max: 64 };
+const LISTENING = 'Network:';
+const SECRETS = 'Secrets and policy:';
+const RUNNING = 'Runtime:';
+
+/** Defines the help text, the flags and the environment variables. */
+export const SERVE_OPTIONS = [
+  {
+    name: 'dev',
+    group: LISTENING,
+    help: 'Development mode: store data in ./.halos, and generate keys and an admin token there',
+  },
+  {
+    name: 'listen',
+    value: 'HOST:PORT',
+    group: LISTENING,
+    help: `Address for API clients (default ${DEFAULT_LISTEN}; port 0 picks a free port)`,
+  },
+  {
+    name: 'metrics-listen',
+    value: 'HOST:PORT',
+    group: LISTENING,
+    help:
+      `Address for /metrics (default ${DEFAULT_METRICS_LISTEN}; port ` +
+      '0 if --listen uses port 0)',
+  },
+  {
+    name: 'trusted-proxies',
+    value: 'CIDR,…',
+    group: LISTENING,
+    help: 'Networks whose Forwarded and X-Forwarded-For headers are trusted (default none)',
+  },
+  {
+    name: 'ready-file',
+    value: 'FILE',
+    group: LISTENING,
+    help: 'JSON file with the pid and addresses, written when ready and removed at exit',
+  },
+  ...BACKEND_OPTIONS,
+  {
+    name: 'admin-token-file',
+    value: 'FILE',
+    group: SECRETS,
+    help:
+      'Admin tokens, one token or name:token per line; created if missing (default ' +
+      `DIR/${ADMIN_TOKEN_NAME})`,
+  },
+  {
+    name: 'scim-token-file',
+    value: 'FILE',
+    group: SECRETS,
+    help: 'SCIM client tokens, in the same format as admin tokens; created if missing',
+  },
+  {
+    name: 'signing-key-file',
+    value: 'FILE',
+    group: SECRETS,
+    help:
+      'Ed25519 audit log signing key as PKCS 8 PEM; required with a database (default ' +
+      `DIR/${SIGNING_KEY_NAME})`,
+  },
+  {
+    name: 'checkpoint-file',
+    value: 'FILE',
+    group: SECRETS,
+    help: `Audit log checkpoints that this replica has published (default DIR/${CHECKPOINTS_NAME})`,
+  },
+  {
+    name: 'policy-dir',
+    value: 'DIR',
+    group: SECRETS,
+    help:
+      'Directory with *.cedar, schema.cedarschema and halos.yaml; without it, every decision is ' +
+      'deny',
+  },
+  {
+    name: 'audit-sinks-file',
+    value: 'FILE',
+    group: SECRETS,
+    help: 'YAML or JSON file that configures audit log export (default: no export)',
+  },
+  ...SIGN_IN_OPTIONS,
+  ...AGENT_OPTIONS,
+  ...CONNECTION_OPTIONS,
+  ...RELEASE_OPTIONS,
+  ...CALL_OPTIONS,
+  ...RETENTION_OPTIONS,
+  ...OUTBOUND_OPTIONS,
+  {
+    name: 'front-threads',
+    value: 'N',
+    group: RUNNING,
+    help: 'Number of HTTP threads (default: based on CPU cores)',
+  },
+  {
+    name: 'front',
+    value: 'KIND',
+    group: RUNNING,
+    help: 'HTTP implementation: native, portable (any platform, slower), or auto (default)',
+  },
+  {
+    name: 'uwebsockets-dir',
+    value: 'DIR',
+    group: RUNNING,
+    help: 'Your own copy of uWebSockets.js, for the native front end (default: the bundled one)',
+  },
+  {
+    name: 'actor-threads',
+    value: 'N',
+    group: RUNNING,
+    help: 'Number of actor threads (default: based on CPU cores)',
+  },
+  {
+    name: 'lease-ttl',
+    value: 'DURATION',
+    group: RUNNING,
+    help: 'How long a failed leader keeps its lease, 1s to 5m (default 15s)',
+  },
+  {
+    name: 'shutdown-grace',
+    value: 'DURATION',
+    group: RUNNING,
+    help: 'Maximum time that shutdown waits for in-flight requests (default 8s)',
+  },
+  {
+    name: 'log-level',
+    value: 'LEVEL',
+    group: RUNNING,
+    help: `${LOG_LEVELS.join(', ')} (default info)`,
+  },
+] as const satisfies ReadonlyArray<OptionSpec<string>>;
+
+export type ServeOptionName = (typeof SERVE_OPTIONS)[number]['name'];
+
+type Given = GivenOptions<ServeOptionName>;
+
+export function readServeOptions(given: Given): ServeOptions {
+  const devMode = { origin: given.origin('dev'), dataDir: DEV_DATA_DIR };
+  const trial = { hint: '--dev for a trial', ...(given.on('dev') ? { devMode } : {}) };
+  const backend = readBackend(given, trial);
+  const listen = parseListenAddress(given.origin('listen'), given.text('listen') ?? DEFAULT_LISTEN);
+  const metricsDefault = listen.port === 0 ? FREE_METRICS_LISTEN : DEFAULT_METRICS_LISTEN;
+  const metricsListen = parseListenAddress(
+    given.origin('metrics-listen'),
+    given.text('metrics-listen') ?? metricsDefault,
+  );
+  if (
+    listen.port !== 0 &&
+    listen.port === metricsListen.port &&
+    listen.host === metricsListen.host
+  ) {
+    const names = `${given.origin('listen')} and ${given.origin('metrics-listen')}`;
+    throw new UsageError(`${names} cannot use the same port`);
+  }
+  return {
+    dev: given.on('dev'),
+    listen,
+    metricsListen,
+    backend,
+    ...readSecrets(given, backend),
+    scimTokenFile: readPath(given, 'scim-token-file') ?? null,
+    policyDir: readPath(given, 'policy-dir') ?? null,
+    auditSinksFile: readPath(given, 'audit-sinks-file') ?? null,
+    forgeFile: readPath(given, 'forge-file') ?? null,
+    controller: readControllerTiming(given),
+    callRetention: readCallRetention(given),
+    auditRetention: readAuditRetention(
+      given,
+      backend.kind === 'file' ? backend.dataDir : undefined,
+    ),
+    signIn: readSignInOptions(given, { dev: given.on('dev'), listen }),
+    agents: readAgents(given, backend),
+    connections: {
+      keyFile: readPath(given, 'connection-key-file') ?? null,
+      filesDir: readPath(given, 'connection-files-dir') ?? null,
+    },
+    outbound: readOutboundOptions(given),
+    frontThreads: readThreads(given, 'front-threads'),
+    actorThreads: readThreads(given, 'actor-threads'),
+    front: parseChoice(given.origin('front'), given.text('front') ?? 'auto', FRONT_CHOICES),
+    uWebSocketsDir: readPath(given, 'uwebsockets-dir'),
+    trustedProxies: readNetworks(given),
+    leaseTtlMs: readDuration(given, 'lease-ttl', '15s', LEASE_TTL_BOUNDS),
+    shutdownGraceMs: readDuration(given, 'shutdown-grace', '8s', SHUTDOWN_GRACE_BOUNDS),
+    logLevel: parseChoice(given.origin('log-level'), given.text('log-level') ?? 'info', LOG_LEVELS),
+    readyFile: readPath(given, 'ready-file') ?? null,
+  };
+}
+
+function readSecrets(
+  given: Given,
+  backend: ServeOptions['backend'],
+): Pick<ServeOptions, 'adminTokenFile' | 'signingKeyFile' | 'makeSigningKey' | 'checkpointFile'> {
+  const adminTokenFile = readPath(given, 'admin-token-file');
+  const signingKeyFile = readPath(given, 'signing-key-file');
+  const checkpointFile = readPath(given, 'checkpoint-file');
+  if (backend.kind === 'file') {
+    return {
+      adminTokenFile: adminTokenFile ?? join(backend.dataDir, ADMIN_TOKEN_NAME),
+      signingKeyFile: signingKeyFile ?? join(backend.dataDir, SIGNING_KEY_NAME),
+      makeSigningKey: true,
+      checkpointFile: checkpointFile ?? join(backend.dataDir, CHECKPOINTS_NAME),
+    };
+  }
+  if (signingKeyFile === undefined) {
+    throw new UsageError(
+      'PostgreSQL requires --signing-key-file: all replicas must sign with the same key',
+    );
+  }
+  if (adminTokenFile === undefined) {
+    throw new UsageError(
+      'PostgreSQL requires --admin-token-file: all replicas must accept the same tokens',
+    );
+  }
+  return {
+    adminTokenFile,
+    signingKeyFile,
+    makeSigningKey: false,
+    checkpointFile: checkpointFile ?? `${signingKeyFile}.${CHECKPOINTS_NAME}`,
+  };
+}
+
+function readAgents(given: Given, backend: ServeOptions['backend']): AgentOptions {
+  const named = readPath(given, 'token-key-file');
+  const createsKey = given.on('dev') && backend.kind === 'file';
+  if (named !== undefined && !createsKey && given.text('public-url') === undefined) {
+    throw new UsageError(
+      `${given.origin('token-key-file')} requires --public-url, the issuer of agent tokens. ` +
+        'Set HALO_PUBLIC_URL to the URL at which clients reach this server. After an import, use ' +
+        `the old server’s URL, such as http://${DEFAULT_LISTEN}, so that its tokens stay valid`,
+    );
+  }
+  return {
+    keyFile: named ?? (createsKey ? join(backend.dataDir, TOKEN_KEY_NAME) : null),
+    createsKey,
+    hasPolicy: given.text('policy-dir') !== undefined,
+    filesDir: readPath(given, 'workload-files-dir') ?? null,
+  };
+}
+
+function readThreads(given: Given, name: ServeOptionName): number | null {
+  const text = given.text(name);
+  return text === undefined ? null : parseWholeNumber(given.origin(name), text, THREAD_BOUNDS);
+}
+
+function readNetworks(given: Given): readonly string[] {
+  const text = given.text('trusted-proxies');
+  return text === undefined ? [] : parseNetworks(given.origin('trusted-proxies'), text);
+}
+
+function readDuration(
+  given: Given,
+  name: ServeOptionName,
+  fallback: string,
+  bounds: { readonly minMs: number; readonly maxMs: number },
+): number {
+  return parseDurationMs(given.origin(name), given.text(name) ?? fallback, bounds);
+}

@@ -1,0 +1,26 @@
+/** Policy tasks that run on a CPU pool, off the decision thread. */
+import {
+  type CheckedPolicy,
+  checkPolicy,
+  uncheckedPolicy,
+} from '#policy/validation/check-policy.js';
+import { SETTINGS_FILES } from '../modules.js';
+import { fingerprintPolicyDirectory, readPolicyDirectory } from './policy-directory.js';
+
+/** A directory whose files have stopped changing. */
+export interface CheckDirectory {
+  readonly path: string;
+  /** Its fingerprint at that time. */
+  readonly stamp: string;
+}
+
+/** Undefined if the directory changed while it was being read, so the caller must try again. */
+export async function checkDirectory(input: CheckDirectory): Promise<CheckedPolicy | undefined> {
+  const { path, stamp } = input;
+  const files = await readPolicyDirectory(path).catch((error: unknown) => error as Error);
+  const after = await fingerprintPolicyDirectory(path).catch(() => undefined);
+  if (after?.stamp !== stamp) return undefined;
+  return files instanceof Error
+    ? uncheckedPolicy(files.message)
+    : checkPolicy(files, SETTINGS_FILES);
+}

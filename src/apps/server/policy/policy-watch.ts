@@ -1,0 +1,143 @@
+/**
+ * Watches a policy directory for the decision actor. A CPU pool reads and validates the files once
+ * they stop changing; the decision thread only checks their timestamps and opens accepted policies.
+ */
+
+import type { PolicySource } from '#actors/decisions/policy-source.js';
+import { newEngine, openPolicy, type Policy, type PolicyOutcome } from '#policy/policy.js';
+import { type CheckedPolicy, uncheckedPolicy } from '#policy/validation/check-policy.js';
+import { type Log, silentLog } from '#runtime/log/log.js';
+import { programFile } from '#runtime/program-file.js';
+import { type CpuPool, openCpuPool } from '#runtime/threads/cpu-pool.js';
+import type { Clock } from '#runtime/time/clock.js';
+import { type DirectoryFingerprint, fingerprintPolicyDirectory } from './policy-directory.js';
+import type { CheckDirectory } from './policy-tasks.js';
+
+/** Keeps the last valid policy across a thread restart, whatever the directory then contains. */
+export interface RetainedPolicy {
+  /** The policy that the previous thread retained. */
+  readonly last: CheckedPolicy | undefined;
+  /** Called once for each policy that becomes active. */
+  retain(checked: CheckedPolicy): void;
+}
+
+const NOTHING_RETAINED: RetainedPolicy = { last: undefined, retain: () => undefined };
+
+/**
+ * Files must be unchanged for this long before they are loaded. It exceeds both the pause between
+ * two files of a copy and the 1-2 s timestamp resolution of some file systems.
+ */
+const STABLE_MS = 2_000;
+/** The largest policy validates in seconds. A policy that exceeds this time is rejected. */
+export const CHECK_MAX_MS = 60_000;
+/** If validation could not run, it is retried after this delay, or when a file changes. */
+const CHECK_RETRY_MS = 60_000;
+
+export class PolicyWatch implements PolicySource {
+  private stamp: string | undefined;
+  private sinceMs = 0;
+  /** The fingerprint that needs no further validation before `untilMs`. */
+  private evaluated: { readonly stamp: string; readonly untilMs: number } | undefined;
+  /** Identifies the last reported outcome, so that it is not reported twice. */
+  private reportedKey: string | undefined;
+  /** Accepted, but not yet active. A newer one may be found while an older one is being audited. */
+  private readonly candidates = new WeakMap<PolicyOutcome, CheckedPolicy>();
+  private isClosed = false;
+  readonly inherited: Policy | undefined;
+
+  /** Takes ownership of `pool`, which comes from `policyPool()`. */
+  constructor(
+    private readonly path: string,
+    private readonly clock: Clock,
+    private readonly pool: CpuPool,
+    private readonly log: Log = silentLog,
+    private readonly retained = NOTHING_RETAINED,
+  ) {
+    const { last } = retained;
+    if (last === undefined) return;
+    this.reportedKey = last.digest;
+    this.inherited = openPolicy(last, newEngine(), { clock, log }).policy;
+  }
+
+  noted(outcome: PolicyOutcome): void {
+    const checked = this.candidates.get(outcome);
+    if (checked !== undefined) this.retained.retain(checked);
+  }
+
+  async next(): Promise<PolicyOutcome | undefined> {
+    const fingerprint = await fingerprintPolicyDirectory(this.path).catch(
+      (error: unknown) => error as Error,
+    );
+    const stamp = fingerprint instanceof Error ? fingerprint.message : fingerprint.stamp;
+    const nowMs = this.clock.monotonicMs();
+    if (stamp !== this.stamp) {
+      const isFirstPoll = this.stamp === undefined;
+      this.stamp = stamp;
+      this.sinceMs = nowMs;
+      // On the first poll, the files' timestamps show whether they are stable, which saves a
+      // polling period.
+      if (!isFirstPoll) return undefined;
+    }
+    const isEvaluated = this.evaluated?.stamp === stamp && nowMs < this.evaluated.untilMs;
+    if (isEvaluated || !this.isStable(fingerprint, nowMs)) return undefined;
+    this.evaluated = { stamp, untilMs: Number.POSITIVE_INFINITY };
+    if (fingerprint instanceof Error) return this.report(uncheckedPolicy(fingerprint.message));
+    const checked = await this.check({ path: this.path, stamp });
+    if (checked !== undefined) return this.report(checked);
+    this.evaluated = undefined;
+    return undefined;
+  }
+
+  /** Idempotent. */
+  close(): Promise<void> {
+    this.isClosed = true;
+    return this.pool.close();
+  }
+
+  /** Also accepts old file timestamps as proof, so that a starting server need not wait. */
+  private isStable(fingerprint: DirectoryFingerprint | Error, nowMs: number): boolean {
+    if (nowMs - this.sinceMs >= STABLE_MS) return true;
+    return (
+      !(fingerprint instanceof Error) && this.clock.wallMs() - fingerprint.writtenAtMs >= STABLE_MS
+    );
+  }
+
+  /** Reports a pool failure or timeout as a policy that could not be validated. */
+  private async check(input: CheckDirectory): Promise<CheckedPolicy | undefined> {
+    const deadline = new AbortController();
+    const timer = this.clock.schedule(() => deadline.abort(), CHECK_MAX_MS);
+    try {
+      return await this.pool.run('checkDirectory', input, deadline.signal);
+    } catch (error) {
+      const untilMs = this.clock.monotonicMs() + CHECK_RETRY_MS;
+      this.evaluated = { stamp: input.stamp, untilMs };
+      const why = deadline.signal.aborted ? 'validation timed out' : (error as Error).message;
+      return uncheckedPolicy(`the policy could not be validated: ${why}`);
+    } finally {
+      timer.cancel();
+    }
+  }
+
+  /** Yields to the event loop between steps, so that pending decisions are not delayed. */
+  private async report(checked: CheckedPolicy): Promise<PolicyOutcome | undefined> {
+    const { digest, issues } = checked;
+    const reportedKey = digest === '' ? JSON.stringify(issues) : digest;
+    if (this.isClosed || reportedKey === this.reportedKey) return undefined;
+    this.reportedKey = reportedKey;
+    if (checked.ready === undefined) return openPolicy(checked);
+    await this.yieldToEventLoop();
+    const engine = newEngine();
+    await this.yieldToEventLoop();
+    const outcome = openPolicy(checked, engine, { clock: this.clock, log: this.log });
+    if (outcome.policy !== undefined) this.candidates.set(outcome, checked);
+    return outcome;
+  }
+
+  private yieldToEventLoop(): Promise<void> {
+    return new Promise((resolve) => this.clock.afterTurn(resolve));
+  }
+}
+
+export function policyPool(): CpuPool {
+  return openCpuPool(programFile('apps/server/policy/policy-tasks.js'), 1);
+}

@@ -1,0 +1,81 @@
+/** Overview problems derived from the model catalogs that gateways publish. */
+import { type Catalog, catalogs } from '#actors/catalog/contract.js';
+import { decisions } from '#actors/decisions/contract.js';
+import { matches } from '#client/admissions/hold-plan.js';
+import { ALIAS_SUFFIX } from '#client/catalog.js';
+import type { View } from '#http/schema/view.js';
+import type { Ask } from '#runtime/actors/contract.js';
+import type { OverviewContext } from './overview-context.js';
+import { failingProviders } from './provider-check.js';
+import type { overviewProblem } from './schemas.js';
+
+type Problem = View<typeof overviewProblem>;
+
+/** The most gateways or models to name per kind of problem. */
+const NAMED_MAX = 3;
+
+export async function checkCatalogs({ ask }: OverviewContext): Promise<{ problems: Problem[] }> {
+  const all = await ask(catalogs).list();
+  const ignored = all.flatMap(ignoredConfig).slice(0, NAMED_MAX);
+  const aliases = await unusedAliases(all, ask);
+  return { problems: [...failingProviders(all), ...ignored, ...aliases, ...fallbackPrices(all)] };
+}
+
+async function unusedAliases(all: readonly Catalog[], ask: Ask): Promise<Problem[]> {
+  const served = all.map(({ models }) => models.map(({ name }) => name));
+  if (!served.flat().some((name) => name.endsWith('*'))) return [];
+  return (await ask(decisions).namedModels())
+    .filter((model) => served.some((names) => isOnlyAlias(model, names)))
+    .slice(0, NAMED_MAX)
+    .map((model) => ({
+      code: 'model_alias_ignored',
+      severity: 'warning',
+      title: `A permit names ${model}, which never matches`,
+      detail: 'Under a model pattern, a dated name counts as the model without its date.',
+      nextStep:
+        'Use the name on the Models screen, or give the dated name an entry in gateway.yaml.',
+    }));
+}
+
+/**
+ * Whether `wanted` is a dated name that a gateway with these models and patterns maps to the
+ * undated name, so that a permit on it can never match a call.
+ */
+function isOnlyAlias(wanted: string, names: readonly string[]): boolean {
+  if (!ALIAS_SUFFIX.test(wanted)) return false;
+  const isServed = names.some((name) => name.endsWith('*') && matches(name, wanted));
+  return isServed && !names.includes(wanted);
+}
+
+function ignoredConfig({ gateway, name, problem }: Catalog): Problem[] {
+  if (problem === undefined) return [];
+  return [
+    {
+      code: 'gateway_config_ignored',
+      severity: 'warning',
+      title: `Gateway ${name} ignores its latest configuration`,
+      detail: `${problem}.`,
+      nextStep: 'Fix the file. The previous version applies until then.',
+      subject: { kind: 'gateway', id: gateway },
+    },
+  ];
+}
+
+function fallbackPrices(all: readonly Catalog[]): Problem[] {
+  const models = all.flatMap((catalog) => catalog.models);
+  const charged = models.filter(
+    ({ name, price }) => price?.source === 'fallback' && !name.endsWith('*'),
+  );
+  const names = [...new Set(charged.map(({ name }) => name))];
+  if (names.length === 0) return [];
+  const more = names.length > NAMED_MAX ? ` and ${names.length - NAMED_MAX} more` : '';
+  return [
+    {
+      code: 'fallback_price',
+      severity: 'warning',
+      title: 'Calls are charged at the fallback price',
+      detail: `No price is known for ${names.slice(0, NAMED_MAX).join(', ')}${more}.`,
+      nextStep: 'Run `halo prices update`, or add the real prices to the gateway’s price file.',
+    },
+  ];
+}

@@ -1,0 +1,60 @@
+/** Overview problems about device posture and the release pointer. */
+import { fleet } from '#actors/fleet/contract.js';
+import type { FleetFacts } from '#actors/fleet/metrics.js';
+import type { PointerStatus } from '#actors/fleet/pointer/contract.js';
+import type { View } from '#http/schema/view.js';
+import type { OverviewContext } from './overview-context.js';
+import type { overviewProblem } from './schemas.js';
+
+type Problem = View<typeof overviewProblem>;
+
+const HOUR_MS = 3_600_000;
+const RENEW = 'Sign a new pointer with `halo fleet sign-pointer`, and publish it.';
+
+/**
+ * Reuses the counts kept for the metrics, because counting a large fleet every second is costly.
+ */
+export async function checkFleet({
+  ask,
+  status,
+  clock,
+}: OverviewContext): Promise<{ problems: Problem[] }> {
+  const [pointer, { actors }] = await Promise.all([ask(fleet).pointer(), status()]);
+  const facts = actors.find(({ name }) => name === fleet.name) as Partial<FleetFacts> | undefined;
+  const failing = facts?.posture?.noncompliant ?? 0;
+  const problems = pointer === null ? [] : pointerProblems(pointer, clock.wallMs());
+  // Requires a posture policy, because a killed device is noncompliant even without one.
+  if (failing > 0 && facts?.hasPosturePolicy) {
+    const who = failing === 1 ? '1 device is' : `${failing.toLocaleString('en-US')} devices are`;
+    problems.push({
+      code: 'devices_noncompliant',
+      severity: 'warning',
+      title: `${who} noncompliant`,
+      detail: 'Services that require a compliant device reject them.',
+      nextStep: 'Review the reasons. Owners see how to fix their devices under My access.',
+    });
+  }
+  return { problems };
+}
+
+/** The most urgent problem only. */
+export function pointerProblems(pointer: PointerStatus, nowMs: number): Problem[] {
+  const { state, error, expiresAtMs = 0 } = pointer;
+  const nextStep = error?.code === 'unreachable' ? 'Check the registry and its URL.' : RENEW;
+  const cause = error === undefined ? '' : ` ${error.detail}`;
+  if (state !== 'valid') {
+    const title = `The release pointer ${state === 'expired' ? 'has expired' : 'is missing'}`;
+    const detail = `No device can be compliant without it.${cause}`;
+    return [{ code: 'release_pointer_invalid', severity: 'critical', title, detail, nextStep }];
+  }
+  const shared = { severity: 'warning', nextStep } as const;
+  if (expiresAtMs - nowMs < 24 * HOUR_MS) {
+    const title = 'The release pointer expires within a day';
+    const detail = `After that, no device can be compliant.${cause}`;
+    return [{ ...shared, code: 'release_pointer_expiring', title, detail }];
+  }
+  if (error === undefined) return [];
+  const title = 'The release pointer cannot be updated';
+  const detail = `The stored one applies until it expires.${cause}`;
+  return [{ ...shared, code: 'release_pointer_failing', title, detail }];
+}

@@ -1,0 +1,94 @@
+/** What the `leads` of a team see and decide, without any role. */
+import { array } from 'superstruct';
+import { agents } from '#actors/agents/contract.js';
+import { budgets } from '#actors/budgets/contract.js';
+import { budgetProblems } from '#actors/budgets/problems.js';
+import { teamSpendRoute } from '#actors/calls/routes.js';
+import { requests } from '#actors/requests/contract.js';
+import { requestProblems } from '#actors/requests/problems.js';
+import { decisionResponse, raisedRowOf } from '#actors/requests/routes.js';
+import { accessRequest } from '#actors/requests/schemas.js';
+import { httpProblems } from '#http/problems/problems.js';
+import { asAdmin, defineRoute, type Route, type RouteCaller } from '#http/routes/route.js';
+import { fields, name, nameWithText } from '#http/schema/schema.js';
+import type { Ask } from '#runtime/actors/contract.js';
+import { problemError } from '#runtime/problem.js';
+import { rolesOf, userOf } from './me-routes.js';
+import { usageOf } from './own-budgets.js';
+import { ownBudget } from './schemas.js';
+
+const team = name('A team that the caller leads.');
+
+/** Throws `role_missing`, also for a team that does not exist. */
+async function requireLead(ask: Ask, caller: RouteCaller, team: string): Promise<void> {
+  if ((await ask(agents).ledTeams(userOf(caller).user)).includes(team)) return;
+  throw problemError(
+    httpProblems.role_missing,
+    'teams.yaml does not list you as this team’s lead.',
+  );
+}
+
+const getLedTeam = defineRoute({
+  operationId: 'getLedTeam',
+  summary: 'Get the budgets of a team that the caller leads, and its members’ pending requests',
+  method: 'GET',
+  path: '/api/v1/me/teams/{team}',
+  callers: ['session'],
+  pathParameters: fields({ team }),
+  answers: [
+    {
+      status: 200,
+      description: 'The newest requests come first.',
+      body: fields({ budgets: array(ownBudget), requests: array(accessRequest) }),
+    },
+  ],
+  problems: [httpProblems.role_missing, budgetProblems.budgets_awaited],
+  caching: 'private-entity-tag',
+  handle: async ({ path: { team }, caller }, { ask }) => {
+    await requireLead(ask, caller, team);
+    const ofTeams = (await ask(budgets).list()).filter(({ per }) => per === 'team');
+    const view = {
+      budgets: await Promise.all(ofTeams.map((budget) => usageOf(ask, budget, team))),
+      requests: await ask(requests).pendingForLead({ lead: userOf(caller).user, teams: [team] }),
+    };
+    return { status: 200, view };
+  },
+});
+
+const decideAsLead = (word: 'approve' | 'deny'): Route =>
+  defineRoute({
+    operationId: `${word}RequestAsLead`,
+    summary: `As a team’s lead, ${word} a member’s request for more budget`,
+    method: 'POST',
+    path: `/api/v1/me/teams/{team}/requests/{id}/${word}`,
+    callers: ['session'],
+    pathParameters: fields({ team, id: accessRequest.schema.id }),
+    body: {
+      struct: fields({ reason: nameWithText('Human-readable reason.') }),
+      example: { reason: 'The migration is planned work.' },
+    },
+    answers: [{ status: 200, description: 'The updated request.', body: accessRequest }],
+    problems: [
+      httpProblems.role_missing,
+      httpProblems.already_decided,
+      requestProblems.request_unknown,
+      requestProblems.request_own,
+      requestProblems.request_not_listed,
+      requestProblems.requests_awaited,
+      requestProblems.raise_not_allowed,
+    ],
+    handle: async (call, { ask }) => {
+      const { path, body, caller } = call;
+      await requireLead(ask, caller, path.team);
+      const raised = await raisedRowOf(ask, path.id);
+      const input = { ...path, ...body, ...asAdmin(call), roles: rolesOf(caller), raised };
+      return decisionResponse(await ask(requests)[word](input), httpProblems.already_decided);
+    },
+  });
+
+export const leadRoutes: readonly Route[] = [
+  getLedTeam,
+  teamSpendRoute(requireLead),
+  decideAsLead('approve'),
+  decideAsLead('deny'),
+];

@@ -1,0 +1,176 @@
+/** Self-service routes: the caller's own identity, budgets and devices. They need no role. */
+import { optional } from 'superstruct';
+import { agents } from '#actors/agents/contract.js';
+import { devices, type SelfEnrollment } from '#actors/devices/contract.js';
+import { deviceProblems } from '#actors/devices/problems.js';
+import { listedDevices } from '#actors/devices/routes.js';
+import { device, devicePage, devicePages } from '#actors/devices/schemas.js';
+import { directoryProblems } from '#actors/directory/problems.js';
+import { requests } from '#actors/requests/contract.js';
+import { type SessionView, sessions } from '#actors/sessions/contract.js';
+import { sessionProblems } from '#actors/sessions/problems.js';
+import {
+  administrator,
+  asAdmin,
+  defineRoute,
+  type Route,
+  type RouteCaller,
+  type UserCaller,
+} from '#http/routes/route.js';
+import { fields, name, opaque, time } from '#http/schema/schema.js';
+import type { View } from '#http/schema/view.js';
+import type { Role } from '#identity/roles.js';
+import type { Ask } from '#runtime/actors/contract.js';
+import { problemError } from '#runtime/problem.js';
+import { idempotencyProblems } from '#storage/writes/idempotency-problems.js';
+import { ownBudgets } from './own-budgets.js';
+import { me } from './schemas.js';
+
+type Me = View<typeof me>;
+
+const TOKEN_TTL_SECONDS = 600;
+const TOKEN_LENGTH_MAX = 256;
+const GRANTS_MAX = 500;
+const NO_ENROLLMENT: SelfEnrollment = { allowed: false, reason: 'disabled', devices: 0 };
+
+export function rolesOf(caller: RouteCaller): readonly Role[] {
+  if (caller.kind === 'admin') return [caller.role];
+  return caller.kind === 'person' ? caller.roles : [];
+}
+
+export function userOf(caller: RouteCaller): UserCaller {
+  if (caller.kind !== 'person') throw new Error('the route accepts callers other than sessions');
+  return caller;
+}
+
+async function sessionOf(ask: Ask, caller: UserCaller): Promise<SessionView> {
+  const session = await ask(sessions).get(caller.session);
+  if (session === null) throw problemError(sessionProblems.session_over);
+  return session;
+}
+
+async function accessOf(ask: Ask, caller: UserCaller): Promise<Partial<Me>> {
+  const { user, roles, temporary } = caller;
+  const [session, grants, requestable, own, leads, signInDueAtMs] = await Promise.all([
+    sessionOf(ask, caller),
+    ask(requests).list({ user, status: 'approved', after: '', limit: GRANTS_MAX }),
+    ask(requests).offers(),
+    ownBudgets(ask, { user }),
+    ask(agents).ledTeams(user),
+    ask(agents).signInDue(user),
+  ]);
+  const { groups } = session;
+  const enrollment = await ask(devices).selfEnrollment({ user, groups });
+  const permanentRoles = [...(temporary?.permanent ?? roles)];
+  return {
+    kind: 'user',
+    permanentRoles,
+    groups,
+    session,
+    grants,
+    requestable,
+    budgets: own,
+    leads,
+    ...(signInDueAtMs !== null && { signInDueAtMs }),
+    enrollment,
+  };
+}
+
+const getMe = defineRoute({
+  operationId: 'getMe',
+  summary: 'Get the caller’s identity, roles, grants, budgets and requestable access',
+  method: 'GET',
+  path: '/api/v1/me',
+  callers: ['session', 'viewer'],
+  answers: [
+    { status: 200, description: 'The caller. For an admin token, most lists are empty.', body: me },
+  ],
+  caching: 'private-entity-tag',
+  handle: async ({ caller }, { ask, status }) => {
+    const { version, demo = false } = await status();
+    const roles = [...rolesOf(caller)];
+    const view: Me = {
+      kind: 'token',
+      name: administrator(caller).id,
+      roles,
+      permanentRoles: roles,
+      groups: [],
+      grants: [],
+      budgets: [],
+      requestable: [],
+      enrollment: NO_ENROLLMENT,
+      ...(caller.kind === 'person' ? await accessOf(ask, caller) : {}),
+      demo,
+      version,
+    };
+    return { status: 200, view };
+  },
+});
+
+const listOwnDevices = defineRoute({
+  operationId: 'listOwnDevices',
+  summary: 'List the caller’s devices',
+  method: 'GET',
+  path: '/api/v1/me/devices',
+  callers: ['session'],
+  query: fields(devicePages.query),
+  answers: [{ status: 200, description: 'One page.', body: devicePage }],
+  caching: 'private-entity-tag',
+  handle: ({ query, caller }, { ask }) => listedDevices(ask, query, { user: userOf(caller).user }),
+});
+
+const revokeOwnDevice = defineRoute({
+  operationId: 'revokeOwnDevice',
+  summary: 'Permanently revoke one of the caller’s devices',
+  method: 'POST',
+  path: '/api/v1/me/devices/{id}/revoke',
+  callers: ['session'],
+  pathParameters: fields({ id: name('The device ID.') }),
+  body: {
+    struct: fields({ reason: optional(name('The reason; it is recorded in the audit log.')) }),
+    example: { reason: 'Replaced by a new laptop.' },
+    optional: true,
+  },
+  answers: [{ status: 200, description: 'The revoked device.', body: device }],
+  problems: [deviceProblems.device_not_found],
+  handle: async (call, { ask }) => {
+    const { reason = 'Revoked by its user.' } = call.body;
+    const own = { id: call.path.id, ofUser: userOf(call.caller).user };
+    return { status: 200, view: await ask(devices).revoke({ ...own, reason, ...asAdmin(call) }) };
+  },
+});
+
+const mintOwnToken = defineRoute({
+  operationId: 'mintOwnEnrollmentToken',
+  summary: 'Issue an enrollment token for the caller, if `portal.yaml` allows it',
+  method: 'POST',
+  path: '/api/v1/me/enrollment-tokens',
+  callers: ['session'],
+  body: { struct: fields({}), example: {}, optional: true },
+  answers: [
+    {
+      status: 201,
+      description: 'The token. It is shown only once and is valid for ten minutes.',
+      body: fields({
+        token: opaque(TOKEN_LENGTH_MAX, 'The enrollment token.'),
+        expiresAt: time('When the token expires.'),
+      }),
+    },
+  ],
+  problems: [
+    deviceProblems.self_enrollment_denied,
+    deviceProblems.device_limit_reached,
+    directoryProblems.user_inactive,
+    idempotencyProblems.replay_superseded,
+  ],
+  handle: async (call, { ask }) => {
+    const { user, groups } = await sessionOf(ask, userOf(call.caller));
+    const { allowed, maxDevices } = await ask(devices).selfEnrollment({ user, groups });
+    if (maxDevices === undefined) throw problemError(deviceProblems.self_enrollment_denied);
+    if (!allowed) throw problemError(deviceProblems.device_limit_reached);
+    const request = { user, maxDevices, ttlSeconds: TOKEN_TTL_SECONDS, ...asAdmin(call) };
+    return { status: 201, view: await ask(devices).mintToken(request) };
+  },
+});
+
+export const meRoutes: readonly Route[] = [getMe, listOwnDevices, revokeOwnDevice, mintOwnToken];

@@ -1,0 +1,108 @@
+/** Overview problems about names in kills, limits and the policy directory that match nothing. */
+
+import { budgets } from '#actors/budgets/contract.js';
+import { killList } from '#actors/kill-list/contract.js';
+import type { View } from '#http/schema/view.js';
+import { type NameResult, nounOf } from '#policy/names/name-check.js';
+import { isNameKind, type Named } from '#policy/names/references.js';
+import type { Ask } from '#runtime/actors/contract.js';
+import { checkTarget, type KnownNames, knownNames } from '../names/known-names.js';
+import type { OverviewContext } from './overview-context.js';
+import type { overviewProblem } from './schemas.js';
+
+type Problem = View<typeof overviewProblem>;
+
+/** Reported individually for each of kills, limits and files. One more problem covers the rest. */
+const NAMED_MAX = 10;
+/** Subjects examined per budget. `teams.yaml` has at most this many teams. */
+const SUBJECTS_MAX = 1_000;
+
+export async function checkNames({
+  ask,
+  settings,
+}: OverviewContext): Promise<{ problems: Problem[] }> {
+  // Without its policy, a replica would report every team.
+  if (settings.isAwaited) return { problems: [] };
+  const known = await knownNames(ask);
+  const found = [
+    await unmatchedKills(ask, known),
+    await unmatchedLimits(ask, known),
+    unmatchedReferences(known),
+  ];
+  const problems = found.flatMap((some) => some.slice(0, NAMED_MAX));
+  if (found.some(({ length }) => length > NAMED_MAX)) {
+    problems.push({
+      code: 'name_unmatched',
+      severity: 'warning',
+      title: 'More names match nothing',
+      detail: `Only the first ${NAMED_MAX} in kills, in limits and in policy files are shown.`,
+      nextStep: 'Correct those to see the others. `halo policy check` lists all in policy files.',
+    });
+  }
+  return { problems };
+}
+
+function problemOf(source: string, { kind, name }: Named, { suggestion }: NameResult) {
+  const noun = nounOf(kind);
+  return {
+    code: 'name_unmatched',
+    severity: 'warning',
+    title: `${source} names the unknown ${noun} ${name}`,
+    detail:
+      suggestion === undefined
+        ? `Halos knows no ${noun} by that name.`
+        : `Did you mean ${suggestion}?`,
+  } as const;
+}
+
+async function unmatchedKills(ask: Ask, { names, retainedTeams }: KnownNames): Promise<Problem[]> {
+  const { entries } = await ask(killList).list();
+  const problems: Problem[] = [];
+  for (const { kind, id: name } of entries.toReversed()) {
+    if (problems.length > NAMED_MAX) break;
+    if (!isNameKind(kind) || kind === 'group') continue;
+    const result = await checkTarget(ask, names, { kind, name });
+    if (result.status !== 'unknown') continue;
+    const problem = problemOf('A kill', { kind, name }, result);
+    const isRetained = kind === 'team' && retainedTeams.includes(name);
+    problems.push({
+      ...problem,
+      ...(isRetained && {
+        title: `The killed team ${name} is no longer in teams.yaml`,
+        detail: 'Its last members stay blocked, but new members of a renamed team are not.',
+      }),
+      nextStep:
+        'Kill the intended name, then lift this kill. Keep it if the name is yet to appear.',
+    });
+  }
+  return problems;
+}
+
+async function unmatchedLimits(ask: Ask, { names }: KnownNames): Promise<Problem[]> {
+  const problems: Problem[] = [];
+  for (const { name: budget, per: kind } of await ask(budgets).list()) {
+    if (!isNameKind(kind)) continue;
+    const subjects = await ask(budgets).subjects({ budget, after: '', limit: SUBJECTS_MAX });
+    for (const { subject: name } of subjects.filter(({ own }) => own !== null)) {
+      const result = names.check({ kind, name });
+      if (result.status !== 'unknown') continue;
+      problems.push({
+        ...problemOf(`A limit in the ${budget} budget`, { kind, name }, result),
+        nextStep: 'Set the limit for the intended name, and remove this one.',
+      });
+    }
+  }
+  return problems;
+}
+
+function unmatchedReferences({ names, policy }: KnownNames): Problem[] {
+  return policy.references.flatMap((reference) => {
+    const result = names.check(reference);
+    if (result.status !== 'unknown') return [];
+    const { file, line } = reference;
+    const nextStep = file.endsWith('.cedar')
+      ? 'Correct the name. If it is right but not in use yet, declare it in halos.yaml.'
+      : 'Correct or remove the name.';
+    return { ...problemOf(`Line ${line} of ${file}`, reference, result), nextStep };
+  });
+}

@@ -1,0 +1,271 @@
+/**
+ * The checks behind `GET /overview`. A feature reports its problems with one entry here, and
+ * they appear in `halo_problems` too.
+ */
+
+import { auditExport } from '#actors/audit-export/contract.js';
+import { type BudgetSummary, budgets } from '#actors/budgets/contract.js';
+import { decisions } from '#actors/decisions/contract.js';
+import { devices } from '#actors/devices/contract.js';
+import { killList } from '#actors/kill-list/contract.js';
+import { leader, type ReplicaStatus } from '#actors/leader/contract.js';
+import { releases } from '#actors/releases/contract.js';
+import { requests } from '#actors/requests/contract.js';
+import { deliveriesOf } from '#delivery/outbox/status.js';
+import type { View } from '#http/schema/view.js';
+import type { Role } from '#identity/roles.js';
+import { replicaStatusOf } from '../replica-status.js';
+import { verificationProblems } from './audit-check.js';
+import { checkCatalogs } from './catalog-check.js';
+import { checkFleet } from './fleet-check.js';
+import { type GatewayState, gatewayStates } from './gateway-states.js';
+import { checkHooks } from './hooks-check.js';
+import { checkNames } from './names-check.js';
+import type { OverviewContext } from './overview-context.js';
+import { checkPolicyOrigin } from './policy-origin-check.js';
+import { checkRetention } from './retention-check.js';
+import type { overview, overviewProblem } from './schemas.js';
+
+type Problem = View<typeof overviewProblem>;
+
+export type Findings = Partial<Omit<View<typeof overview>, 'asOfMs'>>;
+
+/** Runs at most once a second on each HTTP thread, for all callers together. */
+export interface OverviewCheck {
+  /** Completes "Could not check …". */
+  readonly name: string;
+  /** The role needed to see the findings. */
+  readonly role: Role;
+  /** It never finds a problem, so the metrics skip it. */
+  readonly onlyCounts?: true;
+  readonly run: (context: OverviewContext) => Promise<Findings>;
+}
+
+/** A healthy replica appends this many audit events within a second. */
+const AUDIT_BACKLOG_MAX = 1_000;
+/** A healthy leader delivers an event within seconds. */
+const DELIVERY_WAIT_MAX_SECONDS = 60;
+const APPROVALS_COUNTED_MAX = 100;
+/** Gateways reported individually; the counts cover the rest. */
+const GATEWAYS_NAMED_MAX = 10;
+
+async function checkReplicas({
+  ask,
+  status,
+  readiness,
+  clock,
+}: OverviewContext): Promise<Findings> {
+  const own = replicaStatusOf(await status(), readiness());
+  const others = (await ask(leader).replicas()).filter(({ id }) => id !== own.id);
+  const all = [own, ...others].sort((one, other) => (one.id < other.id ? -1 : 1));
+  // Report a problem once: replicas share the audit backlog, and usually the policy directory.
+  const distinct = new Map<string, Problem>();
+  for (const problem of all.flatMap(replicaProblems)) {
+    const key = problem.code === 'audit_backlog' ? problem.code : problem.title + problem.detail;
+    if (!distinct.has(key)) distinct.set(key, problem);
+  }
+  const replicas = all.map((replica) => ({ ...replica, current: replica === own }));
+  const problems = [...verificationProblems(all, clock.wallMs()), ...distinct.values()];
+  return { replicas, problems };
+}
+
+function* problemsOfReplica(replica: ReplicaStatus): Generator<Problem> {
+  const { id, ready, reasons, policy, auditBacklog = 0, auditError } = replica;
+  if (!ready) {
+    yield {
+      code: 'replica_unready',
+      severity: 'critical',
+      title: `Replica …${id.slice(-8)} is not ready`,
+      detail: `It reports: ${reasons.join('; ').replace(/\.$/, '')}.`,
+      nextStep: 'Check its log and its connection to storage.',
+    };
+  }
+  const issue = policy.issues.find(({ severity }) => severity === 'error');
+  if (issue !== undefined) {
+    yield {
+      code: 'policy_rejected',
+      severity: policy.digest === undefined ? 'critical' : 'warning',
+      title:
+        policy.digest === undefined
+          ? 'No valid policy is loaded'
+          : 'The latest policy change was rejected',
+      detail: `${issue.file}, line ${issue.line}: ${issue.message}`,
+      nextStep: 'Fix the file, and validate the policy directory before you deploy it again.',
+    };
+  }
+  if (auditError !== undefined) {
+    yield {
+      code: 'audit_stopped',
+      severity: 'critical',
+      title: 'The audit log is not being written',
+      detail: auditError,
+      nextStep: 'Look up the error code. Events wait in storage until it is resolved.',
+    };
+  } else if (auditBacklog > AUDIT_BACKLOG_MAX) {
+    yield {
+      code: 'audit_backlog',
+      severity: 'warning',
+      title: 'The audit log is falling behind',
+      detail: `${auditBacklog.toLocaleString('en-US')} events are waiting to be appended.`,
+      nextStep: 'Check the database load. Waiting events are stored and will not be lost.',
+    };
+  }
+}
+
+function replicaProblems(replica: ReplicaStatus): Problem[] {
+  const subject = { kind: 'replica', id: replica.id };
+  return [...problemsOfReplica(replica)].map((problem) => ({ ...problem, subject }));
+}
+
+async function checkGateways({ ask }: OverviewContext): Promise<Findings> {
+  const [all, { entries }] = await Promise.all([gatewayStates(ask), ask(killList).list()]);
+  const lagging = all.filter(({ state }) => state === 'lagging');
+  const disconnected = all.filter(({ state }) => state === 'disconnected');
+  // A gateway that polls has no connection, which matters only while a kill needs confirming.
+  const reported = [...lagging, ...(entries.length > 0 ? disconnected : [])];
+  return {
+    problems: reported.slice(0, GATEWAYS_NAMED_MAX).map(gatewayProblem),
+    counts: {
+      gateways: all.length,
+      connectedGateways: all.length - disconnected.length,
+      laggingGateways: lagging.length,
+      kills: entries.length,
+    },
+  };
+}
+
+function gatewayProblem({ id, name, state, behind }: GatewayState): Problem {
+  const shared = { severity: 'warning', subject: { kind: 'gateway', id } } as const;
+  if (state === 'lagging') {
+    const changes = behind === 1 ? 'change' : `${behind} changes`;
+    return {
+      ...shared,
+      code: 'gateway_lagging',
+      title: `Gateway ${name} is lagging`,
+      detail: `It has not acknowledged the last ${changes} to the kill list.`,
+      nextStep: 'Check its load and its network path. It may still allow killed targets.',
+    };
+  }
+  return {
+    ...shared,
+    code: 'gateway_disconnected',
+    title: `Gateway ${name} is not connected`,
+    detail: 'It cannot confirm that it enforces the current kill list.',
+    nextStep: 'Check that it is running, or remove it if it is no longer in use.',
+  };
+}
+
+async function checkBudgets({ ask }: OverviewContext): Promise<Findings> {
+  const spend = await ask(budgets).summaries();
+  return { spend, counts: { budgets: spend.length }, problems: spend.flatMap(budgetProblems) };
+}
+
+function budgetProblems({ budget, exhausted, nearlyExhausted }: BudgetSummary): Problem[] {
+  const shared = { severity: 'warning', subject: { kind: 'budget', id: budget.name } } as const;
+  const who = ({ count, first }: BudgetSummary['exhausted']): string =>
+    count === 1
+      ? `${first[0]} has`
+      : `${count} ${budget.subjects === 'user' ? 'users' : 'subjects'} have`;
+  const names = ({ count, first }: BudgetSummary['exhausted']): string =>
+    first.join(', ') + (count > first.length ? ` and ${count - first.length} more` : '');
+  const over = {
+    ...shared,
+    code: 'budget_exhausted',
+    title: `${who(exhausted)} exhausted the ${budget.name} budget`,
+    detail: `Budget checks now fail for ${names(exhausted)}.`,
+    nextStep: 'Raise the limit if the usage is expected, or kill the agent that causes it.',
+  };
+  const percent = Math.round(budget.alertAt * 100);
+  const near = {
+    ...shared,
+    code: 'budget_nearly_exhausted',
+    title: `${who(nearlyExhausted)} nearly exhausted the ${budget.name} budget`,
+    detail: `At least ${percent}% of the limit is used by ${names(nearlyExhausted)}.`,
+    nextStep: 'Review the usage, then raise the limit or kill the agent that causes it.',
+  };
+  return [...(exhausted.count > 0 ? [over] : []), ...(nearlyExhausted.count > 0 ? [near] : [])];
+}
+
+async function checkSinks({ ask }: OverviewContext): Promise<Findings> {
+  const problems = (await ask(auditExport).sinks()).flatMap(({ name, lastError }): Problem[] => {
+    if (lastError === null) return [];
+    return [
+      {
+        code: 'audit_sink_failing',
+        severity: 'warning',
+        title: `Audit export to ${name} is failing`,
+        detail: lastError.message,
+        nextStep: 'Check the destination. Delivery resumes where it stopped.',
+        subject: { kind: 'sink', id: name },
+      },
+    ];
+  });
+  return { problems };
+}
+
+async function checkDeliveries({ status }: OverviewContext): Promise<Findings> {
+  const problems = deliveriesOf((await status()).actors)
+    .filter((one) => one.lastError !== undefined || one.oldestSeconds > DELIVERY_WAIT_MAX_SECONDS)
+    .map(
+      ({ destination, backlog, lastError }): Problem => ({
+        code: 'delivery_failing',
+        severity: 'warning',
+        title: `Delivery to ${destination} is ${lastError === undefined ? 'stalled' : 'failing'}`,
+        detail: `${backlog} waiting: ${lastError ?? 'no replica has attempted delivery'}`,
+        nextStep: 'Check the destination and the leader. Delivery is retried for 30 days.',
+      }),
+    );
+  return { problems };
+}
+
+async function checkReleases({ ask }: OverviewContext): Promise<Findings> {
+  const all = await Promise.all([ask(releases).list('experiment'), ask(releases).list('rollout')]);
+  const problems = all
+    .flat()
+    .filter(({ state }) => state === 'waiting')
+    .map(
+      ({ kind, name, candidate }): Problem => ({
+        code: `${kind}_waiting`,
+        severity: 'warning',
+        title: `The ${kind} ${name} is waiting for approval`,
+        detail: `The share of ${candidate} stays the same until it is approved.`,
+        nextStep: 'Review its metrics, then approve it or roll it back.',
+        subject: { kind, id: name },
+      }),
+    );
+  return { problems };
+}
+
+async function countApprovals({ ask }: OverviewContext): Promise<Findings> {
+  const { items } = await ask(decisions).waiting({ limit: APPROVALS_COUNTED_MAX, after: '' });
+  return { counts: { pendingApprovals: items.length } };
+}
+
+/** Problems of equal severity appear in this order. */
+export const OVERVIEW_CHECKS: readonly OverviewCheck[] = [
+  { name: 'replicas', role: 'viewer', run: checkReplicas },
+  { name: 'the policy’s origin', role: 'viewer', run: checkPolicyOrigin },
+  { name: 'gateways', role: 'viewer', run: checkGateways },
+  { name: 'names', role: 'viewer', run: checkNames },
+  { name: 'models', role: 'viewer', run: checkCatalogs },
+  { name: 'budgets', role: 'viewer', run: checkBudgets },
+  { name: 'releases', role: 'viewer', run: checkReleases },
+  { name: 'the fleet', role: 'viewer', run: checkFleet },
+  { name: 'hooks', role: 'viewer', run: checkHooks },
+  { name: 'audit sinks', role: 'auditor', run: checkSinks },
+  { name: 'retention and disks', role: 'viewer', run: checkRetention },
+  { name: 'webhooks', role: 'viewer', run: checkDeliveries },
+  { name: 'pending approvals', role: 'approver', onlyCounts: true, run: countApprovals },
+  {
+    name: 'devices',
+    role: 'viewer',
+    onlyCounts: true,
+    run: async ({ ask }) => ({ counts: await ask(devices).counts() }),
+  },
+  {
+    name: 'access requests',
+    role: 'viewer',
+    onlyCounts: true,
+    run: async ({ ask }) => ({ counts: { pendingRequests: await ask(requests).countPending() } }),
+  },
+];

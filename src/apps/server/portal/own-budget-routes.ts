@@ -1,0 +1,139 @@
+/** What users do with their own budgets, in the console or from a device. No role is needed. */
+import { array, optional } from 'superstruct';
+import { budgets } from '#actors/budgets/contract.js';
+import { budgetProblems } from '#actors/budgets/problems.js';
+import { AMOUNT_MAX, budget } from '#actors/budgets/schemas.js';
+import { DEVICE_REJECTIONS } from '#actors/devices/problems.js';
+import { directoryProblems } from '#actors/directory/problems.js';
+import { requests } from '#actors/requests/contract.js';
+import { requestProblems } from '#actors/requests/problems.js';
+import { BUDGET_KIND } from '#actors/requests/record.js';
+import { creationResponse, resolveRequester } from '#actors/requests/routes.js';
+import { accessRequest } from '#actors/requests/schemas.js';
+import { defineRoute, type Route } from '#http/routes/route.js';
+import { fields, integerBetween, name, nameWithText } from '#http/schema/schema.js';
+import { fieldProblem } from '#http/schema/validation.js';
+import type { Ask } from '#runtime/actors/contract.js';
+import { problemError } from '#runtime/problem.js';
+import { type OwnBudget, ownBudgets, usageOf } from './own-budgets.js';
+import { ownBudget } from './schemas.js';
+
+/** A night, and at most a weekend. */
+const CAP_SECONDS_DEFAULT = 12 * 3_600;
+const CAP_SECONDS_MAX = 3 * 86_400;
+
+const byName = fields({ name: budget.schema.name });
+
+async function callerOf(call: Parameters<typeof resolveRequester>[0], ask: Ask) {
+  const { as, user = '' } = await resolveRequester(call, ask);
+  const device = as.by.type === 'device' ? as.by.id : undefined;
+  return { as, user, own: await ownBudgets(ask, { user, device }) };
+}
+
+/** Without `subject`, the one with the least left. Throws `budget_unknown`. */
+function requireOwn(own: readonly OwnBudget[], budget: string, subject?: string): OwnBudget {
+  const [found] = own
+    .filter((one) => one.budget.name === budget && one.subject === (subject ?? one.subject))
+    .sort((one, other) => one.remaining - other.remaining);
+  if (found !== undefined) return found;
+  const names = [...new Set(own.map((one) => one.budget.name))].join(', ') || 'none';
+  const detail = `You are not charged to this budget or subject. Your budgets: ${names}.`;
+  throw problemError(budgetProblems.budget_unknown, detail);
+}
+
+const listOwnBudgets = defineRoute({
+  operationId: 'listOwnBudgets',
+  summary: 'List every budget that the caller’s model calls are charged to',
+  method: 'GET',
+  path: '/api/v1/me/budgets',
+  callers: ['session', 'device'],
+  answers: [
+    {
+      status: 200,
+      description: 'In the order of `budgets.yaml`.',
+      body: fields({ items: array(ownBudget) }),
+    },
+  ],
+  problems: DEVICE_REJECTIONS,
+  caching: 'private-entity-tag',
+  handle: async (call, { ask }) => ({
+    status: 200,
+    view: { items: (await callerOf(call, ask)).own },
+  }),
+});
+
+const requestMore = defineRoute({
+  operationId: 'requestBudget',
+  summary: 'Ask for more of a budget; approval raises the limit until its period ends',
+  method: 'POST',
+  path: '/api/v1/me/budgets/{name}/requests',
+  callers: ['session', 'device'],
+  pathParameters: byName,
+  body: {
+    struct: fields({
+      amount: integerBetween(1, AMOUNT_MAX, 'What to add to the limit, in the budget’s unit.'),
+      reason: nameWithText('The reason, shown to leads and administrators.'),
+      subject: optional(
+        name('One of the caller’s subjects. Default: the one with the least left.'),
+      ),
+    }),
+    example: { amount: 50_000_000, reason: 'A large migration.' },
+  },
+  answers: [{ status: 201, description: 'The pending access request.', body: accessRequest }],
+  problems: [
+    budgetProblems.budget_unknown,
+    requestProblems.request_not_listed,
+    requestProblems.request_pending,
+    requestProblems.requests_awaited,
+    directoryProblems.user_inactive,
+    ...DEVICE_REJECTIONS,
+  ],
+  handle: async (call, { ask }) => {
+    const { as, user, own } = await callerOf(call, ask);
+    const { amount, reason } = call.body;
+    const item = call.path.name;
+    const { subject } = requireOwn(own, item, call.body.subject);
+    const request = { user, kind: BUDGET_KIND, item, reason, raise: { subject, amount }, ...as };
+    return creationResponse(await ask(requests).create(request));
+  },
+});
+
+const setOwnCap = defineRoute({
+  operationId: 'setOwnPromptCap',
+  summary: 'Change the caller’s cap per prompt for some hours; their other budgets still apply',
+  method: 'POST',
+  path: '/api/v1/me/budgets/{name}/cap',
+  callers: ['session', 'device'],
+  pathParameters: byName,
+  body: {
+    struct: fields({
+      limit: integerBetween(1, AMOUNT_MAX, 'The cap, in the budget’s unit.'),
+      seconds: optional(integerBetween(60, CAP_SECONDS_MAX, 'How long.', CAP_SECONDS_DEFAULT)),
+    }),
+    example: { limit: 200_000_000 },
+  },
+  answers: [{ status: 200, description: 'The budget with its new limit.', body: ownBudget }],
+  problems: [
+    budgetProblems.budget_unknown,
+    budgetProblems.limit_already_expired,
+    requestProblems.raise_not_allowed,
+    ...DEVICE_REJECTIONS,
+  ],
+  handle: async (call, { ask, clock }) => {
+    const { as, own } = await callerOf(call, ask);
+    const { budget, subject, limit: before } = requireOwn(own, call.path.name);
+    if (budget.per !== 'prompt') {
+      throw fieldProblem('path', '/name', 'must be a budget with per: prompt');
+    }
+    if (before === 0) {
+      throw problemError(requestProblems.raise_not_allowed, 'An administrator has set it to 0.');
+    }
+    const { limit, seconds = CAP_SECONDS_DEFAULT } = call.body;
+    const untilMs = Math.ceil(clock.wallMs()) + seconds * 1_000;
+    const reason = 'Changed by its user.';
+    await ask(budgets).setLimit({ budget: budget.name, subject, limit, untilMs, reason, ...as });
+    return { status: 200, view: await usageOf(ask, budget, subject) };
+  },
+});
+
+export const ownBudgetRoutes: readonly Route[] = [listOwnBudgets, requestMore, setOwnCap];

@@ -1,0 +1,78 @@
+/** Finds every budget that a user's model calls are charged to, with its usage. */
+import { agents } from '#actors/agents/contract.js';
+import { type BudgetView, budgets } from '#actors/budgets/contract.js';
+import { budgetProblems } from '#actors/budgets/problems.js';
+import { devices } from '#actors/devices/contract.js';
+import type { View } from '#http/schema/view.js';
+import type { Ask } from '#runtime/actors/contract.js';
+import { CodedError } from '#runtime/failure.js';
+import type { ownBudget } from './schemas.js';
+
+export type OwnBudget = View<typeof ownBudget>;
+
+/** Without `device` or `agent`, all of the user's count. */
+export interface Spender {
+  readonly user: string;
+  readonly device?: string | undefined;
+  readonly agent?: string | undefined;
+}
+
+/** More than a user enrolls. */
+const DEVICES_MAX = 100;
+
+/** Empty until a policy is loaded, so that users can still sign in and see what is wrong. */
+export async function ownBudgets(ask: Ask, spender: Spender): Promise<OwnBudget[]> {
+  try {
+    const each = (await ask(budgets).list()).map(async (budget) => {
+      const subjects = await subjectsOf(ask, budget, spender);
+      return Promise.all(subjects.map((subject) => usageOf(ask, budget, subject)));
+    });
+    return (await Promise.all(each)).flat();
+  } catch (error) {
+    if (error instanceof CodedError && error.code === budgetProblems.budgets_awaited.code)
+      return [];
+    throw error;
+  }
+}
+
+export async function usageOf(ask: Ask, budget: BudgetView, name: string): Promise<OwnBudget> {
+  const { subject, limit, used, held, resetAtMs } = await ask(budgets).explain({
+    budget: budget.name,
+    subject: name,
+  });
+  const remaining = Math.max(0, limit - used);
+  return {
+    budget,
+    subject,
+    limit,
+    used,
+    held,
+    remaining,
+    ...(resetAtMs !== null && { resetAtMs }),
+  };
+}
+
+/** A budget per root token has none, because each token starts a new counter. */
+async function subjectsOf(
+  ask: Ask,
+  { per, subjects, callers }: BudgetView,
+  { user, device, agent }: Spender,
+): Promise<readonly string[]> {
+  if (callers === 'workloads') return [];
+  if (subjects === 'user') return [user];
+  if (per === 'all') return ['all'];
+  if (per === 'agent') return agent === undefined ? ask(agents).personalAgents(user) : [agent];
+  if (per === 'team') {
+    const [paying] = await ask(agents).teams({ user });
+    return paying === undefined ? [] : [paying.name];
+  }
+  if (per !== 'device') return [];
+  if (device !== undefined) return [device];
+  const { items } = await ask(devices).list({
+    user,
+    status: 'active',
+    after: 0,
+    limit: DEVICES_MAX,
+  });
+  return items.map(({ id }) => id);
+}

@@ -1,0 +1,51 @@
+/** The route that `halod prompt` calls when a user sends a prompt to a coding agent. */
+import { array, optional } from 'superstruct';
+import { recordRepository } from '#actors/calls/record-call.js';
+import { DEVICE_REJECTIONS } from '#actors/devices/problems.js';
+import { requesterOf } from '#actors/devices/requester.js';
+import { defineRoute, type Route } from '#http/routes/route.js';
+import { fields, name, opaque } from '#http/schema/schema.js';
+import { client, session } from '../hooks/schemas.js';
+import { noticesFor } from './notices.js';
+import { notice } from './schemas.js';
+
+export const promptRoute: Route = defineRoute({
+  operationId: 'notePrompt',
+  summary: 'Get the budget warnings and other notices to show when a user sends a prompt',
+  method: 'POST',
+  path: '/api/v1/hooks/prompts',
+  callers: ['device'],
+  asks: 'read',
+  body: {
+    struct: fields({
+      agent: client,
+      session: optional(session),
+      repository: optional(
+        name('The session’s repository, such as `github.com/acme/shop`, for spend reports.'),
+      ),
+    }),
+    example: { agent: 'claude-code', session: '5b1e0c52' },
+  },
+  answers: [
+    {
+      status: 200,
+      description: 'Every notice that applies now, including those that were shown before.',
+      body: fields({
+        notices: array(notice),
+        consoleUrl: optional(opaque(2_048, 'The base of each `path`. Default: the server’s URL.')),
+      }),
+    },
+  ],
+  problems: DEVICE_REJECTIONS,
+  handle: async ({ body, caller }, context) => {
+    const { agent, session, repository } = body;
+    const { ask, clock, publicUrl } = context;
+    const device = await requesterOf(caller, ask);
+    if (device.type !== 'device') throw new Error('only a device can run a hook');
+    if (session !== undefined)
+      recordRepository(context, { user: device.user, session, repository });
+    const spender = { user: device.user, device: device.id, agent };
+    const notices = await noticesFor(ask, spender, clock.wallMs());
+    return { status: 200, view: { notices, consoleUrl: publicUrl } };
+  },
+});

@@ -1,0 +1,54 @@
+/** `GET /search`: queries each source of `search-sources.ts` that the caller's roles allow. */
+import { array } from 'superstruct';
+import { BY_KEY, cursorInvalid, paging } from '#http/routes/paging.js';
+import { defineRoute, type Route } from '#http/routes/route.js';
+import { fields, nameWithText } from '#http/schema/schema.js';
+import { mayActAs } from '#identity/roles.js';
+import { canonicalUser } from '#policy/request/user-name.js';
+import { rolesOf } from './me-routes.js';
+import { searchResult } from './schemas.js';
+import { SEARCH_SOURCES } from './search-sources.js';
+
+const pages = paging('Results', BY_KEY, { standard: 20, most: 100 });
+
+const search = defineRoute({
+  operationId: 'search',
+  summary: 'Search users, kills, gateways, budgets, devices and other records by prefix',
+  method: 'GET',
+  path: '/api/v1/search',
+  callers: ['viewer'],
+  query: fields({ q: nameWithText('The beginning of a name or an ID.'), ...pages.query }),
+  answers: [
+    {
+      status: 200,
+      description: 'One page, grouped by kind, of the results that the caller may see.',
+      body: fields({ items: array(searchResult), ...pages.next }),
+    },
+  ],
+  caching: 'private-entity-tag',
+  handle: async ({ query, caller }, context) => {
+    // A cursor is the last result's kind, a space, and its position within that kind.
+    const { limit, after: cursor } = pages.parse(query);
+    const first = SEARCH_SOURCES.findIndex(({ kind }) => cursor?.startsWith(`${kind} `) ?? true);
+    if (first < 0) throw cursorInvalid();
+    const request = {
+      text: query.q.trim(),
+      prefix: canonicalUser(query.q),
+      limit: limit + 1,
+      caller,
+    };
+    const found = await Promise.all(
+      SEARCH_SOURCES.slice(first).map(async ({ kind, role, find }, at) => {
+        if (!mayActAs(rolesOf(caller), role)) return [];
+        const after = at === 0 ? (cursor?.slice(kind.length + 1) ?? '') : '';
+        return (await find({ ...request, after }, context)).map((hit) => ({ ...hit, kind }));
+      }),
+    );
+    return {
+      status: 200,
+      view: pages.pageOf(found.flat(), limit, ({ kind, place }) => `${kind} ${place}`),
+    };
+  },
+});
+
+export const searchRoutes: readonly Route[] = [search];

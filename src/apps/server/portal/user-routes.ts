@@ -1,0 +1,64 @@
+/** Lists the users known from the SCIM directory, from devices or from sessions. */
+import { array, optional } from 'superstruct';
+import { devices } from '#actors/devices/contract.js';
+import { directory } from '#actors/directory/contract.js';
+import { sessions } from '#actors/sessions/contract.js';
+import { BY_KEY, paging } from '#http/routes/paging.js';
+import { defineRoute, type Route } from '#http/routes/route.js';
+import { fields, nameWithText } from '#http/schema/schema.js';
+import { mayActAs } from '#identity/roles.js';
+import { canonicalUser } from '#policy/request/user-name.js';
+import type { Ask } from '#runtime/actors/contract.js';
+import type { PrefixPage } from '#runtime/collections/key-index.js';
+import { rolesOf } from './me-routes.js';
+import { listedUser } from './schemas.js';
+
+const pages = paging('Users', BY_KEY);
+
+/** One page of user names, merged from every actor that stores users. */
+export async function findUsers(ask: Ask, page: PrefixPage): Promise<string[]> {
+  const found = await Promise.all([
+    ask(directory).userNames(page),
+    ask(devices).userNames(page),
+    ask(sessions).userNames(page),
+  ]);
+  return [...new Set(found.flat())].sort().slice(0, page.limit);
+}
+
+const listUsers = defineRoute({
+  operationId: 'listUsers',
+  summary: 'List users by name',
+  method: 'GET',
+  path: '/api/v1/users',
+  callers: ['viewer'],
+  query: fields({
+    q: optional(nameWithText('Only users whose name begins with this text.')),
+    ...pages.query,
+  }),
+  answers: [
+    {
+      status: 200,
+      description: 'One page.',
+      body: fields({ items: array(listedUser), ...pages.next }),
+    },
+  ],
+  caching: 'private-entity-tag',
+  handle: async ({ query, caller }, { ask }) => {
+    const { limit, after = '' } = pages.parse(query);
+    const found = await findUsers(ask, {
+      prefix: canonicalUser(query.q ?? ''),
+      after,
+      limit: limit + 1,
+    });
+    const { items: names, next } = pages.pageOf(found, limit, (user) => user);
+    const [standings, access] = await Promise.all([
+      ask(devices).standingOf(names),
+      ask(sessions).accessOf(names),
+    ]);
+    const hidden = mayActAs(rolesOf(caller), 'admin') ? {} : { sessions: undefined };
+    const items = names.map((user, at) => ({ user, ...standings[at], ...access[at], ...hidden }));
+    return { status: 200, view: { items, next } };
+  },
+});
+
+export const userListRoutes: readonly Route[] = [listUsers];

@@ -1,0 +1,85 @@
+/** Summarizes this replica's status, and publishes it for the overview of the other replicas. */
+import { auditFacts } from '#actors/audit-chain/metrics.js';
+import { policyFacts } from '#actors/decisions/metrics.js';
+import type { PublishStatus, ReplicaStatus } from '#actors/leader/contract.js';
+import type { Readiness } from '#http/routes/probe-routes.js';
+import type { Clock } from '#runtime/time/clock.js';
+import type { StatusDocument } from './services.js';
+
+/** A replica that crashed stays listed this long, which outlasts two failed renewals. */
+const TTL_MS = 20_000;
+const RENEW_MS = 5_000;
+const ISSUES_MAX = 20;
+/** The ID is `rep_` and a UUID version 7, which begins with its creation time. */
+const ID_TIME = /^rep_([\da-f]{8})-([\da-f]{4})/;
+
+/** The part of the status that operators compare across replicas. */
+export function replicaStatusOf(
+  status: StatusDocument,
+  { ready, reasons }: Readiness,
+): ReplicaStatus {
+  const actors = status.actors.map((facts) => ({ name: facts.name, facts }));
+  const { digest, issues = [] } = policyFacts(actors) ?? {};
+  const { lagRecords, stopped, verification } = auditFacts(actors) ?? {};
+  const [, high = '0', low = ''] = ID_TIME.exec(status.replica) ?? [];
+  return {
+    id: status.replica,
+    version: status.version,
+    backend: status.backend,
+    ready,
+    reasons: [...reasons],
+    startedAtMs: Number.parseInt(high + low, 16),
+    leases: (status.leases ?? []).filter(({ isLeader }) => isLeader).map(({ lease }) => lease),
+    policy: { ...(digest ? { digest } : {}), issues: issues.slice(0, ISSUES_MAX) },
+    ...(typeof lagRecords === 'number' ? { auditBacklog: lagRecords } : {}),
+    ...(stopped ? { auditError: stopped } : {}),
+    ...(verification ? { auditVerification: verification } : {}),
+  };
+}
+
+/** Writes the status when it changes, and renews it before it expires. */
+export class StatusPublisher {
+  private last: { readonly status: ReplicaStatus; readonly atMs: number } | undefined;
+  private writing: Promise<void> | undefined;
+  private isWithdrawn = false;
+
+  constructor(
+    private readonly write: (publish: PublishStatus) => Promise<unknown>,
+    private readonly clock: Clock,
+  ) {}
+
+  update(status: ReplicaStatus): void {
+    const { last } = this;
+    const atMs = this.clock.monotonicMs();
+    if (this.isWithdrawn || this.writing !== undefined) return;
+    // A replica that is still starting is not a problem to report.
+    if (last === undefined && !status.ready && this.clock.wallMs() - status.startedAtMs < RENEW_MS)
+      return;
+    if (last && atMs - last.atMs < RENEW_MS && comparisonKey(last.status) === comparisonKey(status))
+      return;
+    this.last = { status, atMs };
+    this.writing = this.send({ status, ttlMs: TTL_MS }).finally(() => {
+      this.writing = undefined;
+    });
+  }
+
+  /**
+   * Removes the published status at shutdown, so that a rolling restart is not reported as a
+   * failure.
+   */
+  async withdraw(): Promise<void> {
+    this.isWithdrawn = true;
+    await this.writing;
+    if (this.last !== undefined) await this.send({ status: this.last.status, ttlMs: 0 });
+  }
+
+  /** Readiness already reports a storage failure, and the next renewal tries again. */
+  private async send(publish: PublishStatus): Promise<void> {
+    await this.write(publish).catch(() => undefined);
+  }
+}
+
+/** The backlog changes constantly, so it is published only with renewals. */
+function comparisonKey(status: ReplicaStatus): string {
+  return JSON.stringify({ ...status, auditBacklog: 0 });
+}

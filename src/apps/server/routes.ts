@@ -1,0 +1,192 @@
+/**
+ * The route table: the one source of routing, validation, the OpenAPI document and the error
+ * catalog. Forward authentication has its own request path, in `http/forward-auth/`.
+ */
+
+import type { CredentialKind } from '#actors/agents/credential-kind.js';
+import { agentAuthentication } from '#actors/agents/http/authentication-route.js';
+import { AGENT_CALLER_PROBLEMS } from '#actors/agents/http/bearer.js';
+import { agentRoutes } from '#actors/agents/http/routes.js';
+import { apiKeyCredential } from '#actors/api-keys/admission.js';
+import {
+  apiKeyRoutes,
+  apiKeysCreatedBy,
+  countEndedKeys,
+  unprovisionedWithKeys,
+} from '#actors/api-keys/routes.js';
+import { auditRoutes } from '#actors/audit-chain/routes.js';
+import { auditSinkRoutes } from '#actors/audit-export/routes.js';
+import { locateArchived, retentionRoutes } from '#actors/audit-retention/routes.js';
+import { budgetCleanupRoutes } from '#actors/budgets/admin/cleanup-routes.js';
+import { budgetLimitRoutes } from '#actors/budgets/admin/limit-routes.js';
+import { budgetRoutes } from '#actors/budgets/routes.js';
+import { callRoutes } from '#actors/calls/routes.js';
+import { catalogRoutes } from '#actors/catalog/routes.js';
+import { connectionRoutes } from '#actors/connections/routes.js';
+import { mandateRoutes } from '#actors/decisions/mandates/routes.js';
+import { policyRoutes } from '#actors/decisions/policy-routes.js';
+import { decisionRoutes } from '#actors/decisions/routes.js';
+import { deviceAuthentication } from '#actors/devices/authentication-route.js';
+import { enrollmentRoutes } from '#actors/devices/enrollment-routes.js';
+import {
+  countEndedDevices,
+  deviceRoutes,
+  devicesCreatedBy,
+  knownByDevices,
+  unprovisionedWithDevices,
+} from '#actors/devices/routes.js';
+import type { KnowsUser, ListCreated } from '#actors/directory/receipt.js';
+import { type ListUsers, requiredRoutes } from '#actors/directory/required-routes.js';
+import { directoryRoutes } from '#actors/directory/routes.js';
+import { scimRoutes } from '#actors/directory/scim/http/routes.js';
+import { compliantDeviceAuthentication } from '#actors/fleet/authentication-route.js';
+import { fleetRoutes } from '#actors/fleet/routes.js';
+import { killListStreamRoutes } from '#actors/gateways/push/routes.js';
+import { gatewayRoutes, gatewaysCreatedBy } from '#actors/gateways/routes.js';
+import { killListRoutes } from '#actors/kill-list/routes.js';
+import { leaseRoutes } from '#actors/leader/routes.js';
+import { releaseRoutes } from '#actors/releases/routes.js';
+import { reportRoutes } from '#actors/reports/routes.js';
+import { countEndedRequests, requestRoutes } from '#actors/requests/routes.js';
+import { sessionAuthentication } from '#actors/sessions/authentication-route.js';
+import { sessionProblems } from '#actors/sessions/problems.js';
+import {
+  countEndedSessions,
+  knownBySessions,
+  seedSessionBindings,
+  sessionRoutes,
+  unprovisionedWithSessions,
+} from '#actors/sessions/routes.js';
+import { loginLinkRoutes } from '#actors/sessions/sign-in/login-link-routes.js';
+import { signInRoutes } from '#actors/sessions/sign-in/routes.js';
+import { acceptsSessions } from '#http/callers/caller-kinds.js';
+import { type Catalog, catalogOf } from '#http/problems/catalog.js';
+import type { AuthenticationRoute, Route } from '#http/routes/route.js';
+import { connectionRoute } from './admissions/connection-route.js';
+import { admissionRoute } from './admissions/routes.js';
+import { hookRoutes } from './hooks/routes.js';
+import type { ModuleName } from './modules.js';
+import { nameRoutes } from './names/routes.js';
+import { operationRoutes } from './operation-routes.js';
+import { leadRoutes } from './portal/lead-routes.js';
+import { meRoutes } from './portal/me-routes.js';
+import { overviewRoutes } from './portal/overview-routes.js';
+import { ownBudgetRoutes } from './portal/own-budget-routes.js';
+import { profileRoutes } from './portal/profile-routes.js';
+import { promptRoute } from './portal/prompt-route.js';
+import { searchRoutes } from './portal/search-routes.js';
+import { userListRoutes } from './portal/user-routes.js';
+
+/** What a module adds to the HTTP threads. */
+interface ModuleApi {
+  readonly routes: readonly Route[];
+  /** A credential that gateways admit. */
+  readonly credential?: CredentialKind;
+  /** Whether the module has ever stored something for a user. */
+  readonly knows?: KnowsUser;
+  /** The credentials that a user created, for the receipt of a deprovisioning. */
+  readonly created?: ListCreated;
+  /** Its users who would lose access if SCIM provisioning were required. */
+  readonly unprovisioned?: ListUsers;
+}
+
+/** Keyed by name, so that a missing module is a compile error. */
+const MODULE_APIS: Readonly<Record<Exclude<ModuleName, 'directory'>, ModuleApi>> = {
+  sessions: {
+    routes: sessionRoutes,
+    knows: knownBySessions,
+    unprovisioned: unprovisionedWithSessions,
+  },
+  requests: { routes: requestRoutes },
+  'kill-list': { routes: killListRoutes },
+  gateways: { routes: [...killListStreamRoutes, ...gatewayRoutes], created: gatewaysCreatedBy },
+  devices: {
+    routes: [...enrollmentRoutes, ...deviceRoutes],
+    knows: knownByDevices,
+    created: devicesCreatedBy,
+    unprovisioned: unprovisionedWithDevices,
+  },
+  decisions: { routes: [...decisionRoutes, ...mandateRoutes, ...policyRoutes] },
+  budgets: { routes: [...budgetRoutes, ...budgetLimitRoutes, ...budgetCleanupRoutes] },
+  'audit-chainer': { routes: auditRoutes(locateArchived) },
+  retention: { routes: retentionRoutes },
+  'audit-export': { routes: auditSinkRoutes },
+  leader: { routes: leaseRoutes },
+  agents: { routes: agentRoutes },
+  releases: { routes: releaseRoutes },
+  reports: { routes: reportRoutes },
+  fleet: { routes: fleetRoutes },
+  calls: { routes: callRoutes },
+  catalog: { routes: catalogRoutes },
+  'api-keys': {
+    routes: apiKeyRoutes,
+    credential: apiKeyCredential,
+    created: apiKeysCreatedBy,
+    unprovisioned: unprovisionedWithKeys,
+  },
+  connections: { routes: connectionRoutes },
+  limiter: { routes: [] },
+};
+const APIS = Object.values(MODULE_APIS);
+const CREDENTIAL_KINDS = APIS.flatMap(({ credential }) => credential ?? []);
+
+/** The directory reports on a user from what the other modules have. */
+const USER_ROUTES = [
+  ...directoryRoutes({
+    ended: {
+      devices: countEndedDevices,
+      sessions: countEndedSessions,
+      requests: countEndedRequests,
+      keys: countEndedKeys,
+    },
+    knows: APIS.flatMap(({ knows }) => knows ?? []),
+    created: APIS.flatMap(({ created }) => created ?? []),
+    seedBindings: seedSessionBindings,
+  }),
+  ...requiredRoutes(APIS.flatMap(({ unprovisioned }) => unprovisioned ?? [])),
+];
+
+export const ROUTES: readonly Route[] = [
+  ...APIS.flatMap(({ routes }) => routes),
+  ...USER_ROUTES,
+  ...signInRoutes,
+  admissionRoute(CREDENTIAL_KINDS),
+  connectionRoute(CREDENTIAL_KINDS),
+  ...hookRoutes,
+  ...loginLinkRoutes,
+  ...meRoutes,
+  ...ownBudgetRoutes,
+  ...leadRoutes,
+  promptRoute,
+  ...profileRoutes,
+  ...nameRoutes,
+  ...overviewRoutes,
+  ...searchRoutes,
+  ...userListRoutes,
+  ...operationRoutes,
+].map((route) => withAgentProblems(withSessionProblems(route)));
+
+function withAgentProblems(route: Route): Route {
+  if (!route.callers.includes('agent')) return route;
+  return { ...route, problems: [...route.problems, ...AGENT_CALLER_PROBLEMS] };
+}
+
+/** Adds the errors of session authentication to every route that accepts sessions. */
+function withSessionProblems(route: Route): Route {
+  if (!acceptsSessions(route.callers)) return route;
+  const { session_over, user_killed, roles_awaited } = sessionProblems;
+  return { ...route, problems: [...route.problems, session_over, user_killed, roles_awaited] };
+}
+
+/** The forward-auth routes, which bypass the route pipeline. */
+export const AUTHENTICATIONS: readonly AuthenticationRoute[] = [
+  deviceAuthentication,
+  sessionAuthentication,
+  agentAuthentication,
+  compliantDeviceAuthentication,
+];
+
+/** Every error that the API can return. */
+export function allProblems(): Catalog {
+  return catalogOf([...ROUTES, ...scimRoutes, ...AUTHENTICATIONS]);
+}

@@ -1,0 +1,377 @@
+/** One running server: the main thread's components, and their startup and shutdown order. */
+
+import { existsSync } from 'node:fs';
+import { auditChainer } from '#actors/audit-chain/contract.js';
+import {
+  auditFacts,
+  evidenceFamilies,
+  evidenceProblems,
+  verificationStatus,
+} from '#actors/audit-chain/metrics.js';
+import { auditExportFamilies } from '#actors/audit-export/metrics.js';
+import type { SinkSettings } from '#actors/audit-export/sink-settings.js';
+import { policyFacts, policyFamilies, policyProblems } from '#actors/decisions/metrics.js';
+import { directoryFamilies } from '#actors/directory/metrics.js';
+import { fleetFamilies } from '#actors/fleet/metrics.js';
+import { pushFamilies } from '#actors/gateways/push/metrics.js';
+import { leader } from '#actors/leader/contract.js';
+import { leaderStatus, leaseFamilies } from '#actors/leader/metrics.js';
+import { limiterFamilies } from '#actors/limiter/metrics.js';
+import { releaseFamilies } from '#actors/releases/metrics.js';
+import { announceDevServer } from '#cli/api/local-server.js';
+import { type OutboundSettings, readOutboundSettings } from '#cli/options/outbound-settings.js';
+import { packageVersion } from '#cli/program/version.js';
+import type { ForgeSettings } from '#delivery/forge/forge.js';
+import { deliveriesOf, deliveryFamilies } from '#delivery/outbox/status.js';
+import { type ChosenFront, chooseFront, logFront } from '#http/front/choose-front.js';
+import {
+  clockFamily,
+  connectionFamilies,
+  frontThreadFamily,
+  logFamilies,
+  storeFamilies,
+} from '#http/metrics/families.js';
+import type { MetricsSnapshot } from '#http/metrics/text-format.js';
+import type { LeaseView } from '#runtime/leases/elector.js';
+import type { Log } from '#runtime/log/log.js';
+import { droppedLogLines } from '#runtime/log/pino-log.js';
+import { systemRandom, uuidV7 } from '#runtime/random.js';
+import type { ThreadCounts } from '#runtime/threads/placement.js';
+import type { SupervisedThread } from '#runtime/threads/supervised-thread.js';
+import { type PlacedActor, Supervisor } from '#runtime/threads/supervisor.js';
+import { systemClock } from '#runtime/time/clock.js';
+import { openServerStorage } from '#startup/backend.js';
+import { usableCores } from '#startup/cores.js';
+import { threadHeapMaxMib, usableMemoryBytes } from '#startup/heap.js';
+import type { ReadyFacts } from '#startup/ready-file.js';
+import type { ServerStorage } from '#startup/storage.js';
+import { type ReadinessHooks, ThreadedService } from '#startup/threaded-service.js';
+import { RESERVE_BYTES } from '#storage/file/directory/reserve.js';
+import {
+  AUDIT_ARCHIVE_LEASE,
+  auditExportLease,
+  CONTROLLER_LEASE,
+} from '#storage/writes/lease-names.js';
+import { AdminTokenAuditor } from './audit/admin-token-events.js';
+import { openServerEvidence } from './audit/startup.js';
+import type { ThreadEvidenceData } from './audit/thread-recorder.js';
+import { bannerText } from './banner.js';
+import { connectionShare } from './connection-share.js';
+import { openDataDirectory } from './data-directory.js';
+import { type FrontResources, resolveFrontResources } from './front-resources.js';
+import type { FrontControl, FrontUpdate } from './front-thread.js';
+import { Leadership } from './leadership.js';
+import type { ServeOptions } from './options.js';
+import { type ProblemKind, ProblemMetric } from './portal/problem-metric.js';
+import { replicaStatusOf, StatusPublisher } from './replica-status.js';
+import type { StatusDocument } from './services.js';
+import {
+  actorThreadSpecs,
+  frontThreadSpecs,
+  serverThreadCounts,
+  type ThreadOverrides,
+} from './threads.js';
+import { TokenFiles } from './token-files.js';
+
+const clock = systemClock;
+const random = systemRandom;
+/** Longer than an actor call's deadline, so that checks which time out still leave a result. */
+const CHECKS_WITHIN_MS = 20_000;
+
+/** For the main thread only. */
+export class Server extends ThreadedService<ServeOptions, FrontControl> {
+  private leadership: Leadership | undefined;
+  private readonly tokens = new TokenFiles();
+  private front: ChosenFront = { kind: 'native', why: '', sharesPort: true };
+  private tokenAuditor: AdminTokenAuditor | undefined;
+  private actors: readonly PlacedActor[] = [];
+  private forge: ForgeSettings | undefined;
+  private outbound: OutboundSettings | undefined;
+  private auditSinks: readonly SinkSettings[] = [];
+  private hintsListening = false;
+  /** For each thread, the digest of the policy directory whose settings it uses. */
+  private settingsDigests: Readonly<Record<string, string>> = {};
+  private last: FrontUpdate;
+  private readonly replica = `rep_${uuidV7(random, clock.wallMs())}`;
+  private readonly version = packageVersion();
+  private readonly publisher = new StatusPublisher(
+    async (publish) => this.supervisor?.ask(leader.name, 'publishStatus', publish),
+    clock,
+  );
+  private readonly problemMetric = new ProblemMetric(
+    () => overviewProblems(this.supervisor),
+    clock,
+  );
+
+  constructor(
+    options: ServeOptions,
+    log: Log,
+    private readonly threadOverrides?: ThreadOverrides,
+  ) {
+    super(options, log);
+    this.last = {
+      readiness: { ready: false, reasons: ['starting'] },
+      status: this.statusOf([]),
+      ...this.tokens.known,
+    };
+  }
+
+  override stop(): Promise<void> {
+    // Not awaited: the write drains with all others, and unavailable storage must not delay exit.
+    void this.publisher.withdraw();
+    return super.stop();
+  }
+
+  /** Releases leases first, so that another replica leads while this one finishes its requests. */
+  protected override stepsBeforeDrain(): ReadonlyArray<() => Promise<unknown> | undefined> {
+    return [
+      () => this.leadership?.stop(),
+      () => this.supervisor?.eachFront(async (front) => front.stopAccepting()),
+    ];
+  }
+
+  protected closeWatchers(): void {
+    this.tokens.close();
+  }
+
+  protected async open(): Promise<void> {
+    const { options, log } = this;
+    const front = chooseFront(options.front, options.uWebSocketsDir);
+    openDataDirectory(options, log);
+    const counts = serverThreadCounts(options, usableCores(), front.sharesPort);
+    this.front = front;
+    const { policyDir } = options;
+    if (policyDir !== null && !existsSync(policyDir)) {
+      log.warn(
+        { policyDir },
+        'The policy directory does not exist; the server is not ready until it does.',
+      );
+    }
+    logFront(log, front, counts.front);
+    const { replica, version } = this;
+    this.outbound = await readOutboundSettings(options.outbound, process.env);
+    this.auditSinks = await readSinks(options, log);
+    this.forge = await readForge(options);
+    const evidence = await openServerEvidence(options, { id: replica, version }, random);
+    const storage = await openServerStorage(options.backend, {
+      replica: this.replica,
+      actorThreads: counts.actors,
+      clock,
+      random,
+      log,
+      signingKeyPem: evidence.data.signingKeyPem,
+      reserveBytes: RESERVE_BYTES,
+      onDeath: (reason) => this.reportFatal(reason),
+    });
+    this.storage = storage;
+    const leadership = new Leadership({
+      leases: [
+        CONTROLLER_LEASE,
+        ...this.auditSinks.map(({ name }) => auditExportLease(name)),
+        ...(options.auditRetention?.directory === undefined ? [] : [AUDIT_ARCHIVE_LEASE]),
+      ],
+      replica: this.replica,
+      ttlMs: options.leaseTtlMs,
+      store: storage.leases,
+      clock,
+      random,
+      log,
+    });
+    this.leadership = leadership;
+    const onTokens = (): void =>
+      void this.updateHttpThreads({ ...this.last, ...this.tokens.known });
+    await this.tokens.open(options, { clock, random, log, onTokens });
+    const metricsUrl = await this.openMetrics(async () => {
+      const leases = this.leadership?.inspect() ?? [];
+      const own = await collectMetrics(this.supervisor, leases, this.front, storage);
+      const more = [await this.problemMetric.family(), ...(await this.moreMetrics())];
+      return { ...own, others: [...own.others, ...more] };
+    });
+    const found = await resolveFrontResources(options, evidence.keyring);
+    const supervisor = this.makeSupervisor(storage, leadership, evidence.data, counts, found);
+    this.supervisor = supervisor;
+    this.tokenAuditor = new AdminTokenAuditor(this.tokens.known.adminTokens, (change) =>
+      supervisor.ask(auditChainer.name, 'noteTokens', change),
+    );
+    await supervisor.start();
+    leadership.start(supervisor);
+    const facts = { pid: process.pid, url: found.url, metricsUrl, backend: options.backend.kind };
+    this.watchReadiness(facts, this.readinessHooks(supervisor));
+  }
+
+  private makeSupervisor(
+    storage: ServerStorage,
+    leadership: Leadership,
+    evidence: ThreadEvidenceData,
+    counts: ThreadCounts,
+    { url: _url, ...found }: FrontResources,
+  ): Supervisor<FrontControl> {
+    const { options, log, replica, version, auditSinks } = this;
+    const { policyDir } = options;
+    const front = {
+      host: options.listen.host,
+      ...found,
+      trustedProxies: options.trustedProxies,
+      policyDir,
+      replica,
+      version,
+      backend: options.backend.kind,
+      front: this.front,
+      connectionsMax: connectionShare(options, counts, log),
+      logAllowed: options.logLevel === 'debug' || options.logLevel === 'trace',
+    };
+    const heapMaxMib = threadHeapMaxMib(usableMemoryBytes(), counts);
+    const { outbound, threadOverrides: overrides } = this;
+    const settings = { logLevel: options.logLevel, heapMaxMib, outbound, overrides };
+    return new Supervisor<FrontControl>(
+      actorThreadSpecs(counts.actors, storage, evidence, {
+        ...settings,
+        policyDir,
+        auditSinks,
+        forge: this.forge,
+        connections: found.connections,
+        controller: options.controller,
+        callRetention: options.callRetention,
+        auditRetention: options.auditRetention,
+        terms: leadership.terms,
+      }),
+      frontThreadSpecs(counts.front, front, () => this.tokens.known, settings),
+      {
+        clock,
+        random,
+        log,
+        onFatal: (reason) => this.reportFatal(reason),
+        onFenced: (fence) => leadership.fenced(fence),
+      },
+      (started: SupervisedThread<FrontControl>) =>
+        started.call((control) => control.update(this.last) as Promise<void>),
+      () => leadership.held(),
+    );
+  }
+
+  private readinessHooks(supervisor: Supervisor<FrontControl>): ReadinessHooks {
+    return {
+      problems: async () => {
+        const { actors, store, sharedNames, problems } = await supervisor.inspect();
+        this.actors = actors;
+        this.settingsDigests = sharedNames;
+        this.hintsListening = (store['hintsListening'] ?? 0) > 0;
+        return [...problems, ...policyProblems(actors), ...evidenceProblems(actors)];
+      },
+      publish: async (readiness) => {
+        const { known } = this.tokens;
+        void this.tokenAuditor?.recordChanges(known.adminTokens);
+        const status = this.statusOf(this.actors);
+        const isShared = this.options.backend.kind !== 'file';
+        if (isShared) this.publisher.update(replicaStatusOf(status, readiness));
+        await this.updateHttpThreads({ readiness, status, ...known });
+      },
+      onReady: (facts) => this.onReady(facts),
+    };
+  }
+
+  private async updateHttpThreads(update: FrontUpdate): Promise<void> {
+    this.last = update;
+    await this.supervisor?.eachFront(async (front) => front.update(update));
+  }
+
+  private statusOf(actors: readonly PlacedActor[]): StatusDocument {
+    const epoch = actors.map((actor) => actor.facts['epoch']).find((found) => found);
+    return {
+      replica: this.replica,
+      time: new Date(clock.wallMs()).toISOString(),
+      backend: this.options.backend.kind,
+      front: this.front.kind,
+      epoch: typeof epoch === 'string' ? epoch : '',
+      version: this.version,
+      ...(this.options.demo === true ? { demo: true } : {}),
+      push: this.hintsListening ? 'listen' : 'poll',
+      ...leaderStatus(this.leadership?.inspect() ?? [], clock.monotonicMs()),
+      chain_lag_records: auditFacts(actors)?.lagRecords ?? null,
+      ...verificationStatus(actors),
+      policy: { digest: policyFacts(actors)?.digest ?? null, threads: this.settingsDigests },
+      actors: actors.map(({ name, thread, state, readDepth, writeDepth, restarts, facts }) => ({
+        name,
+        thread,
+        state,
+        readDepth,
+        writeDepth,
+        restarts,
+        ...facts,
+      })),
+    };
+  }
+
+  /** Lets a subclass add the metrics of other components in this process. */
+  protected async moreMetrics(): Promise<MetricsSnapshot['others']> {
+    return [];
+  }
+
+  protected onReady(facts: ReadyFacts): void {
+    const { options, version } = this;
+    announceDevServer(options.adminTokenFile, facts.url);
+    if (options.dev && options.backend.kind === 'file') {
+      const { dataDir } = options.backend;
+      const { adminTokenFile } = options;
+      process.stdout.write(bannerText({ ...facts, version, dataDir, adminTokenFile }));
+    }
+  }
+}
+
+async function readSinks(
+  { auditSinksFile, signIn, listen }: ServeOptions,
+  log: Log,
+): Promise<readonly SinkSettings[]> {
+  if (auditSinksFile === null) return [];
+  // Loaded lazily, because it imports the YAML parser and the schema validator.
+  const { readAuditSinks } = await import('#actors/audit-export/sinks-file.js');
+  const publicUrl = signIn.publicUrl ?? `http://localhost:${listen.port}`;
+  return await readAuditSinks(auditSinksFile, log, publicUrl);
+}
+
+async function readForge({ forgeFile }: ServeOptions): Promise<ForgeSettings | undefined> {
+  if (forgeFile === null) return undefined;
+  const { readForgeFile } = await import('#delivery/pull-requests/forge-file.js');
+  return await readForgeFile(forgeFile);
+}
+
+/** All HTTP threads would find the same, so only the first one runs the checks. */
+async function overviewProblems(
+  supervisor: Supervisor<FrontControl> | undefined,
+): Promise<readonly ProblemKind[] | undefined> {
+  let checked: Promise<readonly ProblemKind[]> | undefined;
+  const results = await supervisor?.eachFront((front) => {
+    checked ??= front.problems();
+    return checked;
+  }, CHECKS_WITHIN_MS);
+  return results?.[0];
+}
+
+async function collectMetrics(
+  supervisor: Supervisor<FrontControl> | undefined,
+  leases: readonly LeaseView[],
+  { kind }: ChosenFront,
+  storage: ServerStorage,
+): Promise<MetricsSnapshot> {
+  if (supervisor === undefined) return { fronts: [], actors: [], others: [] };
+  const { actors, store } = await supervisor.inspect();
+  const fronts = await supervisor.eachFront(async (front) => front.snapshot());
+  const connections = connectionFamilies(fronts.map((front) => front.connections));
+  const machine = [clockFamily(storage.clockAheadMs()), ...logFamilies(droppedLogLines())];
+  const own = [frontThreadFamily(kind, fronts.length), ...connections, ...machine];
+  const identity = [
+    ...limiterFamilies(actors),
+    ...directoryFamilies(actors),
+    ...fleetFamilies(actors),
+  ];
+  const others = [...storeFamilies(store), ...identity, ...pushFamilies(fronts)];
+  const evidence = [...evidenceFamilies(actors), ...policyFamilies(actors)];
+  const deliveries = deliveryFamilies(deliveriesOf(actors.map(({ facts }) => facts)));
+  const leaderWork = [
+    ...leaseFamilies(leases),
+    ...auditExportFamilies(actors),
+    ...deliveries,
+    ...releaseFamilies(actors),
+  ];
+  return { fronts, actors, others: [...others, ...evidence, ...leaderWork, ...own] };
+}

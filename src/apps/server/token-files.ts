@@ -1,0 +1,53 @@
+/** The admin and SCIM client token files, which are reloaded when they change. */
+import type { AdminToken } from '#http/callers/authorization.js';
+import type { Log } from '#runtime/log/log.js';
+import type { Random } from '#runtime/random.js';
+import type { Clock } from '#runtime/time/clock.js';
+import { type AdminTokensWatch, watchAdminTokens } from '#startup/admin-tokens.js';
+import type { ServeOptions } from './options.js';
+
+export interface KnownTokens {
+  readonly adminTokens: readonly AdminToken[];
+  /** SCIM client tokens, whose file has the same format. */
+  readonly directoryTokens: readonly AdminToken[];
+}
+
+export interface TokenFilesEnvironment {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Log;
+  /** Called after the initial load of each file, and after every change. */
+  readonly onTokens: () => void;
+}
+
+export class TokenFiles {
+  known: KnownTokens = { adminTokens: [], directoryTokens: [] };
+  private readonly watches: AdminTokensWatch[] = [];
+
+  /** Creates missing files. Rejects with `CodedError` `admin_tokens_invalid`. */
+  async open(
+    { adminTokenFile, scimTokenFile }: Pick<ServeOptions, 'adminTokenFile' | 'scimTokenFile'>,
+    { onTokens, ...environment }: TokenFilesEnvironment,
+  ): Promise<void> {
+    const watch = async (
+      path: string,
+      kind: 'admin' | 'scim',
+      name: keyof KnownTokens,
+    ): Promise<void> => {
+      const setTokens = (tokens: readonly AdminToken[]): void => {
+        this.known = { ...this.known, [name]: tokens };
+        onTokens();
+      };
+      this.watches.push(
+        await watchAdminTokens({ path, kind, ...environment, onTokens: setTokens }),
+      );
+    };
+    await watch(adminTokenFile, 'admin', 'adminTokens');
+    if (scimTokenFile !== null) await watch(scimTokenFile, 'scim', 'directoryTokens');
+  }
+
+  /** Idempotent. */
+  close(): void {
+    for (const watch of this.watches) watch.close();
+  }
+}

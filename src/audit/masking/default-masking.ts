@@ -1,0 +1,42 @@
+/** The default masking profile: detects secrets by common names and by known token formats. */
+import type { MaskingProfile, PatternRule } from './profile.js';
+import { SECRET_FORM } from './secret-forms.js';
+import { SECRET_FIELDS, SECRET_TEXTS } from './secret-names.js';
+
+/**
+ * Each pattern matches in linear time: it is either bounded and anchored to the start of a run of
+ * its characters, or cannot encounter its own prefix again before it ends.
+ */
+const SECRET_PATTERNS: ReadonlyArray<Omit<PatternRule, 'treatment'>> = [
+  {
+    name: 'private keys',
+    pattern:
+      '-----BEGIN [A-Z ]{0,32}PRIVATE KEY(?: BLOCK)?-----' +
+      '[^]*?(?:-----END [A-Z ]{0,32}PRIVATE KEY(?: BLOCK)?-----|$)',
+    sign: '-----BEGIN',
+  },
+  { name: 'forms of issuers', pattern: `\\b(?:${SECRET_FORM})` },
+  {
+    name: 'forms of issuers behind what is encoded',
+    pattern: `(?<=%[0-9A-F]{2}|\\\\[nrt])(?:${SECRET_FORM})`,
+    sign: '%[0-9A-F]{2}|\\\\[nrt]',
+  },
+  {
+    name: 'passwords in addresses',
+    pattern: '(?<=://)[^\\s/?#@:]{0,256}:[^\\s/?#]{1,256}(?=@)',
+    sign: '://[^\\s/?#]{1,512}@',
+  },
+  { name: 'bots of Telegram', pattern: '(?<=\\b(?:bot)?[0-9]{8,10}:)AA[\\w-]{32,34}', sign: ':AA' },
+];
+
+/**
+ * Fields with a secret's name are removed. Secrets inside text are replaced by an HMAC: most are
+ * too random to brute-force, and resources that only look like secrets must stay distinguishable.
+ */
+export const DEFAULT_MASKING: MaskingProfile = {
+  name: 'default',
+  fields: SECRET_FIELDS,
+  patterns: [...SECRET_PATTERNS, ...SECRET_TEXTS].map((rule): PatternRule => {
+    return { ...rule, treatment: 'recognise' };
+  }),
+};

@@ -1,0 +1,72 @@
+/** Finds the `halo up` that runs on this machine, so that commands need no URL or token file. */
+import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { isLoopback } from '../options/option-values.js';
+
+export const DEFAULT_SETUP_DIR = 'halos';
+export const ENVIRONMENT_FILE = 'server.env';
+/** Relative to the setup directory. It exists while `halo up` is ready. */
+export const RUNNING_FILE = 'data/up.json';
+
+/** Where `halo-server serve --dev` keeps its admin token, and where `halo` looks for one. */
+export const DEV_TOKEN_FILE = '.halos/admin-token';
+/** Beside that token, it names the server that the token belongs to. */
+const DEV_RUNNING_NAME = 'server.json';
+
+export interface LocalServer {
+  readonly pid: number;
+  readonly url: string;
+  readonly gatewayUrl: string;
+  readonly adminTokenFile: string;
+  /** The first administrator in `roles.yaml`. */
+  readonly user?: string | undefined;
+}
+
+/** Looks in `directory`, or else in `./halos` and in the working directory. */
+export function findLocalServer(directory?: string): LocalServer | undefined {
+  const directories = directory === undefined ? [DEFAULT_SETUP_DIR, '.'] : [directory];
+  return directories.map((one) => running(join(one, RUNNING_FILE))).find(Boolean);
+}
+
+/** The setup in `./halos` or in the working directory, whether or not it runs. */
+export function findSetupDirectory(): string | undefined {
+  const found = [DEFAULT_SETUP_DIR, '.'].find((one) => existsSync(join(one, ENVIRONMENT_FILE)));
+  return found && resolve(found);
+}
+
+/** The URL of the running server that uses `DEV_TOKEN_FILE`. */
+export function findDevServerUrl(): string | undefined {
+  return running(join(dirname(DEV_TOKEN_FILE), DEV_RUNNING_NAME))?.url;
+}
+
+/** Does nothing unless the server's admin token is one that `halo` uses by default. */
+export function announceDevServer(adminTokenFile: string, url: string): void {
+  if (!resolve(adminTokenFile).endsWith(join('/', DEV_TOKEN_FILE))) return;
+  const facts = JSON.stringify({ pid: process.pid, url: reachableUrl(url) });
+  try {
+    writeFileSync(join(dirname(adminTokenFile), DEV_RUNNING_NAME), facts, { mode: 0o600 });
+  } catch {
+    // `halo` then asks for --token-file.
+  }
+}
+
+/**
+ * The file decides where an admin token is sent. It must therefore be private, which a file from a
+ * git checkout is not, and name a live process and a loopback address.
+ */
+function running(path: string): LocalServer | undefined {
+  try {
+    const { mode, uid } = statSync(path);
+    if ((mode & 0o077) !== 0 || uid !== process.getuid?.()) return undefined;
+    const found = JSON.parse(readFileSync(path, 'utf8')) as LocalServer;
+    process.kill(found.pid, 0);
+    return isLoopback(new URL(found.url).hostname) ? found : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** A listener on every interface is reached through loopback. */
+export function reachableUrl(url: string): string {
+  return url.replace('//0.0.0.0:', '//127.0.0.1:').replace('//[::]:', '//[::1]:');
+}

@@ -1,0 +1,53 @@
+import { isRecord } from '#runtime/json.js';
+import type { GivenOptions, OptionSpec } from '../options/option-table.js';
+import { parseWholeNumber } from '../options/option-values.js';
+import { type Api, textOf } from './api.js';
+import { type Received, type ResponseSchema, readAs, unexpectedResponse } from './read-response.js';
+
+/** High enough for a script to request everything. */
+const LIMIT_BOUNDS = { min: 1, max: 1_000_000 };
+const LIMIT_DEFAULT = '100';
+
+export const LIMIT: OptionSpec<'limit'> = {
+  name: 'limit',
+  value: 'N',
+  help: `Maximum number of results (default ${LIMIT_DEFAULT})`,
+};
+
+export function limitOf(given: GivenOptions<string>): number {
+  return parseWholeNumber('--limit', given.text('limit') ?? LIMIT_DEFAULT, LIMIT_BOUNDS);
+}
+
+/** The total item limit across pages, and any other query parameters. */
+export interface ListQuery {
+  readonly limit: number;
+  readonly [parameter: string]: string | number | undefined;
+}
+
+/** Up to `limit` items, over as many pages as that takes. */
+export async function fetchItems<Schema extends ResponseSchema>(
+  api: Api,
+  path: string,
+  schema: Schema,
+  { limit, ...others }: ListQuery,
+  pageLimitMax: number,
+): Promise<{ readonly items: readonly Received<Schema>[]; readonly more: boolean }> {
+  const items: Received<Schema>[] = [];
+  let cursor: string | undefined;
+  do {
+    const query = { limit: Math.min(pageLimitMax, limit - items.length), ...others, cursor };
+    const parameters = new URLSearchParams();
+    for (const [name, value] of Object.entries(query)) {
+      if (value !== undefined) parameters.set(name, String(value));
+    }
+    const page = await api.get(`${path}?${parameters.toString()}`);
+    if (!isRecord(page) || !Array.isArray(page['items'])) throw unexpectedResponse('/items');
+    items.push(...page['items'].map((item) => readAs(schema, item)));
+    cursor = textOf(page['next']);
+  } while (cursor !== undefined && items.length < limit);
+  return { items, more: cursor !== undefined };
+}
+
+export function moreText(more: boolean, limit: number): string {
+  return more ? `More results are available: use --limit ${limit * 10}\n` : '';
+}

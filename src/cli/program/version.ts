@@ -1,0 +1,24 @@
+/** The versions of this binary and its dependencies, read from its installed package. */
+import { readFileSync } from 'node:fs';
+import { programFile } from '#runtime/program-file.js';
+
+interface Manifest {
+  readonly version: string;
+  readonly dependencies: Readonly<Record<string, string>>;
+  /** Includes the libraries that the build bundles. */
+  readonly devDependencies: Readonly<Record<string, string>>;
+}
+
+export function packageVersion(): string {
+  return manifest().version;
+}
+
+/** Dependencies are pinned, so this is the installed version. */
+export function dependencyVersion(name: string): string | undefined {
+  const { dependencies, devDependencies } = manifest();
+  return dependencies[name] ?? devDependencies[name];
+}
+
+function manifest(): Manifest {
+  return JSON.parse(readFileSync(programFile('../../package.json'), 'utf8')) as Manifest;
+}

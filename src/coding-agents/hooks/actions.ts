@@ -1,0 +1,67 @@
+/** The actions that describe a coding agent's tool call on its device, for policy evaluation. */
+import { hash } from 'node:crypto';
+import type { JsonObject } from '#audit/format/canonical-json.js';
+import type { Facts } from './facts.js';
+
+export const RESOURCE_TYPES = {
+  'shell:run': 'Program',
+  'file:read': 'File',
+  'file:write': 'File',
+  egress: 'Host',
+  'tool:call': 'Tool',
+} as const;
+
+/** The clients that run a hook. Each is also the name of its agent. */
+export const HOOK_CLIENTS = ['claude-code', 'codex'] as const;
+export type HookClient = (typeof HOOK_CLIENTS)[number];
+
+/** The limit per call. Each action blocks other decisions for a fraction of a millisecond. */
+export const ACTIONS_MAX = 512;
+/** Leaves capacity for the rest of the context within `VALUES_MAX`. */
+export const ARGS_MAX = 900;
+/** Excludes here-documents. An audit record contains a command up to three times. */
+export const COMMAND_BYTES_MAX = 64 * 1024;
+/** `PATH_MAX` on Linux. */
+export const PATH_LENGTH_MAX = 4_096;
+
+/** The resource's type follows from the action. The other fields become its context. */
+export type LocalAction = Facts & {
+  readonly action: keyof typeof RESOURCE_TYPES;
+  readonly resource: string;
+  /** One simple command, without quotes. */
+  readonly command?: string | undefined;
+  readonly args?: readonly string[] | undefined;
+  /** Whether a file is in the project. */
+  readonly inside?: boolean | undefined;
+  /** Part of the command or path is known only at run time. */
+  readonly computed?: boolean | undefined;
+};
+
+export interface LocalCall {
+  readonly actions: readonly LocalAction[];
+  /** The arguments that an approval is bound to, and that its approver sees. */
+  readonly arguments: JsonObject;
+}
+
+/** A call that cannot be evaluated. The message tells the model what to change. */
+export class UnusableCall extends Error {}
+
+/** Stands in for file contents, which never leave the device. */
+export function summaryOf(content: string): string {
+  return `[${Buffer.byteLength(content)} bytes, sha256:${hash('sha256', content)}]`;
+}
+
+/** The distinct actions of one call, in order. */
+export class ActionList {
+  private readonly byText = new Map<string, LocalAction>();
+
+  get all(): LocalAction[] {
+    return [...this.byText.values()];
+  }
+
+  add(action: LocalAction): void {
+    this.byText.set(JSON.stringify(action), action);
+    if (this.byText.size <= ACTIONS_MAX) return;
+    throw new UnusableCall(`it has more than ${ACTIONS_MAX} commands and files: split it up`);
+  }
+}

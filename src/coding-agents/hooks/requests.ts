@@ -1,0 +1,71 @@
+/** Turns local actions into requests, and combines their results. */
+import { hash } from 'node:crypto';
+import type { JsonObject } from '#audit/format/canonical-json.js';
+import type { EntityUid } from '#policy/entity-uid.js';
+import { canonicalHost } from '#policy/request/egress.js';
+import {
+  type CanonicalRequest,
+  CONFIRMATION_REQUIRED,
+  canonicalRequest,
+} from '#policy/request/request.js';
+import { type LocalAction, RESOURCE_TYPES } from './actions.js';
+import { DEFAULT_FACTS } from './facts.js';
+
+/** From the weakest to the strictest. */
+export const RESULTS = ['allow', 'confirm', 'needs_approval', 'deny'] as const;
+export type LocalResult = (typeof RESULTS)[number];
+
+/** The API's limit for an entity ID. */
+const ID_LENGTH_MAX = 256;
+const CONTROL = /[\p{Cc}\p{Zl}\p{Zp}]/gu;
+
+export function localRequest(
+  principal: EntityUid,
+  { action, resource, ...facts }: LocalAction,
+  directory: string,
+  project = directory,
+): CanonicalRequest {
+  const type = RESOURCE_TYPES[action];
+  const id = type === 'Host' ? (canonicalHost(resource, 443) ?? resource) : resource;
+  const context = {
+    ...DEFAULT_FACTS[action],
+    ...facts,
+    ...(type === 'File' && { path: id }),
+    directory,
+    ...(action in DEFAULT_FACTS && { project }),
+    local: true,
+  };
+  const request = canonicalRequest({
+    principal,
+    action,
+    resource: { type, id: entityId(id) },
+    context: context as JsonObject,
+  });
+  return { ...request, hidesUndeclared: true };
+}
+
+/**
+ * Converts a path, which can be too long or contain control characters, into a valid entity ID.
+ * `context.path` keeps the exact path.
+ */
+function entityId(text: string): string {
+  const plain = text.replace(CONTROL, '?');
+  if (plain === text && text.length <= ID_LENGTH_MAX) return text;
+  return `${plain.slice(0, 200).toWellFormed()}…${hash('sha256', text).slice(0, 32)}`;
+}
+
+export function resultOf(
+  { decision, reasons }: { readonly decision: LocalResult; readonly reasons: readonly string[] },
+  canConfirm: boolean,
+): LocalResult {
+  const needsConfirmation = decision === 'deny' && reasons[0] === CONFIRMATION_REQUIRED;
+  return needsConfirmation && canConfirm ? 'confirm' : decision;
+}
+
+/** The first item with the strictest result. `items` must not be empty. */
+export function strictest<Item extends { readonly result: LocalResult }>(
+  items: readonly Item[],
+): Item {
+  const rank = ({ result }: Item): number => RESULTS.indexOf(result);
+  return items.reduce((found, item) => (rank(item) > rank(found) ? item : found));
+}

@@ -1,0 +1,96 @@
+/** Splits a client's settings into validated entries, one per key, and joins them again. */
+import { isRecord } from '#runtime/json.js';
+import { CLAUDE_CODE_KEYS } from './claude-code-keys.js';
+import type { ProfileClient } from './client-version.js';
+import { CODEX_KEYS } from './codex-keys.js';
+import type { KeyRule } from './key-rule.js';
+
+export type Settings = Readonly<Record<string, unknown>>;
+export type Path = readonly string[];
+
+export interface Entry {
+  readonly path: Path;
+  readonly value: unknown;
+  readonly rule: KeyRule;
+}
+
+/** Why a key does not apply. */
+export interface Problem {
+  readonly path: Path;
+  readonly message: string;
+}
+
+export const KEYS = { 'claude-code': CLAUDE_CODE_KEYS, codex: CODEX_KEYS } as const;
+
+/** Keys come from a server or a file, and are quoted in reports. */
+const KEY_LENGTH_MAX = 100;
+
+export function ruleAt(client: ProfileClient, path: Path): KeyRule | undefined {
+  const rules = KEYS[client];
+  const name = path.at(-1) ?? '';
+  const ofMap = [...path.slice(0, -1), '*'].join('.');
+  if (Object.hasOwn(rules, ofMap)) return rules[ofMap];
+  const key = path.join('.');
+  return !name.includes('.') && Object.hasOwn(rules, key) ? rules[key] : undefined;
+}
+
+export function isSection(client: ProfileClient, path: Path): boolean {
+  const prefix = `${path.join('.')}.`;
+  const isPlain = !path.at(-1)?.includes('.');
+  return isPlain && Object.keys(KEYS[client]).some((key) => key.startsWith(prefix));
+}
+
+/** Checks every key at every depth. A key with a problem yields no entry. */
+export function entriesOf(
+  client: ProfileClient,
+  settings: unknown,
+): { readonly entries: Entry[]; readonly problems: Problem[] } {
+  const entries: Entry[] = [];
+  const problems: Problem[] = [];
+  const visit = (path: Path, value: unknown): void => {
+    const rule = path.length === 0 ? undefined : ruleAt(client, path);
+    if (rule !== undefined) {
+      const message = faultOf(rule, path, value);
+      if (message === undefined) entries.push({ path, value, rule });
+      else problems.push({ path, message });
+    } else if (path.length > 0 && !isSection(client, path)) {
+      problems.push({ path, message: 'is not a key that a profile can set' });
+    } else if (isRecord(value)) {
+      for (const [name, inner] of Object.entries(value)) visit([...path, name], inner);
+    } else problems.push({ path, message: 'must be a map' });
+  };
+  visit([], settings ?? {});
+  return { entries, problems };
+}
+
+function faultOf({ type, names }: KeyRule, path: Path, value: unknown): string | undefined {
+  if (names?.test(path.at(-1) ?? '') === false) return 'is not a name that a profile can set';
+  if (type.test(value)) return undefined;
+  const { item } = type;
+  const at = item && Array.isArray(value) ? value.findIndex((one) => !item.test(one)) : -1;
+  return at < 0 ? `must be ${type.expected}` : `item ${at + 1} must be ${item?.expected}`;
+}
+
+/** Returns a copy of `base` with the entries set. */
+export function settingsOf(
+  entries: readonly Pick<Entry, 'path' | 'value'>[],
+  base: Settings = {},
+): Settings {
+  const withValue = (table: unknown, [name, ...rest]: Path, value: unknown): unknown => {
+    if (name === undefined) return value;
+    const own = isRecord(table) ? table : {};
+    return { ...own, [name]: withValue(valueIn(own, [name]), rest, value) };
+  };
+  return entries.reduce((all, { path, value }) => withValue(all, path, value) as Settings, base);
+}
+
+export function valueIn(settings: Settings, path: Path): unknown {
+  return path.reduce<unknown>(
+    (value, name) => (isRecord(value) && Object.hasOwn(value, name) ? value[name] : undefined),
+    settings,
+  );
+}
+
+export function problemText(client: ProfileClient, { path, message }: Problem): string {
+  return `${[client, ...path].join('.').slice(0, KEY_LENGTH_MAX)} ${message}`;
+}

@@ -1,0 +1,177 @@
+/** Which arguments of a command are files, and whether it reads or writes them. */
+import { basename } from 'node:path';
+import { PATH_LENGTH_MAX } from '../hooks/actions.js';
+import type { Files, Text } from '../hooks/files.js';
+import { printsInput } from './output.js';
+import { guessesOf } from './variables.js';
+
+const names = (text: string): ReadonlySet<string> => new Set(text.split(' '));
+
+const NO_FILES = names('echo printf export declare local readonly unset alias cd pushd which type');
+const READERS = names('cat tac head tail less more nl od xxd strings base64 wc source .');
+/** Programs that never open their operands. */
+const LISTERS = names('ls stat test [');
+const WRITERS = names(
+  'rm rmdir unlink shred trash rimraf touch mkdir tee sponge truncate chmod chown chgrp mv',
+);
+const DELETERS = names('rm rmdir unlink shred trash rimraf');
+/** The tests with which `find` selects only some files. */
+const FIND_FILTER = /^-(?:i?(?:name|path|regex|wholename)|[acm](?:time|min)|newer|empty|size)$/;
+/** Programs that write to their last operand, which is a file or a directory. */
+const COPIERS = names('cp mv ln install rsync scp');
+/** Programs whose first operand is a pattern or a script, unless an option supplies it. */
+const FILTERS = names('grep egrep fgrep rg ag sed gsed awk gawk jq yq');
+/** By program, the options whose value is a file that it writes. */
+const OUTPUTS = new Map([
+  ['curl', names('-o --output')],
+  ['wget', names('-O --output-document')],
+  ['sort', names('-o --output')],
+  ['dd', names('of')],
+  ...['cp', 'mv', 'ln', 'install'].map((one) => [one, names('-t --target-directory')] as const),
+]);
+/** By program, the options whose value is text, or a credential that it uses but never prints. */
+const NOT_READ = new Map([
+  ...['ssh', 'scp', 'sftp'].map((one) => [one, names('-i -F')] as const),
+  ...['kubectl', 'helm'].map((one) => [one, names('--kubeconfig')] as const),
+  ...['grep', 'rg'].map((one) => [one, names('-e -g --glob --exclude --exclude-dir')] as const),
+  ['git', names('-m -am -qm -sm --message --grep')],
+  ['gh', names('-t -b --title --body --notes')],
+  ['find', names('-name -iname -path')],
+]);
+/** By program, the options with which it keeps the content of a file that it writes. */
+const KEEPS_CONTENT = new Map([
+  ...['cp', 'mv'].map(
+    (one) => [one, /^(?:-[a-zA-Z]*[nib]|--(?:no-clobber|interactive|backup))/] as const,
+  ),
+  ['tee', /^(?:-[a-z]*a|--append)/],
+  ['truncate', /^(?:-s)?\+/],
+]);
+const REMOTE = { computed: true, guesses: ['$(remote)'] };
+const ASSIGNED = /^(-{0,2}[\w.-]+)=(.*)$/s;
+/**
+ * Longer arguments, such as base64, are treated as data. Otherwise one that exceeds
+ * `PATH_LENGTH_MAX` would block the call.
+ */
+const GUESSED_LENGTH_MAX = PATH_LENGTH_MAX / 4;
+
+/** Whether a command deletes single files, or whole directory trees. */
+export function deletionOf(program: string, args: readonly Text[]): 'file' | 'tree' | undefined {
+  const has = (option: RegExp): boolean => args.some(({ value }) => option.test(value));
+  if (program === 'find' && has(/^-delete$/)) return selectsAll(args) ? 'tree' : 'file';
+  if (program === 'rsync') {
+    return has(/^--del/) && !has(/^(?:-[a-zA-Z]*n|--dry-run)/) ? 'tree' : undefined;
+  }
+  if (!DELETERS.has(program)) return undefined;
+  const isRecursive =
+    ['rimraf', 'trash'].includes(program) || has(/^(?:-[a-zA-Z]*[rR]|--recursive)/);
+  return isRecursive ? 'tree' : 'file';
+}
+
+/** What `{}` stands for in the commands of `find`. */
+export function foundPaths(args: readonly Text[]): string[] {
+  const start = args.findIndex(({ value }) => !/^-[HLPEdsx]$/.test(value));
+  const end = args.findIndex(({ value }, at) => at >= start && /^[-(!]/.test(value));
+  const roots = args
+    .slice(start, end < 0 ? undefined : end)
+    .flatMap(guessesOf)
+    .filter(Boolean);
+  const name = selectsAll(args) ? '*' : '{}';
+  return (roots.length === 0 ? ['.'] : roots).map((root) => `${root}/${name}`);
+}
+
+function selectsAll(args: readonly Text[]): boolean {
+  const isNegated = (at: number): boolean => ['!', '-not'].includes(args[at - 1]?.value ?? '');
+  return !args.some(({ value }, at) => FIND_FILTER.test(value) && !isNegated(at));
+}
+
+/** Where a command's output goes. */
+interface Output {
+  readonly isPrinted: boolean;
+  readonly isOnlyShown: boolean;
+}
+
+export function addFilesOf(
+  program: string,
+  args: readonly Text[],
+  files: Files,
+  { isPrinted, isOnlyShown }: Output,
+): void {
+  if (NO_FILES.has(program)) return;
+  const deletion = deletionOf(program, args);
+  const printed = isPrinted && printsInput(program, args);
+  // Listed names that go anywhere else may be opened there, as in `ls DIR/* | xargs cat`.
+  const read = { printed, namesOnly: isOnlyShown && LISTERS.has(program) };
+  const has = (option: RegExp): boolean => args.some(({ value }) => option.test(value));
+  const operands = operandsOf(program, args, files);
+  if (FILTERS.has(program) && !has(/^-[ef]|^--(?:regexp|expression|files?)(?:=|$)/)) {
+    operands.shift();
+  }
+  const edits =
+    ['sed', 'gsed', 'perl', 'yq'].includes(program) && has(/^(?:-[a-zE0]*i|--in-?place)/);
+  const deletes = program === 'find' && has(/^-delete$/);
+  const isCopy = COPIERS.has(program) && operands.length > 1 && !has(/^(?:-t$|--target-dir)/);
+  const target = isCopy ? operands.pop() : undefined;
+  const isFile = READERS.has(program) || WRITERS.has(program) || COPIERS.has(program);
+  const keeps = KEEPS_CONTENT.get(program);
+  const overwrites = keeps !== undefined && !has(keeps);
+  // As in `jq . a.json > new && mv new a.json`, which is an edit.
+  const addCopy = (copy: Text): void =>
+    overwrites && !files.wasRead(copy) ? files.addOverwrite(copy) : files.add('file:write', copy);
+  if (deletes) {
+    const guesses = foundPaths(args);
+    files.addDelete(
+      { value: guesses[0] ?? '', computed: args.some((arg) => arg.computed), guesses },
+      true,
+    );
+  }
+  for (const operand of operands) {
+    if (!isFile && !isPath(operand, files)) continue;
+    const isWritten = WRITERS.has(program) || edits || deletes;
+    if (DELETERS.has(program)) files.addDelete(operand, deletion === 'tree', program !== 'rmdir');
+    else if (overwrites && !COPIERS.has(program)) files.addOverwrite(operand);
+    else if (isWritten) files.add('file:write', operand);
+    if (!isWritten || program === 'mv' || edits) files.add('file:read', operand, read);
+    if (target === undefined || /\.\w+$/.test(basename(target.value).slice(1))) continue;
+    const value = `${target.value}/${basename(operand.value)}`;
+    addCopy({ value, computed: target.computed || operand.computed });
+  }
+  if (target === undefined) return;
+  if (deletion === undefined) addCopy(target);
+  // Of a remote target, nothing is known.
+  else files.addDelete({ ...target, ...(/^[^/]*:/.test(target.value) && REMOTE) }, true);
+}
+
+/** Adds the files that options name, and returns the other arguments that may be files. */
+function operandsOf(program: string, args: readonly Text[], files: Files): Text[] {
+  const operands: Text[] = [];
+  const outputs = OUTPUTS.get(program);
+  const skipped = NOT_READ.get(program);
+  let previous = '';
+  let hasOptions = true;
+  for (const { value: whole, computed, guesses } of args) {
+    const [, name, assigned] = (hasOptions && !WRITERS.has(program) && ASSIGNED.exec(whole)) || [];
+    const option = name ?? previous.replace(/^-[A-Za-z]+([oO])$/, '-$1');
+    // `curl` reads the file after an `@`.
+    const value = (assigned ?? whole).replace(/^@(?=[~./])/, '');
+    const text = { value, computed, guesses: value === whole ? guesses : undefined };
+    const isSkipped = skipped?.has(option) || skipped?.has(previous);
+    previous = whole.startsWith('-') && name === undefined ? whole : '';
+    if (isSkipped || text.value === '' || text.value === '-' || /^[<>]\(/.test(whole)) continue;
+    if (outputs?.has(option)) files.addOverwrite(text);
+    else if (name?.startsWith('-')) addIfPath(text, files);
+    else if (hasOptions && whole === '--') hasOptions = false;
+    else if (!hasOptions || !whole.startsWith('-')) operands.push(text);
+  }
+  return operands;
+}
+
+export function addIfPath(text: Text, files: Files): void {
+  if (isPath(text, files)) files.add('file:read', text);
+}
+
+function isPath(text: Text, files: Files): boolean {
+  const { value } = text;
+  if (value === '' || value.length > GUESSED_LENGTH_MAX || /\n|:\/\//.test(value)) return false;
+  if (/^(?:~|\.{0,2}\/)/.test(value)) return true;
+  return (/[./]/.test(value) && !/\s/.test(value)) || files.exists(text);
+}

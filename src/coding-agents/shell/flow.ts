@@ -1,0 +1,207 @@
+/**
+ * Follows a script's control flow, to know the variables and working directories of each command.
+ * After a branch, both what was true before it and what it changed are possible.
+ */
+import type { AndOr, Command, SyntaxNode } from 'unbash';
+import type { Directories, Files, Text } from '../hooks/files.js';
+import {
+  mergedVariables,
+  oneOf,
+  type Variables,
+  withoutAssigned,
+  withVariable,
+} from './variables.js';
+import { type Argument, assignedText, type Scope, valuesOf } from './words.js';
+
+interface State {
+  readonly variables: Variables;
+  readonly directories: Directories;
+}
+
+const DECLARES = new Set(['export', 'declare', 'typeset', 'local', 'readonly']);
+const OVERWRITES = new Set(['read', 'unset', 'mapfile', 'readarray', 'getopts']);
+const NAME = /^[A-Za-z_]\w*$/;
+
+export class Flow implements Scope {
+  variables: Variables = new Map();
+  /** Where each `cd` leads if it succeeds. */
+  private readonly targets = new Map<SyntaxNode, Directories>();
+  /** The variables that a function assigns. A call can change them at any later point. */
+  private readonly unstable = new Set<string>();
+  /** The commands without whose success the current one does not run. */
+  private readonly succeeded = new Set<SyntaxNode>();
+  private functionDepth = 0;
+  private exitsOnError = false;
+
+  constructor(
+    private readonly files: Files,
+    readonly workspace: Scope['workspace'],
+  ) {}
+
+  /** Calls `visit` for the children of `node`, each in the state that it runs in. */
+  follow(
+    node: SyntaxNode,
+    source: string,
+    visit: (child: SyntaxNode) => void,
+    visitAll: () => void,
+  ): void {
+    switch (node.type) {
+      case 'AndOr':
+        this.chain(node, visit);
+        return;
+      case 'Subshell':
+        this.files.inSubshell(() => this.isolated(visitAll));
+        return;
+      case 'CommandExpansion':
+      case 'ProcessSubstitution':
+        this.isolated(visitAll);
+        return;
+      case 'Statement':
+        if (node.background) this.isolated(visitAll);
+        else visitAll();
+        return;
+      case 'For':
+      case 'Select':
+      case 'While':
+      case 'ArithmeticFor':
+        this.loop(node, source.slice(node.pos, node.end), visitAll);
+        return;
+      case 'Function':
+        this.definition(visitAll);
+        return;
+      case 'If':
+        visit(node.clause);
+        for (const one of [node.then, ...node.elif, ...(node.else ? [node.else] : [])]) {
+          this.branch(() => visit(one));
+        }
+        return;
+      case 'CaseItem':
+        this.branch(visitAll);
+        return;
+      default:
+        visitAll();
+    }
+  }
+
+  /** For a subshell, whose changes do not last. */
+  isolated(work: () => void): void {
+    const before = this.state;
+    const { exitsOnError } = this;
+    work();
+    this.state = before;
+    this.exitsOnError = exitsOnError;
+  }
+
+  /** Another shell gets only the exported variables, so the others may be empty there. */
+  inOtherShell(work: () => void): void {
+    this.isolated(() => {
+      this.variables = mergedVariables(this.variables, new Map());
+      work();
+    });
+  }
+
+  /** Applies the assignments of a command. `words` is empty if it has only assignments. */
+  apply(node: Command, [name, ...args]: readonly Argument[]): void {
+    const program = name?.value ?? '';
+    if (name === undefined || DECLARES.has(program)) {
+      for (const one of name === undefined ? node.prefix : node.args) {
+        if (one.type === 'Assignment') this.assign(one.name, assignedText(one, this));
+      }
+    } else if (OVERWRITES.has(program) || (program === 'printf' && args[0]?.value === '-v')) {
+      for (const { value } of args) if (NAME.test(value)) this.assign(value, []);
+    } else if (program === 'set' && /^-[a-z]*e/.test(args[0]?.value ?? '')) {
+      this.exitsOnError = true;
+    }
+  }
+
+  hasSucceeded(node: Command): boolean {
+    return this.succeeded.has(node);
+  }
+
+  changeDirectory(node: Command, directory: Text): void {
+    const targets = this.files.enter(directory);
+    this.targets.set(node, targets);
+    if (this.exitsOnError || this.files.allExist(targets)) this.files.current = targets;
+  }
+
+  private assign(name: string, texts: readonly Text[]): void {
+    const isUnstable = this.functionDepth === 0 && this.unstable.has(name);
+    if (this.functionDepth > 0) this.unstable.add(name);
+    this.variables = withVariable(this.variables, name, oneOf(name, isUnstable ? [] : texts));
+  }
+
+  private chain({ commands, operators }: AndOr, visit: (child: SyntaxNode) => void): void {
+    let possible: State | undefined;
+    const required: SyntaxNode[] = [];
+    for (const [at, command] of commands.entries()) {
+      visit(command);
+      possible = possible === undefined ? this.state : merged(possible, this.state);
+      const target = this.targets.get(command);
+      // In `a || cd b && c`, `c` also runs without the `cd`.
+      if (operators[at] !== '&&' || operators[at - 1] === '||') {
+        this.state = possible;
+        for (const one of required.splice(0)) this.succeeded.delete(one);
+      } else {
+        required.push(command);
+        this.succeeded.add(command);
+        if (target !== undefined) this.files.current = target;
+      }
+    }
+    const [first, second] = commands;
+    const exits = second?.type === 'Command' && /^(?:exit|return)$/.test(second.name?.value ?? '');
+    const target = first && this.targets.get(first);
+    if (exits && operators[0] === '||' && target !== undefined) this.files.current = target;
+  }
+
+  private loop(node: SyntaxNode, source: string, visitAll: () => void): void {
+    this.variables = withoutAssigned(this.variables, source);
+    this.branch(() => {
+      if (node.type === 'For' || node.type === 'Select') {
+        const texts = (node.wordlist ?? []).flatMap((word) => valuesOf(word, this));
+        // A glob has several values, and a substitution that is empty has none.
+        const values = texts.map(({ value, guesses }) => ({
+          value,
+          computed: true,
+          guesses: guesses?.filter(Boolean) ?? [value],
+        }));
+        this.assign(node.name.value, values);
+      }
+      visitAll();
+    });
+  }
+
+  /** The body runs when it is called, with the variables of that time. */
+  private definition(visitAll: () => void): void {
+    this.branch(() => {
+      const before = this.variables;
+      this.variables = mergedVariables(before, new Map());
+      this.functionDepth += 1;
+      visitAll();
+      this.functionDepth -= 1;
+      this.variables = new Map([...before].filter(([name]) => !this.unstable.has(name)));
+    });
+  }
+
+  private branch(work: () => void): void {
+    const before = this.state;
+    work();
+    this.state = merged(before, this.state);
+  }
+
+  private get state(): State {
+    return { variables: this.variables, directories: this.files.current };
+  }
+
+  private set state({ variables, directories }: State) {
+    this.variables = variables;
+    this.files.current = directories;
+  }
+}
+
+function merged(one: State, other: State): State {
+  const isSame = one.directories === other.directories;
+  return {
+    variables: mergedVariables(one.variables, other.variables),
+    directories: isSame ? one.directories : new Map([...one.directories, ...other.directories]),
+  };
+}

@@ -1,0 +1,69 @@
+/** Tracks where the current command's input comes from, and where its output goes. */
+import type { Command, CommandNode, Pipeline, Redirected } from 'unbash';
+import type { Text } from '../hooks/files.js';
+import { foundPaths } from './files.js';
+import { isRedirected, passesOn, selectsNoSecrets, showsArguments } from './output.js';
+import { unknown } from './variables.js';
+import { type Scope, valuesOf } from './words.js';
+
+export class Pipe {
+  /** Whether the output reaches the model. */
+  isPrinted = true;
+  /** False if a later part of the pipeline selects only harmless environment variables. */
+  mayShowSecrets = true;
+  /** The source of the pipeline's earlier commands. */
+  upstream = '';
+  private first: CommandNode | undefined;
+  /** The number of words around the command, as in `cat $(ls)`. Their command may open a name. */
+  private wordDepth = 0;
+
+  /** Whether the model is the only consumer of the output. */
+  get isOnlyShown(): boolean {
+    return this.isPrinted && this.wordDepth === 0;
+  }
+
+  inWord(visitParts: () => void): void {
+    this.wordDepth += 1;
+    visitParts();
+    this.wordDepth -= 1;
+  }
+
+  /** `visitParts` visits the command's substitutions and redirections. */
+  inCommand(node: Command, run: () => void, visitParts: () => void): void {
+    const outer = this.isPrinted;
+    this.isPrinted &&= !isRedirected(node);
+    run();
+    this.isPrinted &&= showsArguments(node);
+    visitParts();
+    this.isPrinted = outer;
+  }
+
+  inRedirected(node: Redirected, visitParts: () => void): void {
+    const outer = this.isPrinted;
+    // A loop that reads a file's lines rarely prints them.
+    this.isPrinted &&= !isRedirected(node) && node.command.type !== 'While';
+    visitParts();
+    this.isPrinted = outer;
+  }
+
+  inPipeline({ commands }: Pipeline, source: string, visit: (node: CommandNode) => void): void {
+    const { isPrinted, mayShowSecrets, upstream, first } = this;
+    const lastSink = commands.findLastIndex((command) => !passesOn(command));
+    const lastSelection = commands.findLastIndex(selectsNoSecrets);
+    for (const [at, command] of commands.entries()) {
+      this.isPrinted = isPrinted && at >= lastSink;
+      this.mayShowSecrets = at >= lastSelection;
+      this.first = at === 0 ? first : commands[0];
+      this.upstream = at === 0 ? upstream : source.slice(commands[0]?.pos, command.pos);
+      visit(command);
+    }
+    Object.assign(this, { isPrinted, mayShowSecrets, upstream, first });
+  }
+
+  /** The paths that `xargs` reads. */
+  paths(scope: Scope): Text {
+    const { first } = this;
+    if (first?.type !== 'Command' || first.name?.value !== 'find') return unknown('{}', ['{}']);
+    return unknown('{}', foundPaths(first.args.flatMap((word) => valuesOf(word, scope))));
+  }
+}

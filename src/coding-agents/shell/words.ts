@@ -1,0 +1,154 @@
+/** The values of shell words, as far as they are known before the command runs. */
+import type { Assignment, CommandArgument, ParameterExpansionPart, Word, WordPart } from 'unbash';
+import { ARGS_MAX, PATH_LENGTH_MAX, UnusableCall } from '../hooks/actions.js';
+import type { Text, Workspace } from '../hooks/files.js';
+import { guessesOf, known, unknown, type Variables } from './variables.js';
+
+/** What words are expanded with. */
+export interface Scope {
+  readonly workspace: Workspace;
+  readonly variables: Variables;
+}
+
+/** `pos` and `end` locate its word in the source. */
+export interface Argument extends Text {
+  readonly pos: number;
+  readonly end: number;
+}
+
+/** Stands in for the commands of a substitution, which are evaluated separately. */
+export const ELIDED = '…';
+const SIMPLE_BRACES = /^\{[^{}$`'"\\]*,[^{}$`'"\\]*\}$/;
+const SHORT_OPTIONS = /^-[A-Za-z]{2,16}$/;
+
+/** Marks where the shell splits an unquoted variable. No argument can contain it. */
+const SPLIT = '\0';
+/** `mktemp` without a template or directory of its own, or with a template in `/tmp`. */
+const MKTEMP =
+  /^(?:\$\(|`)mktemp(?: -[dqu]+)*(?: -t [\w.-]+| "?(?:\/tmp|\$\{TMPDIR:-\/tmp\})\/[^\s;|&]+)?[)`]$/;
+
+/** A word has several values if it has braces, such as `src/{a,b}`, or an unquoted variable. */
+export function valuesOf(word: CommandArgument, scope: Scope): Argument[] {
+  const { pos, end } = word;
+  if (word.type === 'Word') return fieldsOf(word, scope).map((text) => ({ ...text, pos, end }));
+  const values = word.value.type === 'Word' ? textsOf(word.value, scope) : [unknown(ELIDED)];
+  return values.map(({ value, computed }) => {
+    return { value: `${word.name}=${value}`, computed, pos, end };
+  });
+}
+
+/** Empty if the value is unknown. */
+export function assignedText({ value, append, index }: Assignment, scope: Scope): Text[] {
+  return value.type === 'Word' && !append && !index ? textsOf(value, scope) : [];
+}
+
+function textsOf({ parts, value }: Word, scope: Scope): Text[] {
+  return parts === undefined ? [known(value)] : joined(parts, scope);
+}
+
+function fieldsOf({ parts, value }: Word, scope: Scope): Text[] {
+  if (parts === undefined) return [known(value)];
+  return joined(parts, scope, true).flatMap((text) => {
+    if (!text.value.includes(SPLIT)) return text;
+    const fields = text.value.split(SPLIT).filter(Boolean);
+    return fields.map((field) => (text.computed ? unknown(field, [field]) : known(field)));
+  });
+}
+
+export function joined(parts: readonly WordPart[], scope: Scope, splits = false): Text[] {
+  let texts = [known('')];
+  for (const part of parts) {
+    const endings = alternatives(part, scope, splits);
+    requireFewArguments(texts.length * endings.length);
+    texts = texts.flatMap((start) => endings.map((ending) => concatenated(start, ending)));
+  }
+  return texts;
+}
+
+function concatenated(start: Text, ending: Text): Text {
+  const value = start.value + ending.value;
+  if (!start.computed && !ending.computed) return known(value);
+  // A longer text is no path, and its guesses would be costly.
+  if (value.length > PATH_LENGTH_MAX) return unknown(value, [value]);
+  const guesses = guessesOf(start).flatMap((one) => guessesOf(ending).map((other) => one + other));
+  return unknown(value, guesses);
+}
+
+function alternatives(part: WordPart, scope: Scope, splits: boolean): Text[] {
+  switch (part.type) {
+    case 'Literal':
+    case 'Glob':
+    case 'SingleQuoted':
+    case 'AnsiCQuoted':
+      return [known(part.value)];
+    case 'DoubleQuoted':
+    case 'LocaleString':
+      return joined(part.parts, scope);
+    case 'CommandExpansion':
+      return [unknown(`$(${ELIDED})`, outputsOf(part.text, scope))];
+    case 'ProcessSubstitution':
+      return [unknown(`${part.operator}(${ELIDED})`)];
+    case 'BraceExpansion':
+      if (!SIMPLE_BRACES.test(part.text)) return [unknown(part.text, [part.text])];
+      return part.text.slice(1, -1).split(',').map(known);
+    case 'SimpleExpansion':
+      return [variable(part.text.slice(1), part.text, scope, splits)];
+    case 'ParameterExpansion':
+      return [parameter(part, scope, splits)];
+    default:
+      return [unknown(part.text, [part.text])];
+  }
+}
+
+/** Guesses for the substitutions that usually name a directory. */
+function outputsOf(source: string, { workspace }: Scope): string[] | undefined {
+  if (MKTEMP.test(source)) return ['/tmp/$(mktemp)'];
+  if (/^(?:\$\(|`)pwd[)`]$/.test(source)) return ['.'];
+  if (source !== '$(git rev-parse --show-toplevel)') return undefined;
+  return [workspace.projects?.at(-1) ?? workspace.directory];
+}
+
+/** `source` is how the command writes it. */
+function variable(name: string, source: string, scope: Scope, splits: boolean): Text {
+  const { home, temporary } = scope.workspace;
+  const own = scope.variables.get(name);
+  if (own?.computed) return unknown(source, own.guesses);
+  if (own !== undefined) return splits ? known(own.value.replace(/^$|\s+/g, SPLIT)) : own;
+  if (name === 'HOME') return known(home);
+  if (name === 'PWD') return known('.');
+  if (name === 'TMPDIR' && temporary) return unknown(source, [temporary]);
+  return unknown(source, ['$', 'RANDOM', 'USER'].includes(name) ? [source] : undefined);
+}
+
+function parameter(part: ParameterExpansionPart, scope: Scope, splits: boolean): Text {
+  const { parameter: name, text: source, operation } = part;
+  if (part.prefix !== undefined || part.index !== undefined) return unknown(source);
+  if (operation === undefined) return variable(name, source, scope, splits);
+  if (operation.type !== 'Default' || operation.operator.includes('+')) return unknown(source);
+  const own = variable(name, source, scope, false);
+  // `${NAME:?}` fails instead of being empty, and `${NAME:-default}` has another value then.
+  const fallbacks = operation.operator.includes('?') ? [] : textsOf(operation.operand, scope);
+  const values = name === 'TMPDIR' && own.guesses?.includes('') ? [''] : guessesOf(own);
+  return unknown(
+    source,
+    values.flatMap((value) => (value === '' ? fallbacks.flatMap(guessesOf) : value)),
+  );
+}
+
+/** The arguments, plus `-r` and `-f` for `-rf`, and `--name` and `value` for `--name=value`. */
+export function argumentSet(args: readonly Text[]): string[] {
+  const all = new Set<string>();
+  for (const { value } of args) {
+    all.add(value);
+    if (SHORT_OPTIONS.test(value)) for (const letter of value.slice(1)) all.add(`-${letter}`);
+    const equals = value.startsWith('-') ? value.indexOf('=') : -1;
+    if (equals > 0) all.add(value.slice(0, equals)).add(value.slice(equals + 1));
+    requireFewArguments(all.size);
+  }
+  return [...all];
+}
+
+export function requireFewArguments(count: number): void {
+  if (count <= ARGS_MAX) return;
+  throw new UnusableCall(`a command has more than ${ARGS_MAX} arguments: split it up`);
+}

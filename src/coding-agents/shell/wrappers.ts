@@ -1,0 +1,189 @@
+/** The programs that run another command, and where that command starts in their arguments. */
+import { foundPaths } from './files.js';
+import type { Argument } from './words.js';
+
+interface Wrapper {
+  /** The options that take the next argument as their value. */
+  readonly valued?: string;
+  /** How many operands precede the command. */
+  readonly operands?: number;
+  /** Markers such as `--`. If one is present, the command follows it. */
+  readonly after?: string;
+}
+
+const NPX = { valued: '-p --package -w --workspace' };
+const NIX = { after: '-c --command' };
+const TIMEOUT = { valued: '-k -s --kill-after --signal', operands: 1 };
+/** A name with a space includes a subcommand. */
+const WRAPPERS = new Map<string, Wrapper>([
+  ...['builtin', 'busybox', 'chronic', 'command', 'nohup', 'setsid', 'unbuffer'].map(plain),
+  ...['bundle exec', 'pipenv run', 'poetry run', 'pnpm exec', 'pnpm dlx', 'yarn exec'].map(plain),
+  ...['noglob', 'nocorrect', 'microk8s', 'asdf exec', 'pyenv exec', 'rbenv exec'].map(plain),
+  ...['rtk', 'rtk proxy', 'rtk err', 'rtk test', 'rtk summary'].map(plain),
+  ...['op run', 'doppler run', 'infisical run', 'dotenv', 'dotenvx run'].map(afterDashes),
+  ...['mise exec', 'mise x', 'chamber exec', 'devbox run'].map(afterDashes),
+  ['nix develop', NIX],
+  ['nix shell', NIX],
+  ['conda run', { valued: '-n -p --name --prefix --cwd' }],
+  ['strace', { valued: '-e -o -p -s -u' }],
+  ['taskset', { operands: 1 }],
+  ['parallel', { valued: '-j -n -I --jobs' }],
+  ['sudo', { valued: '-u -g -h -p -r -t -C -D -R -T -U --user --group --chdir --prompt' }],
+  ['doas', { valued: '-u -C' }],
+  ['env', { valued: '-u -C -P --unset --chdir' }],
+  ['exec', { valued: '-a' }],
+  ['nice', { valued: '-n --adjustment' }],
+  ['ionice', { valued: '-c -n' }],
+  ['caffeinate', { valued: '-t -w' }],
+  ['stdbuf', { valued: '-i -o -e' }],
+  ['time', { valued: '-f -o --format --output' }],
+  ['timeout', TIMEOUT],
+  ['gtimeout', TIMEOUT],
+  ['flock', { valued: '-w -E --timeout', operands: 1 }],
+  ['watch', { valued: '-n --interval' }],
+  ['xargs', { valued: '-a -d -E -I -J -L -n -P -s --max-args --max-procs --delimiter' }],
+  ['npx', NPX],
+  ['bunx', NPX],
+  ['npm exec', NPX],
+  ['uv run', { valued: '-p --python --with --project --directory --extra --group --env-file' }],
+  ['direnv exec', { operands: 1 }],
+  ['aws-vault exec', { valued: '-d --duration --region', operands: 1 }],
+]);
+const SHELLS = new Set(['sh', 'bash', 'zsh', 'dash', 'ksh', 'ash', 'fish']);
+const FIND_RUNS = /^-(?:exec|ok)(?:dir)?$/;
+
+/** Commands whose output only sets up the environment, for `eval` or `source`. */
+const ENVIRONMENT_SETUPS = [
+  '(?:py|rb|nod|go|j|pl)env (?:virtualenv-)?init',
+  '(?:mise|rtx) (?:activate|env|hook-env)',
+  '(?:direnv (?:export|hook)|(?:brew|devbox) shellenv|(?:fnm|opam|luarocks) (?:env|path))',
+  String.raw`(?:conda|mamba|micromamba|pixi) shell[. -](?:\w+ )?hook`,
+  '(?:ssh-agent|dircolors|keychain|path_helper|go env|poetry env activate)',
+  '(?:minikube (?:docker|podman)-env|docker-machine env|aws configure export-credentials)',
+  String.raw`(?:starship init|zoxide init|op signin|\w+ completion)`,
+].join('|');
+const ENVIRONMENT_SETUP = new RegExp(
+  String.raw`^"?(?:[$<]\(|\x60) ?(?:[\w~$./-]*/)?(?:${ENVIRONMENT_SETUPS})` +
+    String.raw`(?: [\w =./-]*)?(?:2>/dev/null)? ?[)\x60]"?$`,
+);
+
+/** `source` is the text of the only argument of `eval` or `source`. */
+export function isEnvironmentSetup(source: string): boolean {
+  return source.length <= 256 && ENVIRONMENT_SETUP.test(source);
+}
+
+function plain(name: string): [string, Wrapper] {
+  return [name, {}];
+}
+
+function afterDashes(name: string): [string, Wrapper] {
+  return [name, { after: '--' }];
+}
+
+/** The command or script that a wrapper or shell runs. */
+export type Inner =
+  | { readonly command: readonly Argument[]; readonly options: readonly Argument[] }
+  /** Shell source, which is these arguments joined by spaces. */
+  | { readonly script: readonly Argument[] }
+  /** Shell source on standard input. */
+  | { readonly readsScript: true };
+
+export function innerOf(program: string, args: readonly Argument[]): Inner | undefined {
+  if (SHELLS.has(program)) return ofShell(args);
+  if (program === 'eval') return { script: args };
+  if (program === 'trap') return { script: args.slice(0, 1).filter(isOperand) };
+  if (program === 'source' || program === '.') return ofScriptFile(args[0]);
+  const at = args.findIndex(({ value }) => ['-c', '--command', '-S'].includes(value));
+  const isScript = (program === 'flock' && at === 1) || (program === 'npx' && at === 0);
+  if (isScript || (program === 'su' && at >= 0)) {
+    return { script: args.slice(at + 1, at + 2) };
+  }
+  if (program === 'env' && args[0]?.value === '-S') return { script: args.slice(1) };
+  if (program === 'command' && /^-p?[vV]$/.test(args[0]?.value ?? '')) return undefined;
+  const withSubcommand = WRAPPERS.get(`${program} ${args[0]?.value}`);
+  const wrapper = withSubcommand ?? WRAPPERS.get(program);
+  if (wrapper === undefined) return undefined;
+  const start = commandStart(wrapper, args, withSubcommand ? 1 : 0);
+  const command = args.slice(start);
+  return program === 'watch' ? { script: command } : { command, options: args.slice(0, start) };
+}
+
+/**
+ * The commands of `find -exec`, the script that Node runs, or a Halos program that pnpm or Yarn
+ * runs.
+ */
+export function embeddedCommands(program: string, args: readonly Argument[]): Argument[][] {
+  if (program === 'node') {
+    const at = args.findIndex(isOperand);
+    return /^\S+\.[cm]?js$/.test(args[at]?.value ?? '') ? [args.slice(at)] : [];
+  }
+  // pnpm and Yarn can run a package's program without `exec`.
+  if (['pnpm', 'yarn'].includes(program) && /^halo/.test(args[0]?.value ?? '')) return [[...args]];
+  if (program !== 'find') return [];
+  const commands: Argument[][] = [];
+  const found = foundPaths(args);
+  let open: Argument[] | undefined;
+  for (const arg of args) {
+    if (open === undefined) {
+      if (!FIND_RUNS.test(arg.value)) continue;
+      open = [];
+      commands.push(open);
+    } else if (arg.value === ';' || arg.value === '+') open = undefined;
+    else if (!arg.value.includes('{}')) open.push(arg);
+    else {
+      const guesses = found.map((path) => arg.value.replace('{}', () => path));
+      open.push({ ...arg, computed: true, guesses });
+    }
+  }
+  return commands;
+}
+
+function commandStart(wrapper: Wrapper, args: readonly Argument[], from: number): number {
+  const marker = args.findIndex(({ value }) => wrapper.after?.split(' ').includes(value));
+  if (marker >= 0) return marker + 1;
+  const valued = wrapper.valued?.split(' ') ?? [];
+  let operands = wrapper.operands ?? 0;
+  for (let at = from; at < args.length; at += 1) {
+    const value = args[at]?.value ?? '';
+    if (value.startsWith('-')) {
+      // In `-Eu root`, the last letter takes the value.
+      const option = /^-[A-Za-z]+$/.test(value) ? firstValued(value, valued) : value;
+      if (valued.includes(option)) at += 1;
+    } else if (operands > 0) operands -= 1;
+    else if (!/^\w+=/.test(value)) return at;
+  }
+  return args.length;
+}
+
+/**
+ * The first option in a cluster such as `-Eu` that takes a value. Empty if there is none, or if its
+ * value is attached, as in `-uroot`.
+ */
+function firstValued(options: string, valued: readonly string[]): string {
+  const at = [...options].findIndex((letter) => valued.includes(`-${letter}`));
+  return at === options.length - 1 ? `-${options[at]}` : '';
+}
+
+function ofShell(args: readonly Argument[]): Inner | undefined {
+  let hasScript = false;
+  for (let at = 0; at < args.length; at += 1) {
+    const value = args[at]?.value ?? '';
+    if (!/^[-+]/.test(value)) {
+      return hasScript ? { script: args.slice(at, at + 1) } : ofScriptFile(args[at]);
+    }
+    if (value === '--version' || value === '--help') return undefined;
+    if (/^-[a-z]*s/.test(value)) break;
+    if (/^-[A-Za-z]*c/.test(value)) hasScript = true;
+    if (/^[-+][a-z]*[oO]$|^--(?:rcfile|init-file)$/.test(value)) at += 1;
+  }
+  return { readsScript: true };
+}
+
+/** An ordinary script file is not inspected. */
+function ofScriptFile(file: Argument | undefined): Inner | undefined {
+  return /^(?:<\(|\/dev\/stdin$)/.test(file?.value ?? '') ? { readsScript: true } : undefined;
+}
+
+function isOperand({ value }: Argument): boolean {
+  return !value.startsWith('-');
+}

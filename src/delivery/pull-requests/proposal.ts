@@ -1,0 +1,125 @@
+/**
+ * Proposed changes to the policy repository. A decision commits the proposal's status, which users
+ * see, and, with a forge, a job for the outbox in `pull-requests.ts`.
+ */
+import { enums, optional } from 'superstruct';
+import type { Received } from '#cli/api/read-response.js';
+import { fields, opaque } from '#http/schema/schema.js';
+import type { View } from '#http/schema/view.js';
+import type { DocumentKey } from '#storage/store.js';
+
+/** `manual`: no forge is configured. `unnecessary`: the base branch already has the change. */
+export const pullRequest = fields({
+  state: enums(['manual', 'pending', 'open', 'merged', 'closed', 'unnecessary', 'failed']),
+  change: opaque(4_096, 'The proposed change, in words.'),
+  url: optional(opaque(4_096, 'The pull request’s page.')),
+  error: optional(opaque(4_096, 'Why the last attempt failed.')),
+});
+
+export type PullRequestView = View<typeof pullRequest>;
+
+export interface Proposal<Change> {
+  /** The idempotency key, which also names the branch. */
+  readonly key: string;
+  readonly atMs: number;
+  readonly isUrgent?: boolean;
+  /** Without user text: forges act on mentions and issue references in titles and commits. */
+  readonly title: string;
+  /** Markdown; user text goes through `code`. */
+  readonly body: string;
+  /** Plain text, for making the change by hand. */
+  readonly summary: string;
+  readonly change: Change;
+}
+
+/** The body of a job: opens `proposal`, or without one closes the pull request of `subject`. */
+export interface ProposalJob<Change> {
+  readonly key: string;
+  readonly subject: string;
+  readonly atMs: number;
+  readonly isUrgent?: boolean;
+  readonly proposal?: Proposal<Change>;
+}
+
+export interface Queued extends DocumentKey {
+  readonly body: string;
+  readonly expiresAtMs: number | null;
+}
+
+/** Longer than an access request or a kill stays listed. */
+export const STATUS_KEPT_MS = 90 * 86_400_000;
+
+/** Text as a Markdown code span, in which links, mentions and HTML have no effect. */
+export function code(text: string): string {
+  // Breaks up `<!--`, so that text cannot forge the `halos-intent` comment in the raw body.
+  const line = text.replace(/\s+/g, ' ').replaceAll('<!--', '<!- -');
+  const longest = Math.max(0, ...(line.match(/`+/g) ?? []).map(({ length }) => length));
+  const fence = '`'.repeat(longest + 1);
+  return longest === 0 ? `\`${line}\`` : `${fence} ${line} ${fence}`;
+}
+
+export function pullRequestFacts(
+  view: Received<typeof pullRequest> | undefined,
+): [string, string][] {
+  if (view === undefined) return [];
+  const { state, change, url, error } = view;
+  const status =
+    state === 'manual'
+      ? 'none, because no forge is configured'
+      : [state, url, error].filter(Boolean).join(': ');
+  return [
+    ['proposal', change],
+    ['pull request', status],
+  ];
+}
+
+export class ProposalQueue<Change> {
+  readonly statusKind: string;
+  readonly jobKind: string;
+
+  constructor(readonly owner: string) {
+    this.statusKind = `${owner}-proposal`;
+    this.jobKind = `${owner}-proposal-job`;
+  }
+
+  /** The document whose body is a `PullRequestView`. */
+  keyOf(key: string): DocumentKey {
+    return { kind: this.statusKind, id: key };
+  }
+
+  /** Sorts after the job that opens the pull request. */
+  closeKeyOf(key: string): DocumentKey {
+    return { kind: this.jobKind, id: `${key}/2` };
+  }
+
+  status(key: string, view: PullRequestView, nowMs: number): Queued {
+    return { ...this.keyOf(key), body: JSON.stringify(view), expiresAtMs: nowMs + STATUS_KEPT_MS };
+  }
+
+  /**
+   * The documents to commit: the status and, if there is a forge, the job that opens the pull
+   * request.
+   */
+  open(proposal: Proposal<Change>, hasForge: boolean): Queued[] {
+    const { key, atMs, summary, isUrgent = false } = proposal;
+    const status = this.status(
+      key,
+      { state: hasForge ? 'pending' : 'manual', change: summary },
+      atMs,
+    );
+    const job: ProposalJob<Change> = { key, subject: key, atMs, isUrgent, proposal };
+    const queued = {
+      kind: this.jobKind,
+      id: `${key}/1`,
+      body: JSON.stringify(job),
+      expiresAtMs: null,
+    };
+    return hasForge ? [status, queued] : [status];
+  }
+
+  /** The job that closes the pull request. It does nothing if none is open under the key. */
+  close(key: string, atMs: number): Queued {
+    const job: ProposalJob<Change> = { key: `${key}.close`, subject: key, atMs };
+    return { ...this.closeKeyOf(key), body: JSON.stringify(job), expiresAtMs: null };
+  }
+}

@@ -1,0 +1,81 @@
+import { readDatabaseUrl } from '#cli/files/private-file.js';
+import { describe } from '#runtime/failure.js';
+import type { StoreSource } from '#storage/open-store.js';
+import { CurrentServer } from '#storage/postgres/connection/current-server.js';
+import { PostgresProbe, PROBE_CONNECTIONS_MAX } from '#storage/postgres/connection/probe.js';
+import { check, migrate } from '#storage/postgres/migration/migrate.js';
+import { PostgresLeases } from '#storage/postgres/tables/leases.js';
+import type { PostgresBackendOptions } from './backend-options.js';
+import { ClockWatch } from './clock-watch.js';
+import { divideConnections } from './connection-budget.js';
+import type { ServerStorage, ServerStorageEnvironment } from './storage.js';
+
+/** Connections for the probe, plus one for the elector. */
+const CONNECTIONS_RESERVED = PROBE_CONNECTIONS_MAX + 1;
+const CONNECTIONS_LISTENING = 1;
+
+async function readAccess({ urlFile, directUrlFile, insecureTls }: PostgresBackendOptions) {
+  const url = await readDatabaseUrl(urlFile);
+  const direct = directUrlFile === null ? undefined : await readDatabaseUrl(directUrlFile);
+  const urlFiles = { [direct ?? url]: directUrlFile ?? urlFile, [url]: urlFile };
+  return { access: { url, insecureTls, urlFiles }, direct };
+}
+
+/** Checks the database, and migrates it if configured. Throws an actionable `CodedError`. */
+export async function openPostgres(
+  options: PostgresBackendOptions,
+  { replica, actorThreads, clock, random, log }: ServerStorageEnvironment,
+): Promise<ServerStorage> {
+  const { insecureTls, pooled } = options;
+  const { access, direct } = await readAccess(options);
+  if (options.autoMigrate) {
+    const { from, to } = await migrate({
+      ...access,
+      url: direct ?? access.url,
+      onWaiting: (message) => log.info({}, message),
+    });
+    if (to > from) log.info({ from, to }, 'Database migrated.');
+  }
+  const { hazards } = await check(access);
+  for (const setting of hazards) {
+    log.warn(
+      { setting },
+      'A database durability setting is off: a crash of the database host can lose data.',
+    );
+  }
+  const common = { currentServer: new CurrentServer().memory, clock };
+  const probe = new PostgresProbe({ ...common, ...access, pooled, directUrl: direct, replica });
+  // Reports a wrong direct URL at startup, not at the first catch-up read.
+  if (direct !== undefined) {
+    await check({ url: direct, insecureTls });
+    await probe.compare();
+  }
+  const clockWatch = new ClockWatch(clock, log);
+  const listening = direct !== undefined || !pooled ? CONNECTIONS_LISTENING : 0;
+  const reserved = CONNECTIONS_RESERVED + listening;
+  const connectionsMax = divideConnections(options.connectionsMax, actorThreads, reserved);
+  const source: StoreSource = {
+    backend: 'postgres',
+    ...access,
+    currentServer: common.currentServer,
+    ...(direct === undefined ? {} : { directUrl: direct }),
+    pooled,
+    connectionsMax,
+  };
+  const url = direct ?? access.url;
+  const isPooled = pooled && direct === undefined;
+  const leases = new PostgresLeases({ ...common, ...access, url, pooled: isPooled, random });
+  return {
+    storeSource: () => ({ source, transferList: [] }),
+    leases,
+    probe: async () => {
+      const sentAtMs = clock.wallMs();
+      clockWatch.compare(sentAtMs, await probe.ping());
+    },
+    clockAheadMs: () => clockWatch.aheadMs,
+    close: () =>
+      probe.remove().catch((error: unknown) => {
+        log.warn({ error: describe(error) }, 'Failed to deregister this replica.');
+      }),
+  };
+}

@@ -1,0 +1,117 @@
+/**
+ * Determines whether this replica should receive traffic. Polls storage, threads and actors twice a
+ * second and pushes the result to the HTTP threads, which serve `/readyz` on their own.
+ */
+
+import type { Readiness } from '#http/routes/probe-routes.js';
+import { DISK_FULL } from '#runtime/disk-full.js';
+import { toFailure } from '#runtime/failure.js';
+import { FaultSeries } from '#runtime/log/fault-series.js';
+import type { Log } from '#runtime/log/log.js';
+import type { Clock } from '#runtime/time/clock.js';
+
+export interface ReadinessSources {
+  /** Checks that storage is writable. On PostgreSQL, it times out after 2 s. */
+  readonly probe: () => Promise<void>;
+  /** Other reasons for not being ready, as short phrases. */
+  readonly problems: () => Promise<readonly string[]>;
+  readonly log: Log;
+  /** The listening address, which is logged with readiness failures. */
+  readonly url: string;
+  /** Called after every check, even if nothing changed. */
+  readonly onCheck: (readiness: Readiness) => Promise<void>;
+}
+
+/** With the probe's 2 s timeout, an unwritable database is reported within 3 s. */
+const POLL_PERIOD_MS = 500;
+/** For the file backend, whose probe has no timeout. Long, because a busy disk can take seconds. */
+const PROBE_MAX_MS = 10_000;
+/** Checks are more frequent during startup, so that the replica serves as soon as it can. */
+const STARTING_PERIOD_MS = 25;
+/** After this long, the reasons for not being ready yet are logged. */
+const START_MAX_MS = 5_000;
+
+/** Polls from `start` to `stop`. Not ready before the first successful write, or after `drain`. */
+export class ReadinessWatch {
+  private storeProblem: string | undefined = 'the first storage write check has not completed';
+  private draining = false;
+  private stopped = false;
+  private seenReady = false;
+  private sinceMs = 0;
+  /** When the running probe began. */
+  private probingSinceMs = Infinity;
+  /** Serializes reports, so that an older result cannot overtake a newer one. */
+  private reporting: Promise<void> = Promise.resolve();
+
+  private readonly faults: FaultSeries;
+
+  constructor(
+    private readonly sources: ReadinessSources,
+    private readonly clock: Clock,
+  ) {
+    this.faults = new FaultSeries(sources.log, clock, { url: sources.url });
+  }
+
+  start(): void {
+    this.sinceMs = this.clock.monotonicMs();
+    this.repeat(() => this.probe());
+    this.repeat(() => this.report());
+  }
+
+  /** Reports unready permanently. Resolves once that has been published. */
+  async drain(): Promise<void> {
+    this.draining = true;
+    await this.report();
+  }
+
+  stop(): void {
+    this.stopped = true;
+  }
+
+  private repeat(work: () => Promise<void>): void {
+    if (this.stopped) return;
+    void work().finally(() => {
+      const isSlow = this.seenReady || this.storeProblem?.endsWith(DISK_FULL);
+      const pauseMs = isSlow ? POLL_PERIOD_MS : STARTING_PERIOD_MS;
+      this.clock.schedule(() => this.repeat(work), pauseMs);
+    });
+  }
+
+  private async probe(): Promise<void> {
+    const before = this.storeProblem;
+    this.probingSinceMs = this.clock.monotonicMs();
+    this.storeProblem = await this.sources.probe().then(
+      () => undefined,
+      (error: unknown) => `storage is not writable: ${toFailure(error).detail ?? 'a fault'}`,
+    );
+    this.probingSinceMs = Infinity;
+    if (this.storeProblem !== before) await this.report();
+  }
+
+  private report(): Promise<void> {
+    this.reporting = this.reporting.then(() => this.reportOnce()).catch(() => undefined);
+    return this.reporting;
+  }
+
+  private async reportOnce(): Promise<void> {
+    const reasons = this.draining ? ['the server is shutting down'] : await this.reasons();
+    const readiness = { ready: reasons.length === 0, reasons };
+    const isStarting = !this.seenReady && this.clock.monotonicMs() - this.sinceMs < START_MAX_MS;
+    if (!isStarting && !this.draining) this.logReadiness(readiness);
+    this.seenReady ||= readiness.ready;
+    await this.sources.onCheck(readiness);
+  }
+
+  private logReadiness({ ready, reasons }: Readiness): void {
+    if (ready) this.faults.succeeded();
+    else this.faults.failed({ reasons }, 'Not ready.');
+  }
+
+  private async reasons(): Promise<string[]> {
+    const problems = await this.sources.problems();
+    const isHung = this.clock.monotonicMs() - this.probingSinceMs > PROBE_MAX_MS;
+    const hung = `storage is not writable: no response for ${PROBE_MAX_MS / 1000} s`;
+    const storeProblem = this.storeProblem ?? (isHung ? hung : undefined);
+    return [...(storeProblem === undefined ? [] : [storeProblem]), ...problems];
+  }
+}

@@ -1,0 +1,29 @@
+import { problems } from '#runtime/problem.js';
+
+export const idempotencyProblems = problems({
+  idempotency_mismatch: {
+    status: 422,
+    title: 'Idempotency-Key reused with a different body',
+    detail: 'This Idempotency-Key was already used with a different request body.',
+    meaning: 'A key identifies one request for 24 hours. Nothing was changed.',
+    usualCause: 'The client generates one key and reuses it for different requests.',
+  },
+  idempotency_in_progress: {
+    status: 409,
+    title: 'The same request is in progress',
+    detail: 'The first request with this key is still in progress.',
+    retryAfterSeconds: 1,
+    meaning: 'Another request with this `Idempotency-Key` has not completed yet.',
+    usualCause: 'The client retried while the first attempt was still running.',
+  },
+  replay_superseded: {
+    status: 409,
+    title: 'The result of this request has been replaced',
+    detail:
+      'The result of this request has since been used or replaced and cannot be returned again.',
+    meaning:
+      'The request was already processed, and the secret it returned was later replaced or ' +
+      'revoked, so it is not returned again.',
+    usualCause: 'A very late retry.',
+  },
+});

@@ -1,0 +1,110 @@
+/**
+ * `Idempotency-Key` support for every actor's mutations: stores what is needed to return the same
+ * response to a repeated request. The row is committed with the change itself.
+ */
+import { hash } from 'node:crypto';
+import type { Party } from '#audit/format/event.js';
+import type { WriteAsk } from '#runtime/actors/actor.js';
+import type { CodedError, Failure } from '#runtime/failure.js';
+import { problemError, problemFailure } from '#runtime/problem.js';
+import type { KvChange, KvEntry } from '../store.js';
+import { idempotencyProblems } from './idempotency-problems.js';
+
+/** An `Idempotency-Key`, as an HTTP thread passes it to an actor. */
+export interface Idempotency {
+  /**
+   * The caller, such as `admin:<name>`, `user:<name>`, `gateway:<ID>`, `enrollment:<token digest>`
+   * or `device:<ID in the path>`. A device is named by its ID, because its idempotency key must
+   * outlive the credential it was sent with.
+   */
+  readonly principal: string;
+  /**
+   * Identifies the call. For an HTTP request: the method, path and client's key, joined by spaces.
+   */
+  readonly call: string;
+  /**
+   * A hexadecimal fingerprint of the input. For an HTTP request: the HMAC of its canonical body.
+   */
+  readonly bodyHmac: string;
+}
+
+export interface ByAdmin {
+  /** The admin token or user, as named in the audit log. Records and responses use its `id`. */
+  readonly by: Party;
+  readonly idempotency?: Idempotency;
+}
+
+export const IDEMPOTENCY_TTL_MS = 24 * 3600 * 1000;
+
+/** `superseded` is set once the call's result has been used or replaced. */
+export interface IdempotencyRow<Answer> {
+  readonly bodyHmac: string;
+  /** The response without its secrets, which are stored only as digests. */
+  readonly answer?: Answer;
+  /** The ref of the call's audit event. */
+  readonly ref?: string;
+  readonly superseded?: true;
+}
+
+/** Hashes the principal and the call, so that their length and characters do not matter. */
+export function idempotencyKvKey(idempotency: Idempotency): string {
+  const { principal, call } = idempotency;
+  return `idempotency/${hash('sha256', JSON.stringify([principal, call]), 'base64url')}`;
+}
+
+export function idempotencyKvKeys(batch: readonly WriteAsk[]): string[] {
+  const calls = batch.map(idempotencyIn).filter((call) => call !== undefined);
+  return [...new Set(calls.map(idempotencyKvKey))];
+}
+
+/**
+ * The error for a call that timed out in the queue while an earlier call with the same key was
+ * still being committed. Undefined for any other call.
+ */
+export function stillInProgress(ask: WriteAsk, running: readonly WriteAsk[]): Failure | undefined {
+  const own = idempotencyIn(ask);
+  if (!own) return undefined;
+  const isOwn = (other: Idempotency | undefined): boolean =>
+    other?.call === own.call && other.principal === own.principal;
+  if (!running.map(idempotencyIn).some(isOwn)) return undefined;
+  return problemFailure(idempotencyProblems.idempotency_in_progress);
+}
+
+function idempotencyIn(ask: WriteAsk): Idempotency | undefined {
+  return (ask.payload as { readonly idempotency?: Idempotency } | undefined)?.idempotency;
+}
+
+/**
+ * The stored response, or undefined for a new call. Throws `idempotency_mismatch` if the body
+ * differs, and `replay_superseded` if the response is no longer valid.
+ */
+export function storedResponse<Answer>(
+  idempotency: Idempotency,
+  entry: KvEntry | undefined,
+): Answer | undefined {
+  if (!entry) return undefined;
+  const row = JSON.parse(entry.value) as IdempotencyRow<Answer>;
+  if (row.bodyHmac !== idempotency.bodyHmac) {
+    throw problemError(idempotencyProblems.idempotency_mismatch);
+  }
+  if (row.superseded) throw superseded();
+  return row.answer;
+}
+
+/** The error for a repeated call whose result was used, was replaced or has expired. */
+export function superseded(): CodedError {
+  return problemError(idempotencyProblems.replay_superseded);
+}
+
+/**
+ * `nowMs` is the storage clock under the lock. The change is a `put`, so that it can also overwrite
+ * a row to mark it as superseded.
+ */
+export function idempotencyChange(
+  key: string,
+  row: IdempotencyRow<unknown>,
+  nowMs: number,
+): Extract<KvChange, { op: 'put' }> {
+  const value = JSON.stringify(row);
+  return { op: 'put', key, value, expiresAtMs: nowMs + IDEMPOTENCY_TTL_MS };
+}

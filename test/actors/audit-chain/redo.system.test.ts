@@ -1,0 +1,143 @@
+/** After a restore, `halo audit redo` reapplies the revocations made since the backup. */
+import { appendFileSync, cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { runHalo } from '#apps/halo/program.js';
+import { containing, matches } from '../../fixtures/match.js';
+import {
+  eventually,
+  HaloServer,
+  newInstallation,
+  pause,
+} from '../../fixtures/programs/halo-server.js';
+import { runInProcess } from '../../fixtures/programs/run-in-process.js';
+
+const BOSS_TOKEN = 'another-token-for-tests-of-40-characters';
+
+/** A policy directory that allows requesting a role. */
+function policyFolder(parent: string): string {
+  const folder = join(parent, 'policies');
+  mkdirSync(folder);
+  writeFileSync(join(folder, 'requests.yaml'), 'requests: [{kind: role, item: viewer}]');
+  return folder;
+}
+
+/** Returns the request ID. */
+async function giveRole(server: HaloServer, user: string): Promise<string> {
+  const input = { user, kind: 'role', item: 'viewer', reason: 'r' };
+  const { id } = (await server.admin('POST', '/api/v1/requests', input)).json;
+  const approve = { token: BOSS_TOKEN, body: { reason: 'r' } };
+  await server.call('POST', `/api/v1/requests/${id}/approve`, approve);
+  return id;
+}
+
+t.test('redo reapplies from an export the changes that a restore undid', async (t) => {
+  const installation = newInstallation();
+  const folder = t.testdir();
+  const [dataDir, backup, file] = ['data', 'backup', 'evidence.jsonl'].map((name) =>
+    join(folder, name),
+  ) as [string, string, string];
+  appendFileSync(installation.tokenFile, `boss:${BOSS_TOKEN}\n`);
+  const options = ['--data-dir', dataDir, '--policy-dir', policyFolder(folder)];
+  const start = () => HaloServer.start(installation, options);
+  let server = await start();
+  t.teardown(() => server.stop('SIGKILL'));
+  const halo = async (...words: string[]) => {
+    const to = ['--url', server.url, '--token-file', installation.tokenFile];
+    const { exitCode: code, out, err } = await runInProcess(runHalo, [...words, ...to]);
+    return { code, out, err };
+  };
+  const lost = await server.enroll('ann');
+  const kept = await server.enroll('bob');
+  const carls = await server.enroll('carl');
+  await halo('kill', 'agent', 'old', '--reason', 'r', '--yes');
+  const request = await giveRole(server, 'ann');
+  await server.stop();
+  cpSync(dataDir, backup, { recursive: true, filter: (name) => !name.endsWith('.sock') });
+
+  server = await start();
+  await halo('devices', 'revoke', lost.id, '--reason', 'lost on a train');
+  await halo('user', 'deprovision', 'carl', '--reason', 'he left');
+  await halo('kill', 'agent', 'rogue', '--reason', 'leaks', '--yes');
+  await halo('kill', 'agent', 'over', '--reason', 'r', '--expires-in', '1s', '--yes');
+  const expired = pause(1_100);
+  await halo('lift', 'agent', 'old');
+  await halo('request', 'end', request, '--reason', 'a mistake');
+  const late = await server.enroll('dora');
+  // The server revokes carl's device in the background, and the export must have that event.
+  await eventually(async () => {
+    const { items } = (await server.admin('GET', '/api/v1/audit?kind=device.revoked')).json;
+    return items.length === 2;
+  }, 30_000);
+  await halo('audit', 'export', file);
+  await server.stop();
+  rmSync(dataDir, { recursive: true });
+  cpSync(backup, dataDir, { recursive: true });
+  server = await start();
+  t.equal(await server.authenticate(lost.credential), 'in', 'the restore undid the revocation');
+  writeFileSync(file, `\ufeff${readFileSync(file, 'utf8').replaceAll('\n', '\r\n')}`);
+  await expired;
+  const dry = await halo('audit', 'redo', '--dry-run', file);
+  matches(t, dry.out, containing(`revoke ${lost.id}: would be done\n`));
+  t.equal(await server.authenticate(lost.credential), 'in', 'nothing changed');
+  writeFileSync(file, Buffer.from(readFileSync(file, 'utf8'), 'utf16le'));
+  const { code, out } = await halo('audit', 'redo', file);
+  t.equal(code, 0, out);
+  for (const line of [
+    `revoke ${lost.id}: done`,
+    'deprovision carl: done',
+    `${carls.id} of carl: stays revoked`,
+    'kill agent/rogue: done',
+    'lift agent/old: done',
+    'revoke role viewer from ann: done',
+    `${late.id} of dora: must enroll again`,
+  ]) {
+    matches(t, out, containing(`${line}\n`));
+  }
+  t.notMatch(out, 'kill agent/over', 'expired kills are skipped');
+  t.equal(await server.authenticate(lost.credential), 'device_revoked');
+  t.equal(await server.authenticate(carls.credential), 'device_revoked');
+  t.equal(await server.authenticate(kept.credential), 'in');
+  t.equal((await server.admin('GET', `/api/v1/requests/${request}`)).json.status, 'ended');
+  const { json } = await server.admin('GET', '/api/v1/kill-list');
+  t.strictSame(
+    json.entries.map(({ id }: { id: string }) => id),
+    ['rogue'],
+  );
+
+  await halo('kill', 'agent', 'old', '--reason', 'after the restore', '--yes');
+  const again = await halo('audit', 'redo', file);
+  matches(t, again, { code: 0, out: /must enroll again/ });
+  t.notMatch(again.out, /: done/, 'a second run repeats nothing');
+  writeFileSync(file, 'a shopping list\n');
+  matches(t, await halo('audit', 'redo', file), { code: 1, err: /line 1 .* not an audit/ });
+});
+
+t.test('redo also repeats other revocations, and lists what it cannot repeat', async (t) => {
+  const installation = newInstallation();
+  const folder = t.testdir();
+  const file = join(folder, 'evidence.jsonl');
+  const server = await HaloServer.start(installation, ['--data-dir', join(folder, 'data')]);
+  t.teardown(() => server.stop('SIGKILL'));
+  const to = ['--url', server.url, '--token-file', installation.tokenFile];
+  // Records of targets that this server never had. A wrong route or body would be a failure.
+  const uuid = '00000000-0000-7000-8000-000000000000';
+  const gone = 'is not there any more';
+  const others = [
+    ['agent-token.revoked', { jti: `agt_${uuid}` }, 'done'],
+    ['mandate.revoked', { mandate: `mdt_${uuid}` }, gone],
+    ['decision.withdrawn', { decision: `ev_${uuid}` }, gone],
+    ['session.ended', { session: `ses_${uuid}`, user: 'ann' }, gone],
+    ['user.relinked', { user: 'ann' }, 'must be relinked again'],
+    ['directory-group.deleted', { id: 'g', group: 'ops' }, 'must be provisioned again'],
+  ] as const;
+  const lines = others.map(([kind, data]) =>
+    JSON.stringify({ ref: `ev_${uuid}`, kind, data: { ...data, reason: 'r' } }),
+  );
+  writeFileSync(file, lines.join('\n'));
+  const outcomes = (await runInProcess(runHalo, ['audit', 'redo', file, ...to])).out.split('\n');
+  for (const [at, [kind, , outcome]] of others.entries())
+    matches(t, outcomes[at], containing(outcome), kind);
+  const revocations = (await server.admin('GET', '/api/v1/revocations')).json.items;
+  matches(t, revocations, [{ jti: `agt_${uuid}` }]);
+});

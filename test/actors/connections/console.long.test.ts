@@ -1,0 +1,31 @@
+/** A rejected renewal in a real browser. */
+import t from 'tap';
+import { entra } from '../../fixtures/connections/company-services.js';
+import { CompanySetup, recipe } from '../../fixtures/connections/company-setup.js';
+import { HostedService } from '../../fixtures/connections/hosted-service.js';
+import { startChromium } from '../../fixtures/http/chromium.js';
+import { ConsoleTab } from '../../fixtures/http/console-tab.js';
+
+t.test('the console shows why a renewal was rejected, and connects again', async (t) => {
+  const devops = await HostedService.start(t, entra);
+  const company = await CompanySetup.start(t, [recipe('devops', devops)]);
+  company.saveSecret('devops', devops);
+  t.equal(await company.connect('devops'), 'connected');
+  devops.secret = 'the-second-secret';
+  devops.expireAccessTokens();
+  const call = await company.caller('devops');
+  t.match(await call(), /was rejected/);
+
+  const chromium = await startChromium([], 0);
+  t.teardown(() => chromium.stop());
+  const tab = await ConsoleTab.open(chromium, company.setup.ready.url);
+  await tab.useLink(await company.loginLink());
+  await tab.load('/me/connections?server=devops');
+  await tab.sees('Renewal rejected');
+  await tab.sees('AADSTS7000222');
+  t.strictSame(await tab.accessibilityFindings(), []);
+  company.saveSecret('devops', devops);
+  await tab.page.getByRole('button', { name: 'Connect again', exact: true }).click();
+  await tab.sees('devops is connected');
+  t.equal(await call(), 'done');
+});

@@ -1,0 +1,158 @@
+/** Requests for more budget, on both backends. */
+import t from 'tap';
+import { budgets } from '#actors/budgets/contract.js';
+import { requests } from '#actors/requests/contract.js';
+import { raisedRowOf } from '#actors/requests/routes.js';
+import type { Role } from '#identity/roles.js';
+import { userParty } from '#storage/writes/audit-event-kinds.js';
+import { outcome, ROOT, WHY } from '../../fixtures/identity/identities.js';
+import { keepAlive } from '../../fixtures/keep-alive.js';
+import { matches } from '../../fixtures/match.js';
+import { type BackendReplica, onEachBackend } from '../../fixtures/replicas/each-backend.js';
+import { holdOf, item } from '../budgets/fixtures/budget-calls.js';
+
+keepAlive(t);
+
+const DAY_MS = 86_400_000;
+const WANTED = {
+  actors: ['requests', 'budgets', 'directory'],
+  policy: {
+    'teams.yaml': `teams:
+      - {name: shop, users: [ann, lea], leads: [Lea]}
+      - {name: other, users: [bob], leads: [max]}`,
+    'budgets.yaml': `budgets:
+      - {name: spend, per: user, unit: tokens, period: 1d, limit: 100, leadsMayAdd: 50}
+      - {name: fixed, per: user, unit: tokens, period: 1d, limit: 100}
+      - {name: team, per: team, unit: tokens, period: 1d, limit: 1000}
+      - {name: cap, per: prompt, unit: tokens, limit: 10}`,
+  },
+} as const;
+
+interface Decider {
+  readonly name: string;
+  readonly roles: readonly Role[];
+  readonly team?: string;
+}
+const LEAD: Decider = { name: 'lea', roles: [], team: 'shop' };
+const ADMIN: Decider = { name: 'root', roles: ['admin'] };
+
+async function askFor({ ask }: BackendReplica, amount: number, user = 'ann', budget = 'spend') {
+  const raise = { subject: budget === 'team' ? 'shop' : user, amount };
+  const input = { user, by: userParty(user), kind: 'budget', item: budget, raise, ...WHY };
+  return (await ask(requests).create(input)).request.id;
+}
+
+async function approve({ ask }: BackendReplica, id: string, { name, ...rights }: Decider) {
+  const raised = await raisedRowOf(ask, id);
+  return ask(requests).approve({ id, by: userParty(name), ...rights, ...WHY, raised });
+}
+
+async function end({ ask }: BackendReplica, id: string, user = 'ann') {
+  const raised = await raisedRowOf(ask, id);
+  return ask(requests).end({ id, by: userParty(user), asUser: user, ...WHY, raised });
+}
+
+async function limitOf({ ask }: BackendReplica, subject = 'ann', budget = 'spend') {
+  return (await ask(budgets).explain({ budget, subject })).limit;
+}
+
+onEachBackend(
+  'racing approvals raise the limit once, and lose no usage',
+  WANTED,
+  async (one, two, t) => {
+    const id = await askFor(one, 30);
+    const replicas = Array.from({ length: 12 }, (_, index) => (index % 2 === 0 ? one : two));
+    const holds = replicas.map(({ ask }, index) =>
+      ask(budgets).hold(holdOf(`h${index}`, item('spend', 1))),
+    );
+    const results = await Promise.all(replicas.map((replica) => approve(replica, id, LEAD)));
+    await Promise.all(holds);
+    t.equal(results.filter(({ isDone }) => isDone).length, 1);
+    matches(t, await two.ask(budgets).explain({ budget: 'spend', subject: 'ann' }), {
+      limit: 130,
+      used: 12,
+    });
+    const set = (await one.recorded()).filter(({ kind }) => kind === 'budget.limit-set');
+    matches(t, set, [{ by: { id: 'lea' }, data: { limit: 130, reason: `Access request ${id}` } }]);
+    await one.pass(DAY_MS);
+    t.equal(await limitOf(two), 100, 'the raise ends with the period');
+  },
+);
+
+onEachBackend(
+  'leads add at most the stated total per member and period',
+  WANTED,
+  async (one, two, t) => {
+    const first = await askFor(one, 30);
+    await approve(two, first, LEAD);
+    const second = await askFor(two, 21);
+    t.equal(await outcome(approve(one, second, LEAD)), 'raise_not_allowed');
+    t.equal(
+      await outcome(approve(one, second, { name: 'eve', roles: ['approver'] })),
+      'raise_not_allowed',
+    );
+    t.equal(await limitOf(one), 130);
+    await approve(one, second, ADMIN);
+    await approve(two, await askFor(one, 20), LEAD);
+    t.equal(await limitOf(one), 171, 'what an administrator adds does not count');
+    await end(two, first);
+    t.equal(await limitOf(one), 141, 'an ended raise is taken back');
+    await one.pass(DAY_MS);
+    await approve(two, await askFor(one, 50), LEAD);
+    t.equal(await limitOf(one), 150, 'the next period has a new total');
+  },
+);
+
+onEachBackend(
+  'a lead decides only the personal requests of other members',
+  WANTED,
+  async (one, two, t) => {
+    const own = await askFor(one, 10, 'lea');
+    const ofOtherTeam = await askFor(one, 10, 'bob');
+    const ofTeam = await askFor(one, 10, 'ann', 'team');
+    const ofFixed = await askFor(one, 10, 'ann', 'fixed');
+    const outcomes = [
+      [own, LEAD, 'request_own'],
+      [own, { name: 'lea', roles: ['admin'] }, 'request_own'],
+      [ofOtherTeam, LEAD, 'request_unknown'],
+      [ofOtherTeam, { ...LEAD, team: 'other' }, 'request_unknown'],
+      [ofTeam, LEAD, 'request_unknown'],
+      [ofTeam, { name: 'eve', roles: ['approver'] }, 'raise_not_allowed'],
+      [ofFixed, LEAD, 'raise_not_allowed'],
+    ] as const;
+    for (const [id, decider, code] of outcomes)
+      t.equal(await outcome(approve(two, id, decider)), code);
+    const listed = await two
+      .ask(requests)
+      .pendingForLead({ lead: 'lea', teams: ['shop', 'other'] });
+    matches(t, listed, [{ id: ofFixed }]);
+    await approve(two, ofTeam, ADMIN);
+    t.equal(await limitOf(one, 'shop', 'team'), 1_010);
+    t.equal(await outcome(askFor(one, 10, 'ann', 'cap')), 'request_not_listed');
+  },
+);
+
+onEachBackend(
+  'a raise neither lifts nor extends an administrator’s override',
+  WANTED,
+  async (one, two, t) => {
+    const override = { budget: 'spend', subject: 'ann', ...ROOT };
+    await one.ask(budgets).setLimit({ ...override, limit: 0 });
+    const id = await askFor(one, 10);
+    t.equal(await outcome(approve(two, id, LEAD)), 'raise_not_allowed');
+    await one.ask(budgets).removeLimit(override);
+    await one.ask(budgets).setLimit({ ...override, limit: 500, untilMs: Date.now() + 600_000 });
+    await approve(two, id, LEAD);
+    t.equal(await limitOf(one), 510);
+    await one.pass(601_000);
+    t.equal(await limitOf(one), 100);
+  },
+);
+
+onEachBackend('after an ended raise, the file’s limit applies again', WANTED, async (one, _, t) => {
+  const id = await askFor(one, 10);
+  await approve(one, id, LEAD);
+  await end(one, id);
+  const higher = WANTED.policy['budgets.yaml'].replace('limit: 100,', 'limit: 200,');
+  t.equal(await limitOf(await one.another({ ...WANTED.policy, 'budgets.yaml': higher })), 200);
+});

@@ -1,0 +1,48 @@
+/** `server.env` means to `halo up` what it means to a shell. */
+import { execFileSync } from 'node:child_process';
+import t from 'tap';
+import { readAssignments } from '#apps/halo/up/environment-file.js';
+import { throwsWith } from '../../fixtures/match.js';
+
+const ENVIRONMENT = { HOME: '/srv/ann lee', ROOT: '/srv' };
+
+t.test('a value is the one that a shell assigns', async (t) => {
+  for (const text of [
+    'A=data/server # nightly',
+    'A=data/server\t# it is "safe"',
+    'A=data#1',
+    'A=#1',
+    'A= # none',
+    '  export A=b;',
+    'A="b # c" # d',
+    "A='$ROOT \\'",
+    'A="$ROOT/\\$a\\b\\""',
+    'A=b\\ c"d"\'e\'',
+    'A=$ROOT/a$',
+    `B=b\nA=\${B}c`,
+    'A=~/data',
+    'A="~/data"',
+  ]) {
+    const script = `${text}\nprintf %s "$A"`;
+    const expected = execFileSync('/bin/sh', ['-c', script], { env: ENVIRONMENT }).toString();
+    t.equal(readAssignments(text, ENVIRONMENT).at(-1)?.value, expected, text);
+    t.equal(readAssignments(`${text}\r\n`, ENVIRONMENT).at(-1)?.value, expected, 'with CRLF');
+  }
+});
+
+t.test('a line that is more than an assignment is rejected with its cause', async (t) => {
+  for (const [text, message] of [
+    ['A = b', /expected NAME=value/],
+    ['A=my data', /needs quotes/],
+    ['A=b&c', /needs quotes/],
+    ['A="b', /must end on its line/],
+    ['A=b\\', /must end on its line/],
+    ['A="$(pwd)"', /is not supported/],
+    ['A=`pwd`', /is not supported/],
+    ["A=$'data'", /is not supported/],
+    ['A=~ann/data', /is not supported/],
+    ['A=$MISSING/data', /MISSING is not set/],
+  ] as const) {
+    throwsWith(t, () => readAssignments(`\n${text}`, ENVIRONMENT), { line: 2, message }, text);
+  }
+});

@@ -1,0 +1,34 @@
+/** `halo init --check` on a setup that release 1.0 wrote. */
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import t from 'tap';
+import { runHalo } from '#apps/halo/program.js';
+import { runInProcess } from '../../fixtures/programs/run-in-process.js';
+import { RELEASE_1_0, testWithRelease } from '../server/fixtures/released-build.js';
+import { DOMAIN, Setup } from './fixtures/checked-setup.js';
+
+testWithRelease(t, RELEASE_1_0, 'a setup from 1.0 learns what it lacks', async (t, program) => {
+  const setup = new Setup(t);
+  const halo = join(dirname(program), 'halo.js');
+  const init = [halo, 'init', setup.directory, '--provider', 'anthropic', ...DOMAIN];
+  t.equal(spawnSync(process.execPath, init).status, 0);
+  const missing = await setup.missing();
+  const expected = [
+    'server.env: HALO_SHUTDOWN_GRACE',
+    'systemd/halos.service: file',
+    'gateway.yaml: providers[anthropic].stallTimeout',
+    'policy/audit-log.yaml: file',
+  ];
+  for (const one of expected) t.ok(missing.includes(one), one);
+  t.match((await setup.run('--check')).out, /Without it, streams are cut after 25 seconds/);
+  // Some of the rules in the new files were in hooks.cedar.
+  const replaced = ['policy/hooks.cedar', 'policy/tests.yaml'];
+  for (const name of new Set([...missing.map((one) => one.split(':')[0] ?? ''), ...replaced])) {
+    const { out } = await setup.run('--check', '--print', name);
+    mkdirSync(dirname(setup.path(name)), { recursive: true });
+    writeFileSync(setup.path(name), out);
+  }
+  t.strictSame(await setup.missing(), [], 'with the printed files');
+  t.equal((await runInProcess(runHalo, ['policy', 'test', setup.path('policy')])).exitCode, 0);
+});

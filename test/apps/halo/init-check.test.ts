@@ -1,0 +1,88 @@
+/** `halo init --check` compares a setup with what `halo init` writes today. */
+import { renameSync, rmSync, writeFileSync } from 'node:fs';
+import t from 'tap';
+import { containing, matches } from '../../fixtures/match.js';
+import { DOMAIN, Setup } from './fixtures/checked-setup.js';
+
+const CLOUD = ['--provider', 'bedrock', '--aws-region', 'eu-central-1'];
+
+t.test('a new setup lacks nothing, however its files are saved', async (t) => {
+  const setup = await new Setup(t).init(...CLOUD, ...DOMAIN);
+  matches(t, await setup.run('--check'), { exitCode: 0, out: /^The setup has every file.*\n$/ });
+  for (const name of setup.files().keys()) {
+    setup.edit(name, (text) => Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`, 'utf16le'));
+  }
+  t.strictSame(await setup.missing(), []);
+});
+
+t.test('every file and variable that init writes is missed, with a reason', async (t) => {
+  const setup = await new Setup(t).init(...DOMAIN);
+  const files = setup.files();
+  const variables = [...(files.get('server.env') ?? '').matchAll(/^(\w+)=/gm)].map(
+    ([, name]) => name,
+  );
+  for (const name of files.keys()) rmSync(setup.path(name));
+  writeFileSync(setup.path('server.env'), '');
+  const names = [...files.keys()].filter((name) => !/^server.env$|anthropic.key$/.test(name));
+  t.strictSame(
+    (await setup.missing(...DOMAIN)).sort(),
+    [
+      ...names.map((name) => `${name}: file`),
+      ...variables.map((name) => `server.env: ${name}`),
+    ].sort(),
+  );
+  const { exitCode, out } = await setup.run('--check', ...DOMAIN);
+  t.equal(exitCode, 1);
+  t.notMatch(out, /Reason: *$/m);
+  t.strictSame([...setup.files()], [['server.env', '']], 'nothing was written');
+});
+
+t.test('a missing key, entry, rule or line is named with its own comment', async (t) => {
+  const setup = await new Setup(t).init(...CLOUD, ...DOMAIN);
+  const drop = (name: string, part: RegExp) => setup.edit(name, (text) => text.replace(part, ''));
+  drop('gateway.yaml', /^ +adapt.*\n/m);
+  drop('policy/budgets.yaml', /^ +- .name: prompt.*\n/m);
+  drop('policy/gateway.cedar', /^@id\("call-tools"\)\n.*\n/m);
+  drop('policy/schema.cedarschema', /, namesOnly\?: Bool/);
+  drop('systemd/halos.service', /^TimeoutStopSec.*\n/m);
+  matches(t, await setup.missing(), [
+    'gateway.yaml: providers[bedrock].adapt',
+    'systemd/halos.service: TimeoutStopSec',
+    /^policy.schema.cedarschema: .*namesOnly/,
+    'policy/gateway.cedar: call-tools',
+    'policy/budgets.yaml: budgets[prompt]',
+  ]);
+  const { out } = await setup.run('--check');
+  t.match(out, containing('    adapt: true\n    Reason: omit the flags'));
+  t.match(out, /name: prompt.*\n {4}Reason: Stops a runaway loop/);
+});
+
+t.test('the user’s own choices are not missed', async (t) => {
+  const setup = await new Setup(t).init();
+  const replace = (name: string, old: string | RegExp, text: string) =>
+    setup.edit(name, (all) => all.replace(old, text));
+  replace('policy/teams.yaml', 'engineering', 'platform');
+  replace('policy/roles.yaml', '{users:', '{groups:');
+  replace('policy/budgets.yaml', '$100', '$5');
+  replace('server.env', /^HALO_DATA_DIR=.*/m, 'export HALO_DATABASE_URL_FILE=secrets/url');
+  replace('server.env', 'DIR=policy', 'DIR=rules');
+  replace('server.env', 'secrets/token-key.pem', 'tokens.pem');
+  renameSync(setup.path('secrets/token-key.pem'), setup.path('tokens.pem'));
+  renameSync(setup.path('policy/hooks-git.cedar'), setup.path('policy/ours.cedar'));
+  renameSync(setup.path('policy'), setup.path('rules'));
+  t.strictSame(await setup.missing(), []);
+  t.match((await setup.run('--check')).out, /--domain HOST:\n.*SHUTDOWN_GRACE.*halos.service/s);
+});
+
+t.test('a setup that cannot be read is an error that names the cause', async (t) => {
+  const setup = new Setup(t);
+  matches(t, await setup.run('--check'), { exitCode: 2, err: /server.env does not exist/ });
+  matches(t, await setup.run('--print', 'x'), { exitCode: 2, err: /requires --check/ });
+  await setup.init();
+  matches(t, await setup.run('--check', '--print', 'x'), {
+    exitCode: 2,
+    err: /one of .*server.env/,
+  });
+  setup.edit('prices.yaml', () => 'a: 1\na: 2\n');
+  matches(t, await setup.run('--check'), { exitCode: 2, err: /prices.yaml, line 2: invalid YAML/ });
+});

@@ -1,0 +1,211 @@
+/** Nothing that was forbidden just before a restore is allowed after it, unless it is named. */
+import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import t from 'tap';
+import { namedSources } from '#apps/halo/backup/redo/sources.js';
+import { AUDIT_EVENT_KINDS } from '#apps/server/modules.js';
+import { TEST_KEYS, timeOf } from '../../fixtures/audit/chains.js';
+import { containing, matches } from '../../fixtures/match.js';
+import {
+  continued,
+  type Event,
+  GENESIS,
+  now,
+  redoing,
+  restoring,
+  source,
+} from './fixtures/histories.js';
+
+const kill = (id: string, expiresAt: string | null = null): Event => [
+  'kill-list.killed',
+  { target: { kind: 'agent', id }, reason: 'r', expiresAt },
+];
+const lift = (id: string): Event => ['kill-list.lifted', { target: { kind: 'agent', id } }];
+const key = (verb: string, id: string): Event => [`api-key.${verb}`, { key: id, user: 'bob' }];
+const user = (verb: string): Event => [`user.${verb}`, { user: 'bob', reason: 'r' }];
+const START: Event = ['server.started', {}];
+const CLEAN = { toAccept: [], doubts: [] };
+const BACKUP = continued(GENESIS, [START, START]);
+
+const afterBackup = (events: readonly Event[], context = {}) =>
+  restoring(BACKUP, [source('current', continued(BACKUP, events))], context);
+
+t.test(
+  'every kind of event is declared as exactly one of repeated, reported or harmless',
+  async (t) => {
+    for (const [kind, { restore }] of Object.entries(AUDIT_EVENT_KINDS)) {
+      t.match(Object.keys(restore).join(), /^(repeated|reported|harmless)$/, kind);
+    }
+  },
+);
+
+t.test('a change that was undone is repeated too, because its effects last', async (t) => {
+  t.strictSame(
+    await afterBackup([user('deprovisioned'), user('reinstated'), kill('a', timeOf(0))]),
+    {
+      repeated: ['deprovision bob', 'reinstate bob', 'repeat the expired kill of agent/a'],
+      ...CLEAN,
+    },
+  );
+});
+
+t.test('what was used up after the backup cannot be used again', async (t) => {
+  const allowed = (data: object): Event => ['decision.made', { decision: 'allow', ...data }];
+  const enrolled: Event = ['device.enrolled', { device: 'd', user: 'bob' }];
+  const uses = [allowed({ approval: 'ev_1' }), allowed({ mandate: { id: 'mdt_1' } }), enrolled];
+  t.strictSame(await afterBackup([...uses, allowed({ hook: { confirmation: 'ev_2' } })]), {
+    repeated: ['withdraw ev_1', 'revoke mdt_1', 'void the enrollment tokens of bob'],
+    toAccept: ['the used confirmation ev_2'],
+    doubts: [],
+  });
+  const registered: Event = ['mandate.registered', { mandate: 'mdt_1' }];
+  const lostWithIt = await afterBackup([registered, allowed({ mandate: { id: 'mdt_1' } })]);
+  t.strictSame(lostWithIt, { repeated: [], ...CLEAN });
+});
+
+t.test('an expired limit still ends the longer raise that it replaced', async (t) => {
+  const replaced = { limit: 9, until: timeOf(1e6) };
+  const data = { budget: 'b', subject: 's', limit: 1, until: timeOf(0), replaced };
+  matches(t, await afterBackup([['budget.limit-set', data]]), {
+    repeated: ['end the raise of the limit of s in b'],
+  });
+});
+
+t.test('what cannot be repeated needs acceptance', async (t) => {
+  const events: Event[] = [
+    ['directory-group.members-changed', { group: 'ops', added: [], removed: ['bob'] }],
+    ['future.revoked', {}],
+    ['policy.accepted', { digest: 'later' }],
+    ['admin-tokens.changed', { removed: ['eve', 'new'], replaced: [] }],
+  ];
+  const always = ['group ops (removed: bob)', 'events of kind future.revoked'];
+  matches(t, await afterBackup(events), { toAccept: always });
+  const old = { backupPolicy: 'first', isBackupToken: (name: string) => name === 'eve' };
+  matches(t, await afterBackup(events, old), {
+    toAccept: [...always, 'the policy', 'the old admin token eve'],
+  });
+  const reverted = await afterBackup(
+    [...events.slice(2, 3), ['policy.accepted', { digest: 'first' }]],
+    old,
+  );
+  matches(t, reverted, CLEAN);
+});
+
+t.test('sources are joined by hash, and a missing part is named by its period', async (t) => {
+  const first = continued(BACKUP, [kill('a')]);
+  const from = now();
+  const log = continued(first, [kill('b'), kill('c')]);
+  const parts = [source('part', first), source('named', log.slice(-1))];
+  const period = containing(`from ${from} to ${now()}`);
+  const archive = source('part', log.slice(-2, -1), { endsBefore: log.length - 1 });
+  const later = continued(BACKUP, [START, START, START, START]);
+  for (const plan of [restoring.bind(null, BACKUP), (all: typeof parts) => redoing(later, all)]) {
+    matches(t, await plan(parts), { repeated: ['kill agent/a', 'kill agent/c'], doubts: [period] });
+    t.strictSame(await plan([...parts, archive]), {
+      repeated: ['kill agent/a', 'kill agent/b', 'kill agent/c'],
+      ...CLEAN,
+    });
+  }
+});
+
+t.test('a sink that spans an earlier restore yields the history that was current', async (t) => {
+  const first = continued(BACKUP, [kill('a'), START, START, START, START]);
+  const second = continued(BACKUP, [kill('a'), lift('a'), kill('b')]);
+  const sink = source('named', [...first, ...second.slice(2)]);
+  const expected = { repeated: ['kill agent/a', 'lift agent/a', 'kill agent/b'], ...CLEAN };
+  t.strictSame(await restoring(BACKUP, [sink]), expected);
+  t.strictSame(await redoing(continued(BACKUP, [START]), [sink]), expected);
+  const later = await restoring(second.slice(0, -1), [sink]);
+  t.strictSame(later, { repeated: ['kill agent/b'], ...CLEAN });
+});
+
+t.test('naming an old export does not hide the replaced data', async (t) => {
+  const exported = continued(BACKUP, [kill('a')]);
+  const current = source('current', continued(exported, [kill('b')]));
+  t.strictSame(await restoring(BACKUP, [source('named', exported), current]), {
+    repeated: ['kill agent/a', 'kill agent/b'],
+    ...CLEAN,
+  });
+});
+
+t.test('a backup from an abandoned history names the grants that it brings back', async (t) => {
+  const newer = continued(BACKUP, [key('created', 'k1'), key('created', 'k2')]);
+  const abandoned = source('part', continued(newer, [key('revoked', 'k1'), lift('z')]));
+  const current = source('current', continued(BACKUP, [kill('a')]));
+  t.strictSame(await restoring(newer, [current, abandoned]), {
+    repeated: ['revoke k1', 'kill agent/a'],
+    toAccept: ['k2 of bob'],
+    doubts: [],
+  });
+});
+
+t.test('a record is read whole from any kind of file, whatever its text', async (t) => {
+  const text = continued(BACKUP, [kill('a\u2028é')]).join('\r\n');
+  const folder = t.testdir({
+    'utf-16': Buffer.from(`\ufeff${text}`, 'utf16le'),
+    'packed.gz': gzipSync(text),
+  });
+  for (const name of ['utf-16', 'packed.gz']) {
+    const plan = await restoring(BACKUP, await namedSources(join(folder, name)));
+    t.strictSame(plan, { repeated: ['kill agent/a\u2028é'], ...CLEAN }, name);
+  }
+});
+
+t.test('an adjustment is counted as often as it was made', async (t) => {
+  const adjust: Event = ['budget.adjusted', { budget: 'b', subject: 's', applied: 1 }];
+  const newer = continued(BACKUP, [adjust]);
+  const current = source('current', continued(BACKUP, [adjust, adjust, adjust]));
+  t.equal((await restoring(newer, [current])).repeated.length, 2);
+});
+
+t.test('a source that can be out of date does not prove that nothing followed', async (t) => {
+  const log = continued(BACKUP, [kill('a')]);
+  const expected = { repeated: ['kill agent/a'], doubts: [containing(`after ${now()}`)] };
+  for (const role of ['part', 'sink'] as const) {
+    matches(t, await restoring(BACKUP, [source(role, log)]), expected, role);
+  }
+  const torn = [...log, '{"at":'];
+  matches(t, await restoring(BACKUP, [source('named', torn)]), { doubts: [/line 5 of named/] });
+  const older = source('named', BACKUP.slice(0, -1));
+  matches(t, await restoring(BACKUP, [older]), { doubts: [/no source is known/] });
+});
+
+t.test('records that the log’s key did not sign are not repeated', async (t) => {
+  const forged = continued(continued(BACKUP, [kill('a')]), [lift('a')], TEST_KEYS[1]);
+  matches(t, await restoring(BACKUP, [source('named', forged)]), {
+    repeated: ['kill agent/a'],
+    doubts: [/did not sign/],
+  });
+});
+
+t.test('a server that has archived the restore point needs its archives', async (t) => {
+  const lost = source('named', continued(BACKUP, [kill('a'), START, START, START]));
+  const log = continued(BACKUP, [START, START, START]);
+  matches(t, await redoing(log, [lost], () => 5), { doubts: [/cannot be compared/] });
+  const archive = source('part', log.slice(0, 5));
+  for (let before = 0; before < 8; before += 1) {
+    let requests = 0;
+    const plan = await redoing(log, [lost, archive], () => (requests++ < before ? 0 : 5));
+    t.strictSame(plan, { repeated: ['kill agent/a'], ...CLEAN }, `after ${before} requests`);
+  }
+});
+
+t.test('a second redo continues the first, and undoes no later decision', async (t) => {
+  const events = [user('deprovisioned'), user('reinstated'), lift('a')];
+  const lost = source('named', continued(BACKUP, events));
+  const log = continued(BACKUP, [user('deprovisioned'), kill('a')]);
+  t.strictSame(await redoing(log, [lost]), { repeated: ['reinstate bob'], ...CLEAN });
+});
+
+t.test('records that a server writes during a redo are not taken for lost ones', async (t) => {
+  const lost = continued(BACKUP, [kill('a')]);
+  const log = [...continued(BACKUP, [START])];
+  function* lines(): Generator<string> {
+    log.push(...continued(log, [START, kill('b'), START]).slice(log.length));
+    yield* [...lost, ...log.slice(BACKUP.length)];
+  }
+  const expected = { repeated: ['kill agent/a'], ...CLEAN };
+  t.strictSame(await redoing(log, [source('named', [], { lines })]), expected);
+  const sources = [source('named', lost), source('sink', [], { lines })];
+  t.strictSame(await redoing(log, sources), expected, 'also in a sink that is not named');
+});

@@ -1,0 +1,59 @@
+/** Hook calls while the last release runs on the same database. */
+import { join } from 'node:path';
+import t from 'tap';
+import { STARTER, writeFiles } from '../../fixtures/hooks/starter.js';
+import { keepAlive } from '../../fixtures/keep-alive.js';
+import { matches } from '../../fixtures/match.js';
+import { startReplicas } from '../../fixtures/programs/halo-cluster.js';
+import { eventually, HaloServer, newInstallation } from '../../fixtures/programs/halo-server.js';
+import { RELEASE_0_1, testWithRelease } from './fixtures/released-build.js';
+
+keepAlive(t);
+
+testWithRelease(
+  t,
+  RELEASE_0_1,
+  'it approves a hook call, and chains a missing hook',
+  async (t, program) => {
+    const policy = writeFiles(join(newInstallation().directory, 'policy'), {
+      ...STARTER,
+      'halos.yaml': 'principals: [{type: Agent, id: codex, owner: {user: ann}}]',
+      'workloads.yaml': 'personal: [{agent: codex, scope: [], audiences: [tools]}]',
+    });
+    const options = ['--policy-dir', policy];
+    const cluster = await startReplicas(1, options);
+    const current = cluster.servers[0]!;
+    const old = await HaloServer.start(cluster.installation, cluster.storage(), options, program);
+    t.teardown(() => old.stop('SIGKILL').then(() => cluster.stop()));
+    const { id: device, credential: token } = await old.enroll('ann');
+    const command = 'tofu apply';
+    const actions = [
+      { action: 'shell:run', resource: 'tofu', command, args: ['apply'], computed: false },
+    ];
+    const body = {
+      agent: 'codex',
+      session: 's',
+      tool: 'Bash',
+      directory: '/',
+      arguments: { command },
+      actions,
+    };
+    const call = async () =>
+      (await current.call('POST', '/api/v1/hooks/calls', { token, body })).json;
+    const { approval } = await call();
+    matches(t, (await old.admin('GET', '/api/v1/approvals')).json.items, [
+      { arguments: { command } },
+    ]);
+    await old.admin('POST', `/api/v1/decisions/${approval}/approve`, { reason: 'a test' });
+    matches(t, await call(), { decision: 'allow', approval });
+
+    const gateway = (await old.admin('POST', '/api/v1/gateways', { name: 'test' })).json.token;
+    const results = { device, user: 'ann', agent: 'codex', session: 'bare', withinMs: 0 };
+    await current.call('POST', '/api/v1/hooks/checks', { token: gateway, body: results });
+    await current.stop('SIGKILL');
+    const flags = async () =>
+      (await old.admin('GET', '/api/v1/audit?kind=hook.missing')).json.items;
+    await eventually(async () => (await flags()).length > 0, 60_000, 'the record');
+    matches(t, await flags(), [{ data: { device, session: 'bare' } }]);
+  },
+);

@@ -1,0 +1,59 @@
+/** The lists that the compiler cannot check against the modules' declarations. */
+import { readdirSync, readFileSync } from 'node:fs';
+import t from 'tap';
+import { MODULES } from '#apps/server/modules.js';
+import { ROUTES } from '#apps/server/routes.js';
+
+/** Routes that accept a device credential, but that `halod` never calls. */
+const NOT_FOR_HALOD = [
+  'createRequest',
+  'listRequests',
+  'getRequest',
+  'endRequest',
+  'makeDecision',
+  'evidenceByRef',
+  'evidenceByRefUnderApi',
+  'registerMandate',
+  'revokeMandate',
+  'getMandateSigner',
+];
+/** What `halod` calls without a device credential, or outside the route table. */
+const OTHER_PATHS = ['/api/v1/halod', '/api/v1/enroll', '/api/v1/auth/device'];
+
+/** Each file, and the syntax around a regular expression for the paths that go to Halos. */
+const PROXIES = {
+  'caddy/Caddyfile': /@enrollment path_regexp (\S+)/g,
+  'nginx/example-site.conf': /location ~ (\^\/api\S+)/g,
+  'traefik/dynamic.yaml': /PathRegexp\(`(\^\/api[^`]+)`\)/g,
+  'envoy/envoy.yaml': /regex: "(\/api[^"]+)"/g,
+};
+
+t.test('every declared module is in the list of modules', async (t) => {
+  const root = new URL('../../../src/actors/', import.meta.url);
+  const declared = readdirSync('src/actors', { recursive: true, encoding: 'utf8' }).filter((path) =>
+    path.endsWith('/module.ts'),
+  );
+  t.equal(declared.length, MODULES.length);
+  for (const path of declared) {
+    const exported = Object.values(await import(new URL(path.replace(/ts$/, 'js'), root).href));
+    t.ok(
+      MODULES.some((module) => exported.includes(module)),
+      path,
+    );
+  }
+});
+
+t.test('each proxy configuration forwards the routes of devices, and no others', async (t) => {
+  const forHalod = ROUTES.filter(
+    ({ callers, operationId }) =>
+      callers.includes('device') && !NOT_FOR_HALOD.includes(operationId),
+  );
+  const expected = [...new Set([...forHalod.map(({ path }) => path), ...OTHER_PATHS])].sort();
+  const all = [...new Set([...ROUTES.map(({ path }) => path), ...OTHER_PATHS])].sort();
+  for (const [file, syntax] of Object.entries(PROXIES)) {
+    const found = readFileSync(`deploy/proxy/${file}`, 'utf8').matchAll(syntax);
+    const patterns = [...found].map(([, pattern]) => new RegExp(`^(?:${pattern})$`));
+    const forwarded = all.filter((path) => patterns.some((pattern) => pattern.test(path)));
+    t.strictSame(forwarded, expected, file);
+  }
+});

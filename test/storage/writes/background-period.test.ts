@@ -1,0 +1,19 @@
+/** The limit on how rarely a stream actor may catch up while it is idle. */
+import t from 'tap';
+import { actor } from '#runtime/actors/contract.js';
+import { type StreamEnvironment, streamActor } from '#storage/writes/stream.js';
+import { matches } from '../../fixtures/match.js';
+
+t.test('a background period that would delay recovery from an outage is rejected', async (t) => {
+  const define = (backgroundPeriodMs: number) =>
+    streamActor(
+      actor('idle', { threadIndex: 0 }, {}),
+      {} as StreamEnvironment,
+      () => {
+        throw new Error('The actor is never started.');
+      },
+      { backgroundPeriodMs },
+    );
+  matches(t, define(2_000), { bounds: { backgroundPeriodMs: 2_000 } });
+  t.throws(() => define(2_001), /background period of idle would delay recovery/);
+});
