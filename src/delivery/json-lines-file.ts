@@ -6,7 +6,7 @@
 import { type FileHandle, open, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { CodedError } from '#runtime/failure.js';
-import { fsyncHandle } from '#runtime/fsync.js';
+import { fsyncHandle } from '#runtime/files/fsync.js';
 
 /** A line without its newline, and its deduplication key. */
 export interface JsonLine {

@@ -4,8 +4,8 @@
  */
 
 import type { Readiness } from '#http/routes/probe-routes.js';
-import { DISK_FULL } from '#runtime/disk-full.js';
 import { toFailure } from '#runtime/failure.js';
+import { DISK_FULL } from '#runtime/files/disk-full.js';
 import { FaultSeries } from '#runtime/log/fault-series.js';
 import type { Log } from '#runtime/log/log.js';
 import type { Clock } from '#runtime/time/clock.js';

@@ -1,6 +1,6 @@
 /** The ready file: written atomically when a server is ready, and removed at exit. */
 import { constants } from 'node:fs';
-import { removeReplaced, replaceFile } from '#storage/file/directory/atomic-file.js';
+import { removeReplaced, replaceFile } from '#runtime/files/atomic-file.js';
 
 export interface ReadyFacts {
   readonly pid: number;

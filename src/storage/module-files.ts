@@ -1,9 +1,9 @@
 /** Durable writes for the files that a module keeps beside either backend, such as archives. */
 import { dirname } from 'node:path';
-import { replaceFile } from './file/directory/atomic-file.js';
-import { makeFolder } from './file/directory/make-folder.js';
+import { replaceFile } from '#runtime/files/atomic-file.js';
+import { makeFolder } from '#runtime/files/make-folder.js';
 
-export { syncFolder } from './file/directory/atomic-file.js';
+export { syncFolder } from '#runtime/files/atomic-file.js';
 export { makeFolder };
 
 /** Creates the folder if needed. After a crash, the file is either whole or absent. */

@@ -3,7 +3,7 @@ import { existsSync, fstatSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { readOrCreatePrivateFile, replacePrivateFile } from '#cli/files/private-file.js';
-import { fsyncHandle } from '#runtime/fsync.js';
+import { fsyncHandle } from '#runtime/files/fsync.js';
 import { systemRandom } from '#runtime/random.js';
 import { rejectsWith } from '../fixtures/match.js';
 

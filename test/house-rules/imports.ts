@@ -193,7 +193,7 @@ const OWNERS: ReadonlyArray<readonly [library: RegExp, owners: readonly string[]
   [/^uWebSockets\.js$/, ['src/http/front/native/']],
   [/^ws$/, ['src/client/', 'src/http/front/portable/', 'src/apps/demo/']],
   // Log files belong to the file backend. Migrations, configuration and exports are read elsewhere.
-  // `log-lines.ts` and `fsync.ts` only use descriptors that are already open.
+  // `log-lines.ts` only uses descriptors that are already open.
   [
     /^(node:)?fs($|\/)/,
     [
@@ -210,8 +210,7 @@ const OWNERS: ReadonlyArray<readonly [library: RegExp, owners: readonly string[]
       'src/apps/gateway/commands/',
       'src/apps/shadow/commands/',
       'src/runtime/log/log-lines.ts',
-      'src/runtime/fsync.ts',
-      'src/runtime/socket-path.ts',
+      'src/runtime/files/',
       'src/runtime/compile-cache.ts',
       // File sinks that other programs read.
       'src/delivery/json-lines-file.ts',

@@ -4,7 +4,7 @@ import { existsSync, lstatSync, mkdirSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import t from 'tap';
-import { withSocketPath } from '#runtime/socket-path.js';
+import { withSocketPath } from '#runtime/files/socket-path.js';
 
 t.test('a socket whose path is too long is created in its folder, and reached', async (t) => {
   const folder = join(t.testdir(), 'deep '.repeat(30));

@@ -12,11 +12,11 @@ import {
 import { join } from 'node:path';
 import t from 'tap';
 import { RECORD_BYTES_MAX } from '#audit/format/format.js';
+import { type FileSystem, systemFileSystem } from '#runtime/files/file-system.js';
 import { systemRandom } from '#runtime/random.js';
 import { systemClock } from '#runtime/time/clock.js';
 import type { DirectLinker } from '#storage/chain-linker.js';
 import { newRef } from '#storage/chain-linker.js';
-import { type FileSystem, systemFileSystem } from '#storage/file/directory/file-system.js';
 import type { Store } from '#storage/store.js';
 import { contractEvidence, happened } from '../fixtures/audit/contract-evidence.js';
 import { openInProcess } from '../fixtures/replicas/file-store-in-process.js';

@@ -2,12 +2,12 @@
 import { cpSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { systemFileSystem } from '#runtime/files/file-system.js';
 import { silentLog } from '#runtime/log/log.js';
 import { systemRandom } from '#runtime/random.js';
 import { systemClock } from '#runtime/time/clock.js';
 import type { DirectLinker } from '#storage/chain-linker.js';
 import { ChainSegments } from '#storage/file/chain/chain-segments.js';
-import { systemFileSystem } from '#storage/file/directory/file-system.js';
 import { evidenceParts, newSigningKeyPem } from '../fixtures/replicas/chaining-replica.js';
 import { openInProcess } from '../fixtures/replicas/file-store-in-process.js';
 

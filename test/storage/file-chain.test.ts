@@ -13,12 +13,12 @@ import {
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { ChainVerifier } from '#audit/verifier/chain-verifier.js';
+import { systemFileSystem } from '#runtime/files/file-system.js';
 import { silentLog } from '#runtime/log/log.js';
 import { systemRandom } from '#runtime/random.js';
 import { systemClock } from '#runtime/time/clock.js';
 import type { DirectLinker } from '#storage/chain-linker.js';
 import { ChainSegments } from '#storage/file/chain/chain-segments.js';
-import { systemFileSystem } from '#storage/file/directory/file-system.js';
 import type { Store } from '#storage/store.js';
 import { rejectsWith } from '../fixtures/match.js';
 import { codeOf, until } from '../fixtures/postgres/stores.js';

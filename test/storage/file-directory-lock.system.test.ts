@@ -7,10 +7,10 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
+import { type FileSystem, systemFileSystem } from '#runtime/files/file-system.js';
 import { systemRandom } from '#runtime/random.js';
 import { startStorageThread } from '#storage/file/client/storage-thread.js';
 import { lockDirectory } from '#storage/file/directory/directory-lock.js';
-import { type FileSystem, systemFileSystem } from '#storage/file/directory/file-system.js';
 import { rejectsWith } from '../fixtures/match.js';
 
 const CONTENDER = fileURLToPath(new URL('./fixtures/file-lock-contender.js', import.meta.url));

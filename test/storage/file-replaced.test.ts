@@ -13,7 +13,7 @@ import {
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
-import { removeReplaced, replaceFile } from '#storage/file/directory/atomic-file.js';
+import { removeReplaced, replaceFile } from '#runtime/files/atomic-file.js';
 import { rejectsWith } from '../fixtures/match.js';
 import { appliesHere } from '../fixtures/restricted.js';
 

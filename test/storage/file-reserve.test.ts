@@ -2,8 +2,8 @@
 import { readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { type FileSystem, systemFileSystem } from '#runtime/files/file-system.js';
 import { systemRandom } from '#runtime/random.js';
-import { type FileSystem, systemFileSystem } from '#storage/file/directory/file-system.js';
 import { matches, rejectsWith } from '../fixtures/match.js';
 import { openPatiently } from './fixtures/file-patient-store.js';
 

@@ -1,11 +1,11 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import type { FileSystem } from '#runtime/files/file-system.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { FORMAT_NEWEST, FORMAT_OLDEST } from '#storage/envelope.js';
 import { FileStore } from '#storage/file/client/file-store.js';
 import { startStorageThread } from '#storage/file/client/storage-thread.js';
-import type { FileSystem } from '#storage/file/directory/file-system.js';
 import { finishUpgrade } from '#storage/file/directory/stopped-changes.js';
 import { encodeLine } from '#storage/file/log/line-format.js';
 import { storeTime } from '#storage/file/writer/store-clock.js';

@@ -24,8 +24,8 @@ import {
   MustReopen,
 } from '#runtime/actors/actor.js';
 import { isWriteOf, type KindsOf } from '#runtime/actors/contract.js';
-import { DISK_FULL, isDiskFull } from '#runtime/disk-full.js';
 import { CodedError, toFailure } from '#runtime/failure.js';
+import { DISK_FULL, isDiskFull } from '#runtime/files/disk-full.js';
 import { problemError } from '#runtime/problem.js';
 import { repeat, type Timer } from '#runtime/time/clock.js';
 import { requireKey, type StatementRequest } from '#storage/chain-linker.js';

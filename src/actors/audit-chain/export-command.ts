@@ -6,7 +6,7 @@ import { ApiError } from '#cli/api/api.js';
 import type { CommandOutput, Output } from '#cli/program/command.js';
 import { factsText } from '#cli/program/console.js';
 import { numberText, ProgressLine } from '#cli/program/progress-line.js';
-import { type AtomicFile, replaceFile } from '#storage/file/directory/atomic-file.js';
+import { type AtomicFile, replaceFile } from '#runtime/files/atomic-file.js';
 import { type AuditSource, parseFields } from './source.js';
 
 /** Paths that mean standard output. */

@@ -9,7 +9,7 @@ import { ARCHIVE_NAME_PATTERN } from '#audit/format/format.js';
 import { readLines } from '#audit/verifier/chain-files.js';
 import { ChainVerifier } from '#audit/verifier/chain-verifier.js';
 import { CodedError } from '#runtime/failure.js';
-import { fsyncHandle } from '#runtime/fsync.js';
+import { fsyncHandle } from '#runtime/files/fsync.js';
 import { parseObject } from '#runtime/json.js';
 import type { ChainedRecord } from '#storage/evidence-store.js';
 import { syncFolder } from '#storage/module-files.js';

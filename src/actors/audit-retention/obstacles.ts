@@ -1,6 +1,7 @@
 /** What can hold up retention, as the overview explains it. */
-import { DISK_FULL } from '#runtime/disk-full.js';
+
 import { CodedError } from '#runtime/failure.js';
+import { DISK_FULL } from '#runtime/files/disk-full.js';
 import type { Obstacle } from './contract.js';
 import { archiveName, type StoredArchive } from './state.js';
 

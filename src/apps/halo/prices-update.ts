@@ -12,8 +12,8 @@ import { compareCatalogs, type PriceChange, pricesIn } from '#pricing/catalog-ch
 import { parseCatalogData } from '#pricing/catalog-data.js';
 import { catalogPath, catalogText, readCatalogFile } from '#pricing/catalog-file.js';
 import { type Prices, readPrices } from '#pricing/price-file.js';
+import { replaceFile } from '#runtime/files/atomic-file.js';
 import { systemClock } from '#runtime/time/clock.js';
-import { replaceFile } from '#storage/file/directory/atomic-file.js';
 import { readPriceSource } from './prices-source.js';
 
 const PRICES_FILE = 'prices.yaml';

@@ -1,8 +1,8 @@
 /** The system dependencies of `halod`. Tests replace some of them to inject faults. */
 import { realpathSync } from 'node:fs';
+import { type FileSystem, systemFileSystem } from '#runtime/files/file-system.js';
 import { type Random, systemRandom } from '#runtime/random.js';
 import { type Clock, systemClock } from '#runtime/time/clock.js';
-import { type FileSystem, systemFileSystem } from '#storage/file/directory/file-system.js';
 import { isCallerGone } from './caller.js';
 
 export interface Host {

@@ -20,10 +20,10 @@ import { join } from 'node:path';
 import { hasCode, whyUnreadable } from '#cli/files/private-file.js';
 import { UsageError } from '#cli/program/exit-codes.js';
 import { digestOf } from '#identity/secrets.js';
+import { writeAll } from '#runtime/files/file-system.js';
 import { parseJson } from '#runtime/json.js';
 import { delay } from '#runtime/time/clock.js';
 import { type DirectoryLock, lockDirectory } from '#storage/file/directory/directory-lock.js';
-import { writeAll } from '#storage/file/directory/file-system.js';
 import type { Host } from './host.js';
 import type { Posture } from './posture.js';
 

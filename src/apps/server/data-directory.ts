@@ -3,9 +3,9 @@ import { accessSync, constants, readdirSync } from 'node:fs';
 import { relative, sep } from 'node:path';
 import { CHECKPOINTS_NAME, SIGNING_KEY_NAME } from '#cli/options/data-location.js';
 import { CodedError } from '#runtime/failure.js';
+import { makeFolder } from '#runtime/files/make-folder.js';
 import type { Log } from '#runtime/log/log.js';
 import { isStorageFile } from '#storage/file/directory/layout.js';
-import { makeFolder } from '#storage/file/directory/make-folder.js';
 import { ADMIN_TOKEN_NAME, type ServeOptions } from './options.js';
 
 /**

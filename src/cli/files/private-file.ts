@@ -2,12 +2,12 @@
 import { link, open, readFile, realpath, rename, stat, unlink } from 'node:fs/promises';
 import { basename, dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { CodedError } from '#runtime/failure.js';
-import { fsyncHandle } from '#runtime/fsync.js';
+import { giveToFolderOwner } from '#runtime/files/folder-owner.js';
+import { fsyncHandle } from '#runtime/files/fsync.js';
+import { makeFolder } from '#runtime/files/make-folder.js';
 import type { Random } from '#runtime/random.js';
 import { decodeText } from '#runtime/text/decode-text.js';
 import { secretLines } from '#runtime/text/secret-lines.js';
-import { giveToFolderOwner } from '#storage/file/directory/folder-owner.js';
-import { makeFolder } from '#storage/file/directory/make-folder.js';
 
 type Sync = typeof fsyncHandle;
 

@@ -22,8 +22,8 @@ import {
 } from 'node:fs';
 import { connect, createServer, type Server } from 'node:net';
 import { join } from 'node:path';
+import { withSocketPath } from '../../runtime/files/socket-path.js';
 import type { Random } from '../../runtime/random.js';
-import { withSocketPath } from '../../runtime/socket-path.js';
 
 const PART = /^part-[0-9a-f]{16}$/;
 const SOCKET = 'alive.sock';

@@ -1,6 +1,6 @@
 /** Probes the servers after a failed request. While probes fail, calls skip the server. */
 import { ServerTransport } from '#client/transport/server-transport.js';
-import { DISK_FULL } from '#runtime/disk-full.js';
+import { DISK_FULL } from '#runtime/files/disk-full.js';
 import type { Log } from '#runtime/log/log.js';
 import type { Clock, Timer } from '#runtime/time/clock.js';
 

@@ -3,10 +3,10 @@ import { constants } from 'node:fs';
 import { chmod, copyFile, open, readdir, realpath, rm, stat } from 'node:fs/promises';
 import { dirname, join, sep } from 'node:path';
 import { hasCode } from '#cli/files/private-file.js';
-import { fsyncHandle } from '#runtime/fsync.js';
-import { syncFolder } from '#storage/file/directory/atomic-file.js';
-import { giveToFolderOwner } from '#storage/file/directory/folder-owner.js';
-import { makeFolder } from '#storage/file/directory/make-folder.js';
+import { syncFolder } from '#runtime/files/atomic-file.js';
+import { giveToFolderOwner } from '#runtime/files/folder-owner.js';
+import { fsyncHandle } from '#runtime/files/fsync.js';
+import { makeFolder } from '#runtime/files/make-folder.js';
 
 /** Halos reads neither, and only root can read a volume's `lost+found`. */
 const NOT_COPIED = ['.git', 'lost+found'];

@@ -15,10 +15,10 @@ import {
 import { rename, rm } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { CodedError } from '#runtime/failure.js';
+import { syncFolder } from '#runtime/files/atomic-file.js';
+import { makeFolder } from '#runtime/files/make-folder.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { chainDirectory } from '#storage/file/chain/chain-files.js';
-import { syncFolder } from '#storage/file/directory/atomic-file.js';
-import { makeFolder } from '#storage/file/directory/make-folder.js';
 import { namesIn, syncTree } from './copy-files.js';
 
 /** What stays in a directory whose contents are swapped. */

@@ -16,8 +16,8 @@ import {
 } from '#audit/format/format.js';
 import { CHECKPOINTS_NAME } from '#cli/options/data-location.js';
 import { CodedError } from '#runtime/failure.js';
+import { systemFileSystem } from '#runtime/files/file-system.js';
 import { chainDirectory } from '#storage/file/chain/chain-files.js';
-import { systemFileSystem } from '#storage/file/directory/file-system.js';
 import { findDataFiles, logPath, snapshotPath } from '#storage/file/directory/layout.js';
 import { copyNew, copyOne, namesIn } from './copy-files.js';
 import type { Setup } from './setup.js';

@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import { SEGMENT_NAME_PATTERN } from '#audit/format/format.js';
-import type { FileSystem } from '../directory/file-system.js';
+import type { FileSystem } from '#runtime/files/file-system.js';
 import { damaged } from '../log/line-format.js';
 
 const SEQ_DIGITS = 16;

@@ -5,12 +5,12 @@
  * removed, and repaired from the remaining commit logs when storage opens.
  */
 
+import { type FileSystem, writeAll } from '#runtime/files/file-system.js';
 import { parseObject } from '#runtime/json.js';
 import type { Log } from '#runtime/log/log.js';
 import type { ChainedRecord, ChainTail, StoredHead } from '../../evidence-store.js';
 import { SEGMENT_BYTES_MAX, SEGMENT_RECORDS_MAX, tailAfter } from '../../evidence-store.js';
 import { StoreError } from '../../store-error.js';
-import { type FileSystem, writeAll } from '../directory/file-system.js';
 import { unshareFile } from '../directory/unshare-file.js';
 import { SyncFailure, syncOrFail } from '../log/commit-log.js';
 import {

@@ -1,5 +1,7 @@
 import { mkdir, readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { replaceFile } from '#runtime/files/atomic-file.js';
+import { giveToFolderOwner } from '#runtime/files/folder-owner.js';
 import { parseObject } from '#runtime/json.js';
 import {
   type PublishedCheckpoint,
@@ -8,8 +10,6 @@ import {
   withPublished,
 } from '../../published-checkpoints.js';
 import { StoreError } from '../../store-error.js';
-import { replaceFile } from '../directory/atomic-file.js';
-import { giveToFolderOwner } from '../directory/folder-owner.js';
 
 const HASH_PATTERN = /^[0-9a-f]{64}$/;
 

@@ -2,8 +2,9 @@
  * Recovers the newest segment after its path got another file, as with `sed -i` and most editors.
  * The records that were appended since are then only in the unlinked file that the server has open.
  */
+
+import { type FileSystem, writeAll } from '#runtime/files/file-system.js';
 import type { Log } from '#runtime/log/log.js';
-import { type FileSystem, writeAll } from '../directory/file-system.js';
 import { temporaryPath } from '../directory/layout.js';
 import { Segment } from './chain-files.js';
 

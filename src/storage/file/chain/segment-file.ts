@@ -5,9 +5,9 @@
 import { threadId } from 'node:worker_threads';
 import { crc32 } from 'node:zlib';
 import { RECORD_BYTES_MAX } from '#audit/format/format.js';
+import { type FileSystem, writeAll } from '#runtime/files/file-system.js';
 import type { ChainedRecord } from '../../evidence-store.js';
 import type { SerialReader } from '../client/serial-reader.js';
-import { type FileSystem, writeAll } from '../directory/file-system.js';
 import { indexPath, segmentPath } from './chain-files.js';
 import { SegmentIndex } from './segment-index.js';
 

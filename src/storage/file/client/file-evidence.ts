@@ -5,6 +5,7 @@
  */
 import { REF_PATTERN } from '#audit/format/format.js';
 import { isWanted, type Marks, marksWanted } from '#audit/format/lookup.js';
+import type { FileSystem } from '#runtime/files/file-system.js';
 import type { Clock } from '#runtime/time/clock.js';
 import {
   type ChainedRecord,
@@ -23,7 +24,6 @@ import { StoreError } from '../../store-error.js';
 import { listSegments, removeSegment } from '../chain/chain-files.js';
 import { SegmentFile } from '../chain/segment-file.js';
 import { refSeconds, type Seconds, type SegmentIndex, secondsOf } from '../chain/segment-index.js';
-import type { FileSystem } from '../directory/file-system.js';
 import { SerialReader } from './serial-reader.js';
 import type { StorageCalls } from './storage-calls.js';
 

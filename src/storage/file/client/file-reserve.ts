@@ -1,7 +1,7 @@
 /** Another thread's access to the storage thread's disk reserve. */
 import { stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { isDiskFull } from '#runtime/disk-full.js';
+import { isDiskFull } from '#runtime/files/disk-full.js';
 import type { DiskReserve } from '../../disk-reserve.js';
 import type { StorageCalls } from './storage-calls.js';
 

@@ -3,6 +3,7 @@
  * journal files directly, and checks shared memory to see whether anything is new.
  */
 
+import { type FileSystem, systemFileSystem } from '#runtime/files/file-system.js';
 import type { LeaseRow } from '#runtime/leases/lease.js';
 import type { Clock } from '#runtime/time/clock.js';
 import type { DiskReserve } from '../../disk-reserve.js';
@@ -29,7 +30,6 @@ import {
   type UnitOfWork,
 } from '../../store.js';
 import { StoreError } from '../../store-error.js';
-import { type FileSystem, systemFileSystem } from '../directory/file-system.js';
 import { HeadsReader } from '../heads.js';
 import { type FileStoreConnection, type GrantedUnitOfWork, writeBody } from '../protocol.js';
 import { storeTime } from '../writer/store-clock.js';

@@ -2,8 +2,9 @@
  * Reads journal records from a snapshot and the later logs, for an actor's replay and for the next
  * snapshot. Snapshots are in ID order and older than the logs, so the output is in ID order too.
  */
+
+import type { FileSystem } from '#runtime/files/file-system.js';
 import type { StoredRecord } from '../../store.js';
-import type { FileSystem } from '../directory/file-system.js';
 import {
   type CommitLine,
   checkHeader,

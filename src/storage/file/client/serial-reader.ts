@@ -2,7 +2,7 @@
  * Reads files one chunk at a time for a busy thread, however many callers there are. Each chunk is
  * processed before the next is read, and other work runs in between.
  */
-import type { FileSystem } from '../directory/file-system.js';
+import type { FileSystem } from '#runtime/files/file-system.js';
 
 /** One per thread. Rejects with system call errors. */
 export class SerialReader {

@@ -16,12 +16,12 @@ import { once } from 'node:events';
 import { accessSync, closeSync, constants, existsSync, openSync } from 'node:fs';
 import { connect, createServer, type Server } from 'node:net';
 import { join } from 'node:path';
-import { isDiskFull } from '#runtime/disk-full.js';
+import { isDiskFull } from '#runtime/files/disk-full.js';
+import type { FileSystem } from '#runtime/files/file-system.js';
+import { giveToFolderOwner } from '#runtime/files/folder-owner.js';
+import { withSocketPath } from '#runtime/files/socket-path.js';
 import type { Random } from '#runtime/random.js';
-import { withSocketPath } from '#runtime/socket-path.js';
 import { StoreError } from '../../store-error.js';
-import type { FileSystem } from './file-system.js';
-import { giveToFolderOwner } from './folder-owner.js';
 
 /** The lock is held until `release`, or until the process exits. */
 export interface DirectoryLock {

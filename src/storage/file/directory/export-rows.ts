@@ -1,4 +1,6 @@
 /** Exports the file backend's data as rows to copy, in the order it was stored. */
+
+import type { FileSystem } from '#runtime/files/file-system.js';
 import type { CopiedRow, CopyStep } from '../../copied-rows.js';
 import { Segment } from '../chain/chain-files.js';
 import { type JournalSource, scan } from '../client/journal-reader.js';
@@ -10,7 +12,6 @@ import {
 } from '../log/line-format.js';
 import type { ScannedLine } from '../log/line-scanner.js';
 import { type Expiring, isLive } from '../tables/expiry.js';
-import type { FileSystem } from './file-system.js';
 
 /** Records per part: one or two milliseconds of work for the consumer. */
 const PART_RECORDS = 500;

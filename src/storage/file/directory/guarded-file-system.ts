@@ -1,5 +1,5 @@
 /** A file system whose calls that need disk space run through a guard. */
-import type { FileSystem } from './file-system.js';
+import type { FileSystem } from '#runtime/files/file-system.js';
 
 /** Runs a call that needs this many bytes and inodes, in addition to metadata. */
 export type SpaceGuard = <Result>(bytes: number, inodes: number, call: () => Result) => Result;

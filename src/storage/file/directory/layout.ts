@@ -15,8 +15,8 @@
  * Other files are left untouched.
  */
 import { join } from 'node:path';
+import type { FileSystem } from '#runtime/files/file-system.js';
 import { damaged } from '../log/line-format.js';
-import type { FileSystem } from './file-system.js';
 
 /** Zero-padded, so that names sort by generation. */
 const GENERATION_DIGITS = 10;

@@ -1,5 +1,5 @@
 /** A file system wrapper that loads a directory without modifying any file in it. */
-import type { FileSystem } from './file-system.js';
+import type { FileSystem } from '#runtime/files/file-system.js';
 
 const nothing = (): void => undefined;
 

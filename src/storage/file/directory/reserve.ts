@@ -7,11 +7,11 @@
  * them. Storage rejects ordinary writes until the reserve has been repaid.
  */
 import { join } from 'node:path';
-import { isDiskFull } from '#runtime/disk-full.js';
+import { isDiskFull } from '#runtime/files/disk-full.js';
+import { type FileSystem, writeAll } from '#runtime/files/file-system.js';
 import type { Log } from '#runtime/log/log.js';
 import type { Random } from '#runtime/random.js';
 import type { ReserveStatus } from '../../disk-reserve.js';
-import { type FileSystem, writeAll } from './file-system.js';
 import { guardedFileSystem } from './guarded-file-system.js';
 
 /** Several thousand kills, or the draft of a large archive and half as many. */

@@ -4,11 +4,11 @@
  * so older releases also reject the directory and name that file.
  */
 
+import { replaceFile } from '#runtime/files/atomic-file.js';
+import { type FileSystem, systemFileSystem } from '#runtime/files/file-system.js';
+import { giveToFolderOwner } from '#runtime/files/folder-owner.js';
 import { StoreError } from '../../store-error.js';
 import { encodeLine, isIntact, lineJson } from '../log/line-format.js';
-import { replaceFile } from './atomic-file.js';
-import { type FileSystem, systemFileSystem } from './file-system.js';
-import { giveToFolderOwner } from './folder-owner.js';
 import { findDataFiles, logPath } from './layout.js';
 
 /** Takes the place of the layout number, so that older releases print it in their error. */

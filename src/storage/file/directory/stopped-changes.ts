@@ -3,13 +3,13 @@
  * `directory_held`, `damaged`, `incompatible` or `store_unavailable`.
  */
 
+import { type FileSystem, systemFileSystem } from '#runtime/files/file-system.js';
 import { type Log, silentLog } from '#runtime/log/log.js';
 import { type Random, systemRandom } from '#runtime/random.js';
 import { type Clock, systemClock } from '#runtime/time/clock.js';
 import type { SupersededRecords } from '../../superseded.js';
 import { FileDatabase } from '../writer/file-database.js';
 import { lockDirectory } from './directory-lock.js';
-import { type FileSystem, systemFileSystem } from './file-system.js';
 
 export interface StoppedOptions {
   readonly dataDir: string;

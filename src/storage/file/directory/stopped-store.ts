@@ -4,6 +4,7 @@
  * constant, regardless of data size.
  */
 import { CodedError } from '#runtime/failure.js';
+import { type FileSystem, systemFileSystem } from '#runtime/files/file-system.js';
 import { type Log, silentLog } from '#runtime/log/log.js';
 import { type Random, systemRandom } from '#runtime/random.js';
 import type { CopySource, CopyStep } from '../../copied-rows.js';
@@ -17,7 +18,6 @@ import { type LoadedStore, type LoadState, loadStore } from '../log/load-store.j
 import { Tables } from '../tables/tables.js';
 import { requireUnused } from './directory-lock.js';
 import { type ChainPart, chainParts, chainSteps, storedSteps } from './export-rows.js';
-import { type FileSystem, systemFileSystem } from './file-system.js';
 import { findDataFiles, logPath, snapshotPath } from './layout.js';
 import { readOnlyFileSystem } from './read-only-files.js';
 

@@ -4,8 +4,8 @@
  * write to one log.
  */
 import { dirname } from 'node:path';
+import { type FileSystem, writeAll } from '#runtime/files/file-system.js';
 import type { Log } from '#runtime/log/log.js';
-import { type FileSystem, writeAll } from './file-system.js';
 import { temporaryPath } from './layout.js';
 
 const COPY_STEP_BYTES = 1024 * 1024;

@@ -6,8 +6,9 @@
  * disk's contents are unknown: the kernel may have dropped the pages and report success next time.
  * This process then writes nothing more.
  */
+
+import { type FileSystem, writeAll } from '#runtime/files/file-system.js';
 import { StoreError } from '../../store-error.js';
-import { type FileSystem, writeAll } from '../directory/file-system.js';
 import { logPath, temporaryPath } from '../directory/layout.js';
 import {
   type CommitLine,

@@ -1,7 +1,7 @@
 /**
  * Reads a file line by line in bounded steps. Callers verify checksums, as with `requireIntact`.
  */
-import type { FileSystem } from '../directory/file-system.js';
+import type { FileSystem } from '#runtime/files/file-system.js';
 import { damaged, isIntact } from './line-format.js';
 
 /** Less than a millisecond of parsing, so that commits between steps are barely delayed. */

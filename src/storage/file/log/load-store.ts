@@ -1,12 +1,13 @@
 /**
  * Loads a data directory: the newest snapshot, then the logs after it, verifying every checksum.
  */
+
+import type { FileSystem } from '#runtime/files/file-system.js';
 import type { Log } from '#runtime/log/log.js';
 import type { Random } from '#runtime/random.js';
 import { FORMAT_NEWEST, FORMAT_OLDEST } from '../../envelope.js';
 import { StoreError } from '../../store-error.js';
 import { ChainLoad, type LoadedChain } from '../chain/chain-segments.js';
-import type { FileSystem } from '../directory/file-system.js';
 import { findDataFiles, logPath, snapshotPath } from '../directory/layout.js';
 import { requireInUse } from '../directory/retired.js';
 import { unshareFile } from '../directory/unshare-file.js';

@@ -1,5 +1,5 @@
 /** Loads the parts of a snapshot that the storage thread needs, and verifies all of its bytes. */
-import type { FileSystem } from '../directory/file-system.js';
+import type { FileSystem } from '#runtime/files/file-system.js';
 import { snapshotPath } from '../directory/layout.js';
 import type { JournalIndex } from './journal-index.js';
 import {

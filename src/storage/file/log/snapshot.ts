@@ -10,13 +10,14 @@
  * A crash at any point leaves the previous snapshot and all logs intact: the file is renamed once
  * it is durable, and only then are older files removed.
  */
+
+import { type FileSystem, writeAll } from '#runtime/files/file-system.js';
 import type { Clock } from '#runtime/time/clock.js';
 import type { ChainTail } from '../../evidence-store.js';
 import type { StoredRecord } from '../../store.js';
 import { StoreError } from '../../store-error.js';
 import { chainOf } from '../chain/chain-segments.js';
 import { type JournalSource, readLiveJournal } from '../client/journal-reader.js';
-import { type FileSystem, writeAll } from '../directory/file-system.js';
 import { snapshotPath, temporaryPath } from '../directory/layout.js';
 import type { HeadsWriter } from '../heads.js';
 import type { Tables } from '../tables/tables.js';

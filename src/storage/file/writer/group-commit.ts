@@ -4,8 +4,8 @@
  * is not durable.
  */
 
-import { DISK_FULL, isDiskFull } from '#runtime/disk-full.js';
 import { CodedError } from '#runtime/failure.js';
+import { DISK_FULL, isDiskFull } from '#runtime/files/disk-full.js';
 import type { Log } from '#runtime/log/log.js';
 import type { Random } from '#runtime/random.js';
 import type { Clock, Timer } from '#runtime/time/clock.js';

@@ -15,7 +15,7 @@ import {
   unlink,
 } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
-import { fsyncHandle } from '#runtime/fsync.js';
+import { fsyncHandle } from './fsync.js';
 
 /** The same limit as Linux has. */
 const LINKS_MAX = 40;
