@@ -4,7 +4,15 @@
  */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 
@@ -14,6 +22,7 @@ const COMPILER_STATE = 'dist/.tsbuildinfo';
 /** npm's record of what is installed, which can differ from the lock file. */
 const INSTALLED = 'node_modules/.package-lock.json';
 const BUNDLE_SOURCES = ['package.json', INSTALLED, 'tsconfig.json', 'scripts', 'src'];
+const STARTER_POLICY = 'src/policy/starter';
 const DIGEST_FILE = 'dist/.bundle-digest';
 
 function run(...args) {
@@ -63,5 +72,7 @@ const state = () => `${sources} ${digestOf(['dist/src'])}`;
 if (!existsSync(DIGEST_FILE) || readFileSync(DIGEST_FILE, 'utf8') !== state()) {
   run(COMPILER, '--project', 'scripts/tsconfig.sdk.json');
   for (const script of ['native-files', 'bundle', 'bundle-console']) run(`scripts/${script}.mjs`);
+  rmSync(`dist/${STARTER_POLICY}`, { recursive: true, force: true });
+  cpSync(STARTER_POLICY, `dist/${STARTER_POLICY}`, { recursive: true });
   writeFileSync(DIGEST_FILE, state());
 }

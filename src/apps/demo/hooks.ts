@@ -1,7 +1,7 @@
 /** A Claude Code session under the starter policy. Its `terraform apply` waits for approval. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { HOOK_POLICIES, HOOK_SCHEMA } from '#apps/halo/init/hook-policy.js';
+import { readHookPolicies, readHookSchema } from '#apps/halo/init/starter-policy.js';
 import { bodyOf } from '#apps/halod/hook/event.js';
 import { shellWord } from '#cli/program/shell-word.js';
 import { systemClock } from '#runtime/time/clock.js';
@@ -36,8 +36,8 @@ export function hookCommand({ directory }: Demo): string {
 /** Must follow `agentSample`, because it appends to that sample's `personal` list. */
 export const hookSample: Sample = {
   policy: {
-    'schema.cedarschema': EGRESS + HOOK_SCHEMA,
-    ...HOOK_POLICIES,
+    'schema.cedarschema': EGRESS + readHookSchema(),
+    ...readHookPolicies(),
     'workloads.yaml':
       '  - { agent: claude-code, scope: [], audiences: ["halo:gateway"], everyone: true }\n',
   },

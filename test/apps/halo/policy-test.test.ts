@@ -1,5 +1,5 @@
 import t from 'tap';
-import { POLICY_TESTS } from '#apps/halo/init/starter/examples.js';
+import { readStarterFile } from '#apps/halo/init/starter-policy.js';
 import { runHalo } from '#apps/halo/program.js';
 import { STARTER, writeFiles } from '../../fixtures/hooks/starter.js';
 import { matches } from '../../fixtures/match.js';
@@ -20,7 +20,7 @@ function run(tests: string, ...more: string[]) {
 }
 
 t.test('the examples of halo init pass, also as Windows saves them', async (t) => {
-  const saved = `\ufeff${POLICY_TESTS.replaceAll('\n', '\r\n')}`;
+  const saved = `\ufeff${readStarterFile('tests.yaml').replaceAll('\n', '\r\n')}`;
   t.strictSame(await run(saved), { exitCode: 0, out: '58 passed, 0 failed\n', err: '' });
 });
 

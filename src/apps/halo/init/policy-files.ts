@@ -1,6 +1,5 @@
 /** The policy directory that `halo init` writes. */
-import { HOOK_POLICIES, HOOK_SCHEMA, HOOK_SETTINGS } from './hook-policy.js';
-import { POLICY_TESTS } from './starter/examples.js';
+import { readHookPolicies, readHookSchema, readStarterFile } from './starter-policy.js';
 
 /** The declarations that the starter schemas of `halo init` and `halo-gateway init` share. */
 export const BASE_SCHEMA = `entity Team;
@@ -25,26 +24,18 @@ action "tool:call" appliesTo {
 };
 `;
 
-const GATEWAY_POLICY = `// Whatever is not permitted is denied, and a forbid overrides every permit.
-
-@id("call-models")
-permit (principal, action == Action::"model:call", resource is Model);
-
-@id("use-mcp-servers")
-permit (principal, action == Action::"mcp:use", resource is Mcp_Server);
-
-@id("call-tools")
-permit (principal, action == Action::"tool:call", resource is Tool);
-
-// For example, keep a team and its agents from a model and its dated aliases:
-// @id("no-opus-for-contractors")
-// forbid (principal in Team::"contractors", action, resource == Model::"claude-opus-4-1");
-`;
-
 const HALOS = `# Settings of the policy as a whole.
 version: 1
 # An agent is in the user whom it acts for, so rules about users and teams cover their agents.
 agents: {actAsUser: true}
+`;
+
+const HOOK_SETTINGS = `
+hooks:
+  # Activity shows what the policy would block. Change this to enforce when that looks right.
+  mode: observe
+  # While Halos is unreachable, tools run in observe mode and are blocked in enforce mode.
+  onOutage: auto # or always deny, or always allow
 `;
 
 const BUDGETS = `# Every model call is charged to these. Without a zone, days are in UTC.
@@ -108,10 +99,10 @@ organizations:
 /** The rules with their schema and examples, which are the same for every setup. */
 export function starterFiles(): [name: string, text: string][] {
   return [
-    ['schema.cedarschema', SCHEMA + HOOK_SCHEMA],
-    ['gateway.cedar', GATEWAY_POLICY],
-    ...Object.entries(HOOK_POLICIES),
-    ['tests.yaml', POLICY_TESTS],
+    ['schema.cedarschema', SCHEMA + readHookSchema()],
+    ['gateway.cedar', readStarterFile('gateway.cedar')],
+    ...Object.entries(readHookPolicies()),
+    ['tests.yaml', readStarterFile('tests.yaml')],
   ];
 }
 

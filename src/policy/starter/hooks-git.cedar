@@ -1,6 +1,4 @@
-import { likeAny, strings } from './cedar-text.js';
-
-export const GIT = `// Uncommitted work, and history that others share.
+// Uncommitted work, and history that others share.
 
 @id("confirm-discard-work")
 @confirm
@@ -34,8 +32,9 @@ when {
 permit (principal is Agent, action == Action::"shell:run", resource == Program::"git")
 when {
   context has rewrites && context.rewrites && context has branch &&
-  (${strings(`*, main, master, trunk, develop, dev, staging,
-    production`)}.contains(context.branch) ||
+  ([
+    "*", "main", "master", "trunk", "develop", "dev", "staging", "production"
+  ].contains(context.branch) ||
   context.branch like "release*")
 };
 
@@ -47,11 +46,14 @@ permit (principal is Agent, action == Action::"shell:run", resource)
 when {
   context has subcommands && context.subcommands.contains("git") &&
   context.subcommands.containsAny(["ssh", "docker exec", "docker compose exec", "kubectl exec"]) &&
-  ${likeAny(
-    'command',
-    `*reset --hard*, *clean -f*, *clean -df*, *clean -xf*, *clean -xdf*, *checkout -- *,
-    *checkout .*, *git restore .*, *push*--force, *push*--force *, *push -f*`,
-  )}
+  (
+    context.command like "*reset --hard*" || context.command like "*clean -f*" ||
+    context.command like "*clean -df*" || context.command like "*clean -xf*" ||
+    context.command like "*clean -xdf*" || context.command like "*checkout -- *" ||
+    context.command like "*checkout .*" || context.command like "*git restore .*" ||
+    context.command like "*push*--force" || context.command like "*push*--force *" ||
+    context.command like "*push -f*"
+  )
 };
 
 @id("confirm-rewrite-history")
@@ -60,10 +62,10 @@ when {
 permit (principal is Agent, action == Action::"shell:run", resource)
 when {
   context has subcommands && context has dryRun && !context.dryRun &&
-  (context.subcommands.containsAny(${strings(
-    'git filter-branch, git filter-repo, git-filter-repo, bfg, git reflog expire, git prune',
-  )}) ||
+  (context.subcommands.containsAny([
+    "git filter-branch", "git filter-repo", "git-filter-repo", "bfg", "git reflog expire",
+    "git prune"
+  ]) ||
   (context.subcommands.contains("git gc") && context.args.containsAny(["--prune=now",
     "--prune=all"])))
 };
-`;

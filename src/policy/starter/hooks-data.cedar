@@ -1,6 +1,4 @@
-import { likeAny, strings } from './cedar-text.js';
-
-export const DATA = `// Databases, volumes and data sets.
+// Databases, volumes and data sets.
 
 @id("confirm-destructive-sql")
 @confirm
@@ -15,19 +13,24 @@ when { context has sql && context.sql.containsAny(["drop", "truncate", "delete",
 permit (principal is Agent, action == Action::"shell:run", resource)
 when {
   context has subcommands && context has dryRun && !context.dryRun &&
-  (context.subcommands.containsAny(${strings(`dropdb, mysqladmin drop, prisma migrate reset,
-    prisma db push, drizzle-kit push, drizzle-kit drop, supabase db reset, manage.py flush,
-    manage.py reset_db, django-admin flush, alembic downgrade, flask db downgrade, flyway clean,
-    liquibase dropAll, liquibase drop-all, dbmate drop, sqlx database drop, sqlx database reset,
-    diesel database reset, migrate drop, goose reset, atlas schema clean, dotnet ef database drop,
-    typeorm schema:drop, sequelize db:drop, sequelize-cli db:drop, wp db reset, wp db drop,
-    heroku pg:reset, turso db destroy, db:reset, db:drop, db:wipe, db:purge, db:push, db:fresh,
-    db:schema:load, db:migrate:reset, db:seed:replant, db:truncate_all, db-reset, reset-db, init-db,
-    migrate:fresh, migrate:refresh, migrate:reset, ecto.reset, ecto.drop, doctrine:database:drop,
-    doctrine:schema:drop, doctrine:fixtures:load`)}) ||
+  (context.subcommands.containsAny([
+    "dropdb", "mysqladmin drop", "prisma migrate reset", "prisma db push", "drizzle-kit push",
+    "drizzle-kit drop", "supabase db reset", "manage.py flush", "manage.py reset_db",
+    "django-admin flush", "alembic downgrade", "flask db downgrade", "flyway clean",
+    "liquibase dropAll", "liquibase drop-all", "dbmate drop", "sqlx database drop",
+    "sqlx database reset", "diesel database reset", "migrate drop", "goose reset",
+    "atlas schema clean", "dotnet ef database drop", "typeorm schema:drop", "sequelize db:drop",
+    "sequelize-cli db:drop", "wp db reset", "wp db drop", "heroku pg:reset", "turso db destroy",
+    "db:reset", "db:drop", "db:wipe", "db:purge", "db:push", "db:fresh", "db:schema:load",
+    "db:migrate:reset", "db:seed:replant", "db:truncate_all", "db-reset", "reset-db", "init-db",
+    "migrate:fresh", "migrate:refresh", "migrate:reset", "ecto.reset", "ecto.drop",
+    "doctrine:database:drop", "doctrine:schema:drop", "doctrine:fixtures:load"
+  ]) ||
   context.args.containsAny(["--accept-data-loss", "--force-reset"]) ||
   (context.subcommands.containsAny(["python", "python3"]) &&
-    ${likeAny('command', '*init_db(*, *reset_db(*')}) ||
+    (
+    context.command like "*init_db(*" || context.command like "*reset_db(*"
+  )) ||
   (context.subcommands.contains("pg_restore") && context.args.containsAny(["--clean", "-c"])) ||
   (context.subcommands.contains("mongorestore") && context.args.contains("--drop")))
 };
@@ -49,15 +52,22 @@ unless { [Program::"git", Program::"echo", Program::"grep", Program::"rg"].conta
 permit (principal is Agent, action == Action::"shell:run", resource)
 when {
   context has subcommands && context has dryRun && !context.dryRun &&
-  (context.subcommands.containsAny(${strings(`docker volume rm, docker volume remove,
-    docker volume prune, docker system prune, podman volume rm, podman volume prune,
-    docker container prune, podman system prune, podman system reset, colima delete,
-    docker rm, docker container rm, podman rm, docker image prune, docker compose rm,
-    docker stack rm, minikube delete, vagrant destroy, virsh undefine, qm destroy,
-    pct destroy`)}) ||
-  (context.subcommands.containsAny(${strings(`docker compose down, docker-compose down,
-    podman compose down, podman-compose down, sail down`)}) &&
-  ${likeAny('command', '* -v, * -v *, * -v;*, * --volumes*, * --remove-orphans*, * --rmi*')}) ||
+  (context.subcommands.containsAny([
+    "docker volume rm", "docker volume remove", "docker volume prune", "docker system prune",
+    "podman volume rm", "podman volume prune", "docker container prune", "podman system prune",
+    "podman system reset", "colima delete", "docker rm", "docker container rm", "podman rm",
+    "docker image prune", "docker compose rm", "docker stack rm", "minikube delete",
+    "vagrant destroy", "virsh undefine", "qm destroy", "pct destroy"
+  ]) ||
+  (context.subcommands.containsAny([
+    "docker compose down", "docker-compose down", "podman compose down", "podman-compose down",
+    "sail down"
+  ]) &&
+  (
+    context.command like "* -v" || context.command like "* -v *" ||
+    context.command like "* -v;*" || context.command like "* --volumes*" ||
+    context.command like "* --remove-orphans*" || context.command like "* --rmi*"
+  )) ||
   ((context.computed || resource == Program::"ssh") &&
     context.subcommands.containsAny(["docker stop", "docker kill", "docker rmi",
       "docker compose down"])) ||
@@ -73,6 +83,7 @@ when {
   (context.subcommands.containsAny(["hf download", "huggingface-cli download",
     "kaggle datasets download", "kaggle competitions download"]) ||
   (context.command like "python*" &&
-    ${likeAny('command', '*snapshot_download(*, *load_dataset(*')}))
+    (
+    context.command like "*snapshot_download(*" || context.command like "*load_dataset(*"
+  )))
 };
-`;

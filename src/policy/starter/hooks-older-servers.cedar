@@ -1,6 +1,4 @@
-import { likeAny } from './cedar-text.js';
-
-export const OLDER_SERVERS = `// For servers of release 1.0.
+// For servers of release 1.0.
 // They supply none of the optional context, so most other rules never match there.
 // These coarser ones apply instead. Delete this file if you will not run that release.
 
@@ -9,12 +7,13 @@ export const OLDER_SERVERS = `// For servers of release 1.0.
 forbid (principal, action in [Action::"file:read", Action::"file:write"], resource)
 when {
   !(context has project) &&
-  ${likeAny(
-    'path',
-    `*/.ssh*, */.aws*, */.azure*, */.config/gcloud*, */.kube*, */.docker/config.json,
-    */.config/gh/hosts.yml, */.claude/.credentials.json, */.codex/auth.json, */.netrc,
-    */.git-credentials`,
-  )}
+  (
+    context.path like "*/.ssh*" || context.path like "*/.aws*" || context.path like "*/.azure*" ||
+    context.path like "*/.config/gcloud*" || context.path like "*/.kube*" ||
+    context.path like "*/.docker/config.json" || context.path like "*/.config/gh/hosts.yml" ||
+    context.path like "*/.claude/.credentials.json" || context.path like "*/.codex/auth.json" ||
+    context.path like "*/.netrc" || context.path like "*/.git-credentials"
+  )
 }
 unless { action == Action::"file:read" && context.path like "*.pub" };
 
@@ -41,4 +40,3 @@ when {
   (if resource == Program::"kubectl" then context.args.contains("delete")
    else context.args.containsAny(["apply", "destroy"]))
 };
-`;

@@ -1,4 +1,4 @@
-export const POLICY_TESTS = `# Run these with \`halo policy test DIR\`. No command is ever run.
+# Run these with `halo policy test DIR`. No command is ever run.
 # Each expects allow, confirm, needs_approval or deny.
 tests:
   # hooks.cedar
@@ -68,4 +68,3 @@ tests:
   - {shell: "grep -q API_KEY .env", expect: allow}
   # gateway.cedar
   - {action: "model:call", resource: "Model::claude-opus-4-1", expect: allow}
-`;

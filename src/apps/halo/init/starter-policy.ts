@@ -1,0 +1,22 @@
+/** Reads the starter policy, whose files the build copies from `src/policy/starter`. */
+import { readdirSync, readFileSync } from 'node:fs';
+import { programFile } from '#runtime/program-file.js';
+
+const FOLDER = programFile('policy/starter/');
+
+export function readStarterFile(name: string): string {
+  return readFileSync(new URL(name, FOLDER), 'utf8');
+}
+
+/** The rules for what coding agents do on a device, by file name. */
+export function readHookPolicies(): Record<string, string> {
+  const names = readdirSync(FOLDER).filter((name) => /^hooks-.+\.cedar$/.test(name));
+  return Object.fromEntries(
+    ['hooks.cedar', ...names.sort()].map((name) => [name, readStarterFile(name)]),
+  );
+}
+
+/** The declarations that those rules need, to append to a schema. */
+export function readHookSchema(): string {
+  return `\n${readStarterFile('hooks.cedarschema')}`;
+}
