@@ -50,11 +50,10 @@ const names: RuleExamples[] = [
   {
     rule: 'file-names',
     bad: [
-      src('', 'src/runtime/actorHost.ts'),
+      src('', 'src/actorHost/host.ts'),
       src('', 'src/runtime/string-utils.ts'),
       src('', 'src/common/clock.ts'),
       src('', 'test/fixtures/helpers.ts'),
-      src('', 'src/runtime/thread_host.ts'),
     ],
     good: [src('', 'src/runtime/thread-host.ts'), src('', 'test/thread-host.test.ts')],
   },
@@ -104,11 +103,6 @@ const comments: RuleExamples[] = [
 
 const language: RuleExamples[] = [
   {
-    rule: 'no-any',
-    bad: [src('const x: any = 1;'), src('type List = Array<any>;')],
-    good: [src('const any = 1;'), [testFile('const x: any = 1;')]],
-  },
-  {
     rule: 'plain-literals',
     bad: [
       src('const x = { a, ...{ b, c } };'),
@@ -124,11 +118,10 @@ const language: RuleExamples[] = [
       src('[a, b] = [b, a];'),
     ],
   },
-  { rule: 'no-enum', bad: [src('enum Kind { One }')], good: [src("type Kind = 'one';")] },
   {
-    rule: 'no-non-null',
-    bad: [src('const x = list[0]!;'), src('class Box { value!: string; }')],
-    good: [src('const x = !list[0];'), [testFile('const x = list[0]!;')]],
+    rule: 'no-definite-assignment',
+    bad: [src('let x!: number;'), src('class Box { value!: string; }')],
+    good: [src('const x = !list[0];'), [testFile('let x!: number;')]],
   },
   {
     rule: 'injected-time',

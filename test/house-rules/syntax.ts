@@ -29,20 +29,10 @@ function nodeRule(
 
 const outsideTests = (unit: SourceUnit): boolean => !isTest(unit);
 
-const noAny = nodeRule('no-any', outsideTests, (node) =>
-  node.kind === ts.SyntaxKind.AnyKeyword ? 'say what it is, or `unknown`' : undefined,
-);
-
-const noEnum = nodeRule('no-enum', outsideTests, (node) =>
-  ts.isEnumDeclaration(node) ? 'a union of literals instead of an enum' : undefined,
-);
-
-const noNonNull = nodeRule('no-non-null', outsideTests, (node) => {
-  if (ts.isNonNullExpression(node)) return 'show that it is there instead of claiming it';
-  const claimed =
-    (ts.isPropertyDeclaration(node) || ts.isVariableDeclaration(node)) &&
-    node.exclamationToken !== undefined;
-  return claimed ? 'give it a value instead of claiming one' : undefined;
+/** Biome forbids the `!` of an expression, but not that of a declaration. */
+const noDefiniteAssignment = nodeRule('no-definite-assignment', outsideTests, (node) => {
+  const isDeclaration = ts.isPropertyDeclaration(node) || ts.isVariableDeclaration(node);
+  return isDeclaration && node.exclamationToken ? 'give it a value instead of `!`' : undefined;
 });
 
 function unwrapped(node: ts.Expression): ts.Expression {
@@ -170,9 +160,7 @@ const exportedReturnTypes: UnitRule = {
 };
 
 export const syntaxRules: readonly UnitRule[] = [
-  noAny,
-  noEnum,
-  noNonNull,
+  noDefiniteAssignment,
   plainLiterals,
   injectedTime,
   exportedReturnTypes,

@@ -73,20 +73,17 @@ const lineLength: UnitRule = {
     }),
 };
 
-const KEBAB_CASE = /^[a-z0-9]+(-[a-z0-9]+)*((\.system|\.long)?\.test|\.d)?\.tsx?$/;
 const KEBAB_FOLDER = /^[a-z0-9]+(-[a-z0-9]+)*$/;
 const VAGUE_NAMES = new Set(['util', 'utils', 'common', 'helper', 'helpers', 'manager', 'misc']);
 
 const fileNames: UnitRule = {
   name: 'file-names',
   check: (unit) => {
-    const parts = unit.path.split('/');
-    const file = parts.pop() ?? '';
+    const parts = unit.path.split('/').slice(0, -1);
     const found: Violation[] = [];
     const say = (message: string): void => {
       found.push({ path: unit.path, line: 1, message });
     };
-    if (!KEBAB_CASE.test(file)) say('a file name is in kebab-case');
     if (!parts.every((part) => KEBAB_FOLDER.test(part))) say('a folder name is in kebab-case');
     for (const word of unit.path.split(/[/.-]/)) {
       if (VAGUE_NAMES.has(word)) say(`“${word}” says nothing: name what the file is about`);
