@@ -1,8 +1,9 @@
 /** A secret file is durable only if its content is synced before its name, and then its name. */
-import { existsSync, fstatSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { readOrCreatePrivateFile, replacePrivateFile } from '#cli/files/private-file.js';
+import { type FileSystem, systemFileSystem } from '#runtime/files/file-system.js';
 import { fsyncHandle } from '#runtime/files/fsync.js';
 import { systemRandom } from '#runtime/random.js';
 import { rejectsWith } from '../fixtures/match.js';
@@ -10,12 +11,13 @@ import { rejectsWith } from '../fixtures/match.js';
 /** What `write` syncs, each with whether `path` existed when the sync completed. */
 async function syncsOf(
   path: string,
-  write: (path: string, sync: typeof fsyncHandle) => Promise<unknown>,
+  write: (path: string, fileSystem: FileSystem) => Promise<unknown>,
 ): Promise<string[]> {
   const syncs: string[] = [];
-  await write(path, async (handle) => {
-    await fsyncHandle(handle);
-    syncs.push(`${fstatSync(handle.fd).isDirectory() ? 'directory' : 'file'} ${existsSync(path)}`);
+  await write(path, {
+    ...systemFileSystem,
+    sync: () => syncs.push(`file ${existsSync(path)}`),
+    syncDirectory: () => syncs.push(`directory ${existsSync(path)}`),
   });
   return syncs;
 }
@@ -23,12 +25,12 @@ async function syncsOf(
 t.test('the content is synced before the file appears, and the directory afterward', async (t) => {
   const folder = t.testdir();
   const expected = ['file false', 'directory true'];
-  const created = await syncsOf(join(folder, 'a'), (path, sync) =>
-    readOrCreatePrivateFile(path, () => 'a', systemRandom, sync),
+  const created = await syncsOf(join(folder, 'a'), (path, fileSystem) =>
+    readOrCreatePrivateFile(path, () => 'a', systemRandom, fileSystem),
   );
   t.strictSame(created, expected);
-  const replaced = await syncsOf(join(folder, 'b'), (path, sync) =>
-    replacePrivateFile(path, 'b', systemRandom, sync),
+  const replaced = await syncsOf(join(folder, 'b'), (path, fileSystem) =>
+    replacePrivateFile(path, 'b', systemRandom, fileSystem),
   );
   t.strictSame(replaced, expected);
 });

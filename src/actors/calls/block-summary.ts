@@ -1,4 +1,7 @@
-/** What memory holds about a block, and its document stores. */
+/**
+ * A block is a file of older call records. Its summary is stored as a document and kept in memory,
+ * so that a query or a cleanup opens only the files that it needs.
+ */
 import { join } from 'node:path';
 import { digestOf, promptKeyOf, type StoredCall } from './call-store.js';
 

@@ -2,11 +2,21 @@
  * The script that clients and services run instead of Node, whose path changes with every upgrade.
  * It uses two links next to it, to Node and to `halod`, and recovers if either target is gone.
  */
-import { existsSync, readlinkSync, realpathSync } from 'node:fs';
-import { chmod, mkdir, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises';
+
+import {
+  chmodSync,
+  existsSync,
+  readlinkSync,
+  realpathSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { mkdir, readFile } from 'node:fs/promises';
 import { delimiter, isAbsolute, join } from 'node:path';
 import type { Console } from '#cli/program/console.js';
 import { shellWord } from '#cli/program/shell-word.js';
+import { replaceByDraft } from '#runtime/files/draft.js';
+import { systemFileSystem } from '#runtime/files/file-system.js';
 import { uuidV7 } from '#runtime/random.js';
 import type { Host } from './host.js';
 import type { StateDirectory } from './state.js';
@@ -45,24 +55,20 @@ export async function installLauncher(
   const bin = join(state.path, 'bin');
   await mkdir(bin, { recursive: true, mode: 0o700 });
   // Replaced atomically, because hooks and other setups may be running.
-  const replace = async (name: string, create: (path: string) => Promise<void>): Promise<void> => {
-    const draft = join(bin, `${name}.${uuidV7(host.random, host.clock.wallMs())}.tmp`);
-    try {
-      await create(draft);
-      await rename(draft, join(bin, name));
-    } finally {
-      await rm(draft, { force: true });
-    }
+  const replace = (name: string, create: (path: string) => void): void => {
+    const path = join(bin, name);
+    const draftPath = `${path}.${uuidV7(host.random, host.clock.wallMs())}.tmp`;
+    replaceByDraft({ fileSystem: systemFileSystem, path, draftPath }, () => create(draftPath));
   };
   const bundle = await readFile(program);
-  await replace(PROGRAM_COPY, (path) => writeFile(path, bundle, { mode: 0o600, flush: true }));
+  replace(PROGRAM_COPY, (path) => writeFileSync(path, bundle, { mode: 0o600, flush: true }));
   // Otherwise Node would consult a `package.json` in the home directory, and fail if it is invalid.
-  await replace('package.json', (path) => writeFile(path, PACKAGE, { mode: 0o600, flush: true }));
-  await replace(PROGRAM_LINK, (path) => symlink(program, path));
-  await replace(NODE_LINK, (path) => symlink(node, path));
-  await replace('halod', async (path) => {
-    await writeFile(path, script(bin, node, environment, host), { flush: true });
-    await chmod(path, 0o700);
+  replace('package.json', (path) => writeFileSync(path, PACKAGE, { mode: 0o600, flush: true }));
+  replace(PROGRAM_LINK, (path) => symlinkSync(program, path));
+  replace(NODE_LINK, (path) => symlinkSync(node, path));
+  replace('halod', (path) => {
+    writeFileSync(path, script(bin, node, environment, host), { flush: true });
+    chmodSync(path, 0o700);
   });
   return [launcherPath(state)];
 }

@@ -20,7 +20,7 @@ import { join } from 'node:path';
 import { hasCode, whyUnreadable } from '#cli/files/private-file.js';
 import { UsageError } from '#cli/program/exit-codes.js';
 import { digestOf } from '#identity/secrets.js';
-import { writeAll } from '#runtime/files/file-system.js';
+import { replaceContent } from '#runtime/files/draft.js';
 import { parseJson } from '#runtime/json.js';
 import { delay } from '#runtime/time/clock.js';
 import { type DirectoryLock, lockDirectory } from '#storage/file/directory/directory-lock.js';
@@ -260,14 +260,7 @@ export class StateDirectory {
     const { fileSystem } = this.host;
     const path = join(this.path, name);
     try {
-      const file = fileSystem.create(`${path}.tmp`);
-      try {
-        writeAll(fileSystem, file, Buffer.from(text), 0);
-        fileSystem.sync(file);
-      } finally {
-        fileSystem.close(file);
-      }
-      fileSystem.rename(`${path}.tmp`, path);
+      replaceContent({ fileSystem, path, draftPath: `${path}.tmp` }, text, { isSynced: true });
       // Windows cannot flush a directory.
       if (!IS_WINDOWS) fileSystem.syncDirectory(this.path);
     } catch (error) {

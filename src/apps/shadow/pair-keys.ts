@@ -3,19 +3,15 @@
  * substituted for another. A key's ID is derived from the key. The first key in the file encrypts,
  * and all keys decrypt.
  */
-import { createCipheriv, createDecipheriv, hash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { readText, whyUnreadable } from '#cli/files/private-file.js';
+import { decrypt, encrypt } from '#runtime/aes-gcm.js';
 import { CodedError } from '#runtime/failure.js';
 import type { Random } from '#runtime/random.js';
 import { parseTokens } from '#runtime/text/secret-lines.js';
 
-const CIPHER = 'aes-256-gcm';
 const KEY_BYTES = 32;
-/** 96 random bits, which NIST SP 800-38D allows for up to 2^32 pairs per key. */
-const NONCE_BYTES = 12;
-/** The full length is enforced: Node would accept a 4-byte tag, which is easier to forge. */
-const TAG_BYTES = 16;
 const KEY_ID_LENGTH = 8;
 
 export interface PairKey {
@@ -55,12 +51,8 @@ export async function readPairKeys(path: string): Promise<PairKey[]> {
 
 export function seal(key: PairKey | undefined, id: string, text: string, random: Random): Sealed {
   if (key === undefined) return { v: 1, plain: text };
-  const nonce = random.bytes(NONCE_BYTES);
-  const cipher = createCipheriv(CIPHER, key.key, nonce, { authTagLength: TAG_BYTES });
-  cipher.setAAD(Buffer.from(id));
-  const ciphertext = Buffer.concat([cipher.update(gzipSync(text)), cipher.final()]);
-  const parts = [nonce, ciphertext, cipher.getAuthTag()];
-  const sealed = parts.map((part) => Buffer.from(part).toString('base64url')).join('.');
+  const { nonce, ciphertext, tag } = encrypt(key.key, gzipSync(text), random, id);
+  const sealed = [nonce, ciphertext, tag].map((part) => part.toString('base64url')).join('.');
   return { v: 1, keyId: key.id, sealed };
 }
 
@@ -77,10 +69,7 @@ export function unseal(keys: readonly PairKey[], id: string, pair: Sealed): stri
   const parts = pair.sealed.split('.').map((part) => Buffer.from(part, 'base64url'));
   const [nonce = Buffer.alloc(0), ciphertext = Buffer.alloc(0), tag = Buffer.alloc(0)] = parts;
   try {
-    const decipher = createDecipheriv(CIPHER, key.key, nonce, { authTagLength: TAG_BYTES });
-    decipher.setAAD(Buffer.from(id));
-    decipher.setAuthTag(tag);
-    return gunzipSync(Buffer.concat([decipher.update(ciphertext), decipher.final()])).toString();
+    return gunzipSync(decrypt(key.key, { nonce, ciphertext, tag }, id)).toString();
   } catch (cause) {
     const message = `pair ${id} does not match what was encrypted under that ID`;
     throw new CodedError('pair_not_authentic', message, { cause });

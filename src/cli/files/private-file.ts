@@ -1,15 +1,14 @@
 /** Reads small files such as secrets, and writes them atomically with mode 0600. */
-import { link, open, readFile, realpath, rename, stat, unlink } from 'node:fs/promises';
+
+import { readFile, realpath, stat, unlink } from 'node:fs/promises';
 import { basename, dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { CodedError } from '#runtime/failure.js';
-import { giveToFolderOwner } from '#runtime/files/folder-owner.js';
-import { fsyncHandle } from '#runtime/files/fsync.js';
+import { replaceContent, writeContent } from '#runtime/files/draft.js';
+import { type FileSystem, systemFileSystem } from '#runtime/files/file-system.js';
 import { makeFolder } from '#runtime/files/make-folder.js';
 import type { Random } from '#runtime/random.js';
 import { decodeText } from '#runtime/text/decode-text.js';
 import { secretLines } from '#runtime/text/secret-lines.js';
-
-type Sync = typeof fsyncHandle;
 
 /** Secret files are small, so a larger one must be the wrong file. */
 const SECRET_FILE_BYTES_MAX = 1_048_576;
@@ -22,7 +21,7 @@ export async function readOrCreatePrivateFile(
   path: string,
   content: () => string,
   random: Random,
-  sync: Sync = fsyncHandle,
+  fileSystem = systemFileSystem,
 ): Promise<string> {
   const existing = await readIfExists(path);
   if (existing !== undefined) return existing;
@@ -31,9 +30,9 @@ export async function readOrCreatePrivateFile(
   const draft = join(dirname(path), `.${basename(path)}.${suffix}`);
   const text = content();
   try {
-    await writeDurably(draft, text, sync);
-    await link(draft, path);
-    await syncEntry(path, sync);
+    writeContent(fileSystem, draft, text, { isSynced: true });
+    fileSystem.link(draft, path);
+    syncEntry(fileSystem, path);
     return text;
   } catch (error) {
     if (!hasCode(error, 'EEXIST')) throw error;
@@ -64,15 +63,13 @@ export async function replacePrivateFile(
   path: string,
   text: string,
   random: Random,
-  sync: Sync = fsyncHandle,
+  fileSystem = systemFileSystem,
 ): Promise<void> {
-  const draft = `${path}.${Buffer.from(random.bytes(8)).toString('hex')}`;
+  const draftPath = `${path}.${Buffer.from(random.bytes(8)).toString('hex')}`;
   try {
-    await writeDurably(draft, text, sync);
-    await rename(draft, path);
-    await syncEntry(path, sync);
+    replaceContent({ fileSystem, path, draftPath }, text, { isSynced: true });
+    syncEntry(fileSystem, path);
   } catch (error) {
-    await unlink(draft).catch(() => undefined);
     throw new Error(`cannot write ${path} (${whyUnreadable(error)})`);
   }
 }
@@ -127,22 +124,11 @@ async function readIfExists(path: string): Promise<string | undefined> {
   }
 }
 
-/** Syncs before the file is linked or renamed, so that a power failure cannot truncate it. */
-async function writeDurably(path: string, text: string, sync: Sync): Promise<void> {
-  const file = await open(path, 'wx', 0o600);
+/** Makes the file's name durable too. */
+function syncEntry(fileSystem: FileSystem, path: string): void {
   try {
-    giveToFolderOwner(path, file.fd);
-    await file.writeFile(text);
-    await sync(file);
-  } finally {
-    await file.close();
+    fileSystem.syncDirectory(dirname(path));
+  } catch {
+    // Not every system syncs directories.
   }
-}
-
-/** Makes the file's name durable too. Best effort, because not every system syncs directories. */
-async function syncEntry(path: string, sync: Sync): Promise<void> {
-  const directory = await open(dirname(path), 'r').catch(() => undefined);
-  if (directory === undefined) return;
-  await sync(directory).catch(() => undefined);
-  await directory.close();
 }

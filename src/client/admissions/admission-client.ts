@@ -1,8 +1,10 @@
 /** Admits a call with one request: credential, kills, posture, decision and budgets. */
+
 import { systemRandom } from '../../runtime/random.js';
 import { backoffMs } from '../../runtime/time/backoff.js';
 import { delay, systemClock } from '../../runtime/time/clock.js';
 import { keepProcessAlive } from '../../runtime/time/keep-alive.js';
+import { retry } from '../../runtime/time/retry.js';
 import { BudgetClient, type Budgets, type BudgetsOptions } from '../budgets/budget-client.js';
 import type { CallCounts, CallRecord } from '../calls/call-record.js';
 import { AdmissionRequests, type Attempt, notAdmitted } from './admission-requests.js';
@@ -128,17 +130,18 @@ export class AdmissionClient extends BudgetClient implements Admissions {
     const { addresses } = this.calls;
     const endMs = clock.monotonicMs() + addresses * ATTEMPT_TIMEOUT_MS;
     let isInDoubt = false;
-    for (let count = 1; ; count += 1) {
+    const send = async (): Promise<Admission> => {
       const withinMs = Math.min(ATTEMPT_TIMEOUT_MS, endMs - clock.monotonicMs());
-      const { result, ...attempt } = await this.requests.send(text, withinMs);
+      const attempt = await this.requests.send(text, withinMs);
       isInDoubt ||= attempt.isInDoubt;
+      return attempt.result;
+    };
+    const result = await retry(clock, send, (last, count) => {
+      if (last.admitted || !last.retryable || count >= addresses + EXTRA_ATTEMPTS) return undefined;
       const pauseMs = count < addresses ? 0 : backoffMs(count - addresses + 1, BACKOFF);
-      const isLast = count >= addresses + EXTRA_ATTEMPTS || clock.monotonicMs() + pauseMs >= endMs;
-      if (result.admitted || !result.retryable || isLast) return { result, isInDoubt };
-      const allowExit = keepProcessAlive();
-      await delay(clock, pauseMs);
-      allowExit();
-    }
+      return clock.monotonicMs() + pauseMs < endMs ? pauseMs : undefined;
+    });
+    return { result, isInDoubt };
   }
 }
 

@@ -1,13 +1,12 @@
 /** Retries a hold request with the same ID until it gets a response or times out. */
 import { backoffMs } from '../../runtime/time/backoff.js';
-import { type Clock, delay } from '../../runtime/time/clock.js';
-import { keepProcessAlive } from '../../runtime/time/keep-alive.js';
+import type { Clock } from '../../runtime/time/clock.js';
+import { retry } from '../../runtime/time/retry.js';
 import type { ServerResult, Unavailable } from '../transport/server-calls.js';
 import type { HoldRequests } from './hold-requests.js';
 import type { HoldRequest } from './hold-types.js';
 
-/** Delay before the first retry. It doubles with each attempt. */
-const PAUSE_MIN_MS = 50;
+const BACKOFF = { backoffMinMs: 50, backoffMaxMs: Number.POSITIVE_INFINITY };
 
 /** `isInDoubt`: an attempt got no response, so it may have created the hold or may still do so. */
 export interface HoldOutcome {
@@ -25,24 +24,21 @@ export async function requestHold(
   const text = JSON.stringify(hold);
   const endMs = clock.monotonicMs() + withinMs;
   let isInDoubt = false;
-  for (let attempt = 0; ; attempt += 1) {
-    const leftMs = endMs - clock.monotonicMs();
+  const untriedAfter = (count: number): number => Math.max(0, requests.addresses - count);
+  const send = async (count: number): Promise<ServerResult | Unavailable> => {
     // An unresponsive server must leave time to try the others.
-    const others = Math.max(0, requests.addresses - 1 - attempt);
-    const withinMs = leftMs / (1 + others);
-    const outcome = await requests[attempt === 0 ? 'sendBatched' : 'sendSingle'](text, withinMs);
-    if (!outcome.isAway) {
-      // The ID belongs to a different hold, which must not be released.
-      const isOther = outcome.body['code'] === 'hold_mismatch';
-      return { outcome, isInDoubt: isInDoubt && !isOther };
-    }
-    isInDoubt ||= outcome.isInDoubt;
-    const retryAfterMs = others > 0 ? 0 : (outcome.retryAfterMs ?? 0);
-    const bounds = { backoffMinMs: PAUSE_MIN_MS, backoffMaxMs: Number.POSITIVE_INFINITY };
-    const pauseMs = Math.max(backoffMs(attempt + 1, bounds), retryAfterMs);
-    if (clock.monotonicMs() + pauseMs >= endMs) return { outcome, isInDoubt };
-    const allowExit = keepProcessAlive();
-    await delay(clock, pauseMs);
-    allowExit();
-  }
+    const shareMs = (endMs - clock.monotonicMs()) / (1 + untriedAfter(count));
+    const outcome = await requests[count === 1 ? 'sendBatched' : 'sendSingle'](text, shareMs);
+    isInDoubt ||= outcome.isAway && outcome.isInDoubt;
+    return outcome;
+  };
+  const outcome = await retry(clock, send, (last, count) => {
+    if (!last.isAway) return undefined;
+    const retryAfterMs = untriedAfter(count) > 0 ? 0 : (last.retryAfterMs ?? 0);
+    const pauseMs = Math.max(backoffMs(count, BACKOFF), retryAfterMs);
+    return clock.monotonicMs() + pauseMs < endMs ? pauseMs : undefined;
+  });
+  // The ID belongs to a different hold, which must not be released.
+  const isOther = !outcome.isAway && outcome.body['code'] === 'hold_mismatch';
+  return { outcome, isInDoubt: isInDoubt && !isOther };
 }

@@ -2,8 +2,11 @@
  * Keeps a gateway's reports of outages on disk until the server has recorded them. They have a
  * spool directory of their own, which exists only after the first outage.
  */
-import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { replaceContent } from '../../runtime/files/draft.js';
+import { systemFileSystem } from '../../runtime/files/file-system.js';
 import { parseObject } from '../../runtime/json.js';
 import type { Random } from '../../runtime/random.js';
 import { SpoolFolder } from './spool-folder.js';
@@ -46,8 +49,8 @@ export class OutageFiles {
   save(report: OutageReport): boolean {
     try {
       const path = join(this.open().own, report.id + SUFFIX);
-      writeFileSync(`${path}-new`, JSON.stringify(report), { mode: 0o600 });
-      renameSync(`${path}-new`, path);
+      const draft = { fileSystem: systemFileSystem, path, draftPath: `${path}-new` };
+      replaceContent(draft, JSON.stringify(report), { isSynced: false });
       return true;
     } catch {
       return false;

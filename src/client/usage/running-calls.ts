@@ -5,8 +5,11 @@
  * A call's end is written before its settlement, and a journal is deleted before its calls are
  * settled. So a crash between two writes leaves a hold charged, but never charges a call twice.
  */
-import { appendFileSync, closeSync, openSync, readFileSync, renameSync, rmSync } from 'node:fs';
+
+import { appendFileSync, closeSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { replaceAndKeepOpen } from '../../runtime/files/draft.js';
+import { systemFileSystem } from '../../runtime/files/file-system.js';
 import { parseObject } from '../../runtime/json.js';
 import type { Random } from '../../runtime/random.js';
 import type { Clock, Timer } from '../../runtime/time/clock.js';
@@ -144,18 +147,13 @@ export class RunningCalls {
   private rewrite(): void {
     const start = join(this.options.directory(), this.name);
     const path = start + RUNNING_SUFFIX;
-    const unfinished = start + UNFINISHED_RUNNING_SUFFIX;
+    const draftPath = start + UNFINISHED_RUNNING_SUFFIX;
     const text = this.linesOf(this.saved.keys());
-    const descriptor = openSync(unfinished, 'w', 0o600);
-    try {
-      appendFileSync(descriptor, text);
+    const draft = { fileSystem: systemFileSystem, path, draftPath };
+    const descriptor = replaceAndKeepOpen(draft, (file) => {
+      appendFileSync(file, text);
       if (this.file?.path !== path) this.discard();
-      renameSync(unfinished, path);
-    } catch (error) {
-      closeSync(descriptor);
-      rmSync(unfinished, { force: true });
-      throw error;
-    }
+    });
     if (this.file !== undefined) closeSync(this.file.descriptor);
     this.file = { path, descriptor, roomBytes: text.length + SLACK_BYTES };
   }

@@ -6,17 +6,10 @@
  * skip. When that batch is closed they move to a file of their own, and a last line says so.
  */
 
-import {
-  closeSync,
-  existsSync,
-  openSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-  writeSync,
-} from 'node:fs';
+import { closeSync, existsSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs';
 import { extname, join } from 'node:path';
+import { replaceContent } from '../../runtime/files/draft.js';
+import { systemFileSystem } from '../../runtime/files/file-system.js';
 import { parseObject } from '../../runtime/json.js';
 import type { Random } from '../../runtime/random.js';
 import type { Clock } from '../../runtime/time/clock.js';
@@ -158,11 +151,11 @@ export class DiskSpool implements UsageSpool, CallSpool {
     const { plain, added } = splitForSpool(records);
     const text = [...plain, ...added].join('\n');
     try {
-      writeFileSync(this.pathOf(id, UNFINISHED_SUFFIX), text, { mode: 0o600 });
-      renameSync(this.pathOf(id, UNFINISHED_SUFFIX), this.pathOf(id, CALLS_SUFFIX));
+      const path = this.pathOf(id, CALLS_SUFFIX);
+      const draftPath = this.pathOf(id, UNFINISHED_SUFFIX);
+      replaceContent({ fileSystem: systemFileSystem, path, draftPath }, text, { isSynced: false });
       return true;
     } catch {
-      this.discard(id + UNFINISHED_SUFFIX);
       return false;
     }
   }

@@ -3,11 +3,12 @@
  * same commit as the change it records (`Changes.evidence`); its ref can be returned as soon as
  * that commit completes. Events are masked and size-limited here, before anything is stored.
  */
-import { createCipheriv, createDecipheriv, createHmac, timingSafeEqual } from 'node:crypto';
+import { createHmac, timingSafeEqual } from 'node:crypto';
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import { encodeEvent, type Party } from '#audit/format/event.js';
 import type { Keyring, SigningKey } from '#audit/format/keyring.js';
 import type { Masking } from '#audit/masking/masking.js';
+import { decrypt, encrypt } from '#runtime/aes-gcm.js';
 import type { Random } from '#runtime/random.js';
 import type { Clock } from '#runtime/time/clock.js';
 import { newRef } from '../chain-linker.js';
@@ -95,26 +96,21 @@ export function evidenceRecorder(options: {
       const given = Buffer.from(hmac);
       return expected.length === given.length && timingSafeEqual(expected, given);
     },
-    encrypt: (label, text) => encrypt(keyring.current, label, text, random),
-    decrypt: (label, encrypted) => decrypt(keyring, label, encrypted),
+    encrypt: (label, text) => encryptText(keyring.current, label, text, random),
+    decrypt: (label, encrypted) => decryptText(keyring, label, encrypted),
   };
 }
 
-function encrypt(key: SigningKey, label: string, text: string, random: Random): string {
-  const nonce = Buffer.from(random.bytes(12));
-  const cipher = createCipheriv('aes-256-gcm', key.derive(label), nonce);
-  const data = Buffer.concat([cipher.update(text), cipher.final()]);
-  const parts = [nonce, cipher.getAuthTag(), data].map((part) => part.toString('base64url'));
+function encryptText(key: SigningKey, label: string, text: string, random: Random): string {
+  const { nonce, tag, ciphertext } = encrypt(key.derive(label), text, random);
+  const parts = [nonce, tag, ciphertext].map((part) => part.toString('base64url'));
   return [key.id, ...parts].join('.');
 }
 
-function decrypt(keyring: Keyring, label: string, encrypted: string): string | undefined {
+function decryptText(keyring: Keyring, label: string, encrypted: string): string | undefined {
   const [id = '', ...parts] = encrypted.split('.');
-  const [nonce, tag, data] = parts.map((part) => Buffer.from(part, 'base64url'));
+  const [nonce, tag, ciphertext] = parts.map((part) => Buffer.from(part, 'base64url'));
   const key = keyring.find(id);
-  if (!key || !nonce || !tag || !data) return undefined;
-  const options = { authTagLength: 16 };
-  const decipher = createDecipheriv('aes-256-gcm', key.derive(label), nonce, options);
-  decipher.setAuthTag(tag);
-  return Buffer.concat([decipher.update(data), decipher.final()]).toString();
+  if (!key || !nonce || !tag || !ciphertext) return undefined;
+  return decrypt(key.derive(label), { nonce, ciphertext, tag }).toString();
 }

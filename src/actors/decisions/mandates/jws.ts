@@ -1,9 +1,9 @@
 import { hash, type KeyObject } from 'node:crypto';
-import { CompactSign, compactVerify, decodeProtectedHeader } from 'jose';
 import { canonicalJson, type JsonObject } from '#audit/format/canonical-json.js';
 import type { Party } from '#audit/format/event.js';
 import { parseJsonBody } from '#http/request/json-body.js';
 import { name } from '#http/schema/schema.js';
+import { headerFault, payloadOf, signClaims, signingKeyOf } from '#identity/signed-claims.js';
 import { canonicalHost, isHostType } from '#policy/request/egress.js';
 import { entityNamed } from '#policy/request/entity-name.js';
 import { canonicalEntity, canonicalUser } from '#policy/request/user-name.js';
@@ -17,14 +17,15 @@ import type { Signers } from './settings.js';
 
 export type MandateClaims = typeof mandateClaims.TYPE;
 
-/** Both names mean Ed25519 here; RFC 9864 introduced the second. */
-const ALGORITHMS = ['EdDSA', 'Ed25519'];
+const HEADER_FAULTS = {
+  malformed: 'The mandate is not a compact JWS with a JSON payload.',
+  'other-type': `typ must be ${MANDATE_TYPE}.`,
+  critical: 'Critical header parameters are not supported.',
+};
 const ENTITY_PART = name('An entity’s type or ID.');
 
 export function signMandate(claims: MandateClaims, key: KeyObject): Promise<string> {
-  return new CompactSign(Buffer.from(JSON.stringify(claims)))
-    .setProtectedHeader({ alg: 'EdDSA', typ: MANDATE_TYPE })
-    .sign(key);
+  return signClaims(MANDATE_TYPE, claims, key);
 }
 
 /** Rejects with `mandate_invalid` for a bad signature or claim. Ignores the current time. */
@@ -62,11 +63,9 @@ function claimsOf(jws: string): MandateClaims {
   if (Buffer.byteLength(jws) > MANDATE_BYTES_MAX) {
     throw invalid(`A mandate is limited to ${MANDATE_BYTES_MAX} bytes.`);
   }
-  const { header, payload } = decoded(jws);
-  if (header.typ?.toLowerCase().replace(/^application\//, '') !== MANDATE_TYPE) {
-    throw invalid(`typ must be ${MANDATE_TYPE}.`);
-  }
-  if (header.crit !== undefined) throw invalid('Critical header parameters are not supported.');
+  const payload = parsedPayload(jws);
+  const fault = headerFault(jws, MANDATE_TYPE);
+  if (fault !== undefined) throw invalid(HEADER_FAULTS[fault]);
   const [failure, claims] = mandateClaims.validate(normalized(payload));
   if (failure === undefined) return claims;
   const [{ path, message } = failure] = failure.failures();
@@ -85,23 +84,18 @@ function normalized(payload: unknown): unknown {
   };
 }
 
-function decoded(jws: string): { header: { typ?: string; crit?: unknown }; payload: unknown } {
+function parsedPayload(jws: string): unknown {
   try {
-    const { typ, crit } = decodeProtectedHeader(jws);
-    const payload = parseJsonBody(Buffer.from(jws.split('.')[1] ?? '', 'base64url'));
-    return { header: { ...(typeof typ === 'string' && { typ }), crit }, payload };
+    return parseJsonBody(payloadOf(jws));
   } catch {
-    throw invalid('The mandate is not a compact JWS with a JSON payload.');
+    throw invalid(HEADER_FAULTS.malformed);
   }
 }
 
 async function verifyingKey(jws: string, signer: string, signers: Signers): Promise<string> {
-  for (const [key, user] of signers) {
-    if (user !== signer) continue;
-    const jwk = { kty: 'OKP', crv: 'Ed25519', x: key };
-    const verified = await compactVerify(jws, jwk, { algorithms: ALGORITHMS }).catch(() => false);
-    if (verified) return key;
-  }
+  const own = [...signers].filter(([, user]) => user === signer).map(([key]) => key);
+  const key = await signingKeyOf(jws, own);
+  if (key !== undefined) return key;
   throw invalid('The signature matches none of the issuer’s keys in mandates.yaml.');
 }
 

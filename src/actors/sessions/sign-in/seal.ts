@@ -2,16 +2,11 @@
  * Encrypts data that a replica gives to a browser or to storage and that only replicas may read:
  * AES-256-GCM with a key that every replica derives from the signing key.
  */
-import { createCipheriv, createDecipheriv } from 'node:crypto';
+import { decrypt, encrypt, NONCE_BYTES, TAG_BYTES } from '#runtime/aes-gcm.js';
 import type { Random } from '#runtime/random.js';
 
 /** The HKDF label from which the key is derived. */
 export const SIGN_IN_KEY_LABEL = 'halos/sign-in/v1';
-
-const CIPHER = 'aes-256-gcm';
-/** Random nonces of this size are safe for 2^32 messages per key (NIST SP 800-38D §8.3). */
-const NONCE_BYTES = 12;
-const TAG_BYTES = 16;
 
 /** Encrypts with the first key and decrypts with any, so that keys can be rotated. */
 export class Seal {
@@ -24,10 +19,9 @@ export class Seal {
 
   /** Returns base64url. `purpose` is authenticated, and `open` must be given the same one. */
   seal(purpose: string, value: unknown): string {
-    const nonce = this.random.bytes(NONCE_BYTES);
-    const cipher = createCipheriv(CIPHER, this.keys[0] ?? '', nonce).setAAD(Buffer.from(purpose));
-    const sealed = Buffer.concat([cipher.update(JSON.stringify(value), 'utf8'), cipher.final()]);
-    return Buffer.concat([nonce, sealed, cipher.getAuthTag()]).toString('base64url');
+    const key = this.keys[0] as Uint8Array;
+    const { nonce, ciphertext, tag } = encrypt(key, JSON.stringify(value), this.random, purpose);
+    return Buffer.concat([nonce, ciphertext, tag]).toString('base64url');
   }
 
   /**
@@ -47,13 +41,10 @@ export class Seal {
 }
 
 function openWith(key: Uint8Array, purpose: string, bytes: Buffer): string | undefined {
-  const decipher = createDecipheriv(CIPHER, key, bytes.subarray(0, NONCE_BYTES), {
-    authTagLength: TAG_BYTES,
-  });
-  decipher.setAAD(Buffer.from(purpose)).setAuthTag(bytes.subarray(-TAG_BYTES));
-  const sealed = bytes.subarray(NONCE_BYTES, -TAG_BYTES);
+  const nonce = bytes.subarray(0, NONCE_BYTES);
+  const ciphertext = bytes.subarray(NONCE_BYTES, -TAG_BYTES);
   try {
-    return Buffer.concat([decipher.update(sealed), decipher.final()]).toString('utf8');
+    return decrypt(key, { nonce, ciphertext, tag: bytes.subarray(-TAG_BYTES) }, purpose).toString();
   } catch {
     return undefined;
   }

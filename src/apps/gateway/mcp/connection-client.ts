@@ -13,7 +13,8 @@ import {
   type Unavailable,
 } from '#client/transport/server-calls.js';
 import { type Random, uuidV7 } from '#runtime/random.js';
-import { type Clock, delay } from '#runtime/time/clock.js';
+import type { Clock } from '#runtime/time/clock.js';
+import { retry } from '#runtime/time/retry.js';
 
 /** Longer than the server waits for a refresh. */
 const ATTEMPT_MS = 12_000;
@@ -39,16 +40,15 @@ export class ConnectionClient {
   async admit(request: ConnectionRequest): Promise<ConnectionAdmission> {
     const body = JSON.stringify({ ...request, id: uuidV7(this.random, this.clock.wallMs()) });
     const pausesMs = [...BUSY_PAUSES_MS];
-    for (let attempt = 1; ; attempt += 1) {
-      const outcome = await this.send(body);
-      const result = admissionOf(outcome);
-      if (result.admitted || !result.retryable) return result;
-      if (attempt < this.calls.addresses + EXTRA_ATTEMPTS) continue;
-      const isBusy = !outcome.isAway || outcome.retryAfterMs !== undefined;
-      const pauseMs = isBusy ? pausesMs.shift() : undefined;
-      if (pauseMs === undefined) return result;
-      await delay(this.clock, pauseMs);
-    }
+    const send = () => this.send(body);
+    const outcome = await retry(this.clock, send, (last, count) => {
+      const result = admissionOf(last);
+      if (result.admitted || !result.retryable) return undefined;
+      if (count < this.calls.addresses + EXTRA_ATTEMPTS) return 0;
+      const isBusy = !last.isAway || last.retryAfterMs !== undefined;
+      return isBusy ? pausesMs.shift() : undefined;
+    });
+    return admissionOf(outcome);
   }
 
   private send(body: string): Promise<ServerResult | Unavailable> {

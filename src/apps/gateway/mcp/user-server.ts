@@ -75,7 +75,7 @@ export class UserServer {
     if (call.session?.startsWith(PLACEHOLDER_SESSION)) {
       throw new Rejection('session_not_found', `${name} is connected now. Start a new session.`);
     }
-    if (await this.isAccepted(call, connection.token)) return;
+    if (await this.tryForward(call, connection.token)) return;
     const renewed = await this.connectionOf(call.pass, connection.token.revision);
     if (renewed.status === 'rejected') {
       return this.serveRejected(call, renewed.page, connection.token);
@@ -89,7 +89,7 @@ export class UserServer {
           `make it again if it had no effect. If that fails too, connect again at ${renewed.page}`,
       );
     }
-    if (await this.isAccepted(call, renewed.token)) return;
+    if (await this.tryForward(call, renewed.token)) return;
     return this.serveRejected(call, renewed.page, renewed.token);
   }
 
@@ -109,8 +109,8 @@ export class UserServer {
     return grant.connection as CallerConnection;
   }
 
-  /** False after a 401, of which the client has seen nothing. */
-  private async isAccepted(call: UserCall, token: UserToken): Promise<boolean> {
+  /** Returns false if the server rejected the token. The client has then received nothing. */
+  private async tryForward(call: UserCall, token: UserToken): Promise<boolean> {
     const { url, accessToken } = token;
     const rejection = await call.forward({ upstream: this.upstreamOf(token), url, accessToken });
     if (rejection !== undefined && rejection.code !== 'provider_key_refused') throw rejection;

@@ -1,16 +1,18 @@
 /** The files through which `halod prompt` and its background process exchange notices. */
+
 import { hash } from 'node:crypto';
 import {
   mkdirSync,
   readdirSync,
   readFileSync,
-  renameSync,
   rmSync,
   statSync,
   utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { replaceContent } from '#runtime/files/draft.js';
+import { systemFileSystem } from '#runtime/files/file-system.js';
 import { parseJson } from '#runtime/json.js';
 import type { StateDirectory } from '../state.js';
 
@@ -53,9 +55,9 @@ export class NoticeFiles {
 
   save(fetched: Fetched): void {
     mkdirSync(this.folder, { recursive: true, mode: 0o700 });
-    const draft = `${this.latest}.${process.pid}`;
-    writeFileSync(draft, JSON.stringify(fetched), { mode: 0o600 });
-    renameSync(draft, this.latest);
+    const path = this.latest;
+    const draft = { fileSystem: systemFileSystem, path, draftPath: `${path}.${process.pid}` };
+    replaceContent(draft, JSON.stringify(fetched), { isSynced: false });
   }
 
   /** True for exactly one caller among all sessions and clients, until the notice expires. */

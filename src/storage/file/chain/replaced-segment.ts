@@ -3,6 +3,7 @@
  * The records that were appended since are then only in the unlinked file that the server has open.
  */
 
+import { replaceAndKeepOpen } from '#runtime/files/draft.js';
 import { type FileSystem, writeAll } from '#runtime/files/file-system.js';
 import type { Log } from '#runtime/log/log.js';
 import { temporaryPath } from '../directory/layout.js';
@@ -26,18 +27,12 @@ export function recoverSegment(
     ? Buffer.concat([found.lines(firstSeq, found.nextSeq), own.lines(found.nextSeq, nextSeq)])
     : own.lines(firstSeq, nextSeq);
   const keptAs = found === undefined || isKept ? undefined : `${path}.replaced`;
-  const draft = temporaryPath(path);
-  const descriptor = fileSystem.create(draft);
-  try {
-    writeAll(fileSystem, descriptor, content, 0);
-    fileSystem.sync(descriptor);
+  const draft = { fileSystem, path, draftPath: temporaryPath(path) };
+  const descriptor = replaceAndKeepOpen(draft, (file) => {
+    writeAll(fileSystem, file, content, 0);
+    fileSystem.sync(file);
     if (keptAs !== undefined) linkAs(fileSystem, path, keptAs);
-    fileSystem.rename(draft, path);
-  } catch (error) {
-    fileSystem.close(descriptor);
-    fileSystem.unlink(draft);
-    throw error;
-  }
+  });
   const message = isKept
     ? 'The newest audit log segment was replaced; the server continues with the new content.'
     : 'The newest audit log segment was removed, or lost or gained lines; it was put back.';

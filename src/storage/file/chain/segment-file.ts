@@ -2,10 +2,12 @@
  * Reads one audit log segment concurrently with its writer: by index, only as much as requested,
  * and in steps of a few milliseconds that yield to other work on the thread.
  */
+
 import { threadId } from 'node:worker_threads';
 import { crc32 } from 'node:zlib';
 import { RECORD_BYTES_MAX } from '#audit/format/format.js';
-import { type FileSystem, writeAll } from '#runtime/files/file-system.js';
+import { replaceContent } from '#runtime/files/draft.js';
+import type { FileSystem } from '#runtime/files/file-system.js';
 import type { ChainedRecord } from '../../evidence-store.js';
 import type { SerialReader } from '../client/serial-reader.js';
 import { indexPath, segmentPath } from './chain-files.js';
@@ -78,16 +80,10 @@ export class SegmentFile {
 
   /** Saves the index of a full segment. Callers may ignore errors, since it is only a cache. */
   async saveIndex(): Promise<void> {
-    const { fileSystem } = this;
+    const { fileSystem, indexPath: path } = this;
     const bytes = this.index.encoded(await this.tail());
-    const draft = `${this.indexPath}.${threadId}.tmp`;
-    const descriptor = fileSystem.create(draft);
-    try {
-      writeAll(fileSystem, descriptor, bytes, 0);
-    } finally {
-      fileSystem.close(descriptor);
-    }
-    fileSystem.rename(draft, this.indexPath);
+    const draftPath = `${path}.${threadId}.tmp`;
+    replaceContent({ fileSystem, path, draftPath }, bytes, { isSynced: false });
     this.isIndexSaved = true;
   }
 

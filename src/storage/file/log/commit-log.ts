@@ -7,6 +7,7 @@
  * This process then writes nothing more.
  */
 
+import { replaceAndKeepOpen } from '#runtime/files/draft.js';
 import { type FileSystem, writeAll } from '#runtime/files/file-system.js';
 import { StoreError } from '../../store-error.js';
 import { logPath, temporaryPath } from '../directory/layout.js';
@@ -61,11 +62,12 @@ export class CommitLog {
     const path = logPath(dataDir, generation);
     const header: FileHeader = { halos: 'commit-log', version: LAYOUT_VERSION, generation };
     const bytes = Buffer.from(encodeLine(header) + lines);
-    const descriptor = fileSystem.create(temporaryPath(path));
+    const draft = { fileSystem, path, draftPath: temporaryPath(path) };
+    const descriptor = replaceAndKeepOpen(draft, (file) => {
+      writeAll(fileSystem, file, bytes, 0);
+      syncOrFail(path, () => fileSystem.sync(file));
+    });
     try {
-      writeAll(fileSystem, descriptor, bytes, 0);
-      syncOrFail(path, () => fileSystem.sync(descriptor));
-      fileSystem.rename(temporaryPath(path), path);
       syncOrFail(path, () => fileSystem.syncDirectory(dataDir));
     } catch (error) {
       fileSystem.close(descriptor);
