@@ -243,6 +243,25 @@ function testPods(charts: ChartRenderer): void {
     t.strictSame(published, [true, undefined]);
   });
 
+  t.test('several replicas get a disruption budget, and a single one does not', async (t) => {
+    const budgets = ['files', 'cluster', 'shadow', 'shadow-cluster'].map((example) => {
+      const { manifests } = charts.render(join(CHART, `ci/${example}-values.yaml`));
+      const found = manifests.filter(({ kind }) => kind === 'PodDisruptionBudget');
+      return found.map(({ spec }) => spec.maxUnavailable);
+    });
+    t.strictSame(budgets, [[], [1], [], [1]]);
+  });
+
+  t.test('only the readiness probe depends on the database', async (t) => {
+    const { manifests } = charts.render(join(CHART, 'ci/cluster-values.yaml'));
+    const [server] = only(manifests, 'StatefulSet').spec.template.spec.containers;
+    const probes = [server.startupProbe, server.livenessProbe, server.readinessProbe];
+    t.strictSame(
+      probes.map(({ httpGet }) => httpGet.path),
+      ['/healthz', '/healthz', '/readyz'],
+    );
+  });
+
   t.test('the programs accept the options that the chart passes', async (t) => {
     const expectations: ReadonlyArray<readonly [string, string, object]> = [
       ['files', 'StatefulSet', { backend: { kind: 'file' }, frontThreads: 1, actorThreads: 2 }],

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { matches } from '../../fixtures/match.js';
 import { eventually, HaloServer, newInstallation } from '../../fixtures/programs/halo-server.js';
+import { scrapeMetric } from '../../fixtures/programs/scrape-metric.js';
 import {
   awaitLeader,
   controllerOf,
@@ -20,6 +21,9 @@ t.test('all replicas report the same leases, and a step-down hands one over', as
     t.strictSame({ holder, token }, { holder: held.holder, token: held.token });
     matches(t, await termsOf(server), [{ token: held.token, holder: held.holder }]);
   }
+  const metric = (name: string) => scrapeMetric(other, `${name}{lease="controller"}`);
+  t.equal(await metric('halo_leader'), 0);
+  const changesBefore = await metric('halo_leader_changes_total');
   const result = await other.admin('POST', '/api/v1/leases/controller/step-down');
   t.equal(result.status, 200);
   t.strictSame(result.json, { lease: 'controller', holder: held.holder, token: held.token });
@@ -34,6 +38,8 @@ t.test('all replicas report the same leases, and a step-down hands one over', as
   leader.signal('SIGCONT');
   t.ok(next.holder.startsWith(`${await idOf(other)}.`), 'the other replica leads');
   t.ok(next.token > held.token);
+  t.equal(await metric('halo_leader'), 1);
+  t.ok((await metric('halo_leader_changes_total')) > changesBefore, 'the change is counted');
   t.strictSame(
     (await termsOf(other)).map(({ token }) => token),
     [next.token, held.token],

@@ -14,6 +14,7 @@ import {
   pause,
   READY_WITHIN_MS,
 } from '../../fixtures/programs/halo-server.js';
+import { scrapeMetric } from '../../fixtures/programs/scrape-metric.js';
 
 /** The documented bounds for noticing an outage and for recovering from it. */
 const UNREADY_WITHIN_MS = 3_000;
@@ -28,6 +29,8 @@ t.test('requests get 503 while PostgreSQL is down, and succeed after its restart
   const [server] = servers as [HaloServer];
   const { credential } = await server.enroll();
   t.equal(await server.authenticate(credential), 'in');
+  t.ok((await scrapeMetric(server, 'halo_db_open_connections')) > 0);
+  const errorsBefore = await scrapeMetric(server, 'halo_db_errors_total');
   const loggedAtStartup = server.output.length;
   await cluster.server.kill();
   // Outlasts the read lease of the request above.
@@ -68,6 +71,7 @@ t.test('requests get 503 while PostgreSQL is down, and succeed after its restart
     [200, 503],
     'no other status',
   );
+  t.ok((await scrapeMetric(server, 'halo_db_errors_total')) > errorsBefore, 'errors are counted');
   await server.enroll();
 });
 
