@@ -41,7 +41,7 @@ t.test('every link points to an existing file and heading', async (t) => {
 });
 
 t.test('every path that a page names exists', async (t) => {
-  const path = /`((?:src|test|docs|deploy|load|migrations|\.ci)\/[\w./-]*\w\/?)`/g;
+  const path = /`((?:src|test|docs|deploy|load|migrations|scripts|\.ci)\/[\w./-]*\w\/?)`/g;
   for (const page of PAGES) {
     for (const [, name = ''] of textOf(page).matchAll(path)) {
       const isExample = name === 'test/my-first.test.ts';

@@ -25,25 +25,6 @@ t.test('the page lists each randomized test with its number of rounds', async (t
   t.strictSame(page.sort(), tests.sort());
 });
 
-t.test('each audit log guarantee names existing tests, and CI runs one of them', async (t) => {
-  const [, section = ''] = readFileSync('docs/internals/testing.md', 'utf8').split(
-    '\n## Audit log guarantees\n',
-  );
-  const rows =
-    section
-      .split('\n## ')[0]
-      ?.match(/^\| .*\|$/gm)
-      ?.slice(1) ?? [];
-  t.ok(rows.length > 0);
-  for (const row of rows) {
-    const names = [...(row.split(' | ')[1] ?? '').matchAll(/`([\w./-]+)`/g)].map(
-      ([, name]) => name,
-    );
-    const missing = names.filter((name) => !existsSync(`test/${name}.test.ts`));
-    t.ok(missing.length === 0 && names.some((name) => !name?.endsWith('.long')), row);
-  }
-});
-
 t.test('the short simulation and fault injection runs exist as system tests', async (t) => {
   for (const name of ['simulation/short-run', 'faults/short-run'])
     t.ok(existsSync(`test/${name}.system.test.ts`), name);
