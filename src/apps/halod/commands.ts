@@ -4,7 +4,7 @@ import type { OptionSpec } from '#cli/options/option-table.js';
 import { parseChoice, parseDurationMs } from '#cli/options/option-values.js';
 import { type Console, printable } from '#cli/program/console.js';
 import { EXIT_DONE, EXIT_FAILED, UsageError } from '#cli/program/exit-codes.js';
-import { encodeNotice } from '#runtime/text/token-notice.js';
+import { encodeNotice } from '#coding-agents/codex/token-notice.js';
 import { agentToken, type TokenRequest } from './agent-token.js';
 import { BUDGET_OPTIONS, budgetCommand } from './budget.js';
 import { CONNECT_OPTIONS, connectCommand } from './connect.js';

@@ -1,8 +1,8 @@
 /** Splits a client's settings into validated entries, one per key, and joins them again. */
 import { isRecord } from '#runtime/json.js';
-import { CLAUDE_CODE_KEYS } from './claude-code-keys.js';
+import { CLAUDE_CODE_KEYS } from '../claude-code/profile-keys.js';
+import { CODEX_KEYS } from '../codex/profile-keys.js';
 import type { ProfileClient } from './client-version.js';
-import { CODEX_KEYS } from './codex-keys.js';
 import type { KeyRule } from './key-rule.js';
 
 export type Settings = Readonly<Record<string, unknown>>;

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { get } from 'node:http';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { encodeNotice } from '#runtime/text/token-notice.js';
+import { encodeNotice } from '#coding-agents/codex/token-notice.js';
 import { PATHS, requestFor, type Sent, streamOf } from '../../fixtures/gateway/client.js';
 import { TestMcpServer } from '../../fixtures/gateway/mcp-server.js';
 import { COST } from '../../fixtures/gateway/replies.js';

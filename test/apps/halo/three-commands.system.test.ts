@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import Anthropic from '@anthropic-ai/sdk';
 import OpenAI from 'openai';
 import t from 'tap';
-import { parseToml } from '#apps/halod/setup/toml-patch.js';
+import { parseToml } from '#coding-agents/settings/toml-patch.js';
 import { call, open, streamOf } from '../../fixtures/gateway/client.js';
 import { TestMcpServer } from '../../fixtures/gateway/mcp-server.js';
 import { TEXT } from '../../fixtures/gateway/replies.js';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { CLIENTS, type ClientName, type Target } from '#apps/halod/setup/clients.js';
 import { replaceSettings } from '#apps/halod/setup/settings.js';
-import { parseToml } from '#apps/halod/setup/toml-patch.js';
+import { parseToml } from '#coding-agents/settings/toml-patch.js';
 import { systemRandom } from '#runtime/random.js';
 import { containing, matches, rejectsWith } from '../../fixtures/match.js';
 

@@ -1,7 +1,7 @@
 /** Cached authentication: credentials that Halos has accepted, with their latest caller details. */
 import { hash } from 'node:crypto';
 import type { Identified } from '#client/admissions/admission-types.js';
-import { decodeNotice } from '#runtime/text/token-notice.js';
+import { decodeNotice } from '#coding-agents/codex/token-notice.js';
 import type { Clock } from '#runtime/time/clock.js';
 import { FOREIGN_KEY, Rejection } from '../errors.js';
 

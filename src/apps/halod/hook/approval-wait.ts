@@ -1,9 +1,10 @@
 /** Waits for an approver, for as long as the client waits for the hook. */
+
+import { type TurnState, turnState } from '#coding-agents/codex/transcript.js';
 import type { Device } from '../device.js';
 import type { Host } from '../host.js';
 import { isOutage } from '../server-client.js';
 import type { StateDirectory } from '../state.js';
-import { type TurnState, turnState } from './codex-turn.js';
 import { CANCELED, type HookResult } from './responses.js';
 import { withdraw, withdrawOnExit } from './withdrawal.js';
 

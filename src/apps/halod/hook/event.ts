@@ -3,12 +3,12 @@
 import { existsSync, readlinkSync, realpathSync } from 'node:fs';
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
 import type { JsonObject } from '#audit/format/canonical-json.js';
+import { claudeCodeAsks } from '#coding-agents/claude-code/asking.js';
+import { isCursorEvent, translateCursorEvent } from '#coding-agents/claude-code/cursor.js';
 import { type HookClient, type LocalCall, UnusableCall } from '#coding-agents/hooks/actions.js';
 import { localCall, toolId } from '#coding-agents/hooks/tool-calls.js';
 import { isRecord, parseObject } from '#runtime/json.js';
 import { readCapped } from '#runtime/read-capped.js';
-import { claudeCodeAsks } from './asking.js';
-import { isCursorEvent, translateCursorEvent } from './cursor.js';
 import { type EventSource, goesToGateway } from './gateway-route.js';
 import { repositoryName } from './remote.js';
 import { workspaceOf } from './workspace.js';

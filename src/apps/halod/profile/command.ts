@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { type Console, factsText, printable } from '#cli/program/console.js';
 import { EXIT_DONE, EXIT_FAILED } from '#cli/program/exit-codes.js';
+import { type Finding, note } from '#coding-agents/finding.js';
 import {
   boundsOf,
   exclusionOf,
@@ -16,7 +17,6 @@ import type { Host } from '../host.js';
 import { filesOf } from '../setup/clients.js';
 import { homeOf } from '../setup/machine.js';
 import type { StateDirectory } from '../state.js';
-import { type Finding, note } from '../status/finding.js';
 import { type Cache, readCache } from './cache.js';
 import { Delivery, type Surroundings } from './deliver.js';
 import { refreshProfile } from './refresh.js';

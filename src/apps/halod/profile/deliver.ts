@@ -2,6 +2,12 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Console } from '#cli/program/console.js';
+import { requireRepeatable } from '#coding-agents/claude-code/machine-keys.js';
+import {
+  delegatesToHalod,
+  POLICY_HELPER,
+  readManagedSettings,
+} from '#coding-agents/claude-code/managed-settings.js';
 import { PROFILE_CLIENTS, type ProfileClient } from '#coding-agents/profiles/client-version.js';
 import type { Settings } from '#coding-agents/profiles/entries.js';
 import type { ClientSettings } from '#coding-agents/profiles/user-profile.js';
@@ -13,8 +19,6 @@ import type { StateDirectory } from '../state.js';
 import { commandsIn } from '../status/installed-commands.js';
 import { type Accepted, acceptProfile } from './accept.js';
 import { type Consent, readConsent } from './consent.js';
-import { requireRepeatable } from './machine-keys.js';
-import { delegatesToHalod, POLICY_HELPER, readManagedSettings } from './managed-settings.js';
 import { writeSection } from './user-section.js';
 
 export interface Surroundings {

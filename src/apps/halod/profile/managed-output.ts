@@ -4,6 +4,8 @@
  */
 import type { Console } from '#cli/program/console.js';
 import { EXIT_DONE } from '#cli/program/exit-codes.js';
+import { requireRepeatable } from '#coding-agents/claude-code/machine-keys.js';
+import { readManagedSettings } from '#coding-agents/claude-code/managed-settings.js';
 import {
   boundsOf,
   exclusionOf,
@@ -17,8 +19,6 @@ import { PROFILE_MS, startProfileRefresh } from '../upkeep.js';
 import { acceptProfile } from './accept.js';
 import { readCache, SETTINGS_BYTES_MAX } from './cache.js';
 import { type Consent, readConsent } from './consent.js';
-import { requireRepeatable } from './machine-keys.js';
-import { readManagedSettings } from './managed-settings.js';
 
 /** A device that cannot learn of a corrected bound must not stay locked out. */
 const BOUNDS_MS = 86_400_000;

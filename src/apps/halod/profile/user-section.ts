@@ -4,8 +4,9 @@ import { existsSync } from 'node:fs';
 import { mkdir, readFile, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { replacePrivateFile } from '#cli/files/private-file.js';
+import { readManagedSettings } from '#coding-agents/claude-code/managed-settings.js';
+import type { PrefixRule } from '#coding-agents/codex/profile-keys.js';
 import type { ProfileClient } from '#coding-agents/profiles/client-version.js';
-import type { PrefixRule } from '#coding-agents/profiles/codex-keys.js';
 import { combine, without } from '#coding-agents/profiles/combine.js';
 import {
   type Entry,
@@ -14,13 +15,12 @@ import {
   type Settings,
   valueIn,
 } from '#coding-agents/profiles/entries.js';
+import type { Table } from '#coding-agents/settings/table.js';
 import type { Host } from '../host.js';
 import { managedFiles, tableOrEmpty } from '../setup/machine.js';
 import { replaceSection, type Setting } from '../setup/settings.js';
-import type { Table } from '../setup/table.js';
 import type { StateDirectory } from '../state.js';
 import { tightenWithImplied } from './accept.js';
-import { readManagedSettings } from './managed-settings.js';
 import { overriddenKeys } from './overridden.js';
 
 /** Enough to tell one user's files apart. */

@@ -1,6 +1,6 @@
 /** `claude -p` and `codex exec` run the prompt hook, but do not show its message. */
 import { closeSync, openSync, readSync, statSync } from 'node:fs';
-import { isPrintMode } from '../hook/asking.js';
+import { isPrintMode } from '#coding-agents/claude-code/asking.js';
 
 /** The first record of a Codex transcript names its originator after a few paths. */
 const HEAD_BYTES = 16 * 1024;

@@ -1,7 +1,7 @@
 /** The settings that connect each coding agent to a gateway. */
 import { join, resolve } from 'node:path';
 import { shellWord } from '#cli/program/shell-word.js';
-import { hookSetting, promptHookSetting } from './hook-settings.js';
+import { hookSetting, promptHookSetting } from '#coding-agents/settings/hook-settings.js';
 import type { Setting } from './settings.js';
 
 /** The inputs from which a client's settings are built. */

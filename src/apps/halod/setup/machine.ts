@@ -2,11 +2,11 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
+import { claudeManagedFiles } from '#coding-agents/claude-code/managed-settings.js';
+import type { Table } from '#coding-agents/settings/table.js';
 import type { Host } from '../host.js';
-import { claudeManagedFiles } from '../profile/managed-settings.js';
 import { CLIENTS, type ClientName, filesOf, type Target } from './clients.js';
 import { readTable } from './settings.js';
-import type { Table } from './table.js';
 
 type Environment = Target['environment'];
 

@@ -5,8 +5,8 @@
 import { hash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { shellWord } from '#cli/program/shell-word.js';
+import { managedDirectory, POLICY_HELPER } from '#coding-agents/claude-code/managed-settings.js';
 import type { Device } from '../device.js';
-import { managedDirectory, POLICY_HELPER } from '../profile/managed-settings.js';
 import { CLIENTS } from './clients.js';
 import { offerOf } from './offer.js';
 import { type Setting, settingsAlone } from './settings.js';

@@ -4,7 +4,7 @@
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { isTable, type Setting, type Table, valueAt } from './table.js';
+import { isTable, type Setting, type Table, valueAt } from '#coding-agents/settings/table.js';
 
 const COMMAND = /halod\S* (?:hook|prompt|token) .*--state-dir ((?:'[^']*'|\\'|[^\s'\\])+)/s;
 const CLAUDE_VARIABLES = ['ANTHROPIC_BASE_URL', 'CLAUDE_CODE_GATEWAY_HINT_HEADERS'];

@@ -3,12 +3,18 @@ import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { chmod, mkdir, readFile, readlink, realpath, rm, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { replacePrivateFile, whyUnreadable } from '#cli/files/private-file.js';
+import { HOOKS, moveTrust, PROMPT_HOOKS } from '#coding-agents/codex/hook-trust.js';
+import {
+  isSame,
+  isTable,
+  type Setting,
+  type Table,
+  valueAt,
+} from '#coding-agents/settings/table.js';
+import { parseToml, patchToml } from '#coding-agents/settings/toml-patch.js';
 import type { Random } from '#runtime/random.js';
 import { encodingOf } from '#runtime/text/decode-text.js';
-import { HOOKS, moveTrust, PROMPT_HOOKS } from './codex-trust.js';
 import { isOwn, ownSettings } from './own-settings.js';
-import { isSame, isTable, type Setting, type Table, valueAt } from './table.js';
-import { parseToml, patchToml } from './toml-patch.js';
 
 export type { Setting };
 

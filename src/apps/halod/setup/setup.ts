@@ -2,6 +2,8 @@
 import { hash } from 'node:crypto';
 import { join } from 'node:path';
 import { type Console, printable } from '#cli/program/console.js';
+import { isToolHook, trustCodexHooks } from '#coding-agents/settings/hook-settings.js';
+import { valueAt } from '#coding-agents/settings/table.js';
 import type { Device } from '../device.js';
 import type { Host } from '../host.js';
 import { installLauncher } from '../launcher.js';
@@ -16,7 +18,6 @@ import {
   movedDirectory,
   type Target,
 } from './clients.js';
-import { isToolHook, trustCodexHooks } from './hook-settings.js';
 import {
   FORK_ADVICE,
   hasCodexSessions,
@@ -27,7 +28,6 @@ import {
 } from './machine.js';
 import { type Choice, INITIALIZE, type Offer, offerOf, verify, verifyAgent } from './offer.js';
 import { originalTable, readTable, replaceSettings, settingsAlone } from './settings.js';
-import { valueAt } from './table.js';
 
 /** Enough to tell one user's directories apart. */
 const DIGEST_LENGTH = 12;

@@ -1,11 +1,13 @@
 /** Checks each client that `halod setup` or an administrator has configured. */
 import { dirname, join } from 'node:path';
 import { shellWord } from '#cli/program/shell-word.js';
+import { type Finding, note, problem } from '#coding-agents/finding.js';
+import { codexHookState, halodHooks, isToolHook } from '#coding-agents/settings/hook-settings.js';
+import { isSame, isTable, valueAt } from '#coding-agents/settings/table.js';
 import type { Device } from '../device.js';
 import { launcherPath } from '../launcher.js';
 import { isRejected } from '../server-client.js';
 import { CLIENTS, type ClientName, filesOf, MODEL_AUDIENCE } from '../setup/clients.js';
-import { codexHookState, halodHooks, isToolHook } from '../setup/hook-settings.js';
 import {
   FORK_ADVICE,
   hasCodexLogin,
@@ -17,9 +19,7 @@ import {
 } from '../setup/machine.js';
 import { ownSettings } from '../setup/own-settings.js';
 import { readTable, recordedSettings, type Setting } from '../setup/settings.js';
-import { isSame, isTable, valueAt } from '../setup/table.js';
 import type { StateDirectory } from '../state.js';
-import { type Finding, note, problem } from './finding.js';
 import { commandsIn, type InstalledCommand, tryCommand } from './installed-commands.js';
 import { overridesOf, type Surroundings } from './overrides.js';
 

@@ -1,11 +1,11 @@
 /** Runs the `halod` commands in a client's settings, as the client would. */
-import { decodeNotice } from '#runtime/text/token-notice.js';
+import { decodeNotice } from '#coding-agents/codex/token-notice.js';
+import { type Finding, problem } from '#coding-agents/finding.js';
+import { halodHooks } from '#coding-agents/settings/hook-settings.js';
+import { isTable, type Table, valueAt } from '#coding-agents/settings/table.js';
 import type { Device } from '../device.js';
 import { runCommand } from '../run-command.js';
 import { CLIENTS, type ClientName, type Target } from '../setup/clients.js';
-import { halodHooks } from '../setup/hook-settings.js';
-import { isTable, type Table, valueAt } from '../setup/table.js';
-import { type Finding, problem } from './finding.js';
 
 export interface InstalledCommand {
   readonly title: string;

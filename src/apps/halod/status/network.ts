@@ -1,8 +1,8 @@
 /** Finds the ways in which a client's connection to the gateway differs from that of `halod`. */
 import { isLoopback } from '#cli/options/option-values.js';
+import { type Finding, note, problem } from '#coding-agents/finding.js';
 import { hostOf } from '#http/outbound/no-proxy.js';
 import { CLIENTS, type ClientName, type Target } from '../setup/clients.js';
-import { type Finding, note, problem } from './finding.js';
 
 /** Each client sends an `http://` URL through these proxies, even on loopback. */
 const PROXIES = {

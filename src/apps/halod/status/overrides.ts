@@ -1,12 +1,12 @@
 /** Finds the variables, files and profiles that take precedence over what setup wrote. */
 import { dirname, join } from 'node:path';
+import { type Finding, note, problem } from '#coding-agents/finding.js';
+import { halodHooks } from '#coding-agents/settings/hook-settings.js';
+import { isTable, type Table, valueAt } from '#coding-agents/settings/table.js';
 import type { Device } from '../device.js';
 import type { Host } from '../host.js';
 import { CLIENTS, type ClientName, type Target } from '../setup/clients.js';
-import { halodHooks } from '../setup/hook-settings.js';
 import { hasCodexLogin, managedFiles, namesIn, tableOrEmpty } from '../setup/machine.js';
-import { isTable, type Table, valueAt } from '../setup/table.js';
-import { type Finding, note, problem } from './finding.js';
 import { networkFindings } from './network.js';
 
 export interface Surroundings {

@@ -1,5 +1,6 @@
 /** `halod status`: the state of the device, and a diagnosis of each client's setup. */
 import { type Console, factsText } from '#cli/program/console.js';
+import { type Finding, note, problem } from '#coding-agents/finding.js';
 import { budgetRow, fetchBudgets, type OwnBudget } from '../budget.js';
 import type { Device } from '../device.js';
 import { collectFacts, type Facts } from '../facts.js';
@@ -12,7 +13,6 @@ import { refreshPosture } from '../refresh-posture.js';
 import { CallError, isRejected, SIGN_IN_REQUIRED } from '../server-client.js';
 import type { StateDirectory } from '../state.js';
 import { type ClientStatus, inspectClients } from './clients.js';
-import { type Finding, note, problem } from './finding.js';
 
 type Row = readonly [string, string];
 

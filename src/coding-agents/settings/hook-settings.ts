@@ -4,11 +4,11 @@ import { hash } from 'node:crypto';
 import { realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { readTable, type Setting } from '#apps/halod/setup/settings.js';
 import { shellWord } from '#cli/program/shell-word.js';
-import { WAITING_PATH } from '#coding-agents/hooks/links.js';
 import type { Clock } from '#runtime/time/clock.js';
-import { eventOf, HOOKS, PROMPT_HOOKS, TRUST } from './codex-trust.js';
-import { readTable, type Setting } from './settings.js';
+import { eventOf, HOOKS, PROMPT_HOOKS, TRUST } from '../codex/hook-trust.js';
+import { WAITING_PATH } from '../hooks/links.js';
 import { isSame, isTable, type Table, valueAt } from './table.js';
 
 /** Longer than a hook waits for an approver. */

@@ -2,7 +2,7 @@
  * Claude Code's permission rules. It skips or never matches any other rule, so a mistake would
  * permit what it should deny, and show every user a warning at each start.
  */
-import { LINE, type ValueType } from './value-types.js';
+import { LINE, type ValueType } from '../profiles/value-types.js';
 
 const SHAPE = /^(mcp__[\w*-]+|[A-Z*][\w*]*)(?:\((.*[^\\])\))?$/;
 /** Only `Read` and `Edit` rules match paths, for all of these tools too. */

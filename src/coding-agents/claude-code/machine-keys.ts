@@ -3,7 +3,10 @@
  * ignores an invalid value in a file, but does not start if its helper prints the same value, so
  * no type here may be looser than the client's.
  */
-import type { Path, Settings } from '#coding-agents/profiles/entries.js';
+
+import { CONSENT_FILE } from '#apps/halod/profile/consent.js';
+import { isRecord } from '#runtime/json.js';
+import type { Path, Settings } from '../profiles/entries.js';
 import {
   COUNT,
   either,
@@ -13,9 +16,7 @@ import {
   oneOf,
   type ValueType,
   WEB_ADDRESS,
-} from '#coding-agents/profiles/value-types.js';
-import { isRecord } from '#runtime/json.js';
-import { CONSENT_FILE } from './consent.js';
+} from '../profiles/value-types.js';
 
 const STRING: ValueType = { expected: 'text', test: (value) => typeof value === 'string' };
 const STRINGS = listOf(STRING);

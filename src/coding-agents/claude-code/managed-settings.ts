@@ -3,11 +3,11 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { basename, join } from 'node:path';
-import { without } from '#coding-agents/profiles/combine.js';
-import type { Settings } from '#coding-agents/profiles/entries.js';
+import type { Host } from '#apps/halod/host.js';
+import { readJsonFile } from '#apps/halod/profile/cache.js';
 import { isRecord, parseObject } from '#runtime/json.js';
-import type { Host } from '../host.js';
-import { readJsonFile } from './cache.js';
+import { without } from '../profiles/combine.js';
+import type { Settings } from '../profiles/entries.js';
 
 /** The name of the script that `policyHelper` points at. */
 const POLICY_SCRIPT = 'halod-policy-helper';

@@ -1,7 +1,7 @@
 /** Codex keys its trust in a hook by the hook's list position, so a moved hook needs a new key. */
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { isTable, type Table, valueAt } from './table.js';
+import { isTable, type Table, valueAt } from '../settings/table.js';
 
 export const HOOKS = ['hooks', 'PreToolUse'];
 export const PROMPT_HOOKS = ['hooks', 'UserPromptSubmit'];

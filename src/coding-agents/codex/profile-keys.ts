@@ -9,7 +9,7 @@ import {
   safe,
   VERSION_RULES,
   withConsent,
-} from './key-rule.js';
+} from '../profiles/key-rule.js';
 import {
   either,
   FLAG,
@@ -20,7 +20,7 @@ import {
   oneOf,
   TEXT,
   WEB_ADDRESS,
-} from './value-types.js';
+} from '../profiles/value-types.js';
 
 export interface PrefixRule {
   readonly pattern: readonly { readonly token?: string; readonly any_of?: readonly string[] }[];

@@ -6,8 +6,7 @@ import {
   safe,
   VERSION_RULES,
   withConsent,
-} from './key-rule.js';
-import { PERMISSION_RULE } from './permission-rule.js';
+} from '../profiles/key-rule.js';
 import {
   COUNT,
   either,
@@ -19,7 +18,8 @@ import {
   oneOf,
   TEXT,
   WEB_ADDRESS,
-} from './value-types.js';
+} from '../profiles/value-types.js';
+import { PERMISSION_RULE } from './permission-rule.js';
 
 const RULES = listOf(PERMISSION_RULE);
 const LINES = listOf(LINE);
