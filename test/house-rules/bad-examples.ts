@@ -448,6 +448,38 @@ const texts: RuleExamples[] = [
   },
 ];
 
+const ADAPTER = 'src/coding-agents/codex/hook.ts';
+const codingAgents: RuleExamples[] = [
+  {
+    rule: 'agent-names',
+    bad: [
+      src("if (name === 'codex') work();"),
+      src('const keys = { codex: 1 };'),
+      src('if (isClaudeCode) work();'),
+      src('/^claude-code/.test(name);'),
+      src("if (name === 'claude-code') work();", ADAPTER),
+    ],
+    good: [
+      src("const help = 'Connect Codex'; // codex"),
+      src("const body = { example: { agent: 'codex' } };"),
+      src("spawn('codex');", ADAPTER),
+    ],
+  },
+  {
+    rule: 'agent-imports',
+    bad: [
+      src("import '#coding-agents/codex/hook.js';", 'src/apps/halod/hook/a.ts'),
+      src("import '#coding-agents/registry/setup.js';", 'src/apps/halod/hook/a.ts'),
+      src("import '../codex/setup.js';", 'src/coding-agents/registry/hook.ts'),
+      src("import '../claude-code/hook.js';", ADAPTER),
+    ],
+    good: [
+      src("import '#coding-agents/registry/hook.js';", 'src/apps/halod/hook/a.ts'),
+      src("import '../codex/hook.js';", 'src/coding-agents/registry/hook.ts'),
+    ],
+  },
+];
+
 /** The test requires examples for every rule. */
 export const ruleExamples: readonly RuleExamples[] = [
   ...sizes,
@@ -455,6 +487,7 @@ export const ruleExamples: readonly RuleExamples[] = [
   ...comments,
   ...language,
   ...imports,
+  ...codingAgents,
   ...tests,
   ...plainNode,
   ...paths,

@@ -1,6 +1,7 @@
 /** Enforces the mechanically checkable style rules, and tests the rules themselves. */
 import t from 'tap';
 import { type Example, ruleExamples } from './bad-examples.js';
+import { codingAgentRules } from './coding-agents.js';
 import { importRules, importTreeRules } from './imports.js';
 import { plainNodeRules } from './plain-node.js';
 import {
@@ -21,6 +22,7 @@ const unitRules: readonly UnitRule[] = [
   ...textUnitRules,
   ...syntaxRules,
   ...importRules,
+  ...codingAgentRules,
   ...testNameRules,
   ...plainNodeRules,
 ];

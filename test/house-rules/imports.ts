@@ -27,7 +27,7 @@ function pathOf(importer: string, specifier: string): string {
 }
 
 /** Every import and re-export of a file, including dynamic and type imports. */
-function importsOf(unit: SourceUnit): Import[] {
+export function importsOf(unit: SourceUnit): Import[] {
   const found: Import[] = [];
   const add = (node: ts.Node, specifier: ts.Expression | undefined): void => {
     if (specifier === undefined || !ts.isStringLiteral(specifier)) return;
@@ -82,7 +82,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'storage/writes': FOUNDATION,
   identity: ['runtime', 'storage', 'storage/writes'],
   client: ['runtime'],
-  'coding-agents': ['runtime', 'audit', 'policy'],
+  'coding-agents': ['runtime', 'audit', 'policy', 'cli'],
   'http/outbound': ['runtime'],
   cli: [...FOUNDATION, 'http/outbound'],
   pricing: ['runtime', 'policy', 'cli'],
@@ -135,6 +135,8 @@ const importDirection: UnitRule = {
 /** The console runs in a browser, so it may import only response types and these modules. */
 function isSharedWithBrowser(target: string, isTypeOnly = false): boolean {
   const shared = [
+    'src/coding-agents/names.ts',
+    'src/coding-agents/registry/product.ts',
     'src/identity/roles.ts',
     'src/runtime/text/invisible.ts',
     'src/runtime/text/csv.ts',
@@ -212,6 +214,10 @@ const OWNERS: ReadonlyArray<readonly [library: RegExp, owners: readonly string[]
       'src/runtime/log/log-lines.ts',
       'src/runtime/files/',
       'src/runtime/compile-cache.ts',
+      // A coding agent's own files on a device.
+      'src/coding-agents/settings/',
+      'src/coding-agents/claude-code/',
+      'src/coding-agents/codex/',
       // File sinks that other programs read.
       'src/delivery/json-lines-file.ts',
       // Usage that a gateway has not sent yet.

@@ -1,3 +1,4 @@
+import { CODING_AGENTS } from '#coding-agents/names.js';
 import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
 import {
   apiCall,
@@ -90,7 +91,7 @@ export const decisionAuditEvents = {
     data: {
       device: 'device ID',
       user: 'its user',
-      agent: '`claude-code` or `codex`',
+      agent: CODING_AGENTS.map((name) => `\`${name}\``).join(' or '),
       session: 'the client’s session ID',
     },
     sentence: '{agent} ran tools without its hook on a device of {user}',

@@ -19,7 +19,9 @@ import {
   resultOf,
   strictest,
 } from '#coding-agents/hooks/requests.js';
-import { localCall } from '#coding-agents/hooks/tool-calls.js';
+import { builtInCall } from '#coding-agents/hooks/tool-calls.js';
+import { CODING_AGENTS, isCodingAgent } from '#coding-agents/names.js';
+import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { teamsFile } from '#policy/files/teams-file.js';
 import type { Policy } from '#policy/policy.js';
 import { isAgentType } from '#policy/request/agent-context.js';
@@ -135,7 +137,7 @@ function parseExamples(yaml: YamlReader): Example[] | undefined {
 }
 
 function outcomeOf(policy: Policy, one: Example): Outcome {
-  const { agent = 'claude-code', home = '/Users/ann', directory = `${home}/project` } = one;
+  const { agent = CODING_AGENTS[0], home = '/Users/ann', directory = `${home}/project` } = one;
   const principal = entityNamed(one.principal ?? '') ?? { type: 'Agent', id: agent };
   try {
     const resource = entityNamed(one.resource ?? '');
@@ -174,12 +176,12 @@ function callOf(one: Example, home: string, directory: string): LocalCall {
     realPath: (path: string) => path,
     exists: () => false,
   };
-  const call = (tool: string, input: JsonObject): LocalCall =>
-    localCall('claude-code', tool, input, workspace);
-  if (one.shell) return call('Bash', { command: one.shell });
-  if (one.read) return call('Read', { file_path: one.read });
-  if (one.write) return call('Write', { file_path: one.write });
-  if (one.fetch) return call('WebFetch', { url: one.fetch });
+  const call = (kind: 'shell' | 'read' | 'write' | 'fetch', key: string, value: string) =>
+    builtInCall({ kind, key }, { [key]: value }, workspace);
+  if (one.shell) return call('shell', 'command', one.shell);
+  if (one.read) return call('read', 'file_path', one.read);
+  if (one.write) return call('write', 'file_path', one.write);
+  if (one.fetch) return call('fetch', 'url', one.fetch);
   const actions = [{ action: 'tool:call', resource: one.tool ?? '' }] as const;
   return { actions, arguments: one.arguments ?? {} };
 }
@@ -208,7 +210,8 @@ function decide(policy: Policy, one: Example, sent: PolicyRequest, all?: JsonObj
       teamsOf: (other) => (other === user && one.teams) || listed(other),
     },
   );
-  // Only a hook call can prompt its user for confirmation, and Codex does not support that.
-  const result = resultOf(verdict, one.action === undefined && id !== 'codex');
+  // Only a hook call can prompt its user for confirmation, and not in every coding agent.
+  const canConfirm = !isCodingAgent(id) || PRODUCTS[id].canConfirm;
+  const result = resultOf(verdict, one.action === undefined && canConfirm);
   return { result, reasons: verdict.reasons, request };
 }

@@ -3,7 +3,8 @@
  * the server is unavailable: the gateway then either admits the call or explains the outage,
  * whereas a client whose helper fails reports a login problem.
  */
-import { HOOK_CLIENTS } from '#coding-agents/hooks/actions.js';
+
+import { isCodingAgent } from '#coding-agents/names.js';
 import { parseObject } from '#runtime/json.js';
 import type { Device } from './device.js';
 import type { Host } from './host.js';
@@ -23,8 +24,7 @@ export interface TokenRequest {
 }
 
 function isModelToken({ agent, audiences, scope }: TokenRequest): boolean {
-  const isCodingAgent = HOOK_CLIENTS.some((name) => name === agent);
-  return isCodingAgent && scope === undefined && audiences?.join() === MODEL_AUDIENCE;
+  return isCodingAgent(agent) && scope === undefined && audiences?.join() === MODEL_AUDIENCE;
 }
 
 /** Throws a `CallError` whose message the client shows to its user. */

@@ -5,6 +5,7 @@ import { parseChoice, parseDurationMs } from '#cli/options/option-values.js';
 import { type Console, printable } from '#cli/program/console.js';
 import { EXIT_DONE, EXIT_FAILED, UsageError } from '#cli/program/exit-codes.js';
 import { encodeNotice } from '#coding-agents/codex/token-notice.js';
+import { CODING_AGENTS } from '#coding-agents/names.js';
 import { agentToken, type TokenRequest } from './agent-token.js';
 import { BUDGET_OPTIONS, budgetCommand } from './budget.js';
 import { CONNECT_OPTIONS, connectCommand } from './connect.js';
@@ -26,6 +27,8 @@ import { LockedError, type StateDirectory } from './state.js';
 import { hasProblems, readStatus, statusText } from './status/status.js';
 import { isBackingOff, isUpkeepDue, startUpkeep } from './upkeep.js';
 import { WORKLOAD_OPTIONS, workloadOf } from './workload.js';
+
+const ANY_CLIENT = CODING_AGENTS.join(' or ');
 
 /** The device was revoked, so restarting the daemon is pointless. */
 export const EXIT_REVOKED = 3;
@@ -57,7 +60,7 @@ export const COMMANDS: readonly DaemonCommand[] = [
   },
   {
     name: 'setup <client>',
-    description: 'Connect claude-code or codex to the gateway, and verify the connection',
+    description: `Connect ${ANY_CLIENT} to the gateway, and verify the connection`,
     options: SETUP_OPTIONS,
     run: setupCommand,
   },
@@ -118,7 +121,7 @@ export const COMMANDS: readonly DaemonCommand[] = [
   },
   {
     name: 'hook <client>',
-    description: 'Check the tool call on standard input, as the hook of claude-code or codex',
+    description: `Check the tool call on standard input, as the hook of ${ANY_CLIENT}`,
     options: HOOK_OPTIONS,
     run: hookCommand,
   },
@@ -142,8 +145,7 @@ export const COMMANDS: readonly DaemonCommand[] = [
   },
   {
     name: 'prompt <client>',
-    description:
-      'Show budget warnings and other notices, as the prompt hook of claude-code or codex',
+    description: `Show budget warnings and other notices, as the prompt hook of ${ANY_CLIENT}`,
     options: PROMPT_OPTIONS,
     run: promptCommand,
   },

@@ -19,7 +19,7 @@ let isSilent = false;
 export async function run(args: readonly string[]): Promise<number> {
   const version = HALOD_VERSION;
   if (args.join(' ') === 'policy-helper')
-    return runForClaudeCode({ ...systemHost, version, startDetached });
+    return runManagedOutput({ ...systemHost, version, startDetached });
   const given = plainHookOptions(args, process.env);
   if (given === undefined) {
     const { runHalod } = await import('./program.js');
@@ -59,7 +59,7 @@ export function exitIfSilent(): void {
 }
 
 /** Claude Code waits for this when it starts, so the parser of the command line is not loaded. */
-async function runForClaudeCode(host: Host): Promise<number> {
+async function runManagedOutput(host: Host): Promise<number> {
   const { printManagedOutput } = await import('./profile/managed-output.js');
   const given = {
     text: () => process.env['HALO_STATE_DIR'] || undefined,

@@ -4,8 +4,8 @@
  * no type here may be looser than the client's.
  */
 
-import { CONSENT_FILE } from '#apps/halod/profile/consent.js';
 import { isRecord } from '#runtime/json.js';
+import { CONSENT_FILE } from '../profiles/delivery.js';
 import type { Path, Settings } from '../profiles/entries.js';
 import {
   COUNT,

@@ -3,15 +3,16 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { basename, join } from 'node:path';
-import type { Host } from '#apps/halod/host.js';
-import { readJsonFile } from '#apps/halod/profile/cache.js';
 import { isRecord, parseObject } from '#runtime/json.js';
+import type { Machine } from '../parts/files.js';
+import { MANAGED_HOME } from '../parts/setup.js';
 import { without } from '../profiles/combine.js';
 import type { Settings } from '../profiles/entries.js';
+import { readJsonFile } from '../settings/json-file.js';
 
 /** The name of the script that `policyHelper` points at. */
 const POLICY_SCRIPT = 'halod-policy-helper';
-export const POLICY_HELPER = `/opt/halod/${POLICY_SCRIPT}`;
+export const POLICY_HELPER = `${MANAGED_HOME}/${POLICY_SCRIPT}`;
 const DIRECTORIES: Readonly<Record<string, string>> = {
   darwin: '/Library/Application Support/ClaudeCode',
   win32: 'C:\\Program Files\\ClaudeCode',
@@ -25,7 +26,7 @@ export function managedDirectory(platform: string): string {
 }
 
 /** In the order in which they apply. The first may not exist. */
-export function claudeManagedFiles({ platform, systemRoot }: Host): string[] {
+export function managedFiles({ platform, systemRoot }: Machine): string[] {
   const directory = systemRoot + managedDirectory(platform);
   const parts = join(directory, 'managed-settings.d');
   const names = existsSync(parts) ? readdirSync(parts).sort() : [];
@@ -34,9 +35,9 @@ export function claudeManagedFiles({ platform, systemRoot }: Host): string[] {
 }
 
 /** Throws if a source cannot be read, because leaving it out would lift its restrictions. */
-export function readManagedSettings(host: Host): Settings {
-  const files = (): Settings[] => claudeManagedFiles(host).filter(existsSync).map(readJsonFile);
-  return mdmSettings(host) ?? (files().reduce<unknown>(mergedFiles, {}) as Settings);
+export function readManagedSettings(machine: Machine): Settings {
+  const files = (): Settings[] => managedFiles(machine).filter(existsSync).map(readJsonFile);
+  return mdmSettings(machine) ?? (files().reduce<unknown>(mergedFiles, {}) as Settings);
 }
 
 export function delegatesToHalod({ policyHelper }: Settings): boolean {
@@ -44,7 +45,7 @@ export function delegatesToHalod({ policyHelper }: Settings): boolean {
 }
 
 /** A configuration profile with any key hides the files. */
-function mdmSettings({ platform, systemRoot }: Host): Settings | undefined {
+function mdmSettings({ platform, systemRoot }: Machine): Settings | undefined {
   if (platform !== 'darwin') return undefined;
   const directory = `${systemRoot}/Library/Managed Preferences`;
   for (const file of [join(directory, userInfo().username, MDM_FILE), join(directory, MDM_FILE)]) {

@@ -19,6 +19,7 @@ import {
   TEXT,
   WEB_ADDRESS,
 } from '../profiles/value-types.js';
+import { modelsOfBoth, serversOfBoth } from './allow-lists.js';
 import { PERMISSION_RULE } from './permission-rule.js';
 
 const RULES = listOf(PERMISSION_RULE);
@@ -74,7 +75,7 @@ export const CLAUDE_CODE_KEYS: KeyRules = {
   'permissions.disableBypassPermissionsMode': ordered(['disable'], []),
   model: safe(MODEL, 'one'),
   effortLevel: safe(oneOf('low', 'medium', 'high'), 'one'),
-  availableModels: safe(listOf(MODEL, 1), 'models'),
+  availableModels: { ...safe(listOf(MODEL, 1), 'models'), intersect: modelsOfBoth },
   enforceAvailableModels: restricting(true, 'availableModels'),
   ...VERSION_RULES,
   'sandbox.enabled': restricting(true, 'sandbox'),
@@ -83,7 +84,7 @@ export const CLAUDE_CODE_KEYS: KeyRules = {
   'sandbox.filesystem.denyRead': safe(LINES, 'all'),
   'sandbox.filesystem.denyWrite': safe(LINES, 'all'),
   'sandbox.network.deniedDomains': safe(LINES, 'all'),
-  allowedMcpServers: safe(SERVERS, 'servers'),
+  allowedMcpServers: { ...safe(SERVERS, 'servers'), intersect: serversOfBoth },
   deniedMcpServers: safe(SERVERS, 'all'),
   allowManagedMcpServersOnly: { ...restricting(true, 'allowedMcpServers'), isManagedOnly: true },
   companyAnnouncements: safe(listOf(TEXT), 'all'),

@@ -1,16 +1,37 @@
-/** Codex keys its trust in a hook by the hook's list position, so a moved hook needs a new key. */
+/**
+ * Codex runs a hook only if its settings trust the hook's hash. The trust is keyed by the hook's
+ * list position, so a moved hook needs a new key.
+ */
+
+import { spawn } from 'node:child_process';
+import { hash } from 'node:crypto';
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { isTable, type Table, valueAt } from '../settings/table.js';
+import { createInterface } from 'node:readline';
+import type { Clock } from '#runtime/time/clock.js';
+import type { HookTrust } from '../parts/setup.js';
+import type { Handler } from '../settings/hook-settings.js';
+import { HOOKS, halodHooks } from '../settings/hook-settings.js';
+import { readTable } from '../settings/read-settings.js';
+import type { Setting } from '../settings/table.js';
+import { isSame, isTable, type Table, valueAt } from '../settings/table.js';
 
-export const HOOKS = ['hooks', 'PreToolUse'];
-export const PROMPT_HOOKS = ['hooks', 'UserPromptSubmit'];
-export const TRUST = ['hooks', 'state'];
+const TRUST = ['hooks', 'state'];
 /** Captures the settings file, the event, the hook group's index, and the hook's index in it. */
 const KEY = /^(.+):([a-z_]+):(\d+):(\d+)$/s;
+/** Codex starts in well under a second. */
+const CODEX_MS_MAX = 10_000;
+
+/** A hook as Codex lists it. */
+interface Listed extends Handler {
+  readonly key: string;
+  readonly currentHash: string;
+  readonly enabled?: boolean;
+  readonly trustStatus: string;
+}
 
 /** The name in trust keys of the event whose hooks are listed at `path`, such as `pre_tool_use`. */
-export function eventOf(path: readonly string[]): string {
+function eventOf(path: readonly string[]): string {
   return (path[1] ?? '').replace(/\B[A-Z]/g, '_$&').toLowerCase();
 }
 
@@ -42,4 +63,103 @@ export function moveTrust(
 function namesOf(file: string): string[] {
   if (!existsSync(file)) return [file];
   return [file, join(realpathSync(dirname(file)), basename(file)), realpathSync(file)];
+}
+
+/** Why Codex would skip the hook in this file. Undefined if it runs it, or if there is none. */
+export async function hookStateOf(
+  file: string,
+  environment: NodeJS.ProcessEnv,
+  clock: Clock,
+): Promise<'disabled' | 'untrusted' | 'ignored' | undefined> {
+  const table = await readTable(file).catch(() => ({}));
+  const [hook] = halodHooks(table);
+  if (hook === undefined) return undefined;
+  const { position, ...handler } = hook;
+  const listed = await listHooks(environment, clock);
+  if (listed === undefined) {
+    const trust = (key: string) =>
+      valueAt(table, [...TRUST, keyOf(file, HOOKS, position, environment), key]);
+    if (trust('enabled') === false) return 'disabled';
+    return trust('trusted_hash') === hashOf(HOOKS, handler) ? undefined : 'untrusted';
+  }
+  const own = listed.find(({ command }) => command === handler.command);
+  if (own === undefined) return 'ignored';
+  if (own.enabled === false) return 'disabled';
+  return ['trusted', 'managed'].includes(own.trustStatus) ? undefined : 'untrusted';
+}
+
+function keyOf(
+  file: string,
+  list: readonly string[],
+  position: string,
+  environment: NodeJS.ProcessEnv,
+): string {
+  const path = environment['CODEX_HOME'] ? join(realpathSync(dirname(file)), 'config.toml') : file;
+  return `${path}:${eventOf(list)}:${position}`;
+}
+
+/** As Codex computes it, with the keys in alphabetical order. */
+function hashOf(list: readonly string[], handler: Handler): string {
+  const keys = Object.entries({ async: false, ...handler }).sort(([a], [b]) => (a < b ? -1 : 1));
+  const identity = { event_name: eventOf(list), hooks: [Object.fromEntries(keys)] };
+  return `sha256:${hash('sha256', JSON.stringify(identity))}`;
+}
+
+/**
+ * Codex silently skips a hook until its hash is recorded as trusted. This queries the installed
+ * Codex for the hash, which also proves that it loads the hook, and otherwise computes it. The
+ * hooks' settings must already be written.
+ */
+export async function trustHooks(
+  hooks: readonly Setting[],
+  environment: NodeJS.ProcessEnv,
+  clock: Clock,
+): Promise<HookTrust> {
+  const listed = await listHooks(environment, clock);
+  const settings: Setting[] = [];
+  let isVerified = true;
+  for (const { file, path, value } of hooks) {
+    const [handler] = (value as { hooks: [Handler] }).hooks;
+    const own = listed?.find(({ command }) => command === handler.command);
+    const groups = valueAt(await readTable(file), path) as unknown[];
+    const index = groups.findIndex((group) => isSame(group, value));
+    const key = own?.key ?? keyOf(file, path, `${index}:0`, environment);
+    const trusted_hash = own?.currentHash ?? hashOf(path, handler);
+    settings.push({ file, path: [...TRUST, key], value: { trusted_hash } });
+    isVerified &&= own !== undefined;
+  }
+  if (isVerified) return { settings };
+  const why = listed ? 'Codex does not load the hook' : 'cannot run codex to verify the hook';
+  return { settings, warning: `${why}: check that /hooks in Codex shows it as active` };
+}
+
+/** Undefined if Codex is not installed, too old to list its hooks, or too slow. */
+async function listHooks(env: NodeJS.ProcessEnv, clock: Clock): Promise<Listed[] | undefined> {
+  // Without a PATH in `env`, Node would search a default one.
+  if (env['PATH'] === undefined) return undefined;
+  const child = spawn('codex', ['app-server'], { env, stdio: ['pipe', 'pipe', 'ignore'] });
+  const lines = createInterface(child.stdout);
+  const timer = clock.schedule(() => lines.close(), CODEX_MS_MAX);
+  child.on('error', () => lines.close());
+  const messages = [
+    { id: 1, method: 'initialize', params: { clientInfo: { name: 'halod', version: '1' } } },
+    { method: 'initialized' },
+    { id: 2, method: 'hooks/list', params: {} },
+  ];
+  child.stdin.on('error', () => undefined);
+  child.stdin.write(messages.map((message) => `${JSON.stringify(message)}\n`).join(''));
+  try {
+    for await (const line of lines) {
+      const { id, result } = JSON.parse(line);
+      if (id === 2) return result.data.flatMap(({ hooks }: { hooks: Listed[] }) => hooks);
+    }
+    return undefined;
+  } catch {
+    return undefined;
+  } finally {
+    timer.cancel();
+    child.stdin.end();
+    child.stdout.destroy();
+    child.kill();
+  }
 }

@@ -11,10 +11,6 @@ export const RESOURCE_TYPES = {
   'tool:call': 'Tool',
 } as const;
 
-/** The clients that run a hook. Each is also the name of its agent. */
-export const HOOK_CLIENTS = ['claude-code', 'codex'] as const;
-export type HookClient = (typeof HOOK_CLIENTS)[number];
-
 /** The limit per call. Each action blocks other decisions for a fraction of a millisecond. */
 export const ACTIONS_MAX = 512;
 /** Leaves capacity for the rest of the context within `VALUES_MAX`. */

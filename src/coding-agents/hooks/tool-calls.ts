@@ -1,50 +1,35 @@
-/** Maps the tools of Claude Code and Codex to actions. */
+/** Maps a coding agent's tool calls to actions. */
 import { isAbsolute, join } from 'node:path';
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import { canonicalHost } from '#policy/request/egress.js';
+import type { CodingAgent } from '../names.js';
+import type { Tool } from '../parts/hook.js';
+import { HOOK_PARTS } from '../registry/hook.js';
 import { shellCall, unparsedCall } from '../shell/shell.js';
-import { ActionList, type HookClient, type LocalCall, summaryOf, UnusableCall } from './actions.js';
+import { ActionList, type LocalCall, summaryOf, UnusableCall } from './actions.js';
 import type { AccessFacts } from './facts.js';
 import { type Access, Files, type Workspace } from './files.js';
-
-type Mapping = (input: JsonObject, workspace: Workspace) => LocalCall;
-
-const shell: Mapping = (input, workspace) => shellCall(textIn(input, 'command'), workspace);
-
-const TOOLS = new Map<string, Mapping>([
-  ['Bash', shell],
-  ['PowerShell', (input) => unparsedCall(textIn(input, 'command'))],
-  ['Read', file('file:read', 'file_path')],
-  ['view_image', file('file:read', 'path')],
-  ['Grep', search('glob', { printed: true })],
-  ['Glob', search('pattern', { namesOnly: true })],
-  ['Write', file('file:write', 'file_path')],
-  ['Edit', file('file:write', 'file_path')],
-  ['MultiEdit', file('file:write', 'file_path')],
-  ['NotebookEdit', file('file:write', 'notebook_path')],
-  ['apply_patch', patch],
-  ['WebFetch', fetchCall],
-]);
 
 /**
  * `mcp__ops__deploy` becomes `ops/deploy`. A built-in tool gets its client's name:
  * `codex/update_plan`.
  */
-export function toolId(client: HookClient, tool: string): string {
+export function toolId(client: CodingAgent, tool: string): string {
   const [, server = client, name = tool] = /^mcp__(.+?)__(.+)$/s.exec(tool) ?? [];
   return `${server}/${name}`;
 }
 
 /** Throws `UnusableCall` if the input is malformed or beyond a limit. */
 export function localCall(
-  client: HookClient,
+  client: CodingAgent,
   tool: string,
   input: JsonObject,
   workspace: Workspace,
 ): LocalCall {
-  // Claude Code's Monitor runs a command in the background.
-  const mapping = tool === 'Monitor' && 'command' in input ? shell : TOOLS.get(tool);
-  if (mapping !== undefined) return mapping(input, workspace);
+  // One agent can run another's hook, so a tool that its own adapter lacks is looked up in all.
+  let known = HOOK_PARTS[client].toolOf(tool, input);
+  for (const part of Object.values(HOOK_PARTS)) known ??= part.toolOf(tool, input);
+  if (known !== undefined) return builtInCall(known, input, workspace);
   const resource = toolId(client, tool);
   // A built-in tool's description is omitted: a repeated call may word it differently, and would no
   // longer match its approval.
@@ -53,27 +38,53 @@ export function localCall(
   return { actions: [{ action: 'tool:call', resource }], arguments: all };
 }
 
-function file(action: Access, key: string): Mapping {
-  return (input, workspace) => {
-    const path = textIn(input, key);
-    const actions = accessOf(action, [path], workspace, { printed: action === 'file:read' });
-    if (action === 'file:read') return { actions, arguments: { path } };
-    const { content } = input;
-    const change = typeof content === 'string' ? content : JSON.stringify(sorted(input));
-    return { actions, arguments: { path, content: summaryOf(change) } };
-  };
+/** Throws like `localCall`. */
+export function builtInCall(tool: Tool, input: JsonObject, workspace: Workspace): LocalCall {
+  const { key } = tool;
+  switch (tool.kind) {
+    case 'shell':
+      return shellCall(textIn(input, key), workspace);
+    case 'unparsed-shell':
+      return unparsedCall(textIn(input, key));
+    case 'read':
+      return fileCall('file:read', textIn(input, key), input, workspace);
+    case 'write':
+      return fileCall('file:write', textIn(input, key), input, workspace);
+    case 'search':
+      return searchCall(key, tool.facts, input, workspace);
+    case 'patch':
+      return patchCall(textIn(input, key), workspace);
+    case 'fetch':
+      return fetchCall(textIn(input, key));
+  }
+}
+
+function fileCall(
+  action: Access,
+  path: string,
+  input: JsonObject,
+  workspace: Workspace,
+): LocalCall {
+  const actions = accessOf(action, [path], workspace, { printed: action === 'file:read' });
+  if (action === 'file:read') return { actions, arguments: { path } };
+  const { content } = input;
+  const change = typeof content === 'string' ? content : JSON.stringify(sorted(input));
+  return { actions, arguments: { path, content: summaryOf(change) } };
 }
 
 /** The pattern under `key` selects files, and can lead into another directory. */
-function search(key: string, facts: Partial<AccessFacts>): Mapping {
-  return (input, workspace) => {
-    const path = input['path'] ? textIn(input, 'path') : '.';
-    const pattern = input[key] ? textIn(input, key) : '';
-    const isRooted = isAbsolute(pattern) || pattern.startsWith('~');
-    const matches = isRooted ? pattern : join(path, pattern.startsWith('!') ? '' : pattern);
-    const actions = accessOf('file:read', [path, matches], workspace, facts);
-    return { actions, arguments: { path, ...(pattern && { pattern }) } };
-  };
+function searchCall(
+  key: string,
+  facts: Partial<AccessFacts>,
+  input: JsonObject,
+  workspace: Workspace,
+): LocalCall {
+  const path = input['path'] ? textIn(input, 'path') : '.';
+  const pattern = input[key] ? textIn(input, key) : '';
+  const isRooted = isAbsolute(pattern) || pattern.startsWith('~');
+  const matches = isRooted ? pattern : join(path, pattern.startsWith('!') ? '' : pattern);
+  const actions = accessOf('file:read', [path, matches], workspace, facts);
+  return { actions, arguments: { path, ...(pattern && { pattern }) } };
 }
 
 function accessOf(
@@ -90,16 +101,14 @@ function accessOf(
   return all.length > 0 ? all : [{ action, resource: '/dev/null', inside: false, computed: false }];
 }
 
-function patch(input: JsonObject, workspace: Workspace): LocalCall {
-  const text = textIn(input, 'command');
+function patchCall(text: string, workspace: Workspace): LocalCall {
   const actions = new ActionList();
   const paths = new Files(workspace, actions).addPatch(text);
   if (actions.all.length === 0) throw new UnusableCall('the patch names no file');
   return { actions: actions.all, arguments: { paths, content: summaryOf(text) } };
 }
 
-function fetchCall(input: JsonObject): LocalCall {
-  const url = textIn(input, 'url');
+function fetchCall(url: string): LocalCall {
   const { host = '', protocol } = URL.canParse(url) ? new URL(url) : {};
   const resource = canonicalHost(host, protocol === 'http:' ? 80 : 443);
   if (resource === undefined) throw new UnusableCall('its url has no valid host');

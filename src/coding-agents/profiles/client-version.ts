@@ -1,9 +1,7 @@
 /** Versions of the coding agents, and the bounds that a profile sets on them. */
+import type { CodingAgent } from '../names.js';
+import { PRODUCTS } from '../registry/product.js';
 
-export const PROFILE_CLIENTS = ['claude-code', 'codex'] as const;
-export type ProfileClient = (typeof PROFILE_CLIENTS)[number];
-
-export const CLIENT_TITLES = { 'claude-code': 'Claude Code', codex: 'Codex' } as const;
 export const MINIMUM_KEY = 'requiredMinimumVersion';
 export const MAXIMUM_KEY = 'requiredMaximumVersion';
 
@@ -34,12 +32,12 @@ export function boundsOf(settings: Readonly<Record<string, unknown>>): VersionBo
 
 /** Why the bounds exclude this version. Undefined if they allow it, or if it is unknown. */
 export function exclusionOf(
-  client: ProfileClient,
+  client: CodingAgent,
   version: string | undefined,
   { minimum, maximum }: VersionBounds,
 ): string | undefined {
   if (version === undefined) return undefined;
-  const installed = `${CLIENT_TITLES[client]} ${version}`;
+  const installed = `${PRODUCTS[client].title} ${version}`;
   if (minimum !== undefined && compareVersions(version, minimum) < 0) {
     return `${installed} is older than the minimum version, ${minimum}.`;
   }
@@ -50,9 +48,6 @@ export function exclusionOf(
 }
 
 /** Installs the newest version that the bounds allow. */
-export function installCommand(client: ProfileClient, { maximum }: VersionBounds): string {
-  const version = maximum ?? 'latest';
-  return client === 'codex'
-    ? `npm install -g @openai/codex@${version}`
-    : `claude install ${version}`;
+export function installCommand(client: CodingAgent, { maximum }: VersionBounds): string {
+  return PRODUCTS[client].installCommand(maximum ?? 'latest');
 }

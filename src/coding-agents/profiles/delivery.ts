@@ -1,10 +1,14 @@
 /** What a device and the server exchange about profiles, in a fleet report and its response. */
+
+import type { PerAgent } from '../names.js';
 import type { ClientSettings } from './user-profile.js';
 
 export const PROFILE_REPORT_KIND = 'halod.profile';
+/** In this file, a machine's administrator lets profiles set keys that run code or permit. */
+export const CONSENT_FILE = '/etc/halod/consent.json';
 
-/** The facts of that report. */
-export interface ProfileReport {
+/** The facts of that report. Under its name, each coding agent has its installed version. */
+export interface ProfileReport extends Partial<PerAgent<string | undefined>> {
   /** The version that the device uses. */
   readonly version?: string | undefined;
   /** Absent unless the settings were delivered to every client. */
@@ -13,9 +17,6 @@ export interface ProfileReport {
   readonly problem?: string | undefined;
   /** The run whose candidate the device has rejected. */
   readonly rejectedRun?: string | undefined;
-  /** The versions of the clients. */
-  readonly 'claude-code'?: string | undefined;
-  readonly codex?: string | undefined;
 }
 
 export interface OfferedProfile {

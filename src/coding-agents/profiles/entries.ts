@@ -1,8 +1,7 @@
 /** Splits a client's settings into validated entries, one per key, and joins them again. */
 import { isRecord } from '#runtime/json.js';
-import { CLAUDE_CODE_KEYS } from '../claude-code/profile-keys.js';
-import { CODEX_KEYS } from '../codex/profile-keys.js';
-import type { ProfileClient } from './client-version.js';
+import type { CodingAgent } from '../names.js';
+import { PROFILE_PARTS } from '../registry/profile.js';
 import type { KeyRule } from './key-rule.js';
 
 export type Settings = Readonly<Record<string, unknown>>;
@@ -20,13 +19,11 @@ export interface Problem {
   readonly message: string;
 }
 
-export const KEYS = { 'claude-code': CLAUDE_CODE_KEYS, codex: CODEX_KEYS } as const;
-
 /** Keys come from a server or a file, and are quoted in reports. */
 const KEY_LENGTH_MAX = 100;
 
-export function ruleAt(client: ProfileClient, path: Path): KeyRule | undefined {
-  const rules = KEYS[client];
+export function ruleAt(client: CodingAgent, path: Path): KeyRule | undefined {
+  const rules = PROFILE_PARTS[client].keys;
   const name = path.at(-1) ?? '';
   const ofMap = [...path.slice(0, -1), '*'].join('.');
   if (Object.hasOwn(rules, ofMap)) return rules[ofMap];
@@ -34,15 +31,15 @@ export function ruleAt(client: ProfileClient, path: Path): KeyRule | undefined {
   return !name.includes('.') && Object.hasOwn(rules, key) ? rules[key] : undefined;
 }
 
-export function isSection(client: ProfileClient, path: Path): boolean {
+export function isSection(client: CodingAgent, path: Path): boolean {
   const prefix = `${path.join('.')}.`;
   const isPlain = !path.at(-1)?.includes('.');
-  return isPlain && Object.keys(KEYS[client]).some((key) => key.startsWith(prefix));
+  return isPlain && Object.keys(PROFILE_PARTS[client].keys).some((key) => key.startsWith(prefix));
 }
 
 /** Checks every key at every depth. A key with a problem yields no entry. */
 export function entriesOf(
-  client: ProfileClient,
+  client: CodingAgent,
   settings: unknown,
 ): { readonly entries: Entry[]; readonly problems: Problem[] } {
   const entries: Entry[] = [];
@@ -91,6 +88,6 @@ export function valueIn(settings: Settings, path: Path): unknown {
   );
 }
 
-export function problemText(client: ProfileClient, { path, message }: Problem): string {
+export function problemText(client: CodingAgent, { path, message }: Problem): string {
   return `${[client, ...path].join('.').slice(0, KEY_LENGTH_MAX)} ${message}`;
 }

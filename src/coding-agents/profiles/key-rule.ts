@@ -5,7 +5,7 @@ import { FLAG, oneOf, type ValueType } from './value-types.js';
 /**
  * How two values combine. A list of values is an order from the strictest to the loosest.
  * - `all`: the items of both lists.
- * - `models`, `servers`: what both lists allow.
+ * - `models`, `servers`: what both lists allow, by the rule's `intersect`.
  * - `highest`, `lowest`: of two versions.
  * - `one`: a team's value replaces that of the base.
  */
@@ -21,6 +21,7 @@ export type Merge =
 export interface KeyRule {
   readonly type: ValueType;
   readonly merge: Merge;
+  readonly intersect?: (one: readonly unknown[], other: readonly unknown[]) => unknown[];
   /** Whether a device accepts the value without consent. */
   isSafe(value: unknown): boolean;
   /** For a key that ends in `.*`: the names that a profile may use. */

@@ -46,7 +46,7 @@ export function mergeLayers(layers: readonly Layer[]): Merged {
 
 function added(earlier: MergedEntry | undefined, entry: Entry, name: string): MergedEntry {
   if (earlier === undefined) return { ...entry, from: [name] };
-  const value = combine(entry.rule.merge, earlier.value, entry.value);
+  const value = combine(entry.rule, earlier.value, entry.value);
   if (Array.isArray(value) && value !== earlier.value) {
     return { ...entry, value, from: [...earlier.from, name] };
   }

@@ -1,10 +1,11 @@
 /** The profile that one version of `profiles.yaml` gives to a user with certain teams. */
 import { hash } from 'node:crypto';
-import { PROFILE_CLIENTS, type ProfileClient } from './client-version.js';
+import type { CodingAgent } from '../names.js';
+import { CODING_AGENTS, perAgent } from '../names.js';
 import { entriesOf, problemText, type Settings, settingsOf } from './entries.js';
 import { type Layer, type MergedEntry, mergeLayers } from './merge.js';
 
-export type ClientSettings = { readonly [Client in ProfileClient]?: Settings };
+export type ClientSettings = { readonly [Client in CodingAgent]?: Settings };
 
 export interface ProfileVersion {
   readonly base: ClientSettings;
@@ -22,7 +23,7 @@ export interface UserProfile {
   /** Identifies the settings, so that a device can report which ones it has. */
   readonly digest: string;
   readonly settings: ClientSettings;
-  readonly entries: Readonly<Record<ProfileClient, readonly MergedEntry[]>>;
+  readonly entries: Readonly<Record<CodingAgent, readonly MergedEntry[]>>;
   /** The values that were left out, because they conflict with those of another team. */
   readonly problems: readonly string[];
 }
@@ -32,7 +33,7 @@ const DIGEST_LENGTH = 12;
 
 export function layersOf(
   version: ProfileVersion,
-  client: ProfileClient,
+  client: CodingAgent,
   { teams, unconfirmed = [] }: Membership,
 ): Layer[] {
   const { entries } = entriesOf(client, version.base[client]);
@@ -46,16 +47,10 @@ export function layersOf(
 }
 
 export function userProfile(version: ProfileVersion, membership: Membership): UserProfile {
-  const merged = {
-    'claude-code': mergeLayers(layersOf(version, 'claude-code', membership)),
-    codex: mergeLayers(layersOf(version, 'codex', membership)),
-  };
-  const entries = { 'claude-code': merged['claude-code'].entries, codex: merged.codex.entries };
-  const settings = {
-    'claude-code': settingsOf(entries['claude-code']),
-    codex: settingsOf(entries.codex),
-  };
-  const problems = PROFILE_CLIENTS.flatMap((client) =>
+  const merged = perAgent((client) => mergeLayers(layersOf(version, client, membership)));
+  const entries = perAgent((client) => merged[client].entries);
+  const settings = perAgent((client) => settingsOf(entries[client]));
+  const problems = CODING_AGENTS.flatMap((client) =>
     merged[client].problems.map((problem) => problemText(client, problem)),
   );
   const digest = hash('sha256', JSON.stringify(settings)).slice(0, DIGEST_LENGTH);

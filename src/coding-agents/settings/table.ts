@@ -37,3 +37,14 @@ export function isSame(one: unknown, other: unknown): boolean {
     isSame(valueAt(left, [key]), valueAt(right, [key])),
   );
 }
+
+/** The table's value at `path`, as a setting. */
+export function settingAt(file: string, table: Table, ...path: string[]): Setting {
+  return { file, path, value: valueAt(table, path) };
+}
+
+/** One setting for each key of the table under `key`. */
+export function settingsUnder(file: string, table: Table, key: string): Setting[] {
+  const names = Object.keys(isTable(table[key]) ? table[key] : {});
+  return names.map((name) => settingAt(file, table, key, name));
+}

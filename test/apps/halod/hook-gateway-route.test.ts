@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { bodyOf } from '#apps/halod/hook/event.js';
-import type { HookClient } from '#coding-agents/hooks/actions.js';
+import type { CodingAgent } from '#coding-agents/names.js';
 
 const ADDRESS = 'https://gateway.example/mcp/my-ops';
 const HELPER = `halod token --audience ${ADDRESS} --header`;
@@ -12,7 +12,7 @@ const CODEX = `[mcp_servers.my-ops]\nurl = "${ADDRESS}"\nhttp_headers_helper = "
 const LOCAL = { command: 'server' };
 
 /** Returns who decides a call in `project/src`, in a home directory with these files. */
-function homeWith(t: Test, client: HookClient, files: Record<string, string | object>) {
+function homeWith(t: Test, client: CodingAgent, files: Record<string, string | object>) {
   const home = t.testdir();
   const cwd = join(home, 'project/src');
   mkdirSync(cwd, { recursive: true });

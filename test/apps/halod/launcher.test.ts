@@ -17,8 +17,8 @@ import t, { type Test } from 'tap';
 import { type Host, systemHost } from '#apps/halod/host.js';
 import { installLauncher, launcherPath, missingProgram } from '#apps/halod/launcher.js';
 import { installService, uninstallService } from '#apps/halod/service.js';
-import { managedFiles } from '#apps/halod/setup/machine.js';
 import { StateDirectory } from '#apps/halod/state.js';
+import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import { containing, matches, rejectsWith } from '../../fixtures/match.js';
 
 const NVM = '.nvm/versions/node/v20.20.0';
@@ -93,7 +93,7 @@ t.test(
     matches(t, run(), { status: 0 });
     t.equal(usedNode(), 'opt/homebrew/bin/node');
     t.equal(
-      managedFiles('claude-code', host)[0],
+      SETUP_PARTS['claude-code'].managedFiles(host)[0],
       join(home, 'Library/Application Support/ClaudeCode/managed-settings.json'),
     );
   },

@@ -2,8 +2,10 @@
 import { chmodSync, lstatSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { CLIENTS, type ClientName, type Target } from '#apps/halod/setup/clients.js';
 import { replaceSettings } from '#apps/halod/setup/settings.js';
+import type { CodingAgent } from '#coding-agents/names.js';
+import type { Target } from '#coding-agents/parts/setup.js';
+import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import { parseToml } from '#coding-agents/settings/toml-patch.js';
 import { systemRandom } from '#runtime/random.js';
 import { containing, matches, rejectsWith } from '../../fixtures/match.js';
@@ -28,7 +30,7 @@ startup_timeout_sec = 10.0
 
 function machine(
   t: Test,
-  client: ClientName,
+  client: CodingAgent,
   files: Parameters<Test['testdir']>[0],
   more: Partial<Target> = {},
 ) {
@@ -37,7 +39,7 @@ function machine(
   const halod = (...words: string[]) => ["/it's here/halod", ...words];
   const target = { home, environment: {}, halod, agent: client, gatewayUrl: URL };
   const settings = (mcp = DOCS) =>
-    CLIENTS[client].settings({
+    SETUP_PARTS[client].settings({
       ...target,
       allowsWebSearch: false,
       hookMode: undefined,

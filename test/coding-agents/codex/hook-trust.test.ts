@@ -1,37 +1,13 @@
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { CLIENTS, type Target } from '#apps/halod/setup/clients.js';
-import { readTable, replaceSettings } from '#apps/halod/setup/settings.js';
-import { hookSetting, isToolHook, trustCodexHooks } from '#coding-agents/settings/hook-settings.js';
+import { replaceSettings } from '#apps/halod/setup/settings.js';
+import { trustHooks } from '#coding-agents/codex/hook-trust.js';
+import { hookSetting } from '#coding-agents/settings/hook-settings.js';
+import { readTable } from '#coding-agents/settings/read-settings.js';
 import { systemRandom } from '#runtime/random.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { matches } from '../../fixtures/match.js';
-
-const TARGET: Target = {
-  home: '~',
-  environment: {},
-  agent: 'codex',
-  gatewayUrl: 'https://gateway.example',
-  allowsWebSearch: false,
-  hookMode: 'observe',
-  mcp: [{ name: 'a.b', url: 'https://mcp.example' }],
-  halod: (...words) => ['/my bin/halod', ...words],
-};
-
-t.test(
-  'each client gets a hook that fails closed, if the policy decides local actions',
-  async (t) => {
-    for (const { settings } of Object.values(CLIENTS)) {
-      const hooksOf = (target: Target) => settings(target).filter(isToolHook);
-      const command = "'/my bin/halod' hook codex --gateway-mcp a-b";
-      matches(t, hooksOf(TARGET), [
-        { isItem: true, value: { hooks: [{ command, onFailure: 'block' }] } },
-      ]);
-      t.strictSame(hooksOf({ ...TARGET, hookMode: undefined }), []);
-    }
-  },
-);
 
 t.test(
   'without Codex, trust is recorded under the key and hash that it would report',
@@ -40,7 +16,7 @@ t.test(
     const file = join(directory, 'config.toml');
     const setting = hookSetting(file, ['halod', 'hook', 'codex']);
     await replaceSettings(join(directory, 'record.json'), [setting], systemRandom);
-    matches(t, await trustCodexHooks([setting], { PATH: directory }, systemClock), {
+    matches(t, await trustHooks([setting], { PATH: directory }, systemClock), {
       settings: [
         {
           path: ['hooks', 'state', `${file}:pre_tool_use:1:0`],
@@ -63,7 +39,7 @@ t.test('a user’s later hooks stay trusted when setup is repeated or undone', a
     const setUp = async (program: string) => {
       const setting = hookSetting(file, [program, 'hook', 'codex']);
       await replaceSettings(record, [setting], systemRandom);
-      const { settings } = await trustCodexHooks([setting], {}, systemClock);
+      const { settings } = await trustHooks([setting], {}, systemClock);
       await replaceSettings(record, [setting, ...settings], systemRandom);
     };
     const key = (group: number, source = file) => `${source}:pre_tool_use:${group}:0`;

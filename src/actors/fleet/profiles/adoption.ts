@@ -1,5 +1,7 @@
 /** Compares the profiles and client versions that devices report with the assigned ones. */
-import { boundsOf, exclusionOf, PROFILE_CLIENTS } from '#coding-agents/profiles/client-version.js';
+
+import { CODING_AGENTS, perAgent } from '#coding-agents/names.js';
+import { boundsOf, exclusionOf } from '#coding-agents/profiles/client-version.js';
 import { PROFILE_REPORT_KIND, type ProfileReport } from '#coding-agents/profiles/delivery.js';
 import type { Clock } from '#runtime/time/clock.js';
 import type { Device } from '../../devices/state.js';
@@ -47,8 +49,7 @@ function reportOf(
     problem: fact('problem', /^\P{Cc}+$/u)
       ?.slice(0, PROBLEM_LENGTH_MAX)
       .toWellFormed(),
-    'claude-code': fact('claude-code', CLIENT_VERSION),
-    codex: fact('codex', CLIENT_VERSION),
+    ...perAgent((client) => fact(client, CLIENT_VERSION)),
   };
 }
 
@@ -67,7 +68,7 @@ function itemOf(
   const { version, digest, problem } = report;
   const due = profileOf(profiles, assigned ?? '', membership);
   const bounded = wanted === undefined ? due : profileOf(profiles, wanted, membership);
-  const exclusions = PROFILE_CLIENTS.flatMap(
+  const exclusions = CODING_AGENTS.flatMap(
     (client) =>
       exclusionOf(client, report[client], boundsOf(bounded?.settings[client] ?? {})) ?? [],
   );
@@ -86,7 +87,7 @@ export async function summarizeProfiles(
   const states = { current: 0, behind: 0, rejected: 0, unreported: 0 };
   const versions = new Map<string, number>();
   const assigned = new Map<string, number>();
-  const clients = PROFILE_CLIENTS.map((client) => ({ client, counts: new Map<string, number>() }));
+  const clients = CODING_AGENTS.map((client) => ({ client, counts: new Map<string, number>() }));
   const listed = new Map(ORDER.map((reason) => [reason as string, [] as ProfileDevice[]]));
   /** Null for a user whose devices differ. */
   const versionByUser = new Map<string, string | null>();

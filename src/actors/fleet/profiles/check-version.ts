@@ -1,6 +1,7 @@
 /** Validates one version of `profiles.yaml`: each key, and what its layers leave when merged. */
 
-import { PROFILE_CLIENTS, type ProfileClient } from '#coding-agents/profiles/client-version.js';
+import type { CodingAgent } from '#coding-agents/names.js';
+import { CODING_AGENTS } from '#coding-agents/names.js';
 import { entriesOf, problemText } from '#coding-agents/profiles/entries.js';
 import { type Layer, mergeLayers } from '#coding-agents/profiles/merge.js';
 import {
@@ -8,6 +9,7 @@ import {
   layersOf,
   type ProfileVersion,
 } from '#coding-agents/profiles/user-profile.js';
+import { PROFILE_PARTS } from '#coding-agents/registry/profile.js';
 import type { Teams } from '#policy/files/teams-file.js';
 import type { YamlReader } from '#runtime/yaml/yaml-reader.js';
 
@@ -16,7 +18,6 @@ const VERSION_BYTES_MAX = 262_144;
 /** Bounds the pairs that are compared. A device still rejects a conflict among the others. */
 const COMPARED_TEAMS_MAX = 100;
 const CONFLICTING: readonly unknown[] = ['models', 'highest', 'lowest'];
-const MODEL_ALIASES = ['default', 'best', 'fable', 'opus', 'opusplan', 'sonnet', 'haiku'];
 
 type Path = readonly string[];
 
@@ -33,11 +34,11 @@ export function checkVersion(
   }
   checkKeys(yaml, [...root, 'base'], version.base);
   for (const [team, settings] of version.teams) checkKeys(yaml, [...root, 'teams', team], settings);
-  for (const client of PROFILE_CLIENTS) checkMerges(yaml, root, { version, client, teams });
+  for (const client of CODING_AGENTS) checkMerges(yaml, root, { version, client, teams });
 }
 
 function checkKeys(yaml: YamlReader, root: Path, settings: ClientSettings): void {
-  for (const client of PROFILE_CLIENTS) {
+  for (const client of CODING_AGENTS) {
     const { entries, problems } = entriesOf(client, settings[client]);
     for (const problem of problems) {
       yaml.atPath([...root, client, ...problem.path], problemText(client, problem));
@@ -46,24 +47,16 @@ function checkKeys(yaml: YamlReader, root: Path, settings: ClientSettings): void
       const message = 'applies only on devices whose consent file lists it';
       yaml.warnAt([...root, client, ...path], problemText(client, { path, message }));
     }
-  }
-  const { model, availableModels } = settings['claude-code'] ?? {};
-  for (const [key, value] of Object.entries({ model, availableModels })) {
-    for (const name of [value].flat().filter(isDoubtfulModel)) {
-      const message = `names ${name}, which works only if your gateway has a model of that name`;
-      yaml.warnAt([...root, 'claude-code', key], `claude-code.${key} ${message}`);
+    for (const { key, message } of PROFILE_PARTS[client].warningsOf?.(settings[client] ?? {}) ??
+      []) {
+      yaml.warnAt([...root, client, key], problemText(client, { path: [key], message }));
     }
   }
 }
 
-/** A single word that is no alias is usually a typo, with which every prompt would fail. */
-function isDoubtfulModel(name: unknown): boolean {
-  return typeof name === 'string' && /^[a-z]+$/i.test(name) && !MODEL_ALIASES.includes(name);
-}
-
 interface Merging {
   readonly version: ProfileVersion;
-  readonly client: ProfileClient;
+  readonly client: CodingAgent;
   readonly teams: Teams;
 }
 

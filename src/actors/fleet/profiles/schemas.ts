@@ -1,5 +1,5 @@
 import { array, optional } from 'superstruct';
-import { PROFILE_CLIENTS } from '#coding-agents/profiles/client-version.js';
+import { CODING_AGENTS } from '#coding-agents/names.js';
 import {
   count,
   fields,
@@ -17,7 +17,7 @@ const TEXT_LENGTH_MAX = 262_144;
 export const PROFILE_STATES = ['current', 'behind', 'rejected', 'unreported'] as const;
 
 const version = name('A version in `profiles.yaml`.');
-const client = word([...PROFILE_CLIENTS], 'The coding agent.');
+const client = word([...CODING_AGENTS], 'The coding agent.');
 const problems = array(opaque(TEXT_LENGTH_MAX, 'A value that conflicts with another team’s.'));
 const devices = count('The number of devices.');
 

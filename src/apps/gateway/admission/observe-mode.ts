@@ -5,7 +5,7 @@
 import type { AdmissionRequest, Identified, Intent } from '#client/admissions/admission-types.js';
 import type { ServerAccess } from '#client/transport/server-access.js';
 import { ServerCalls } from '#client/transport/server-calls.js';
-import { HOOK_CLIENTS } from '#coding-agents/hooks/actions.js';
+import { isCodingAgent } from '#coding-agents/names.js';
 import { type Clock, repeat, type Timer } from '#runtime/time/clock.js';
 
 /** How soon after a switch to enforce mode an outage fails closed. */
@@ -58,8 +58,8 @@ export class ObserveMode {
 
   /** Whether a coding agent's call may pass, because its last call to that model did. */
   covers(identified: Identified, { decision, list }: Needs): boolean {
-    const isCodingAgent = HOOK_CLIENTS.some((name) => name === identified.caller.agent);
-    if (!this.allowsOutage || !isCodingAgent || list !== undefined) return false;
+    const { agent } = identified.caller;
+    if (!this.allowsOutage || !isCodingAgent(agent) || list !== undefined) return false;
     if (decision === undefined) return true;
     const atMs = this.allowed.get(keyOf(identified, decision)) ?? -Infinity;
     return this.clock.monotonicMs() - atMs < REPEATABLE_MS;

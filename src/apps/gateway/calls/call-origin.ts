@@ -2,7 +2,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { CallOrigin } from '#client/calls/call-record.js';
 import { remoteName, reportedName } from '#coding-agents/hooks/remote-name.js';
-import { isRecord, parseObject } from '#runtime/json.js';
+import { ALL_GATEWAY_PARTS } from '#coding-agents/registry/gateway.js';
 import { codingAgentOf } from '../http/coding-agents.js';
 import { promptIdOf } from '../http/prompt-id.js';
 
@@ -16,19 +16,13 @@ export function originOf(request: IncomingMessage): CallOrigin {
   const named = headers['x-halo-repository'];
   return {
     client: agent && version ? `${agent}/${version}` : agent,
-    repository:
-      typeof named === 'string'
-        ? reportedName(named)
-        : codexRepository(headers['x-codex-turn-metadata']),
+    repository: typeof named === 'string' ? reportedName(named) : repositoryOf(request),
     promptId: promptIdOf(headers),
   };
 }
 
-/** As `halod` does, this prefers `origin` to the first remote. */
-function codexRepository(header: unknown): string | undefined {
-  const { workspaces } = (typeof header === 'string' && parseObject(header)) || {};
-  const [workspace] = isRecord(workspaces) ? Object.values(workspaces) : [];
-  const remotes = isRecord(workspace) ? workspace['associated_remote_urls'] : undefined;
-  const url = isRecord(remotes) ? (remotes['origin'] ?? Object.values(remotes)[0]) : undefined;
-  return typeof url === 'string' ? remoteName(url) : undefined;
+function repositoryOf({ headers }: IncomingMessage): string | undefined {
+  let url: string | undefined;
+  for (const part of ALL_GATEWAY_PARTS) url ??= part.remoteUrlOf?.(headers);
+  return url === undefined ? undefined : remoteName(url);
 }

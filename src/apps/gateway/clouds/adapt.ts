@@ -1,6 +1,5 @@
 /** Adapts a request's path, headers and body to one provider. It never changes the dialect. */
 import { isRecord } from '#runtime/json.js';
-import { CLAUDE_CODE_AGENT } from '../http/coding-agents.js';
 import { JsonObject } from '../http/json-object.js';
 import { type Cloud, type CloudOf, cloudModel } from './cloud.js';
 import { type Adaptation, type AllRewrites, isListed, rewritesFor } from './rewrites.js';
@@ -22,8 +21,7 @@ export interface Outgoing {
 /** The body must already have been accepted as a `JsonObject`. */
 export function adapted(given: Outgoing, settings: Adaptation): Outgoing {
   const { cloud } = settings;
-  const kind = { path: given.path, isClaudeCode: isFromClaudeCode(given.headers) };
-  const rewrites = rewritesFor(settings, kind);
+  const rewrites = rewritesFor(settings, given);
   const { dropFields } = rewrites;
   const headers = keptHeaders(given.headers, cloud, rewrites);
   const isRenamed = cloud?.type === 'bedrock' && cloud.inferenceProfile !== undefined;
@@ -36,14 +34,6 @@ export function adapted(given: Outgoing, settings: Adaptation): Outgoing {
   const path =
     cloud?.type === 'vertex' ? forVertex(cloud, given.path, headers, body, model) : given.path;
   return { path, headers, body: body.bytes() };
-}
-
-function isFromClaudeCode(headers: readonly string[]): boolean {
-  return headers.some((value, at) => {
-    const name = at % 2 === 1 ? headers[at - 1] : undefined;
-    if (name === 'user-agent') return CLAUDE_CODE_AGENT.test(value);
-    return name === 'anthropic-beta' && value.includes('claude-code-');
-  });
 }
 
 function keptHeaders(

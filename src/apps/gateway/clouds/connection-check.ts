@@ -1,4 +1,7 @@
 /** `halo-gateway check --connect`: one request to each provider and MCP server. */
+
+import type { Probe } from '#coding-agents/parts/gateway.js';
+import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { isRecord, parseJson } from '#runtime/json.js';
 import type { Clock } from '#runtime/time/clock.js';
 import type { GatewayConfig, McpServer, Provider } from '../config/config.js';
@@ -6,7 +9,7 @@ import { Upstream, type UpstreamSettings } from '../http/upstream.js';
 import { errorIn, isOutOfCredit, type ProviderError } from '../models/provider-errors.js';
 import { ResponseReader } from '../models/response-reader.js';
 import { CredentialError } from './credential.js';
-import { emptyProbe, type Probe, realProbe, type Target, targetOf } from './probes.js';
+import { emptyProbe, realProbe, type Target, targetOf } from './probes.js';
 
 /** Time to obtain a credential and to connect, which have ten seconds each, and to respond. */
 const CHECK_MS = 25_000;
@@ -94,7 +97,8 @@ function providerVerdict(
   isReal: boolean,
 ): Verdict {
   const { host } = new URL(provider.url);
-  const { model, client, isServed } = target;
+  const { model, isServed } = target;
+  const client = target.client && PRODUCTS[target.client].title;
   const { status } = reply;
   const { error, isComplete } = contentOf(reply, target);
   if (error !== undefined && isOutOfCredit(status, error)) {

@@ -1,12 +1,11 @@
-/** Budget usage in the response headers that Codex shows as a warning, a footer and a bar. */
+/** Budget usage in the response headers that a coding agent shows to its user. */
 import type { ServerResponse } from 'node:http';
 import type { BudgetUse } from '#client/admissions/admission-types.js';
+import { adapterOf } from './coding-agents.js';
 import { addHeader } from './request-id.js';
 
-/** Codex has two bars. */
-const WINDOWS = ['primary', 'secondary'];
 const DAY_MINUTES = 1_440;
-/** Codex names a bar after this length, such as `weekly`. A `total` budget has none. */
+/** A `total` budget has no length. */
 const PERIOD_MINUTES: Readonly<Record<string, number>> = {
   '1m': 1,
   '1h': 60,
@@ -23,20 +22,18 @@ export function periodMinutes(period: string): number | undefined {
   return PERIOD_MINUTES[period];
 }
 
-/** Shows the two fullest budgets. One of a minute is a rate limit, which needs no warning. */
+/** A budget of one minute is a rate limit, which needs no warning. */
 export function setBudgetHeaders(response: ServerResponse, usage: readonly BudgetUse[]): void {
-  const fullest = usage
+  const gauges = usage
     .filter(({ period }) => period !== '1m')
-    .sort((one, other) => percentOf(other) - percentOf(one));
-  for (const [index, window] of WINDOWS.entries()) {
-    const use = fullest[index];
-    if (use === undefined) return;
-    const set = (name: string, value: number) =>
-      addHeader(response, `x-codex-${window}-${name}`, String(value));
-    const minutes = PERIOD_MINUTES[use.period];
-    set('used-percent', percentOf(use));
-    if (minutes !== undefined) set('window-minutes', minutes);
-    if (use.resetAt !== undefined) set('reset-at', Math.ceil(Date.parse(use.resetAt) / 1000));
+    .map((use) => ({
+      percent: percentOf(use),
+      periodMinutes: PERIOD_MINUTES[use.period],
+      resetAtMs: use.resetAt === undefined ? undefined : Date.parse(use.resetAt),
+    }))
+    .sort((one, other) => other.percent - one.percent);
+  for (const [name, value] of adapterOf(response.req)?.budgetHeaders?.(gauges) ?? []) {
+    addHeader(response, name, value);
   }
 }
 

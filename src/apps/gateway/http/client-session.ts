@@ -1,8 +1,9 @@
 /** The ID under which a client groups the calls of one conversation. */
 import type { IncomingMessage } from 'node:http';
+import { ALL_GATEWAY_PARTS } from '#coding-agents/registry/gateway.js';
 
-/** Any client can send the first. The others are those of Claude Code and of Codex's versions. */
-const HEADERS = ['x-halo-session', 'x-claude-code-session-id', 'session-id', 'session_id'];
+/** Any client can send the first. */
+const HEADERS = ['x-halo-session', ...ALL_GATEWAY_PARTS.flatMap((part) => part.sessionHeaders)];
 const SESSION_ID = /^[!-~]{1,128}$/;
 
 /** Untrusted, so combine it with the caller wherever it is a key. Visible ASCII, or undefined. */

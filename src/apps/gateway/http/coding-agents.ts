@@ -1,21 +1,16 @@
 /**
- * Errors in the form that Claude Code and Codex show to their users. Both retry or hide most of the
+ * Errors in the form that coding agents show to their users. They retry or hide most of the
  * usual statuses; `docs/internals/adr/0034-errors-for-coding-agents.md` has what each one does.
  */
 import type { IncomingMessage } from 'node:http';
+import type { CodingAgent } from '#coding-agents/names.js';
+import { CODING_AGENTS } from '#coding-agents/names.js';
+import type { GatewayPart } from '#coding-agents/parts/gateway.js';
+import { GATEWAY_PARTS } from '#coding-agents/registry/gateway.js';
 import { type ErrorCode, FOREIGN_KEY, type Rejection, SEE_MY_ACCESS } from '../errors.js';
 
-export type CodingAgent = 'claude-code' | 'codex';
-
-/** Matches its `User-Agent`. */
-export const CLAUDE_CODE_AGENT = /^claude-(cli|code)\//;
-/** Failed Dependency. Claude Code neither retries it nor takes it for a failed login. */
-const SHOWN_BY_CLAUDE_CODE = 424;
-/** Codex retries every other status, or replaces its message. */
-const SHOWN_BY_CODEX = 400;
-/** Upgrade Required. After it, Codex replaces a WebSocket connection with HTTP. */
-const NO_WEBSOCKET = 426;
-const SESSION_ID = /^[0-9a-f-]{36}$/;
+/** Failed Dependency, which no client takes for a failed login. */
+const MCP_DENIED = 424;
 
 const ASK_ADMINISTRATOR = 'Ask your Halos administrator.';
 const DIAGNOSE = 'Run `halod status`, and restart this client once the cause is fixed.';
@@ -59,29 +54,25 @@ const SCREENS: Partial<Record<ErrorCode, string>> = {
 
 /** Untrusted, so it may change only how an error is presented. */
 export function codingAgentOf({ headers }: IncomingMessage): CodingAgent | undefined {
-  const { originator = '', 'user-agent': userAgent = '' } = headers;
-  if (CLAUDE_CODE_AGENT.test(userAgent)) return 'claude-code';
-  // Codex takes its name from its front end, but each of them sends the turn's metadata.
-  const isCodex = [originator, userAgent].some((name) => /^codex/i.test(String(name)));
-  return isCodex || 'x-codex-turn-metadata' in headers ? 'codex' : undefined;
+  return CODING_AGENTS.find((agent) => GATEWAY_PARTS[agent].isSender(headers));
+}
+
+/** The adapter of the coding agent that claims to have sent the request. */
+export function adapterOf(request: IncomingMessage): GatewayPart | undefined {
+  const agent = codingAgentOf(request);
+  return agent && GATEWAY_PARTS[agent];
 }
 
 /** The status of a model route's error for this caller. */
 export function statusFor(request: IncomingMessage, rejection: Rejection): number {
-  const { code, status, isTransient, isRenewable } = rejection;
-  const agent = codingAgentOf(request);
-  // After a 401, both clients run their credential helper again.
-  if (agent === undefined || isRenewable) return status;
-  if (agent === 'codex' && request.headers.upgrade === 'websocket') return NO_WEBSOCKET;
-  if (agent === 'codex') return isTransient && status >= 500 ? status : SHOWN_BY_CODEX;
-  // Claude Code responds to this 401 by showing why its credential helper failed.
-  if (code === 'credential_missing') return status;
-  return status === 401 || status === 403 ? SHOWN_BY_CLAUDE_CODE : status;
+  // After a 401, a coding agent runs its credential helper again.
+  if (rejection.isRenewable) return rejection.status;
+  return adapterOf(request)?.statusOf(rejection, request.headers) ?? rejection.status;
 }
 
 /** MCP clients respond to a 403 by asking their user to sign in. */
 export function mcpStatusFor(request: IncomingMessage, status: number): number {
-  return status === 403 && codingAgentOf(request) !== undefined ? SHOWN_BY_CLAUDE_CODE : status;
+  return status === 403 && codingAgentOf(request) !== undefined ? MCP_DENIED : status;
 }
 
 /** The message with its source, the next step and a link. Terminals show its start first. */
@@ -103,19 +94,13 @@ export function explanation(
     sentences.push('Try again shortly. If this lasts, tell your Halos administrator.');
   } else {
     const screen = SCREENS[code] ?? `me/activity?requestId=${requestId}`;
-    const advice = resumedSessionAdvice(request, rejection) ?? ADVICE[code] ?? '';
+    const advice = agentAdvice(request, rejection) ?? ADVICE[code] ?? '';
     sentences.push(advice, `See ${serverUrl}/console/${screen}`);
   }
   return sentences.filter(Boolean).join(' ');
 }
 
-/** Codex resumes a session with its old provider's key, and `codex fork` does not list it. */
-function resumedSessionAdvice(
-  request: IncomingMessage,
-  { message }: Rejection,
-): string | undefined {
-  const session = String(request.headers['session-id'] ?? request.headers['session_id']);
-  const isResumed = message === FOREIGN_KEY && codingAgentOf(request) === 'codex';
-  if (!isResumed || !SESSION_ID.test(session)) return undefined;
-  return `If this session began before Halos was set up, run \`codex fork ${session}\`.`;
+function agentAdvice(request: IncomingMessage, { message }: Rejection): string | undefined {
+  if (message !== FOREIGN_KEY) return undefined;
+  return adapterOf(request)?.foreignKeyAdvice?.(request.headers);
 }

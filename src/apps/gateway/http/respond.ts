@@ -4,7 +4,7 @@ import type { ServerResponse } from 'node:http';
 import { cutResponse } from '#http/front/cut-connection.js';
 import type { Dialect } from '#pricing/usage.js';
 import type { Rejection } from '../errors.js';
-import { codingAgentOf, statusFor } from './coding-agents.js';
+import { adapterOf, statusFor } from './coding-agents.js';
 import { forCaller } from './request-id.js';
 
 /** Both dialects' SDKs know these types. */
@@ -72,17 +72,16 @@ export function sendError(response: ServerResponse, dialect: Dialect, error: Rej
     return;
   }
   const { req: request } = response;
-  const agent = codingAgentOf(request);
+  const adapter = adapterOf(request);
   const status = statusFor(request, error);
   const headers: Record<string, string> = {
     'x-should-retry': String(error.isTransient),
     ...(status === 401 && { 'www-authenticate': 'Bearer' }),
     ...error.headers,
   };
-  // Both show the message only after a few attempts, which their own backoff reaches sooner.
-  if (agent !== undefined) delete headers['retry-after'];
-  // Codex prints the whole body of a 400. Its model calls do not ask for JSON.
-  if (agent === 'codex' && status === 400 && request.headers.accept === 'text/event-stream') {
+  // Coding agents show the message only after a few attempts, which their backoff reaches sooner.
+  if (adapter !== undefined) delete headers['retry-after'];
+  if (adapter?.needsPlainError?.(status, request.headers)) {
     const text = { 'content-type': 'text/plain; charset=utf-8', 'x-halo-error': error.code };
     send(response, status, error.message, { ...text, ...headers });
   } else {
@@ -92,8 +91,7 @@ export function sendError(response: ServerResponse, dialect: Dialect, error: Rej
 
 /** The error of a streamed response that has already begun, as its caller receives it. */
 export function streamError(rejection: Rejection, response: ServerResponse): ErrorFields {
-  const { code, message, status, isTransient } = forCaller(rejection, response);
-  // For other codes, Codex retries, or replaces the message with advice about an OpenAI plan.
-  const isFinalForCodex = codingAgentOf(response.req) === 'codex' && !isTransient && status < 500;
-  return { code: isFinalForCodex ? 'invalid_prompt' : code, message, status };
+  const error = forCaller(rejection, response);
+  const code = adapterOf(response.req)?.streamErrorCodeOf?.(error) ?? error.code;
+  return { code, message: error.message, status: error.status };
 }

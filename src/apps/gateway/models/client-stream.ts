@@ -3,7 +3,7 @@
  * one's events are withheld, and the client receives only enough to keep its connection alive.
  */
 import type { ServerResponse } from 'node:http';
-import { codingAgentOf } from '../http/coding-agents.js';
+import { adapterOf } from '../http/coding-agents.js';
 import type { Endpoint } from './endpoints.js';
 
 const STREAM_HEADERS = ['x-accel-buffering', 'no'];
@@ -13,8 +13,6 @@ const KEEP_ALIVE_AFTER_MS = 2_000;
 const WITHHELD_MAX_MS = 60_000;
 const WITHHELD_BYTES_MAX = 1024 * 1024;
 const PING = 'event: ping\ndata: {"type":"ping"}\n\n';
-/** Codex does not count comments as activity. It ignores unknown events. */
-const CODEX_PING = 'event: keepalive\ndata: {"type":"keepalive"}\n\n';
 const COMMENT = ': waiting\n\n';
 
 export class ClientStream {
@@ -66,8 +64,8 @@ export class ClientStream {
     }
     if (this.canMove && elapsedMs >= KEEP_ALIVE_AFTER_MS) this.writeHead();
     if (!response.headersSent || (head !== undefined && !this.canMove)) return;
-    const isCodex = this.canMove && codingAgentOf(response.req) === 'codex';
-    response.write(this.endpoint.name === 'messages' ? PING : isCodex ? CODEX_PING : COMMENT);
+    const event = this.canMove ? adapterOf(response.req)?.keepAliveEvent : undefined;
+    response.write(this.endpoint.name === 'messages' ? PING : (event ?? COMMENT));
   }
 
   /** Sends what is withheld, because the call stays with this provider after all. */

@@ -17,8 +17,8 @@ export interface FailoverHost {
   readonly clock: Clock;
   /** The user, or else the workload. One caller's failures alone do not show an outage. */
   readonly caller: string;
-  /** It does not retry status 429. */
-  readonly isCodex: boolean;
+  /** Whether the client retries status 429. */
+  readonly retriesRateLimits: boolean;
 }
 
 /**
@@ -113,7 +113,8 @@ export class Failover {
     // Moving would hide a wrong model name or URL of the provider that should serve most calls.
     const isMistake = failure === MODEL_UNKNOWN && request.model === this.primary;
     const described = `${request.model.provider.name} failed (${failure.cause})`;
-    const isLasting = failure.isLasting || (this.host.isCodex && failure.cause === '429');
+    const isLasting =
+      failure.isLasting || (!this.host.retriesRateLimits && failure.cause === '429');
     if (isWanted && !isMistake && (this.omitsReasoning() || this.next())) {
       this.hasFailed ||= !isUnknown;
       if (!failure.isLasting) this.passingFailure ??= described;

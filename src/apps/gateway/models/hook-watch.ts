@@ -9,7 +9,9 @@
 import type { Caller } from '#client/admissions/admission-types.js';
 import type { ServerAccess } from '#client/transport/server-access.js';
 import { ServerCalls } from '#client/transport/server-calls.js';
-import { HOOK_CLIENTS } from '#coding-agents/hooks/actions.js';
+import { isCodingAgent } from '#coding-agents/names.js';
+import type { ConversationItem } from '#coding-agents/parts/gateway.js';
+import { ALL_GATEWAY_PARTS } from '#coding-agents/registry/gateway.js';
 import { isRecord } from '#runtime/json.js';
 import type { Clock } from '#runtime/time/clock.js';
 import type { JsonObject } from '../http/json-object.js';
@@ -26,15 +28,6 @@ const WITHIN_MS_MAX = 3_600_000;
 /** Within the margin that the server allows for a report's delay. */
 const REPORT_MS_MAX = 10_000;
 const REPORTS_MAX = 64;
-
-/** The tools that always run the hook. */
-const HOOKED_TOOLS = /^(?:Bash|Read|Write|Edit|Glob|Grep|exec_command|shell_command|apply_patch)$/;
-/** Codex's `exec` tool runs JavaScript, which may call the hooked tools. */
-const HOOKED_SCRIPT = /\btools\.(?:exec_command|apply_patch)\(/;
-/** Codex marks no errors, so its successes are recognized by their text. */
-const CODEX_SUCCESS = /^(?:Chunk ID: |Exit code: 0|Script completed)/;
-
-type Item = Readonly<Record<string, unknown>>;
 
 interface ToolResult {
   readonly id: string;
@@ -68,7 +61,7 @@ export class HookWatch {
 
   /** Call before the request is forwarded. */
   observe({ device, user, agent }: Caller, session: string | undefined, body: JsonObject): void {
-    if (!device || !user || !session || !HOOK_CLIENTS.some((one) => one === agent)) return;
+    if (!device || !user || !session || !isCodingAgent(agent)) return;
     // During an outage, hooks may allow calls that no server has seen.
     if (!this.outage.isUp) this.marks.clear();
     const results = this.outage.isUp ? resultsOf(body) : [];
@@ -107,24 +100,15 @@ function resultsOf(body: JsonObject): ToolResult[] {
     const id = item['tool_use_id'] ?? item['call_id'] ?? item['id'];
     if (typeof id !== 'string' || id.length > ID_LENGTH_MAX || typeof type !== 'string') continue;
     if (type === 'tool_result' || type.endsWith('_call_output')) {
-      results.push({ id, isHooked: hooked.has(id) && hasSucceeded(item) });
+      const isHooked = hooked.has(id) && ALL_GATEWAY_PARTS.some((part) => part.hasSucceeded(item));
+      results.push({ id, isHooked });
     } else if (typeof name === 'string') {
-      const isScript = name === 'exec' && typeof input === 'string' && HOOKED_SCRIPT.test(input);
-      if (isScript || HOOKED_TOOLS.test(name)) hooked.add(id);
+      if (ALL_GATEWAY_PARTS.some((part) => part.runsHook(name, input))) hooked.add(id);
     }
   }
   return results;
 }
 
-function hasSucceeded({ type, is_error, output }: Item): boolean {
-  if (type === 'tool_result') return is_error !== true;
-  const parts = typeof output === 'string' ? [output] : lastItems(output).map(({ text }) => text);
-  const texts = parts.filter((text) => typeof text === 'string');
-  // A script can catch a hook's denial and complete.
-  const wasBlocked = texts.some((text) => text.includes('blocked by PreToolUse hook'));
-  return CODEX_SUCCESS.test(texts[0] ?? '') && !wasBlocked;
-}
-
-function lastItems(list: unknown): Item[] {
+function lastItems(list: unknown): ConversationItem[] {
   return Array.isArray(list) ? list.slice(-ITEMS_MAX).filter(isRecord) : [];
 }

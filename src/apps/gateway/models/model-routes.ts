@@ -18,7 +18,7 @@ import { forApi, offered } from '../config/model.js';
 import { Rejection } from '../errors.js';
 import { setBudgetHeaders } from '../http/budget-headers.js';
 import { clientSession } from '../http/client-session.js';
-import { codingAgentOf, statusFor } from '../http/coding-agents.js';
+import { adapterOf, statusFor } from '../http/coding-agents.js';
 import { presentedBy } from '../http/headers.js';
 import { JsonObject } from '../http/json-object.js';
 import type { Handler } from '../http/listener.js';
@@ -153,14 +153,15 @@ export class ModelRoutes {
     const routed = withCapableProviders(model, parsed);
     const sticky = session && routed.candidates && call.session;
     const caller = pass.caller.user ?? pass.identified.identity;
-    const isCodex = codingAgentOf(call.request) === 'codex';
-    const host = { state, admission, clock: this.options.clock, caller, isCodex };
+    const { retriesRateLimits = true, repeatsReasoning } = adapterOf(call.request) ?? {};
+    const host = { state, admission, clock: this.options.clock, caller, retriesRateLimits };
     const failover = new Failover(host, routed, sticky, (candidate) => {
       const body = parsed ?? new JsonObject(bytes);
       parsed = undefined;
       if (model.name !== requested.name && !candidate.providerModel) body.set('model', model.name);
       const reader = `${caller}\n${candidate.provider.name}`;
-      const reasoningMark = isCodex && model.candidates && state.reasoning.omit(body, reader);
+      const reasoningMark =
+        repeatsReasoning && model.candidates && state.reasoning.omit(body, reader);
       const ready = prepareRequest(body, endpoint, candidate, { stored: state.stored, modelNamed });
       return reasoningMark ? { ...ready, reasoningMark } : ready;
     });
@@ -188,8 +189,8 @@ export class ModelRoutes {
     const { held, hold } = firstHold(request, call.model?.candidates, isMetered);
     const resource = this.resourceOf(call.model ?? request.model);
     const { prompt } = call;
-    const isCodex = codingAgentOf(call.request) === 'codex';
-    const withUsage = isCodex || config.onOutage.isAuto || undefined;
+    const showsBudgets = adapterOf(call.request)?.budgetHeaders !== undefined;
+    const withUsage = showsBudgets || config.onOutage.isAuto || undefined;
     const needs = {
       decision: config.decide ? { action: MODEL_ACTION, resource, approval } : undefined,
       hold: hold && { aliases: resource.aliases, prompt, withUsage, ...hold },
@@ -201,7 +202,7 @@ export class ModelRoutes {
       settle(this.options.budgets, grant, NO_CHARGE);
       throw excluded;
     }
-    if (isCodex && grant.usage !== undefined) setBudgetHeaders(call.response, grant.usage);
+    if (showsBudgets && grant.usage !== undefined) setBudgetHeaders(call.response, grant.usage);
     const last = this.options.state.lastCalls.get(call.session);
     const cachedShare = last === undefined ? 0 : last.cachedTokens / last.inputTokens;
     // Without a session, the previous call may belong to another conversation.

@@ -3,6 +3,8 @@ import { generateKeyPairSync } from 'node:crypto';
 import { newTokenKeyPem } from '#actors/agents/options.js';
 import { newConnectionKey } from '#actors/connections/options.js';
 import type { Cloud } from '#apps/gateway/clouds/cloud.js';
+import type { Product } from '#coding-agents/parts/product.js';
+import { agentsCalling, PRODUCTS } from '#coding-agents/registry/product.js';
 import { mintSecret } from '#identity/secrets.js';
 import type { Random } from '#runtime/random.js';
 import { cloudLines, STALL_LINE } from './clouds.js';
@@ -10,13 +12,16 @@ import { policyFiles } from './policy-files.js';
 import { type Installation, SHUTDOWN_GRACE, serviceFiles } from './services.js';
 
 export const PROVIDERS = {
-  anthropic: { url: 'https://api.anthropic.com', patterns: ['claude-*'], client: 'claude-code' },
+  anthropic: { url: 'https://api.anthropic.com', patterns: agentModels('anthropic') },
   openai: {
     url: 'https://api.openai.com/v1',
-    patterns: ['gpt-*', 'codex-*', 'o3*', 'o4*', 'text-embedding-*'],
-    client: 'codex',
+    patterns: [...agentModels('openai'), 'text-embedding-*'],
   },
 } as const;
+
+function agentModels(dialect: Product['dialect']): string[] {
+  return [...new Set(agentsCalling(dialect).flatMap((agent) => PRODUCTS[agent].modelPatterns))];
+}
 
 export type ProviderName = keyof typeof PROVIDERS;
 

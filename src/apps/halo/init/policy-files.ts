@@ -1,4 +1,5 @@
 /** The policy directory that `halo init` writes. */
+import { CODING_AGENTS } from '#coding-agents/names.js';
 import { readHookPolicies, readHookSchema, readStarterFile } from './starter-policy.js';
 
 /** The declarations that the starter schemas of `halo init` and `halo-gateway init` share. */
@@ -80,7 +81,7 @@ function workloads(gatewayUrl: string): string {
 `;
   return `# The agents that users can run. An audience is the model gateway, or an MCP server's URL.
 personal:
-${entry('claude-code')}${entry('codex')}`;
+${CODING_AGENTS.map(entry).join('')}`;
 }
 
 const AUDIT_LOG = `# The audit log is permanent, and masking can miss a password.

@@ -4,7 +4,7 @@ import type { GatewayConfig } from '#apps/gateway/config/config.js';
 import { DEFAULT_SETUP_DIR, type LocalServer } from '#cli/api/local-server.js';
 import { printable } from '#cli/program/console.js';
 import { shellWord } from '#cli/program/shell-word.js';
-import { PROVIDERS } from '../init/files.js';
+import { agentsCalling } from '#coding-agents/registry/product.js';
 import type { UpOptions } from './options.js';
 
 interface Facts {
@@ -19,7 +19,7 @@ export function bannerText(facts: Facts): string {
   const { up, config, ready } = facts;
   const isFound = [DEFAULT_SETUP_DIR, '.'].some((one) => resolve(one) === up.directory);
   const where = isFound ? 'this directory' : up.directory;
-  const clients = new Set(config.providers.map(({ dialect }) => PROVIDERS[dialect].client));
+  const clients = new Set(config.providers.flatMap(({ dialect }) => agentsCalling(dialect)));
   return `
 Halos is ready.
 

@@ -1,6 +1,9 @@
 /** Waits for an approver, for as long as the client waits for the hook. */
 
-import { type TurnState, turnState } from '#coding-agents/codex/transcript.js';
+import type { CodingAgent } from '#coding-agents/names.js';
+import type { TurnState } from '#coding-agents/parts/hook.js';
+import { HOOK_PARTS } from '#coding-agents/registry/hook.js';
+import { parseObject } from '#runtime/json.js';
 import type { Device } from '../device.js';
 import type { Host } from '../host.js';
 import { isOutage } from '../server-client.js';
@@ -16,6 +19,7 @@ type Result = Partial<HookResult>;
 type End = 'settled' | 'late' | 'canceled';
 
 export interface WaitingCall {
+  readonly client: CodingAgent;
   /** The client's event, as text. */
   readonly event: string;
   readonly stop: AbortSignal;
@@ -32,7 +36,8 @@ export class ApprovalWait {
     private readonly state: StateDirectory,
     private readonly host: Host,
   ) {
-    this.turn = turnState(call.event);
+    const event = parseObject(call.event.trim()) ?? {};
+    this.turn = () => HOOK_PARTS[call.client].turnStateOf?.(event) ?? 'running';
   }
 
   /** `decide` repeats the call once its approval is settled, which can open another one. */

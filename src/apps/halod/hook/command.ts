@@ -2,7 +2,7 @@
 
 import { parseChoice, parseDurationMs } from '#cli/options/option-values.js';
 import type { Console } from '#cli/program/console.js';
-import { HOOK_CLIENTS } from '#coding-agents/hooks/actions.js';
+import { CODING_AGENTS } from '#coding-agents/names.js';
 import { deviceOf, type Given, SHARED, stateOf } from '../device-options.js';
 import type { Host } from '../host.js';
 
@@ -28,7 +28,7 @@ export async function hookCommand(
   [word = '']: string[],
 ): Promise<number> {
   const options = {
-    client: parseChoice('the client', word, HOOK_CLIENTS),
+    client: parseChoice('the client', word, CODING_AGENTS),
     waitMs: parseDurationMs(given.origin('wait'), given.text('wait') ?? '5m', WAIT_BOUNDS),
     gatewayServers: given.text('gateway-mcp')?.split(',') ?? [],
     state: stateOf(given, host),

@@ -3,10 +3,10 @@
 import { existsSync, readlinkSync, realpathSync } from 'node:fs';
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
 import type { JsonObject } from '#audit/format/canonical-json.js';
-import { claudeCodeAsks } from '#coding-agents/claude-code/asking.js';
-import { isCursorEvent, translateCursorEvent } from '#coding-agents/claude-code/cursor.js';
-import { type HookClient, type LocalCall, UnusableCall } from '#coding-agents/hooks/actions.js';
+import { type LocalCall, UnusableCall } from '#coding-agents/hooks/actions.js';
 import { localCall, toolId } from '#coding-agents/hooks/tool-calls.js';
+import type { CodingAgent } from '#coding-agents/names.js';
+import { HOOK_PARTS } from '#coding-agents/registry/hook.js';
 import { isRecord, parseObject } from '#runtime/json.js';
 import { readCapped } from '#runtime/read-capped.js';
 import { type EventSource, goesToGateway } from './gateway-route.js';
@@ -21,7 +21,7 @@ const CALL_BYTES_MAX = 1024 * 1024;
 const LINKS_MAX = 40;
 
 export interface HookBody extends LocalCall {
-  readonly agent: HookClient;
+  readonly agent: CodingAgent;
   readonly session: string;
   readonly tool: string;
   readonly directory: string;
@@ -37,11 +37,11 @@ export async function readEvent(input: NodeJS.ReadableStream): Promise<string> {
 
 /** Rejects with `UnusableCall`. */
 export async function bodyOf(text: string, source: EventSource): Promise<HookBody> {
-  const { client } = source;
+  const { client, home } = source;
   const parsed = parseObject(text.trim());
   if (parsed === undefined) throw new UnusableCall('the event is not a JSON object');
-  const isCursor = isCursorEvent(parsed);
-  const event = isCursor ? translateCursorEvent(parsed, source.home) : parsed;
+  const toolEvent = HOOK_PARTS[client].toolEventOf(parsed, source);
+  const { fields: event, start, canConfirm, mayUseGateway, server } = toolEvent;
   const field = (key: string): string => {
     const value = event[key];
     if (typeof value === 'string' && value !== '') return value;
@@ -53,27 +53,17 @@ export async function bodyOf(text: string, source: EventSource): Promise<HookBod
   if (!isAbsolute(directory)) throw new UnusableCall('the event’s cwd is not an absolute path');
   const sent = event['tool_input'];
   if (sent === undefined) throw new UnusableCall('the event has no tool_input');
-  // Codex's free-form tools have text as their input, instead of an object.
+  // A free-form tool has text as its input, instead of an object.
   const input = (isRecord(sent) ? sent : { input: sent }) as JsonObject;
-  const { environment, home } = source;
-  // Codex reports a command's `workdir` as `cwd`, and runs the hook in the session's directory.
-  const ofCodex = 'turn_id' in event ? attempt(() => source.directory?.()) : undefined;
-  const ofOthers = isCursor ? field('project') : environment['CLAUDE_PROJECT_DIR'];
-  const start = client === 'codex' ? ofCodex : ofOthers;
   const position = { cwd: directory, start, transcript: event['transcript_path'] };
   const workspace = workspaceOf(position, input, source, realPath);
-  const mcpCall = { tool, directory, server: event['mcp_server'] };
-  // Cursor has MCP servers of its own.
   const call =
-    !isCursor && (await goesToGateway(mcpCall, source))
+    mayUseGateway && (await goesToGateway({ tool, directory, server }, source))
       ? { actions: [], arguments: {} }
       : localCall(client, tool, input, workspace);
   if (Buffer.byteLength(JSON.stringify(call)) > CALL_BYTES_MAX) {
     throw new UnusableCall('its arguments are larger than 1 MiB');
   }
-  // Codex ignores an `ask` decision and runs the tool, and Cursor is not known to enforce one.
-  const canConfirm =
-    client !== 'codex' && !isCursor && claudeCodeAsks(event['permission_mode'], environment);
   const repository = repositoryName(workspace.directory, home);
   const located = {
     directory: workspace.directory,
@@ -84,7 +74,7 @@ export async function bodyOf(text: string, source: EventSource): Promise<HookBod
 }
 
 /** Stands in for an event that cannot be read, so that the server can still apply a kill. */
-export function unreadableCall(client: HookClient, home: string): HookBody {
+export function unreadableCall(client: CodingAgent, home: string): HookBody {
   const tool = 'unreadable_event';
   return {
     actions: [{ action: 'tool:call', resource: toolId(client, tool) }],

@@ -4,20 +4,17 @@
  */
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { HookClient } from '#coding-agents/hooks/actions.js';
 import { toolId } from '#coding-agents/hooks/tool-calls.js';
+import type { CodingAgent } from '#coding-agents/names.js';
+import type { HookProcess, ReportedServer } from '#coding-agents/parts/hook.js';
+import { HOOK_PARTS } from '#coding-agents/registry/hook.js';
 import { serverKey, toolSplits } from '#policy/names/aliases.js';
 import { isRecord } from '#runtime/json.js';
 
-type Table = Readonly<Record<string, unknown>>;
 type Server = readonly [name: string, settings: unknown];
 
-export interface EventSource {
-  readonly client: HookClient;
-  readonly home: string;
-  readonly environment: NodeJS.ProcessEnv;
-  /** The directory in which the client started the hook. */
-  readonly directory?: () => string;
+export interface EventSource extends HookProcess {
+  readonly client: CodingAgent;
   /** The MCP servers that the client reaches through a gateway, which decides their calls. */
   readonly gatewayServers: readonly string[];
 }
@@ -25,25 +22,20 @@ export interface EventSource {
 export interface McpCall {
   readonly tool: string;
   readonly directory: string;
-  /** The event's `mcp_server`, which only Claude Code sends. */
-  readonly server: unknown;
+  readonly server: ReportedServer | undefined;
 }
-
-/** The sources that `halod setup` or an administrator writes. */
-const TRUSTED_SOURCES: readonly unknown[] = ['user', 'managed', 'enterprise'];
 
 export async function goesToGateway(call: McpCall, source: EventSource): Promise<boolean> {
   const { client, gatewayServers } = source;
   if (!call.tool.startsWith('mcp__')) return false;
   const servers = toolSplits(toolId(client, call.tool)).map(({ server }) => server);
-  const spelling = (name: string): string =>
-    client === 'codex' ? name.replaceAll('-', '_') : name;
-  const name = gatewayServers.find((one) => servers.includes(spelling(one)));
+  const { serverSpelling, files } = HOOK_PARTS[client];
+  const name = gatewayServers.find((one) => servers.includes(serverSpelling(one)));
   if (name === undefined) return false;
-  const reported = isRecord(call.server) ? call.server : undefined;
-  if (reported && (reported['name'] !== name || !TRUSTED_SOURCES.includes(reported['source']))) {
-    return false;
-  }
+  const reported = call.server;
+  if (reported && (reported.name !== name || !reported.isTrusted)) return false;
+  const isGateway = ([, settings]: Server): boolean =>
+    fetchesHalosToken(settings, files.mcpHelperKey);
   const keys = servers.map(serverKey);
   const couldServe = ([one]: Server): boolean => keys.includes(serverKey(one));
   try {
@@ -57,9 +49,9 @@ export async function goesToGateway(call: McpCall, source: EventSource): Promise
 }
 
 /** As `halod setup` writes it: a helper fetches a Halos token for exactly this URL. */
-function isGateway([, settings]: Server): boolean {
+function fetchesHalosToken(settings: unknown, helperKey: string): boolean {
   if (!isRecord(settings) || 'command' in settings) return false;
-  const { url, headersHelper, http_headers_helper: helper = headersHelper } = settings;
+  const { url, [helperKey]: helper } = settings;
   if (typeof url !== 'string' || typeof helper !== 'string') return false;
   return helper.split(/[\s'"]+/).includes(url);
 }
@@ -70,20 +62,17 @@ async function configuredServers(
   { client, home, environment }: EventSource,
 ): Promise<{ own: Server[]; ofProjects: Server[] }> {
   // Loaded lazily, because most calls do not need the TOML parser.
-  const { readTable } = await import('../setup/settings.js');
-  const isCodex = client === 'codex';
-  const ownFile = isCodex
-    ? join(environment['CODEX_HOME'] || join(home, '.codex'), 'config.toml')
-    : join(environment['CLAUDE_CONFIG_DIR'] || home, '.claude.json');
+  const { readTable } = await import('#coding-agents/settings/read-settings.js');
+  const part = HOOK_PARTS[client];
+  const { mcpKey: key, projectMcpFile } = part.files;
+  const ownFile = part.files.userFiles(home, environment).mcpFile;
   const folders = withParents(directory);
   const files = folders
-    .map((folder) => join(folder, isCodex ? '.codex/config.toml' : '.mcp.json'))
+    .map((folder) => join(folder, projectMcpFile))
     .filter((file) => !isSameFile(file, ownFile));
-  const own: Table = await readTable(ownFile);
-  const { projects } = own;
-  const local = isRecord(projects) ? folders.map((folder) => projects[folder]) : [];
+  const own = await readTable(ownFile);
+  const local = part.localTablesIn?.(own, folders) ?? [];
   const ofProjects = [...local, ...(await Promise.all(files.map((file) => readTable(file))))];
-  const key = isCodex ? 'mcp_servers' : 'mcpServers';
   const serversIn = (table: unknown): Server[] =>
     isRecord(table) && isRecord(table[key]) ? Object.entries(table[key]) : [];
   return { own: serversIn(own), ofProjects: ofProjects.flatMap(serversIn) };

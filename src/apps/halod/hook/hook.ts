@@ -5,7 +5,9 @@
  */
 import { homedir } from 'node:os';
 import { type Console, printable } from '#cli/program/console.js';
-import { type HookClient, UnusableCall } from '#coding-agents/hooks/actions.js';
+import { UnusableCall } from '#coding-agents/hooks/actions.js';
+import type { CodingAgent } from '#coding-agents/names.js';
+import { HOOK_PARTS } from '#coding-agents/registry/hook.js';
 import { parseObject } from '#runtime/json.js';
 import type { Device } from '../device.js';
 import type { Host } from '../host.js';
@@ -29,7 +31,7 @@ const ALLOWED_OUTAGE_MS = 200;
 const DECISIONS: readonly unknown[] = ['allow', 'confirm', 'needs_approval', 'deny'];
 
 export interface HookOptions {
-  readonly client: HookClient;
+  readonly client: CodingAgent;
   /** How long to wait for an approver. */
   readonly waitMs: number;
   readonly gatewayServers: readonly string[];
@@ -49,7 +51,7 @@ export async function runHook(options: HookOptions, console: Console, host: Host
       if (!isUnusable) throw error;
       return decideUnreadable(error, source, host);
     });
-    const response = responseOf(result);
+    const response = responseOf(options.client, result);
     if (response !== '') console.out(response);
     if (response === '' || !needsExitCode(await event.catch(() => ''), options, host)) return 0;
     console.err(`${reasonOf(result)}\n`);
@@ -60,13 +62,8 @@ export async function runHook(options: HookOptions, console: Console, host: Host
   }
 }
 
-/**
- * Codex runs the hook in the user's shell. If a startup file such as `.zshenv` prints anything,
- * Codex cannot parse the denial and runs the tool. On Windows, the shell may change the exit code.
- */
 function needsExitCode(event: string, { client }: HookOptions, { platform }: Host): boolean {
-  if (client !== 'codex' || platform === 'win32') return false;
-  return parseObject(event.trim())?.['turn_id'] !== undefined;
+  return HOOK_PARTS[client].needsExitCode?.(parseObject(event.trim()) ?? {}, platform) ?? false;
 }
 
 async function decideEvent(
@@ -163,7 +160,8 @@ class Hook {
     }
     if (result.decision !== 'needs_approval' || stop === undefined) return result;
     // From here on an outage blocks the call, which is known to need approval.
-    const wait = new ApprovalWait({ event, stop, deadlineMs }, this.device, this.state, this.host);
+    const call = { client: this.body.agent, event, stop, deadlineMs };
+    const wait = new ApprovalWait(call, this.device, this.state, this.host);
     return wait.run(result, () => this.send());
   }
 

@@ -1,7 +1,9 @@
-/** Formats the hook's standard output. Claude Code and Codex read the same format. */
+/** Words the server's decision for the model and its user. */
 import { printable } from '#cli/program/console.js';
 import { confirmationAdvice } from '#coding-agents/hooks/links.js';
 import type { LocalResult } from '#coding-agents/hooks/requests.js';
+import type { CodingAgent } from '#coding-agents/names.js';
+import { HOOK_PARTS } from '#coding-agents/registry/hook.js';
 
 /** The server's response to a hook call. */
 export interface HookResult {
@@ -31,14 +33,10 @@ const EXPLANATIONS: Readonly<Record<string, string>> = {
 };
 
 /** Empty for an allowed call: an explicit `allow` would skip the user's own permission prompt. */
-export function responseOf(result: Partial<HookResult>): string {
+export function responseOf(client: CodingAgent, result: Partial<HookResult>): string {
   if (result.decision === 'allow') return '';
-  const hookSpecificOutput = {
-    hookEventName: 'PreToolUse',
-    permissionDecision: result.decision === 'confirm' ? 'ask' : 'deny',
-    permissionDecisionReason: reasonOf(result),
-  };
-  return `${JSON.stringify({ hookSpecificOutput })}\n`;
+  const decision = result.decision === 'confirm' ? 'ask' : 'deny';
+  return HOOK_PARTS[client].decisionOutput(decision, reasonOf(result));
 }
 
 export function reasonOf(result: Partial<HookResult>): string {

@@ -1,14 +1,15 @@
 /** Decides which keys of a profile apply here. Neither the server nor the cache is trusted. */
-import type { ProfileClient } from '#coding-agents/profiles/client-version.js';
+
+import type { CodingAgent } from '#coding-agents/names.js';
 import {
   type Entry,
   entriesOf,
   type Problem,
   problemText,
   type Settings,
-  valueIn,
 } from '#coding-agents/profiles/entries.js';
 import { type Merged, mergeLayers, tighten } from '#coding-agents/profiles/merge.js';
+import { PROFILE_PARTS } from '#coding-agents/registry/profile.js';
 import type { Consent } from './consent.js';
 
 export interface Accepted {
@@ -19,7 +20,7 @@ export interface Accepted {
 
 /** With `managed`, the machine's own settings, the entries are those that tighten them. */
 export function acceptProfile(
-  client: ProfileClient,
+  client: CodingAgent,
   settings: unknown,
   consent: Consent,
   managed?: Settings,
@@ -34,7 +35,7 @@ export function acceptProfile(
   const merged =
     managed === undefined
       ? mergeLayers([{ name: 'the profile', entries: allowed }])
-      : tightenWithImplied(managed, 'this machine’s managed settings', allowed);
+      : tightenWithImplied(client, managed, 'this machine’s managed settings', allowed);
   return {
     entries: merged.entries,
     problems: [...problems, ...merged.problems].map((problem) => problemText(client, problem)),
@@ -42,7 +43,7 @@ export function acceptProfile(
 }
 
 function obstacleOf(
-  client: ProfileClient,
+  client: CodingAgent,
   { path, value, rule }: Entry,
   consent: Consent,
   managed: Settings,
@@ -55,26 +56,24 @@ function obstacleOf(
 
 /** Like `tighten`. A key that conflicts with `own` is left out together with what it implies. */
 export function tightenWithImplied(
+  client: CodingAgent,
   own: Settings,
   owner: string,
   entries: readonly Entry[],
 ): Merged {
   const { problems } = tighten(own, owner, entries);
   const kept = entries.filter((entry) => !problems.some(({ path }) => path === entry.path));
-  return { entries: tighten(own, owner, withImplied(kept, own)).entries, problems };
+  return { entries: tighten(own, owner, withImplied(client, kept, own)).entries, problems };
 }
 
 /** Adds the switches without which a restriction would not hold, unless the profile sets them. */
-function withImplied(entries: readonly Entry[], own: Settings): readonly Entry[] {
+function withImplied(
+  client: CodingAgent,
+  entries: readonly Entry[],
+  own: Settings,
+): readonly Entry[] {
   const find = (key: string) => entries.find(({ path }) => path.join('.') === key);
-  const isNewSandbox =
-    find('sandbox.enabled')?.value === true && valueIn(own, ['sandbox', 'enabled']) !== true;
-  const implied = {
-    // By default, a sandboxed command runs without asking, so a new sandbox would also permit.
-    ...(isNewSandbox && { sandbox: { autoAllowBashIfSandboxed: false } }),
-    // By default, the list does not apply to the default model, which most users keep.
-    ...(find('availableModels') && { enforceAvailableModels: true }),
-  };
-  const added = entriesOf('claude-code', implied).entries;
+  const implied = PROFILE_PARTS[client].impliedBy?.((key) => find(key)?.value, own);
+  const added = entriesOf(client, implied).entries;
   return [...entries, ...added.filter(({ path }) => find(path.join('.')) === undefined)];
 }

@@ -1,13 +1,12 @@
 /** Finds the installed version of each client, for the fleet's report. */
 import { realpathSync, statSync } from 'node:fs';
 import { delimiter, isAbsolute, join } from 'node:path';
-import type { Console } from '#cli/program/console.js';
-import type { ProfileClient } from '#coding-agents/profiles/client-version.js';
+import type { CodingAgent } from '#coding-agents/names.js';
+import type { Environment } from '#coding-agents/parts/files.js';
+import { DELIVERY_PARTS } from '#coding-agents/registry/delivery.js';
+import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { runCommand } from '../run-command.js';
-import { CLIENTS } from '../setup/clients.js';
 import { homeOf } from '../setup/machine.js';
-
-type Environment = Console['environment'];
 
 export interface Installed {
   readonly version: string | undefined;
@@ -18,23 +17,18 @@ export interface Installed {
 const VERSION = /\d{1,6}\.\d{1,6}\.\d{1,6}(?:-[\w.]{1,16})?/;
 
 export async function installedVersion(
-  client: ProfileClient,
+  client: CodingAgent,
   known: Installed,
   environment: Environment,
 ): Promise<Installed> {
-  const running = client === 'claude-code' ? runningClaudeCode(environment) : undefined;
+  // This also finds an editor's own copy, which is not on the `PATH`.
+  const running = VERSION.exec(DELIVERY_PARTS[client].runningVersion?.(environment) ?? '')?.[0];
   if (running !== undefined) return { ...known, version: running };
-  const found = findProgram(CLIENTS[client].program, environment);
+  const found = findProgram(PRODUCTS[client].program, environment);
   if (found === undefined || found.stamp === known.program) return known;
   const { out } = await runCommand([found.path, '--version'], environment);
   const version = VERSION.exec(out)?.[0];
   return version === undefined ? known : { version, program: found.stamp };
-}
-
-/** Set if its helper or its hook has started this process, also from an editor's own copy. */
-function runningClaudeCode({ CLAUDE_CODE_VERSION, AI_AGENT }: Environment): string | undefined {
-  const ofHook = /^claude-code_(\d+-\d+-\d+)/.exec(AI_AGENT ?? '')?.[1]?.replaceAll('-', '.');
-  return VERSION.exec(CLAUDE_CODE_VERSION ?? ofHook ?? '')?.[0];
 }
 
 /** Skips a project's own programs, which the user has not asked to run. */

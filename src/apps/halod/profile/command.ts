@@ -3,19 +3,14 @@ import { existsSync } from 'node:fs';
 import { type Console, factsText, printable } from '#cli/program/console.js';
 import { EXIT_DONE, EXIT_FAILED } from '#cli/program/exit-codes.js';
 import { type Finding, note } from '#coding-agents/finding.js';
-import {
-  boundsOf,
-  exclusionOf,
-  installCommand,
-  PROFILE_CLIENTS,
-  type ProfileClient,
-} from '#coding-agents/profiles/client-version.js';
+import type { CodingAgent } from '#coding-agents/names.js';
+import { CODING_AGENTS } from '#coding-agents/names.js';
+import { boundsOf, exclusionOf, installCommand } from '#coding-agents/profiles/client-version.js';
 import { entriesOf } from '#coding-agents/profiles/entries.js';
 import type { Device } from '../device.js';
 import { deviceOf, type Given, stateOf } from '../device-options.js';
 import type { Host } from '../host.js';
-import { filesOf } from '../setup/clients.js';
-import { homeOf } from '../setup/machine.js';
+import { filesOf } from '../setup/machine.js';
 import type { StateDirectory } from '../state.js';
 import { type Cache, readCache } from './cache.js';
 import { Delivery, type Surroundings } from './deliver.js';
@@ -38,7 +33,7 @@ export async function profileCommand(given: Given, console: Console, host: Host)
 
 function profileText(cache: Cache | undefined): string {
   if (cache?.report.version === undefined) return 'This device has no profile.\n';
-  const values = PROFILE_CLIENTS.flatMap((client) =>
+  const values = CODING_AGENTS.flatMap((client) =>
     entriesOf(client, cache.settings[client]).entries.map(
       ({ path, value }): Row => [client, `${path.join('.')}: ${JSON.stringify(value)}`],
     ),
@@ -54,7 +49,7 @@ export function profileFindings(cache: Cache | undefined): Finding[] {
     ? 'This device rejected a new profile'
     : 'The profile applies only in part';
   const advice = 'If that is not yours to fix, your Halos administrator sees it too.';
-  const exclusions = PROFILE_CLIENTS.flatMap((client) => {
+  const exclusions = CODING_AGENTS.flatMap((client) => {
     const bounds = boundsOf(cache.settings[client] ?? {});
     const text = exclusionOf(client, cache.report[client], bounds);
     return text === undefined ? [] : note(text, `Run \`${installCommand(client, bounds)}\`.`);
@@ -67,14 +62,14 @@ export function profileFindings(cache: Cache | undefined): Finding[] {
  * other's values as the user's. The lock keeps a background refresh from writing meanwhile.
  */
 export async function withoutSection(
-  client: ProfileClient,
+  client: CodingAgent,
   surroundings: Surroundings,
   work: () => Promise<void>,
   isRestored: boolean,
 ): Promise<void> {
   const { state, environment } = surroundings;
   if (!existsSync(state.profilePath)) return work();
-  const { file } = filesOf(client, homeOf(environment), environment);
+  const { file } = filesOf(client, environment);
   await state.profileLocked(async () => {
     await writeSection({ ...surroundings, client, file }, []);
     try {

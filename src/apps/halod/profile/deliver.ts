@@ -1,19 +1,14 @@
-/** Brings a profile to each client that uses Halos on this device. */
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Console } from '#cli/program/console.js';
-import { requireRepeatable } from '#coding-agents/claude-code/machine-keys.js';
-import {
-  delegatesToHalod,
-  POLICY_HELPER,
-  readManagedSettings,
-} from '#coding-agents/claude-code/managed-settings.js';
-import { PROFILE_CLIENTS, type ProfileClient } from '#coding-agents/profiles/client-version.js';
+import type { CodingAgent, PerAgent } from '#coding-agents/names.js';
+import { CODING_AGENTS, resolvePerAgent } from '#coding-agents/names.js';
 import type { Settings } from '#coding-agents/profiles/entries.js';
 import type { ClientSettings } from '#coding-agents/profiles/user-profile.js';
+import { DELIVERY_PARTS } from '#coding-agents/registry/delivery.js';
+import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
+import { namesIn, tableOrEmpty } from '#coding-agents/settings/read-settings.js';
 import type { Host } from '../host.js';
-import { filesOf } from '../setup/clients.js';
-import { homeOf, managedFiles, namesIn, tableOrEmpty } from '../setup/machine.js';
+import { filesOf } from '../setup/machine.js';
 import { recordedSettings } from '../setup/settings.js';
 import type { StateDirectory } from '../state.js';
 import { commandsIn } from '../status/installed-commands.js';
@@ -30,43 +25,45 @@ export interface Surroundings {
 /** Reads the machine's configuration once, so that two profiles are compared on equal terms. */
 export class Delivery {
   private readonly consent: Consent;
-  /** Set if Claude Code gets its profile from the helper. */
-  private readonly managed: Settings | undefined;
+  /** The machine's own settings, for each client that gets its profile from the helper. */
+  private readonly managed = new Map<CodingAgent, Settings>();
   /** Why the helper adds nothing here, so that the user's file must have the profile. */
-  private readonly helperFault: string | undefined;
+  private readonly helperFaults: string[] = [];
 
   private constructor(
     private readonly surroundings: Surroundings,
-    private readonly files: Readonly<Record<ProfileClient, readonly string[]>>,
+    private readonly files: PerAgent<readonly string[]>,
   ) {
-    this.consent = readConsent(surroundings.host);
-    try {
-      this.managed = settingsIfDelegated(surroundings.host, this.consent);
-    } catch (error) {
-      this.helperFault = (error as Error).message;
+    const { host } = surroundings;
+    this.consent = readConsent(host);
+    for (const client of CODING_AGENTS) {
+      try {
+        const managed = DELIVERY_PARTS[client].delegatedSettings?.(host, this.consent.unchecked);
+        if (managed !== undefined) this.managed.set(client, managed);
+      } catch (error) {
+        this.helperFaults.push((error as Error).message);
+      }
     }
   }
 
   static async open(surroundings: Surroundings): Promise<Delivery> {
-    return new Delivery(surroundings, {
-      'claude-code': await settingsFiles('claude-code', surroundings),
-      codex: await settingsFiles('codex', surroundings),
-    });
+    const files = await resolvePerAgent((client) => settingsFiles(client, surroundings));
+    return new Delivery(surroundings, files);
   }
 
   /** A client that does not use Halos here has no say. */
   problemsOf(settings: ClientSettings): string[] {
-    const isUsed = (client: ProfileClient): boolean =>
-      this.files[client].length > 0 || this.isDelegated(client);
-    return PROFILE_CLIENTS.filter(isUsed).flatMap((one) => this.accept(one, settings).problems);
+    const isUsed = (client: CodingAgent): boolean =>
+      this.files[client].length > 0 || this.managed.has(client);
+    return CODING_AGENTS.filter(isUsed).flatMap((one) => this.accept(one, settings).problems);
   }
 
   /** Needs the profile's lock. Returns why a client cannot get it, and serves the others. */
   async write(settings: ClientSettings): Promise<string[]> {
-    const failures = this.helperFault === undefined ? [] : [this.helperFault];
+    const failures = [...this.helperFaults];
     const reasonOf = (error: unknown): string[] => [(error as Error).message];
-    for (const client of PROFILE_CLIENTS) {
-      const entries = this.isDelegated(client) ? [] : this.accept(client, settings).entries;
+    for (const client of CODING_AGENTS) {
+      const entries = this.managed.has(client) ? [] : this.accept(client, settings).entries;
       for (const file of this.files[client]) {
         const section = { ...this.surroundings, client, file };
         failures.push(...(await writeSection(section, entries).catch(reasonOf)));
@@ -75,28 +72,14 @@ export class Delivery {
     return failures;
   }
 
-  private isDelegated(client: ProfileClient): boolean {
-    return client === 'claude-code' && this.managed !== undefined;
+  private accept(client: CodingAgent, settings: ClientSettings): Accepted {
+    return acceptProfile(client, settings[client], this.consent, this.managed.get(client));
   }
-
-  private accept(client: ProfileClient, settings: ClientSettings): Accepted {
-    const managed = this.isDelegated(client) ? this.managed : undefined;
-    return acceptProfile(client, settings[client], this.consent, managed);
-  }
-}
-
-/** Throws if the helper is installed, but cannot repeat the machine's settings. */
-function settingsIfDelegated(host: Host, consent: Consent): Settings | undefined {
-  if (!existsSync(host.systemRoot + POLICY_HELPER)) return undefined;
-  const managed = readManagedSettings(host);
-  if (!delegatesToHalod(managed)) return undefined;
-  requireRepeatable(managed, consent.unchecked);
-  return managed;
 }
 
 /** The files that `halod setup` has configured, and the usual one if an administrator has. */
 async function settingsFiles(
-  client: ProfileClient,
+  client: CodingAgent,
   { state, environment, host }: Surroundings,
 ): Promise<string[]> {
   const isRecord = new RegExp(`^setup-${client}(-[0-9a-f]+)?\\.json$`);
@@ -105,9 +88,9 @@ async function settingsFiles(
     const [first] = await recordedSettings(join(state.path, name)).catch(() => []);
     if (first !== undefined) files.add(first.file);
   }
-  const tables = await Promise.all(managedFiles(client, host).map(tableOrEmpty));
+  const tables = await Promise.all(SETUP_PARTS[client].managedFiles(host).map(tableOrEmpty));
   if (tables.some((table) => commandsIn(client, table).length > 0)) {
-    files.add(filesOf(client, homeOf(environment), environment).file);
+    files.add(filesOf(client, environment).file);
   }
   return [...files];
 }

@@ -4,6 +4,7 @@
  * that a rollback always arrives, and a missing consent lifts no restriction.
  */
 import { replacePrivateFile } from '#cli/files/private-file.js';
+import { perAgent, resolvePerAgent } from '#coding-agents/names.js';
 import {
   type OfferedProfile,
   PROFILE_REPORT_KIND,
@@ -42,20 +43,18 @@ export function refreshProfile(device: Device, surroundings: Surroundings): Prom
     const { profile, problems, rejectedRun } = choose(offer, delivery, before);
     const settings = profile?.settings ?? {};
     const failures = await delivery.write(settings);
-    const versionOf = (client: keyof Cache['programs']) => {
+    const installed = await resolvePerAgent((client) => {
       const known = { version: before?.report[client], program: before?.programs[client] };
       return installedVersion(client, known, environment);
-    };
-    const [claude, codex] = await Promise.all([versionOf('claude-code'), versionOf('codex')]);
+    });
     const report: ProfileReport = {
       version: profile?.version,
       digest: failures.length === 0 ? profile?.digest : undefined,
       problem: [...problems, ...failures][0]?.slice(0, PROBLEM_LENGTH_MAX),
       rejectedRun,
-      'claude-code': claude.version,
-      codex: codex.version,
+      ...perAgent((client) => installed[client].version),
     };
-    const programs = { 'claude-code': claude.program, codex: codex.program };
+    const programs = perAgent((client) => installed[client].program);
     const cache: Cache = { id, checkedAtMs: host.clock.wallMs(), settings, report, programs };
     await replacePrivateFile(cachePath(state), JSON.stringify(cache), host.random);
     // If this fails, the next refresh begins with the same report.

@@ -9,14 +9,15 @@ import { isAbsolute } from 'node:path';
 import { parseChoice } from '#cli/options/option-values.js';
 import { type Console, printable } from '#cli/program/console.js';
 import { EXIT_DONE } from '#cli/program/exit-codes.js';
-import { HOOK_CLIENTS } from '#coding-agents/hooks/actions.js';
+import type { CodingAgent } from '#coding-agents/names.js';
+import { CODING_AGENTS } from '#coding-agents/names.js';
+import { HOOK_PARTS } from '#coding-agents/registry/hook.js';
 import { parseObject } from '#runtime/json.js';
 import { delay } from '#runtime/time/clock.js';
 import { deviceOf, type Given, SHARED, stateOf } from '../device-options.js';
 import { repositoryName } from '../hook/remote.js';
 import type { Host } from '../host.js';
 import { startUpkeep } from '../upkeep.js';
-import { showsNotices } from './audience.js';
 import { type Fetched, type Notice, NoticeFiles } from './notice-file.js';
 
 /** Enough to start a process and call a server on another continent, and hardly noticeable. */
@@ -49,7 +50,7 @@ export async function promptCommand(
   [word = '']: string[],
 ): Promise<number> {
   try {
-    const client = parseChoice('the client', word, HOOK_CLIENTS);
+    const client = parseChoice('the client', word, CODING_AGENTS);
     const files = new NoticeFiles(stateOf(given, host), client);
     const body = given.text('fetch');
     if (body === undefined) await showNotices(client, files, given, console, host);
@@ -61,7 +62,7 @@ export async function promptCommand(
 }
 
 async function showNotices(
-  client: string,
+  client: CodingAgent,
   files: NoticeFiles,
   given: Given,
   console: Console,
@@ -84,7 +85,7 @@ async function showNotices(
   const before = fetched?.startedAtMs;
   host.startDetached(['prompt', client, '--fetch', body, '--state-dir', state.path, ...ca]);
   // Each notice is shown only once, so it is kept for a session in which the user sees it.
-  if (!showsNotices(client, event['transcript_path'], console.environment)) return;
+  if (!HOOK_PARTS[client].showsNotices(event, console.environment)) return;
   // After a slow call, no prompt waits until one has been quick again.
   const untilMs = clock.monotonicMs() + (fetched?.isSlow ? 0 : WAIT_MS);
   while (fetched?.startedAtMs === before && clock.monotonicMs() < untilMs) {
@@ -93,7 +94,7 @@ async function showNotices(
   }
   if (fetched === undefined || Math.abs(startedAtMs - fetched.startedAtMs) > USABLE_MS) return;
   const lines = claimed(files, fetched.notices, startedAtMs).map(({ text }) => `Halos: ${text}`);
-  if (lines.length > 0) console.out(`${JSON.stringify({ systemMessage: lines.join('\n') })}\n`);
+  if (lines.length > 0) console.out(HOOK_PARTS[client].noticeOutput(lines.join('\n')));
 }
 
 function claimed(files: NoticeFiles, notices: readonly Notice[], nowMs: number): Notice[] {

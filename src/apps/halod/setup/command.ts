@@ -3,12 +3,13 @@
 import { parseChoice } from '#cli/options/option-values.js';
 import type { Console } from '#cli/program/console.js';
 import { EXIT_DONE, UsageError } from '#cli/program/exit-codes.js';
+import { CODING_AGENTS } from '#coding-agents/names.js';
+import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { deviceOf, type Given, SHARED, stateOf } from '../device-options.js';
 import type { Host } from '../host.js';
 import { refreshAfterSetup, withoutSection } from '../profile/command.js';
 import { serverUrl } from '../server-client.js';
 import { WORKLOAD_OPTIONS, workloadOf } from '../workload.js';
-import { CLIENTS, type ClientName } from './clients.js';
 import { enrollIfLocal } from './local-enrollment.js';
 import { isInstalled } from './machine.js';
 import { printManagedScript } from './managed-script.js';
@@ -34,7 +35,7 @@ export async function setupCommand(
   host: Host,
   [word = '']: string[],
 ): Promise<number> {
-  const name = parseChoice('the client', word, Object.keys(CLIENTS) as ClientName[]);
+  const name = parseChoice('the client', word, CODING_AGENTS);
   if (given.on('print') && given.on('undo')) throw new UsageError('specify --print or --undo');
   if (given.on('managed') && !given.on('print')) throw new UsageError('--managed needs --print');
   const state = stateOf(given, host);
@@ -47,7 +48,7 @@ export async function setupCommand(
   }
   if (given.on('if-installed') && !isInstalled(name, console.environment)) {
     const later = `If you install it, run \`halod setup ${name}\`.`;
-    console.out(`Skipped ${CLIENTS[name].title}, which is not installed. ${later}\n`);
+    console.out(`Skipped ${PRODUCTS[name].title}, which is not installed. ${later}\n`);
     return EXIT_DONE;
   }
   const workload = await workloadOf(given, console, host);

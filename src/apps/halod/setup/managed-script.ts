@@ -5,37 +5,18 @@
 import { hash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { shellWord } from '#cli/program/shell-word.js';
-import { managedDirectory, POLICY_HELPER } from '#coding-agents/claude-code/managed-settings.js';
+import { MANAGED_HOME as HOME, type ManagedSteps } from '#coding-agents/parts/setup.js';
+import { PRODUCTS } from '#coding-agents/registry/product.js';
+import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
+import type { Setting } from '#coding-agents/settings/table.js';
 import type { Device } from '../device.js';
-import { CLIENTS } from './clients.js';
 import { offerOf } from './offer.js';
-import { type Setting, settingsAlone } from './settings.js';
+import { settingsAlone } from './settings.js';
 import type { Setup } from './setup.js';
-
-const HOME = '/opt/halod';
-/** Marks a `requirements.toml` that the script may replace. */
-const MARK = '# Written by halod setup.';
-/** Claude Code's shortest interval, and its longest wait. */
-const HELPER = { path: POLICY_HELPER, timeoutMs: 10_000, refreshIntervalMs: 60_000 };
-/** What the helper and its background refresh need. `NODE_OPTIONS` would let a user inject code. */
-const KEPT_VARIABLES = [
-  'HOME',
-  'CLAUDE_CODE_VERSION',
-  'NODE_EXTRA_CA_CERTS',
-  ...['HTTPS_PROXY', 'ALL_PROXY', 'NO_PROXY'].flatMap((name) => [name, name.toLowerCase()]),
-];
 
 const LAUNCHER = `#!/bin/sh
 unset NODE_OPTIONS
 exec ${HOME}/node ${HOME}/halod.cjs "$@"
-`;
-
-const HELPER_SCRIPT = `#!/bin/sh
-# Claude Code does not start if this fails. With {}, it uses the machine's own managed settings.
-output=$(/usr/bin/env -i PATH=/usr/bin:/bin \\
-${KEPT_VARIABLES.map((name) => `  \${${name}:+"${name}=$${name}"} \\\n`).join('')}\
-  ${HOME}/node ${HOME}/halod.cjs policy-helper </dev/null) || output=
-printf '%s\\n' "\${output:-"{}"}"
 `;
 
 const FUNCTIONS = `fail() { echo "halod: $1" >&2; exit 1; }
@@ -80,20 +61,23 @@ export async function printManagedScript(setup: Setup, device: Device): Promise<
   const halod = (...words: string[]) => [`${HOME}/halod`, ...words];
   const offer = await offerOf(setup, device);
   const target = { ...offer, agent: name, halod, home: '~', environment: {}, canExplain: true };
-  const settings = CLIENTS[name].settings(target);
+  const part = SETUP_PARTS[name];
+  const settings = part.settings(target);
   const file = settings[0]?.file ?? '';
   // Managed settings only restrict MCP servers. Users add the gateway's with `halod setup`.
-  const own = settings.filter(({ path }) => path[0] !== CLIENTS[name].mcpKey);
-  const [before, after] = name === 'codex' ? codexSteps(file, own) : claudeCodeSteps(file, own);
+  const own = settings.filter(({ path }) => path[0] !== part.files.mcpKey);
+  const { checks, files } = part.managedSteps(file, own, textOf);
   const start = `#!/bin/sh
-# Connects ${CLIENTS[name].title} to Halos for all users of a Linux or macOS machine.
+# Connects ${PRODUCTS[name].title} to Halos for all users of a Linux or macOS machine.
 set -eu
 umask 022
 url=${shellWord(`${device.identity.url}/api/v1/halod`)}
 digest=${hash('sha256', await readFile(host.program()[1] ?? ''))}
 `;
-  const parts = [start, FUNCTIONS, before, INSTALL, put('755', `${HOME}/halod`, LAUNCHER), after];
-  console.out(parts.join('\n'));
+  const launcher = { mode: '755', path: `${HOME}/halod`, text: LAUNCHER };
+  console.out(
+    [start, FUNCTIONS, checks, INSTALL, ...[launcher, ...files].map(putCommand)].join('\n'),
+  );
   console.err(
     'Run this script as root on each machine, from Jamf, Intune or a configuration tool.\n' +
       `Each user then enrolls with \`${HOME}/halod enroll\`.\n`,
@@ -101,39 +85,10 @@ digest=${hash('sha256', await readFile(host.program()[1] ?? ''))}
 }
 
 /** No line of JSON, TOML or these scripts consists of the delimiter. */
-function put(mode: string, path: string, text: string): string {
+function putCommand({ mode, path, text }: ManagedSteps['files'][number]): string {
   return `put ${mode} ${path} <<'END_OF_FILE'\n${text}END_OF_FILE\n`;
 }
 
 function textOf(settings: readonly Setting[]): string {
   return settingsAlone(settings)[0]?.[1] ?? '';
-}
-
-/** The checks that precede any change, and the files to write. */
-function claudeCodeSteps(file: string, settings: readonly Setting[]): [string, string] {
-  const checks = `directory=${managedDirectory('linux')}
-[ "$(uname)" != Darwin ] || directory=${shellWord(managedDirectory('darwin'))}
-[ ! -e '/Library/Managed Preferences/com.anthropic.claudecode.plist' ] ||
-  echo "halod: a configuration profile hides $directory: add the keys of 50-halos.json to it" >&2
-`;
-  const text = textOf([{ file, path: ['policyHelper'], value: HELPER }, ...settings]);
-  const files = [
-    put('755', HELPER.path, HELPER_SCRIPT),
-    put('644', '"$directory/managed-settings.d/50-halos.json"', text),
-  ];
-  return [checks, files.join('\n')];
-}
-
-function codexSteps(file: string, settings: readonly Setting[]): [string, string] {
-  const checks = `file=/etc/codex/requirements.toml
-[ ! -e "$file" ] || grep -qxF '${MARK}' "$file" ||
-  fail "$file is your own: move it aside, and add its content to the end of this script"
-`;
-  const required = settings.map((setting) =>
-    setting.path[0] === 'web_search'
-      ? { file, path: ['allowed_web_search_modes'], value: [setting.value] }
-      : setting,
-  );
-  const text = textOf([...required, { file, path: ['features', 'hooks'], value: true }]);
-  return [checks, put('644', '"$file"', `${MARK}\n${text}`)];
 }

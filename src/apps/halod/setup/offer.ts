@@ -2,10 +2,13 @@
 import type { Catalog } from '#actors/catalog/contract.js';
 import { isLoopback } from '#cli/options/option-values.js';
 import { UsageError } from '#cli/program/exit-codes.js';
+import type { CodingAgent } from '#coding-agents/names.js';
+import type { Target } from '#coding-agents/parts/setup.js';
+import { PRODUCTS } from '#coding-agents/registry/product.js';
+import { MODEL_AUDIENCE } from '#coding-agents/settings/commands.js';
 import type { Device } from '../device.js';
 import { CallError } from '../server-client.js';
 import type { StateDirectory } from '../state.js';
-import { CLIENTS, type ClientName, MODEL_AUDIENCE, type Target } from './clients.js';
 
 export const INITIALIZE = {
   jsonrpc: '2.0',
@@ -24,7 +27,7 @@ export type Offer = Pick<
 >;
 
 export interface Choice {
-  readonly name: ClientName;
+  readonly name: CodingAgent;
   readonly state: StateDirectory;
   /** The name of a gateway, if the user chose one. */
   readonly gateway: string | undefined;
@@ -47,7 +50,7 @@ export async function offerOf(choice: Choice, device: Device): Promise<Offer> {
 }
 
 async function gatewayOf(choice: Choice, device: Device): Promise<Omit<Offer, 'hookMode'>> {
-  const { dialect, title } = CLIENTS[choice.name];
+  const { dialect, title } = PRODUCTS[choice.name];
   const { items = [] } = await device.client.retrying(() =>
     device.call<{ items: Catalog[] }>({ path: '/catalog' }),
   );

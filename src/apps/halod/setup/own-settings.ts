@@ -4,11 +4,10 @@
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { isTable, type Setting, type Table, valueAt } from '#coding-agents/settings/table.js';
+import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
+import { isTable, type Setting, settingsUnder, type Table } from '#coding-agents/settings/table.js';
 
 const COMMAND = /halod\S* (?:hook|prompt|token) .*--state-dir ((?:'[^']*'|\\'|[^\s'\\])+)/s;
-const CLAUDE_VARIABLES = ['ANTHROPIC_BASE_URL', 'CLAUDE_CODE_GATEWAY_HINT_HEADERS'];
-const SERVER_KEYS = ['model_providers', 'mcp_servers', 'mcpServers'];
 
 /** Whether the value runs `halod` for this state directory, or for one without a device. */
 export function isOwn(value: unknown, statePath: string): boolean {
@@ -33,24 +32,14 @@ function stateDirectoriesIn(value: unknown): string[] {
 
 /** The settings in the table that an earlier setup left behind. */
 export function ownSettings(file: string, table: Table, statePath: string): Setting[] {
-  const setting = (...path: string[]): Setting => ({ file, path, value: valueAt(table, path) });
-  const children = (key: string): Setting[] =>
-    Object.keys(isTable(table[key]) ? table[key] : {}).map((name) => setting(key, name));
-  const own = [setting('apiKeyHelper'), ...SERVER_KEYS.flatMap(children)].filter(({ value }) =>
-    isOwn(value, statePath),
+  const own = Object.values(SETUP_PARTS).flatMap((part) =>
+    part.leftoversIn(file, table, (value) => isOwn(value, statePath)),
   );
-  const has = (...path: string[]): boolean => own.some((one) => one.path.join() === path.join());
-  if (has('apiKeyHelper')) own.push(...CLAUDE_VARIABLES.map((name) => setting('env', name)));
-  if (has('model_providers', 'halos')) {
-    const url = valueAt(table, ['model_providers', 'halos', 'base_url']);
-    own.push({ file, path: ['model_provider'], value: 'halos' });
-    own.push({ file, path: ['openai_base_url'], value: url });
-  }
   const isOwnGroup = (group: unknown): boolean => {
     const handlers = isTable(group) && Array.isArray(group['hooks']) ? group['hooks'] : [];
     return handlers.length > 0 && handlers.every((handler) => isOwn(handler, statePath));
   };
-  const groups = children('hooks').flatMap(({ path, value }) =>
+  const groups = settingsUnder(file, table, 'hooks').flatMap(({ path, value }) =>
     (Array.isArray(value) ? value : [])
       .filter(isOwnGroup)
       .map((group) => ({ file, path, value: group, isItem: true })),

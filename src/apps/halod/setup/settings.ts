@@ -1,9 +1,11 @@
 /** Merges settings into a client's JSON and TOML files, and takes them out again. */
 import { accessSync, constants, existsSync, statSync } from 'node:fs';
-import { chmod, mkdir, readFile, readlink, realpath, rm, stat } from 'node:fs/promises';
+import { chmod, mkdir, readlink, realpath, rm, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import { replacePrivateFile, whyUnreadable } from '#cli/files/private-file.js';
-import { HOOKS, moveTrust, PROMPT_HOOKS } from '#coding-agents/codex/hook-trust.js';
+import { replacePrivateFile } from '#cli/files/private-file.js';
+import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
+import { HOOKS, PROMPT_HOOKS } from '#coding-agents/settings/hook-settings.js';
+import { parseSettings, readSettings } from '#coding-agents/settings/read-settings.js';
 import {
   isSame,
   isTable,
@@ -11,12 +13,9 @@ import {
   type Table,
   valueAt,
 } from '#coding-agents/settings/table.js';
-import { parseToml, patchToml } from '#coding-agents/settings/toml-patch.js';
+import { patchToml } from '#coding-agents/settings/toml-patch.js';
 import type { Random } from '#runtime/random.js';
-import { encodingOf } from '#runtime/text/decode-text.js';
 import { isOwn, ownSettings } from './own-settings.js';
-
-export type { Setting };
 
 /** A setting that was applied, with the value that it replaced. */
 interface Applied extends Setting {
@@ -40,7 +39,7 @@ export async function replaceSettings(
   const statePath = dirname(recordFile);
   const files = [...settings, ...earlier].map((one) => one.file);
   for (const file of new Set([...files, ...moreFiles])) {
-    const { text, table, newline } = await open(file);
+    const { text, table, newline } = await readSettings(file);
     const [old = [], own = []] = [earlier, settings].map((all) =>
       all.filter((one) => one.file === file),
     );
@@ -48,10 +47,14 @@ export async function replaceSettings(
     const merged = own.map((one) => withAddedKeys(one, table, statePath));
     const unrecorded = revertAll(file, table, old, statePath);
     const moved = lists
-      .flatMap(({ path, items }) => moveTrust(file, table, path, items))
+      .flatMap(({ path, items }) =>
+        Object.values(SETUP_PARTS).flatMap(
+          (part) => part.moveTrust?.(file, table, path, items) ?? [],
+        ),
+      )
       .map((path) => ({ path }));
     applied.push(...own.map((one, at) => ({ ...apply(table, merged[at] ?? one), ...one })));
-    if (isSame(table, parse(file, text))) continue;
+    if (isSame(table, parseSettings(file, text))) continue;
     requireWritable(file);
     const touched = [...old, ...unrecorded, ...moved, ...own];
     changed.set(file, render(file, text, table, touched).replaceAll('\n', newline));
@@ -76,11 +79,11 @@ export async function replaceSection(
 ): Promise<void> {
   // A damaged record must not stop every later change. Its settings then count as the user's.
   const earlier = await recordedSettings(recordFile).catch(() => []);
-  const { text, table, newline } = await open(file);
+  const { text, table, newline } = await readSettings(file);
   for (const one of earlier.toReversed()) revert(table, one);
   const applied = settingsFor(table).map((one) => apply(table, one));
   const record = (all: Applied[]) => write(recordFile, JSON.stringify({ applied: all }), random);
-  if (!isSame(table, parse(file, text))) {
+  if (!isSame(table, parseSettings(file, text))) {
     requireWritable(file);
     const changed = render(file, text, table, [...earlier, ...applied]);
     await record([...earlier, ...applied]);
@@ -91,19 +94,15 @@ export async function replaceSection(
 
 /** The settings that are applied now. The first is in the client's main file. */
 export async function recordedSettings(recordFile: string): Promise<Applied[]> {
-  return ((await open(recordFile)).table as { applied?: Applied[] }).applied ?? [];
+  return ((await readSettings(recordFile)).table as { applied?: Applied[] }).applied ?? [];
 }
 
 /** The file's table without the settings that `recordFile` lists. */
 export async function originalTable(recordFile: string, file: string): Promise<Table> {
-  const { table } = await open(file);
+  const { table } = await readSettings(file);
   const applied = (await recordedSettings(recordFile)).filter((one) => one.file === file);
   revertAll(file, table, applied, dirname(recordFile));
   return table;
-}
-
-export async function readTable(file: string): Promise<Table> {
-  return (await open(file)).table;
 }
 
 /** The text of each file if it had only these settings. */
@@ -182,31 +181,6 @@ function put(table: Table, setting: Setting, value: unknown, depth = 0): void {
 
 function misshapen({ file, path }: Setting, expected: string): Error {
   return new Error(`${path.join('.')} in ${file} must be ${expected}; nothing was changed`);
-}
-
-/** `text` has LF line endings, whatever the file's `newline` is. */
-async function open(file: string): Promise<{ text: string; table: Table; newline: string }> {
-  try {
-    const bytes = existsSync(file) ? await readFile(file) : Buffer.alloc(0);
-    // Invisible characters are data here: a client saves whatever its user has pasted.
-    const text = new TextDecoder(encodingOf(bytes)).decode(bytes).replaceAll('\r\n', '\n');
-    return { text, table: parse(file, text), newline: bytes.includes('\r') ? '\r\n' : '\n' };
-  } catch (error) {
-    throw new Error(`cannot use ${file} (${whyUnreadable(error)}); nothing was changed`);
-  }
-}
-
-/** The error omits the parser's message, which can quote a secret from the file. */
-function parse(file: string, text: string): Table {
-  const isToml = file.endsWith('.toml');
-  let table: unknown;
-  try {
-    table = isToml ? parseToml(text) : JSON.parse(text.trim() || '{}');
-  } catch {
-    table = undefined;
-  }
-  if (isTable(table)) return table;
-  throw new Error(`it is not valid ${isToml ? 'TOML' : 'JSON'}`);
 }
 
 function render(

@@ -1,38 +1,30 @@
 /** `halod setup`: verifies the gateway as the client's agent, and writes the settings. */
 import { hash } from 'node:crypto';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { type Console, printable } from '#cli/program/console.js';
-import { isToolHook, trustCodexHooks } from '#coding-agents/settings/hook-settings.js';
+import type { UserFiles } from '#coding-agents/parts/files.js';
+import { movedDirectory } from '#coding-agents/parts/files.js';
+import type { Target } from '#coding-agents/parts/setup.js';
+import { PRODUCTS } from '#coding-agents/registry/product.js';
+import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
+import { clientName, MODEL_AUDIENCE } from '#coding-agents/settings/commands.js';
+import { isToolHook } from '#coding-agents/settings/hook-settings.js';
+import { readTable } from '#coding-agents/settings/read-settings.js';
 import { valueAt } from '#coding-agents/settings/table.js';
 import type { Device } from '../device.js';
 import type { Host } from '../host.js';
 import { installLauncher } from '../launcher.js';
 import { overridesOf } from '../status/overrides.js';
 import type { Workload } from '../workload.js';
-import {
-  CLIENTS,
-  type Client,
-  clientName,
-  filesOf,
-  MODEL_AUDIENCE,
-  movedDirectory,
-  type Target,
-} from './clients.js';
-import {
-  FORK_ADVICE,
-  hasCodexSessions,
-  hasLogin,
-  homeOf,
-  managedFiles,
-  tableOrEmpty,
-} from './machine.js';
+import { filesOf, homeOf } from './machine.js';
 import { type Choice, INITIALIZE, type Offer, offerOf, verify, verifyAgent } from './offer.js';
-import { originalTable, readTable, replaceSettings, settingsAlone } from './settings.js';
+import { originalTable, replaceSettings, settingsAlone } from './settings.js';
 
 /** Enough to tell one user's directories apart. */
 const DIGEST_LENGTH = 12;
-const HALOS_SESSIONS =
-  'Codex cannot resume a session that began through Halos. To continue one, run `codex fork ID`.';
+
+/** Only a string is printed. */
+type Line = string | false | undefined;
 
 export interface Setup extends Choice {
   readonly console: Console;
@@ -42,17 +34,19 @@ export interface Setup extends Choice {
 /** Changes nothing unless the gateway accepts the agent. */
 export async function setUp(setup: Setup, device: Device): Promise<void> {
   const { name, console } = setup;
-  const { title, program } = CLIENTS[name];
+  const { title, program } = PRODUCTS[name];
   const offer = await offerOf(setup, device);
   const { gatewayUrl, hookMode } = offer;
   if (gatewayUrl === undefined) await verifyAgent(device, name);
   else await verify(device, name, { audience: MODEL_AUDIENCE, url: `${gatewayUrl}/v1/models` });
   const mcp = await usableServers(setup, offer, device);
-  const isSignedIn = await hasLogin(name, console.environment);
-  const earlier = name === 'codex' && gatewayUrl !== undefined;
-  const earlierProviders = earlier ? await earlierProvidersOf(setup, isSignedIn) : [];
-  const wasRouted = await hasHalosSessions(setup);
-  const files = await write(setup, { ...offer, mcp, earlierProviders }, device);
+  const { sessions } = SETUP_PARTS[name];
+  const isSignedIn = await SETUP_PARTS[name].hasLogin(ownFiles(setup), console.environment);
+  const { file } = ownFiles(setup);
+  const earlierProviders =
+    gatewayUrl === undefined ? [] : await earlierProvidersOf(setup, isSignedIn);
+  const leavingNotice = await sessions?.leavingNotice(file);
+  const files = await writeSettings(setup, { ...offer, mcp, earlierProviders }, device);
   const agent = `the agent ${name} of ${device.identity.user}`;
   print(console, [
     gatewayUrl === undefined
@@ -63,9 +57,8 @@ export async function setUp(setup: Setup, device: Device): Promise<void> {
     hookMode !== undefined &&
       'Its commands and file paths are recorded in the audit log, in personal projects too.',
     ...(gatewayUrl !== undefined && isSignedIn ? loginNotice(setup, hookMode) : []),
-    earlier && sessionNotice(setup, isSignedIn),
-    wasRouted && gatewayUrl === undefined && HALOS_SESSIONS,
-    ...files.map((file) => `Updated ${file}`),
+    gatewayUrl === undefined ? leavingNotice : sessions?.joiningNotice(file, isSignedIn),
+    ...files.map((one) => `Updated ${one}`),
     `Run \`${program}\` as usual. To revert, run \`halod setup ${name} --undo\`.`,
   ]);
 }
@@ -79,9 +72,9 @@ export async function setUpWorkload(
   const credential = await workload.token([MODEL_AUDIENCE]);
   await workload.client.callGateway(`${gatewayUrl}/v1/models`, { credential });
   const offer = { gatewayUrl, hookMode: undefined, allowsWebSearch: false, mcp: [] };
-  const files = await write(setup, { ...offer, workload: workload.options });
+  const files = await writeSettings(setup, { ...offer, workload: workload.options });
   print(setup.console, [
-    `${CLIENTS[setup.name].title} uses ${gatewayUrl} as this workload, and renews its own token.`,
+    `${PRODUCTS[setup.name].title} uses ${gatewayUrl} as this workload, and renews its own token.`,
     ...files.map((file) => `Updated ${file}`),
   ]);
 }
@@ -92,12 +85,12 @@ export async function printSettings(setup: Setup, device: Device): Promise<void>
   const halod = (...words: string[]) => ['halod', ...words];
   const offer = await offerOf(setup, device);
   const target = { ...offer, agent: name, halod, home: '~', environment: {} };
-  const [main, ...others] = settingsAlone(CLIENTS[name].settings(target));
+  const [main, ...others] = settingsAlone(SETUP_PARTS[name].settings(target));
   console.out(main?.[1] ?? '');
-  const trust =
-    name === 'codex' ? ' In a user’s own config.toml, Codex would not trust the hook.' : '';
+  const { managedFiles, printNotice } = SETUP_PARTS[name];
+  const caveat = printNotice === undefined ? '' : ` ${printNotice}`;
   console.err(
-    `\nSave this as ${managedFiles(name, host)[0]} on each machine.${trust}\n` +
+    `\nSave this as ${managedFiles(host)[0]} on each machine.${caveat}\n` +
       'Each machine needs `halod` and `node` on its PATH, and an enrolled device for each user.\n' +
       'For settings that users cannot override, including their profiles, add --managed.\n',
   );
@@ -106,7 +99,7 @@ export async function printSettings(setup: Setup, device: Device): Promise<void>
 
 /** Needs no server. The launcher stays, because a running client still calls it. */
 export async function undo(setup: Setup): Promise<void> {
-  const wasRouted = await hasHalosSessions(setup);
+  const leavingNotice = await SETUP_PARTS[setup.name].sessions?.leavingNotice(ownFiles(setup).file);
   const files = await replaceSettings(
     recordFile(setup),
     [],
@@ -114,14 +107,11 @@ export async function undo(setup: Setup): Promise<void> {
     await readableFiles(setup),
   );
   const lines = files.map((file) => `Restored ${file}`);
-  print(
-    setup.console,
-    files.length === 0 ? ['Nothing to undo.'] : [...lines, wasRouted && HALOS_SESSIONS],
-  );
+  print(setup.console, files.length === 0 ? ['Nothing to undo.'] : [...lines, leavingNotice]);
 }
 
 /** Returns the changed files. */
-async function write(
+async function writeSettings(
   setup: Setup,
   offer: Offer & Pick<Target, 'earlierProviders' | 'workload'>,
   device?: Device,
@@ -138,12 +128,13 @@ async function write(
     environment,
     canExplain: true,
   };
-  const settings = CLIENTS[name].settings(target);
+  const settings = SETUP_PARTS[name].settings(target);
   const searched = await readableFiles(setup);
   const files = await replaceSettings(recordFile(setup), settings, host.random, searched);
   const hooks = settings.filter(({ path }) => path[0] === 'hooks');
-  if (hooks.length > 0 && name === 'codex') {
-    const trust = await trustCodexHooks(hooks, environment, host.clock);
+  const { trustHooks } = SETUP_PARTS[name];
+  if (hooks.length > 0 && trustHooks !== undefined) {
+    const trust = await trustHooks(hooks, environment, host.clock);
     await replaceSettings(recordFile(setup), [...settings, ...trust.settings], host.random);
     if (trust.warning !== undefined) warn(console, trust.warning);
   }
@@ -162,7 +153,7 @@ async function usableServers(setup: Setup, offer: Offer, device: Device): Promis
   const table = await originalTable(recordFile(setup), mcpFile);
   const usable: Offer['mcp'][number][] = [];
   for (const { name, url } of offer.mcp) {
-    const path = [CLIENTS[setup.name].mcpKey, clientName(name)];
+    const path = [SETUP_PARTS[setup.name].files.mcpKey, clientName(name)];
     try {
       if (valueAt(table, path) !== undefined && valueAt(table, [...path, 'url']) !== url) {
         const advice = 'to add the gateway’s, rename yours and repeat this command';
@@ -177,32 +168,15 @@ async function usableServers(setup: Setup, offer: Offer, device: Device): Promis
   return usable;
 }
 
-/**
- * Codex resumes a session with the provider that started it. The built-in one always sends the
- * user's own credential, so it is redirected only if that is not a ChatGPT login.
- */
 async function earlierProvidersOf(setup: Setup, isSignedIn: boolean): Promise<string[]> {
+  const { sessions } = SETUP_PARTS[setup.name];
+  if (sessions === undefined) return [];
   const { file } = ownFiles(setup);
-  const table = await originalTable(recordFile(setup), file);
-  const previous = String(table['model_provider']);
-  const isOwn = valueAt(table, ['model_providers', previous, 'base_url']) !== undefined;
-  return [
-    ...(isSignedIn ? [] : ['openai']),
-    ...(isOwn && previous !== 'halos' && hasCodexSessions(file) ? [previous] : []),
-  ];
-}
-
-function sessionNotice(setup: Setup, isSignedIn: boolean): string | false {
-  if (!hasCodexSessions(ownFiles(setup).file)) return false;
-  const effect = isSignedIn
-    ? 'still uses your ChatGPT login, and bypasses the gateway'
-    : 'now calls the gateway, which rejects its old key';
-  return `A session that began with Codex’s built-in provider ${effect}. ${FORK_ADVICE}`;
-}
-
-async function hasHalosSessions(setup: Setup): Promise<boolean> {
-  const { file } = ownFiles(setup);
-  return hasCodexSessions(file) && (await tableOrEmpty(file))['model_provider'] === 'halos';
+  return sessions.providersToRedirect(
+    file,
+    await originalTable(recordFile(setup), file),
+    isSignedIn,
+  );
 }
 
 /** A file that setup has no other reason to change must not make it fail. */
@@ -216,34 +190,35 @@ async function readableFiles(setup: Setup): Promise<string[]> {
   return (await Promise.all(files)).flat();
 }
 
-function loginNotice({ name }: Setup, hookMode: string | undefined): (string | false)[] {
-  const { title, vendor } = CLIENTS[name];
+function loginNotice({ name }: Setup, hookMode: string | undefined): Line[] {
+  const { title } = PRODUCTS[name];
+  const { vendor, loginNotice: otherLosses } = SETUP_PARTS[name];
   return [
     `${title} no longer uses your ${vendor} login: calls are billed at API prices to your ` +
       'organization’s key, not to your subscription.',
-    name === 'claude-code' && 'Settings from the Claude admin console no longer reach it.',
+    otherLosses,
     hookMode !== undefined &&
       `To keep your login, and check only tool calls, run \`halod setup ${name} --hooks-only\`.`,
   ];
 }
 
-function ownFiles({ name, console: { environment } }: Setup): ReturnType<typeof filesOf> {
-  return filesOf(name, homeOf(environment), environment);
+function ownFiles({ name, console: { environment } }: Setup): UserFiles {
+  return filesOf(name, environment);
 }
 
 /** One per settings directory, so that setting up a second one does not revert the first. */
 function recordFile({ state, name, console }: Setup): string {
   const { environment } = console;
-  const client: Client = CLIENTS[name];
-  const directory = movedDirectory(client, environment);
-  const usual = join(homeOf(environment), `.${client.program}`);
+  const { files } = SETUP_PARTS[name];
+  const directory = movedDirectory(files, environment);
+  const usual = dirname(files.userFiles(homeOf(environment), {}).file);
   const isUsual = directory === undefined || directory === usual;
   const suffix = isUsual ? '' : `-${hash('sha256', directory).slice(0, DIGEST_LENGTH)}`;
   return join(state.path, `setup-${name}${suffix}.json`);
 }
 
-function print(console: Console, lines: readonly (string | false)[]): void {
-  console.out(lines.map((line) => (line === false ? '' : `${printable(line)}\n`)).join(''));
+function print(console: Console, lines: readonly Line[]): void {
+  console.out(lines.map((line) => (line ? `${printable(line)}\n` : '')).join(''));
 }
 
 function warn(console: Console, message: string): void {

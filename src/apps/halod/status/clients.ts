@@ -2,29 +2,28 @@
 import { dirname, join } from 'node:path';
 import { shellWord } from '#cli/program/shell-word.js';
 import { type Finding, note, problem } from '#coding-agents/finding.js';
-import { codexHookState, halodHooks, isToolHook } from '#coding-agents/settings/hook-settings.js';
+import type { CodingAgent } from '#coding-agents/names.js';
+import { CODING_AGENTS } from '#coding-agents/names.js';
+import { DIAGNOSIS_PARTS } from '#coding-agents/registry/diagnosis.js';
+import { PRODUCTS } from '#coding-agents/registry/product.js';
+import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
+import { MODEL_AUDIENCE } from '#coding-agents/settings/commands.js';
+import { halodHooks, isToolHook } from '#coding-agents/settings/hook-settings.js';
+import { namesIn, readTable, tableOrEmpty } from '#coding-agents/settings/read-settings.js';
+import type { Setting } from '#coding-agents/settings/table.js';
 import { isSame, isTable, valueAt } from '#coding-agents/settings/table.js';
 import type { Device } from '../device.js';
 import { launcherPath } from '../launcher.js';
 import { isRejected } from '../server-client.js';
-import { CLIENTS, type ClientName, filesOf, MODEL_AUDIENCE } from '../setup/clients.js';
-import {
-  FORK_ADVICE,
-  hasCodexLogin,
-  hasCodexSessions,
-  homeOf,
-  managedFiles,
-  namesIn,
-  tableOrEmpty,
-} from '../setup/machine.js';
+import { filesOf } from '../setup/machine.js';
 import { ownSettings } from '../setup/own-settings.js';
-import { readTable, recordedSettings, type Setting } from '../setup/settings.js';
+import { recordedSettings } from '../setup/settings.js';
 import type { StateDirectory } from '../state.js';
 import { commandsIn, type InstalledCommand, tryCommand } from './installed-commands.js';
 import { overridesOf, type Surroundings } from './overrides.js';
 
 export interface ClientStatus {
-  readonly client: ClientName;
+  readonly client: CodingAgent;
   readonly file: string;
   readonly mode: 'gateway' | 'hooks-only';
   readonly findings: readonly Finding[];
@@ -34,21 +33,15 @@ export interface Inspection extends Surroundings {
   readonly state: StateDirectory;
 }
 
-const HOOK_STATES = {
-  disabled: 'The hook is disabled in Codex.',
-  untrusted: 'Codex does not trust the hook, and skips it.',
-  ignored: 'Codex does not load the hook: a setting of yours or your administrator’s prevents it.',
-};
-
 export async function inspectClients(inspection: Inspection): Promise<ClientStatus[]> {
   const { state, host, environment } = inspection;
-  const all = (Object.keys(CLIENTS) as ClientName[]).map(async (name) => {
+  const all = CODING_AGENTS.map(async (name) => {
     const isRecord = new RegExp(`^setup-${name}(-[0-9a-f]+)?\\.json$`);
     const records = namesIn(state.path).filter((one) => isRecord.test(one));
     const recorded = await Promise.all(
       records.map((one) => recordedSettings(join(state.path, one)).catch(() => [])),
     );
-    const { file } = filesOf(name, homeOf(environment), environment);
+    const { file } = filesOf(name, environment);
     // Settings outlive their record if the state directory was deleted.
     if (!recorded.some((settings) => settings[0]?.file === file)) {
       recorded.push(ownSettings(file, await tableOrEmpty(file), state.path));
@@ -56,7 +49,7 @@ export async function inspectClients(inspection: Inspection): Promise<ClientStat
     const files = recorded.map((settings) => settings[0]?.file);
     const found = await Promise.all([
       ...recorded.map((settings) => inspectPersonal(name, settings, files, inspection)),
-      ...managedFiles(name, host).map((file) => inspectManaged(name, file, inspection)),
+      ...SETUP_PARTS[name].managedFiles(host).map((file) => inspectManaged(name, file, inspection)),
     ]);
     return found.flat();
   });
@@ -65,7 +58,7 @@ export async function inspectClients(inspection: Inspection): Promise<ClientStat
 
 /** `setUpFiles` are the main files of all of this client's setups. */
 async function inspectPersonal(
-  name: ClientName,
+  name: CodingAgent,
   settings: readonly Setting[],
   setUpFiles: readonly (string | undefined)[],
   inspection: Inspection,
@@ -73,10 +66,12 @@ async function inspectPersonal(
   const { environment, host, device } = inspection;
   const file = settings[0]?.file;
   if (file === undefined) return [];
-  const { title, directoryVariable } = CLIENTS[name];
-  const gatewayUrl = gatewayIn(settings);
+  const { title } = PRODUCTS[name];
+  const { directoryVariable } = SETUP_PARTS[name].files;
+  const part = DIAGNOSIS_PARTS[name];
+  const gatewayUrl = settings.map(part.gatewayIn).find((url) => url !== undefined);
   const hasHook = settings.some(isToolHook);
-  const active = filesOf(name, homeOf(environment), environment).file;
+  const active = filesOf(name, environment).file;
   const variable = file === active ? '' : `${directoryVariable}=${shellWord(dirname(file))} `;
   const command = `halod setup ${name}${gatewayUrl === undefined ? ' --hooks-only' : ''}`;
   const fix = `Run \`${variable}${command}\` again.`;
@@ -94,9 +89,7 @@ async function inspectPersonal(
     if (table === undefined) continue;
     for (const setting of settings.filter((one) => one.file === path && one.path[0] !== 'hooks')) {
       if (includes(valueAt(table, setting.path), setting.value)) continue;
-      // These are the user's to change: without them, only an optional feature differs.
-      const optional = ['web_search', 'CLAUDE_CODE_GATEWAY_HINT_HEADERS', CLIENTS[name].mcpKey];
-      const isOptional = setting.path.some((key) => optional.includes(key));
+      const isOptional = setting.path.some((key) => part.optionalKeys.includes(key));
       const text = `${setting.path.join('.')} in ${path} has changed since setup.`;
       findings.push((isOptional ? note : problem)(text, fix));
     }
@@ -112,20 +105,22 @@ async function inspectPersonal(
   findings.push(...overrides);
   if (gatewayUrl === undefined && device !== undefined)
     findings.push(...(await agentFindings(name, device)));
-  if (name === 'codex' && hasHook) {
-    const variables = file === active ? environment : { ...environment, CODEX_HOME: dirname(file) };
-    const hook = await codexHookState(file, variables, host.clock);
-    if (hook !== undefined) findings.push(problem(HOOK_STATES[hook], hookFix(hook, fix)));
+  if (hasHook) {
+    const variables = {
+      ...environment,
+      ...(file !== active && { [directoryVariable]: dirname(file) }),
+    };
+    findings.push(...((await part.hookFindings?.(file, variables, host.clock, fix)) ?? []));
   }
   if (namesNode && host.platform !== 'win32' && findings.length === 0) {
     findings.push(note('These settings name Node’s path, so upgrading Node can break them.', fix));
   }
-  if (name === 'codex' && gatewayUrl !== undefined) findings.push(...(await sessionFindings(file)));
+  if (gatewayUrl !== undefined) findings.push(...((await part.sessionFindings?.(file)) ?? []));
   return [{ client: name, file, mode: gatewayUrl ? 'gateway' : 'hooks-only', findings }];
 }
 
 /** Without a token helper, nothing else shows that the hook will deny every call. */
-async function agentFindings(agent: ClientName, device: Device): Promise<Finding[]> {
+async function agentFindings(agent: CodingAgent, device: Device): Promise<Finding[]> {
   try {
     await device.agentToken({ agent, audiences: [MODEL_AUDIENCE] });
     return [];
@@ -135,24 +130,13 @@ async function agentFindings(agent: ClientName, device: Device): Promise<Finding
   }
 }
 
-async function sessionFindings(file: string): Promise<Finding[]> {
-  if (!hasCodexSessions(file) || !(await hasCodexLogin(file))) return [];
-  const text =
-    'If you resume a session that began with your ChatGPT login, it bypasses the gateway.';
-  return [note(text, FORK_ADVICE)];
-}
-
-function hookFix(state: keyof typeof HOOK_STATES, fix: string): string {
-  return state === 'ignored' ? 'Check /hooks in Codex.' : `${fix} Or use /hooks in Codex.`;
-}
-
 function usesLauncher(command: InstalledCommand['command'], state: StateDirectory): boolean {
   const path = launcherPath(state);
   return typeof command === 'string' ? command.startsWith(shellWord(path)) : command[0] === path;
 }
 
 async function inspectManaged(
-  name: ClientName,
+  name: CodingAgent,
   file: string,
   inspection: Inspection,
 ): Promise<ClientStatus[]> {
@@ -169,16 +153,6 @@ async function inspectManaged(
     ...(gatewayUrl === undefined && device !== undefined ? await agentFindings(name, device) : []),
   ];
   return [{ client: name, file, mode: gatewayUrl ? 'gateway' : 'hooks-only', findings }];
-}
-
-function gatewayIn(settings: readonly Setting[]): string | undefined {
-  for (const { path, value } of settings) {
-    if (path[1] === 'ANTHROPIC_BASE_URL') return String(value);
-    if (path[0] === 'model_providers' && isTable(value)) {
-      return String(value['base_url']).replace(/\/v1$/, '');
-    }
-  }
-  return undefined;
 }
 
 /** The user may add keys to a table that setup wrote. */

@@ -1,11 +1,14 @@
 /** Runs the `halod` commands in a client's settings, as the client would. */
 import { decodeNotice } from '#coding-agents/codex/token-notice.js';
 import { type Finding, problem } from '#coding-agents/finding.js';
+import type { CodingAgent } from '#coding-agents/names.js';
+import type { Environment } from '#coding-agents/parts/files.js';
+import { DIAGNOSIS_PARTS } from '#coding-agents/registry/diagnosis.js';
+import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import { halodHooks } from '#coding-agents/settings/hook-settings.js';
 import { isTable, type Table, valueAt } from '#coding-agents/settings/table.js';
 import type { Device } from '../device.js';
 import { runCommand } from '../run-command.js';
-import { CLIENTS, type ClientName, type Target } from '../setup/clients.js';
 
 export interface InstalledCommand {
   readonly title: string;
@@ -16,7 +19,7 @@ export interface InstalledCommand {
 }
 
 export interface Trial {
-  readonly environment: Target['environment'];
+  readonly environment: Environment;
   /** Undefined unless the server accepts the device. Commands are then only started. */
   readonly device: Device | undefined;
   /** How to restore these settings. */
@@ -24,21 +27,19 @@ export interface Trial {
 }
 
 /** Other tools' commands are left out, so that they are never run. */
-export function commandsIn(name: ClientName, table: Table): InstalledCommand[] {
-  const provider = (...path: string[]) => valueAt(table, ['model_providers', 'halos', ...path]);
-  const codexHelper = [provider('auth', 'command'), provider('auth', 'args')].flat().map(String);
-  const url = provider('base_url') ?? valueAt(table, ['env', 'ANTHROPIC_BASE_URL']);
-  const servers = table[CLIENTS[name].mcpKey];
-  const helperKey = name === 'codex' ? 'http_headers_helper' : 'headersHelper';
+export function commandsIn(name: CodingAgent, table: Table): InstalledCommand[] {
+  const { command, baseUrl: url } = DIAGNOSIS_PARTS[name].keyCommandIn(table);
+  const { mcpKey, mcpHelperKey } = SETUP_PARTS[name].files;
+  const servers = table[mcpKey];
   const helpers = [
     {
       title: 'The key helper',
-      command: name === 'codex' ? codexHelper : String(table['apiKeyHelper']),
+      command,
       gatewayUrl: typeof url === 'string' ? url.replace(/\/v1$/, '') : undefined,
     },
     ...Object.keys(isTable(servers) ? servers : {}).map((server) => ({
       title: `The helper of the MCP server ${server}`,
-      command: String(valueAt(servers as Table, [server, helperKey])),
+      command: String(valueAt(servers as Table, [server, mcpHelperKey])),
     })),
   ];
   return [

@@ -7,12 +7,12 @@ import {
   ACTIONS_MAX,
   ARGS_MAX,
   COMMAND_BYTES_MAX,
-  HOOK_CLIENTS,
   type LocalAction,
   PATH_LENGTH_MAX,
   RESOURCE_TYPES,
 } from '#coding-agents/hooks/actions.js';
 import { RESULTS } from '#coding-agents/hooks/requests.js';
+import { CODING_AGENTS } from '#coding-agents/names.js';
 import {
   count,
   fields,
@@ -27,7 +27,7 @@ import {
 } from '#http/schema/schema.js';
 import { actionFacts, project } from './facts.js';
 
-export const client = word(HOOK_CLIENTS, 'The client, which is also the name of its agent.');
+export const client = word(CODING_AGENTS, 'The client, which is also the name of its agent.');
 export const session = textLike(
   /^[!-~]{1,128}$/,
   '1 to 128 visible ASCII characters',

@@ -1,5 +1,7 @@
 /** Enrolling, rotating and revoking, for administrators and for a device's owner. */
 import type { VNode } from 'preact';
+import { CODING_AGENTS } from '#coding-agents/names.js';
+import { agentsCalling, PRODUCTS } from '#coding-agents/registry/product.js';
 import { path } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import type { Catalog, Device } from '../../api/types.js';
@@ -13,6 +15,9 @@ interface EnrollmentToken {
   readonly token: string;
   readonly expiresAt: string;
 }
+
+const AGENT_CHOICES = CODING_AGENTS.map((agent) => [agent, PRODUCTS[agent].title] as const);
+const ALL_AGENTS = new Intl.ListFormat('en').format(AGENT_CHOICES.map(([, title]) => title));
 
 const DEVICE_FIELDS: readonly Field[] = [
   { name: 'name', label: 'Device name', hint: 'Such as work-laptop.' },
@@ -30,19 +35,17 @@ const DEVICE_FIELDS: readonly Field[] = [
     name: 'client',
     label: 'Coding agent',
     choices: [
-      ['auto', 'Claude Code and Codex, where a gateway serves them'],
-      ['claude-code', 'Claude Code'],
-      ['codex', 'Codex'],
+      ['auto', `${ALL_AGENTS}, where a gateway serves them`],
+      ...AGENT_CHOICES,
       ['none', 'None'],
     ],
   },
 ];
 
-const CLIENTS = { anthropic: 'claude-code', openai: 'codex' } as const;
-
 function clientsOf({ client = 'none' }: Values, catalogs: readonly Catalog[]): string[] {
   if (client !== 'auto') return client === 'none' ? [] : [client];
-  return [...new Set(catalogs.flatMap(({ models }) => models.map((one) => CLIENTS[one.dialect])))];
+  const dialects = new Set(catalogs.flatMap(({ models }) => models.map((one) => one.dialect)));
+  return [...dialects].flatMap(agentsCalling);
 }
 
 /**

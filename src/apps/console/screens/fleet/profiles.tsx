@@ -1,5 +1,6 @@
 /** The profiles and client versions that devices report, and the devices that differ. */
 import type { VNode } from 'preact';
+import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { useResource } from '../../api/resource.js';
 import type { FleetProfiles } from '../../api/types.js';
 import { Badge, Card, Empty, Named, Notice, type Tone } from '../../components/layout.js';
@@ -15,7 +16,6 @@ type Device = FleetProfiles['items'][number];
 
 /** Long, because a poll scans the fleet and devices report only every few minutes. */
 const POLL_MS = 8_000;
-const CLIENT_TITLES = { 'claude-code': 'Claude Code', codex: 'Codex' } as const;
 const TONES: Readonly<Record<Device['state'], Tone>> = {
   current: 'ok',
   behind: 'warning',
@@ -63,7 +63,11 @@ export function Profiles(): VNode | null {
       <div class="columns thirds">
         <Bars title="Profiles" bars={tallied(data.versions)} />
         {data.clients.map(({ client, versions }) => (
-          <Bars key={client} title={`${CLIENT_TITLES[client]} versions`} bars={tallied(versions)} />
+          <Bars
+            key={client}
+            title={`${PRODUCTS[client].title} versions`}
+            bars={tallied(versions)}
+          />
         ))}
       </div>
       {stage && <ProfileStage of={stage} />}

@@ -1,16 +1,22 @@
 /** How each client connects to a gateway. */
 import type { VNode } from 'preact';
+import { CODING_AGENTS } from '#coding-agents/names.js';
+import { PRODUCTS } from '#coding-agents/registry/product.js';
 import type { Catalog } from '../../api/types.js';
 import { Card, Code } from '../../components/layout.js';
+
+type Snippet = [isShown: boolean, label: string, text: string];
 
 /** The server accepts only gateway URLs without shell metacharacters, apart from IPv6 brackets. */
 function snippetsOf({ url, models }: Catalog): [label: string, text: string][] {
   const serves = (dialect: string): boolean => models.some((one) => one.dialect === dialect);
   const sdk = (prefix: string, base: string): string =>
     `export ${prefix}_BASE_URL='${base}'\nexport ${prefix}_API_KEY='halo_key_…'`;
-  const all: [isShown: boolean, label: string, text: string][] = [
-    [serves('anthropic'), 'Claude Code', 'halod setup claude-code'],
-    [serves('openai'), 'Codex', 'halod setup codex'],
+  const all: Snippet[] = [
+    ...CODING_AGENTS.map((agent): Snippet => {
+      const { dialect, title } = PRODUCTS[agent];
+      return [serves(dialect), title, `halod setup ${agent}`];
+    }),
     [serves('anthropic'), 'Anthropic SDK', sdk('ANTHROPIC', url)],
     [serves('openai'), 'OpenAI SDK and LangChain', sdk('OPENAI', `${url}/v1`)],
     [

@@ -2,6 +2,8 @@
  * The keys that a profile can have for Codex: those of its `config.toml`, the `rules` of its
  * `requirements.toml`, and version bounds, which only Halos's gateway applies.
  */
+
+import type { ProfilePart } from '../parts/profile.js';
 import {
   type KeyRules,
   ordered,
@@ -41,7 +43,7 @@ const SERVER = either(
   mapOf({ command: LINE }, { args: listOf(TEXT), enabled: FLAG }),
 );
 
-export const CODEX_KEYS: KeyRules = {
+const KEYS: KeyRules = {
   'rules.prefix_rules': safe(listOf(PREFIX_RULE), 'all'),
   model: safe(MODEL, 'one'),
   review_model: safe(MODEL, 'one'),
@@ -64,3 +66,5 @@ export const CODEX_KEYS: KeyRules = {
   notify: withConsent(listOf(LINE, 1), 'one'),
   developer_instructions: withConsent(TEXT, 'one'),
 };
+
+export const profile: ProfilePart = { keys: KEYS };

@@ -1,0 +1,74 @@
+/** Finds the settings and variables with which Claude Code would bypass Halos. */
+
+import { join } from 'node:path';
+import type { Finding } from '../finding.js';
+import { problem } from '../finding.js';
+import type { DiagnosisPart, Installed } from '../parts/diagnosis.js';
+import type { Machine } from '../parts/files.js';
+import { halodHooks } from '../settings/hook-settings.js';
+import { tableOrEmpty } from '../settings/read-settings.js';
+import type { Table } from '../settings/table.js';
+import { valueAt } from '../settings/table.js';
+import { FILES } from './files.js';
+import { managedFiles } from './managed-settings.js';
+import { BASE_URL, HINT_HEADERS, OVERRIDING_VARIABLES } from './setup.js';
+
+type Source = readonly [file: string, table: Table];
+
+export const diagnosis: DiagnosisPart = {
+  overridingVariables: OVERRIDING_VARIABLES,
+  proxyVariables: /^(https?|all)_proxy$/i,
+  caVariables: ['NODE_EXTRA_CA_CERTS'],
+  optionalKeys: [HINT_HEADERS, FILES.mcpKey],
+  keyCommandIn: (table) => ({
+    command: String(table['apiKeyHelper']),
+    baseUrl: valueAt(table, ['env', BASE_URL]),
+  }),
+  gatewayIn: ({ path, value }) => (path[1] === BASE_URL ? String(value) : undefined),
+  overridesOf,
+};
+
+function readSources(files: readonly string[]): Promise<Source[]> {
+  return Promise.all(
+    [...new Set(files)].map(async (file) => [file, await tableOrEmpty(file)] as const),
+  );
+}
+
+async function overridesOf(
+  installed: Installed,
+  machine: Machine,
+  directory: () => string,
+): Promise<Finding[]> {
+  const { file, gatewayUrl, hasHook } = installed;
+  const managed = await readSources(managedFiles(machine));
+  const project = ['settings.json', 'settings.local.json'].map((one) =>
+    join(directory(), '.claude', one),
+  );
+  const sources = [...new Map([...(await readSources([file, ...project])), ...managed])];
+  const findings: Finding[] = [];
+  const report = (source: string, key: string, effect: string): void => {
+    const isManaged = managed.some(([one]) => one === source);
+    const fix = isManaged ? 'Ask your administrator to remove it.' : 'Remove it.';
+    findings.push(problem(`${key} in ${source} ${effect}.`, fix));
+  };
+  // Only managed settings can turn off a managed hook.
+  const hasManagedHook = managed.some(([, table]) => halodHooks(table).length > 0);
+  for (const [source, table] of hasHook ? (hasManagedHook ? managed : sources) : []) {
+    if (table['disableAllHooks'] === true) report(source, 'disableAllHooks', 'turns off the hook');
+  }
+  for (const [source, table] of hasHook && !hasManagedHook ? managed : []) {
+    const key = 'allowManagedHooksOnly';
+    if (table[key] === true) report(source, key, 'turns off the hook');
+  }
+  for (const [source, table] of gatewayUrl === undefined ? [] : sources) {
+    if (source === file) continue;
+    const url = valueAt(table, ['env', BASE_URL]) ?? gatewayUrl;
+    const keys = [
+      ...(String(table['apiKeyHelper'] ?? 'halod').includes('halod') ? [] : ['apiKeyHelper']),
+      ...(url === gatewayUrl ? [] : [BASE_URL]),
+      ...OVERRIDING_VARIABLES.filter((one) => valueAt(table, ['env', one])),
+    ];
+    for (const key of keys) report(source, key, 'overrides the settings for Halos');
+  }
+  return findings;
+}

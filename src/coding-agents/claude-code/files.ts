@@ -1,0 +1,14 @@
+import { join } from 'node:path';
+import type { SettingsFiles } from '../parts/files.js';
+import { movedDirectory } from '../parts/files.js';
+export const FILES: SettingsFiles = {
+  directoryVariable: 'CLAUDE_CONFIG_DIR',
+  userFiles(home, environment) {
+    const directory = movedDirectory(FILES, environment);
+    const file = join(directory ?? join(home, '.claude'), 'settings.json');
+    return { file, mcpFile: join(directory ?? home, '.claude.json') };
+  },
+  projectMcpFile: '.mcp.json',
+  mcpKey: 'mcpServers',
+  mcpHelperKey: 'headersHelper',
+};

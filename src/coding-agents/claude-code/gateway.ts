@@ -1,0 +1,66 @@
+/** Claude Code's requests, and the errors that it shows to its user. */
+
+import { isRecord } from '#runtime/json.js';
+import type { CloudRequest } from '../parts/cloud-rewrite.js';
+import { TOOL_SEARCH_BETA } from '../parts/cloud-rewrite.js';
+import type { GatewayPart } from '../parts/gateway.js';
+import { sampleCall } from './sample-call.js';
+
+const USER_AGENT = /^claude-(cli|code)\//;
+/** Failed Dependency. Claude Code neither retries it nor takes it for a failed login. */
+const SHOWN_STATUS = 424;
+/** Begins the message with which it reports that a background task or a sub-agent has ended. */
+const WAKE_UP = /^(?:<system-reminder>\s*\[SYSTEM NOTIFICATION|<task-notification>)/;
+const HOOKED_TOOLS = /^(?:Bash|Read|Write|Edit|Glob|Grep)$/;
+
+export const gateway: GatewayPart = {
+  isSender: (headers) => USER_AGENT.test(headers['user-agent'] ?? ''),
+  sessionHeaders: ['x-claude-code-session-id'],
+  promptIdOf: (headers) => headers['x-claude-code-prompt-id'],
+  isAutomaticTurn: (_, body) => isWakeUp(body.get('messages')),
+
+  statusOf({ code, status }) {
+    // Claude Code responds to this 401 by showing why its credential helper failed.
+    if (code === 'credential_missing') return status;
+    return status === 401 || status === 403 ? SHOWN_STATUS : status;
+  },
+  retriesRateLimits: true,
+  repeatsReasoning: false,
+
+  runsHook: (name) => HOOKED_TOOLS.test(name),
+  hasSucceeded: ({ type, is_error }) => type === 'tool_result' && is_error !== true,
+
+  cloudRewrites: [
+    {
+      // Claude Code uses the flag only for tool search, and sends these clouds the other itself.
+      clouds: ['bedrock', 'vertex'],
+      applies: isOwnRequest,
+      isHarmless: true,
+      renameBetas: TOOL_SEARCH_BETA,
+    },
+    {
+      // Claude Code works without it. Another program that asks for it may depend on it.
+      clouds: ['bedrock', 'vertex'],
+      applies: isOwnRequest,
+      dropBetas: ['context-management-*'],
+      dropFields: ['context_management'],
+    },
+  ],
+  sampleCall,
+};
+
+/** After a denied wake-up, the user's next message follows it in the same turn, and comes last. */
+function isWakeUp(messages: unknown): boolean {
+  const turn = Array.isArray(messages) && messages.findLast((one) => one?.role === 'user');
+  const content = isRecord(turn) ? turn['content'] : undefined;
+  const last = Array.isArray(content) ? content.at(-1)?.text : content;
+  return typeof last === 'string' && WAKE_UP.test(last);
+}
+
+function isOwnRequest({ headers }: CloudRequest): boolean {
+  return headers.some((value, at) => {
+    const name = at % 2 === 1 ? headers[at - 1] : undefined;
+    if (name === 'user-agent') return USER_AGENT.test(value);
+    return name === 'anthropic-beta' && value.includes('claude-code-');
+  });
+}

@@ -1,0 +1,56 @@
+/** Claude Code's hook events and tools. */
+
+import { isRecord } from '#runtime/json.js';
+import { decisionOutput, noticeOutput } from '../hooks/output.js';
+import type { HookPart, ReportedServer, Tool } from '../parts/hook.js';
+import { claudeCodeAsks, isPrintMode } from './asking.js';
+import { isCursorEvent, translateCursorEvent } from './cursor.js';
+import { FILES } from './files.js';
+
+const SHELL: Tool = { kind: 'shell', key: 'command' };
+const TOOLS = new Map<string, Tool>([
+  ['Bash', SHELL],
+  ['PowerShell', { kind: 'unparsed-shell', key: 'command' }],
+  ['Read', { kind: 'read', key: 'file_path' }],
+  ['Grep', { kind: 'search', key: 'glob', facts: { printed: true } }],
+  ['Glob', { kind: 'search', key: 'pattern', facts: { namesOnly: true } }],
+  ['Write', { kind: 'write', key: 'file_path' }],
+  ['Edit', { kind: 'write', key: 'file_path' }],
+  ['MultiEdit', { kind: 'write', key: 'file_path' }],
+  ['NotebookEdit', { kind: 'write', key: 'notebook_path' }],
+  ['WebFetch', { kind: 'fetch', key: 'url' }],
+]);
+/** The sources of MCP servers that `halod setup` or an administrator writes. */
+const TRUSTED_SOURCES: readonly unknown[] = ['user', 'managed', 'enterprise'];
+
+export const hook: HookPart = {
+  files: FILES,
+  toolEventOf(event, { home, environment }) {
+    if (isCursorEvent(event)) {
+      const fields = translateCursorEvent(event, home);
+      // Cursor is not known to enforce a request for confirmation.
+      return { fields, start: String(fields['project']), canConfirm: false, mayUseGateway: false };
+    }
+    return {
+      fields: event,
+      start: environment['CLAUDE_PROJECT_DIR'],
+      canConfirm: claudeCodeAsks(event['permission_mode'], environment),
+      mayUseGateway: true,
+      server: reportedServerOf(event['mcp_server']),
+    };
+  },
+  // Monitor can run a command in the background.
+  toolOf: (name, input) => (name === 'Monitor' && 'command' in input ? SHELL : TOOLS.get(name)),
+  serverSpelling: (name) => name,
+  localTablesIn: ({ projects }, directories) =>
+    isRecord(projects) ? directories.map((directory) => projects[directory]) : [],
+  decisionOutput,
+  // `claude -p` runs the prompt hook, but does not show its message.
+  showsNotices: (_, environment) => !isPrintMode(environment),
+  noticeOutput,
+};
+
+function reportedServerOf(server: unknown): ReportedServer | undefined {
+  if (!isRecord(server)) return undefined;
+  return { name: server['name'], isTrusted: TRUSTED_SOURCES.includes(server['source']) };
+}

@@ -1,0 +1,43 @@
+/** Installs Claude Code's managed settings, and the helper that adds a user's profile to them. */
+
+import { shellWord } from '#cli/program/shell-word.js';
+import type { ManagedSteps } from '../parts/setup.js';
+import { MANAGED_HOME } from '../parts/setup.js';
+import type { Setting } from '../settings/table.js';
+import { managedDirectory, POLICY_HELPER } from './managed-settings.js';
+
+/** Claude Code's shortest interval, and its longest wait. */
+const HELPER = { path: POLICY_HELPER, timeoutMs: 10_000, refreshIntervalMs: 60_000 };
+/** What the helper and its background refresh need. `NODE_OPTIONS` would let a user inject code. */
+const KEPT_VARIABLES = [
+  'HOME',
+  'CLAUDE_CODE_VERSION',
+  'NODE_EXTRA_CA_CERTS',
+  ...['HTTPS_PROXY', 'ALL_PROXY', 'NO_PROXY'].flatMap((name) => [name, name.toLowerCase()]),
+];
+
+const HELPER_SCRIPT = `#!/bin/sh
+# Claude Code does not start if this fails. With {}, it uses the machine's own managed settings.
+output=$(/usr/bin/env -i PATH=/usr/bin:/bin \\
+${KEPT_VARIABLES.map((name) => `  \${${name}:+"${name}=$${name}"} \\\n`).join('')}\
+  ${MANAGED_HOME}/node ${MANAGED_HOME}/halod.cjs policy-helper </dev/null) || output=
+printf '%s\\n' "\${output:-"{}"}"
+`;
+
+export function managedSteps(
+  file: string,
+  settings: readonly Setting[],
+  textOf: (settings: readonly Setting[]) => string,
+): ManagedSteps {
+  const checks = `directory=${managedDirectory('linux')}
+[ "$(uname)" != Darwin ] || directory=${shellWord(managedDirectory('darwin'))}
+[ ! -e '/Library/Managed Preferences/com.anthropic.claudecode.plist' ] ||
+  echo "halod: a configuration profile hides $directory: add the keys of 50-halos.json to it" >&2
+`;
+  const text = textOf([{ file, path: ['policyHelper'], value: HELPER }, ...settings]);
+  const files = [
+    { mode: '755', path: HELPER.path, text: HELPER_SCRIPT },
+    { mode: '644', path: '"$directory/managed-settings.d/50-halos.json"', text },
+  ];
+  return { checks, files };
+}

@@ -1,0 +1,68 @@
+/** The settings that connect Claude Code to Halos. */
+
+import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import type { SetupPart, Target } from '../parts/setup.js';
+import {
+  clientName,
+  hookSettings,
+  MODEL_AUDIENCE,
+  shellCommand,
+  tokenCommand,
+} from '../settings/commands.js';
+import { tableOrEmpty } from '../settings/read-settings.js';
+import type { Setting } from '../settings/table.js';
+import { settingAt, settingsUnder } from '../settings/table.js';
+import { FILES } from './files.js';
+import { managedFiles } from './managed-settings.js';
+import { managedSteps } from './managed-steps.js';
+
+export const BASE_URL = 'ANTHROPIC_BASE_URL';
+export const HINT_HEADERS = 'CLAUDE_CODE_GATEWAY_HINT_HEADERS';
+/** Each takes precedence over the settings for Halos. */
+export const OVERRIDING_VARIABLES = [
+  'ANTHROPIC_API_KEY',
+  'ANTHROPIC_AUTH_TOKEN',
+  'CLAUDE_CODE_USE_BEDROCK',
+  'CLAUDE_CODE_USE_VERTEX',
+  'CLAUDE_CODE_USE_FOUNDRY',
+];
+
+export const setup: SetupPart = {
+  files: FILES,
+  managedFiles,
+  settings,
+  leftoversIn(file, table, isOwn) {
+    const helper = settingAt(file, table, 'apiKeyHelper');
+    const servers = settingsUnder(file, table, FILES.mcpKey).filter(({ value }) => isOwn(value));
+    if (!isOwn(helper.value)) return servers;
+    const variables = [BASE_URL, HINT_HEADERS].map((name) => settingAt(file, table, 'env', name));
+    return [helper, ...servers, ...variables];
+  },
+  vendor: 'Claude',
+  // On macOS the login is in the keychain, and only the account is in a file.
+  hasLogin: async ({ file, mcpFile }, environment) =>
+    !!environment['CLAUDE_CODE_OAUTH_TOKEN'] ||
+    existsSync(join(dirname(file), '.credentials.json')) ||
+    !!(await tableOrEmpty(mcpFile))['oauthAccount'],
+  loginNotice: 'Settings from the Claude admin console no longer reach it.',
+  managedSteps,
+};
+
+function settings(target: Target): Setting[] {
+  const { file, mcpFile } = FILES.userFiles(target.home, target.environment);
+  if (target.gatewayUrl === undefined) return hookSettings(target, file);
+  return [
+    { file, path: ['apiKeyHelper'], value: shellCommand(tokenCommand(target, MODEL_AUDIENCE)) },
+    { file, path: ['env', BASE_URL], value: target.gatewayUrl },
+    // Adds the prompt's ID to each call, for the cap per prompt.
+    { file, path: ['env', HINT_HEADERS], value: '1' },
+    ...OVERRIDING_VARIABLES.map((name) => ({ file, path: ['env', name], value: undefined })),
+    ...hookSettings(target, file),
+    ...target.mcp.map(({ name, url }) => {
+      const headersHelper = shellCommand(tokenCommand(target, url, '--header'));
+      const value = { type: 'http', url, headersHelper };
+      return { file: mcpFile, path: [FILES.mcpKey, clientName(name)], value };
+    }),
+  ];
+}

@@ -1,0 +1,96 @@
+/** Finds the settings, profiles and sessions with which Codex would bypass Halos. */
+
+import { dirname, join } from 'node:path';
+import type { Finding } from '../finding.js';
+import { note, problem } from '../finding.js';
+import type { DiagnosisPart, Installed } from '../parts/diagnosis.js';
+import { namesIn, tableOrEmpty } from '../settings/read-settings.js';
+import type { Table } from '../settings/table.js';
+import { isTable, valueAt } from '../settings/table.js';
+import { FILES } from './files.js';
+import { hookStateOf } from './hook-trust.js';
+import { FORK_ADVICE, hasChatGptLogin, hasSessions } from './sessions.js';
+
+const PROFILE = '.config.toml';
+const HOOK_STATES = {
+  disabled: 'The hook is disabled in Codex.',
+  untrusted: 'Codex does not trust the hook, and skips it.',
+  ignored: 'Codex does not load the hook: a setting of yours or your administrator’s prevents it.',
+};
+
+export const diagnosis: DiagnosisPart = {
+  overridingVariables: [],
+  proxyVariables: /^(http|all)_proxy$/i,
+  caVariables: ['CODEX_CA_CERTIFICATE', 'SSL_CERT_FILE'],
+  optionalKeys: ['web_search', FILES.mcpKey],
+  keyCommandIn(table) {
+    const provider = (...path: string[]) => valueAt(table, ['model_providers', 'halos', ...path]);
+    const command = [provider('auth', 'command'), provider('auth', 'args')].flat().map(String);
+    return { command, baseUrl: provider('base_url') };
+  },
+  gatewayIn: ({ path, value }) =>
+    path[0] === 'model_providers' && isTable(value)
+      ? String(value['base_url']).replace(/\/v1$/, '')
+      : undefined,
+  overridesOf,
+  async hookFindings(file, environment, clock, fix) {
+    const state = await hookStateOf(file, environment, clock);
+    if (state === undefined) return [];
+    const advice =
+      state === 'ignored' ? 'Check /hooks in Codex.' : `${fix} Or use /hooks in Codex.`;
+    return [problem(HOOK_STATES[state], advice)];
+  },
+  sessionFindings,
+};
+
+async function sessionFindings(file: string): Promise<Finding[]> {
+  if (!hasSessions(file) || !(await hasChatGptLogin(file))) return [];
+  const text =
+    'If you resume a session that began with your ChatGPT login, it bypasses the gateway.';
+  return [note(text, FORK_ADVICE)];
+}
+
+async function overridesOf({ file, gatewayUrl, hasHook }: Installed): Promise<Finding[]> {
+  const table = await tableOrEmpty(file);
+  const findings: Finding[] = [];
+  const hookSwitch = (settings: Table): string | undefined =>
+    ['hooks', 'codex_hooks'].find(
+      (key) => hasHook && valueAt(settings, ['features', key]) === false,
+    );
+  const key = hookSwitch(table);
+  if (key) findings.push(problem(`features.${key} in ${file} turns off the hook.`, 'Remove it.'));
+  for (const [name, source, profile] of await profilesOf(file, table)) {
+    const provider = profile['model_provider'] ?? 'halos';
+    const report = name === table['profile'] ? problem : note;
+    const fix = (setting: string): string => `Remove ${setting} from that profile in ${source}.`;
+    if (gatewayUrl !== undefined && provider !== 'halos') {
+      const text = `The profile ${name} selects the provider ${provider} instead of Halos.`;
+      findings.push(report(text, fix('model_provider')));
+    }
+    const off = hookSwitch(profile);
+    if (off)
+      findings.push(report(`The profile ${name} turns off the hook.`, fix(`features.${off}`)));
+  }
+  if (table['openai_base_url'] === `${gatewayUrl}/v1` && (await hasChatGptLogin(file))) {
+    const text =
+      'A resumed session would send your ChatGPT login to the gateway, which rejects it.';
+    findings.push(problem(text, 'Run `halod setup codex` again.'));
+  }
+  return findings;
+}
+
+/** A profile is a file of its own, or in older versions of Codex a table. */
+async function profilesOf(
+  file: string,
+  { profiles }: Table,
+): Promise<(readonly [name: string, file: string, settings: Table])[]> {
+  const names = namesIn(dirname(file)).filter((name) => name.endsWith(PROFILE));
+  const inFiles = names.map(async (name) => {
+    const path = join(dirname(file), name);
+    return [name.slice(0, -PROFILE.length), path, await tableOrEmpty(path)] as const;
+  });
+  const inTables = Object.entries(isTable(profiles) ? profiles : {}).flatMap(([name, settings]) =>
+    isTable(settings) ? [[name, file, settings] as const] : [],
+  );
+  return [...inTables, ...(await Promise.all(inFiles))];
+}

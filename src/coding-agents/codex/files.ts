@@ -1,0 +1,19 @@
+import { join } from 'node:path';
+import type { Machine, SettingsFiles } from '../parts/files.js';
+import { movedDirectory } from '../parts/files.js';
+export const FILES: SettingsFiles = {
+  directoryVariable: 'CODEX_HOME',
+  userFiles(home, environment) {
+    const file = join(movedDirectory(FILES, environment) ?? join(home, '.codex'), 'config.toml');
+    return { file, mcpFile: file };
+  },
+  projectMcpFile: '.codex/config.toml',
+  mcpKey: 'mcp_servers',
+  mcpHelperKey: 'http_headers_helper',
+};
+
+/** The first holds defaults, which a value in the user's file replaces. */
+export function managedFiles({ systemRoot }: Machine): string[] {
+  const names = ['config.toml', 'managed_config.toml', 'requirements.toml'];
+  return names.map((one) => join(`${systemRoot}/etc/codex`, one));
+}

@@ -1,0 +1,118 @@
+/** Codex's requests, and the errors and budgets that it shows to its user. */
+import type { IncomingHttpHeaders } from 'node:http';
+import { isRecord, parseObject } from '#runtime/json.js';
+import type { BudgetGauge, ConversationItem, GatewayPart } from '../parts/gateway.js';
+import { LITE_HEADER, sampleCall } from './sample-call.js';
+
+const TURN_HEADER = 'x-codex-turn-metadata';
+/** Codex retries every other status, or replaces its message. */
+const SHOWN_STATUS = 400;
+/** Upgrade Required. After it, Codex replaces a WebSocket connection with HTTP. */
+const NO_WEBSOCKET = 426;
+const SESSION_ID = /^[0-9a-f-]{36}$/;
+/** Codex has two bars for budgets. */
+const WINDOWS = ['primary', 'secondary'];
+const HOOKED_TOOLS = /^(?:exec_command|shell_command|apply_patch)$/;
+/** The `exec` tool runs JavaScript, which may call the hooked tools. */
+const HOOKED_SCRIPT = /\btools\.(?:exec_command|apply_patch)\(/;
+/** Codex marks no errors, so its successes are recognized by their text. */
+const SUCCESS = /^(?:Chunk ID: |Exit code: 0|Script completed)/;
+/** Bounds the search in one tool result. */
+const OUTPUT_PARTS_MAX = 128;
+
+export const gateway: GatewayPart = {
+  isSender(headers) {
+    const { originator = '', 'user-agent': userAgent = '' } = headers;
+    // Codex takes its name from its front end, but each of them sends the turn's metadata.
+    const isNamed = [originator, userAgent].some((name) => /^codex/i.test(String(name)));
+    return isNamed || TURN_HEADER in headers;
+  },
+  // The spelling depends on its version.
+  sessionHeaders: ['session-id', 'session_id'],
+  promptIdOf(headers) {
+    const turn = turnOf(headers);
+    // A sub-agent has turns of its own, whose root is the turn of the user's message.
+    return turn['root_turn_id'] ?? turn['turn_id'];
+  },
+  remoteUrlOf,
+  isAutomaticTurn: (headers) => turnOf(headers)['turn_trigger'] === 'goal',
+  // Such as the thread that names a session.
+  isSideThread(headers) {
+    const { thread_source: source = 'user' } = turnOf(headers);
+    return source !== 'user';
+  },
+
+  statusOf({ status, isTransient }, headers) {
+    if (headers.upgrade === 'websocket') return NO_WEBSOCKET;
+    return isTransient && status >= 500 ? status : SHOWN_STATUS;
+  },
+  // Codex prints the whole body of a 400. Its model calls do not ask for JSON.
+  needsPlainError: (status, { accept }) => status === 400 && accept === 'text/event-stream',
+  // For other codes, Codex retries, or replaces the message with advice about an OpenAI plan.
+  streamErrorCodeOf: ({ code, status, isTransient }) =>
+    !isTransient && status < 500 ? 'invalid_prompt' : code,
+  // Codex resumes a session with its old provider's key, and `codex fork` does not list it.
+  foreignKeyAdvice(headers) {
+    const session = String(headers['session-id'] ?? headers['session_id']);
+    if (!SESSION_ID.test(session)) return undefined;
+    return `If this session began before Halos was set up, run \`codex fork ${session}\`.`;
+  },
+  retriesRateLimits: false,
+
+  budgetHeaders,
+  // Codex gives up after five minutes with only comments. It ignores unknown events.
+  keepAliveEvent: 'event: keepalive\ndata: {"type":"keepalive"}\n\n',
+  repeatsReasoning: true,
+
+  runsHook: (name, input) =>
+    HOOKED_TOOLS.test(name) ||
+    (name === 'exec' && typeof input === 'string' && HOOKED_SCRIPT.test(input)),
+  hasSucceeded,
+
+  cloudRewrites: [
+    {
+      clouds: ['azure'],
+      applies: ({ path }) => path.startsWith('/responses'),
+      dropHeaders: [LITE_HEADER],
+    },
+  ],
+  sampleCall,
+};
+
+function turnOf(headers: IncomingHttpHeaders): Readonly<Record<string, unknown>> {
+  const text = headers[TURN_HEADER];
+  return (typeof text === 'string' && parseObject(text)) || {};
+}
+
+/** As `halod` does, this prefers `origin` to the first remote. */
+function remoteUrlOf(headers: IncomingHttpHeaders): string | undefined {
+  const { workspaces } = turnOf(headers);
+  const [workspace] = isRecord(workspaces) ? Object.values(workspaces) : [];
+  const remotes = isRecord(workspace) ? workspace['associated_remote_urls'] : undefined;
+  const url = isRecord(remotes) ? (remotes['origin'] ?? Object.values(remotes)[0]) : undefined;
+  return typeof url === 'string' ? url : undefined;
+}
+
+/** Codex shows them as a warning, a footer and a bar, which it names after the period's length. */
+function budgetHeaders(gauges: readonly BudgetGauge[]): [string, string][] {
+  return gauges.slice(0, WINDOWS.length).flatMap(({ percent, periodMinutes, resetAtMs }, at) => {
+    const values = {
+      'used-percent': percent,
+      'window-minutes': periodMinutes,
+      'reset-at': resetAtMs === undefined ? undefined : Math.ceil(resetAtMs / 1000),
+    };
+    return Object.entries(values)
+      .filter(([, value]) => value !== undefined)
+      .map(([name, value]): [string, string] => [`x-codex-${WINDOWS[at]}-${name}`, String(value)]);
+  });
+}
+
+function hasSucceeded({ type, output }: ConversationItem): boolean {
+  if (type === 'tool_result') return false;
+  const items = Array.isArray(output) ? output.slice(-OUTPUT_PARTS_MAX).filter(isRecord) : [];
+  const parts = typeof output === 'string' ? [output] : items.map(({ text }) => text);
+  const texts = parts.filter((text) => typeof text === 'string');
+  // A script can catch a hook's denial and complete.
+  const wasBlocked = texts.some((text) => text.includes('blocked by PreToolUse hook'));
+  return SUCCESS.test(texts[0] ?? '') && !wasBlocked;
+}

@@ -1,0 +1,41 @@
+/** Codex's hook events and tools. */
+import { decisionOutput, noticeOutput } from '../hooks/output.js';
+import type { HookPart, HookProcess, Tool } from '../parts/hook.js';
+import { FILES } from './files.js';
+import { product } from './product.js';
+import { isExecSession, turnStateOf } from './transcript.js';
+
+const TOOLS = new Map<string, Tool>([
+  ['Bash', { kind: 'shell', key: 'command' }],
+  ['view_image', { kind: 'read', key: 'path' }],
+  ['apply_patch', { kind: 'patch', key: 'command' }],
+]);
+
+export const hook: HookPart = {
+  files: FILES,
+  toolEventOf: (event, { directory }) => ({
+    fields: event,
+    // Codex reports a command's `workdir` as `cwd`, and runs the hook in the session's directory.
+    start: 'turn_id' in event ? unlessDeleted(directory) : undefined,
+    canConfirm: product.canConfirm,
+    mayUseGateway: true,
+  }),
+  toolOf: (name) => TOOLS.get(name),
+  serverSpelling: (name) => name.replaceAll('-', '_'),
+  decisionOutput,
+  // Codex runs the hook in the user's shell. If a startup file such as `.zshenv` prints anything,
+  // Codex cannot parse the denial and runs the tool. On Windows, the shell may change the code.
+  needsExitCode: (event, platform) => platform !== 'win32' && event['turn_id'] !== undefined,
+  turnStateOf,
+  // `codex exec` runs the prompt hook, but does not show its message.
+  showsNotices: ({ transcript_path: path }) => typeof path !== 'string' || !isExecSession(path),
+  noticeOutput,
+};
+
+function unlessDeleted(directory: HookProcess['directory']): string | undefined {
+  try {
+    return directory?.();
+  } catch {
+    return undefined;
+  }
+}

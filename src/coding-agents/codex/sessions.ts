@@ -1,0 +1,44 @@
+import { dirname, join } from 'node:path';
+import type { EarlierSessions } from '../parts/setup.js';
+import { namesIn, tableOrEmpty } from '../settings/read-settings.js';
+import { valueAt } from '../settings/table.js';
+
+/** `codex fork` lists only the current provider's sessions. */
+export const FORK_ADVICE =
+  'To continue it through Halos, run `codex fork ID`. /status in the session shows its ID.';
+const HALOS_SESSIONS =
+  'Codex cannot resume a session that began through Halos. To continue one, run `codex fork ID`.';
+
+export const EARLIER_SESSIONS: EarlierSessions = {
+  providersToRedirect(file, original, isSignedIn) {
+    const previous = String(original['model_provider']);
+    const isOwn = valueAt(original, ['model_providers', previous, 'base_url']) !== undefined;
+    return [
+      // The built-in provider sends the user's own credential, even if that is a ChatGPT login.
+      ...(isSignedIn ? [] : ['openai']),
+      ...(isOwn && previous !== 'halos' && hasSessions(file) ? [previous] : []),
+    ];
+  },
+  joiningNotice(file, isSignedIn) {
+    if (!hasSessions(file)) return undefined;
+    const effect = isSignedIn
+      ? 'still uses your ChatGPT login, and bypasses the gateway'
+      : 'now calls the gateway, which rejects its old key';
+    return `A session that began with Codex’s built-in provider ${effect}. ${FORK_ADVICE}`;
+  },
+  async leavingNotice(file) {
+    const isRouted = hasSessions(file) && (await tableOrEmpty(file))['model_provider'] === 'halos';
+    return isRouted ? HALOS_SESSIONS : undefined;
+  },
+};
+
+export async function hasChatGptLogin(file: string): Promise<boolean> {
+  const auth = await tableOrEmpty(join(dirname(file), 'auth.json'));
+  const store = (await tableOrEmpty(file))['cli_auth_credentials_store'];
+  const isInKeychain = store === 'keyring' || store === 'auto';
+  return isInKeychain || !!auth['tokens'] || /^chatgpt/i.test(String(auth['auth_mode']));
+}
+
+export function hasSessions(file: string): boolean {
+  return namesIn(join(dirname(file), 'sessions')).length > 0;
+}

@@ -1,0 +1,83 @@
+/** The settings that connect Codex to Halos. */
+
+import type { SetupPart, Target } from '../parts/setup.js';
+import {
+  clientName,
+  hookSettings,
+  MODEL_AUDIENCE,
+  shellCommand,
+  tokenCommand,
+} from '../settings/commands.js';
+import type { Setting } from '../settings/table.js';
+import { settingsUnder, valueAt } from '../settings/table.js';
+import { FILES, managedFiles } from './files.js';
+import { moveTrust, trustHooks } from './hook-trust.js';
+import { managedSteps } from './managed-steps.js';
+import { EARLIER_SESSIONS, hasChatGptLogin } from './sessions.js';
+
+/** Well within the default token lifetime of 15 minutes, and equal to Claude Code's interval. */
+const REFRESH_MS = 300_000;
+/** Covers `halod`'s retries during a server restart. */
+const HELPER_TIMEOUT_MS = 20_000;
+/**
+ * Codex shows nothing during the retries of a request, but shows the error between those of a
+ * stream. Seven of them take about 25 s, as long as its defaults together.
+ */
+const RETRIES = { request_max_retries: 1, stream_max_retries: 7 };
+
+export const setup: SetupPart = {
+  files: FILES,
+  managedFiles,
+  settings,
+  leftoversIn(file, table, isOwn) {
+    const own = ['model_providers', FILES.mcpKey]
+      .flatMap((key) => settingsUnder(file, table, key))
+      .filter(({ value }) => isOwn(value));
+    if (!own.some(({ path }) => path.join() === 'model_providers,halos')) return own;
+    const url = valueAt(table, ['model_providers', 'halos', 'base_url']);
+    return [
+      ...own,
+      { file, path: ['model_provider'], value: 'halos' },
+      { file, path: ['openai_base_url'], value: url },
+    ];
+  },
+  vendor: 'ChatGPT',
+  hasLogin: ({ file }) => hasChatGptLogin(file),
+  sessions: EARLIER_SESSIONS,
+  trustHooks,
+  moveTrust,
+  printNotice: 'In a user’s own config.toml, Codex would not trust the hook.',
+  managedSteps,
+};
+
+function settings(target: Target): Setting[] {
+  const { file } = FILES.userFiles(target.home, target.environment);
+  if (target.gatewayUrl === undefined) return hookSettings(target, file);
+  const explain = target.canExplain ? ['--explain'] : [];
+  const [command, ...args] = tokenCommand(target, MODEL_AUDIENCE, ...explain);
+  const auth = { command, args, timeout_ms: HELPER_TIMEOUT_MS, refresh_interval_ms: REFRESH_MS };
+  const base = {
+    name: 'Halos',
+    base_url: `${target.gatewayUrl}/v1`,
+    wire_api: 'responses',
+    ...RETRIES,
+  };
+  return [
+    { file, path: ['model_provider'], value: 'halos' },
+    // Codex includes this tool in every request, so the gateway would otherwise reject them all.
+    ...(target.allowsWebSearch ? [] : [{ file, path: ['web_search'], value: 'disabled' }]),
+    { file, path: ['model_providers', 'halos'], value: { ...base, auth } },
+    ...(target.earlierProviders ?? []).map((name) =>
+      // Codex lets only the URL of its built-in provider be changed.
+      name === 'openai'
+        ? { file, path: ['openai_base_url'], value: base.base_url }
+        : { file, path: ['model_providers', name], value: { ...base, auth } },
+    ),
+    ...hookSettings(target, file),
+    ...target.mcp.map(({ name, url }) => {
+      const helper = shellCommand(tokenCommand(target, url, '--header'));
+      const value = { url, http_headers_helper: helper };
+      return { file, path: [FILES.mcpKey, clientName(name)], value };
+    }),
+  ];
+}

@@ -1,0 +1,31 @@
+/** What `halod` must know about a coding agent to apply a profile to it on a device. */
+import type { Random } from '#runtime/random.js';
+import type { Entry, Settings } from '../profiles/entries.js';
+import type { Environment, Machine } from './files.js';
+
+export interface OtherSettings {
+  /** The user's own, without the profile. */
+  readonly own: Settings;
+  readonly machine: Settings;
+}
+
+export interface DeliveryPart {
+  /** The machine-wide settings, which a profile must not loosen. Empty if they are unreadable. */
+  machineSettings(machine: Machine): Promise<Settings>;
+  /** Why the agent would ignore this dotted key in the user's file. Undefined if it applies. */
+  whyIgnored(key: string, others: OtherSettings): string | undefined;
+  /** Writes the entries that do not belong in the main `file`, and returns the others. */
+  writeSeparateFiles?(
+    file: string,
+    entries: readonly Entry[],
+    random: Random,
+  ): Promise<readonly Entry[]>;
+  /**
+   * The machine-wide settings, if the agent gets its profile from `halod policy-helper` instead of
+   * the user's file. Throws if the helper is installed but cannot work. `unchecked` are the keys
+   * that the machine's administrator vouches for.
+   */
+  delegatedSettings?(machine: Machine, unchecked: readonly unknown[]): Settings | undefined;
+  /** Its version, if it has started this process and reveals that. */
+  runningVersion?(environment: Environment): string | undefined;
+}

@@ -1,0 +1,70 @@
+/** What the gateway must know about a coding agent. Every header is untrusted. */
+import type { IncomingHttpHeaders } from 'node:http';
+import type { CloudRewrite } from './cloud-rewrite.js';
+
+/** An error of the gateway, with the status that any other client would get. */
+export interface GatewayError {
+  readonly code: string;
+  readonly status: number;
+  readonly isTransient: boolean;
+}
+
+/** A tool call or a tool result in the conversation that a model call carries. */
+export type ConversationItem = Readonly<Record<string, unknown>>;
+
+/** How much of one budget is used. */
+export interface BudgetGauge {
+  readonly percent: number;
+  /** Undefined for a budget that never resets. */
+  readonly periodMinutes: number | undefined;
+  readonly resetAtMs: number | undefined;
+}
+
+export interface Probe {
+  readonly path: string;
+  /** Alternating names and values. */
+  readonly headers: string[];
+  readonly body: object;
+}
+
+export interface GatewayPart {
+  /** Whether a request claims to come from this agent. */
+  isSender(headers: IncomingHttpHeaders): boolean;
+  /** The headers that can hold its session ID, in order of preference. */
+  readonly sessionHeaders: readonly string[];
+  /** The ID that is shared by all calls that one message of the user causes. */
+  promptIdOf(headers: IncomingHttpHeaders): unknown;
+  /** The Git remote of the repository in which it works. */
+  remoteUrlOf?(headers: IncomingHttpHeaders): string | undefined;
+  /** Whether it began this turn without a message of the user, to continue earlier work. */
+  isAutomaticTurn(headers: IncomingHttpHeaders, body: { get(key: string): unknown }): boolean;
+  /** Whether the call is in a thread of its own, outside the user's conversation. */
+  isSideThread?(headers: IncomingHttpHeaders): boolean;
+
+  /** The status with which it shows this error to its user. */
+  statusOf(error: GatewayError, headers: IncomingHttpHeaders): number;
+  /** Whether it would print a JSON error body verbatim, and so needs only the message. */
+  needsPlainError?(status: number, headers: IncomingHttpHeaders): boolean;
+  /** The code with which it shows this error in a stream that has begun. */
+  streamErrorCodeOf?(error: GatewayError): string;
+  /** The next step for a user whose client has sent a provider's key instead of a Halos token. */
+  foreignKeyAdvice?(headers: IncomingHttpHeaders): string | undefined;
+  /** If not, the gateway treats a provider's 429 as a lasting failure of the call. */
+  readonly retriesRateLimits: boolean;
+
+  /** The response headers with which it shows budgets. `gauges` has the fullest first. */
+  budgetHeaders?(gauges: readonly BudgetGauge[]): [name: string, value: string][];
+  /** The server-sent event that keeps it waiting, if a comment does not. */
+  readonly keepAliveEvent?: string;
+  /** Whether its calls repeat encrypted reasoning, which another provider cannot read. */
+  readonly repeatsReasoning: boolean;
+
+  /** Whether this tool call always runs the agent's hook. */
+  runsHook(name: string, input: unknown): boolean;
+  /** Whether this tool result is in the agent's format, and shows that the tool ran. */
+  hasSucceeded(result: ConversationItem): boolean;
+
+  readonly cloudRewrites: readonly CloudRewrite[];
+  /** A small call in the agent's own form, with which `halo-gateway check` tests a provider. */
+  sampleCall(model: string, prompt: string, outputTokens: number): Probe;
+}

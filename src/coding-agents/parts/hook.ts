@@ -1,0 +1,70 @@
+/**
+ * What `halod hook` and `halod prompt` must know about a coding agent. The agent waits for them, so
+ * this part must load neither a parser nor another part.
+ */
+import type { JsonObject } from '#audit/format/canonical-json.js';
+import type { AccessFacts } from '../hooks/facts.js';
+import type { Table } from '../settings/table.js';
+import type { SettingsFiles } from './files.js';
+
+/** The JSON object that an agent writes to its hook's standard input. */
+export type HookEvent = Readonly<Record<string, unknown>>;
+
+export interface HookProcess {
+  readonly home: string;
+  readonly environment: NodeJS.ProcessEnv;
+  /** The directory in which the agent started the hook. Throws if it has been deleted. */
+  readonly directory?: () => string;
+}
+
+export interface ToolEvent {
+  /** Has `tool_name`, `tool_input`, `session_id` and `cwd`, and may have `transcript_path`. */
+  readonly fields: HookEvent;
+  /** The directory in which the session began, if the agent reveals it. */
+  readonly start: string | undefined;
+  /** Whether the agent would show its user a request to confirm this call. */
+  readonly canConfirm: boolean;
+  /** False if the event comes from a program that has MCP servers of its own. */
+  readonly mayUseGateway: boolean;
+  /** The MCP server that gets the call, if the agent reports it. */
+  readonly server?: ReportedServer | undefined;
+}
+
+export interface ReportedServer {
+  readonly name: unknown;
+  /** Whether it comes from settings that `halod setup` or an administrator writes. */
+  readonly isTrusted: boolean;
+}
+
+/** What a built-in tool does. `key` names the field of its input that holds the subject. */
+export type Tool =
+  | {
+      readonly kind: 'shell' | 'unparsed-shell' | 'read' | 'write' | 'patch' | 'fetch';
+      readonly key: string;
+    }
+  | { readonly kind: 'search'; readonly key: string; readonly facts: Partial<AccessFacts> };
+
+export type TurnState = 'running' | 'completed' | 'aborted';
+
+export interface HookPart {
+  readonly files: SettingsFiles;
+  toolEventOf(event: HookEvent, hook: HookProcess): ToolEvent;
+  /** Undefined for a tool that policies know only by its name. */
+  toolOf(name: string, input: JsonObject): Tool | undefined;
+  /** An MCP server's name as it appears in the names of its tools. */
+  serverSpelling(name: string): string;
+  /** The tables in the user's MCP file that apply only within these directories. */
+  localTablesIn?(own: Table, directories: readonly string[]): unknown[];
+
+  /** The output that stops a tool call, or asks the user to confirm it. */
+  decisionOutput(decision: 'ask' | 'deny', reason: string): string;
+  /** Whether that output needs exit code 2 as well to stop the call. */
+  needsExitCode?(event: HookEvent, platform: NodeJS.Platform): boolean;
+  /** For an agent that keeps its hook running after the turn has ended. */
+  turnStateOf?(event: HookEvent): TurnState;
+
+  /** Whether the user of this session would see the prompt hook's message. */
+  showsNotices(event: HookEvent, environment: NodeJS.ProcessEnv): boolean;
+  /** The output of the prompt hook that shows this text. */
+  noticeOutput(text: string): string;
+}

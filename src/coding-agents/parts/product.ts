@@ -1,0 +1,17 @@
+/** The basic facts about a coding agent. The console bundles them, so they use no Node modules. */
+export interface Product {
+  /** Its name in messages. */
+  readonly title: string;
+  /** The name of its executable. */
+  readonly program: string;
+  /** The model API that it calls. */
+  readonly dialect: 'anthropic' | 'openai';
+  /** The models that `halo init` configures for it. */
+  readonly modelPatterns: readonly string[];
+  /** The model that it requests unless its user chooses one. */
+  readonly defaultModel: string;
+  /** Whether its hook can ever prompt the user to confirm a tool call. */
+  readonly canConfirm: boolean;
+  /** `version` can be `latest`. */
+  installCommand(version: string): string;
+}

@@ -1,0 +1,101 @@
+/** What `halod setup` must know about a coding agent. */
+import type { Clock } from '#runtime/time/clock.js';
+import type { Setting, Table } from '../settings/table.js';
+import type { Environment, Machine, SettingsFiles, UserFiles } from './files.js';
+
+/** The inputs from which a client's settings are built. */
+export interface Target {
+  readonly home: string;
+  readonly environment: Environment;
+  /** Returns the full command line that runs `halod` with these arguments for this device. */
+  readonly halod: (...words: string[]) => string[];
+  readonly agent: string;
+  /** For a workload, the options of `halod token` that replace `--agent`. */
+  readonly workload?: readonly string[];
+  /** Whether the `halod` that will run is known to have `token --explain`. */
+  readonly canExplain?: boolean;
+  /** Undefined leaves the client's model calls and its login alone. */
+  readonly gatewayUrl: string | undefined;
+  /** The providers that are redirected to the gateway, for the sessions that they began. */
+  readonly earlierProviders?: readonly string[];
+  /** Whether every model of the client's dialect allows the provider's web search. */
+  readonly allowsWebSearch: boolean;
+  /**
+   * Undefined if the policy does not cover local actions. No hook is installed then, because it
+   * would deny every call.
+   */
+  readonly hookMode: string | undefined;
+  /** For the link that clients show while the hook waits. */
+  readonly serverUrl?: string;
+  readonly mcp: readonly { readonly name: string; readonly url: string }[];
+}
+
+/** Where the script of `halod setup --print --managed` installs `halod` and links Node. */
+export const MANAGED_HOME = '/opt/halod';
+
+/** An agent's own steps in that script. */
+export interface ManagedSteps {
+  /** Shell commands that run before any change, and may call `fail MESSAGE`. */
+  readonly checks: string;
+  /** Each `path` is a shell word, and can use the variables that `checks` sets. */
+  readonly files: readonly {
+    readonly mode: string;
+    readonly path: string;
+    readonly text: string;
+  }[];
+}
+
+export interface HookTrust {
+  /** The settings that record the trust. */
+  readonly settings: readonly Setting[];
+  readonly warning?: string;
+}
+
+/** For an agent that resumes a session with the provider that began it. `file` is its main file. */
+export interface EarlierSessions {
+  /** The providers to redirect to the gateway. `original` is the file without setup's changes. */
+  providersToRedirect(file: string, original: Table, isSignedIn: boolean): string[];
+  /** What happens to the existing sessions once the agent uses the gateway. */
+  joiningNotice(file: string, isSignedIn: boolean): string | undefined;
+  /** What would happen to them if the agent stopped using the gateway now. */
+  leavingNotice(file: string): Promise<string | undefined>;
+}
+
+export interface SetupPart {
+  readonly files: SettingsFiles;
+  /** The machine-wide settings files. The first is where the output of `--print` goes. */
+  managedFiles(machine: Machine): string[];
+  /** The settings that connect it to Halos. The first is in its main file. */
+  settings(target: Target): Setting[];
+  /** An earlier setup's settings, other than hooks. `isOwn` recognizes a command of that setup. */
+  leftoversIn(file: string, table: Table, isOwn: (value: unknown) => boolean): Setting[];
+
+  /** The name of its subscription login. */
+  readonly vendor: string;
+  /** Whether the user is, or may be, signed in to the vendor. The login itself is never used. */
+  hasLogin(files: UserFiles, environment: Environment): Promise<boolean>;
+  /** What else a signed-in user loses with that login. */
+  readonly loginNotice?: string;
+  readonly sessions?: EarlierSessions;
+
+  /** For an agent that runs only trusted hooks. The hooks' settings are already written. */
+  trustHooks?(
+    hooks: readonly Setting[],
+    environment: Environment,
+    clock: Clock,
+  ): Promise<HookTrust>;
+  /**
+   * Keeps the user's own hooks trusted after others were removed from `before`, the list at `path`.
+   * Changes `table`, and returns the changed paths.
+   */
+  moveTrust?(file: string, table: Table, path: readonly string[], before: unknown): string[][];
+
+  /** A caveat about the output of `--print`. */
+  readonly printNotice?: string;
+  /** `textOf` renders settings in the format of `file`. */
+  managedSteps(
+    file: string,
+    settings: readonly Setting[],
+    textOf: (settings: readonly Setting[]) => string,
+  ): ManagedSteps;
+}

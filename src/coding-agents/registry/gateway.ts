@@ -1,0 +1,14 @@
+/** What the gateway knows about each coding agent. */
+import { gateway as claudeCode } from '../claude-code/gateway.js';
+import { gateway as codex } from '../codex/gateway.js';
+
+import type { PerAgent } from '../names.js';
+import type { GatewayPart } from '../parts/gateway.js';
+
+export const GATEWAY_PARTS: PerAgent<GatewayPart> = {
+  'claude-code': claudeCode,
+  codex,
+};
+
+/** For what a request reveals by its own form, whichever client it claims to come from. */
+export const ALL_GATEWAY_PARTS: readonly GatewayPart[] = Object.values(GATEWAY_PARTS);

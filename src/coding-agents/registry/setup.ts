@@ -1,0 +1,11 @@
+/** What `halod setup` knows about each coding agent. */
+import { setup as claudeCode } from '../claude-code/setup.js';
+import { setup as codex } from '../codex/setup.js';
+
+import type { PerAgent } from '../names.js';
+import type { SetupPart } from '../parts/setup.js';
+
+export const SETUP_PARTS: PerAgent<SetupPart> = {
+  'claude-code': claudeCode,
+  codex,
+};

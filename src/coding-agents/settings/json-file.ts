@@ -1,0 +1,18 @@
+/** Reads a small JSON file synchronously, without loading the TOML parser. */
+
+import { readFileSync, statSync } from 'node:fs';
+import { parseObject } from '#runtime/json.js';
+import { decodeText } from '#runtime/text/decode-text.js';
+
+/** As much as Claude Code accepts from its policy helper. */
+export const SETTINGS_BYTES_MAX = 1_048_576;
+
+/** Throws unless it is a regular file with a JSON object, because a named pipe would block. */
+export function readJsonFile(path: string): Readonly<Record<string, unknown>> {
+  const file = statSync(path);
+  if (!file.isFile()) throw new Error(`${path} is not a regular file`);
+  if (file.size > SETTINGS_BYTES_MAX) throw new Error(`${path} is larger than 1 MB`);
+  const found = parseObject(decodeText(readFileSync(path)).trim() || '{}');
+  if (found === undefined) throw new Error(`${path} does not contain a JSON object`);
+  return found;
+}

@@ -1,0 +1,56 @@
+/** Reads a coding agent's JSON and TOML settings files. A missing file counts as empty. */
+
+import { existsSync, readdirSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { whyUnreadable } from '#cli/files/private-file.js';
+import { encodingOf } from '#runtime/text/decode-text.js';
+import type { Table } from './table.js';
+import { isTable } from './table.js';
+import { parseToml } from './toml-statements.js';
+
+/** `text` has LF line endings, whatever the file's `newline` is. */
+export async function readSettings(
+  file: string,
+): Promise<{ text: string; table: Table; newline: string }> {
+  try {
+    const bytes = existsSync(file) ? await readFile(file) : Buffer.alloc(0);
+    // Invisible characters are data here: a client saves whatever its user has pasted.
+    const text = new TextDecoder(encodingOf(bytes)).decode(bytes).replaceAll('\r\n', '\n');
+    return {
+      text,
+      table: parseSettings(file, text),
+      newline: bytes.includes('\r') ? '\r\n' : '\n',
+    };
+  } catch (error) {
+    throw new Error(`cannot use ${file} (${whyUnreadable(error)}); nothing was changed`);
+  }
+}
+
+/** The error omits the parser's message, which can quote a secret from the file. */
+export function parseSettings(file: string, text: string): Table {
+  const isToml = file.endsWith('.toml');
+  let table: unknown;
+  try {
+    table = isToml ? parseToml(text) : JSON.parse(text.trim() || '{}');
+  } catch {
+    table = undefined;
+  }
+  if (isTable(table)) return table;
+  throw new Error(`it is not valid ${isToml ? 'TOML' : 'JSON'}`);
+}
+
+export async function readTable(file: string): Promise<Table> {
+  return (await readSettings(file)).table;
+}
+
+export function tableOrEmpty(file: string): Promise<Table> {
+  return readTable(file).catch(() => ({}));
+}
+
+export function namesIn(directory: string): string[] {
+  try {
+    return readdirSync(directory).sort();
+  } catch {
+    return [];
+  }
+}
