@@ -1,14 +1,12 @@
 /** Finds the settings and variables with which Claude Code would bypass Halos. */
 
 import { join } from 'node:path';
-import type { Finding } from '../finding.js';
-import { problem } from '../finding.js';
+import { type Finding, problem } from '../finding.js';
 import type { DiagnosisPart, Installed } from '../parts/diagnosis.js';
 import type { Machine } from '../parts/files.js';
 import { halodHooks } from '../settings/hook-settings.js';
 import { tableOrEmpty } from '../settings/read-settings.js';
-import type { Table } from '../settings/table.js';
-import { valueAt } from '../settings/table.js';
+import { type Table, valueAt } from '../settings/table.js';
 import { FILES } from './files.js';
 import { managedFiles } from './managed-settings.js';
 import { BASE_URL, HINT_HEADERS, OVERRIDING_VARIABLES } from './setup.js';

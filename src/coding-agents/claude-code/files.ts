@@ -1,6 +1,6 @@
+/** Where Claude Code keeps its settings. */
 import { join } from 'node:path';
-import type { SettingsFiles } from '../parts/files.js';
-import { movedDirectory } from '../parts/files.js';
+import { movedDirectory, type SettingsFiles } from '../parts/files.js';
 export const FILES: SettingsFiles = {
   directoryVariable: 'CLAUDE_CONFIG_DIR',
   userFiles(home, environment) {

@@ -1,8 +1,7 @@
 /** Claude Code's requests, and the errors that it shows to its user. */
 
 import { isRecord } from '#runtime/json.js';
-import type { CloudRequest } from '../parts/cloud-rewrite.js';
-import { TOOL_SEARCH_BETA } from '../parts/cloud-rewrite.js';
+import { type CloudRequest, TOOL_SEARCH_BETA } from '../parts/cloud-rewrite.js';
 import type { GatewayPart } from '../parts/gateway.js';
 import { sampleCall } from './sample-call.js';
 

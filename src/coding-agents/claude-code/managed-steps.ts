@@ -1,8 +1,7 @@
 /** Installs Claude Code's managed settings, and the helper that adds a user's profile to them. */
 
 import { shellWord } from '#cli/program/shell-word.js';
-import type { ManagedSteps } from '../parts/setup.js';
-import { MANAGED_HOME } from '../parts/setup.js';
+import { MANAGED_HOME, type ManagedSteps } from '../parts/setup.js';
 import type { Setting } from '../settings/table.js';
 import { managedDirectory, POLICY_HELPER } from './managed-settings.js';
 

@@ -1,3 +1,4 @@
+/** What a profile can set for Claude Code. */
 import { isRecord } from '#runtime/json.js';
 import type { ProfilePart } from '../parts/profile.js';
 import { CLAUDE_CODE_KEYS } from './profile-keys.js';

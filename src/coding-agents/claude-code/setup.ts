@@ -11,8 +11,7 @@ import {
   tokenCommand,
 } from '../settings/commands.js';
 import { tableOrEmpty } from '../settings/read-settings.js';
-import type { Setting } from '../settings/table.js';
-import { settingAt, settingsUnder } from '../settings/table.js';
+import { type Setting, settingAt, settingsUnder } from '../settings/table.js';
 import { FILES } from './files.js';
 import { managedFiles } from './managed-settings.js';
 import { managedSteps } from './managed-steps.js';

@@ -1,12 +1,10 @@
 /** Finds the settings, profiles and sessions with which Codex would bypass Halos. */
 
 import { dirname, join } from 'node:path';
-import type { Finding } from '../finding.js';
-import { note, problem } from '../finding.js';
+import { type Finding, note, problem } from '../finding.js';
 import type { DiagnosisPart, Installed } from '../parts/diagnosis.js';
 import { namesIn, tableOrEmpty } from '../settings/read-settings.js';
-import type { Table } from '../settings/table.js';
-import { isTable, valueAt } from '../settings/table.js';
+import { isTable, type Table, valueAt } from '../settings/table.js';
 import { FILES } from './files.js';
 import { hookStateOf } from './hook-trust.js';
 import { FORK_ADVICE, hasChatGptLogin, hasSessions } from './sessions.js';

@@ -1,6 +1,6 @@
+/** Where Codex keeps its settings. */
 import { join } from 'node:path';
-import type { Machine, SettingsFiles } from '../parts/files.js';
-import { movedDirectory } from '../parts/files.js';
+import { type Machine, movedDirectory, type SettingsFiles } from '../parts/files.js';
 export const FILES: SettingsFiles = {
   directoryVariable: 'CODEX_HOME',
   userFiles(home, environment) {

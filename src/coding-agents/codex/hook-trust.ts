@@ -10,11 +10,9 @@ import { basename, dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Clock } from '#runtime/time/clock.js';
 import type { HookTrust } from '../parts/setup.js';
-import type { Handler } from '../settings/hook-settings.js';
-import { HOOKS, halodHooks } from '../settings/hook-settings.js';
+import { type Handler, HOOKS, halodHooks } from '../settings/hook-settings.js';
 import { readTable } from '../settings/read-settings.js';
-import type { Setting } from '../settings/table.js';
-import { isSame, isTable, type Table, valueAt } from '../settings/table.js';
+import { isSame, isTable, type Setting, type Table, valueAt } from '../settings/table.js';
 
 const TRUST = ['hooks', 'state'];
 /** Captures the settings file, the event, the hook group's index, and the hook's index in it. */

@@ -1,3 +1,4 @@
+/** Installs Codex's `requirements.toml`, which users cannot override. */
 import type { ManagedSteps } from '../parts/setup.js';
 import type { Setting } from '../settings/table.js';
 

@@ -1,3 +1,4 @@
+/** Codex resumes a session with the provider that began it, whatever its settings now select. */
 import { dirname, join } from 'node:path';
 import type { EarlierSessions } from '../parts/setup.js';
 import { namesIn, tableOrEmpty } from '../settings/read-settings.js';

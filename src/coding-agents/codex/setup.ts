@@ -8,8 +8,7 @@ import {
   shellCommand,
   tokenCommand,
 } from '../settings/commands.js';
-import type { Setting } from '../settings/table.js';
-import { settingsUnder, valueAt } from '../settings/table.js';
+import { type Setting, settingsUnder, valueAt } from '../settings/table.js';
 import { FILES, managedFiles } from './files.js';
 import { moveTrust, trustHooks } from './hook-trust.js';
 import { managedSteps } from './managed-steps.js';

@@ -1,3 +1,4 @@
+/** Combines two values of one key, so that the result is at least as strict as both. */
 import { compareVersions } from './client-version.js';
 import type { KeyRule } from './key-rule.js';
 

@@ -1,7 +1,6 @@
 /** The profile that one version of `profiles.yaml` gives to a user with certain teams. */
 import { hash } from 'node:crypto';
-import type { CodingAgent } from '../names.js';
-import { CODING_AGENTS, perAgent } from '../names.js';
+import { CODING_AGENTS, type CodingAgent, perAgent } from '../names.js';
 import { entriesOf, problemText, type Settings, settingsOf } from './entries.js';
 import { type Layer, type MergedEntry, mergeLayers } from './merge.js';
 

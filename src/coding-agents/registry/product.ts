@@ -2,8 +2,7 @@
 import { product as claudeCode } from '../claude-code/product.js';
 import { product as codex } from '../codex/product.js';
 
-import type { CodingAgent, PerAgent } from '../names.js';
-import { CODING_AGENTS } from '../names.js';
+import { CODING_AGENTS, type CodingAgent, type PerAgent } from '../names.js';
 import type { Product } from '../parts/product.js';
 
 export const PRODUCTS: PerAgent<Product> = {

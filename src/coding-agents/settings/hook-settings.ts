@@ -1,8 +1,8 @@
+/** The settings that make a client run `halod hook` before every tool call, and `halod prompt`. */
 import { shellWord } from '#cli/program/shell-word.js';
 import { WAITING_PATH } from '../hooks/links.js';
 import { CODING_AGENTS } from '../names.js';
-import type { Setting } from './table.js';
-import { isSame, isTable, type Table, valueAt } from './table.js';
+import { isSame, isTable, type Setting, type Table, valueAt } from './table.js';
 
 export const HOOKS = ['hooks', 'PreToolUse'];
 export const PROMPT_HOOKS = ['hooks', 'UserPromptSubmit'];

@@ -4,8 +4,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { whyUnreadable } from '#cli/files/private-file.js';
 import { encodingOf } from '#runtime/text/decode-text.js';
-import type { Table } from './table.js';
-import { isTable } from './table.js';
+import { isTable, type Table } from './table.js';
 import { parseToml } from './toml-statements.js';
 
 /** `text` has LF line endings, whatever the file's `newline` is. */

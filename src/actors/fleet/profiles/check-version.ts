@@ -1,7 +1,6 @@
 /** Validates one version of `profiles.yaml`: each key, and what its layers leave when merged. */
 
-import type { CodingAgent } from '#coding-agents/names.js';
-import { CODING_AGENTS } from '#coding-agents/names.js';
+import { CODING_AGENTS, type CodingAgent } from '#coding-agents/names.js';
 import { entriesOf, problemText } from '#coding-agents/profiles/entries.js';
 import { type Layer, mergeLayers } from '#coding-agents/profiles/merge.js';
 import {

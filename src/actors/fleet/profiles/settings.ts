@@ -12,8 +12,7 @@ import {
   string,
   unknown,
 } from 'superstruct';
-import type { CodingAgent } from '#coding-agents/names.js';
-import { perAgent } from '#coding-agents/names.js';
+import { type CodingAgent, perAgent } from '#coding-agents/names.js';
 import type { ProfileVersion } from '#coding-agents/profiles/user-profile.js';
 import type { SettingsFile } from '#policy/files/settings-file.js';
 import { type Teams, teamsFile } from '#policy/files/teams-file.js';

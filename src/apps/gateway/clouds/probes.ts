@@ -1,7 +1,6 @@
 /** The requests with which `halo-gateway check` tests a provider. Pure. */
 
-import type { CodingAgent } from '#coding-agents/names.js';
-import { CODING_AGENTS } from '#coding-agents/names.js';
+import { CODING_AGENTS, type CodingAgent } from '#coding-agents/names.js';
 import type { Probe } from '#coding-agents/parts/gateway.js';
 import { GATEWAY_PARTS } from '#coding-agents/registry/gateway.js';
 import { agentsCalling, PRODUCTS } from '#coding-agents/registry/product.js';

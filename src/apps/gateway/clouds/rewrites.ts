@@ -3,8 +3,12 @@
  * Claude Code and Codex send through a gateway and in their own cloud modes. Pure.
  */
 
-import type { CloudRequest, CloudRewrite, Rewrites } from '#coding-agents/parts/cloud-rewrite.js';
-import { TOOL_SEARCH_BETA } from '#coding-agents/parts/cloud-rewrite.js';
+import {
+  type CloudRequest,
+  type CloudRewrite,
+  type Rewrites,
+  TOOL_SEARCH_BETA,
+} from '#coding-agents/parts/cloud-rewrite.js';
 import { ALL_GATEWAY_PARTS } from '#coding-agents/registry/gateway.js';
 import type { Cloud } from './cloud.js';
 

@@ -3,8 +3,7 @@
  * usual statuses; `docs/internals/adr/0034-errors-for-coding-agents.md` has what each one does.
  */
 import type { IncomingMessage } from 'node:http';
-import type { CodingAgent } from '#coding-agents/names.js';
-import { CODING_AGENTS } from '#coding-agents/names.js';
+import { CODING_AGENTS, type CodingAgent } from '#coding-agents/names.js';
 import type { GatewayPart } from '#coding-agents/parts/gateway.js';
 import { GATEWAY_PARTS } from '#coding-agents/registry/gateway.js';
 import { type ErrorCode, FOREIGN_KEY, type Rejection, SEE_MY_ACCESS } from '../errors.js';

@@ -1,3 +1,7 @@
+/**
+ * The profile that this device last received. Its user can edit the file, so the settings are
+ * validated again on every use, and a damaged file counts as no profile.
+ */
 import { join } from 'node:path';
 import type { CodingAgent } from '#coding-agents/names.js';
 import type { ProfileReport } from '#coding-agents/profiles/delivery.js';

@@ -1,7 +1,12 @@
+/** Brings a profile to each client that uses Halos on this device. */
 import { join } from 'node:path';
 import type { Console } from '#cli/program/console.js';
-import type { CodingAgent, PerAgent } from '#coding-agents/names.js';
-import { CODING_AGENTS, resolvePerAgent } from '#coding-agents/names.js';
+import {
+  CODING_AGENTS,
+  type CodingAgent,
+  type PerAgent,
+  resolvePerAgent,
+} from '#coding-agents/names.js';
 import type { Settings } from '#coding-agents/profiles/entries.js';
 import type { ClientSettings } from '#coding-agents/profiles/user-profile.js';
 import { DELIVERY_PARTS } from '#coding-agents/registry/delivery.js';

@@ -2,8 +2,7 @@
 import { hash } from 'node:crypto';
 import { dirname, join } from 'node:path';
 import { type Console, printable } from '#cli/program/console.js';
-import type { UserFiles } from '#coding-agents/parts/files.js';
-import { movedDirectory } from '#coding-agents/parts/files.js';
+import { movedDirectory, type UserFiles } from '#coding-agents/parts/files.js';
 import type { Target } from '#coding-agents/parts/setup.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';

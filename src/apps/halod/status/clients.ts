@@ -2,16 +2,14 @@
 import { dirname, join } from 'node:path';
 import { shellWord } from '#cli/program/shell-word.js';
 import { type Finding, note, problem } from '#coding-agents/finding.js';
-import type { CodingAgent } from '#coding-agents/names.js';
-import { CODING_AGENTS } from '#coding-agents/names.js';
+import { CODING_AGENTS, type CodingAgent } from '#coding-agents/names.js';
 import { DIAGNOSIS_PARTS } from '#coding-agents/registry/diagnosis.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import { MODEL_AUDIENCE } from '#coding-agents/settings/commands.js';
 import { halodHooks, isToolHook } from '#coding-agents/settings/hook-settings.js';
 import { namesIn, readTable, tableOrEmpty } from '#coding-agents/settings/read-settings.js';
-import type { Setting } from '#coding-agents/settings/table.js';
-import { isSame, isTable, valueAt } from '#coding-agents/settings/table.js';
+import { isSame, isTable, type Setting, valueAt } from '#coding-agents/settings/table.js';
 import type { Device } from '../device.js';
 import { launcherPath } from '../launcher.js';
 import { isRejected } from '../server-client.js';

@@ -1,3 +1,4 @@
+/** Finds the variables, files and profiles that take precedence over what setup wrote. */
 import { type Finding, problem } from '#coding-agents/finding.js';
 import type { CodingAgent } from '#coding-agents/names.js';
 import type { Installed } from '#coding-agents/parts/diagnosis.js';
