@@ -18,6 +18,7 @@ const MAY_NAME = [
   // The SDK matches the spellings of tool names with this file, and so cannot load an adapter.
   'src/policy/names/aliases.ts',
   // Some of OpenAI's models have `codex` in their names.
+  'src/apps/gateway/clouds/cloud.ts',
   'src/apps/gateway/clouds/probes.ts',
 ];
 /** Features that only one agent has. Their users import them directly. */

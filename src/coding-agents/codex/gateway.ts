@@ -60,7 +60,7 @@ export const gateway: GatewayPart = {
   retriesRateLimits: false,
 
   budgetHeaders,
-  // Codex gives up after five minutes with only comments. It ignores unknown events.
+  // Codex does not count comments as activity. It ignores unknown events.
   keepAliveEvent: 'event: keepalive\ndata: {"type":"keepalive"}\n\n',
   repeatsReasoning: true,
 

@@ -1,10 +1,12 @@
 import type { Product } from '../parts/product.js';
+
 export const product: Product = {
   title: 'Codex',
   program: 'codex',
   dialect: 'openai',
   modelPatterns: ['gpt-*', 'codex-*', 'o3*', 'o4*'],
   defaultModel: 'gpt-6.3-astra',
+  offersSearchAlways: true,
   // Codex ignores a hook's `ask` decision, and runs the tool.
   canConfirm: false,
   installCommand: (version) => `npm install -g @openai/codex@${version}`,

@@ -10,6 +10,8 @@ export interface Product {
   readonly modelPatterns: readonly string[];
   /** The model that it requests unless its user chooses one. */
   readonly defaultModel: string;
+  /** Whether it offers the provider's web search in every model call, or only in calls for that. */
+  readonly offersSearchAlways: boolean;
   /** Whether its hook can ever prompt the user to confirm a tool call. */
   readonly canConfirm: boolean;
   /** `version` can be `latest`. */

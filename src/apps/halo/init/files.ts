@@ -126,12 +126,13 @@ function serves({ cloud }: Provider, pattern: string): boolean {
 }
 
 /**
- * A cloud may not offer web search. Claude Code searches in calls of their own, so only its first
- * provider needs it. Codex offers the tool in every call, which could then never fail over.
- * Embedding models allow it too, because `halod setup` disables Codex's search unless all do.
+ * A cloud may not offer web search. A call that offers the tool cannot fail over to one, which is
+ * acceptable only if the coding agent searches in calls of their own. Embedding models allow the
+ * tool too, because `halod setup` disables an agent's search unless all models do.
  */
-function allowsSearch(serving: readonly Provider[]): boolean {
-  const needed = serving[0]?.dialect === 'anthropic' ? serving.slice(0, 1) : serving;
+function allowsSearch(dialect: Provider['dialect'], serving: readonly Provider[]): boolean {
+  const isInEveryCall = agentsCalling(dialect).some((agent) => PRODUCTS[agent].offersSearchAlways);
+  const needed = isInEveryCall ? serving : serving.slice(0, 1);
   return needed.every(({ cloud }) => cloud === undefined);
 }
 
@@ -153,7 +154,7 @@ function gatewayConfig(choices: Choices): string {
       const names = serving.map(({ name }) => name);
       const listed = names.map((name) => `{name: ${name}}`).join(', ');
       const from = names.length === 1 ? `provider: ${names[0]}` : `providers: [${listed}]`;
-      const tools = allowsSearch(serving) ? ', providerTools: [web_search]' : '';
+      const tools = allowsSearch(dialect, serving) ? ', providerTools: [web_search]' : '';
       return names.length === 0 ? '' : `  - {name: "${pattern}", ${from}${tools}}\n`;
     }),
   );
