@@ -29,10 +29,11 @@ export const CONNECTION_COMMANDS: CommandGroup = {
 };
 
 function checkText(check: Received<typeof connectionCheck>): string {
-  const { server, error, redirectUri, request } = check;
+  const { server, error, warning, redirectUri, request } = check;
   const facts: [string, string | undefined][] = [
     ['server', server],
     ['result', error === undefined ? 'ok' : `failed: ${error}`],
+    ['warning', warning],
     ['redirect URI', redirectUri],
     ['issuer', request?.issuer],
     ['authorization', request?.authorizationEndpoint],

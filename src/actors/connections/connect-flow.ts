@@ -7,7 +7,7 @@ import type { Ask } from '#runtime/actors/contract.js';
 import { CodedError } from '#runtime/failure.js';
 import { problemError } from '#runtime/problem.js';
 import { directoryProblems } from '../directory/problems.js';
-import { type Check, checkSignIn } from './check.js';
+import { type Check, checkRoute, checkSignIn } from './check.js';
 import { type ConnectionKey, connections, renewalErrorOf } from './contract.js';
 import type { GrantServices, Grants } from './grants.js';
 import { isRejection, oauthCodeOf, reasonOf } from './oauth/failure.js';
@@ -86,7 +86,8 @@ export class ConnectFlow {
       const found = await grants.withRequests(declared, STEP_MS, (requests) =>
         checkSignIn(requests, redirectUri),
       );
-      return { server: declared.name, redirectUri, ...keyless, ...found };
+      const route = checkRoute(declared, this.services.outbound);
+      return { server: declared.name, redirectUri, ...keyless, ...found, ...route };
     };
     return this.counted(() => Promise.all(servers.map(checkOne)));
   }

@@ -26,6 +26,7 @@ export const connection = fields({
 export const connectionCheck = fields({
   server: serverName,
   error: optional(text('Why users cannot connect.')),
+  warning: optional(text('Why tool calls may fail although users can connect.')),
   redirectUri: text('The redirect URI that a configured client must have.'),
   request: optional(
     fields({

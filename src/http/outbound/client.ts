@@ -101,6 +101,14 @@ export class OutboundClient {
     }
   }
 
+  /** Whether a request without a proxy of its own goes through the client's. */
+  usesProxy(url: URL): boolean {
+    const { proxy } = this.options;
+    // To a proxy, a loopback address would mean its own machine.
+    if (proxy === undefined || isLocalHost(hostOf(url))) return false;
+    return !proxy.exceptions.some((entry) => isExempt(url, entry));
+  }
+
   /** Undefined for Node's default. It is built on first use, which takes about 30 ms. */
   private get secureContext(): SecureContext | undefined {
     const { ca } = this.options;
@@ -110,9 +118,7 @@ export class OutboundClient {
 
   private async proxyFor(url: URL): Promise<ProxySettings | undefined> {
     const { proxy } = this.options;
-    // To a proxy, a loopback address would mean its own machine.
-    if (proxy === undefined || isLocalHost(hostOf(url))) return undefined;
-    if (proxy.exceptions.some((entry) => isExempt(url, entry))) return undefined;
+    if (proxy === undefined || !this.usesProxy(url)) return undefined;
     return { url: proxy.url, key: await proxy.key() };
   }
 

@@ -28,6 +28,7 @@ const company = await CompanySetup.start(t, [
   { name: 'no-issuer', url: devops.url },
   { name: 'no-client', url: devops.url, issuer: recipe('devops', devops)['issuer'] },
   { name: 'no-endpoints', url: services.slack.url },
+  { ...recipe('devops', devops), name: 'mistyped', url: `${devops.url}s` },
   { name: 'no-scope', url: strict.url },
   { name: 'strict', url: strict.url, scope: 'repo' },
   { name: 'stricter', url: stricter.url, scope: 'repo' },
@@ -64,7 +65,9 @@ t.test('the check shows the scopes, and fails if users could not connect', async
   const { code, out } = await setup.run('halo', 'connection', 'check');
   t.equal(code, 1);
   const failed = [...out.matchAll(/^server +(\S+)\nresult +failed/gm)].map(([, name]) => name);
-  t.strictSame(failed, ['no-issuer', 'no-client', 'no-endpoints']);
+  t.strictSame(failed, ['no-issuer', 'no-client', 'no-endpoints', 'mistyped']);
+  t.match(out, /^server +mistyped\nresult +failed: .*status 404; check its url/m);
+  t.notMatch(out, /^warning/m);
   const unknown = await setup.admin('GET', '/connection-checks?server=other');
   t.equal(unknown.code, 'connection_server_unknown');
 });

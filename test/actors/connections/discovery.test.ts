@@ -186,6 +186,15 @@ t.test('configured scopes keep offline_access, wherever it is offered', async (t
   matches(t, await run({ scope: 'read' }), renewable, 'by the server');
 });
 
+t.test('Entra ID needs a scope, and gets offline_access with declared endpoints', async (t) => {
+  const { origin, run } = await host(t);
+  const authorization = `${origin}/tenant/oauth2/v2.0/authorize`;
+  const declared = { issuer: origin, endpoints: { authorization, token: `${origin}/token` } };
+  const scope = 'api://tools/.default';
+  matches(t, await run({ scope, ...declared }), { scope: `${scope} offline_access` });
+  await t.rejects(run(declared), /Entra ID needs a scope.* connections\.yaml/);
+});
+
 t.test('a private address must be declared, and a redirect is not followed', async (t) => {
   const { origin, documents, requests, run, names } = await host(t);
   const other = await host(t);

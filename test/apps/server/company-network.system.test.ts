@@ -48,6 +48,7 @@ network.key = PROXY_KEY;
 const proxyName = `the proxy ${new URL(network.proxyUrl).host}`;
 const cluster = new Issuer();
 const documents: Readonly<Record<string, object>> = {
+  '/mcp': {},
   '/keys': { keys: [cluster.jwk] },
   '/prices': ['anthropic', 'openai'].map((providerId) => findProvider({ providerId })),
   '/.well-known/oauth-protected-resource/mcp': {
@@ -184,6 +185,12 @@ t.test('workload keys, MCP metadata and the release pointer come through the pro
     url: containing(`${DOCUMENTS}/authorize?`),
   });
   await eventually(() => registry.requests > 0, SOON_MS, 'the pointer');
+});
+
+t.test('the check of a connection warns that gateways do not use the proxy', async (t) => {
+  const admin = ['--url', server.url, '--token-file', write('admin-token', `${ADMIN_TOKEN}\n`)];
+  const out = /^result +ok\nwarning +gateways .* directly.* proxy in connections\.yaml/m;
+  matches(t, await halo({}, 'connection', 'check', ...admin), { code: 0, out });
 });
 
 t.test('halo prices update takes the settings from server.env', async (t) => {

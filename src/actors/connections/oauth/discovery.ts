@@ -9,7 +9,7 @@ import { type DeclaredServer, declaredIssuer, isSameIssuer, URL_LENGTH_MAX } fro
 import { parameterOf } from './challenge.js';
 import { UpstreamError } from './failure.js';
 import { guardedRequest, type Reach } from './guarded-request.js';
-import { chooseScope } from './scopes.js';
+import { chooseScope, OFFLINE_SCOPE } from './scopes.js';
 import type { Authority } from './types.js';
 
 const RESOURCE_PATH = '/.well-known/oauth-protected-resource';
@@ -19,6 +19,8 @@ const OPENID_PATH = '/.well-known/openid-configuration';
 const ENTRA_PATH = '/oauth2/v2.0/authorize';
 const DECLARE_ISSUER = 'declare the issuer in connections.yaml';
 const DECLARE_ENDPOINTS = 'declare issuer and endpoints in connections.yaml';
+/** Not Found, Method Not Allowed (as from the older SSE transport) and Gone. */
+const NO_ENDPOINT_STATUSES = [404, 405, 410];
 
 const PROBE = {
   method: 'POST',
@@ -48,12 +50,19 @@ export async function discover(reach: Reach): Promise<Authority> {
   };
   const optional = (name: string) => (metadata[`${name}_endpoint`] ? endpoint(name) : undefined);
   const authorizationEndpoint = endpoint('authorization');
+  const isEntraV2 = new URL(authorizationEndpoint).pathname.endsWith(ENTRA_PATH);
   const { scope, scopeSource } = chooseScope({
     configured: server.scope,
     challenge: parameterOf(challenge, 'scope'),
     ofServer: texts(described['scopes_supported']),
-    ofIssuer: texts(metadata['scopes_supported']),
+    // Declared endpoints come without metadata, but Entra ID is known to need this for renewal.
+    ofIssuer: isEntraV2 ? [OFFLINE_SCOPE] : texts(metadata['scopes_supported']),
   });
+  if (isEntraV2 && scope === undefined) {
+    throw new UpstreamError(
+      'Entra ID needs a scope, and the MCP server names none; declare it in connections.yaml',
+    );
+  }
   return {
     issuer,
     authorizationEndpoint,
@@ -67,10 +76,24 @@ export async function discover(reach: Reach): Promise<Authority> {
     resource,
     scope,
     scopeSource,
-    isEntra:
-      'cloud_instance_name' in metadata ||
-      new URL(authorizationEndpoint).pathname.endsWith(ENTRA_PATH),
+    isEntra: isEntraV2 || 'cloud_instance_name' in metadata,
   };
+}
+
+/**
+ * Rejects with `UpstreamError` if the URL is not a working MCP endpoint. Discovery cannot tell,
+ * because a declared issuer and the host's metadata do not depend on the URL's path.
+ */
+export async function requireEndpoint(reach: Reach): Promise<void> {
+  const { status } = await guardedRequest(reach, reach.server.url, PROBE);
+  const returned = `the MCP server returned status ${status}`;
+  if (status >= 500) throw new UpstreamError(returned);
+  if (status >= 300 && status < 400) {
+    throw new UpstreamError(`${returned}; redirects are not followed, so declare the final url`);
+  }
+  if (NO_ENDPOINT_STATUSES.includes(status)) {
+    throw new UpstreamError(`${returned}; check its url, which must serve streamable HTTP`);
+  }
 }
 
 /** Nothing is mixed in from the issuer's own metadata, which at Slack describes another service. */

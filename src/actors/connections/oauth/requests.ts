@@ -3,7 +3,7 @@ import * as openid from 'openid-client';
 import { parseObject } from '#runtime/json.js';
 import type { Clock } from '#runtime/time/clock.js';
 import { declaredIssuer, SCOPE } from '../settings.js';
-import { discover } from './discovery.js';
+import { discover, requireEndpoint } from './discovery.js';
 import {
   isRejectionCode,
   oauthCodeOf,
@@ -52,6 +52,10 @@ export class OAuthRequests {
 
   discover(): Promise<Authority> {
     return discover(this.reach);
+  }
+
+  requireEndpoint(): Promise<void> {
+    return requireEndpoint(this.reach);
   }
 
   /** The client of `connections.yaml`, if there is one. */
