@@ -46,6 +46,10 @@ export class BedrockCatalog {
     return this.has(id) ? { id } : { unlisted: `${lacks} ${model}.` };
   }
 
+  knowsProfile(profile: string): boolean {
+    return this.vendorsUnder(profile).length > 0;
+  }
+
   /** Empty for a profile that the catalog does not know. */
   private vendorsUnder(profile: string): readonly Vendor[] {
     let vendors = this.vendors.get(profile);

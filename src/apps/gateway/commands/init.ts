@@ -93,7 +93,7 @@ export async function init(given: GivenOptions<string>, console: Console): Promi
   }
   const { geographyWarning, whyUnlisted } = await import('#apps/halo/init/clouds.js');
   const unlisted = await Promise.all(names.map((name) => whyUnlisted(cloud, name)));
-  for (const warning of new Set([geographyWarning(cloud, given), ...unlisted])) {
+  for (const warning of new Set([await geographyWarning(cloud, given), ...unlisted])) {
     if (warning !== undefined) console.err(`warning: ${warning}\n`);
   }
   const check = `halo-gateway check${cloud ? ' --connect' : ''} --config-file ${configFile}`;

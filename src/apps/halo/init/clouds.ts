@@ -36,18 +36,33 @@ export function readCloud(provider: string, given: GivenOptions<string>): Cloud 
   );
 }
 
-/** A warning if calls may leave the region's geography, unless the user chose that. */
-export function geographyWarning(
+/** A warning if calls may leave the region's geography unasked, or the profile looks wrong. */
+export async function geographyWarning(
   cloud: Cloud | undefined,
   given: GivenOptions<string>,
-): string | undefined {
-  const isChosen = given.text(PROFILE_OPTION) !== undefined;
-  if (cloud?.type !== 'bedrock' || isRegional(cloud) || isChosen) return undefined;
+): Promise<string | undefined> {
+  if (cloud?.type !== 'bedrock') return undefined;
+  const { region, inferenceProfile: profile = 'global' } = cloud;
+  if (profile !== 'global') return whyProfileIsDoubtful(region, profile);
+  if (given.text(PROFILE_OPTION) !== undefined) return undefined;
   return (
     `With inferenceProfile: global, Bedrock may run calls in any country, not only near ` +
-    `${cloud.region}. To limit that, set a profile such as apac, au, in or jp in the gateway’s ` +
+    `${region}. To limit that, set a profile such as apac, au, in or jp in the gateway’s ` +
     `configuration, or with --${PROFILE_OPTION}.`
   );
+}
+
+/** Not an error, because Bedrock adds profiles between releases of the catalog. */
+async function whyProfileIsDoubtful(region: string, profile: string): Promise<string | undefined> {
+  const own = GEOGRAPHY.exec(region)?.[1];
+  if (profile === own) return undefined;
+  const advice = 'Check inferenceProfile in the gateway’s configuration.';
+  if (own !== undefined) {
+    const usual = own === 'us-gov' ? `profile ${own}` : `profiles ${own} and global`;
+    return `${region} has the inference ${usual}, not ${profile}. ${advice}`;
+  }
+  if ((await openCatalog()).knowsProfile(profile)) return undefined;
+  return `The catalog knows no inference profile ${profile}, so model IDs are guessed. ${advice}`;
 }
 
 /** Why the catalog rules out this model or pattern at the cloud, if it does. */
@@ -55,9 +70,12 @@ export async function whyUnlisted(
   cloud: Cloud | undefined,
   model: string,
 ): Promise<string | undefined> {
-  if (cloud?.type !== 'bedrock') return undefined;
+  return cloud?.type === 'bedrock' ? (await openCatalog()).find(cloud, model).unlisted : undefined;
+}
+
+async function openCatalog(): Promise<BedrockCatalog> {
   const { PriceCatalog } = await import('#pricing/published-prices.js');
-  return new BedrockCatalog(new PriceCatalog()).find(cloud, model).unlisted;
+  return new BedrockCatalog(new PriceCatalog());
 }
 
 /** The lines of a `providers` entry that describe its cloud. */

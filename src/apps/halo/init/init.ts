@@ -140,8 +140,8 @@ async function readProviders(given: Given, warnings: string[]): Promise<Provider
       return [{ name, dialect, url: url ?? PROVIDERS[dialect].url, key }];
     }
     const claude = { name, dialect: 'anthropic', url, cloud, key: undefined } as const;
-    const leaves = geographyWarning(cloud, given);
-    if (leaves !== undefined) warnings.push(leaves);
+    const warning = await geographyWarning(cloud, given);
+    if (warning !== undefined) warnings.push(warning);
     const openAiUrl = url?.replace(ANTHROPIC_PATH, '/openai/v1');
     // Vertex does not serve Codex's models, and a URL of another form covers only one dialect.
     if (cloud.type === 'vertex' || (url !== undefined && openAiUrl === url)) return [claude];

@@ -150,6 +150,16 @@ t.test('init warns whenever calls can leave the region’s geography unasked', a
   t.match((await init('bedrock,anthropic', 'eu-west-1')).err, /also run at anthropic, so calls/);
 });
 
+t.test('init warns of a profile that is unknown, or of another geography', async (t) => {
+  const errOf = async (region: string, profile: string) =>
+    (await init('bedrock', region, '--aws-inference-profile', profile)).err;
+  t.match(await errOf('eu-central-1', 'europe'), /eu-central-1 has .* eu and global, not europe/);
+  t.match(await errOf('eu-central-1', 'us'), /eu-central-1 has .* eu and global, not us/);
+  t.match(await errOf('ap-northeast-1', 'japan'), /catalog knows no inference profile japan/);
+  t.equal(await errOf('eu-central-1', 'global'), '');
+  t.equal(await errOf('ca-central-1', 'us'), '');
+});
+
 t.test('init keeps web search at Anthropic if Bedrock is only its fallback', async (t) => {
   const toolsOf = async (providers: string, model: string) =>
     (await init(providers, 'us-east-1')).config.models.get(model)?.providerTools;
