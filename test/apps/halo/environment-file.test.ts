@@ -1,8 +1,12 @@
 /** `server.env` means to `halo up` what it means to a shell. */
 import { execFileSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import t from 'tap';
+import { runHalo } from '#apps/halo/program.js';
 import { readAssignments } from '#apps/halo/up/environment-file.js';
-import { throwsWith } from '../../fixtures/match.js';
+import { matches, throwsWith } from '../../fixtures/match.js';
+import { runInProcess } from '../../fixtures/programs/run-in-process.js';
 
 const ENVIRONMENT = { HOME: '/srv/ann lee', ROOT: '/srv' };
 
@@ -44,5 +48,19 @@ t.test('a line that is more than an assignment is rejected with its cause', asyn
     ['A=$MISSING/data', /MISSING is not set/],
   ] as const) {
     throwsWith(t, () => readAssignments(`\n${text}`, ENVIRONMENT), { line: 2, message }, text);
+  }
+});
+
+t.test('a usual variable for a proxy or CA is rejected with what replaces it', async (t) => {
+  const setup = t.testdir();
+  for (const [name, err] of [
+    ['https_proxy', /line 1: https_proxy is not an option.* HALO_OUTBOUND_PROXY.* gateway\.yaml/],
+    ['NO_PROXY', /HALO_OUTBOUND_NO_PROXY/],
+    ['SSL_CERT_FILE', /HALO_OUTBOUND_CA_FILE/],
+    ['NODE_EXTRA_CA_CERTS', /HALO_OUTBOUND_CA_FILE.* environment of halo up/],
+    ['HALO_OUTBOUND_HTTPS_PROXIES', /is not an option of the server\n/],
+  ] as const) {
+    writeFileSync(join(setup, 'server.env'), `${name}=value\n`);
+    matches(t, await runInProcess(runHalo, ['up', setup]), { exitCode: 2, err }, name);
   }
 });

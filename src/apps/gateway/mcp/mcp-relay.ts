@@ -172,9 +172,10 @@ export class McpRelay implements Dispatcher.DispatchHandlers {
       this.stop(new Rejection('provider_key_refused', error.message));
       return;
     }
+    const cause = (error as NodeJS.ErrnoException).code ?? error.name;
     this.stop(
       this.abort === undefined
-        ? new Rejection('provider_unreachable', 'The MCP server is unreachable.')
+        ? new Rejection('provider_unreachable', `The MCP server is unreachable (${cause}).`)
         : new Rejection('provider_disconnected', 'The MCP server’s response ended early.'),
     );
   }

@@ -23,6 +23,16 @@ const SPECS = [
   { name: 'egress-listen', value: 'HOST:PORT', help: '' },
 ];
 const VARIABLES = new Set(SPECS.map(({ name }) => environmentName(name)));
+/** What replaces the variables with which other programs are given a proxy or a private CA. */
+const REPLACEMENTS = [
+  [/^(https?|all)_proxy$/i, 'set HALO_OUTBOUND_PROXY, and for the gateway, proxy in gateway.yaml'],
+  [/^no_proxy$/i, 'set HALO_OUTBOUND_NO_PROXY'],
+  [
+    /^(NODE_EXTRA_CA_CERTS|SSL_CERT_FILE)$/,
+    'set HALO_OUTBOUND_CA_FILE, and for the gateway, NODE_EXTRA_CA_CERTS in the environment of ' +
+      'halo up',
+  ],
+] as const;
 
 export interface UpOptions {
   /** Absolute. */
@@ -109,7 +119,9 @@ async function readEnvironmentFile(
   try {
     for (const { line, name, value } of readAssignments(text, environment)) {
       if (!VARIABLES.has(name)) {
-        throw new EnvironmentFileError(line, `${name} is not an option of the server`);
+        const [, replacement] = REPLACEMENTS.find(([pattern]) => pattern.test(name)) ?? [];
+        const advice = replacement === undefined ? '' : `: ${replacement}`;
+        throw new EnvironmentFileError(line, `${name} is not an option of the server${advice}`);
       }
       values[name] = value && /_(FILE|DIR)$/.test(name) ? resolve(directory, value) : value;
     }

@@ -74,8 +74,10 @@ t.test('providers and MCP servers are reached through their proxy', async (t) =>
   t.equal((await gateway.call(credential, PING)).outcome, '200');
   t.strictSame(tunnels.splice(0), Array(2).fill(new URL(provider.url).host));
   t.equal(provider.last.headers['proxy-authorization'], undefined);
-  const denied = await (await gatewayWith({ proxy: PROXY.proxy })).call(credential);
-  matches(t, [denied.outcome, denied.text], ['502 provider_unreachable', /PROXY_407/]);
+  const keyless = await gatewayWith({ proxy: PROXY.proxy });
+  for (const denied of [await keyless.call(credential), await keyless.call(credential, PING)]) {
+    matches(t, [denied.outcome, denied.text], ['502 provider_unreachable', /PROXY_407/]);
+  }
 });
 
 t.test('TLS is verified through the proxy, which token requests use too', async (t) => {
