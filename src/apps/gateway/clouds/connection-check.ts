@@ -19,7 +19,7 @@ const INVALID = [400, 422];
 /** How providers reject a request without input. */
 const NO_INPUT = new RegExp(
   [
-    'at least one (?:\\w+ )?message',
+    'at least one (?:[\\w-]+ )?message',
     'One of .{1,2}input',
     'empty_array',
     '\\bno messages',

@@ -24,6 +24,7 @@ function check(option: string, dialect: string, name: string, more: object = {})
 t.test('--connect accepts only the rejection of its empty request', async (t) => {
   for (const [status, message, expected] of [
     [400, 'messages: at least one message is required', 'ok'],
+    [400, 'litellm.BadRequestError: Anthropic requires at least one non-system message.', 'ok'],
     [400, "Invalid 'messages': empty array. Expected an array with minimum length 1.", 'ok'],
     [400, 'One of "input" or "previous_response_id" must be provided.', 'ok'],
     [400, 'The provided model identifier is invalid', 'failed'],
