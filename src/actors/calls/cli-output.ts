@@ -40,7 +40,10 @@ const USAGE_COLUMNS: readonly Column<Item>[] = [
 ];
 /** One column for each price. A row without a tier is from a release that did not count writes. */
 const PRICED_COLUMNS: readonly Column<Item>[] = [
-  { heading: 'UNCACHED', value: (item) => numberText(uncachedTokens(item)) },
+  {
+    heading: 'UNCACHED',
+    value: (item) => (item.tier ? '' : '≤') + numberText(uncachedTokens(item)),
+  },
   { heading: 'READ', value: ({ cachedTokens }) => numberText(cachedTokens) },
   { heading: 'WRITE', value: ({ tier, cacheWriteTokens: n = 0 }) => (tier ? numberText(n) : '?') },
   {
