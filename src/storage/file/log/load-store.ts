@@ -7,7 +7,7 @@ import type { Log } from '#runtime/log/log.js';
 import type { Random } from '#runtime/random.js';
 import { FORMAT_NEWEST, FORMAT_OLDEST } from '../../envelope.js';
 import { StoreError } from '../../store-error.js';
-import { ChainLoad, type LoadedChain } from '../chain/chain-segments.js';
+import { ChainLoad, type LoadedChain } from '../chain/chain-load.js';
 import { findDataFiles, logPath, snapshotPath } from '../directory/layout.js';
 import { requireInUse } from '../directory/retired.js';
 import { unshareFile } from '../directory/unshare-file.js';
