@@ -6,8 +6,8 @@
  * leader: each drain tries the lock on the log's head, and gives up if another replica has it. With
  * the file backend, commits chain their own events, which leaves only the signed statements.
  *
- * Calls: `contract.ts`. Reads are served from storage, not from memory. It also verifies the log
- * (`verification.ts`).
+ * Calls: `contract.ts`. Statements are in `statements.ts`. Reads are served from storage, not from
+ * memory (`checked-reads.ts`). It also verifies the log (`verification.ts`).
  *
  * A crash loses nothing, because pending events stay in the outbox. An event that cannot be chained
  * stops the drain, is reported with its row and is retried on each tick; it is never skipped.
@@ -15,56 +15,37 @@
  * Bounds: `DRAIN_BATCH_MAX` events per transaction, and the constants below.
  */
 
-import { type CheckpointState, isCheckpointDue } from '#audit/format/chain.js';
-import type { WriteAsk } from '#runtime/actors/actor.js';
 import {
   type ActorDefinition,
   type ActorHandlers,
   BURST_DEPTH,
   MustReopen,
+  type WriteAsk,
 } from '#runtime/actors/actor.js';
 import { isWriteOf, type KindsOf } from '#runtime/actors/contract.js';
 import { CodedError, toFailure } from '#runtime/failure.js';
-import { DISK_FULL, isDiskFull } from '#runtime/files/disk-full.js';
-import { problemError } from '#runtime/problem.js';
+import { DISK_FULL } from '#runtime/files/disk-full.js';
 import { repeat, type Timer } from '#runtime/time/clock.js';
-import { requireKey, type StatementRequest } from '#storage/chain-linker.js';
-import { withReserve } from '#storage/disk-reserve.js';
+import { requireKey } from '#storage/chain-linker.js';
+import { DRAIN_BATCH_MAX, type EvidenceStore } from '#storage/evidence-store.js';
+import { CheckedReads } from './checked-reads.js';
 import {
-  type ChainedRecord,
-  DRAIN_BATCH_MAX,
-  type EvidenceStore,
-} from '#storage/evidence-store.js';
-import { StoreError } from '#storage/store-error.js';
-import { SERVER } from '#storage/writes/audit-event-kinds.js';
-import {
-  type AuditPage,
   type AuditStatement,
   auditChainer,
-  type CheckedEvidence,
-  type EvidenceName,
-  type ReadAudit,
-  type ReadRecords,
   type RotateKey,
-  type TailAudit,
   type TokensChange,
 } from './contract.js';
 import type { AuditChainerEnvironment } from './environment.js';
 import { Indexing } from './indexing.js';
-import { newestCheckpoint } from './newest-checkpoint.js';
-import { keepOldKey } from './old-key.js';
 import { auditProblems } from './problems.js';
-import { isAnotherChain, publishedAs, requirePublished, rewound } from './published.js';
-import { find, isUnfiltered, type Page, readPage, readTail, skippedSeq } from './reading.js';
+import { isAnotherChain, requirePublished } from './published.js';
 import { isChanged } from './record-checks.js';
 import { ReplicaAuditor } from './replica-auditor.js';
 import { SameRequests } from './same-requests.js';
 import { settle } from './settle.js';
 import { AuditState } from './state.js';
+import { Statements } from './statements.js';
 import { LogVerification } from './verification.js';
-
-/** The writes that append a statement: a checkpoint, a key rotation or an accepted restore. */
-type StatementName = Exclude<KindsOf<typeof auditChainer, 'write'>, 'noteTokens'>;
 
 /** The tick interval. Each tick also chains the events that other processes enqueued. */
 const TICK_MS = 2_000;
@@ -98,10 +79,11 @@ class AuditChainer implements ActorHandlers {
   private readonly chain: EvidenceStore;
   private readonly verified: LogVerification;
   private readonly indexing: Indexing;
+  private readonly statements: Statements;
+  private readonly checkedReads: CheckedReads;
   private wake: Timer | undefined;
   private seen = 0;
   private draining: Promise<void> | undefined;
-  private lastCheckpoint: { readonly seq: number; readonly atMs: number } | undefined;
   private readonly known = new AuditState();
   /** The head hash at which this replica was last confirmed to have the current signing key. */
   private keyKnownAt: string | undefined;
@@ -118,6 +100,8 @@ class AuditChainer implements ActorHandlers {
     this.indexing = new Indexing(store.evidence, clock, log);
     const { pool, keyring } = chaining;
     this.verified = new LogVerification({ store: store.evidence, pool, keyring, clock, log });
+    this.statements = new Statements(environment, this.known, this.verified);
+    this.checkedReads = new CheckedReads(store.evidence, this.verified);
   }
 
   async open(): Promise<void> {
@@ -131,7 +115,7 @@ class AuditChainer implements ActorHandlers {
       // Start anyway: `acceptRestore` is a call to this actor, and a full disk may get space.
       const isDiskFull = error instanceof CodedError && error.message === DISK_FULL;
       if (!isDiskFull && !hasCode(error, auditProblems.chain_rewound.code)) throw error;
-      this.failed(error);
+      this.reportFailure(error);
     });
     if (await isAnotherChain(this.chain, chaining.published)) {
       log.warn(
@@ -150,33 +134,14 @@ class AuditChainer implements ActorHandlers {
   }
 
   read(kind: string, payload: unknown): unknown {
-    return this.reads.once(kind, payload, () => this.query(kind, payload));
-  }
-
-  private query(kind: string, payload: unknown): unknown {
-    switch (kind as KindsOf<typeof auditChainer, 'read'>) {
-      case 'find':
-        return this.findChecked(payload as EvidenceName);
-      case 'page':
-        return this.checkedPage(readPage, payload as ReadAudit);
-      case 'records': {
-        const { afterSeq, limit } = payload as ReadRecords;
-        return this.chain.page(afterSeq, limit);
-      }
-      case 'tail':
-        return this.checkedPage(readTail, payload as TailAudit);
-      default:
-        throw new RangeError(`Unknown audit chainer message kind: ${kind}.`);
-    }
+    return this.reads.once(kind, payload, () => this.checkedReads.query(kind, payload));
   }
 
   async write(batch: readonly WriteAsk[]): Promise<readonly unknown[]> {
     const results: unknown[] = [];
     const checkpoints = new SameRequests();
     for (const { kind, payload } of batch) {
-      const appendStatement = (): Promise<unknown> =>
-        this.appendStatement(kind as StatementName, payload as AuditStatement);
-      const work = kind === 'noteTokens' ? () => this.note(payload) : appendStatement;
+      const work = (): Promise<unknown> => this.writeOne(kind, payload);
       const result = kind === 'checkpoint' ? checkpoints.once(kind, payload, work) : work();
       results.push(
         await result.catch((error: unknown) => {
@@ -186,6 +151,23 @@ class AuditChainer implements ActorHandlers {
       );
     }
     return results;
+  }
+
+  private async writeOne(kind: string, payload: unknown): Promise<unknown> {
+    switch (kind as KindsOf<typeof auditChainer, 'write'>) {
+      case 'checkpoint':
+        return this.statements.checkpoint(payload as AuditStatement);
+      case 'rotateKey':
+        return this.statements.rotateKey(payload as RotateKey);
+      case 'acceptRestore': {
+        const record = await this.statements.acceptRestore(payload as AuditStatement);
+        await this.startRecording();
+        return record;
+      }
+      case 'noteTokens':
+        await this.auditor.tokensChanged(payload as TokensChange);
+        return null;
+    }
   }
 
   /**
@@ -200,7 +182,7 @@ class AuditChainer implements ActorHandlers {
         this.environment.chaining.allow(false);
         throw new MustReopen('This replica lacks the audit log’s signing key.', error);
       }
-      this.failed(error);
+      this.reportFailure(error);
     }
   }
 
@@ -210,7 +192,7 @@ class AuditChainer implements ActorHandlers {
     if (!this.isRecording) await this.startRecording();
     // After a restore, the newest checkpoint may be gone and another one due.
     if (await this.auditor.noticeRestore()) {
-      this.lastCheckpoint = undefined;
+      this.statements.forgetLastCheckpoint();
       this.verified.startOver();
     }
     await this.verified.checkRewind();
@@ -256,34 +238,13 @@ class AuditChainer implements ActorHandlers {
       const settled = settle(this.chain, [stopped], this.environment.clock);
       await Promise.race([settled, this.timeout(LAST_DRAIN_MAX_MS)]);
     } catch (error) {
-      this.failed(error);
+      this.reportFailure(error);
     }
     this.environment.chaining.allow(false);
   }
 
   inspect(): Readonly<Record<string, unknown>> {
     return { ...this.known.facts(this.chain.mode, this.verified.upTo, this.verified.state) };
-  }
-
-  private async findChecked(name: EvidenceName): Promise<CheckedEvidence | null> {
-    const found = await find(this.chain, name);
-    if (found === null || found.pending) return found;
-    const [failed] = await this.verified.recheck([found.record], false);
-    return failed === undefined ? found : { ...found, failedCheck: failed.check };
-  }
-
-  private async checkedPage<Read extends ReadAudit | TailAudit>(
-    read: (chain: EvidenceStore, input: Read) => Promise<Page>,
-    input: Read,
-  ): Promise<AuditPage> {
-    const { verified } = this;
-    const page = await read(this.chain, input);
-    const skipped = skippedSeq(input, page);
-    if (skipped !== undefined) await verified.checkSkipped(skipped);
-    await verified.extend();
-    const failed = await verified.recheck(page.records, isUnfiltered(input));
-    const failedSeqs = failed.map(({ seq }) => seq);
-    return { ...page, verifiedUpTo: verified.upTo, verification: verified.state, failedSeqs };
   }
 
   /** Whether the key only seems to be missing, because the record that names it was changed. */
@@ -297,12 +258,12 @@ class AuditChainer implements ActorHandlers {
     const enqueued = this.environment.chaining.enqueued();
     if (enqueued === this.seen || this.closed) return;
     this.seen = enqueued;
-    await this.drain().catch((error: unknown) => this.failed(error));
+    await this.drain().catch((error: unknown) => this.reportFailure(error));
   }
 
   /** Drains until the outbox is empty or another replica is chaining. Never runs concurrently. */
   private drain(): Promise<void> {
-    if (this.chain.mode === 'direct') return this.checkpointIfDue();
+    if (this.chain.mode === 'direct') return this.statements.checkpointIfDue();
     this.draining ??= this.drainAll().finally(() => {
       this.draining = undefined;
     });
@@ -316,67 +277,10 @@ class AuditChainer implements ActorHandlers {
       if (result.kind === 'busy') break;
       this.known.head = result.head;
       this.known.chained(result.events);
-      await this.checkpointIfDue();
+      await this.statements.checkpointIfDue();
       if (result.events < DRAIN_BATCH_MAX) break;
     }
     this.known.stopped = '';
-  }
-
-  private async checkpointIfDue(): Promise<void> {
-    const nowMs = this.environment.clock.wallMs();
-    if (this.chain.mode === 'direct') this.known.head = await this.chain.head();
-    const { head } = this.known;
-    if (head.seq < 0) return;
-    const isDue = (lastCheckpoint: CheckpointState['lastCheckpoint']): boolean =>
-      isCheckpointDue({ head, lastCheckpoint }, nowMs);
-    if (this.lastCheckpoint !== undefined && !isDue(this.lastCheckpoint)) return;
-    this.lastCheckpoint = await newestCheckpoint(this.chain, head);
-    if (isDue(this.lastCheckpoint)) await this.appendStatement('checkpoint', { by: SERVER });
-  }
-
-  private async appendStatement(
-    kind: StatementName,
-    input: AuditStatement,
-  ): Promise<ChainedRecord> {
-    const { published } = this.environment.chaining;
-    if (kind === 'acceptRestore') return this.acceptRestore(input);
-    await this.requirePublished();
-    if (kind === 'rotateKey') await keepOldKey(this.chain, this.environment);
-    const record = await this.append(statementOf(kind, input));
-    if (kind === 'checkpoint') {
-      await this.publishing(() => published.add(publishedAs(record)));
-      this.lastCheckpoint = { seq: record.seq, atMs: this.environment.clock.wallMs() };
-    }
-    return record;
-  }
-
-  private async acceptRestore({ by }: AuditStatement): Promise<ChainedRecord> {
-    const { published } = this.environment.chaining;
-    const lost = await rewound(this.chain, published);
-    if (lost === undefined) {
-      throw problemError(auditProblems.chain_not_rewound);
-    }
-    const record = await this.append({ kind: 'restore', by, lost: lost.range });
-    this.verified.startOver();
-    await this.publishing(() => published.forget(lost.checkpoints));
-    await this.startRecording();
-    return record;
-  }
-
-  /** The file of published checkpoints is usually on the disk of the data. */
-  private async publishing(write: () => Promise<void>): Promise<void> {
-    const { store, chaining } = this.environment;
-    const path = chaining.published.path ?? '';
-    await withReserve(store, { path }, write).catch((cause: unknown) => {
-      throw isDiskFull(cause) ? new StoreError('store_unavailable', DISK_FULL, { cause }) : cause;
-    });
-  }
-
-  private async append(request: StatementRequest): Promise<ChainedRecord> {
-    const record = (await this.chain.append(request)).at(-1);
-    if (record === undefined) throw new RangeError('A statement produced no record.');
-    this.known.head = { seq: record.seq, hash: record.hash };
-    return record;
   }
 
   /** Throws without the current signing key, since this replica could then chain nothing. */
@@ -390,12 +294,7 @@ class AuditChainer implements ActorHandlers {
     return requirePublished(this.chain, this.environment.chaining.published);
   }
 
-  private async note(change: unknown): Promise<null> {
-    await this.auditor.tokensChanged(change as TokensChange);
-    return null;
-  }
-
-  private failed(error: unknown): void {
+  private reportFailure(error: unknown): void {
     const { code, message } =
       error instanceof CodedError ? error : { code: 'internal_error', message: String(error) };
     if (!this.known.failed(code, message)) return;
@@ -409,11 +308,4 @@ class AuditChainer implements ActorHandlers {
 
 function hasCode(error: unknown, code: string): boolean {
   return error instanceof CodedError && error.code === code;
-}
-
-function statementOf(kind: StatementName, input: AuditStatement): StatementRequest {
-  const { by } = input;
-  if (kind === 'checkpoint') return { kind: 'checkpoint', by };
-  const { nextKeyId } = input as RotateKey;
-  return { kind: 'rotation', by, ...(nextKeyId === undefined ? {} : { nextKeyId }) };
 }
