@@ -4,7 +4,7 @@
  */
 
 import type { GivenOptions, OptionSpec } from '#cli/options/option-table.js';
-import { parsePath, parseWholeNumber } from '#cli/options/option-values.js';
+import { parseWholeNumber, readPath } from '#cli/options/option-values.js';
 import { UsageError } from '#cli/program/exit-codes.js';
 
 /** The levels of pino. `silent` is for tests. */
@@ -137,12 +137,4 @@ export function readBackend(
     insecureTls: given.on('database-insecure-tls'),
     autoMigrate: given.on('auto-migrate'),
   };
-}
-
-export function readPath<Name extends string>(
-  given: GivenOptions<Name>,
-  name: Name,
-): string | undefined {
-  const text = given.text(name);
-  return text === undefined ? undefined : parsePath(given.origin(name), text);
 }

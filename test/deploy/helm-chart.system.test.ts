@@ -221,10 +221,13 @@ function testPods(charts: ChartRenderer): void {
     const inMs = { archiveAfterMs: 86_400_000, deleteAfterMs: 172_800_000 };
     const single = only(render('files', ages).manifests, 'StatefulSet');
     const directory = '/halos/data/store/archive';
-    t.strictSame(optionsOf(single).auditRetention, { ...inMs, directory });
+    t.strictSame(optionsOf(single).modules.auditRetention, { ...inMs, directory });
     const { manifests } = render('cluster', { ...ages, existingClaim: 'archives' });
     const replicas = only(manifests, 'StatefulSet');
-    t.strictSame(optionsOf(replicas).auditRetention, { ...inMs, directory: '/halos/archive' });
+    t.strictSame(optionsOf(replicas).modules.auditRetention, {
+      ...inMs,
+      directory: '/halos/archive',
+    });
     const { containers, volumes } = replicas.spec.template.spec;
     const { name } = containers[0].volumeMounts.find((one: any) => /archive$/.test(one.mountPath));
     const volume = volumes.find((one: any) => one.name === name);

@@ -1,14 +1,20 @@
 /** The example in docs/internals/adding-a-stream.md matches code that compiles and works. */
 import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import t from 'tap';
 import { ROUTES } from '#apps/server/routes.js';
+import { ModuleOptionsList } from '#cli/options/module-options.js';
+import type { Route } from '#http/routes/route.js';
 import { adminParty } from '#storage/writes/audit-event-kinds.js';
 import { call } from '../fixtures/http/http-client.js';
 import { ADMIN_TOKEN, startFront } from '../fixtures/http/http-front.js';
 import { labelsActor } from '../fixtures/labels/actor.js';
 import { labels } from '../fixtures/labels/contract.js';
+import { labelOptions } from '../fixtures/labels/options.js';
 import { labelRoutes } from '../fixtures/labels/routes.js';
+import { createLabelServices } from '../fixtures/labels/services.js';
 import { matches } from '../fixtures/match.js';
+import { givenOptions, LATE_STARTUP } from '../fixtures/module-options.js';
 import { codeOf } from '../fixtures/postgres/stores.js';
 import { onEachBackend } from '../fixtures/replicas/each-backend.js';
 
@@ -17,7 +23,7 @@ const fixtureText = (name: string) => readFileSync(`test/fixtures/labels/${name}
 t.test('the page shows the code that is run here', async (t) => {
   const page = readFileSync('docs/internals/adding-a-stream.md', 'utf8');
   const shown = [...page.matchAll(/^```ts\n(.*?)^```$/gms)].map(([, code]) => code);
-  t.strictSame(shown, ['contract', 'actor'].map(fixtureText));
+  t.strictSame(shown, ['contract', 'actor', 'options', 'services'].map(fixtureText));
 });
 
 onEachBackend(
@@ -76,3 +82,25 @@ onEachBackend(
     t.strictSame(responses[409]['x-halo-codes'], ['idempotency_in_progress', 'label_reserved']);
   },
 );
+
+t.test('the flag reaches the route through the service', async (t) => {
+  const file = join(t.testdir({ reserved: 'lobby\r\nkiosk\r\n' }), 'reserved');
+  const list = new ModuleOptionsList([labelOptions]);
+  const listen = { host: '127.0.0.1', port: 0 };
+  const server = { dev: false, listen, publicUrl: null, dataDir: undefined };
+  const options = list.parse(givenOptions({ 'reserved-labels-file': file }), server);
+  const services = createLabelServices(await list.loadForHttp(options, LATE_STARTUP, {}));
+  const routes = labelRoutes.map(
+    (route): Route => ({
+      ...route,
+      handle: (input, context) => route.handle(input, { ...context, ...services }),
+    }),
+  );
+  const front = await startFront({ routes });
+  t.teardown(() => front.close());
+  const sent = { bearer: ADMIN_TOKEN, body: { label: 'kiosk' } };
+  matches(t, await call(front.url, 'PUT', '/api/v1/labels/dev_1', sent), {
+    status: 409,
+    json: { code: 'label_reserved' },
+  });
+});

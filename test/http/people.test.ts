@@ -22,7 +22,6 @@ import {
   respondAsDevices,
   respondAsSessions,
   SESSIONS,
-  SIGN_IN,
   startFront,
   USER,
 } from '../fixtures/http/http-front.js';
@@ -45,7 +44,7 @@ const OWN_PAGE = { 'sec-fetch-site': 'same-origin' };
 
 /** Options for a server with this public URL. */
 function at(publicUrl: string): Partial<FrontOptions> {
-  return { signIn: { ...SIGN_IN, publicUrl } };
+  return { publicUrl };
 }
 
 function cookieOf(who: Role | 'none', name = SESSION_COOKIE): string {

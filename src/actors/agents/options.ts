@@ -1,14 +1,18 @@
 import { createPrivateKey, generateKeyPairSync } from 'node:crypto';
+import { join } from 'node:path';
 import { readOrCreatePrivateFile, readText, whyUnreadable } from '#cli/files/private-file.js';
-import type { OptionSpec } from '#cli/options/option-table.js';
+import { defineOptions, type LateStartup, type ServerBasics } from '#cli/options/module-options.js';
+import type { GivenOptions, OptionSpec } from '#cli/options/option-table.js';
+import { readPath } from '#cli/options/option-values.js';
+import { UsageError } from '#cli/program/exit-codes.js';
 import { CodedError } from '#runtime/failure.js';
 import type { Random } from '#runtime/random.js';
 
 /** The key file that development mode creates in the data directory. */
-export const TOKEN_KEY_NAME = 'token-key.pem';
+const TOKEN_KEY_NAME = 'token-key.pem';
 const GROUP = 'Agent identity:';
 
-export const AGENT_OPTIONS = [
+const FLAGS = [
   {
     name: 'token-key-file',
     value: 'FILE',
@@ -27,7 +31,6 @@ export interface AgentOptions {
   /** null: agent identity is disabled. */
   readonly keyFile: string | null;
   readonly createsKey: boolean;
-  readonly hasPolicy: boolean;
   readonly filesDir: string | null;
 }
 
@@ -36,9 +39,44 @@ export interface AgentSettings {
   readonly issuer: string;
   /** PEM; the first one signs. Empty: agent identity is disabled. */
   readonly keys: readonly string[];
-  /** Whether there is a policy directory, whose settings exchanges have to wait for. */
-  readonly hasPolicy: boolean;
   readonly filesDir: string | null;
+}
+
+export const agentOptions = defineOptions({
+  name: 'agents',
+  flags: FLAGS,
+  parse: readAgentOptions,
+  paths: ({ keyFile, filesDir }) => [keyFile, filesDir],
+  forHttp: loadAgentSettings,
+});
+
+function readAgentOptions(
+  given: GivenOptions<(typeof FLAGS)[number]['name']>,
+  { dev, dataDir, publicUrl }: ServerBasics,
+): AgentOptions {
+  const named = readPath(given, 'token-key-file');
+  const createsKey = dev && dataDir !== undefined;
+  if (named !== undefined && !createsKey && publicUrl === null) {
+    throw new UsageError(
+      `${given.origin('token-key-file')} requires --public-url, the issuer of agent tokens. ` +
+        'Set HALO_PUBLIC_URL to the URL at which clients reach this server. After an import, use ' +
+        'the old server’s URL, such as http://127.0.0.1:8080, so that its tokens stay valid',
+    );
+  }
+  return {
+    keyFile: named ?? (createsKey ? join(dataDir, TOKEN_KEY_NAME) : null),
+    createsKey,
+    filesDir: readPath(given, 'workload-files-dir') ?? null,
+  };
+}
+
+async function loadAgentSettings(
+  { keyFile, createsKey, filesDir }: AgentOptions,
+  { origin, random }: LateStartup,
+): Promise<AgentSettings> {
+  const create = createsKey ? random : undefined;
+  const keys = keyFile === null ? [] : await readTokenKeys(keyFile, create);
+  return { issuer: origin, keys, filesDir };
 }
 
 const PRIVATE_KEY = /-----BEGIN ([A-Z ]*PRIVATE KEY)-----[^-]+-----END \1-----/g;
@@ -72,13 +110,4 @@ function isP256(pem: string): boolean {
   } catch {
     return false;
   }
-}
-
-export async function agentSettings(
-  { keyFile, createsKey, ...others }: AgentOptions,
-  issuer: string,
-  random: Random,
-): Promise<AgentSettings> {
-  if (keyFile === null) return { issuer, keys: [], ...others };
-  return { issuer, keys: await readTokenKeys(keyFile, createsKey ? random : undefined), ...others };
 }

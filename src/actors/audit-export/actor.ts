@@ -25,6 +25,8 @@ import { auditExportLease } from '#storage/writes/lease-names.js';
 import { type AuditExportFacts, auditExport } from './contract.js';
 import { Forwarder } from './forwarder.js';
 import type { Sink } from './sink.js';
+import type { SinkSettings } from './sink-settings.js';
+import { openSink, type SinkEnvironment } from './sinks.js';
 import { sinkLags, sinkStatuses } from './status.js';
 
 export interface AuditExportEnvironment {
@@ -47,7 +49,17 @@ const BOUNDS = {
   backgroundPeriodMs: LAG_PERIOD_MS,
 } satisfies ActorDefinition['bounds'];
 
-export function auditExportActor(environment: AuditExportEnvironment): ActorDefinition {
+interface ConfiguredEnvironment extends Omit<AuditExportEnvironment, 'sinks'>, SinkEnvironment {
+  readonly auditSinks: readonly SinkSettings[];
+}
+
+/** Exports to the sinks of `--audit-sinks-file`. */
+export function auditExportActor(environment: ConfiguredEnvironment): ActorDefinition {
+  const sinks = environment.auditSinks.map((settings) => openSink(settings, environment));
+  return exportingActor({ sinks, ...environment });
+}
+
+export function exportingActor(environment: AuditExportEnvironment): ActorDefinition {
   const forwarding = new Forwarding(environment);
   return {
     name: auditExport.name,

@@ -55,7 +55,7 @@ export interface ArchiverEnvironment {
   readonly clock: Clock;
   readonly random: Random;
   readonly evidence: EvidenceRecorder;
-  readonly sinks: readonly { readonly name: string }[];
+  readonly auditSinks: readonly { readonly name: string }[];
 }
 
 export type ArchiverSettings = AuditRetention & { readonly directory: string };
@@ -258,12 +258,12 @@ export class Archiver {
 
   /** Includes the sinks that only other replicas have, which are known by their leases. */
   private async requireSinks(seq: number): Promise<void> {
-    const { store, sinks } = this.environment;
+    const { store, auditSinks } = this.environment;
     const prefix = auditExportLease('');
     const leased = (await store.leases())
       .filter(({ lease, remainingMs }) => lease.startsWith(prefix) && remainingMs > 0)
       .map(({ lease }) => lease.slice(prefix.length));
-    for (const name of new Set([...sinks.map((sink) => sink.name), ...leased])) {
+    for (const name of new Set([...auditSinks.map((sink) => sink.name), ...leased])) {
       const [cursor] = await store.documents([cursorKey(name)]);
       if (cursorOf(cursor).seq < seq) throw new HeldUp(sinkBehind(name, seq));
     }

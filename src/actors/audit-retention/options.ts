@@ -1,8 +1,10 @@
 import { join } from 'node:path';
 import { ARCHIVE_FOLDER } from '#audit/format/format.js';
+import { defineOptions } from '#cli/options/module-options.js';
 import type { GivenOptions, OptionSpec } from '#cli/options/option-table.js';
 import { parseDurationMs, parsePath } from '#cli/options/option-values.js';
 import { UsageError } from '#cli/program/exit-codes.js';
+import { AUDIT_ARCHIVE_LEASE } from '#storage/writes/lease-names.js';
 
 export interface AuditRetention {
   readonly archiveAfterMs: number;
@@ -16,7 +18,7 @@ const group = 'Audit retention:';
 /** Up to 100 years. */
 const AGE_BOUNDS = { minMs: 1_000, maxMs: 36_500 * 86_400_000 };
 
-export const RETENTION_OPTIONS = [
+const FLAGS = [
   {
     name: 'audit-archive-after',
     value: 'DURATION',
@@ -37,7 +39,15 @@ export const RETENTION_OPTIONS = [
   },
 ] as const satisfies readonly OptionSpec<string>[];
 
-type Name = (typeof RETENTION_OPTIONS)[number]['name'];
+type Name = (typeof FLAGS)[number]['name'];
+
+export const retentionOptions = defineOptions({
+  name: 'auditRetention',
+  flags: FLAGS,
+  parse: (given, { dataDir }) => readAuditRetention(given, dataDir),
+  forActors: (retention) => retention,
+  leases: (retention) => (retention?.directory === undefined ? [] : [AUDIT_ARCHIVE_LEASE]),
+});
 
 /** Undefined if retention is off. `dataDir` is that of the file backend. */
 export function readAuditRetention(

@@ -1,3 +1,4 @@
+import { defineOptions } from '#cli/options/module-options.js';
 import type { GivenOptions, OptionSpec } from '#cli/options/option-table.js';
 import { parseWholeNumber } from '#cli/options/option-values.js';
 
@@ -9,7 +10,7 @@ export interface CallRetention {
 
 const group = 'Activity log';
 
-export const CALL_OPTIONS = [
+const FLAGS = [
   { name: 'call-records-days', value: 'N', group, help: 'Days to keep call records (default 7)' },
   {
     name: 'call-records-max',
@@ -19,9 +20,16 @@ export const CALL_OPTIONS = [
   },
 ] as const satisfies readonly OptionSpec<string>[];
 
-type Name = (typeof CALL_OPTIONS)[number]['name'];
+type Name = (typeof FLAGS)[number]['name'];
 
-export function readCallRetention(given: GivenOptions<Name>): CallRetention {
+export const callOptions = defineOptions({
+  name: 'callRetention',
+  flags: FLAGS,
+  parse: readCallRetention,
+  forActors: (retention) => retention,
+});
+
+function readCallRetention(given: GivenOptions<Name>): CallRetention {
   const read = (name: Name, max: number): number | undefined => {
     const text = given.text(name);
     if (text === undefined) return undefined;

@@ -1,7 +1,9 @@
 /** The server's options for connections, and the file with their keys. */
 import { hkdfSync } from 'node:crypto';
 import { readText, whyUnreadable } from '#cli/files/private-file.js';
+import { defineOptions } from '#cli/options/module-options.js';
 import type { OptionSpec } from '#cli/options/option-table.js';
+import { readPath } from '#cli/options/option-values.js';
 import { CodedError } from '#runtime/failure.js';
 import type { Random } from '#runtime/random.js';
 import { secretLines } from '#runtime/text/secret-lines.js';
@@ -12,7 +14,7 @@ const KEY_BYTES = 32;
 const KEY_TEXT = /^[\w+/-]{43,512}={0,2}$/;
 const KEY_LABEL = 'halos/connections/v1';
 
-export const CONNECTION_OPTIONS = [
+const FLAGS = [
   {
     name: 'connection-key-file',
     value: 'FILE',
@@ -40,6 +42,17 @@ export interface ConnectionSettings {
   readonly filesDir: string | null;
 }
 
+export const connectionOptions = defineOptions({
+  name: 'connections',
+  flags: FLAGS,
+  parse: (given): ConnectionOptions => ({
+    keyFile: readPath(given, 'connection-key-file') ?? null,
+    filesDir: readPath(given, 'connection-files-dir') ?? null,
+  }),
+  forActors: loadConnectionSettings,
+  forHttp: (_options, { origin }, settings) => ({ origin, ...settings }),
+});
+
 export const NO_CONNECTIONS: ConnectionSettings = { keys: [], filesDir: null };
 
 export function newConnectionKey(random: Random): string {
@@ -47,7 +60,7 @@ export function newConnectionKey(random: Random): string {
 }
 
 /** Throws `CodedError` `connection_key_invalid`, which never quotes the file. */
-export async function connectionSettings({
+async function loadConnectionSettings({
   keyFile,
   filesDir,
 }: ConnectionOptions): Promise<ConnectionSettings> {

@@ -16,13 +16,6 @@ import { directoryProblems } from '../directory/problems.js';
 import { CALLBACK_PATH, PAGE_PATH } from './connect-flow.js';
 import { connectionProblems } from './problems.js';
 import { connection, connectionChecks, disconnected, serverName } from './schemas.js';
-import type { ConnectionService } from './service.js';
-
-declare module '#http/routes/route.js' {
-  interface RouteContext {
-    readonly connections: ConnectionService;
-  }
-}
 
 const FLOW_PROBLEMS = [
   connectionProblems.connection_server_unknown,

@@ -24,13 +24,6 @@ import { enrollmentProofMessage } from './ed25519-proof.js';
 import { deviceProblems } from './problems.js';
 import { enrolledDevice, enrollmentToken, TOKEN_LENGTH_MAX } from './schemas.js';
 
-declare module '#http/routes/route.js' {
-  interface RouteContext {
-    /** Ed25519 over the UTF-8 of `message`; key and signature in base64url. */
-    verifyProof(publicKey: string, message: string, signature: string): Promise<boolean>;
-  }
-}
-
 /** One hour, enough to set up a device right away. */
 const TOKEN_TTL_SECONDS_DEFAULT = 3600;
 

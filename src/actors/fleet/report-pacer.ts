@@ -4,12 +4,6 @@
  */
 import { type Clock, delay } from '#runtime/time/clock.js';
 
-declare module '#http/routes/route.js' {
-  interface RouteContext {
-    readonly reportPacer: ReportPacer;
-  }
-}
-
 /** The shortest time between two groups. */
 export const GROUP_PERIOD_MS = 100;
 

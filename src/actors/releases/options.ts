@@ -1,5 +1,6 @@
+import { defineOptions } from '#cli/options/module-options.js';
 import type { GivenOptions, OptionSpec } from '#cli/options/option-table.js';
-import { parseDurationMs } from '#cli/options/option-values.js';
+import { parseDurationMs, readPath } from '#cli/options/option-values.js';
 
 export interface ControllerTiming {
   readonly tickMs: number;
@@ -12,13 +13,28 @@ export const CONTROLLER_DEFAULTS: ControllerTiming = { tickMs: 5_000, delayMs: 6
 
 const group = 'Experiments and rollouts';
 
-export const RELEASE_OPTIONS = [
-  {
-    name: 'forge-file',
-    value: 'FILE',
-    group,
-    help: 'YAML file that names the GitHub or Gitea repository for pull requests (default: none)',
+export const forgeOptions = defineOptions({
+  name: 'forge',
+  flags: [
+    {
+      name: 'forge-file',
+      value: 'FILE',
+      group,
+      help: 'YAML file that names the GitHub or Gitea repository for pull requests (default: none)',
+    },
+  ],
+  // Without a file, proposed changes are only displayed.
+  parse: (given) => ({ file: readPath(given, 'forge-file') ?? null }),
+  paths: ({ file }) => [file],
+  forActors: async ({ file }) => {
+    if (file === null) return undefined;
+    // Loaded lazily, because it imports the YAML parser and the schema validator.
+    const { readForgeFile } = await import('#delivery/pull-requests/forge-file.js');
+    return readForgeFile(file);
   },
+});
+
+const TIMING_FLAGS = [
   {
     name: 'release-tick',
     value: 'TIME',
@@ -33,8 +49,15 @@ export const RELEASE_OPTIONS = [
   },
 ] as const satisfies readonly OptionSpec<string>[];
 
-export function readControllerTiming(
-  given: GivenOptions<(typeof RELEASE_OPTIONS)[number]['name']>,
+export const controllerOptions = defineOptions({
+  name: 'controller',
+  flags: TIMING_FLAGS,
+  parse: readControllerTiming,
+  forActors: (timing) => timing,
+});
+
+function readControllerTiming(
+  given: GivenOptions<(typeof TIMING_FLAGS)[number]['name']>,
 ): ControllerTiming {
   const read = (name: 'release-tick' | 'release-delay', minMs: number, maxMs: number) => {
     const text = given.text(name);

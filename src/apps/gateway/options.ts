@@ -4,9 +4,10 @@ import {
   parseChoice,
   parseDurationMs,
   parseListenAddress,
+  readPath,
 } from '#cli/options/option-values.js';
 import { UsageError } from '#cli/program/exit-codes.js';
-import { LOG_LEVELS, type LogLevel, readPath } from '#startup/backend-options.js';
+import { LOG_LEVELS, type LogLevel } from '#startup/backend-options.js';
 
 export interface GatewayOptions {
   readonly configFile: string;

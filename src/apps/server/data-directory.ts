@@ -6,6 +6,7 @@ import { CodedError } from '#runtime/failure.js';
 import { makeFolder } from '#runtime/files/make-folder.js';
 import type { Log } from '#runtime/log/log.js';
 import { isStorageFile } from '#storage/file/directory/layout.js';
+import { MODULE_OPTIONS } from './module-options.js';
 import { ADMIN_TOKEN_NAME, type ServeOptions } from './options.js';
 
 /**
@@ -36,12 +37,9 @@ export function openDataDirectory(options: ServeOptions, log: Log): void {
     options.signingKeyFile,
     options.checkpointFile,
     options.policyDir,
-    options.auditSinksFile,
     options.scimTokenFile,
-    options.forgeFile,
     options.readyFile,
-    options.agents.keyFile,
-    options.agents.filesDir,
+    ...MODULE_OPTIONS.paths(options.modules),
   ]
     .filter((path) => path !== null)
     .map((path) => relative(backend.dataDir, path).split(sep)[0]);

@@ -6,15 +6,12 @@
 import { agents } from '#actors/agents/contract.js';
 import { AgentCredentials, agentAuthenticatingActor } from '#actors/agents/http/authentication.js';
 import { agentAuthenticator } from '#actors/agents/http/bearer.js';
-import { AgentTokens } from '#actors/agents/tokens/agent-tokens.js';
-import { connectionService } from '#actors/connections/service.js';
 import { DeviceCredentials } from '#actors/devices/authentication.js';
 import { devices } from '#actors/devices/contract.js';
 import { deviceProblems } from '#actors/devices/problems.js';
 import { scimRoutes } from '#actors/directory/scim/http/routes.js';
 import { COMPLIANT_DEVICE_PATHS } from '#actors/fleet/authentication-route.js';
 import { fleet } from '#actors/fleet/contract.js';
-import { ReportPacer } from '#actors/fleet/report-pacer.js';
 import { gateways } from '#actors/gateways/contract.js';
 import type { PushSnapshot } from '#actors/gateways/push/counts.js';
 import { PushServer } from '#actors/gateways/push/push-server.js';
@@ -23,7 +20,6 @@ import { SessionCredentials } from '#actors/sessions/authentication.js';
 import { callerIn } from '#actors/sessions/caller.js';
 import { sessions } from '#actors/sessions/contract.js';
 import { sessionProblems } from '#actors/sessions/problems.js';
-import { SignIn } from '#actors/sessions/sign-in/sign-in.js';
 import {
   adminAuthenticator,
   deviceAuthenticator,
@@ -55,6 +51,7 @@ import type { Route } from '#http/routes/route.js';
 import { RouteServer } from '#http/routes/route-server.js';
 import type { ForgetCredentials } from '#identity/auth-cache.js';
 import { errorReporter } from './admissions/error-reports.js';
+import { createModuleServices, type ModuleServices } from './module-services.js';
 import { AUTHENTICATIONS } from './routes.js';
 import type { FrontOptions, FrontServices } from './services.js';
 import type { KnownTokens } from './token-files.js';
@@ -81,7 +78,7 @@ export class FrontServer {
   private readonly push: PushServer;
   /** Keyed by the name of the authenticating actor. */
   private readonly forwardAuths: ReadonlyMap<string, AnyForwardAuth>;
-  private readonly agentTokens: AgentTokens;
+  private readonly modules: ModuleServices;
   private state: State = 'new';
   private port = 0;
   private adminTokens: AdminTokens;
@@ -139,7 +136,7 @@ export class FrontServer {
       failures: ask(limiter),
       streamsMax: connectionsMax * CROWDED_SHARE,
     });
-    this.agentTokens = new AgentTokens(options.agents, services);
+    this.modules = createModuleServices({ ...options.modules, ...services });
     this.forwardAuths = this.openForwardAuths();
     this.register();
   }
@@ -147,8 +144,8 @@ export class FrontServer {
   private openForwardAuths(): ReadonlyMap<string, AnyForwardAuth> {
     const { ask, clock } = this.services;
     const shared = { exchanges: this.host, failures: ask(limiter), clock: new CachedClock(clock) };
-    const cookies = new SessionCredentials(this.options.signIn.publicUrl ?? undefined);
-    const agentActor = agentAuthenticatingActor(this.agentTokens.keys, ask(agents));
+    const cookies = new SessionCredentials(this.options.publicUrl ?? undefined);
+    const agentActor = agentAuthenticatingActor(this.modules.agentTokens.keys, ask(agents));
     return new Map<string, AnyForwardAuth>([
       [devices.name, new ForwardAuth(ask(devices), new DeviceCredentials(), shared)],
       [sessions.name, new ForwardAuth(ask(sessions), cookies, shared)],
@@ -246,19 +243,14 @@ export class FrontServer {
       routes: [...this.routes, ...scimRoutes],
       host: this.host,
       context: {
+        ...this.modules,
         ask: services.ask,
-        signIn: new SignIn(options.signIn, services),
-        connections: connectionService(options.connections, options.signIn.origin, services),
         isAdminToken: (digest) => this.adminTokens.isAdmin(digest),
-        agentTokens: this.agentTokens,
-        verifyAgent: (token, audience) => this.agentTokens.credential(token, audience),
         settings: services.settings,
         reportOf: errorReporter(this.host, services.ask(limiter)),
-        reportPacer: new ReportPacer(services.clock),
         killList: () => this.push.killList(),
-        verifyProof: (key, message, signature) => services.verifyProof(key, message, signature),
         status: () => services.status(),
-        publicUrl: options.signIn.publicUrl ?? undefined,
+        publicUrl: options.publicUrl ?? undefined,
         policyDir: options.policyDir,
         clock: services.clock,
         random: services.random,
@@ -277,7 +269,7 @@ export class FrontServer {
       bearers: {
         admin: adminAuthenticator(() => this.adminTokens),
         scim: scimAuthenticator(() => this.directoryTokens),
-        agent: agentAuthenticator(this.agentTokens),
+        agent: agentAuthenticator(this.modules.agentTokens),
         device: deviceAuthenticator(deviceProblems.device_unknown),
         gateway: new GatewayCallers((digest, sink) =>
           services.ask(gateways).authenticate(digest, sink),
@@ -292,7 +284,7 @@ export class FrontServer {
           parseCaller: callerIn,
           sessionOver: sessionProblems.session_over,
         },
-        options.signIn.publicUrl ?? undefined,
+        options.publicUrl ?? undefined,
         services.clock,
       ),
       failures: services.ask(limiter),

@@ -1,15 +1,13 @@
 /** Entry point of an HTTP thread: one FrontServer and its channels to the actor threads. */
 
 import type { MessagePort } from 'node:worker_threads';
-import type { VerifyProof } from '#actors/devices/cpu-tasks.js';
 import { type OutboundSettings, openOutbound } from '#cli/options/outbound-settings.js';
 import { openFront } from '#http/front/choose-front.js';
 import type { Readiness } from '#http/routes/probe-routes.js';
 import { FrontActors } from '#runtime/actors/front-actors.js';
 import { openLog } from '#runtime/log/pino-log.js';
-import { programFile } from '#runtime/program-file.js';
 import { systemRandom } from '#runtime/random.js';
-import { openCpuPool } from '#runtime/threads/cpu-pool.js';
+import { type CpuPool, openCpuPool } from '#runtime/threads/cpu-pool.js';
 import {
   type FrontThreadControl,
   serveControl,
@@ -49,16 +47,14 @@ export interface FrontControl extends FrontThreadControl {
 
 /** Without an update for this long, the main thread is stuck and the readiness state is stale. */
 const UPDATE_AGE_MAX_MS = 3_000;
-/** Proofs are verified only during enrollment, so one worker, started on demand, is enough. */
-const PROOF_WORKERS_MAX = 1;
 
 const { name, data } = threadStart<FrontThreadData>();
 const log = openLog(name, data.logLevel);
-const settings = new AcceptedSettings(data.options.agents.hasPolicy);
+const settings = new AcceptedSettings(typeof data.options.policyDir === 'string');
 const actors = new FrontActors(systemClock, isActorWrite, (actor, broadcast) =>
   server.onBroadcast(actor, broadcast),
 );
-const pool = openCpuPool(programFile('actors/devices/cpu-tasks.js'), PROOF_WORKERS_MAX);
+const pools: CpuPool[] = [];
 let status: StatusDocument | undefined;
 let readiness: Readiness = { ready: false, reasons: ['starting'] };
 let updatedAtMs = systemClock.monotonicMs();
@@ -70,8 +66,11 @@ const server = new FrontServer(
     ask: actors.ask,
     settings,
     outbound: openOutbound(data.outbound),
-    verifyProof: (publicKey, message, signature) =>
-      pool.run('verifyProof', { publicKey, message, signature } satisfies VerifyProof),
+    openCpuPool: (module, threadsMax) => {
+      const pool = openCpuPool(module, threadsMax);
+      pools.push(pool);
+      return pool;
+    },
     sendAsks: () => actors.sendNow(),
     status: async () => status ?? startingStatus(),
     clock: systemClock,
@@ -126,7 +125,7 @@ const control: FrontControl = {
   close: async () => {
     server.close();
     actors.close();
-    await pool.close();
+    await Promise.all(pools.map((pool) => pool.close()));
     // The thread exits on its own once this call has returned. It is never terminated externally.
     systemClock.schedule(() => process.exit(0), EXIT_DELAY_MS);
   },

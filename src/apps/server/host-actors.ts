@@ -1,13 +1,6 @@
 /** An actor thread: opens the thread's storage and hosts its actors. */
 
-import type { SinkSettings } from '#actors/audit-export/sink-settings.js';
-import { openSink } from '#actors/audit-export/sinks.js';
-import type { AuditRetention } from '#actors/audit-retention/options.js';
-import type { CallRetention } from '#actors/calls/options.js';
-import type { ConnectionSettings } from '#actors/connections/options.js';
-import type { ControllerTiming } from '#actors/releases/options.js';
 import { type OutboundSettings, openOutbound } from '#cli/options/outbound-settings.js';
-import type { ForgeSettings } from '#delivery/forge/forge.js';
 import type { CheckedPolicy } from '#policy/validation/check-policy.js';
 import type { ActorDefinition } from '#runtime/actors/actor.js';
 import { ActorHost } from '#runtime/actors/actor-host.js';
@@ -26,6 +19,7 @@ import { AcceptedSettings, type SharedSettings } from '#storage/writes/accepted-
 import type { ActorEnvironment } from './actors.js';
 import { type ThreadEvidenceData, threadEvidence } from './audit/thread-recorder.js';
 import { isActorWrite } from './contracts.js';
+import type { ActorSettings } from './module-options.js';
 import { followNotifications } from './notifications.js';
 import { PolicyWatch, policyPool } from './policy/policy-watch.js';
 
@@ -38,15 +32,9 @@ export interface ActorThreadData {
   readonly evidence: ThreadEvidenceData;
   /** The deadlines of the process's leadership terms, in shared memory. */
   readonly terms: TermBoardData;
-  /** Audit export destinations, including their secrets. */
-  readonly auditSinks: readonly SinkSettings[];
-  readonly connections?: ConnectionSettings | undefined;
+  readonly modules: ActorSettings;
   /** Default: no proxy and no private CA. */
   readonly outbound?: OutboundSettings | undefined;
-  readonly forge?: ForgeSettings | undefined;
-  readonly controller?: ControllerTiming | undefined;
-  readonly callRetention?: CallRetention | undefined;
-  readonly auditRetention?: AuditRetention | undefined;
   readonly policyDir: string | null;
 }
 
@@ -89,6 +77,7 @@ export async function hostActors(define: DefineActor): Promise<void> {
     data.actors.includes(actor) ? host.localRef(actor) : peers.placed(actor),
   );
   const environment = {
+    ...data.modules,
     ask,
     store,
     terms,
@@ -101,12 +90,6 @@ export async function hostActors(define: DefineActor): Promise<void> {
     policySource,
     settings,
     outbound,
-    forge: data.forge,
-    connections: data.connections,
-    controller: data.controller,
-    callRetention: data.callRetention,
-    auditRetention: data.auditRetention,
-    sinks: data.auditSinks.map((settings) => openSink(settings, { clock, outbound })),
   };
   const host: ActorHost = new ActorHost(
     data.actors.map((actor) => define(actor, environment)),

@@ -4,25 +4,8 @@
  */
 
 import { join } from 'node:path';
-import { AGENT_OPTIONS, type AgentOptions, TOKEN_KEY_NAME } from '#actors/agents/options.js';
-import {
-  type AuditRetention,
-  RETENTION_OPTIONS,
-  readAuditRetention,
-} from '#actors/audit-retention/options.js';
-import { CALL_OPTIONS, type CallRetention, readCallRetention } from '#actors/calls/options.js';
-import { CONNECTION_OPTIONS, type ConnectionOptions } from '#actors/connections/options.js';
-import {
-  type ControllerTiming,
-  RELEASE_OPTIONS,
-  readControllerTiming,
-} from '#actors/releases/options.js';
-import {
-  readSignInOptions,
-  SIGN_IN_OPTIONS,
-  type SignInOptions,
-} from '#actors/sessions/sign-in/options.js';
 import { CHECKPOINTS_NAME, SIGNING_KEY_NAME } from '#cli/options/data-location.js';
+import { SECRETS_GROUP } from '#cli/options/module-options.js';
 import type { GivenOptions, OptionSpec } from '#cli/options/option-table.js';
 import {
   type ListenAddress,
@@ -31,12 +14,14 @@ import {
   parseListenAddress,
   parseNetworks,
   parseWholeNumber,
+  readPath,
 } from '#cli/options/option-values.js';
 import {
   OUTBOUND_OPTIONS,
   type OutboundChoices,
   readOutboundOptions,
 } from '#cli/options/outbound-options.js';
+import { PUBLIC_URL_OPTION, readPublicUrl } from '#cli/options/public-url.js';
 import { UsageError } from '#cli/program/exit-codes.js';
 import { FRONT_CHOICES, type FrontChoice } from '#http/front/choose-front.js';
 import { LEASE_TTL_MAX_MS, LEASE_TTL_MIN_MS } from '#runtime/leases/lease.js';
@@ -46,8 +31,8 @@ import {
   LOG_LEVELS,
   type LogLevel,
   readBackend,
-  readPath,
 } from '#startup/backend-options.js';
+import { MODULE_OPTIONS, type ParsedModuleOptions } from './module-options.js';
 
 export interface ServeOptions {
   /** Prints the welcome banner. */
@@ -56,6 +41,8 @@ export interface ServeOptions {
   readonly demo?: boolean;
   readonly listen: ListenAddress;
   readonly metricsListen: ListenAddress;
+  /** The browser-facing origin, such as `https://halo.example.com`. Null: the listen address. */
+  readonly publicUrl: string | null;
   readonly backend: BackendOptions;
   /** Created with a new token if it does not exist. */
   readonly adminTokenFile: string;
@@ -68,17 +55,7 @@ export interface ServeOptions {
   readonly checkpointFile: string;
   /** null: every decision is `deny`. */
   readonly policyDir: string | null;
-  /** Configures audit export. If null, nothing is exported. */
-  readonly auditSinksFile: string | null;
-  /** Null: proposed changes are only displayed. */
-  readonly forgeFile: string | null;
-  readonly controller: ControllerTiming;
-  readonly callRetention: CallRetention;
-  /** Undefined: the audit log keeps all records. */
-  readonly auditRetention: AuditRetention | undefined;
-  readonly signIn: SignInOptions;
-  readonly agents: AgentOptions;
-  readonly connections: ConnectionOptions;
+  readonly modules: ParsedModuleOptions;
   readonly outbound: OutboundChoices;
   /** If null, derived from the number of cores. */
   readonly frontThreads: number | null;
@@ -107,7 +84,6 @@ const SHUTDOWN_GRACE_BOUNDS = { minMs: 0, maxMs: 300_000 };
 const LEASE_TTL_BOUNDS = { minMs: LEASE_TTL_MIN_MS, maxMs: LEASE_TTL_MAX_MS };
 const THREAD_BOUNDS = { min: 1, max: 64 };
 const LISTENING = 'Network:';
-const SECRETS = 'Secrets and policy:';
 const RUNNING = 'Runtime:';
 
 /** Defines the help text, the flags and the environment variables. */
@@ -147,7 +123,7 @@ export const SERVE_OPTIONS = [
   {
     name: 'admin-token-file',
     value: 'FILE',
-    group: SECRETS,
+    group: SECRETS_GROUP,
     help:
       'Admin tokens, one token or name:token per line; created if missing (default ' +
       `DIR/${ADMIN_TOKEN_NAME})`,
@@ -155,13 +131,13 @@ export const SERVE_OPTIONS = [
   {
     name: 'scim-token-file',
     value: 'FILE',
-    group: SECRETS,
+    group: SECRETS_GROUP,
     help: 'SCIM client tokens, in the same format as admin tokens; created if missing',
   },
   {
     name: 'signing-key-file',
     value: 'FILE',
-    group: SECRETS,
+    group: SECRETS_GROUP,
     help:
       'Ed25519 audit log signing key as PKCS 8 PEM; required with a database (default ' +
       `DIR/${SIGNING_KEY_NAME})`,
@@ -169,29 +145,19 @@ export const SERVE_OPTIONS = [
   {
     name: 'checkpoint-file',
     value: 'FILE',
-    group: SECRETS,
+    group: SECRETS_GROUP,
     help: `Audit log checkpoints that this replica has published (default DIR/${CHECKPOINTS_NAME})`,
   },
   {
     name: 'policy-dir',
     value: 'DIR',
-    group: SECRETS,
+    group: SECRETS_GROUP,
     help:
       'Directory with *.cedar, schema.cedarschema and halos.yaml; without it, every decision is ' +
       'deny',
   },
-  {
-    name: 'audit-sinks-file',
-    value: 'FILE',
-    group: SECRETS,
-    help: 'YAML or JSON file that configures audit log export (default: no export)',
-  },
-  ...SIGN_IN_OPTIONS,
-  ...AGENT_OPTIONS,
-  ...CONNECTION_OPTIONS,
-  ...RELEASE_OPTIONS,
-  ...CALL_OPTIONS,
-  ...RETENTION_OPTIONS,
+  PUBLIC_URL_OPTION,
+  ...MODULE_OPTIONS.flags,
   ...OUTBOUND_OPTIONS,
   {
     name: 'front-threads',
@@ -259,28 +225,20 @@ export function readServeOptions(given: Given): ServeOptions {
     const names = `${given.origin('listen')} and ${given.origin('metrics-listen')}`;
     throw new UsageError(`${names} cannot use the same port`);
   }
+  const dev = given.on('dev');
+  const secrets = readSecrets(given, backend);
+  const publicUrl = readPublicUrl(given);
+  const dataDir = backend.kind === 'file' ? backend.dataDir : undefined;
   return {
-    dev: given.on('dev'),
+    dev,
     listen,
     metricsListen,
+    publicUrl,
     backend,
-    ...readSecrets(given, backend),
+    ...secrets,
     scimTokenFile: readPath(given, 'scim-token-file') ?? null,
     policyDir: readPath(given, 'policy-dir') ?? null,
-    auditSinksFile: readPath(given, 'audit-sinks-file') ?? null,
-    forgeFile: readPath(given, 'forge-file') ?? null,
-    controller: readControllerTiming(given),
-    callRetention: readCallRetention(given),
-    auditRetention: readAuditRetention(
-      given,
-      backend.kind === 'file' ? backend.dataDir : undefined,
-    ),
-    signIn: readSignInOptions(given, { dev: given.on('dev'), listen }),
-    agents: readAgents(given, backend),
-    connections: {
-      keyFile: readPath(given, 'connection-key-file') ?? null,
-      filesDir: readPath(given, 'connection-files-dir') ?? null,
-    },
+    modules: MODULE_OPTIONS.parse(given, { dev, listen, publicUrl, dataDir }),
     outbound: readOutboundOptions(given),
     frontThreads: readThreads(given, 'front-threads'),
     actorThreads: readThreads(given, 'actor-threads'),
@@ -324,24 +282,6 @@ function readSecrets(
     signingKeyFile,
     makeSigningKey: false,
     checkpointFile: checkpointFile ?? `${signingKeyFile}.${CHECKPOINTS_NAME}`,
-  };
-}
-
-function readAgents(given: Given, backend: ServeOptions['backend']): AgentOptions {
-  const named = readPath(given, 'token-key-file');
-  const createsKey = given.on('dev') && backend.kind === 'file';
-  if (named !== undefined && !createsKey && given.text('public-url') === undefined) {
-    throw new UsageError(
-      `${given.origin('token-key-file')} requires --public-url, the issuer of agent tokens. ` +
-        'Set HALO_PUBLIC_URL to the URL at which clients reach this server. After an import, use ' +
-        `the old server’s URL, such as http://${DEFAULT_LISTEN}, so that its tokens stay valid`,
-    );
-  }
-  return {
-    keyFile: named ?? (createsKey ? join(backend.dataDir, TOKEN_KEY_NAME) : null),
-    createsKey,
-    hasPolicy: given.text('policy-dir') !== undefined,
-    filesDir: readPath(given, 'workload-files-dir') ?? null,
   };
 }
 

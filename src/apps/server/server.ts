@@ -9,7 +9,6 @@ import {
   verificationStatus,
 } from '#actors/audit-chain/metrics.js';
 import { auditExportFamilies } from '#actors/audit-export/metrics.js';
-import type { SinkSettings } from '#actors/audit-export/sink-settings.js';
 import { policyFacts, policyFamilies, policyProblems } from '#actors/decisions/metrics.js';
 import { directoryFamilies } from '#actors/directory/metrics.js';
 import { fleetFamilies } from '#actors/fleet/metrics.js';
@@ -21,7 +20,6 @@ import { releaseFamilies } from '#actors/releases/metrics.js';
 import { announceDevServer } from '#cli/api/local-server.js';
 import { type OutboundSettings, readOutboundSettings } from '#cli/options/outbound-settings.js';
 import { packageVersion } from '#cli/program/version.js';
-import type { ForgeSettings } from '#delivery/forge/forge.js';
 import { deliveriesOf, deliveryFamilies } from '#delivery/outbox/status.js';
 import { type ChosenFront, chooseFront, logFront } from '#http/front/choose-front.js';
 import {
@@ -47,11 +45,7 @@ import type { ReadyFacts } from '#startup/ready-file.js';
 import type { ServerStorage } from '#startup/storage.js';
 import { type ReadinessHooks, ThreadedService } from '#startup/threaded-service.js';
 import { RESERVE_BYTES } from '#storage/file/directory/reserve.js';
-import {
-  AUDIT_ARCHIVE_LEASE,
-  auditExportLease,
-  CONTROLLER_LEASE,
-} from '#storage/writes/lease-names.js';
+import { CONTROLLER_LEASE } from '#storage/writes/lease-names.js';
 import { AdminTokenAuditor } from './audit/admin-token-events.js';
 import { openServerEvidence } from './audit/startup.js';
 import type { ThreadEvidenceData } from './audit/thread-recorder.js';
@@ -61,6 +55,7 @@ import { openDataDirectory } from './data-directory.js';
 import { type FrontResources, resolveFrontResources } from './front-resources.js';
 import type { FrontControl, FrontUpdate } from './front-thread.js';
 import { Leadership } from './leadership.js';
+import { type ActorSettings, MODULE_OPTIONS } from './module-options.js';
 import type { ServeOptions } from './options.js';
 import { type ProblemKind, ProblemMetric } from './portal/problem-metric.js';
 import { replicaStatusOf, StatusPublisher } from './replica-status.js';
@@ -85,9 +80,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
   private front: ChosenFront = { kind: 'native', why: '', sharesPort: true };
   private tokenAuditor: AdminTokenAuditor | undefined;
   private actors: readonly PlacedActor[] = [];
-  private forge: ForgeSettings | undefined;
   private outbound: OutboundSettings | undefined;
-  private auditSinks: readonly SinkSettings[] = [];
   private hintsListening = false;
   /** For each thread, the digest of the policy directory whose settings it uses. */
   private settingsDigests: Readonly<Record<string, string>> = {};
@@ -150,8 +143,8 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
     logFront(log, front, counts.front);
     const { replica, version } = this;
     this.outbound = await readOutboundSettings(options.outbound, process.env);
-    this.auditSinks = await readSinks(options, log);
-    this.forge = await readForge(options);
+    const startup = { listen: options.listen, publicUrl: options.publicUrl, log };
+    const forActors = await MODULE_OPTIONS.loadForActors(options.modules, startup);
     const evidence = await openServerEvidence(options, { id: replica, version }, random);
     const storage = await openServerStorage(options.backend, {
       replica: this.replica,
@@ -165,11 +158,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
     });
     this.storage = storage;
     const leadership = new Leadership({
-      leases: [
-        CONTROLLER_LEASE,
-        ...this.auditSinks.map(({ name }) => auditExportLease(name)),
-        ...(options.auditRetention?.directory === undefined ? [] : [AUDIT_ARCHIVE_LEASE]),
-      ],
+      leases: [CONTROLLER_LEASE, ...MODULE_OPTIONS.leases(forActors)],
       replica: this.replica,
       ttlMs: options.leaseTtlMs,
       store: storage.leases,
@@ -187,8 +176,15 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
       const more = [await this.problemMetric.family(), ...(await this.moreMetrics())];
       return { ...own, others: [...own.others, ...more] };
     });
-    const found = await resolveFrontResources(options, evidence.keyring);
-    const supervisor = this.makeSupervisor(storage, leadership, evidence.data, counts, found);
+    const found = await resolveFrontResources(options, evidence.keyring, forActors);
+    const supervisor = this.makeSupervisor(
+      storage,
+      leadership,
+      evidence.data,
+      counts,
+      forActors,
+      found,
+    );
     this.supervisor = supervisor;
     this.tokenAuditor = new AdminTokenAuditor(this.tokens.known.adminTokens, (change) =>
       supervisor.ask(auditChainer.name, 'noteTokens', change),
@@ -204,13 +200,15 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
     leadership: Leadership,
     evidence: ThreadEvidenceData,
     counts: ThreadCounts,
+    forActors: ActorSettings,
     { url: _url, ...found }: FrontResources,
   ): Supervisor<FrontControl> {
-    const { options, log, replica, version, auditSinks } = this;
+    const { options, log, replica, version } = this;
     const { policyDir } = options;
     const front = {
       host: options.listen.host,
       ...found,
+      publicUrl: options.publicUrl,
       trustedProxies: options.trustedProxies,
       policyDir,
       replica,
@@ -227,12 +225,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
       actorThreadSpecs(counts.actors, storage, evidence, {
         ...settings,
         policyDir,
-        auditSinks,
-        forge: this.forge,
-        connections: found.connections,
-        controller: options.controller,
-        callRetention: options.callRetention,
-        auditRetention: options.auditRetention,
+        modules: forActors,
         terms: leadership.terms,
       }),
       frontThreadSpecs(counts.front, front, () => this.tokens.known, settings),
@@ -316,23 +309,6 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
       process.stdout.write(bannerText({ ...facts, version, dataDir, adminTokenFile }));
     }
   }
-}
-
-async function readSinks(
-  { auditSinksFile, signIn, listen }: ServeOptions,
-  log: Log,
-): Promise<readonly SinkSettings[]> {
-  if (auditSinksFile === null) return [];
-  // Loaded lazily, because it imports the YAML parser and the schema validator.
-  const { readAuditSinks } = await import('#actors/audit-export/sinks-file.js');
-  const publicUrl = signIn.publicUrl ?? `http://localhost:${listen.port}`;
-  return await readAuditSinks(auditSinksFile, log, publicUrl);
-}
-
-async function readForge({ forgeFile }: ServeOptions): Promise<ForgeSettings | undefined> {
-  if (forgeFile === null) return undefined;
-  const { readForgeFile } = await import('#delivery/pull-requests/forge-file.js');
-  return await readForgeFile(forgeFile);
 }
 
 /** All HTTP threads would find the same, so only the first one runs the checks. */

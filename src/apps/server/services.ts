@@ -1,16 +1,15 @@
 /** The services that the host process provides to the HTTP front end, and the status it reports. */
 
-import type { AgentSettings } from '#actors/agents/options.js';
-import type { ConnectionSettings } from '#actors/connections/options.js';
 import type { LeaseStatus } from '#actors/leader/metrics.js';
-import type { SignInSettings } from '#actors/sessions/sign-in/sign-in.js';
 import type { ChosenFront } from '#http/front/choose-front.js';
 import type { OutboundClient } from '#http/outbound/client.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import type { Log } from '#runtime/log/log.js';
 import type { Random } from '#runtime/random.js';
+import type { CpuPool } from '#runtime/threads/cpu-pool.js';
 import type { Clock } from '#runtime/time/clock.js';
 import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
+import type { HttpSettings } from './module-options.js';
 import type { KnownTokens } from './token-files.js';
 
 export interface FrontOptions extends KnownTokens {
@@ -24,10 +23,9 @@ export interface FrontOptions extends KnownTokens {
   /** Key of the HMAC over idempotent bodies; the same on every replica. */
   readonly hmacKey: Uint8Array;
   readonly policyDir?: string | null;
-  readonly signIn: SignInSettings;
-  readonly agents: AgentSettings;
-  /** Default: users cannot connect. */
-  readonly connections?: ConnectionSettings | undefined;
+  /** The browser-facing origin. Null: the listen address. */
+  readonly publicUrl: string | null;
+  readonly modules: HttpSettings;
   readonly replica: string;
   readonly version: string;
   readonly backend: string;
@@ -43,8 +41,8 @@ export interface FrontServices {
   readonly ask: Ask;
   readonly settings: AcceptedSettings;
   readonly outbound: OutboundClient;
-  /** Ed25519 over the UTF-8 of `message`; key and signature in base64url. */
-  verifyProof(publicKey: string, message: string, signature: string): Promise<boolean>;
+  /** Runs the exports of `module` on worker threads. The pool closes with the HTTP thread. */
+  openCpuPool(module: URL, threadsMax: number): Pick<CpuPool, 'run'>;
   /** Sends queued actor calls now, instead of at the end of a long event-loop iteration. */
   sendAsks(): void;
   status(): Promise<StatusDocument>;

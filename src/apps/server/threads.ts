@@ -1,4 +1,3 @@
-import type { SinkSettings } from '#actors/audit-export/sink-settings.js';
 import type { OutboundSettings } from '#cli/options/outbound-settings.js';
 import { type TermBoardData, termBoardData } from '#runtime/leases/term-board.js';
 import { programFile } from '#runtime/program-file.js';
@@ -53,14 +52,8 @@ export interface ThreadSettings {
   readonly overrides?: ThreadOverrides | undefined;
 }
 
-export interface ActorThreadSettings
-  extends ThreadSettings,
-    Pick<
-      ActorThreadData,
-      'connections' | 'forge' | 'controller' | 'callRetention' | 'auditRetention'
-    > {
+export interface ActorThreadSettings extends ThreadSettings, Pick<ActorThreadData, 'modules'> {
   readonly policyDir?: string | null;
-  readonly auditSinks?: readonly SinkSettings[];
   /** The process's leases. Default: none. */
   readonly terms?: TermBoardData;
 }
@@ -75,8 +68,8 @@ export function actorThreadSpecs(
   evidence: ThreadEvidenceData,
   settings: ActorThreadSettings,
 ): ActorThreadSpec[] {
-  const { logLevel, heapMaxMib, policyDir = null, auditSinks = [] } = settings;
-  const { terms = termBoardData([]), forge, controller, callRetention, auditRetention } = settings;
+  const { logLevel, heapMaxMib, outbound, modules } = settings;
+  const { policyDir = null, terms = termBoardData([]) } = settings;
   return placeActors(threads).map((actors, index) => ({
     name: `actors-${index}`,
     actors,
@@ -86,22 +79,17 @@ export function actorThreadSpecs(
     ...settings.overrides?.(`actors-${index}`),
     data: () => {
       const { source, transferList } = storage.storeSource();
-      const sweeps = index === 0;
-      const common = {
-        sweeps,
+      const data: ActorThreadData = {
+        actors,
+        store: source,
+        sweeps: index === 0,
         logLevel,
         evidence,
         policyDir,
-        auditSinks,
         terms,
-        forge,
-        connections: settings.connections,
-        outbound: settings.outbound,
-        controller,
-        callRetention,
-        auditRetention,
+        outbound,
+        modules,
       };
-      const data: ActorThreadData = { actors, store: source, ...common };
       return { data, transferList };
     },
   }));

@@ -4,6 +4,7 @@ import {
   parseChoice,
   parseDurationMs,
   parseListenAddress,
+  readPath,
 } from '#cli/options/option-values.js';
 import { UsageError } from '#cli/program/exit-codes.js';
 import { FRONT_CHOICES, type FrontChoice } from '#http/front/choose-front.js';
@@ -13,7 +14,6 @@ import {
   LOG_LEVELS,
   type LogLevel,
   readBackend,
-  readPath,
 } from '#startup/backend-options.js';
 
 export interface ShadowOptions {

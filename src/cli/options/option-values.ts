@@ -10,6 +10,7 @@ import ipaddr = require('ipaddr.js');
 import type { Clock } from '#runtime/time/clock.js';
 import { instantMs, isInstant } from '#runtime/time/instant.js';
 import { UsageError } from '../program/exit-codes.js';
+import type { GivenOptions } from './option-table.js';
 
 export interface ListenAddress {
   /** An IP address or host name. IPv6 has no brackets. */
@@ -152,4 +153,13 @@ export function parsePath(origin: string, text: string): string {
   }
   if (text === '' || text.includes('\0')) throw new UsageError(`${origin} must be a file name`);
   return text;
+}
+
+/** Undefined if the option is not given. */
+export function readPath<Name extends string>(
+  given: GivenOptions<Name>,
+  name: Name,
+): string | undefined {
+  const text = given.text(name);
+  return text === undefined ? undefined : parsePath(given.origin(name), text);
 }

@@ -93,7 +93,7 @@ function front({ ask }: BackendReplica, keys = [KEY]) {
     clock: systemClock,
     log: silentLog,
   };
-  const tokens = new AgentTokens({ issuer: ISSUER, keys, filesDir, hasPolicy: true }, services);
+  const tokens = new AgentTokens({ issuer: ISSUER, keys, filesDir }, services);
   const issue = async (form: Form) => (await tokens.exchange(form)).access_token;
   return {
     issue,

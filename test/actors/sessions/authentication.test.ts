@@ -5,13 +5,7 @@ import { digestOf } from '#identity/secrets.js';
 import { failure } from '#runtime/failure.js';
 import { type Clock, systemClock } from '#runtime/time/clock.js';
 import { call, type Received, rawRequest } from '../../fixtures/http/http-client.js';
-import {
-  type Front,
-  freshSecret,
-  SIGN_IN,
-  startFront,
-  until,
-} from '../../fixtures/http/http-front.js';
+import { type Front, freshSecret, startFront, until } from '../../fixtures/http/http-front.js';
 import { containing, matches } from '../../fixtures/match.js';
 import { ScriptedSessions } from '../../fixtures/mocks/sessions.js';
 
@@ -29,8 +23,7 @@ async function open(
   { publicUrl = null }: { publicUrl?: string | null } = {},
 ): Promise<Open> {
   const sessions = new ScriptedSessions();
-  const options = { signIn: { ...SIGN_IN, publicUrl } };
-  const front = await startFront({ options, actors: { sessions } });
+  const front = await startFront({ options: { publicUrl }, actors: { sessions } });
   t.teardown(() => front.close());
   const get: Open['get'] = (cookie, query = '', headers = {}) => {
     const sent = cookie === '' ? headers : { cookie, ...headers };

@@ -97,7 +97,7 @@ t.test('heap limits leave a quarter of the memory free, and each has a minimum',
 });
 
 t.test('every thread has a heap limit, so that it fails before the process does', async (t) => {
-  const settings = { logLevel: 'silent', heapMaxMib: 300 };
+  const settings = { logLevel: 'silent', heapMaxMib: 300, modules: {} as never };
   const specs = [
     ...actorThreadSpecs(2, {} as never, {} as never, settings),
     ...frontThreadSpecs(2, {} as never, () => ({ adminTokens: [], directoryTokens: [] }), settings),

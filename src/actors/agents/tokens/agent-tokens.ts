@@ -21,12 +21,6 @@ import { workloadsFile } from '../settings.js';
 import { SigningKeys } from './signing-keys.js';
 import { verifyHolder, WorkloadVerifier } from './workload-verifier.js';
 
-declare module '#http/routes/route.js' {
-  interface RouteContext {
-    readonly agentTokens: AgentTokens;
-  }
-}
-
 /** The form of the token endpoint. `audience`, `resource` and `scope` are space-separated. */
 export type ExchangeForm = {
   readonly [Field in

@@ -1,14 +1,17 @@
-/** Parses the sign-in options of `serve` into one consistent value. */
+/** The server's sign-in options, and the settings that HTTP threads get from them. */
 
+import { defineOptions, type LateStartup, type ServerBasics } from '#cli/options/module-options.js';
 import type { GivenOptions, OptionSpec } from '#cli/options/option-table.js';
 import {
   formatDuration,
   isLoopback,
-  type ListenAddress,
   parseDurationMs,
   parsePath,
 } from '#cli/options/option-values.js';
+import { parseHttpsUrl, SIGN_IN_GROUP } from '#cli/options/public-url.js';
 import { UsageError } from '#cli/program/exit-codes.js';
+import { readClientSecret } from './client-secret.js';
+import { SIGN_IN_KEY_LABEL } from './seal.js';
 
 export interface ProviderOptions {
   /** Exactly as the provider reports it. */
@@ -24,8 +27,6 @@ export interface ProviderOptions {
 }
 
 export interface SignInOptions {
-  /** The browser-facing origin, such as `https://halo.example.com`. Null: the listen address. */
-  readonly publicUrl: string | null;
   /** Hosts in this domain share the sign-in. Null disables sharing. */
   readonly cookieDomain: string | null;
   readonly idleMs: number;
@@ -36,82 +37,82 @@ export interface SignInOptions {
   readonly allowsLinks: boolean;
 }
 
-const SIGN_IN = 'Single sign-on (OIDC):';
+/** Plain data, passed to every HTTP thread. */
+export interface SignInSettings extends SignInOptions {
+  /** The browser-facing origin, such as `https://halo.example.com`. */
+  readonly origin: string;
+  /** Derived with `SIGN_IN_KEY_LABEL`. The first one encrypts. */
+  readonly keys: readonly Uint8Array[];
+}
+
 const IDLE_DEFAULT_MS = 2 * 3_600_000;
 const MAX_DEFAULT = '12h';
 /** A shorter session would end while a page is read; a longer one defeats reauthentication. */
 const SESSION_BOUNDS = { minMs: 60_000, maxMs: 30 * 24 * 3_600_000 };
 
-/** Merged into the option table of `serve`. */
-export const SIGN_IN_OPTIONS = [
-  {
-    name: 'public-url',
-    value: 'URL',
-    group: SIGN_IN,
-    help: 'URL at which browsers reach this server, such as https://halo.example.com',
-  },
+const FLAGS = [
   {
     name: 'oidc-issuer',
     value: 'URL',
-    group: SIGN_IN,
+    group: SIGN_IN_GROUP,
     help: 'Issuer URL of the OIDC identity provider, exactly as the provider reports it',
   },
   {
     name: 'oidc-client-id',
     value: 'ID',
-    group: SIGN_IN,
+    group: SIGN_IN_GROUP,
     help: 'Client ID of Halos at the provider',
   },
   {
     name: 'oidc-client-secret-file',
     value: 'FILE',
-    group: SIGN_IN,
+    group: SIGN_IN_GROUP,
     help: 'File with the client secret; reread at each sign-in',
   },
   {
     name: 'oidc-scopes',
     value: 'SCOPES',
-    group: SIGN_IN,
+    group: SIGN_IN_GROUP,
     help: 'Scopes to request (default "openid email profile")',
   },
   {
     name: 'oidc-user-claim',
     value: 'CLAIM',
-    group: SIGN_IN,
+    group: SIGN_IN_GROUP,
     help: 'Claim that contains the user name (default email)',
   },
   {
     name: 'oidc-trust-email',
-    group: SIGN_IN,
+    group: SIGN_IN_GROUP,
     help: 'Accept email addresses that the provider does not mark as verified (needed for Entra)',
   },
   {
     name: 'oidc-groups-claim',
     value: 'CLAIM',
-    group: SIGN_IN,
+    group: SIGN_IN_GROUP,
     help: 'Claim with the groups; may be nested, as in realm_access.roles (default groups)',
   },
   {
     name: 'session-idle',
     value: 'DURATION',
-    group: SIGN_IN,
+    group: SIGN_IN_GROUP,
     help: 'Idle timeout of a session (default 2h)',
   },
   {
     name: 'session-max',
     value: 'DURATION',
-    group: SIGN_IN,
+    group: SIGN_IN_GROUP,
     help: `Maximum lifetime of a session (default ${MAX_DEFAULT})`,
   },
   {
     name: 'cookie-domain',
     value: 'DOMAIN',
-    group: SIGN_IN,
+    group: SIGN_IN_GROUP,
     help: 'Share the session cookie with all hosts in this domain, such as example.com',
   },
 ] as const satisfies ReadonlyArray<OptionSpec<string>>;
 
-type Given = GivenOptions<(typeof SIGN_IN_OPTIONS)[number]['name']>;
+type Given = GivenOptions<(typeof FLAGS)[number]['name'] | 'public-url'>;
 
 const PROVIDER_ONLY = [
   'oidc-client-id',
@@ -122,39 +123,35 @@ const PROVIDER_ONLY = [
   'oidc-groups-claim',
 ] as const;
 
-export function readSignInOptions(
-  given: Given,
-  { dev, listen }: { readonly dev: boolean; readonly listen: ListenAddress },
-): SignInOptions {
-  const publicUrl = readPublicUrl(given);
+export const signInOptions = defineOptions({
+  name: 'signIn',
+  flags: FLAGS,
+  parse: readSignInOptions,
+  forHttp: loadSignInSettings,
+});
+
+function readSignInOptions(given: Given, server: ServerBasics): SignInOptions {
+  const publicUrl = server.publicUrl === null ? undefined : new URL(server.publicUrl);
   const provider = readProvider(given, publicUrl);
   return {
-    publicUrl: publicUrl?.origin ?? null,
     cookieDomain: readCookieDomain(given, publicUrl),
     ...readSessionTimes(given),
     provider,
-    allowsLinks: dev && provider === null && isLoopback(listen.host),
+    allowsLinks: server.dev && provider === null && isLoopback(server.listen.host),
   };
 }
 
-function readPublicUrl(given: Given): URL | undefined {
-  const text = given.text('public-url');
-  if (text === undefined) return undefined;
-  const url = readAddress(given.origin('public-url'), text, 'https://halo.example.com');
-  if (url.pathname === '/' && url.search === '' && url.hash === '') return url;
-  throw new UsageError(`${given.origin('public-url')} must not have a path: use ${url.origin}`);
-}
-
-/** Requires https, or http on loopback. The error omits the URL, which could hold a password. */
-function readAddress(origin: string, text: string, example: string): URL {
-  const url = URL.canParse(text) ? new URL(text) : undefined;
-  const isSafe =
-    url?.protocol === 'https:' || (url?.protocol === 'http:' && isLoopback(url.hostname));
-  if (url !== undefined && isSafe && url.username === '' && url.password === '') return url;
-  throw new UsageError(
-    `${origin} must be a URL such as ${example}; http is allowed only on this machine, for ` +
-      'testing',
-  );
+/**
+ * Throws `CodedError` `client_secret_unreadable`, so that a bad secret file fails at startup
+ * instead of at the first sign-in.
+ */
+async function loadSignInSettings(
+  options: SignInOptions,
+  { origin, keyring: { current, keys } }: LateStartup,
+): Promise<SignInSettings> {
+  if (options.provider !== null) await readClientSecret(options.provider.clientSecretFile);
+  const all = [current, ...keys.filter((key) => key !== current)];
+  return { ...options, origin, keys: all.map((key) => key.derive(SIGN_IN_KEY_LABEL)) };
 }
 
 function readProvider(given: Given, publicUrl: URL | undefined): ProviderOptions | null {
@@ -168,7 +165,7 @@ function readProvider(given: Given, publicUrl: URL | undefined): ProviderOptions
     );
   }
   const origin = given.origin('oidc-issuer');
-  const { href, search, hash } = readAddress(origin, issuer, 'https://login.example.com');
+  const { href, search, hash } = parseHttpsUrl(origin, issuer, 'https://login.example.com');
   if (search !== '' || hash !== '' || href.includes('/.well-known/')) {
     throw new UsageError(`${origin} must not include /.well-known/openid-configuration`);
   }

@@ -13,13 +13,7 @@ import { signedInCookies, signedOutCookies } from './cookies.js';
 import { home, signOutPage } from './home-route.js';
 import { signInProblems } from './problems.js';
 import { pageOfSiblingHost } from './return-address.js';
-import { OTHER_ACCOUNT, type SignIn } from './sign-in.js';
-
-declare module '#http/routes/route.js' {
-  interface RouteContext {
-    readonly signIn: SignIn;
-  }
-}
+import { OTHER_ACCOUNT } from './sign-in.js';
 
 const text = (description: string) => optional(textLike(/^/, 'text', description));
 

@@ -23,20 +23,12 @@ import { sessionProblems } from '../problems.js';
 import { hasGroupsClaim, personIn } from './claims.js';
 import { type CookieScope, sessionCookie } from './cookies.js';
 import { type LoginState, LoginStates, type OpenedState } from './login-state.js';
-import type { SignInOptions } from './options.js';
+import type { SignInSettings } from './options.js';
 import { signInProblems } from './problems.js';
 import { Provider, type ProviderResponse } from './provider.js';
 import { callbackError } from './provider-failure.js';
 import { returnAddress } from './return-address.js';
 import { Seal } from './seal.js';
-
-/** Plain data, passed to every HTTP thread. */
-export interface SignInSettings extends SignInOptions {
-  /** The browser-facing origin, such as `https://halo.example.com`. */
-  readonly origin: string;
-  /** Derived with `SIGN_IN_KEY_LABEL`. The first one encrypts. */
-  readonly keys: readonly Uint8Array[];
-}
 
 export interface SignInParts {
   readonly outbound: OutboundClient;

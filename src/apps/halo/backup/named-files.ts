@@ -53,7 +53,8 @@ export async function* namedFiles(setup: Setup): AsyncGenerator<NamedFile> {
 }
 
 async function* allNamed({ directory, server, paths }: Setup): AsyncGenerator<NamedFile> {
-  const { signingKeyFile, adminTokenFile, agents, connections, policyDir } = server;
+  const { signingKeyFile, adminTokenFile, policyDir } = server;
+  const { agents, connections } = server.modules;
   const defaults = {
     [SIGNING_KEY_ID]: signingKeyFile,
     'admin-token-file': adminTokenFile,

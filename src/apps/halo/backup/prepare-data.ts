@@ -30,7 +30,8 @@ export function privateOptions(setup: Setup, dataDir: string, policyDir: string)
   const { server } = setup;
   const moved = (path: string): string =>
     isBelow(resolve(path), setup.dataDir) ? join(dataDir, relative(setup.dataDir, path)) : path;
-  const { scimTokenFile, agents, connections } = server;
+  const { scimTokenFile, modules } = server;
+  const { agents, connections } = modules;
   return {
     ...server,
     listen: LOOPBACK,
@@ -40,12 +41,15 @@ export function privateOptions(setup: Setup, dataDir: string, policyDir: string)
     adminTokenFile: moved(server.adminTokenFile),
     checkpointFile: join(dataDir, CHECKPOINTS_NAME),
     scimTokenFile: scimTokenFile && moved(scimTokenFile),
-    agents: { ...agents, keyFile: agents.keyFile && moved(agents.keyFile) },
-    connections: { ...connections, keyFile: connections.keyFile && moved(connections.keyFile) },
     policyDir,
-    auditSinksFile: null,
-    auditRetention: undefined,
-    forgeFile: null,
+    modules: {
+      ...modules,
+      agents: { ...agents, keyFile: agents.keyFile && moved(agents.keyFile) },
+      connections: { ...connections, keyFile: connections.keyFile && moved(connections.keyFile) },
+      auditSinks: { file: null },
+      auditRetention: undefined,
+      forge: { file: null },
+    },
     // A restore must not depend on these files.
     outbound: { ...server.outbound, proxyKeyFile: undefined, caFile: undefined },
     logLevel: 'silent',

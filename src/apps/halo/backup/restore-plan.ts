@@ -73,7 +73,7 @@ export async function planRestore(input: PlanInput): Promise<RestorePlan> {
 }
 
 async function sourcesOf({ folder, setup, auditLogs, replaced, isDry }: PlanInput) {
-  const sinks = await sinkFiles(setup.server.auditSinksFile);
+  const sinks = await sinkFiles(setup.server.modules.auditSinks.file);
   const sources = [
     await dataSources(join(folder, DATA), 'kept'),
     await dataSources(setup.dataDir, 'current', !isDry),

@@ -39,7 +39,7 @@ export async function stageFiles(
   for (const path of filesIn(manifest, DATA)) {
     await copyOne(join(folder, DATA, path), join(staged, path));
   }
-  const own = [server.policyDir ?? [], await sinkFiles(server.auditSinksFile)].flat();
+  const own = [server.policyDir ?? [], await sinkFiles(server.modules.auditSinks.file)].flat();
   for await (const { path } of namedFiles(setup)) own.push(path);
   for (const path of own.filter((one) => isBelow(one, dataDir) && one !== dataDir)) {
     const to = join(staged, relative(dataDir, path));

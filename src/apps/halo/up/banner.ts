@@ -23,7 +23,7 @@ export function bannerText(facts: Facts): string {
   return `
 Halos is ready.
 
-  console:  ${up.server.signIn.publicUrl ?? ready.url}/console
+  console:  ${up.server.publicUrl ?? ready.url}/console
   gateway:  ${config.mcp.publicUrl || ready.gatewayUrl}
 
 ${signInText(facts)}
@@ -36,7 +36,7 @@ ${[...clients].map((client) => `  halod setup ${client}\n`).join('')}
 }
 
 function signInText({ up, ready, link }: Facts): string {
-  const { provider, allowsLinks } = up.server.signIn;
+  const { provider, allowsLinks } = up.server.modules.signIn;
   if (provider !== null) return 'Sign in to the console with single sign-on.';
   if (!allowsLinks || ready.user === undefined) {
     return `Sign in to the console with the admin token in ${ready.adminTokenFile}.`;

@@ -154,7 +154,7 @@ class UpServer extends Server {
     const user = await firstAdministrator(options.policyDir);
     const ready: ReadyFacts & LocalServer = { ...facts, gatewayUrl, adminTokenFile, user };
     // A link is a secret, so it must not end up in a log.
-    const wantsLink = isatty(1) && options.signIn.allowsLinks && user !== undefined;
+    const wantsLink = isatty(1) && options.modules.signIn.allowsLinks && user !== undefined;
     const link = wantsLink ? await signInLink(api, user) : undefined;
     const warnings = await unmatchedNamesText(api);
     const reserve = await this.storage?.reserve?.status();

@@ -6,14 +6,11 @@ import fc from 'fast-check';
 import t from 'tap';
 import { personIn } from '#actors/sessions/sign-in/claims.js';
 import { readClientSecret } from '#actors/sessions/sign-in/client-secret.js';
-import {
-  readSignInOptions,
-  SIGN_IN_OPTIONS,
-  type SignInOptions,
-} from '#actors/sessions/sign-in/options.js';
+import { type SignInOptions, signInOptions } from '#actors/sessions/sign-in/options.js';
 import { returnAddress } from '#actors/sessions/sign-in/return-address.js';
 import { Seal } from '#actors/sessions/sign-in/seal.js';
 import { declareOptions, gatherOptions } from '#cli/options/option-table.js';
+import { PUBLIC_URL_OPTION, readPublicUrl } from '#cli/options/public-url.js';
 import { isSameOrigin } from '#http/request/same-origin.js';
 import { systemRandom } from '#runtime/random.js';
 import { matches, throwsWith } from '#test/fixtures/match.js';
@@ -167,10 +164,16 @@ t.test('a secret file may have a BOM or CRLF, and errors never quote the secret'
 
 function read(line: string, listen = '127.0.0.1'): SignInOptions {
   const command = new Command('serve').exitOverride().configureOutput({ writeErr: () => {} });
-  declareOptions(command, SIGN_IN_OPTIONS);
+  const flags = [PUBLIC_URL_OPTION, ...signInOptions.flags];
+  declareOptions(command, flags);
   command.parse(line.split(' ').filter(Boolean), { from: 'user' });
-  const given = gatherOptions(command, SIGN_IN_OPTIONS, {});
-  return readSignInOptions(given, { dev: true, listen: { host: listen, port: 1 } });
+  const given = gatherOptions(command, flags, {});
+  return signInOptions.parse(given, {
+    dev: true,
+    listen: { host: listen, port: 1 },
+    publicUrl: readPublicUrl(given),
+    dataDir: undefined,
+  });
 }
 
 t.test('invalid or conflicting options are rejected with a suggested fix', (t) => {

@@ -80,9 +80,11 @@ async function localSources(api: Api): Promise<LogSource[]> {
   const server = directory === undefined ? undefined : await readServerOptions(directory, env);
   const dataDir = server?.backend.kind === 'file' ? server.backend.dataDir : undefined;
   const archiveDir =
-    server?.auditRetention?.directory ??
+    server?.modules.auditRetention?.directory ??
     (dataDir === undefined ? env['HALO_AUDIT_ARCHIVE_DIR'] : join(dataDir, ARCHIVE_FOLDER));
-  const sinks = await sinkFiles(server?.auditSinksFile ?? env['HALO_AUDIT_SINKS_FILE'] ?? null);
+  const sinks = await sinkFiles(
+    server?.modules.auditSinks.file ?? env['HALO_AUDIT_SINKS_FILE'] ?? null,
+  );
   const archives = archiveDir ? await folderSources(archiveDir, 'part') : [];
   return [...archives, ...sinks.map((path) => fileSource(path, 'sink'))];
 }

@@ -1,0 +1,31 @@
+/** The options that modules declare. Threads import only the types, and so load none of them. */
+
+import { agentOptions } from '#actors/agents/options.js';
+import { auditSinkOptions } from '#actors/audit-export/options.js';
+import { retentionOptions } from '#actors/audit-retention/options.js';
+import { callOptions } from '#actors/calls/options.js';
+import { connectionOptions } from '#actors/connections/options.js';
+import { controllerOptions, forgeOptions } from '#actors/releases/options.js';
+import { signInOptions } from '#actors/sessions/sign-in/options.js';
+import { ModuleOptionsList, type ResultsOf } from '#cli/options/module-options.js';
+
+/** In the order of the help. */
+export const MODULE_OPTIONS = new ModuleOptionsList([
+  auditSinkOptions,
+  signInOptions,
+  agentOptions,
+  connectionOptions,
+  forgeOptions,
+  controllerOptions,
+  callOptions,
+  retentionOptions,
+]);
+
+type Declared = (typeof MODULE_OPTIONS.modules)[number];
+
+/** The parsed flags. They name the files with secrets, and contain none. */
+export type ParsedModuleOptions = ResultsOf<Declared, 'parse'>;
+/** What every actor thread receives, including secrets. */
+export type ActorSettings = ResultsOf<Declared, 'forActors'>;
+/** What every HTTP thread receives, including secrets. */
+export type HttpSettings = ResultsOf<Declared, 'forHttp'>;

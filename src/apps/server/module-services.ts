@@ -1,0 +1,28 @@
+/** The services that modules provide to routes. Only HTTP threads load this file. */
+
+import { createAgentServices } from '#actors/agents/services.js';
+import { createConnectionServices } from '#actors/connections/services.js';
+import { createDeviceServices } from '#actors/devices/services.js';
+import { createFleetServices } from '#actors/fleet/services.js';
+import { createSessionServices } from '#actors/sessions/services.js';
+import type { RouteContext } from '#http/routes/route.js';
+import type { HttpSettings } from './module-options.js';
+import type { FrontServices } from './services.js';
+
+const FACTORIES = [
+  createAgentServices,
+  createConnectionServices,
+  createDeviceServices,
+  createFleetServices,
+  createSessionServices,
+] as const;
+
+type KeysOfEach<Union> = Union extends unknown ? keyof Union : never;
+
+/** The part of the routes' context that the factories return. */
+export type ModuleServices = Pick<RouteContext, KeysOfEach<ReturnType<(typeof FACTORIES)[number]>>>;
+
+/** Call it once per HTTP thread. A factory that needs more than `thread` has does not compile. */
+export function createModuleServices(thread: FrontServices & HttpSettings): ModuleServices {
+  return Object.assign({}, ...FACTORIES.map((create) => create(thread)));
+}
