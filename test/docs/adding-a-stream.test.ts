@@ -7,7 +7,7 @@ import { ModuleOptionsList } from '#cli/options/module-options.js';
 import type { Route } from '#http/routes/route.js';
 import { adminParty } from '#storage/writes/audit-event-kinds.js';
 import { call } from '../fixtures/http/http-client.js';
-import { ADMIN_TOKEN, startFront } from '../fixtures/http/http-front.js';
+import { ADMIN_TOKEN, FakeActor, startFront } from '../fixtures/http/http-front.js';
 import { labelsActor } from '../fixtures/labels/actor.js';
 import { labels } from '../fixtures/labels/contract.js';
 import { labelOptions } from '../fixtures/labels/options.js';
@@ -96,7 +96,8 @@ t.test('the flag reaches the route through the service', async (t) => {
       handle: (input, context) => route.handle(input, { ...context, ...services }),
     }),
   );
-  const front = await startFront({ routes });
+  const actor = new FakeActor(() => ({ answer: { device: 'dev_1', label: 'kiosk', setAtMs: 0 } }));
+  const front = await startFront({ routes, actors: { labels: actor } });
   t.teardown(() => front.close());
   const sent = { bearer: ADMIN_TOKEN, body: { label: 'kiosk' } };
   matches(t, await call(front.url, 'PUT', '/api/v1/labels/dev_1', sent), {
