@@ -1,6 +1,6 @@
 /** The sign-in service of an HTTP thread's routes. */
 import type { RouteContext } from '#http/routes/route.js';
-import type { SignInSettings } from './sign-in/options.js';
+import type { SignInSettings } from './options.js';
 import { SignIn, type SignInParts } from './sign-in/sign-in.js';
 
 declare module '#http/routes/route.js' {

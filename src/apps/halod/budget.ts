@@ -1,6 +1,6 @@
 /** `halod budget`: shows the user's budgets, asks for more, and changes the cap per prompt. */
 import { parseDollars, roundedText } from '#actors/budgets/dollars.js';
-import type { ownBudget } from '#apps/server/portal/schemas.js';
+import type { ownBudget } from '#apps/server/self-service/schemas.js';
 import { formatDuration, parseChoice, parseDurationMs } from '#cli/options/option-values.js';
 import { type Console, factsText, printable } from '#cli/program/console.js';
 import { EXIT_DONE, UsageError } from '#cli/program/exit-codes.js';

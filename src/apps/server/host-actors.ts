@@ -19,8 +19,8 @@ import { AcceptedSettings, type SharedSettings } from '#storage/writes/accepted-
 import type { ActorEnvironment } from './actors.js';
 import { type ThreadEvidenceData, threadEvidence } from './audit/thread-recorder.js';
 import { isActorWrite } from './contracts.js';
+import { followNotifications } from './database-notifications.js';
 import type { ActorSettings } from './module-options.js';
-import { followNotifications } from './notifications.js';
 import { PolicyWatch, policyPool } from './policy/policy-watch.js';
 
 export interface ActorThreadData {

@@ -6,7 +6,7 @@ import { retentionOptions } from '#actors/audit-retention/options.js';
 import { callOptions } from '#actors/calls/options.js';
 import { connectionOptions } from '#actors/connections/options.js';
 import { controllerOptions, forgeOptions } from '#actors/releases/options.js';
-import { signInOptions } from '#actors/sessions/sign-in/options.js';
+import { signInOptions } from '#actors/sessions/options.js';
 import { ModuleOptionsList, type ResultsOf } from '#cli/options/module-options.js';
 
 /** In the order of the help. */

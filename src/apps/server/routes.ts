@@ -68,14 +68,14 @@ import { hookRoutes } from './hooks/routes.js';
 import type { ModuleName } from './modules.js';
 import { nameRoutes } from './names/routes.js';
 import { operationRoutes } from './operation-routes.js';
-import { leadRoutes } from './portal/lead-routes.js';
-import { meRoutes } from './portal/me-routes.js';
-import { overviewRoutes } from './portal/overview-routes.js';
-import { ownBudgetRoutes } from './portal/own-budget-routes.js';
-import { profileRoutes } from './portal/profile-routes.js';
-import { promptRoute } from './portal/prompt-route.js';
-import { searchRoutes } from './portal/search-routes.js';
-import { userListRoutes } from './portal/user-routes.js';
+import { overviewRoutes } from './overview/routes.js';
+import { searchRoutes } from './search/routes.js';
+import { userListRoutes } from './search/user-routes.js';
+import { leadRoutes } from './self-service/lead-routes.js';
+import { meRoutes } from './self-service/me-routes.js';
+import { ownBudgetRoutes } from './self-service/own-budget-routes.js';
+import { profileRoutes } from './self-service/profile-routes.js';
+import { promptRoute } from './self-service/prompt-route.js';
 
 /** What a module adds to the HTTP threads. */
 interface ModuleApi {

@@ -57,7 +57,7 @@ import type { FrontControl, FrontUpdate } from './front-thread.js';
 import { Leadership } from './leadership.js';
 import { type ActorSettings, MODULE_OPTIONS } from './module-options.js';
 import type { ServeOptions } from './options.js';
-import { type ProblemKind, ProblemMetric } from './portal/problem-metric.js';
+import { type ProblemKind, ProblemMetric } from './overview/problem-metric.js';
 import { replicaStatusOf, StatusPublisher } from './replica-status.js';
 import type { StatusDocument } from './services.js';
 import {

@@ -7,7 +7,7 @@ import {
   RESTORE_GRACE_MS,
   RETRY_MS,
 } from '#actors/audit-chain/verification.js';
-import { verificationProblems } from '#apps/server/portal/audit-check.js';
+import { verificationProblems } from '#apps/server/overview/audit-check.js';
 import { KIND_ARCHIVED } from '#audit/format/format.js';
 import type { Keyring } from '#audit/format/keyring.js';
 import { firstBadSignature, type SignatureBatch } from '#audit/verifier/signatures.js';

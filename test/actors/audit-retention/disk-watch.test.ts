@@ -1,6 +1,6 @@
 import t from 'tap';
 import { nearlyFull, type Sample, withSample } from '#actors/audit-retention/disk-watch.js';
-import { diskProblem } from '#apps/server/portal/retention-check.js';
+import { diskProblem } from '#apps/server/overview/retention-check.js';
 import { matches } from '../../fixtures/match.js';
 
 const HOUR_MS = 3_600_000;

@@ -1,6 +1,6 @@
 import t from 'tap';
-import { budgetNotice, signInNotices } from '#apps/server/portal/notices.js';
-import type { OwnBudget } from '#apps/server/portal/own-budgets.js';
+import { budgetNotice, signInNotices } from '#apps/server/self-service/notices.js';
+import type { OwnBudget } from '#apps/server/self-service/own-budgets.js';
 import { matches } from '../../fixtures/match.js';
 
 const HOUR_MS = 3_600_000;

@@ -1,8 +1,8 @@
 /** `halo_problems` follows the overview, and never holds up or empties a scrape. */
 import t from 'tap';
-import type { OverviewContext } from '#apps/server/portal/overview-context.js';
-import { currentProblems } from '#apps/server/portal/overview-routes.js';
-import { type ProblemKind, ProblemMetric } from '#apps/server/portal/problem-metric.js';
+import type { OverviewContext } from '#apps/server/overview/context.js';
+import { type ProblemKind, ProblemMetric } from '#apps/server/overview/problem-metric.js';
+import { currentProblems } from '#apps/server/overview/routes.js';
 import { CodedError } from '#runtime/failure.js';
 import { type Clock, systemClock } from '#runtime/time/clock.js';
 

@@ -4,7 +4,7 @@ import { name } from '#http/schema/schema.js';
 import { canonicalUser } from '#policy/request/user-name.js';
 import { isRecord } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
-import type { ProviderOptions } from './options.js';
+import type { ProviderOptions } from '../options.js';
 import { signInProblems } from './problems.js';
 
 /** Claims by name, from the ID token or the userinfo endpoint. */

@@ -11,7 +11,7 @@ import { type Fetch, type FetchOptions, fetchWith } from '#http/outbound/fetch.j
 import type { Log } from '#runtime/log/log.js';
 import { backoffMs } from '#runtime/time/backoff.js';
 import type { Clock } from '#runtime/time/clock.js';
-import type { ProviderOptions } from './options.js';
+import type { ProviderOptions } from '../options.js';
 import { CALL_SECONDS_MAX, unavailable } from './provider-calls.js';
 import { causeOf, rejectionBy } from './provider-failure.js';
 

@@ -5,13 +5,13 @@ import type { Log } from '#runtime/log/log.js';
 import { problemError } from '#runtime/problem.js';
 import type { Clock } from '#runtime/time/clock.js';
 import type { SignOutByProvider } from '../contract.js';
+import type { ProviderOptions } from '../options.js';
 import { sessionProblems } from '../problems.js';
 import { type Claims, isIncomplete, namesUser, withUserInfo } from './claims.js';
 import { readClientSecret } from './client-secret.js';
 import { CLOCK_SKEW_SECONDS, type DiscoveredProvider, Discovery } from './discovery.js';
 import type { LoginState } from './login-state.js';
 import { verifyLogoutToken } from './logout-token.js';
-import type { ProviderOptions } from './options.js';
 import { ProviderCalls, unavailable } from './provider-calls.js';
 import { causeOf, failedAtProvider, httpStatusOf, oauthError } from './provider-failure.js';
 

@@ -3,7 +3,7 @@
  * it may point only to this server or to hosts that share its cookie domain. It is parsed as
  * browsers parse it (WHATWG URL), not by its appearance.
  */
-import { isWithinDomain } from './options.js';
+import { isWithinDomain } from '../options.js';
 
 /** The address travels encrypted in the provider's URL, which many servers limit to 8 KB. */
 const LENGTH_MAX = 2_000;

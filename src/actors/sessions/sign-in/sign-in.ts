@@ -19,11 +19,11 @@ import {
   sessions,
   unpackPerson,
 } from '../contract.js';
+import type { SignInSettings } from '../options.js';
 import { sessionProblems } from '../problems.js';
 import { hasGroupsClaim, personIn } from './claims.js';
 import { type CookieScope, sessionCookie } from './cookies.js';
 import { type LoginState, LoginStates, type OpenedState } from './login-state.js';
-import type { SignInSettings } from './options.js';
 import { signInProblems } from './problems.js';
 import { Provider, type ProviderResponse } from './provider.js';
 import { callbackError } from './provider-failure.js';

@@ -19,7 +19,9 @@ import type { trial, trialDetails } from '#actors/releases/schemas.js';
 import type { accessRequest } from '#actors/requests/schemas.js';
 import type { session } from '#actors/sessions/schemas.js';
 import type { confirmation } from '#apps/server/hooks/schemas.js';
-import type { listedUser, me, overview, searchResult } from '#apps/server/portal/schemas.js';
+import type { overview } from '#apps/server/overview/schemas.js';
+import type { listedUser, searchResult } from '#apps/server/search/schemas.js';
+import type { me } from '#apps/server/self-service/schemas.js';
 
 export type AccessRequest = typeof accessRequest.TYPE;
 export type Connection = typeof connection.TYPE;

@@ -1,6 +1,6 @@
 /**
  * `halod prompt`: the hook that shows budget warnings and other notices when a user sends a prompt.
- * The server writes their text, in `apps/server/portal/notices.ts`.
+ * The server writes their text, in `apps/server/self-service/notices.ts`.
  *
  * It never blocks a prompt. A background process calls the server, so that not even a hanging name
  * lookup can hold up the client. A response that comes too late is shown with the next prompt.

@@ -5,7 +5,7 @@ import { matches } from '#client/admissions/hold-plan.js';
 import { ALIAS_SUFFIX } from '#client/catalog.js';
 import type { View } from '#http/schema/view.js';
 import type { Ask } from '#runtime/actors/contract.js';
-import type { OverviewContext } from './overview-context.js';
+import type { OverviewContext } from './context.js';
 import { failingProviders } from './provider-check.js';
 import type { overviewProblem } from './schemas.js';
 

@@ -1,7 +1,7 @@
 import type { View } from '#http/schema/view.js';
 import { type PolicyOrigin, readOrigin } from '../policy/policy-origin.js';
 import { replicaStatusOf } from '../replica-status.js';
-import type { OverviewContext } from './overview-context.js';
+import type { OverviewContext } from './context.js';
 import type { overview, overviewProblem } from './schemas.js';
 
 declare module '#http/routes/route.js' {

@@ -3,7 +3,7 @@ import { fleet } from '#actors/fleet/contract.js';
 import type { FleetFacts } from '#actors/fleet/metrics.js';
 import type { PointerStatus } from '#actors/fleet/pointer/contract.js';
 import type { View } from '#http/schema/view.js';
-import type { OverviewContext } from './overview-context.js';
+import type { OverviewContext } from './context.js';
 import type { overviewProblem } from './schemas.js';
 
 type Problem = View<typeof overviewProblem>;

@@ -7,7 +7,7 @@ import { type NameResult, nounOf } from '#policy/names/name-check.js';
 import { isNameKind, type Named } from '#policy/names/references.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { checkTarget, type KnownNames, knownNames } from '../names/known-names.js';
-import type { OverviewContext } from './overview-context.js';
+import type { OverviewContext } from './context.js';
 import type { overviewProblem } from './schemas.js';
 
 type Problem = View<typeof overviewProblem>;

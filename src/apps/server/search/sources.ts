@@ -20,7 +20,7 @@ import type { PrefixPage } from '#runtime/collections/key-index.js';
 import { CodedError } from '#runtime/failure.js';
 import { parseObject } from '#runtime/json.js';
 import type { Problem } from '#runtime/problem.js';
-import { gatewayStates } from './gateway-states.js';
+import { gatewayStates } from '../overview/gateway-states.js';
 import { findUsers } from './user-routes.js';
 
 /** `prefix` is the trimmed query in lowercase; `text` keeps its case. */

@@ -1,13 +1,13 @@
-/** `GET /search`: queries each source of `search-sources.ts` that the caller's roles allow. */
+/** `GET /search`: queries each source of `search/sources.ts` that the caller's roles allow. */
 import { array } from 'superstruct';
 import { BY_KEY, cursorInvalid, paging } from '#http/routes/paging.js';
 import { defineRoute, type Route } from '#http/routes/route.js';
 import { fields, nameWithText } from '#http/schema/schema.js';
 import { mayActAs } from '#identity/roles.js';
 import { canonicalUser } from '#policy/request/user-name.js';
-import { rolesOf } from './me-routes.js';
+import { rolesOf } from '../self-service/me-routes.js';
 import { searchResult } from './schemas.js';
-import { SEARCH_SOURCES } from './search-sources.js';
+import { SEARCH_SOURCES } from './sources.js';
 
 const pages = paging('Results', BY_KEY, { standard: 20, most: 100 });
 

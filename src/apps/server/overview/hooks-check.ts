@@ -1,7 +1,7 @@
 /** Overview problems about devices whose coding agents run without their hook. */
 import { decisions } from '#actors/decisions/contract.js';
 import type { View } from '#http/schema/view.js';
-import type { OverviewContext } from './overview-context.js';
+import type { OverviewContext } from './context.js';
 import type { overviewProblem } from './schemas.js';
 
 type Problem = View<typeof overviewProblem>;

@@ -10,7 +10,7 @@ import { mayActAs } from '#identity/roles.js';
 import { canonicalUser } from '#policy/request/user-name.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import type { PrefixPage } from '#runtime/collections/key-index.js';
-import { rolesOf } from './me-routes.js';
+import { rolesOf } from '../self-service/me-routes.js';
 import { listedUser } from './schemas.js';
 
 const pages = paging('Users', BY_KEY);

@@ -1,12 +1,12 @@
-/** `GET /overview`: merges the checks of `overview-checks.ts` that the caller's roles allow. */
+/** `GET /overview`: merges the checks of `overview/checks.ts` that the caller's roles allow. */
 
 import { httpProblems } from '#http/problems/problems.js';
 import { defineRoute, type Route, type RouteContext } from '#http/routes/route.js';
 import { mayActAs } from '#identity/roles.js';
 import { toFailure } from '#runtime/failure.js';
-import { rolesOf } from './me-routes.js';
-import { type Findings, OVERVIEW_CHECKS, type OverviewCheck } from './overview-checks.js';
-import type { OverviewContext } from './overview-context.js';
+import { rolesOf } from '../self-service/me-routes.js';
+import { type Findings, OVERVIEW_CHECKS, type OverviewCheck } from './checks.js';
+import type { OverviewContext } from './context.js';
 import type { ProblemKind } from './problem-metric.js';
 import { overview } from './schemas.js';
 
