@@ -23,8 +23,9 @@ export class AttemptProgress {
   private sentAtMs: number | undefined;
   /** When the provider last sent anything. */
   private heardAtMs: number | undefined;
-  /** When the output last grew, or the gateway was last not reading. */
+  /** When the output last grew, plus the time since then in which the gateway was not reading. */
   private waitingSinceMs: number | undefined;
+  private sweptAtMs = Number.NEGATIVE_INFINITY;
   private generatedBytes = 0;
   private isStalled = false;
 
@@ -75,9 +76,16 @@ export class AttemptProgress {
     this.generatedBytes = generatedBytes;
   }
 
-  /** Call while the gateway is not reading, because that time is not the provider's silence. */
-  onBlocked(): void {
-    this.waitingSinceMs = this.clock.monotonicMs();
+  /**
+   * Call about once a second. Time in which the gateway is not reading is not the provider's
+   * silence. It does not restart the count, because a silent call also waits for further holds.
+   */
+  onSweep(isBlocked: boolean): void {
+    const nowMs = this.clock.monotonicMs();
+    if (isBlocked && this.waitingSinceMs !== undefined) {
+      this.waitingSinceMs = Math.min(nowMs, this.waitingSinceMs + nowMs - this.sweptAtMs);
+    }
+    this.sweptAtMs = nowMs;
   }
 
   /** Call when the client or a time limit ends the wait. Returns true for a new stall. */

@@ -171,7 +171,7 @@ export class Relay implements Dispatcher.DispatchHandlers, Metered {
     const { failover, response } = this.call;
     const mayMove = attempt.lacksHeaders && this.delivery.canMove && failover.hasAlternative;
     if (mayMove && this.follows(this.report.stalled(true))) return;
-    if (this.isPaused || response.writableNeedDrain) attempt.onBlocked();
+    attempt.onSweep(this.isPaused || response.writableNeedDrain);
     if (!this.isUnstreamed) {
       this.client.keepAlive(attempt.elapsedMs);
     } else if (attempt.status < 300 && attempt.respondingMs >= SLOW_BODY_MS && !this.isClientGone) {
