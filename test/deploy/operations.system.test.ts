@@ -146,8 +146,17 @@ t.test('every documented option, file and example address exists', async (t) => 
   const inline = [...PAGE.matchAll(/`--([a-z-]+)[^`]*`/g)].map(([, name = '']) => name);
   const haloFlags = await haloOptions([]);
   const helmFlags = ['set', 'set-string', 'reuse-values', 'reset-then-reuse-values'];
-  // Options of the container engine, `halo-verify`, `halo-shadow` and Helm.
-  const elsewhere = ['read-only', 'init', 'key', 'checkpoint', 'pair-key-file', ...helmFlags];
+  // Options of the container engine, git-sync, `halo-verify`, `halo-shadow`, `halod` and Helm.
+  const elsewhere = [
+    'read-only',
+    'init',
+    'git-config',
+    'key',
+    'checkpoint',
+    'pair-key-file',
+    'ca-file',
+    ...helmFlags,
+  ];
   const gatewayFlags = GATEWAY_OPTIONS.map(({ name }) => name);
   const known = new Set([...options, ...haloFlags, ...gatewayFlags, ...elsewhere]);
   for (const name of inline) t.ok(known.has(name), `--${name}`);

@@ -114,9 +114,10 @@ async function testReport(t: Test, released?: string): Promise<void> {
   t.ok(total.microusd >= complete * COST, `all ${complete} complete calls are settled`);
   const [row] = await halo.database.sql('SELECT sum(microusd)::float8 AS sum FROM halo_calls');
   t.equal(row?.['sum'], total.microusd, 'and each has one record');
+  const { cacheWriteTokens: _, cacheWrite1hTokens: __, toolMicrousd: ___, ...ofRelease } = total;
   t.strictSame(
     (await other.admin('GET', '/api/v1/spend')).json.total,
-    total,
+    released === undefined ? total : ofRelease,
     'the other replica agrees',
   );
   const byOrigin = (await replica.admin('GET', '/api/v1/spend?by=repository,client')).json;
