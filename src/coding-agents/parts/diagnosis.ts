@@ -29,7 +29,7 @@ export interface DiagnosisPart {
   /** Keys that setup writes and the user may change, because they affect only optional features. */
   readonly optionalKeys: readonly string[];
 
-  /** The command that prints its API key, whoever configured it. */
+  /** The command that prints its API key, even if `halod setup` did not configure it. */
   keyCommandIn(table: Table): KeyCommand;
   /** The gateway that this setting of a setup selects, if it selects one. */
   gatewayIn(setting: Setting): string | undefined;
