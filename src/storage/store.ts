@@ -160,8 +160,9 @@ export interface UnitOfWork {
    */
   readonly fence?: Fence;
   /**
-   * The unit of work usually writes only audit events. If it also locks and reads nothing, a
-   * backend may call `decide` on the given position, and again if that turns out to be outdated.
+   * The unit of work usually only records audit events and puts documents, and its `rows` rarely
+   * change elsewhere. A backend may then call `decide` on the given position and the rows as it
+   * last saw them, and again if those turn out to be outdated.
    */
   readonly isOptimistic?: boolean;
 }

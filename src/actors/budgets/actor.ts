@@ -40,7 +40,7 @@ import {
 } from './draft.js';
 import { bitmapRows } from './finished-ids.js';
 import { holderRows, holdKey, itemsOf } from './hold-rows.js';
-import { makeHold, makeHolds, releaseHold } from './holds.js';
+import { holdWithDecision, makeHolds, releaseHold } from './holds.js';
 import { budgetProblems } from './problems.js';
 import { BudgetReader } from './reading.js';
 import { budgetsFile } from './settings.js';
@@ -95,10 +95,11 @@ export function budgetsActor(environment: SettingsEnvironment): ActorDefinition 
           },
         },
         settings: known,
+        needs: (batch) => ({ isOptimistic: batch.every(isHold) }),
         draft: (state: GatewaysState, unit: OpenUnitOfWork, budgets: KnownBudgets) =>
           new BudgetsDraft(unit, budgets, state),
         writes: {
-          hold: { rows: holdRows, decide: makeHold },
+          hold: { rows: holdRows, decide: holdWithDecision },
           holdEach: {
             rows: ({ holds, gateway }, budgets) =>
               holds.flatMap(({ id, items }) => holdRows({ gateway, id, items }, budgets)),
@@ -120,6 +121,10 @@ export function budgetsActor(environment: SettingsEnvironment): ActorDefinition 
     },
     { writeBatchMax: ROWS_MAX, writeLane: { ...ACTOR_BOUNDS.writeLane, weigh: maxRowCount } },
   );
+}
+
+function isHold({ kind }: WriteAsk): boolean {
+  return kind === 'hold' || kind === 'holdEach';
 }
 
 /**

@@ -2,6 +2,7 @@ import type { Metering } from '#client/budgets/hold-types.js';
 import type { KeyPage } from '#http/routes/paging.js';
 import type { View } from '#http/schema/view.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
+import type { EvidenceEvent } from '#storage/evidence-store.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';
 import type {
   budget,
@@ -65,6 +66,8 @@ export interface CreateHold extends HoldKey {
   readonly prompt?: string | undefined;
   /** Asks for `usage` in the result. A retry's result has none. */
   readonly withUsage?: boolean | undefined;
+  /** The audit event of the call's decision. It is committed unless the hold fails with an error. */
+  readonly decision?: EvidenceEvent | undefined;
 }
 
 /** How much of a subject's limit is spent, without holds. */

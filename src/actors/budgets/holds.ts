@@ -32,6 +32,13 @@ interface WantedItem extends BudgetSubject {
   readonly use: BudgetUsage;
 }
 
+/** A full budget does not change the decision, so its event is committed then too. */
+export function holdWithDecision(draft: BudgetsDraft, request: CreateHold): HoldResult {
+  const result = makeHold(draft, request);
+  if (request.decision !== undefined) draft.unit.evidence.add(request.decision, 'decision.made');
+  return result;
+}
+
 /** All items or none. Throws `store_full` and the `HOLD_PROBLEMS`. */
 export function makeHold(draft: BudgetsDraft, request: CreateHold): HoldResult {
   const { unit } = draft;

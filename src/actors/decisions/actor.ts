@@ -18,7 +18,7 @@
 
 import { linksView } from '#identity/bindings/shared-views.js';
 import { NO_POLICY_NAMES } from '#policy/names/references.js';
-import type { ActorDefinition, WriteAsk } from '#runtime/actors/actor.js';
+import { type ActorDefinition, Escalate, type WriteAsk } from '#runtime/actors/actor.js';
 import { problemError } from '#runtime/problem.js';
 import type { DocumentKey, StoredRecord } from '#storage/store.js';
 import type { StorageTypes, Views } from '#storage/writes/storage-types.js';
@@ -58,6 +58,7 @@ import { mandateKey, type Standing } from './mandates/state.js';
 import { decisionOf, devicesOfApproval, waitingApprovals } from './pending-approvals.js';
 import { archivedPolicy, POLICY_INDEX } from './policy-history.js';
 import type { PolicySource } from './policy-source.js';
+import { prepareAllow } from './prepare.js';
 import type { DecidingProcess } from './recording.js';
 import { SeenNames } from './seen-names.js';
 import {
@@ -79,11 +80,6 @@ export interface DecisionsEnvironment extends StreamEnvironment {
 const NOTE_POLICY: WriteAsk = { kind: 'notePolicy', payload: undefined };
 /** About 10 ms of decisions, which bounds the wait behind one commit. */
 const DECISIONS_BATCH_MAX = 128;
-/**
- * The largest batch that is committed optimistically, in one round trip. A larger one would save
- * little, and would be decided twice if a request in it needs approval.
- */
-const OPTIMISTIC_BATCH_MAX = 3;
 const POLICY_PERIOD_MS = 500;
 const WARNINGS_LOGGED_MAX = 20;
 
@@ -128,6 +124,12 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
 
   readonly reads: Reads<typeof decisions, DecisionsState> = {
     get: (_, input) => this.get(input),
+    prepare: (state, input, view) => {
+      const prepared = prepareAllow(state, input, view, this.process);
+      if (prepared === undefined) return new Escalate('decide', input);
+      this.seen.noteDecision(input);
+      return prepared;
+    },
     devicesOf: (_, ref) => devicesOfApproval(this.environment.store, ref),
     waiting: (state, { user, ...page }) => {
       const askers = user === undefined ? undefined : state.links.namesOf(user);
@@ -190,8 +192,8 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
   }
 
   needs(batch: readonly WriteAsk[]): StorageTypes['needs'] {
-    const isOptimistic = batch.length <= OPTIMISTIC_BATCH_MAX;
-    return { documents: batch.flatMap(documentsOf), rows: batch.flatMap(rowsOf), isOptimistic };
+    const documents = batch.flatMap(documentsOf);
+    return { documents, rows: batch.flatMap(rowsOf), isOptimistic: true };
   }
 
   draft(state: DecisionsState, unit: OpenUnitOfWork): DecisionsDraft {

@@ -6,6 +6,7 @@ import type { Named, PolicyNames } from '#policy/names/references.js';
 import type { CanonicalRequest, PolicyRequest } from '#policy/request/request.js';
 import type { PolicyFile, PolicyIssue } from '#policy/validation/issue.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
+import type { EvidenceEvent } from '#storage/evidence-store.js';
 import type { DocumentKey } from '#storage/store.js';
 import type { ByAdmin, Idempotency } from '#storage/writes/idempotency.js';
 import type { Requester } from '../devices/requester.js';
@@ -66,7 +67,6 @@ export interface MissingInputs {
   readonly mandatesFor?: Party;
 }
 
-/** Evaluates the request once for each of `resources`. */
 /** A name from a past decision. */
 export interface SeenName extends Named {
   /** The ID of the gateway that sent it, or ''. */
@@ -77,6 +77,7 @@ export interface SeenName extends Named {
   readonly aliases?: readonly string[];
 }
 
+/** Evaluates the request once for each of `resources`. */
 export interface ListDenied extends Decide {
   readonly resources: readonly (Party & { readonly aliases?: readonly string[] | undefined })[];
 }
@@ -116,6 +117,11 @@ export interface Decided {
   readonly isConfirmable?: true;
   /** Set for a later round of a tool call that was already allowed. */
   readonly isFollowUp?: true;
+}
+
+export interface Prepared extends Decided {
+  /** If present, it is not stored yet. Nothing may act on the decision until it is. */
+  readonly event?: EvidenceEvent;
 }
 
 /** An approver's action on a decision that needs approval: see `approval-flow.ts`. */
@@ -227,7 +233,12 @@ export const decisions = actor(
     names: read<void, { readonly policy: PolicyNames; readonly seen: readonly SeenName[] }>(),
     /** Internal: stores the names of this replica's latest decisions. */
     noteNames: write<readonly SeenName[], true>(),
-    decide: write<Decide, Decided | { readonly missing: MissingInputs }>({ replaysItself: true }),
+    decide: write<Decide, Decided | { readonly missing: MissingInputs }>({
+      replaysItself: true,
+      gathered: true,
+    }),
+    /** As `decide`, but an allow that changes nothing else is left for the caller to commit. */
+    prepare: read<Decide, Prepared | { readonly missing: MissingInputs }>(),
     /** Returns the indexes of the resources that are always denied. Records nothing. */
     listDenied: write<ListDenied, readonly number[] | { readonly missing: MissingInputs }>(),
     /** Returns whether the follow-up needs no new approval. */

@@ -56,10 +56,6 @@ export class DecisionsDraft {
   }
 
   decide(asked: Decide): Decided | { readonly missing: MissingInputs } {
-    const { caller, gatewayToken } = asked;
-    if (gatewayToken !== undefined) {
-      requireLiveGateway(this.state, caller.id, gatewayToken, this.unit.nowMs);
-    }
     const evaluated = this.evaluate(this.normalize(asked));
     if ('missing' in evaluated) return evaluated;
     const { input, verdict } = evaluated;
@@ -82,6 +78,15 @@ export class DecisionsDraft {
     );
   }
 
+  /** Records nothing, and returns undefined, if the policy denies or requires approval. */
+  allowByPolicy(asked: Decide): Decided | { readonly missing: MissingInputs } | undefined {
+    const evaluated = this.evaluate(this.normalize(asked));
+    if ('missing' in evaluated) return evaluated;
+    const { input, verdict } = evaluated;
+    if ('policy' in verdict || verdict.decision !== 'allow') return undefined;
+    return this.recording.record(input, verdict);
+  }
+
   listDenied({ resources, ...asked }: ListDenied): number[] | { readonly missing: MissingInputs } {
     const input = this.normalize(asked);
     const missing = this.evaluation?.missingFacts(input);
@@ -101,6 +106,9 @@ export class DecisionsDraft {
   private evaluate(input: NormalizedDecide): Evaluated | { readonly missing: MissingInputs } {
     const { evaluation, confirmations } = this;
     const policy = this.process.holder.active;
+    if (input.gatewayToken !== undefined) {
+      requireLiveGateway(this.state, input.caller.id, input.gatewayToken, this.unit.nowMs);
+    }
     this.requireOwn(input);
     if (input.hook) noteHook(this.unit, input.hook);
     if (!evaluation || !policy) return { input, verdict: denied('no_policy') };

@@ -15,6 +15,7 @@ import {
   decisions,
   type ListDenied,
   type MissingInputs,
+  type Prepared,
 } from './contract.js';
 import { lookUpPosture } from './posture.js';
 
@@ -38,6 +39,11 @@ export interface Redemption {
 /** Rejects with a `CodedError` from `problems.ts`, the runtime or storage. */
 export function decide(ask: Ask, input: Decide, redemption?: Redemption): Promise<Decided> {
   return untilComplete(ask, input, (whole) => ask(decisions).decide(whole), redemption);
+}
+
+/** As `decide`, but the caller must commit the result's `event`, if it has one. */
+export function prepare(ask: Ask, input: Decide, redemption: Redemption): Promise<Prepared> {
+  return untilComplete(ask, input, (whole) => ask(decisions).prepare(whole), redemption);
 }
 
 export function listDenied(

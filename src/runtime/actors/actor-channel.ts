@@ -9,6 +9,7 @@ import { type Clock, repeat, type Timer } from '../time/clock.js';
 import { READ_DEADLINE_MS, WRITE_DEADLINE_MS } from './actor.js';
 import { type ActorRef, type AskOptions, type ResponseSink, rejectAsync } from './ask.js';
 import { CoalescedQueries } from './coalesced-queries.js';
+import { GatheredWrites } from './gathered-writes.js';
 import type { AskMessage, FromActorThread, ResponseMessage } from './protocol.js';
 
 export interface AskPort {
@@ -23,9 +24,10 @@ interface Group {
   readonly write: boolean;
   /** One payload for all sinks: see `AskOptions.shared`. */
   readonly shared: boolean;
+  readonly gathering: GatheredWrites | undefined;
   open: number;
   sent: boolean;
-  /** Held back by `CoalescedQueries`, instead of being sent at the end of the iteration. */
+  /** Held back for more callers, instead of being sent at the end of the iteration. */
   held: boolean;
 }
 
@@ -51,6 +53,8 @@ export class ActorChannel {
   private pending = 0;
   private flushScheduled = false;
   private readonly coalesced: CoalescedQueries;
+  /** By actor and kind. */
+  private readonly gatherings = new Map<string, GatheredWrites>();
   private sweepTimer: Timer | undefined;
   private readonly flush = (): void => {
     this.flushScheduled = false;
@@ -86,6 +90,8 @@ export class ActorChannel {
     this.groups.clear();
     this.unsent = [];
     for (const group of lost) this.settleGroup(group, lostFailure(group), 0);
+    for (const gathering of this.gatherings.values()) gathering.close();
+    this.gatherings.clear();
   }
 
   /** The reference stays valid when the port is replaced. */
@@ -109,7 +115,10 @@ export class ActorChannel {
       this.settleGroup(group, answers[0], freshSinceMs);
       return;
     }
-    if (answers.length === group.open) this.groups.delete(message.group);
+    if (answers.length === group.open) {
+      this.groups.delete(message.group);
+      group.gathering?.settled(group.sinks.length);
+    }
     for (let at = 0; at < answers.length; at += 1) {
       const index = indexes === undefined ? at : (indexes[at] as number);
       const sink = group.sinks[index];
@@ -148,7 +157,8 @@ export class ActorChannel {
     if (!group.shared || group.open === 0) group.message.payloads.push(payload);
     group.sinks.push(sink);
     group.open += 1;
-    if (this.flushScheduled || group.held) return;
+    const isEnough = group.gathering?.add() ?? false;
+    if (this.flushScheduled || (group.held && !isEnough)) return;
     this.flushScheduled = true;
     this.clock.afterTurn(this.flush);
   }
@@ -176,6 +186,7 @@ export class ActorChannel {
       sinks: [],
       write,
       shared,
+      gathering: options?.gathered ? this.gatheringFor(`${actor} ${kind}`) : undefined,
       open: 0,
       sent: false,
       held: false,
@@ -185,12 +196,26 @@ export class ActorChannel {
     return group;
   }
 
+  private gatheringFor(name: string): GatheredWrites {
+    let gathering = this.gatherings.get(name);
+    if (gathering === undefined) {
+      gathering = new GatheredWrites(this.clock, () => this.sendNow());
+      this.gatherings.set(name, gathering);
+    }
+    return gathering;
+  }
+
+  private trySend(group: Group): boolean {
+    if (group.shared) return this.coalesced.trySend(queryName(group), group.open);
+    return group.gathering?.trySend(group.open) ?? true;
+  }
+
   /** Sends the queued calls without waiting for the end of the event-loop iteration. */
   sendNow(): void {
     const groups = this.unsent;
     this.unsent = [];
     for (const group of groups) {
-      if (group.shared && !this.coalesced.trySend(queryName(group), group.open)) {
+      if (!this.trySend(group)) {
         group.held = true;
         this.unsent.push(group);
         continue;
@@ -213,6 +238,7 @@ export class ActorChannel {
   private settleGroup(group: Group, answer: unknown, freshSinceMs: number): void {
     // Send the next query first, so that the actor works on it while these responses are written.
     if (group.shared && group.sent) this.coalesced.settled(queryName(group));
+    if (group.sent) group.gathering?.settled(group.sinks.length);
     const sinks = group.sinks.splice(0);
     for (const sink of sinks) {
       if (!sink) continue;

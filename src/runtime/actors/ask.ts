@@ -27,6 +27,8 @@ export interface AskOptions {
    * its response.
    */
   readonly shared?: boolean;
+  /** For frequent writes: under load, calls wait for each other. See `gathered-writes.ts`. */
+  readonly gathered?: boolean;
 }
 
 /** A reference to an actor, from any thread. Never throws: errors arrive as a `Failure`. */

@@ -13,6 +13,7 @@ import type {
   StoredHead,
 } from '../evidence-store.js';
 import { lastOfEachKey } from '../journal-changes.js';
+import type { Assumed } from '../optimistic/committer.js';
 import type {
   Append,
   Changes,
@@ -76,8 +77,8 @@ export interface Written {
   readonly storeTimeMs: number;
 }
 /**
- * A KV `add` found an unexpired row with its key. Nothing was written, the locks are released, and
- * the client retries.
+ * A KV `add` found an unexpired row with its key, or an assumption was wrong. Nothing was written,
+ * the locks are released, and the client retries.
  */
 export interface Restart {
   readonly restart: true;
@@ -93,7 +94,6 @@ export interface LockRequestBody {
 }
 
 export interface WriteBody {
-  readonly unit: number;
   /** At most one per stream and key. */
   readonly appends: readonly Append[];
   readonly kv: readonly KvChange[];
@@ -107,7 +107,9 @@ export interface Calls {
   readJournal: { request: { readonly streams: readonly string[] }; answer: JournalFiles };
   catchUp: { request: { readonly position: Position }; answer: CaughtUp | Behind };
   lock: { request: LockRequestBody; answer: GrantedUnitOfWork | Behind };
-  write: { request: WriteBody; answer: Written | Restart };
+  write: { request: WriteBody & { readonly unit: number }; answer: Written | Restart };
+  /** Locks, checks the assumptions and writes, in one call. */
+  writeIf: { request: WriteBody & { readonly assumed: Assumed }; answer: Written | Restart };
   values: { request: { readonly keys: readonly string[] }; answer: Map<string, KvEntry> };
   documents: { request: { readonly keys: readonly DocumentKey[] }; answer: StoredDocument[] };
   listDocuments: {
@@ -167,9 +169,8 @@ export interface FileStoreConnection {
   readonly dataDir: string;
 }
 
-export function writeBody(unit: number, changes: Changes): WriteBody {
+export function writeBody(changes: Changes): WriteBody {
   return {
-    unit,
     appends: lastOfEachKey(changes.appends ?? []),
     kv: changes.kv ?? [],
     documents: changes.documents ?? [],

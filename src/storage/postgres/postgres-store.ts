@@ -8,6 +8,7 @@ import type { LeaseRow } from '#runtime/leases/lease.js';
 import type { Random } from '#runtime/random.js';
 import type { Clock } from '#runtime/time/clock.js';
 import type { ChainLinker, EvidenceStore } from '../evidence-store.js';
+import { OptimisticCommitter } from '../optimistic/committer.js';
 import type { Sql } from '../sql.js';
 import type {
   CatchUp,
@@ -26,6 +27,7 @@ import type {
 } from '../store.js';
 import { evidenceStore } from './audit/chain.js';
 import { type OutboxSeal, OutboxWriters } from './audit/outbox.js';
+import { ConditionalCommit } from './conditional-commit.js';
 import { clientConfig, type DatabaseAccess } from './connection/client-config.js';
 import { CurrentServer } from './connection/current-server.js';
 import { Connections } from './connection/pool.js';
@@ -33,7 +35,6 @@ import { QueryTimeout } from './connection/query-timeout.js';
 import { CatchUpReader } from './journal/catch-up-reader.js';
 import { initialPosition } from './journal/journal.js';
 import { replay } from './journal/replay.js';
-import { OptimisticCommitter } from './optimistic-commit.js';
 import { count, getCounters, getLastSeen, recordLastSeen } from './tables/counters.js';
 import { getDocuments, listDocuments } from './tables/documents.js';
 import { keyValue } from './tables/key-value.js';
@@ -73,8 +74,7 @@ export class PostgresStore implements Store {
   private readonly watch: QueryTimeout;
   private readonly reader: CatchUpReader;
   private readonly connections: Connections;
-  private readonly runner: UnitOfWorkRunner;
-  private readonly optimistic: OptimisticCommitter;
+  private readonly committer: OptimisticCommitter;
   private closing: Promise<void> | undefined;
 
   constructor(options: PostgresStoreOptions) {
@@ -103,8 +103,17 @@ export class PostgresStore implements Store {
     });
     this.epochs = new Epochs(this.connections, random);
     const outbox = new OutboxWriters(random, evidence?.seal, evidence?.onEnqueued);
-    this.runner = new UnitOfWorkRunner(this.connections, random, outbox, this.epochs);
-    this.optimistic = new OptimisticCommitter(this.connections, outbox, clock);
+    const runner = new UnitOfWorkRunner(this.connections, random, outbox, this.epochs);
+    const conditional = new ConditionalCommit(this.connections, outbox, clock);
+    this.committer = new OptimisticCommitter({
+      estimate: () => conditional.estimate(),
+      commitIf: (assumed, changes) => conditional.commitIf(assumed, changes),
+      commitLocking: (work, decide) =>
+        runner.run(work, (locked) => {
+          conditional.observe(locked);
+          return decide(locked);
+        }),
+    });
     this.kv = keyValue(this.connections);
     this.evidence = evidenceStore(this.connections, evidence?.linker);
   }
@@ -135,14 +144,8 @@ export class PostgresStore implements Store {
     return this.reader.catchUp(position, documents);
   }
 
-  async commit(work: UnitOfWork, decide: (locked: Locked) => Changes): Promise<Committed> {
-    if (!work.isOptimistic) return this.runner.run(work, decide);
-    const committed = await this.optimistic.commit(work, decide);
-    if (committed !== undefined) return committed;
-    return this.runner.run(work, (locked) => {
-      this.optimistic.observe(locked);
-      return decide(locked);
-    });
+  commit(work: UnitOfWork, decide: (locked: Locked) => Changes): Promise<Committed> {
+    return this.committer.commit(work, decide);
   }
 
   documents(keys: readonly DocumentKey[]): Promise<StoredDocument[]> {

@@ -23,8 +23,7 @@ export class BatchEvidence {
   /** Returns the event's ref. Throws as `EvidenceRecorder.event` does. */
   record(auditEvent: AuditEvent): string {
     const event = this.eventOf(auditEvent);
-    this.events.push(event);
-    this.kinds.push(auditEvent.kind);
+    this.add(event, auditEvent.kind);
     return event.ref;
   }
 
@@ -33,6 +32,12 @@ export class BatchEvidence {
     const events = auditEvents.map((auditEvent) => this.eventOf(auditEvent));
     for (const event of events) this.events.push(event);
     for (const { kind } of auditEvents) this.kinds.push(kind);
+  }
+
+  /** Adds an event of that kind which another actor has created. */
+  add(event: EvidenceEvent, kind: string): void {
+    this.events.push(event);
+    this.kinds.push(kind);
   }
 
   /** Masks free text for storage. Not for IDs or user names, which must stay comparable. */

@@ -1,7 +1,8 @@
 /**
  * One admission: identifies the caller, checks its posture, decides, and takes the hold last, so
- * that a denial reserves no budget. If the call would consume an approval or a mandate, the hold
- * comes before the decision, so that an exhausted budget wastes neither.
+ * that a denial reserves no budget. The hold's commit also stores the decision. If the call would
+ * consume an approval or a mandate, the hold comes before the decision, so that an exhausted budget
+ * wastes neither.
  */
 
 import { hash } from 'node:crypto';
@@ -11,7 +12,7 @@ import { budgets } from '#actors/budgets/contract.js';
 import { release } from '#actors/budgets/release.js';
 import type { Decide } from '#actors/decisions/contract.js';
 import { resourceIdOf } from '#actors/decisions/credential.js';
-import { decide, listDenied } from '#actors/decisions/decision-flow.js';
+import { decide, listDenied, prepare } from '#actors/decisions/decision-flow.js';
 import { killTargetsOf } from '#actors/decisions/kill-history.js';
 import { fleet } from '#actors/fleet/contract.js';
 import { clientVersionsOf } from '#actors/fleet/profiles/staging.js';
@@ -32,6 +33,7 @@ import { timeText } from '#http/schema/schema.js';
 import { checkedArguments } from '#policy/request/arguments.js';
 import { canonicalRequest } from '#policy/request/request.js';
 import { isRecord } from '#runtime/json.js';
+import type { EvidenceEvent } from '#storage/evidence-store.js';
 import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
 import { callerToken } from './caller-token.js';
 import { type Found, identify } from './identify.js';
@@ -96,6 +98,8 @@ class Steps {
   private items: readonly HoldItem[] = [];
   private isHeld = false;
   private usage: Admitted['usage'];
+  /** The audit event of an allow that waits for the hold's commit. */
+  private unstored: EvidenceEvent | undefined;
 
   constructor(
     private readonly id: string,
@@ -114,9 +118,10 @@ class Steps {
     this.items = items;
     const clientVersions = await this.clientVersions();
     const denied = list && (await this.listDenied(list));
-    const decision = intent && (await this.decide(intent));
+    const decision = intent && (await this.decide(intent, items.length > 0 ? prepare : decide));
     await this.hold().catch(async (error: unknown) => {
       if (error instanceof Denial) throw error;
+      if (intent && this.unstored) await this.decideWithoutHold(intent);
       const { detail, retryable } = await this.context.reportOf(error);
       // Everything else has passed, so a gateway that fails open on budgets can go ahead.
       throw retryable ? new Denial('budgets_unavailable', detail, { retryable }) : error;
@@ -166,7 +171,7 @@ class Steps {
     throw new Denial(`posture_${posture}`, detail, { reasons });
   }
 
-  private async decide(intent: Intent): Promise<Decision> {
+  private async decide(intent: Intent, ask: typeof prepare): Promise<Decision> {
     const { id, gateway, context } = this;
     const { approval, mandate, round } = intent;
     const input = {
@@ -179,8 +184,9 @@ class Steps {
     const {
       pending: _,
       isFollowUp: __,
+      event,
       ...decision
-    } = await decide(context.ask, input, {
+    } = await ask(context.ask, input, {
       idempotency: () => ({
         principal: `gateway:${gateway}`,
         call: `admission ${id}`,
@@ -188,12 +194,25 @@ class Steps {
       }),
       hold: () => this.hold(),
     });
+    this.unstored = event;
     if (decision.decision === 'allow') return decision;
     // A concurrent call may have used the approval since the hold was taken.
     if (this.isHeld) await release(context.ask, { gateway, id });
     const isPending = decision.decision !== 'deny' || decision.reasons.includes('approval_pending');
     const code = isPending ? 'approval_pending' : 'policy_denied';
     throw new Denial(code, decision.reasons.join(', '), { decision });
+  }
+
+  /**
+   * A gateway that fails open on budgets goes ahead after a failed hold, so the decision must be
+   * stored on its own. The hold may have been taken, and a denied call must not keep it.
+   */
+  private async decideWithoutHold(intent: Intent): Promise<void> {
+    const { id, gateway, context } = this;
+    await this.decide(intent, decide).catch(async (error: unknown) => {
+      if (error instanceof Denial) await release(context.ask, { gateway, id }).catch(() => false);
+      throw error;
+    });
   }
 
   private listDenied({ action, resources }: NonNullable<AdmissionRequest['list']>) {
@@ -235,7 +254,7 @@ class Steps {
     const metered = this.request.hold?.metered ? 'start' : undefined;
     const { prompt, withUsage } = this.request.hold ?? {};
     const hold = { gateway, id, items, ttlMs, metered, prompt, withUsage, waits: true } as const;
-    const made = await this.context.ask(budgets).hold(hold);
+    const made = await this.context.ask(budgets).hold({ decision: this.unstored, ...hold });
     this.isHeld = made.allowed;
     if (made.allowed) {
       this.usage = made.usage?.map(withResetAt);

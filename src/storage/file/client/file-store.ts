@@ -9,6 +9,7 @@ import type { Clock } from '#runtime/time/clock.js';
 import type { DiskReserve } from '../../disk-reserve.js';
 import type { EvidenceStore } from '../../evidence-store.js';
 import { advancePosition } from '../../journal-changes.js';
+import { type Estimate, OptimisticCommitter } from '../../optimistic/committer.js';
 import {
   CATCH_UP_PAGE_MAX,
   type CatchUp,
@@ -67,6 +68,14 @@ export class FileStore implements Store {
   private readonly calls: StorageCalls;
   private readonly heads: HeadsReader;
   private backlog: Backlog | undefined;
+  /** As of the last lock. */
+  private writeFormat: number | undefined;
+  private readonly committer = new OptimisticCommitter({
+    estimate: (position) => this.estimate(position),
+    commitIf: async (assumed, changes) =>
+      !(await this.calls.call('writeIf', { assumed, ...writeBody(changes) })).restart,
+    commitLocking: (work, decide) => this.commitLocking(work, decide),
+  });
 
   constructor(
     connection: FileStoreConnection,
@@ -120,10 +129,25 @@ export class FileStore implements Store {
     return this.isCurrent(position) ? revision : undefined;
   }
 
-  async commit(work: UnitOfWork, decide: (locked: Locked) => Changes): Promise<Committed> {
+  commit(work: UnitOfWork, decide: (locked: Locked) => Changes): Promise<Committed> {
+    return this.committer.commit(work, decide);
+  }
+
+  private estimate(position: Position): Estimate | undefined {
+    const { writeFormat, heads } = this;
+    if (writeFormat === undefined || !this.isCurrent(position)) return undefined;
+    const storeTimeMs = storeTime(heads.clockMs(), this.clock.wallMs());
+    return { storeTimeMs, writeFormat, fill: heads.fill() };
+  }
+
+  private async commitLocking(
+    work: UnitOfWork,
+    decide: (locked: Locked) => Changes,
+  ): Promise<Committed> {
     for (let attempt = 1; attempt <= COMMIT_ATTEMPTS_MAX; attempt += 1) {
       const { granted, records } = await this.lock(work);
       const { position, storeTimeMs, writeFormat } = granted;
+      this.writeFormat = writeFormat;
       const kv = new Map(granted.kv);
       const documents = new Map(granted.documents.map((found) => [documentName(found), found]));
       const changes = this.decide(work, granted, () =>
@@ -319,8 +343,8 @@ export class FileStore implements Store {
     granted: GrantedUnitOfWork,
     changes: Changes,
   ): Promise<Committed | undefined> {
-    const body = writeBody(granted.unit, changes);
-    const written = await this.calls.call('write', body);
+    const body = writeBody(changes);
+    const written = await this.calls.call('write', { unit: granted.unit, ...body });
     if (written.restart) return undefined;
     const { firstId, batch, storeTimeMs } = written;
     const records = body.appends.map(({ stream, key, body }, i) => ({

@@ -17,6 +17,7 @@ const PENDING_CALLS_MAX = 50_000;
 /** Calls that may have taken effect even if their response is lost. */
 const WRITING: ReadonlySet<CallType> = new Set<CallType>([
   'write',
+  'writeIf',
   'count',
   'see',
   'state',

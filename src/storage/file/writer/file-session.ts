@@ -15,6 +15,7 @@ import type {
   WriteBody,
 } from '../protocol.js';
 import { evaluateChanges, evaluateCounts, evaluateLastSeen } from '../tables/evaluate.js';
+import { assumptionsHold } from './assumptions.js';
 import type { FileDatabase } from './file-database.js';
 import { documentLock, valueLock } from './lock-table.js';
 import type { HeldUnitOfWork } from './units.js';
@@ -24,7 +25,7 @@ type CallOf<Type extends CallType> = Extract<CallRequest, { readonly type: Type 
 /** Requests that are served immediately, because they write nothing to the commit log. */
 type ReadRequest = Exclude<
   CallRequest,
-  CallOf<'lock' | 'write' | 'count' | 'see' | 'state' | 'replaceEpoch' | 'probe'>
+  CallOf<'lock' | 'write' | 'writeIf' | 'count' | 'see' | 'state' | 'replaceEpoch' | 'probe'>
 >;
 
 /** One per port. It ends when the port closes, so a dead thread leaves no locks behind. */
@@ -74,7 +75,10 @@ export class FileSession {
         this.lock(request);
         break;
       case 'write':
-        this.write(request);
+        this.write(request.id, request.unit, request);
+        break;
+      case 'writeIf':
+        this.writeIf(request);
         break;
       case 'count':
         this.count(request);
@@ -199,9 +203,26 @@ export class FileSession {
     if (this.isFenced(work)) throw fencedError();
   }
 
-  private write(request: CallOf<'write'>): void {
+  private writeIf(request: CallOf<'writeIf'>): void {
+    const { id, assumed, documents, evidence } = request;
+    const { units } = this.database;
+    const locks = { streams: [], kv: [], position: assumed.position, documents: assumed.rows };
+    const onGranted = (work: HeldUnitOfWork): void => {
+      const holds = assumptionsHold(assumed, this.grant(work));
+      if (holds && documents.length + evidence.length > 0) {
+        this.write(id, work.id, request);
+        return;
+      }
+      units.end(work);
+      const unchanged = { firstId: 0, batch: '', storeTimeMs: assumed.storeTimeMs };
+      this.answer<'writeIf'>(id, holds ? { restart: false, ...unchanged } : { restart: true });
+    };
+    units.begin(this, locks, onGranted, (error) => this.fail(id, error));
+  }
+
+  private write(id: number, unit: number, request: WriteBody): void {
     const { database } = this;
-    const work = database.units.write(this, request.unit);
+    const work = database.units.write(this, unit);
     if (work === undefined) {
       throw new StoreError('store_unavailable', 'The transaction held its locks for too long.', {
         retryAfterSeconds: 1,
@@ -219,7 +240,7 @@ export class FileSession {
         if (this.isFenced(work)) {
           const onDurable = (): void => {
             database.units.end(work);
-            this.fail(request.id, fencedError());
+            this.fail(id, fencedError());
           };
           return { isVoid: true, appends: [], operations: [], onDurable };
         }
@@ -230,7 +251,7 @@ export class FileSession {
           operations: operations ?? [],
           onDurable: ({ firstId, batch, timeMs }) => {
             this.answer<'write'>(
-              request.id,
+              id,
               operations === undefined
                 ? { restart: true }
                 : { restart: false, firstId, batch, storeTimeMs: timeMs },
@@ -241,7 +262,7 @@ export class FileSession {
       },
       onFailed: (error) => {
         database.units.end(work);
-        this.fail(request.id, error);
+        this.fail(id, error);
       },
     });
   }

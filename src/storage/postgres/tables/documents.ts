@@ -9,7 +9,7 @@ import { distinctRows } from '../../store.js';
 import type { Connections, Statement, Write } from '../connection/pool.js';
 import { encodeTextArray } from '../text-array.js';
 
-const LIVE = '(d.expires_at IS NULL OR d.expires_at > clock_timestamp())';
+export const LIVE = '(d.expires_at IS NULL OR d.expires_at > clock_timestamp())';
 const EXPIRES_MS = "(date_part('epoch', d.expires_at) * 1000)::int8";
 const COLUMNS = `d.kind, d.id, d.version, d.body, ${EXPIRES_MS}, ${LIVE}`;
 const WANTED = 'unnest($1::text[], $2::text[]) AS w (kind, id) USING (kind, id)';
@@ -53,15 +53,18 @@ export const INCOMING = `
     FROM unnest($1::text[], $2::text[], $3::int8[], $4::text[], $5::float8[])
       AS c (kind, id, puts, body, expires_ms)`;
 
+export const INSERT_DOCUMENTS =
+  'INSERT INTO halo_documents AS d (kind, id, version, body, expires_at)';
+
 /** The version restarts for a document that is new, expired or was deleted in this unit of work. */
-const PUT_ALL: Statement = {
-  name: 'halo_documents_put_all',
-  text: `
-    INSERT INTO halo_documents AS d (kind, id, version, body, expires_at)
-    ${INCOMING} ORDER BY kind, id
+export const OR_REPLACE = `
     ON CONFLICT (kind, id) DO UPDATE SET
       version = excluded.version + CASE WHEN ${LIVE} THEN d.version ELSE 0 END,
-      body = excluded.body, expires_at = excluded.expires_at`,
+      body = excluded.body, expires_at = excluded.expires_at`;
+
+const PUT_ALL: Statement = {
+  name: 'halo_documents_put_all',
+  text: `${INSERT_DOCUMENTS} ${INCOMING} ORDER BY kind, id ${OR_REPLACE}`,
 };
 
 const DELETE_ALL: Statement = {

@@ -10,6 +10,7 @@ import { serverError } from '../database-error.js';
 import {
   type FoldedDocument,
   INCOMING,
+  INSERT_DOCUMENTS,
   keyColumns,
   putColumns,
   writeDocuments,
@@ -24,19 +25,22 @@ const UNIQUE_VIOLATION = '23505';
 const LOCK_NOT_AVAILABLE = '55P03';
 
 /** Includes expired rows, which would also conflict with the insert. */
-const FIND: Statement = {
-  name: 'halo_documents_find_new',
-  text: `
+const EXISTING = `
     SELECT FROM unnest($1::text[], $2::text[]) AS w (kind, id)
-    WHERE (SELECT true FROM halo_documents d WHERE d.kind = w.kind AND d.id = w.id) LIMIT 1`,
-};
+    WHERE (SELECT true FROM halo_documents d WHERE d.kind = w.kind AND d.id = w.id)`;
 
-/** The condition runs once, before the first row. Its setting lasts until the transaction ends. */
+/** A condition on the parameters of `keyColumns`. */
+export const NONE_EXISTS = `NOT EXISTS (${EXISTING})`;
+
+const FIND: Statement = { name: 'halo_documents_find_new', text: `${EXISTING} LIMIT 1` };
+
+/** A condition that runs once, before the first row. Its setting lasts for the transaction. */
+export const SHORTEN_LOCK_WAIT = `
+    (SELECT set_config('lock_timeout', '${INSERT_LOCK_MS}', true)) IS NOT NULL`;
+
 const INSERT: Statement = {
   name: 'halo_documents_insert_new',
-  text: `
-    INSERT INTO halo_documents (kind, id, version, body, expires_at) ${INCOMING}
-    WHERE (SELECT set_config('lock_timeout', '${INSERT_LOCK_MS}', true)) IS NOT NULL`,
+  text: `${INSERT_DOCUMENTS} ${INCOMING} WHERE ${SHORTEN_LOCK_WAIT}`,
 };
 
 /** Takes no locks. */

@@ -1,0 +1,35 @@
+/**
+ * Decides a request without a commit, so that an admission can store the audit event together with
+ * its budget hold. See docs/internals/adr/0052-one-commit-per-admission.md.
+ */
+import type { ReadView } from '#runtime/streams/stream-behavior.js';
+import { FORMAT_OLDEST } from '#storage/envelope.js';
+import type { StorageTypes } from '#storage/writes/storage-types.js';
+import { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+import type { Decide, MissingInputs, Prepared } from './contract.js';
+import { DecisionsDraft } from './decide.js';
+import type { DecidingProcess } from './recording.js';
+import type { DecisionsState } from './state.js';
+
+/** An audit event has no envelope, so the format is never used. */
+const NOTHING_READ = {
+  records: [],
+  kv: new Map(),
+  documents: new Map(),
+  writeFormat: FORMAT_OLDEST,
+};
+
+/** Undefined unless a hold will follow and the policy itself allows. The rest needs a write. */
+export function prepareAllow(
+  state: DecisionsState,
+  input: Decide,
+  { position, storeTimeMs }: ReadView<StorageTypes>,
+  process: DecidingProcess,
+): Prepared | { readonly missing: MissingInputs } | undefined {
+  if (!input.awaitsHold || input.hook || input.locks?.length || input.idempotency) return undefined;
+  const unit = new OpenUnitOfWork({ position, storeTimeMs, ...NOTHING_READ }, process.recorder);
+  const decided = new DecisionsDraft(state, unit, process).allowByPolicy(input);
+  if (decided === undefined || 'missing' in decided) return decided;
+  const [event] = unit.evidence.events;
+  return event && { event, ...decided };
+}

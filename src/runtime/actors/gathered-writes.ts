@@ -1,0 +1,63 @@
+/**
+ * Sends concurrent writes of one kind together, because a commit costs more than several of its
+ * writes. The next message waits for as many callers as were waiting when the last one returned.
+ * So a lone caller never waits, and neither do a few that each send again upon their response.
+ */
+import type { Clock, Timer } from '../time/clock.js';
+
+/** A message waits at most until this long after the previous one was sent. */
+export const GATHER_MS = 20;
+/** A larger message would save little, and would leave the actor idle while it fills. */
+const ENOUGH = 16;
+
+export class GatheredWrites {
+  private expected = 1;
+  private inFlight = 0;
+  private waiting = 0;
+  private sentAtMs = Number.NEGATIVE_INFINITY;
+  private timer: Timer | undefined;
+
+  /** `onDue` is called when a held message must be sent. */
+  constructor(
+    private readonly clock: Clock,
+    private readonly onDue: () => void,
+  ) {}
+
+  /** Notes a new caller. Returns whether the callers that wait are enough for a message. */
+  add(): boolean {
+    this.waiting += 1;
+    return this.waiting >= this.expected;
+  }
+
+  /** If this returns true, the caller must send the message of `count` callers. */
+  trySend(count: number): boolean {
+    const nowMs = this.clock.monotonicMs();
+    const leftMs = this.sentAtMs + GATHER_MS - nowMs;
+    if (this.waiting < this.expected && leftMs > 0) {
+      this.timer ??= this.clock.schedule(() => this.due(), leftMs);
+      return false;
+    }
+    this.timer?.cancel();
+    this.timer = undefined;
+    this.sentAtMs = nowMs;
+    this.waiting -= count;
+    this.inFlight += count;
+    return true;
+  }
+
+  /** Call when a sent message has all its responses, or has failed. */
+  settled(count: number): void {
+    this.expected = Math.min(this.inFlight + this.waiting, ENOUGH);
+    this.inFlight -= count;
+  }
+
+  close(): void {
+    this.timer?.cancel();
+  }
+
+  private due(): void {
+    this.timer = undefined;
+    this.sentAtMs = Number.NEGATIVE_INFINITY;
+    this.onDue();
+  }
+}
