@@ -16,6 +16,8 @@ const CONNECTIONS = 64;
 /** Enough connections to produce large batches. */
 const CONNECTIONS_MANY = 256;
 
+const CPU_OF_BARE_MAX = 1.2;
+
 /** The server of `--against`. */
 export const OTHER_CHECKOUT = 'other';
 
@@ -84,14 +86,14 @@ export function deviceAuthVerdicts(measured: readonly Measured[], options: LoadO
     verdicts.push(verdict('CPU / bare node:http', cpuOfNodeHttp, ['at most', 1.3, ' times']));
   } else if (connections === CONNECTIONS) {
     verdicts.push(
-      ...bareVerdicts(ratios, backend === 'file' ? 2.1 : 2.5),
+      ...bareVerdicts(ratios, CPU_OF_BARE_MAX),
       ...(fastifyCpuOfHalos === undefined
         ? []
         : [verdict('Fastify and pg CPU / Halos', fastifyCpuOfHalos, ['at least', 5, ' times'])]),
       verdict('halos p99', byName(measured, HALOS).p99Ms, ['below', 10, ' ms']),
     );
   } else if (connections === CONNECTIONS_MANY && backend === 'postgres') {
-    verdicts.push(...bareVerdicts(ratios, 2.0));
+    verdicts.push(...bareVerdicts(ratios, CPU_OF_BARE_MAX));
   }
   return verdicts;
 }

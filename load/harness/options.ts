@@ -176,7 +176,7 @@ function findConflict(options: LoadOptions, raw: RawOptions): string | undefined
     return `${profile} determines its own rate`;
   }
   if (raw.checkout !== undefined && raw.record) return '--record is for this checkout only';
-  if (raw.against !== undefined && profile !== 'device-auth') {
+  if (raw.against !== undefined && profile !== 'device-auth' && profile !== 'decisions') {
     return `${profile} does not support --against`;
   }
   if (raw.against !== undefined && raw.record) return '--record is for this checkout only';

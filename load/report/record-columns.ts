@@ -167,6 +167,8 @@ export const RECORD_COLUMNS: Readonly<Record<Profile, readonly RecordColumn[]>> 
     ['p50 (ms)', kind('all', 'p50Ms')],
     ['p95 (ms)', kind('all', 'p95Ms')],
     ['p99 (ms)', kind('all', 'p99Ms')],
+    ['p95 with autocannon (ms)', fact('autocannonP95Ms')],
+    ['Rate within 50 ms', fact('ratePerSecondWithinLimit')],
     ['Server CPU (µs)', fact('steadyServerCpuUs')],
     ['Database CPU (µs)', fact('steadyDatabaseCpuUs')],
     ['Decisions/s, two replicas', fact('saturatedPerSecond')],

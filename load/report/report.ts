@@ -89,16 +89,19 @@ export function mandatoryVerdicts(measured: readonly Measured[]): Verdict[] {
     verdict(`${name} responses`, answered, ['at least', 1, ''], true),
     verdict(`${name} incorrect responses`, wrong, ['at most', 0, ''], true),
     verdict(`${name} errors`, errors, ['at most', 0, ''], true),
-    ...(name.startsWith(HALOS)
-      ? [verdict(`${name} p95`, p95Ms, ['below', P95_LIMIT_MS, ' ms'], true)]
-      : []),
+    ...(name.startsWith(HALOS) ? [latencyVerdict(`${name} p95`, p95Ms)] : []),
   ]);
+}
+
+/** The one target on speed whose miss always fails a run. */
+export function latencyVerdict(what: string, p95Ms: number): Verdict {
+  return verdict(what, p95Ms, ['below', P95_LIMIT_MS, ' ms'], true);
 }
 
 /** Name prefix of the servers under test. The latency limit does not apply to baselines. */
 export const HALOS = 'halos';
 /** The highest p95 at which a gateway can still afford to check every request. */
-const P95_LIMIT_MS = 50;
+export const P95_LIMIT_MS = 50;
 
 /** Adds the run's options and machine details to a profile's results. */
 export async function reportOf(

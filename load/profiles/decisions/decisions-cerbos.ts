@@ -8,7 +8,7 @@ import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import type { DecisionsJob, DecisionsResult } from '../../generators/decisions-process.js';
+import type { DecisionsJob, DecisionsResult } from '../../generators/decision-traffic.js';
 import { nowMs } from '../../generators/open-loop.js';
 import type { RunContext } from '../../harness/run-context.js';
 import { sampleOf } from '../../harness/server-metrics.js';

@@ -1,12 +1,18 @@
 /** Measures decision throughput, latency and CPU time, paced or at saturation. */
 
-import type { DecisionsJob, DecisionsResult } from '../../generators/decisions-process.js';
+import type { DecisionsJob, DecisionsResult } from '../../generators/decision-traffic.js';
 import { runJob } from '../../generators/job-process.js';
 import { ALL_KINDS, KindTally } from '../../report/kind-tally.js';
 import type { LoadDatabases } from '../../servers/databases.js';
 import type { ServerProcess } from '../../servers/server-process.js';
 
 const JOB_GRACE_MS = 30_000;
+const SCRIPTS = {
+  paced: './decisions-process.js',
+  autocannon: './decisions-autocannon-process.js',
+};
+
+export type DecisionsGenerator = keyof typeof SCRIPTS;
 
 export type SaturatedFacts = Readonly<
   Record<
@@ -30,12 +36,13 @@ export async function measureSaturation(
   job: DecisionsJob,
   servers: readonly ServerProcess[],
   databases?: LoadDatabases,
+  generator: DecisionsGenerator = 'paced',
 ): Promise<SaturationResult> {
   const cpuMs = (): number => servers.reduce((sum, server) => sum + server.usage().cpuMs, 0);
   const databaseCpuMs = (): number => databases?.cpuMs() ?? 0;
   const serverBefore = cpuMs();
   const databaseBefore = databaseCpuMs();
-  const result = await requestDecisions(job);
+  const result = await requestDecisions(job, SCRIPTS[generator]);
   const row = rowsOf(result).find(({ kind }) => kind === ALL_KINDS);
   const usOfEach = (ms: number): number => (ms * 1000) / result.answered;
   return {
@@ -51,9 +58,9 @@ export async function measureSaturation(
   };
 }
 
-function requestDecisions(job: DecisionsJob): Promise<DecisionsResult> {
+function requestDecisions(job: DecisionsJob, script: string): Promise<DecisionsResult> {
   return runJob<DecisionsJob, DecisionsResult>({
-    script: './decisions-process.js',
+    script,
     job,
     withinMs: job.warmUpMs + job.durationMs + JOB_GRACE_MS,
   });

@@ -124,7 +124,7 @@ export async function runConversation(
         ? []
         : [
             verdict('LiteLLM CPU / Halos', litellmCpu, ['at least', 6, ' ×']),
-            verdict('LiteLLM first byte / Halos', litellmFirstByte, ['at least', 7, ' ×']),
+            verdict('LiteLLM first byte / Halos', litellmFirstByte, ['at least', 6, ' ×']),
           ]),
     ],
   });

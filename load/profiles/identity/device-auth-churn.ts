@@ -16,7 +16,13 @@ import type { LoadOptions } from '../../harness/options.js';
 import { preparationMs } from '../../harness/rounds.js';
 import type { RunContext } from '../../harness/run-context.js';
 import { ALL_KINDS, KindTally } from '../../report/kind-tally.js';
-import { type LoadReport, reportOf, type Verdict, verdict } from '../../report/report.js';
+import {
+  type LoadReport,
+  latencyVerdict,
+  reportOf,
+  type Verdict,
+  verdict,
+} from '../../report/report.js';
 import { startOnPostgres } from '../../servers/halo-on-postgres.js';
 
 /**
@@ -102,7 +108,8 @@ function churnVerdicts(result: ChurnResult, p95Ms: number, p99Ms: number): Verdi
     verdict('incorrect responses', result.wrong, ['at most', 0, ''], true),
     verdict('503 responses', result.unavailable, ['at most', 0, ''], true),
     verdict('failed or timed out', result.broken, ['at most', 0, ''], true),
-    verdict('p95 of all requests', p95Ms, ['below', 10, ' ms']),
+    latencyVerdict('p95 of all requests', p95Ms),
+    verdict('p95, stretch target', p95Ms, ['below', 10, ' ms']),
     verdict('p99 of all requests', p99Ms, ['below', 50, ' ms']),
   ];
 }

@@ -1,0 +1,115 @@
+/** The replicas of one installation in a decisions run, with a gateway that asks them. */
+import { randomInt } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { setTimeout as wait } from 'node:timers/promises';
+import pg from 'pg';
+import { postJson } from '../../data/devices.js';
+import type { DecisionsJob, DecisionsResult } from '../../generators/decision-traffic.js';
+import { nowMs } from '../../generators/open-loop.js';
+import type { LoadOptions } from '../../harness/options.js';
+import { preparationMs } from '../../harness/rounds.js';
+import type { RunContext } from '../../harness/run-context.js';
+import type { LoadDatabases } from '../../servers/databases.js';
+import { startHalo } from '../../servers/halo-servers.js';
+import type { ServerProcess } from '../../servers/server-process.js';
+import {
+  type DecisionsGenerator,
+  measureSaturation,
+  type SaturationResult,
+} from './decisions-saturated.js';
+
+const WARM_UP_MS = 4_000;
+const SEED_MAX = 2 ** 31;
+/** The outbox must be drained within this time after the load ends. The chainer ticks every 2 s. */
+const CHAINED_WITHIN_MS = 10_000;
+const POLL_MS = 20;
+
+interface Site {
+  readonly options: LoadOptions;
+  readonly context: RunContext;
+  readonly databases: LoadDatabases;
+  /** The policy directory. */
+  readonly policy: string;
+}
+
+export class DecidingServers {
+  /** Of every measurement so far. */
+  readonly results: DecisionsResult[] = [];
+
+  private constructor(
+    readonly servers: readonly ServerProcess[],
+    readonly job: DecisionsJob,
+    private readonly databases: LoadDatabases,
+    private readonly databaseUrl: string,
+  ) {}
+
+  /** They stop when the run ends. */
+  static async start(site: Site, name: string, script?: string): Promise<DecidingServers> {
+    const { options, context, databases, policy } = site;
+    const { replicas, serverArgs, connections, durationSeconds } = options;
+    const databaseUrlFile = await databases.create(name);
+    const { servers, adminToken } = await startHalo({
+      name,
+      directory: context.directory,
+      storage: { backend: 'postgres', databaseUrlFile },
+      replicas,
+      extraArgs: ['--policy-dir', policy, ...serverArgs],
+      ...(script !== undefined && { script }),
+    });
+    for (const server of servers) context.onEnd(() => server.stop());
+    const urls = servers.map(({ url }) => url);
+    const gateways = `${urls[0]}/api/v1/gateways`;
+    const { token } = await postJson<{ token: string }>(gateways, { name: 'load' }, adminToken);
+    const job: DecisionsJob = {
+      urls,
+      dialect: 'halos',
+      gatewayToken: token,
+      connections,
+      warmUpMs: preparationMs(WARM_UP_MS, durationSeconds),
+      durationMs: durationSeconds * 1000,
+      seed: randomInt(SEED_MAX),
+    };
+    const databaseUrl = readFileSync(databaseUrlFile, 'utf8').trim();
+    return new DecidingServers(servers, job, databases, databaseUrl);
+  }
+
+  /** Starts with an empty outbox, so that no earlier measurement's work is counted. */
+  async measure(
+    differs: Partial<DecisionsJob>,
+    generator?: DecisionsGenerator,
+  ): Promise<SaturationResult> {
+    await this.drained();
+    const job = { ...this.job, ...differs };
+    const measured = await measureSaturation(job, this.servers, this.databases, generator);
+    this.results.push(measured.result);
+    return measured;
+  }
+
+  drained(): Promise<void> {
+    return this.connected(async (client) => {
+      const untilMs = nowMs() + CHAINED_WITHIN_MS;
+      const isWaiting = async (): Promise<boolean> =>
+        (await client.query('SELECT 1 FROM halo_evidence_outbox LIMIT 1')).rows.length > 0;
+      while ((await isWaiting()) && nowMs() < untilMs) await wait(POLL_MS);
+    });
+  }
+
+  async missingFromLog(refs: readonly string[]): Promise<number> {
+    await this.drained();
+    const query = 'SELECT count(*) AS found FROM halo_audit WHERE ref = ANY($1)';
+    const { rows } = await this.connected((client) =>
+      client.query<{ found: string }>(query, [refs]),
+    );
+    return refs.length - Number(rows[0]?.found ?? 0);
+  }
+
+  private async connected<Result>(work: (client: pg.Client) => Promise<Result>): Promise<Result> {
+    const client = new pg.Client({ connectionString: this.databaseUrl });
+    await client.connect();
+    try {
+      return await work(client);
+    } finally {
+      await client.end();
+    }
+  }
+}
