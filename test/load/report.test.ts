@@ -57,7 +57,7 @@ function measured(name: string, cpuUs: number, changes: Partial<Measured> = {}):
 
 function verdictsFor(halos: Partial<Measured>, changes: Partial<LoadOptions> = {}): string[] {
   const all = [
-    measured('halos', 10, halos),
+    measured('halos', 7, halos),
     measured('bare-uws', 6),
     measured('bare-look-up', 7),
     measured('fastify-pg', 60),
@@ -97,16 +97,16 @@ t.test('a run without responses fails', async (t) => {
   t.notOk(isOk(deviceAuthVerdicts(all, options), false));
 });
 
-t.test('the CPU target depends on the backend and the number of connections', async (t) => {
+t.test('the CPU target is the same for both backends', async (t) => {
   const misses = (ratio: number, changes: Partial<LoadOptions>): boolean => {
     const cpuUs = 6 * ratio;
     const halos = { serverCpuUs: cpuUs, roundsCpuUs: [cpuUs, cpuUs, cpuUs] };
     return verdictsFor(halos, changes).includes('target: CPU / bare uWebSockets.js');
   };
   const cases: readonly (readonly [limit: number, changes: Partial<LoadOptions>])[] = [
-    [2.1, { backend: 'file' }],
-    [2.5, { backend: 'postgres' }],
-    [2.0, { backend: 'postgres', connections: 256 }],
+    [1.2, { backend: 'file' }],
+    [1.2, { backend: 'postgres' }],
+    [1.2, { backend: 'postgres', connections: 256 }],
   ];
   for (const [limit, changes] of cases) {
     t.notOk(misses(limit - 0.01, changes), `${limit} is met`);

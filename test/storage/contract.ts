@@ -13,6 +13,7 @@ import { registerInterleavings } from './contract/interleavings.js';
 import { registerJournal } from './contract/journal.js';
 import { registerKeyValue } from './contract/key-value.js';
 import { registerLeases } from './contract/leases.js';
+import { registerOptimistic } from './contract/optimistic.js';
 import { registerTables } from './contract/tables.js';
 import { registerUnitOfWork } from './contract/unit-of-work.js';
 
@@ -50,6 +51,7 @@ export interface ContractStore {
 export function registerStorageContract(backend: ContractBackend): void {
   registerJournal(backend);
   registerUnitOfWork(backend);
+  registerOptimistic(backend);
   registerKeyValue(backend);
   registerTables(backend);
   registerCounting(backend);
