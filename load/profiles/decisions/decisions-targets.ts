@@ -55,7 +55,8 @@ export async function highestRate(
   missed: number,
   holds: (rate: number) => Promise<boolean>,
 ): Promise<number> {
-  let [low, high] = [0, missed];
+  let low = 0;
+  let high = missed;
   for (let step = 0; step < SEARCH_STEPS && high - low > 1; step += 1) {
     const rate = Math.round((low + high) / 2);
     if (await holds(rate)) low = rate;

@@ -66,7 +66,7 @@ export interface CreateHold extends HoldKey {
   readonly prompt?: string | undefined;
   /** Asks for `usage` in the result. A retry's result has none. */
   readonly withUsage?: boolean | undefined;
-  /** The audit event of the call's decision. It is committed unless the hold fails with an error. */
+  /** The audit event of the call's decision, committed unless the hold fails with an error. */
   readonly decision?: EvidenceEvent | undefined;
 }
 
