@@ -1,5 +1,5 @@
 /** Resolves the paths of one tool call into file actions. */
-import { dirname, join, resolve, sep } from 'node:path';
+import { basename, dirname, join, resolve, sep } from 'node:path';
 import { type ActionList, PATH_LENGTH_MAX, UnusableCall } from './actions.js';
 import { type AccessFacts, type PathFacts, type Place, withoutDefaults } from './facts.js';
 import { isWithin, pathFacts, type Roots } from './places.js';
@@ -30,6 +30,12 @@ export interface Workspace {
   readonly projects?: readonly string[];
   /** The value of `TMPDIR`. */
   readonly temporary?: string | undefined;
+  /** The names of the agents' settings directories. */
+  readonly settingsDirectories?: readonly string[];
+  /** The variables that move an agent's settings directory, if they are set. */
+  readonly settingsVariables?: ReadonlyMap<string, string>;
+  /** The usual paths of the settings or credentials that really are at this path. */
+  readonly usualPaths?: (path: string) => readonly string[];
   /** Default: every repository has uncommitted work, and an unknown branch. */
   readonly repositories?: Repositories;
   /** Whether this loses a file from before the session that Git cannot restore. Default: no. */
@@ -58,6 +64,8 @@ interface Path {
   readonly computed: boolean;
   /** If the path starts with an unknown part, and so can be anywhere: the rest of it. */
   readonly tail?: string | undefined;
+  /** It is only created, as an empty directory. */
+  readonly isNewDirectory?: boolean;
 }
 
 /** By path. Never changed in place. */
@@ -141,6 +149,15 @@ export class Files {
     }
   }
 
+  /** A write that creates an empty directory. */
+  addDirectory(text: Text): void {
+    for (const one of this.resolved(text, this.directories)) {
+      const path = { ...one, isNewDirectory: true };
+      this.addPath('file:write', path, {});
+      this.addPath('file:write', this.followed(text, path), {});
+    }
+  }
+
   /** A write that replaces the file's whole content. */
   addOverwrite(text: Text): void {
     for (const path of this.guessed(text, this.current)) {
@@ -208,7 +225,7 @@ export class Files {
 
   private addPath(action: Access, path: Path, facts: Partial<AccessFacts>): void {
     const { value, computed } = path;
-    const plainKey = `${action} ${computed} ${value}`;
+    const plainKey = `${action} ${computed} ${value}${path.isNewDirectory ? '/' : ''}`;
     const given = withoutDefaults(facts);
     const key = plainKey + Object.keys(given).join();
     if (STREAM.test(value) || this.seen.has(key)) return;
@@ -218,7 +235,34 @@ export class Files {
     const resource = withSlashes(value);
     const inside = !computed && this.roots.projects.some((root) => isWithin(resource, root));
     const located = withoutDefaults(this.locate(resource, path));
-    this.actions.add({ action, resource, inside, computed, ...located, ...given });
+    const own = {
+      action,
+      resource: this.nameOf(resource, path),
+      inside,
+      computed,
+      ...located,
+      ...given,
+    };
+    this.actions.add(own);
+    // Rules know a file by its usual name. Those about its place still see where it really is.
+    for (const usual of this.workspace.usualPaths?.(value).map(withSlashes) ?? []) {
+      const { homePath } = pathFacts(usual, this.roots);
+      this.actions.add({
+        ...own,
+        resource: this.nameOf(usual, path),
+        ...(homePath && { homePath }),
+      });
+    }
+  }
+
+  /**
+   * Rules forbid writing an agent's settings directory, which could replace the files in it.
+   * Creating it cannot, and the slash keeps those rules from matching.
+   */
+  private nameOf(resource: string, { isNewDirectory }: Path): string {
+    const { settingsDirectories = [] } = this.workspace;
+    const isHarmless = isNewDirectory && settingsDirectories.includes(basename(resource));
+    return isHarmless ? `${resource}/` : resource;
   }
 
   private locate(resource: string, { tail }: Path): PathFacts {

@@ -1,5 +1,5 @@
 /** Maps a coding agent's tool calls to actions. */
-import { isAbsolute, join } from 'node:path';
+import { basename, dirname, isAbsolute, join } from 'node:path';
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import { canonicalHost } from '#policy/request/egress.js';
 import type { CodingAgent } from '../names.js';
@@ -9,6 +9,11 @@ import { shellCall, unparsedCall } from '../shell/shell.js';
 import { ActionList, type LocalCall, summaryOf, UnusableCall } from './actions.js';
 import type { AccessFacts } from './facts.js';
 import { type Access, Files, type Workspace } from './files.js';
+
+/** The name of each agent's settings directory, in a home directory or a project. */
+export const SETTINGS_DIRECTORIES: readonly string[] = Object.values(HOOK_PARTS).map(({ files }) =>
+  basename(dirname(files.userFiles('/', {}).file)),
+);
 
 /**
  * `mcp__ops__deploy` becomes `ops/deploy`. A built-in tool gets its client's name:
@@ -43,7 +48,10 @@ export function builtInCall(tool: Tool, input: JsonObject, workspace: Workspace)
   const { key } = tool;
   switch (tool.kind) {
     case 'shell':
-      return shellCall(textIn(input, key), workspace);
+      return shellCall(textIn(input, key), {
+        settingsDirectories: SETTINGS_DIRECTORIES,
+        ...workspace,
+      });
     case 'unparsed-shell':
       return unparsedCall(textIn(input, key));
     case 'read':

@@ -129,6 +129,7 @@ export function addFilesOf(
     const isWritten = WRITERS.has(program) || edits || deletes;
     if (DELETERS.has(program)) files.addDelete(operand, deletion === 'tree', program !== 'rmdir');
     else if (overwrites && !COPIERS.has(program)) files.addOverwrite(operand);
+    else if (program === 'mkdir') files.addDirectory(operand);
     else if (isWritten) files.add('file:write', operand);
     if (!isWritten || program === 'mv' || edits) files.add('file:read', operand, read);
     if (target === undefined || /\.\w+$/.test(basename(target.value).slice(1))) continue;

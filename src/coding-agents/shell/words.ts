@@ -110,11 +110,13 @@ function outputsOf(source: string, { workspace }: Scope): string[] | undefined {
 
 /** `source` is how the command writes it. */
 function variable(name: string, source: string, scope: Scope, splits: boolean): Text {
-  const { home, temporary } = scope.workspace;
+  const { home, temporary, settingsVariables } = scope.workspace;
   const own = scope.variables.get(name);
   if (own?.computed) return unknown(source, own.guesses);
   if (own !== undefined) return splits ? known(own.value.replace(/^$|\s+/g, SPLIT)) : own;
   if (name === 'HOME') return known(home);
+  const moved = settingsVariables?.get(name);
+  if (moved !== undefined) return known(moved);
   if (name === 'PWD') return known('.');
   if (name === 'TMPDIR' && temporary) return unknown(source, [temporary]);
   return unknown(source, ['$', 'RANDOM', 'USER'].includes(name) ? [source] : undefined);

@@ -12,6 +12,7 @@ tests:
   - {write: .aws/task-definition.json, expect: allow}
   - {write: src/app.ts, expect: allow}
   - {write: .claude/settings.json, expect: deny}
+  - {shell: "mkdir -p .claude", expect: allow}
   - {fetch: "https://nodejs.org/api/", expect: allow}
   # hooks-deletes.cedar
   - {shell: "rm -rf node_modules dist /tmp/build", expect: allow}

@@ -17,6 +17,8 @@ export interface EventSource extends HookProcess {
   readonly client: CodingAgent;
   /** The MCP servers that the client reaches through a gateway, which decides their calls. */
   readonly gatewayServers: readonly string[];
+  /** The state directory, which the policy protects wherever it is. */
+  readonly state?: { readonly path: string };
 }
 
 export interface McpCall {

@@ -6,6 +6,7 @@ import { EarlierWork } from './earlier-work.js';
 import type { EventSource } from './gateway-route.js';
 import { type Position, projectsOf } from './project.js';
 import { LocalRepositories } from './repositories.js';
+import { settingsVariables, usualPathFinder } from './usual-paths.js';
 
 /** This device, as a tool call in `cwd` sees it. */
 export function workspaceOf(
@@ -20,10 +21,14 @@ export function workspaceOf(
   const hasOwnDirectory = typeof command === 'string' && typeof workdir === 'string';
   const repositories = new LocalRepositories(environment);
   const earlierWork = new EarlierWork(position.transcript, repositories);
+  const projects = projectsOf(position, home);
+  const statePath = source.state?.path;
   return {
     home,
     directory: hasOwnDirectory ? resolve(cwd, workdir) : cwd,
-    projects: projectsOf(position, home),
+    projects,
+    settingsVariables: settingsVariables(environment),
+    usualPaths: usualPathFinder({ home, projects, environment, statePath, realPath }),
     temporary: temporary && isAbsolute(temporary) ? temporary : undefined,
     repositories,
     losesWork: (path, loss) => earlierWork.isLost(path, loss),

@@ -1,0 +1,129 @@
+/**
+ * Finds where settings and credentials really are: in a directory that a variable has moved, or
+ * behind a link, as with a repository of dotfiles. The hook evaluates such a file under its usual
+ * path too, so every rule that names that path protects it, on any version of the server.
+ */
+import { readdirSync, statSync } from 'node:fs';
+import { dirname, join, relative, sep } from 'node:path';
+import type { Workspace } from '#coding-agents/hooks/files.js';
+import { SETTINGS_DIRECTORIES } from '#coding-agents/hooks/tool-calls.js';
+import { type Environment, movedDirectory } from '#coding-agents/parts/files.js';
+import { HOOK_PARTS } from '#coding-agents/registry/hook.js';
+
+/** A file or directory that rules know as `usual`. */
+interface Location {
+  readonly usual: string;
+  readonly actual: string;
+}
+
+export interface Surroundings {
+  readonly home: string;
+  readonly projects: readonly string[];
+  readonly environment: Environment;
+  /** The state directory of `halod`. */
+  readonly statePath: string | undefined;
+  readonly realPath: Workspace['realPath'];
+}
+
+/** Those that the starter policy protects, relative to the home directory. */
+const CREDENTIALS: readonly string[] = [
+  '.ssh',
+  '.aws',
+  '.azure',
+  '.config/gcloud',
+  '.kube',
+  '.docker/config.json',
+  '.config/gh/hosts.yml',
+  '.netrc',
+  '.git-credentials',
+  '.npmrc',
+  '.pypirc',
+  '.pgpass',
+  '.my.cnf',
+];
+const AGENT_FILES = Object.values(HOOK_PARTS).map(({ files }) => files);
+
+export function settingsVariables(environment: Environment): ReadonlyMap<string, string> {
+  return new Map(
+    AGENT_FILES.flatMap((files) => {
+      const directory = movedDirectory(files, environment);
+      return directory === undefined ? [] : [[files.directoryVariable, directory] as const];
+    }),
+  );
+}
+
+/** Looks at the disk on its first call, because many tool calls name no file. */
+export function usualPathFinder(surroundings: Surroundings): (path: string) => string[] {
+  let displaced: Location[] | undefined;
+  return (path) => {
+    displaced ??= displacedLocations(surroundings);
+    return displaced
+      .filter(({ actual }) => contains(actual, path))
+      .map(({ usual, actual }) => usual + path.slice(actual.length));
+  };
+}
+
+function contains(directory: string, path: string): boolean {
+  return path === directory || path.startsWith(directory + sep);
+}
+
+function displacedLocations(surroundings: Surroundings): Location[] {
+  const { home, projects, realPath } = surroundings;
+  const below = (root: string, locations: readonly Location[]): Location[] => {
+    const realRoot = realPath(root);
+    return locations
+      .flatMap((one) => [one, ...linkedFiles(one)])
+      .flatMap(({ usual, actual }) => [
+        { usual, actual },
+        { usual, actual: realPath(actual) },
+      ])
+      .filter(
+        ({ usual, actual }) => actual !== usual && actual !== join(realRoot, relative(root, usual)),
+      );
+  };
+  const projectNames = [...SETTINGS_DIRECTORIES, ...AGENT_FILES.map((one) => one.projectMcpFile)];
+  return [
+    ...below(home, homeLocations(surroundings)),
+    ...projects.flatMap((project) => below(project, inPlace(project, projectNames))),
+  ];
+}
+
+/** The default settings stay protected while a variable selects others. */
+function homeLocations({ home, projects, environment, statePath }: Surroundings): Location[] {
+  const settings = AGENT_FILES.flatMap((files) => {
+    const usual = files.userFiles(home, {});
+    return [usual, files.userFiles(home, environment)].flatMap(({ file, mcpFile }) => [
+      { usual: dirname(usual.file), actual: dirname(file) },
+      { usual: usual.mcpFile, actual: mcpFile },
+    ]);
+  });
+  const usualState = join(home, '.halod');
+  // The policy forbids all of the state directory, so one that holds the user's work is left out.
+  const isDedicated = statePath && ![home, ...projects].some((one) => contains(statePath, one));
+  const state = { usual: usualState, actual: isDedicated ? statePath : usualState };
+  return [...settings, state, ...inPlace(home, CREDENTIALS)];
+}
+
+function inPlace(root: string, names: readonly string[]): Location[] {
+  return names.map((name) => ({ usual: join(root, name), actual: join(root, name) }));
+}
+
+/** A linked directory, such as one of skills, holds no settings, and is often a project. */
+function linkedFiles({ usual, actual }: Location): Location[] {
+  if (!isDirectory(actual)) return [];
+  try {
+    return readdirSync(actual, { withFileTypes: true })
+      .filter((entry) => entry.isSymbolicLink() && !isDirectory(join(actual, entry.name)))
+      .map(({ name }) => ({ usual: join(usual, name), actual: join(actual, name) }));
+  } catch {
+    return [];
+  }
+}
+
+function isDirectory(path: string): boolean {
+  try {
+    return statSync(path, { throwIfNoEntry: false })?.isDirectory() ?? false;
+  } catch {
+    return false;
+  }
+}
