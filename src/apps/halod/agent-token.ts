@@ -8,7 +8,7 @@ import { isCodingAgent } from '#coding-agents/names.js';
 import { parseObject } from '#runtime/json.js';
 import type { Device } from './device.js';
 import type { Host } from './host.js';
-import { CallError, SIGN_IN_REQUIRED } from './server-client.js';
+import { CallError, isOutage, SIGN_IN_REQUIRED } from './server-client.js';
 import type { StateDirectory } from './state.js';
 
 const MODEL_AUDIENCE = 'halo:gateway';
@@ -47,10 +47,11 @@ export async function agentToken(
     state.saveToken(agent, token);
     return { token, isSaved: false };
   } catch (error) {
+    const isUnavailable = isOutage(error) || (error instanceof CallError && error.isTransient);
+    if (isUnavailable && isUsable) return { token: saved, isSaved: true };
     if (!(error instanceof CallError)) throw error;
-    const { message, status, code, isTransient } = error;
-    if (isTransient && isUsable) return { token: saved, isSaved: true };
-    if (isTransient) throw new CallError(`Halos is unavailable: ${message}`, status, code);
+    const { message, status, code } = error;
+    if (isUnavailable) throw new CallError(`Halos is unavailable: ${message}`, status, code);
     // A caller that has been denied must not regain access by going offline.
     state.saveToken(agent, undefined);
     if (status !== 403) throw error;

@@ -26,10 +26,12 @@ const OVERLAP_SECONDS = 3_600;
 /** Agents give their API key helper only a few seconds. */
 const PROBE_MS_MAX = 3_000;
 
+const STOPPED = ['device_killed', 'device_revoked', 'agent_killed'];
+
 /** The route that only authenticates. Every server version has it. */
 export const AUTHENTICATE = '/auth/device';
 
-/** Calls the server as the device. Only `rotate` writes, and it needs the directory's lock. */
+/** Calls the server as the device. Only `rotate` needs the directory's lock. */
 export class Device {
   constructor(
     public identity: Identity,
@@ -40,8 +42,21 @@ export class Device {
     readonly caFile?: string,
   ) {}
 
-  /** Falls back to the next credential if the current one has expired. */
+  /** Whichever command learns of a kill or a revocation, an outage then no longer allows calls. */
   async call<T extends object>(
+    call: Omit<DeviceRequest, 'credential'>,
+    timeoutMs?: number,
+  ): Promise<Partial<T>> {
+    try {
+      return await this.callWithEitherCredential<T>(call, timeoutMs);
+    } catch (error) {
+      if (isRejected(error, ...STOPPED)) this.state.allowsDuringOutage = false;
+      throw error;
+    }
+  }
+
+  /** Falls back to the next credential if the current one has expired. */
+  private async callWithEitherCredential<T extends object>(
     call: Omit<DeviceRequest, 'credential'>,
     timeoutMs?: number,
   ): Promise<Partial<T>> {

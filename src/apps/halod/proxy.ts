@@ -14,6 +14,9 @@ import { exceptionsIn, hostOf, isExempt } from '#http/outbound/no-proxy.js';
 
 const PROXY_VARIABLES = ['https_proxy', 'HTTPS_PROXY', 'all_proxy', 'ALL_PROXY'];
 
+/** The environment names a proxy that `halod` cannot use, such as a SOCKS one. */
+export class UnsupportedProxy extends UsageError {}
+
 /** Loopback is always reached directly. */
 export function proxyFor(url: URL, environment: Console['environment']): URL | undefined {
   const name = PROXY_VARIABLES.find((one) => environment[one]);
@@ -23,11 +26,16 @@ export function proxyFor(url: URL, environment: Console['environment']): URL | u
   const value = environment[name]?.trim() ?? '';
   const text = value.includes('://') ? value : `http://${value}`;
   if (/^https?:/i.test(text) && URL.canParse(text)) return new URL(text);
-  throw new UsageError(`${name} must be an http:// or https:// URL`);
+  throw new UnsupportedProxy(`${name} must be an http:// or https:// URL`);
 }
 
 /** Opens a CONNECT tunnel to the server. TLS runs inside it, so the proxy sees no credential. */
-export async function openTunnel(proxy: URL, url: URL, signal: AbortSignal): Promise<Socket> {
+export async function openTunnel(
+  proxy: URL,
+  url: URL,
+  signal: AbortSignal,
+  ca?: string[],
+): Promise<Socket> {
   const target = `${url.hostname}:${url.port || 443}`;
   const login = Buffer.from(decode(`${proxy.username}:${proxy.password}`)).toString('base64');
   const request = (proxy.protocol === 'https:' ? httpsRequest : httpRequest)({
@@ -39,6 +47,7 @@ export async function openTunnel(proxy: URL, url: URL, signal: AbortSignal): Pro
     path: target,
     headers: { host: target, ...(proxy.username && { 'proxy-authorization': `Basic ${login}` }) },
     agent: false,
+    ca,
     signal,
   }).end();
   const [{ statusCode }, socket] = (await once(request, 'connect')) as [IncomingMessage, Socket];

@@ -14,12 +14,15 @@ import { readCapped } from '#runtime/read-capped.js';
 import { delay } from '#runtime/time/clock.js';
 import { retryAfterMs } from '#runtime/time/retry-after.js';
 import type { Host } from './host.js';
-import { openTunnel, proxyFor } from './proxy.js';
+import { openTunnel, proxyFor, UnsupportedProxy } from './proxy.js';
 
 /** Longer than the bundled proxies wait for Halos. */
 const CALL_MS_MAX = 15_000;
 /** A posture with 100 failing rules and their hints is far smaller. */
 const RESPONSE_BYTES_MAX = 1_048_576;
+/** `halod` has less than 1 MB, which even a slow mobile link delivers in this time. */
+const DOWNLOAD_MS_MAX = 120_000;
+const PROGRAM_BYTES_MAX = 16 * 1_048_576;
 /** Interactive commands ride out a restart or failover, and then give up. */
 const RETRY_DELAYS_MS = [250, 1_000, 2_000];
 const RETRY_AFTER_MS_MAX = 10_000;
@@ -27,7 +30,10 @@ export const SIGN_IN_REQUIRED = 'device_sign_in_required';
 const BAD_CERTIFICATE = /CERT|UNABLE_TO_VERIFY/;
 const UNTRUSTED = /SELF_SIGNED|UNABLE_TO_(VERIFY|GET_ISSUER)/;
 
-/** `status` is 0 without a response. `code` is the server's, `certificate`, or empty. */
+/** The code of a call that got no response in time. */
+export const TIMED_OUT = 'timed_out';
+
+/** `status` is 0 without a response. `code` is the server's, `certificate`, `timed_out` or ''. */
 export class CallError extends Error {
   constructor(
     message: string,
@@ -43,6 +49,11 @@ export class CallError extends Error {
     return this.code === 'device_unknown' || this.code === 'too_many_failures';
   }
 
+  /** A 500 from Halos is not an outage, because the call itself may have caused it. */
+  get isOutage(): boolean {
+    return [0, 502, 503, 504].includes(this.status);
+  }
+
   get isTransient(): boolean {
     const { status } = this;
     if (status === 0) return this.code !== 'certificate';
@@ -50,18 +61,20 @@ export class CallError extends Error {
   }
 }
 
+/** Something other than Halos responded, such as a sign-in page, a firewall or a CDN. */
+export class ForeignResponse extends CallError {
+  override get isOutage(): boolean {
+    return true;
+  }
+}
+
 export function isRejected(error: unknown, ...codes: readonly string[]): error is CallError {
   return error instanceof CallError && codes.includes(error.code);
 }
 
-/**
- * True if no server responded or it is unavailable. A 500 is not an outage, because the call itself
- * may have caused it.
- */
+/** True if the call did not reach Halos, whatever responded instead, or Halos is unavailable. */
 export function isOutage(error: unknown): boolean {
-  return (
-    error instanceof CallError && error.isTransient && [0, 502, 503, 504].includes(error.status)
-  );
+  return error instanceof CallError ? error.isOutage : error instanceof UnsupportedProxy;
 }
 
 /** Validates a server URL, and returns it without a trailing slash. */
@@ -84,6 +97,8 @@ export interface DeviceRequest {
   readonly body?: object;
   /** The path is not under `/api/v1`. */
   readonly isAtRoot?: boolean;
+  /** The response is a program, so `NODE_TLS_REJECT_UNAUTHORIZED` does not apply. */
+  readonly isProgram?: boolean;
 }
 
 export interface ServerAccess {
@@ -116,7 +131,26 @@ export class ServerClient {
   }
 
   /** Returns `{}` for 204. Throws `CallError`, or `UsageError` for an invalid proxy setting. */
-  async call<T extends object>(call: DeviceRequest, timeoutMs = CALL_MS_MAX): Promise<Partial<T>> {
+  call<T extends object>(call: DeviceRequest, timeoutMs = CALL_MS_MAX): Promise<Partial<T>> {
+    return this.exchange(call, timeoutMs, async (response) =>
+      this.interpret(call, response, await bodyOf(response)),
+    );
+  }
+
+  /** Returns the bytes of a program. Throws like `call`. */
+  download(path: string): Promise<Buffer> {
+    const call = { path, isProgram: true };
+    return this.exchange(call, DOWNLOAD_MS_MAX, async (response) => {
+      if (response.statusCode === 200) return readCapped(response, PROGRAM_BYTES_MAX, tooLarge);
+      throw this.failureOf(call, response, await bodyOf(response));
+    });
+  }
+
+  private async exchange<T>(
+    call: DeviceRequest,
+    timeoutMs: number,
+    read: (response: IncomingMessage) => Promise<T>,
+  ): Promise<T> {
     const { proxy } = this;
     const { stop } = this.access;
     const cancel = new AbortController();
@@ -125,14 +159,14 @@ export class ServerClient {
     stop?.addEventListener('abort', abort);
     try {
       stop?.throwIfAborted();
-      const response = await this.send(call, cancel.signal);
-      return this.interpret(call, response, await bodyOf(response));
+      return await read(await this.sendTrustingSystem(call, cancel.signal));
     } catch (error) {
       if (error instanceof CallError) throw error;
       const via = proxy === undefined ? '' : ` through the proxy ${proxy.host}`;
-      const why = cancel.signal.aborted ? 'no response in time' : reasonOf(error);
-      const isBad = BAD_CERTIFICATE.test(String((error as Error & { code?: string }).code));
-      throw new CallError(`cannot reach ${this.url}${via}: ${why}`, 0, isBad ? 'certificate' : '');
+      const start = `cannot reach ${this.url}${via}`;
+      if (cancel.signal.aborted) throw new CallError(`${start}: no response in time`, 0, TIMED_OUT);
+      const code = BAD_CERTIFICATE.test(codeOf(error)) ? 'certificate' : '';
+      throw new CallError(`${start}: ${reasonOf(error)}`, 0, code);
     } finally {
       timer.cancel();
       stop?.removeEventListener('abort', abort);
@@ -164,7 +198,28 @@ export class ServerClient {
     return `${this.url}${this.access.isGateway || isAtRoot ? '' : '/api/v1'}${path}`;
   }
 
-  private async send(call: DeviceRequest, signal: AbortSignal): Promise<IncomingMessage> {
+  /**
+   * Reading the system's certificates would slow down every hook, so that happens only once Node's
+   * own have failed. A failed handshake has sent nothing, so any request can be repeated.
+   */
+  private async sendTrustingSystem(
+    call: DeviceRequest,
+    signal: AbortSignal,
+  ): Promise<IncomingMessage> {
+    try {
+      return await this.send(call, signal);
+    } catch (error) {
+      if (this.access.ca !== undefined || !UNTRUSTED.test(codeOf(error))) throw error;
+      const { systemTrust } = await import('./system-trust.js');
+      return this.send(call, signal, await systemTrust(this.access.environment, this.host));
+    }
+  }
+
+  private async send(
+    call: DeviceRequest,
+    signal: AbortSignal,
+    roots?: string[],
+  ): Promise<IncomingMessage> {
     const url = new URL(this.urlOf(call));
     const isForm = call.body instanceof URLSearchParams;
     const body = isForm ? String(call.body) : call.body && JSON.stringify(call.body);
@@ -179,7 +234,7 @@ export class ServerClient {
     const options = { method: body ? 'POST' : 'GET', headers };
     const request =
       url.protocol === 'https:'
-        ? httpsRequest(url, { ...options, ...(await this.connection(url, signal)) })
+        ? httpsRequest(url, { ...options, ...(await this.connection(call, signal, roots)) })
         : httpRequest(url, { ...options, agent: false });
     // Node's `signal` option does the same, but its first use would slow down every hook.
     const abort = (): void => void request.destroy(signal.reason);
@@ -191,13 +246,21 @@ export class ServerClient {
     return response as IncomingMessage;
   }
 
-  private async connection(url: URL, signal: AbortSignal): Promise<RequestOptions> {
-    const { ca } = this.access;
-    if (this.proxy === undefined) return { agent: false, ca };
-    const socket = await openTunnel(this.proxy, url, signal);
+  private async connection(
+    call: DeviceRequest,
+    signal: AbortSignal,
+    roots: string[] | undefined,
+  ): Promise<RequestOptions> {
+    const trust = {
+      ca: this.access.ca ?? roots,
+      ...(call.isProgram && { rejectUnauthorized: true }),
+    };
+    if (this.proxy === undefined) return { agent: false, ...trust };
+    const url = new URL(this.url);
+    const socket = await openTunnel(this.proxy, url, signal, roots);
     const host = hostOf(url);
     const servername = isIP(host) === 0 ? host : '';
-    return { createConnection: () => connect({ socket, host, servername, ca }) };
+    return { createConnection: () => connect({ socket, host, servername, ...trust }) };
   }
 
   private interpret(
@@ -205,31 +268,53 @@ export class ServerClient {
     response: IncomingMessage,
     body: object | undefined,
   ): object {
-    const { statusCode: status = 0, headers } = response;
+    const { statusCode: status = 0 } = response;
     if (status === 204 || (status < 300 && this.access.isGateway)) return {};
     if (status < 300 && body !== undefined) return body;
+    throw this.failureOf(call, response, body);
+  }
+
+  private failureOf(
+    call: DeviceRequest,
+    { statusCode: status = 0, headers }: IncomingMessage,
+    body: object | undefined,
+  ): CallError {
     const waitMs = retryAfterMs(headers['retry-after'], this.host.clock.wallMs());
     const fields = (body ?? {}) as Record<string, unknown>;
     const { code, detail = fields['error_description'], title, error } = fields;
     const reason = (error as { message?: unknown } | undefined)?.message;
-    if (this.access.isGateway && typeof reason === 'string') throw new CallError(reason, status);
+    if (this.access.isGateway && typeof reason === 'string') return new CallError(reason, status);
+    const Failure = isFromHalos(fields) ? CallError : ForeignResponse;
     if (code === 'server_unreachable') {
-      throw new CallError(`the proxy at ${this.url} cannot reach the server`, status, code, waitMs);
+      return new Failure(`the proxy at ${this.url} cannot reach the server`, status, code, waitMs);
     }
     if (typeof code === 'string' && code !== 'route_unknown') {
       const link = code === SIGN_IN_REQUIRED ? ` Open ${this.url}/auth/login` : '';
-      throw new CallError(`${detail ?? title}${link} (${code})`, status, code, waitMs);
+      return new Failure(`${detail ?? title ?? status}${link} (${code})`, status, code, waitMs);
     }
     const redirect = headers.location === undefined ? '' : ` to ${headers.location}`;
     const advice = status < 500 ? '; check the URL, the proxy’s routes and the Halos version' : '';
     const message = `${this.urlOf(call)} returned ${status}${redirect}${advice}`;
-    throw new CallError(message, status, '', waitMs);
+    return new Failure(message, status, '', waitMs);
   }
+}
+
+/** Other servers have a `code` too. Halos sends it in a problem or in an OAuth error. */
+function isFromHalos({ code, type, error_description }: Record<string, unknown>): boolean {
+  if (typeof code !== 'string') return false;
+  return type === `/docs/errors#${code}` || error_description !== undefined;
+}
+
+function tooLarge(): Error {
+  return new Error('the response is too large');
+}
+
+function codeOf(error: unknown): string {
+  return String((error as NodeJS.ErrnoException).code);
 }
 
 /** Undefined unless it is a JSON object: a captive portal returns 200 with a page. */
 async function bodyOf(response: IncomingMessage): Promise<object | undefined> {
-  const tooLarge = (): Error => new Error('the response is too large');
   return parseObject((await readCapped(response, RESPONSE_BYTES_MAX, tooLarge)).toString());
 }
 

@@ -15,7 +15,7 @@ import type { StateDirectory } from './state.js';
 const UNIT = 'halod.service';
 const LABEL = 'halos.halod';
 /** A service does not inherit the shell's variables, so these are copied into its file. */
-const NETWORK_VARIABLE = /^((https|all|no)_proxy|NODE_EXTRA_CA_CERTS)$/i;
+const NETWORK_VARIABLE = /^((https|all|no)_proxy|NODE_EXTRA_CA_CERTS|SSL_CERT_(FILE|DIR))$/i;
 
 type Variables = readonly (readonly [name: string, value: string])[];
 type Command = readonly string[];

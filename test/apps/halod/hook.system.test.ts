@@ -404,7 +404,8 @@ t.test('an outage blocks calls, unless the operator allows them', async (t) => {
   );
 
   setDown(false);
-  network.canned = () => ({ status: 200, body: '{"ok": true}' });
+  network.canned = (path) =>
+    path === '/calls' ? { status: 200, body: '{"ok": true}' } : undefined;
   t.match(await bash('ls'), /^exit 2: .*no decision/);
   network.canned = () => undefined;
   await site.kill(t, 'device', id);

@@ -11,7 +11,13 @@ import { HOOK_PARTS } from '#coding-agents/registry/hook.js';
 import { parseObject } from '#runtime/json.js';
 import type { Device } from '../device.js';
 import type { Host } from '../host.js';
-import { CallError, isOutage, isRejected, SIGN_IN_REQUIRED } from '../server-client.js';
+import {
+  CallError,
+  ForeignResponse,
+  isOutage,
+  isRejected,
+  SIGN_IN_REQUIRED,
+} from '../server-client.js';
 import { decideOnce } from '../shared-decision.js';
 import type { StateDirectory } from '../state.js';
 import { startUpkeep } from '../upkeep.js';
@@ -19,13 +25,12 @@ import { ApprovalWait } from './approval-wait.js';
 import { bodyOf, type HookBody, readEvent, unreadableCall } from './event.js';
 import type { EventSource } from './gateway-route.js';
 import { withFallback } from './older-servers.js';
+import { HookRequests, InterceptedCall } from './outage.js';
 import { type HookResult, reasonOf, responseOf } from './responses.js';
 
 const EXIT_BLOCKED = 2;
 /** Clients write the whole event immediately. */
 const INPUT_MS_MAX = 10_000;
-/** The timeout of one attempt; a call has up to four. */
-const CALL_MS_MAX = 5_000;
 /** If an outage allows the call anyway, each tool call waits for one quick retry at most. */
 const ALLOWED_OUTAGE_MS = 200;
 const DECISIONS: readonly unknown[] = ['allow', 'confirm', 'needs_approval', 'deny'];
@@ -92,7 +97,11 @@ async function decideUnreadable(
   const { state, client, home } = source;
   const device = await source.device().catch(() => Promise.reject(cause));
   try {
-    const { mode } = await device.call<{ mode: string }>({ path: '/hooks' }, CALL_MS_MAX);
+    const requests = new HookRequests(device, state, host);
+    const { mode } = await requests.call<{ mode: string }>(
+      { path: '/hooks' },
+      state.allowsDuringOutage,
+    );
     if (mode !== 'observe') throw cause;
   } catch (error) {
     if (isDeviceRejected(error)) state.allowsDuringOutage = false;
@@ -114,6 +123,12 @@ function explanationOf(error: Error): string {
     return (
       `Halos blocked this call, because Halos is unavailable: ${error.message}. ` +
       'Tell the user to try again later, or to run `halod status`.'
+    );
+  }
+  if (error instanceof InterceptedCall) {
+    return (
+      'Halos blocked this call, because a firewall or proxy kept it from being checked: ' +
+      `${error.message}. Tell the user to send this to their Halos administrator.`
     );
   }
   if (isRejected(error, 'device_killed', 'device_revoked')) {
@@ -165,19 +180,24 @@ class Hook {
     return wait.run(result, () => this.send());
   }
 
-  /** An outage is retried until `retryUntilMs`, on the monotonic clock. */
+  /** An outage that allows the call is retried until `retryUntilMs`, on the monotonic clock. */
   private async send(retryUntilMs = Infinity): Promise<Partial<HookResult>> {
     const { device, state } = this;
-    const post = (body: HookBody) =>
-      device.call<HookResult>({ path: '/hooks/calls', body }, CALL_MS_MAX);
+    const requests = new HookRequests(device, state, this.host);
+    const post = async (body: HookBody) => {
+      const call = { path: '/hooks/calls', body };
+      const result = await requests.call<HookResult>(call, retryUntilMs !== Infinity);
+      if (DECISIONS.includes(result.decision)) return result;
+      throw new ForeignResponse('the server returned no decision', 200);
+    };
     const attempt = () =>
-      withFallback(this.body, post).catch((error: unknown) => {
+      withFallback(this.body, post).catch(async (error: CallError) => {
+        if (await requests.isIntercepted(error)) throw new InterceptedCall(error);
         const isLate = this.host.clock.monotonicMs() >= retryUntilMs;
         throw isLate && isOutage(error) ? new AllowedOutage() : error;
       });
     try {
       const result = await device.client.retrying(attempt);
-      if (!DECISIONS.includes(result.decision)) throw new Error('the server returned no decision');
       if (result.onOutage !== undefined) state.allowsDuringOutage = result.onOutage === 'allow';
       return result;
     } catch (error) {

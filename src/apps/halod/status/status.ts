@@ -10,7 +10,7 @@ import { type Posture, postureIn, postureRows } from '../posture.js';
 import { readCache } from '../profile/cache.js';
 import { profileFindings } from '../profile/command.js';
 import { refreshPosture } from '../refresh-posture.js';
-import { CallError, isRejected, SIGN_IN_REQUIRED } from '../server-client.js';
+import { CallError, isOutage, isRejected, SIGN_IN_REQUIRED } from '../server-client.js';
 import type { StateDirectory } from '../state.js';
 import { type ClientStatus, inspectClients } from './clients.js';
 
@@ -123,7 +123,7 @@ function accessFindings(failure: unknown, state: StateDirectory): Finding[] {
   const isOwnFinding = (error: CallError): boolean =>
     error.isUnknownCredential || isRejected(error, 'device_revoked', SIGN_IN_REQUIRED);
   if (failure === undefined || (failure instanceof CallError && isOwnFinding(failure))) return [];
-  const isAllowed = state.allowsDuringOutage && failure instanceof CallError && failure.isTransient;
+  const isAllowed = state.allowsDuringOutage && isOutage(failure);
   const effect = isAllowed ? 'run unchecked' : 'are blocked';
   const text = `Halos is unavailable, so tool calls ${effect}, and model calls may fail.`;
   return [
