@@ -23,6 +23,7 @@ export const gateway: GatewayPart = {
     if (code === 'credential_missing') return status;
     return status === 401 || status === 403 ? SHOWN_STATUS : status;
   },
+  retriesOnOneLine: true,
   retriesRateLimits: true,
   repeatsReasoning: false,
 

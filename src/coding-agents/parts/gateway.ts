@@ -43,6 +43,8 @@ export interface GatewayPart {
 
   /** The status with which it shows this error to its user. */
   statusOf(error: GatewayError, headers: IncomingHttpHeaders): number;
+  /** Whether it hides a message that does not fit one line while it retries the call. */
+  readonly retriesOnOneLine?: true;
   /** Whether it would print a JSON error body verbatim, and so needs only the message. */
   needsPlainError?(status: number, headers: IncomingHttpHeaders): boolean;
   /** The code with which it shows this error in a stream that has begun. */

@@ -185,7 +185,7 @@ t.test('by default, an outage blocks model calls in observe mode too', async (t)
     [outcome, headers['x-should-retry'], headers['retry-after']],
     [UNAVAILABLE, 'true', undefined],
   );
-  t.match(json.error.message, /^Halos is unavailable for \w+. Try again shortly/);
+  t.equal(json.error.message, 'Halos is unavailable (no server).');
 });
 
 t.test('with codingAgents: auto, earlier calls repeat until the mode is enforce', async (t) => {

@@ -100,7 +100,10 @@ function disconnect(
 
 const WEB_SEARCH: Step = { name: 'WebSearch', input: { query: 'node release dates' } };
 const PER_MINUTE = '  - {name: burst, per: user, unit: requests, period: 1m, limit: 1}\n';
-const PROXY_OUTAGE = /Halos is unavailable: its proxy cannot reach it. Try again shortly/;
+const PROXY_OUTAGE = {
+  'claude-code': /Halos is unavailable \(no gateway\)/,
+  codex: /Halos is unavailable: its proxy cannot reach it. Try again shortly/,
+};
 
 const ROWS: readonly Row[] = [
   {
@@ -155,7 +158,10 @@ const ROWS: readonly Row[] = [
       (text) => text + PER_MINUTE,
       '429 rate_limit_exceeded',
     ),
-    shows: /Halos denied this call. The budget burst of ann is full/,
+    shows: {
+      'claude-code': /Halos rate limit. See halod budget/,
+      codex: /Halos denied this call. The budget burst of ann is full/,
+    },
   },
   {
     name: 'a model without a price',
@@ -224,7 +230,10 @@ const ROWS: readonly Row[] = [
   {
     name: 'a provider that is down',
     arrange: withProvider((call) => void call.response.destroy()),
-    shows: /Halos could not complete this call. The provider’s connection broke/,
+    shows: {
+      'claude-code': /Halos lost the provider connection/,
+      codex: /Halos could not complete this call. The provider’s connection broke/,
+    },
   },
   {
     name: 'a command that a policy forbids',
@@ -250,7 +259,10 @@ const ROWS: readonly Row[] = [
       await enforce(t, station);
       disconnect(t, station, 'serverLink');
     },
-    shows: /Halos is unavailable for auth\w+. Try again shortly/,
+    shows: {
+      'claude-code': /Halos is unavailable \(no server\)/,
+      codex: /Halos is unavailable for auth\w+. Try again shortly/,
+    },
   },
   {
     name: 'an unavailable server in observe mode, in a new session',
@@ -285,7 +297,7 @@ const ROWS: readonly Row[] = [
       t.teardown(() => pause(2_000));
       await station.restart();
     },
-    shows: /Halos denied \S+ agent\/\S+ is on the kill list.[ │]+Reason: Incident 7.*Ask your/,
+    shows: /Halos denied \S+ agent\/\S+ is on the kill list. Reason: Incident 7.*Ask your/,
   },
 ];
 

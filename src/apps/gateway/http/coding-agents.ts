@@ -51,6 +51,20 @@ const SCREENS: Partial<Record<ErrorCode, string>> = {
   price_missing: 'models',
 };
 
+/**
+ * For a client that retries on one line. Its status and countdown leave 40 of 80 columns, and it
+ * shows only "Server error" or "Rate limited" instead of a longer message.
+ */
+const ONE_LINE_MESSAGES: Partial<Record<ErrorCode, string>> = {
+  control_plane_unavailable: 'Halos is unavailable (no server).',
+  not_ready: 'Halos is unavailable (starting).',
+  shutting_down: 'Halos is unavailable (restarting).',
+  overloaded: 'Halos is unavailable (overloaded).',
+  provider_unreachable: 'Halos cannot reach the provider.',
+  provider_disconnected: 'Halos lost the provider connection.',
+  rate_limit_exceeded: 'Halos rate limit. See halod budget.',
+};
+
 /** Untrusted, so it may change only how an error is presented. */
 export function codingAgentOf({ headers }: IncomingMessage): CodingAgent | undefined {
   return CODING_AGENTS.find((agent) => GATEWAY_PARTS[agent].isSender(headers));
@@ -72,6 +86,12 @@ export function statusFor(request: IncomingMessage, rejection: Rejection): numbe
 /** MCP clients respond to a 403 by asking their user to sign in. */
 export function mcpStatusFor(request: IncomingMessage, status: number): number {
   return status === 403 && codingAgentOf(request) !== undefined ? MCP_DENIED : status;
+}
+
+/** Undefined if the caller shows the whole explanation. It does not retry an MCP call. */
+export function oneLineMessage(request: IncomingMessage, { code }: Rejection): string | undefined {
+  const isRetried = adapterOf(request)?.retriesOnOneLine && !request.url?.startsWith('/mcp/');
+  return isRetried ? ONE_LINE_MESSAGES[code] : undefined;
 }
 
 /** The message with its source, the next step and a link. Terminals show its start first. */

@@ -2,7 +2,7 @@
 import { type OutgoingHttpHeader, type OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import type { Random } from '#runtime/random.js';
 import type { Rejection } from '../errors.js';
-import { codingAgentOf, explanation } from './coding-agents.js';
+import { codingAgentOf, explanation, oneLineMessage } from './coding-agents.js';
 
 /** Providers' own `request-id` and `x-request-id` pass through unchanged. */
 export const REQUEST_ID_HEADER = 'x-halo-request-id';
@@ -48,6 +48,8 @@ export function withRequestId(rejection: Rejection, id: string): Rejection {
 export function forCaller(rejection: Rejection, response: ServerResponse): Rejection {
   const { requestId, serverUrl, req: request } = response as IdentifiedResponse;
   if (codingAgentOf(request) === undefined) return withRequestId(rejection, requestId);
+  const line = response.headersSent ? undefined : oneLineMessage(request, rejection);
+  if (line !== undefined) return rejection.withMessage(line);
   const explained = rejection.withMessage(explanation(request, rejection, requestId, serverUrl));
   return withRequestId(explained, requestId);
 }

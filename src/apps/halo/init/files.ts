@@ -198,9 +198,11 @@ fallback: {input: 15, output: 75, cacheRead: 1.5, tools: {web_search: 10}}
 const OUTAGE =
   'Halos is unavailable: its proxy cannot reach it. Try again shortly. If this lasts, tell your ' +
   'Halos administrator.';
+/** While it retries, Claude Code shows a message only if it fits the line: 40 of 80 columns. */
+const SHORT_OUTAGE = 'Halos is unavailable (no gateway).';
 const OUTAGE_ERROR = { type: 'api_error', code: 'gateway_unreachable', message: OUTAGE };
 const OUTAGE_BODIES = {
-  anthropic: JSON.stringify({ type: 'error', error: OUTAGE_ERROR }),
+  anthropic: JSON.stringify({ type: 'error', error: { ...OUTAGE_ERROR, message: SHORT_OUTAGE } }),
   openai: JSON.stringify({ error: { ...OUTAGE_ERROR, param: null } }),
   mcp: JSON.stringify({ jsonrpc: '2.0', id: null, error: { code: -32603, message: OUTAGE } }),
   api: JSON.stringify({ status: 503, code: 'server_unreachable', title: OUTAGE }),
