@@ -124,6 +124,7 @@ class FleetParts implements StreamParts<typeof fleet, FleetState, FleetDraft> {
       }),
       reports: (state, page) => this.reports(state, page),
       summary: (state, _none, view) => summarize(this.at(state, view), this.clock),
+      outdated: () => this.census.outdated,
       pointer: (state, _none, view) => pointerStatusOf(this.at(state, view)) ?? null,
     };
 

@@ -4,6 +4,7 @@
 import type { Clock } from '#runtime/time/clock.js';
 import type { FleetSummary } from './contract.js';
 import { summarize } from './inventory.js';
+import { addIfBehind, noOutdatedDevices } from './outdated.js';
 import type { Snapshot } from './posture.js';
 
 /** The pause between counts grows with the fleet: 30 seconds for 100,000 devices. */
@@ -12,6 +13,7 @@ const PAUSE_MS_PER_DEVICE = 0.3;
 const OVERDUE_MAX_MS = 30_000;
 
 export class Census {
+  outdated = noOutdatedDevices();
   private last: FleetSummary | undefined;
   private dueMs = Number.NEGATIVE_INFINITY;
 
@@ -20,7 +22,11 @@ export class Census {
   /** Called in the background, after a successful catch-up read. */
   async countIfDue(at: Snapshot): Promise<void> {
     if (this.clock.monotonicMs() < this.dueMs) return;
-    this.last = await summarize(at, this.clock);
+    const outdated = noOutdatedDevices();
+    this.last = await summarize(at, this.clock, (device, version) =>
+      addIfBehind(outdated, device, version),
+    );
+    this.outdated = outdated;
     this.dueMs = this.clock.monotonicMs() + this.last.devices * PAUSE_MS_PER_DEVICE;
   }
 

@@ -2,6 +2,7 @@ import type { KeyPage } from '#http/routes/paging.js';
 import type { View } from '#http/schema/view.js';
 import type { ForgetCredentials, StillAllowed } from '#identity/auth-cache.js';
 import { actor, broadcast, read, write } from '#runtime/actors/contract.js';
+import type { OutdatedDevices } from './outdated.js';
 import { POINTER_CALLS } from './pointer/contract.js';
 import { PROFILE_CALLS } from './profiles/contract.js';
 import type {
@@ -82,6 +83,8 @@ export const fleet = actor(
     devices: read<ListFleetDevices, FleetDevicePage>(),
     reports: read<ListReports, readonly Report[]>(),
     summary: read<void, FleetSummary>({ shared: true }),
+    /** As of the last count in the background. */
+    outdated: read<void, OutdatedDevices>({ shared: true }),
     /** A report can end compliance, so the response waits for read leases. */
     putReport: write<PutReport, ReportReceipt>({ revokes: true }),
     ...POINTER_CALLS,

@@ -57,7 +57,11 @@ function versionIn(report: Report | undefined): string | undefined {
   return typeof version === 'string' && VERSION.test(version) ? version : undefined;
 }
 
-export async function summarize(at: Snapshot, clock: Clock): Promise<FleetSummary> {
+export async function summarize(
+  at: Snapshot,
+  clock: Clock,
+  onDevice?: (device: Device, version: string) => void,
+): Promise<FleetSummary> {
   const posture = { compliant: 0, noncompliant: 0, unknown: 0 };
   const release = { current: 0, outdated: 0, unknown: 0 };
   const platforms = new Map<string, number>();
@@ -70,7 +74,9 @@ export async function summarize(at: Snapshot, clock: Clock): Promise<FleetSummar
     release[found.release] += 1;
     if (isSilent(at, report)) silent += 1;
     addTo(platforms, device.platform.toLowerCase());
-    addTo(versions, versionIn(report) ?? UNKNOWN);
+    const version = versionIn(report) ?? UNKNOWN;
+    addTo(versions, version);
+    onDevice?.(device, version);
     return true;
   });
   const pointer = pointerStatusOf(at);

@@ -25,6 +25,7 @@ import { installService, uninstallService } from './service.js';
 import { SETUP_OPTIONS, setupCommand } from './setup/command.js';
 import { LockedError, type StateDirectory } from './state.js';
 import { hasProblems, readStatus, statusText } from './status/status.js';
+import { UPDATE_OPTIONS, updateCommand } from './update/command.js';
 import { isBackingOff, isUpkeepDue, startUpkeep } from './upkeep.js';
 import { WORKLOAD_OPTIONS, workloadOf } from './workload.js';
 
@@ -86,6 +87,12 @@ export const COMMANDS: readonly DaemonCommand[] = [
     description: 'Show the identity and posture, and diagnose the setup of each client',
     options: [{ name: 'json', help: 'Print JSON output, including the facts' }, ...SHARED],
     run: statusCommand,
+  },
+  {
+    name: 'update',
+    description: 'Replace this program with the server’s version, and keep the previous one',
+    options: UPDATE_OPTIONS,
+    run: updateCommand,
   },
   {
     name: 'profile',

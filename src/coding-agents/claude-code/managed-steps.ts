@@ -12,6 +12,8 @@ const KEPT_VARIABLES = [
   'HOME',
   'CLAUDE_CODE_VERSION',
   'NODE_EXTRA_CA_CERTS',
+  'SSL_CERT_FILE',
+  'SSL_CERT_DIR',
   ...['HTTPS_PROXY', 'ALL_PROXY', 'NO_PROXY'].flatMap((name) => [name, name.toLowerCase()]),
 ];
 
@@ -19,7 +21,7 @@ const HELPER_SCRIPT = `#!/bin/sh
 # Claude Code does not start if this fails. With {}, it uses the machine's own managed settings.
 output=$(/usr/bin/env -i PATH=/usr/bin:/bin \\
 ${KEPT_VARIABLES.map((name) => `  \${${name}:+"${name}=$${name}"} \\\n`).join('')}\
-  ${MANAGED_HOME}/node ${MANAGED_HOME}/halod.cjs policy-helper </dev/null) || output=
+  ${MANAGED_HOME}/halod policy-helper </dev/null) || output=
 printf '%s\\n' "\${output:-"{}"}"
 `;
 

@@ -65,6 +65,23 @@ t.test('the pointer and its sequence survive an import and failovers', async (t)
   t.match(await halo('show'), /pointer +missing, channel stable\nerror +.*status 503/);
   t.match(await halo('show', id), /posture +unknown.*hint +Ask an.*releaseDigest +"release-5"/s);
   await eventually(async () => (await problems()).includes('release_pointer_invalid'), WITHIN_MS);
+  await eventually(async () => (await problems()).includes('halod_outdated'), WITHIN_MS);
+  const { problems: all } = await get(before, '/overview');
+  matches(
+    t,
+    all.find(({ code }: { code: string }) => code === 'halod_outdated'),
+    {
+      title: /^1 device runs a halod older than \d/,
+      detail: / of ann \(0\.9\.1\)\.$/,
+    },
+  );
+  const prompt = {
+    token: credential,
+    body: { agent: 'codex' },
+    headers: { 'user-agent': 'halod/0.9.1' },
+  };
+  const { notices } = (await before.call('POST', '/api/v1/hooks/prompts', prompt)).json;
+  matches(t, notices, [{ text: /^halod 0\.9\.1 is older than the server’s/ }]);
 
   registry.serves = await pointerJws(5);
   writeFileSync(join(policyDir, 'posture.yaml'), '\n# Any change starts a fetch.\n', { flag: 'a' });

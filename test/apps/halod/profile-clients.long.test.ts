@@ -1,6 +1,7 @@
 /**
  * Profiles in the real Claude Code and Codex. The file runs itself in a network namespace that has
- * only loopback, and in a mount namespace in which /etc and /opt are overlays on temporary memory.
+ * only loopback, and in a mount namespace in which /etc, /opt and /usr/local are overlays on
+ * temporary memory.
  * `scratch-deploy` is a script that creates a file. No real program has that name.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
@@ -159,13 +160,13 @@ class Laptop {
   }
 }
 
-/** From here on, nothing written to /etc or /opt reaches the machine. */
+/** From here on, nothing written to /etc, /opt or /usr/local reaches the machine. */
 function overlaySystem(outerNamespace: string): void {
   if (readlinkSync('/proc/self/ns/mnt') === outerNamespace) throw new Error('Not isolated.');
   execFileSync('ip', ['link', 'set', 'lo', 'up']);
   const memory = process.argv[4] ?? '';
   execFileSync('mount', ['-t', 'tmpfs', 'none', memory]);
-  for (const name of ['etc', 'opt']) {
+  for (const name of ['etc', 'opt', 'usr/local']) {
     const [upper, work] = ['upper', 'work'].map((one) => mkdtempSync(join(memory, one)));
     chmodSync(upper!, 0o755);
     const options = `lowerdir=/${name},upperdir=${upper},workdir=${work}`;
@@ -203,16 +204,17 @@ async function installManaged(t: Test, site: NewSetup, laptop: Laptop): Promise<
   mkdirSync('/etc/claude-code');
   const own = { permissions: { deny: ['Bash(scratch-deploy graph *)'] } };
   writeFileSync('/etc/claude-code/managed-settings.json', JSON.stringify(own));
-  mkdirSync('/opt/node-of-root');
-  copyFileSync(process.execPath, '/opt/node-of-root/node');
+  mkdirSync('/opt/node-20.1');
+  copyFileSync(process.execPath, '/opt/node-20.1/node');
   for (const { name } of CLIENTS) {
     laptop.write('install', await laptop.halod('setup', name, '--print', '--managed'));
     const install = (node: string) =>
       site.spawn(join(laptop.home, 'install'), [], { HALOD_NODE: node });
     laptop.write('node', '#!/bin/sh\n');
     matches(t, await install(join(laptop.home, 'node')), { code: 1, err: /only root can change/ });
-    matches(t, await install('/opt/node-of-root/node'), { code: 0, err: '' });
+    matches(t, await install('/opt/node-20.1/node'), { code: 0, err: '' });
   }
+  t.equal(readlinkSync('/usr/local/bin/halod'), '/opt/halod/halod');
 }
 
 /** The first device of its user that the rollout's current share includes, or leaves out. */
@@ -325,11 +327,13 @@ async function faults(t: Test, site: NewSetup, bob: Laptop): Promise<void> {
     bob.write(CACHE, content);
     t.strictSame(await bob.runs('graph'), [false, true], 'the machine’s own rule stays');
   }
-  renameSync('/opt/halod/node', '/opt/halod/away');
+  renameSync('/opt/node-20.1', '/opt/node-22.3');
+  t.match((await bob.spawn('/opt/halod/halod-policy-helper')).out, /graph/, 'a new Node is found');
+  renameSync('/opt/halod/node-paths', '/opt/halod/away');
   const { out } = await bob.spawn('/opt/halod/halod-policy-helper');
   t.equal(out, '{}\n');
   t.match(await bob.run(CLAUDE), /apiKeyHelper/, 'without Node, it starts with Halos’s settings');
-  renameSync('/opt/halod/away', '/opt/halod/node');
+  renameSync('/opt/node-22.3', '/opt/node-20.1');
   const preload = { ...bob.environment, NODE_OPTIONS: '--require=/missing' };
   t.match((await site.spawn('/opt/halod/halod-policy-helper', [], preload)).out, /graph/);
   t.match(await new Laptop(site).run(CLAUDE), /no device is enrolled/, 'it starts unenrolled');

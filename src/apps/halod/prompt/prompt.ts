@@ -10,6 +10,7 @@ import { isAbsolute } from 'node:path';
 import { parseChoice } from '#cli/options/option-values.js';
 import { type Console, printable } from '#cli/program/console.js';
 import { EXIT_DONE } from '#cli/program/exit-codes.js';
+import { UPDATE_NOTICE } from '#coding-agents/hooks/update-notice.js';
 import { CODING_AGENTS, type CodingAgent } from '#coding-agents/names.js';
 import { HOOK_PARTS } from '#coding-agents/registry/hook.js';
 import { parseObject } from '#runtime/json.js';
@@ -17,6 +18,7 @@ import { delay } from '#runtime/time/clock.js';
 import { deviceOf, type Given, SHARED, stateOf } from '../device-options.js';
 import { repositoryName } from '../hook/remote.js';
 import type { Host } from '../host.js';
+import { updateAdvice } from '../update/installation.js';
 import { startUpkeep } from '../upkeep.js';
 import { type Fetched, type Notice, NoticeFiles } from './notice-file.js';
 
@@ -129,12 +131,16 @@ async function fetchNotices(
     if (state.contact(device.identity).hasProfile) startUpkeep(device, state, host);
     const call = { path: '/hooks/prompts', body: parseObject(body) ?? {} };
     const { notices = [], consoleUrl = device.identity.url } = await device.call<Response>(call);
+    const endingOf = (id: string, path: string | undefined): string => {
+      if (path !== undefined) return ` ${consoleUrl}${path}`;
+      return id === UPDATE_NOTICE ? ` ${updateAdvice(console.environment, host)}` : '';
+    };
     return {
       startedAtMs,
       isSlow: host.clock.wallMs() - startedAtMs > WAIT_MS,
       notices: notices.map(({ id, text, path, expiresAt }) => ({
         id,
-        text: printable(path === undefined ? text : `${text} ${consoleUrl}${path}`),
+        text: printable(text + endingOf(id, path)),
         expiresAtMs: Date.parse(expiresAt),
       })),
     };

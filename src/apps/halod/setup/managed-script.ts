@@ -4,43 +4,34 @@
  */
 import { hash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
+import { dirname } from 'node:path/posix';
 import { shellWord } from '#cli/program/shell-word.js';
 import { MANAGED_HOME as HOME, type ManagedSteps } from '#coding-agents/parts/setup.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import type { Setting } from '#coding-agents/settings/table.js';
 import type { Device } from '../device.js';
+import { MANAGED_LAUNCHER, NODE_CHECKS, RECORD_NODES } from './managed-launcher.js';
 import { offerOf } from './offer.js';
 import { settingsAlone } from './settings.js';
 import type { Setup } from './setup.js';
 
-const LAUNCHER = `#!/bin/sh
-unset NODE_OPTIONS
-exec ${HOME}/node ${HOME}/halod.cjs "$@"
-`;
+/** Its directory is on the default `PATH` of Linux and macOS. */
+const COMMAND = '/usr/local/bin/halod';
 
 const FUNCTIONS = `fail() { echo "halod: $1" >&2; exit 1; }
 
 # Replaces a file atomically, because a client may be starting.
 put() { mkdir -p "$(dirname "$2")"; cat >"$2.new"; chmod "$1" "$2.new"; mv -f "$2.new" "$2"; }
 
-# Whether only root can change this path and every directory above it.
-is_protected() {
-  path=$1
-  while [ "$path" != / ]; do
-    [ -n "$(find "$path" -prune -user root ! -perm -g+w ! -perm -o+w 2>/dev/null)" ] || return 1
-    path=$(dirname "$path")
-  done
-}
-
+${NODE_CHECKS}
 has_digest() { { sha256sum "$1" || shasum -a 256 "$1"; } 2>/dev/null | grep -q "^$digest "; }
 `;
 
 const INSTALL = `# A user's own Node is never run, because this script runs as root.
 node=
 for candidate in \${HALOD_NODE:-/usr/bin/node /usr/local/bin/node}; do
-  real=$(readlink -f "$candidate") && is_protected "$real" &&
-    "$real" -e 'process.exit(require("zlib").crc32 ? 0 : 1)' && node=$real && break
+  node=$(usable_node "$candidate") && break
 done
 [ -n "$node" ] ||
   fail 'install Node.js 20.15 or newer so that only root can change it, or set HALOD_NODE'
@@ -54,6 +45,12 @@ if ! has_digest ${HOME}/halod.cjs; then
   mv -f ${HOME}/download ${HOME}/halod.cjs
 fi
 ln -sf "$node" ${HOME}/node
+${RECORD_NODES}
+# Messages tell users to run halod, so it must be on their PATH. Another halod there stays.
+if [ ! -e ${COMMAND} ] && [ ! -L ${COMMAND} ]; then
+  { mkdir -p ${dirname(COMMAND)} && ln -sn ${HOME}/halod ${COMMAND}; } ||
+    echo 'halod: add ${HOME} to the PATH of all users' >&2
+fi
 `;
 
 export async function printManagedScript(setup: Setup, device: Device): Promise<void> {
@@ -74,7 +71,7 @@ umask 022
 url=${shellWord(`${device.identity.url}/api/v1/halod`)}
 digest=${hash('sha256', await readFile(host.program()[1] ?? ''))}
 `;
-  const launcher = { mode: '755', path: `${HOME}/halod`, text: LAUNCHER };
+  const launcher = { mode: '755', path: `${HOME}/halod`, text: MANAGED_LAUNCHER };
   console.out(
     [start, FUNCTIONS, checks, INSTALL, ...[launcher, ...files].map(putCommand)].join('\n'),
   );

@@ -20,6 +20,7 @@ import { checkCatalogs } from './catalog-check.js';
 import type { OverviewContext } from './context.js';
 import { checkFleet } from './fleet-check.js';
 import { type GatewayState, gatewayStates } from './gateway-states.js';
+import { checkHalodVersions } from './halod-check.js';
 import { checkHooks } from './hooks-check.js';
 import { checkNames } from './names-check.js';
 import { checkPolicyOrigin } from './policy-origin-check.js';
@@ -252,6 +253,7 @@ export const OVERVIEW_CHECKS: readonly OverviewCheck[] = [
   { name: 'releases', role: 'viewer', run: checkReleases },
   { name: 'the fleet', role: 'viewer', run: checkFleet },
   { name: 'hooks', role: 'viewer', run: checkHooks },
+  { name: 'halod’s versions', role: 'viewer', run: checkHalodVersions },
   { name: 'audit sinks', role: 'auditor', run: checkSinks },
   { name: 'retention and disks', role: 'viewer', run: checkRetention },
   { name: 'webhooks', role: 'viewer', run: checkDeliveries },

@@ -8,6 +8,7 @@ import { fields, name, opaque } from '#http/schema/schema.js';
 import { client, session } from '../hooks/schemas.js';
 import { noticesFor } from './notices.js';
 import { notice } from './schemas.js';
+import { updateNotices } from './update-notice.js';
 
 export const promptRoute: Route = defineRoute({
   operationId: 'notePrompt',
@@ -37,7 +38,8 @@ export const promptRoute: Route = defineRoute({
     },
   ],
   problems: DEVICE_REJECTIONS,
-  handle: async ({ body, caller }, context) => {
+  handle: async (call, context) => {
+    const { body, caller } = call;
     const { agent, session, repository } = body;
     const { ask, clock, publicUrl } = context;
     const device = await requesterOf(caller, ask);
@@ -45,7 +47,8 @@ export const promptRoute: Route = defineRoute({
     if (session !== undefined)
       recordRepository(context, { user: device.user, session, repository });
     const spender = { user: device.user, device: device.id, agent };
-    const notices = await noticesFor(ask, spender, clock.wallMs());
+    const update = updateNotices(call.header('user-agent'), clock.wallMs());
+    const notices = [...(await noticesFor(ask, spender, clock.wallMs())), ...update];
     return { status: 200, view: { notices, consoleUrl: publicUrl } };
   },
 });

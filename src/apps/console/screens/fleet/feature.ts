@@ -15,6 +15,7 @@ export const fleet: Feature = {
   screens: { [HOME]: screen('FleetScreen') },
   problems: {
     devices_noncompliant: () => ['Open fleet', `${HOME}?show=noncompliant`],
+    halod_outdated: openFleet,
     release_pointer_invalid: openFleet,
     release_pointer_expiring: openFleet,
     release_pointer_failing: openFleet,

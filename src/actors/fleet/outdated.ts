@@ -1,0 +1,37 @@
+/** The devices whose `halod` is older than the server. */
+import { packageVersion } from '#cli/program/version.js';
+import { compareVersions, isVersion } from '#coding-agents/profiles/client-version.js';
+import type { Device } from '../devices/state.js';
+
+/** As many as one problem on the overview can name. */
+const NAMED_MAX = 10;
+
+let ownVersion: string | undefined;
+
+export function serverVersion(): string {
+  ownVersion ??= packageVersion();
+  return ownVersion;
+}
+
+/** Devices report their version themselves, so it can be any text. */
+export function isBehind(version: string, current: string): boolean {
+  return version !== current && isVersion(version) && compareVersions(version, current) < 0;
+}
+
+export interface OutdatedDevices {
+  /** The version of the server that counted them. */
+  readonly current: string;
+  count: number;
+  /** In enrollment order. */
+  readonly first: { readonly name: string; readonly user: string; readonly version: string }[];
+}
+
+export function noOutdatedDevices(): OutdatedDevices {
+  return { current: serverVersion(), count: 0, first: [] };
+}
+
+export function addIfBehind(found: OutdatedDevices, { name, user }: Device, version: string): void {
+  if (!isBehind(version, found.current)) return;
+  found.count += 1;
+  if (found.first.length < NAMED_MAX) found.first.push({ name, user, version });
+}

@@ -1,0 +1,48 @@
+/**
+ * The script that runs `halod` on a managed machine. If an upgrade has removed its Node, it finds
+ * another one, but only one that users cannot change.
+ */
+import { MANAGED_HOME as HOME } from '#coding-agents/parts/setup.js';
+
+/** Patterns for the paths of Node, one per line. */
+const NODES = `${HOME}/node-paths`;
+
+export const NODE_CHECKS = `# Whether only root can change this path and every directory above it.
+is_protected() {
+  path=$1
+  while [ "$path" != / ]; do
+    [ -n "$(find "$path" -prune -user root ! -perm -g+w ! -perm -o+w 2>/dev/null)" ] || return 1
+    path=$(dirname "$path")
+  done
+}
+
+# Prints the real path of a Node that is protected and new enough.
+usable_node() {
+  real=$(readlink -f "$1") && is_protected "$real" &&
+    "$real" -e 'process.exit(require("zlib").crc32 ? 0 : 1)' </dev/null && echo "$real"
+}
+`;
+
+/** A step of the installation script, after it has found `$node` at `$candidate`. */
+export const RECORD_NODES = `# Where to look once this Node is gone. A * stands for any version.
+printf '%s\\n' "$candidate" "$(printf '%s\\n' "$node" | sed -E 's/[0-9]+([._][0-9]+)*/*/g')" \\
+  /usr/bin/node /usr/local/bin/node | put 644 ${NODES}
+`;
+
+export const MANAGED_LAUNCHER = `#!/bin/sh
+unset NODE_OPTIONS
+[ ! -x ${HOME}/node ] || exec ${HOME}/node ${HOME}/halod.cjs "$@"
+
+${NODE_CHECKS}
+node=$(
+  PATH=/usr/bin:/bin
+  IFS='
+'
+  for candidate in $(cat ${NODES}); do usable_node "$candidate" && break; done 2>/dev/null
+)
+[ -z "$node" ] || exec "$node" ${HOME}/halod.cjs "$@"
+
+# With any other exit code, the clients would run the tool unchecked.
+echo 'Halos cannot find Node.js. Ask your administrator to install it again.' >&2
+exit 2
+`;

@@ -1,0 +1,114 @@
+/**
+ * `halod update`: replaces this program with the version of its server. Only a user starts it,
+ * because a server must not be able to push code to devices.
+ */
+import { hash } from 'node:crypto';
+import { chmodSync, existsSync, readFileSync, statSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { whyUnreadable } from '#cli/files/private-file.js';
+import { type Console, printable } from '#cli/program/console.js';
+import { EXIT_DONE, UsageError } from '#cli/program/exit-codes.js';
+import { CODING_AGENTS } from '#coding-agents/names.js';
+import { compareVersions } from '#coding-agents/profiles/client-version.js';
+import { replaceByDraft, writeContent } from '#runtime/files/draft.js';
+import { deviceOf, type Given, SHARED, stateOf } from '../device-options.js';
+import type { Host } from '../host.js';
+import { installLauncher, launcherPath } from '../launcher.js';
+import { runCommand } from '../run-command.js';
+import { LockedError, type StateDirectory } from '../state.js';
+import { otherWayToUpdate, programFileOf } from './installation.js';
+
+const SHEBANG = '#!/usr/bin/env node\n';
+const VERSION = /^\d+\.\d+\.\d+\S{0,40}$/;
+
+export const UPDATE_OPTIONS = [
+  { name: 'sha256', value: 'HEX', help: 'Install the download only if it has this checksum' },
+  { name: 'allow-downgrade', help: 'Install the server’s version even if it is older' },
+  ...SHARED,
+];
+
+export async function updateCommand(given: Given, console: Console, host: Host): Promise<number> {
+  const expected = given.text('sha256')?.toLowerCase();
+  if (expected !== undefined && !/^[0-9a-f]{64}$/.test(expected)) {
+    throw new UsageError(`${given.origin('sha256')} must be 64 hexadecimal digits`);
+  }
+  const file = programFileOf(host);
+  const otherWay = otherWayToUpdate(host);
+  if (otherWay !== undefined) throw new UsageError(`cannot update ${file}. ${otherWay}`);
+  const { client, identity } = await deviceOf(given, console, host);
+  const bundle = await client.retrying(() => client.download('/halod'));
+  checkDownload(bundle, expected, identity.url);
+  const current = readFileSync(file);
+  const state = stateOf(given, host);
+  if (bundle.equals(current)) {
+    console.out(`halod ${host.version} is up to date.\n`);
+  } else {
+    const version = await tryOut(bundle, console, host);
+    if (compareVersions(version, host.version) < 0 && !given.on('allow-downgrade')) {
+      const advice = 'to install it anyway, add --allow-downgrade';
+      throw new Error(`the server has ${version}, which is older than ${host.version}: ${advice}`);
+    }
+    const { mode } = statSync(file);
+    install(`${file}.previous`, current, mode, host);
+    install(file, bundle, mode, host);
+    console.out(`${printable(`Updated ${file} from ${host.version} to ${version}.`)}\n`);
+    console.out(`${printable(`The previous version is in ${file}.previous.`)}\n`);
+    if (await isDaemonRunning(state)) {
+      console.out('A running halod keeps its version until you restart it or its service.\n');
+    }
+  }
+  // Clients can run another installation, or the launcher's copy of this one.
+  if (existsSync(launcherPath(state))) await installLauncher(state, console.environment, host);
+  return EXIT_DONE;
+}
+
+/** Runs before any of the download does. */
+function checkDownload(bundle: Buffer, expected: string | undefined, url: string): void {
+  const digest = hash('sha256', bundle);
+  if (expected !== undefined && digest !== expected) {
+    throw new Error(`nothing was changed, because the download has the SHA-256 ${digest}`);
+  }
+  if (bundle.subarray(0, SHEBANG.length).toString() !== SHEBANG) {
+    throw new Error(`${url} did not return halod: check your network or VPN`);
+  }
+}
+
+/** Starts the new program and its hook with this machine's Node. Returns its version. */
+async function tryOut(bundle: Buffer, { environment }: Console, host: Host): Promise<string> {
+  const [node = ''] = host.program();
+  const trial = `${programFileOf(host)}.${process.pid}.cjs`;
+  const outputOf = async (...args: string[]): Promise<string> => {
+    const { out, failure } = await runCommand([node, trial, ...args], environment);
+    if (failure === undefined) return out.trim();
+    throw new Error(`nothing was changed, because the new halod does not start: ${failure}`);
+  };
+  install(trial, bundle, 0o600, host);
+  try {
+    const version = await outputOf('--version');
+    if (!VERSION.test(version)) throw new Error('the download is not halod: it has no version');
+    await outputOf('hook', CODING_AGENTS[0], '--help');
+    return version;
+  } finally {
+    host.fileSystem.unlink(trial);
+  }
+}
+
+/** Atomically, because a hook can start at any moment. */
+function install(path: string, content: Buffer, mode: number, host: Host): void {
+  const { fileSystem, platform } = host;
+  const draftPath = `${path}.${process.pid}.tmp`;
+  try {
+    replaceByDraft({ fileSystem, path, draftPath }, () => {
+      writeContent(fileSystem, draftPath, content, { isSynced: true });
+      chmodSync(draftPath, mode);
+    });
+    // Windows cannot flush a directory.
+    if (platform !== 'win32') fileSystem.syncDirectory(dirname(path));
+  } catch (error) {
+    throw new Error(`cannot write to ${dirname(path)} (${whyUnreadable(error)})`);
+  }
+}
+
+function isDaemonRunning(state: StateDirectory): Promise<boolean> {
+  return state.locked(async () => false, 0).catch((error) => error instanceof LockedError);
+}

@@ -1,0 +1,27 @@
+/** The overview's problem about devices whose `halod` is older than the server. */
+import { fleet } from '#actors/fleet/contract.js';
+import type { View } from '#http/schema/view.js';
+import type { OverviewContext } from './context.js';
+import type { overviewProblem } from './schemas.js';
+
+type Problem = View<typeof overviewProblem>;
+
+export async function checkHalodVersions({
+  ask,
+}: OverviewContext): Promise<{ problems: Problem[] }> {
+  const { current, count, first } = await ask(fleet).outdated();
+  if (count === 0) return { problems: [] };
+  const who = count === 1 ? '1 device runs' : `${count.toLocaleString('en-US')} devices run`;
+  const names = first.map(({ name, user, version }) => `${name} of ${user} (${version})`);
+  const more = count > first.length ? ` and ${count - first.length} more` : '';
+  const problem: Problem = {
+    code: 'halod_outdated',
+    severity: 'warning',
+    title: `${who} a halod older than ${current}`,
+    detail: `Newer guards may not apply on ${names.join(', ')}${more}.`,
+    nextStep:
+      'Ask their users to run `halod update`, or up to 1.1.0 to download halod again. On managed ' +
+      'machines, run a new installation script. Revoke devices that are no longer in use.',
+  };
+  return { problems: [problem] };
+}
