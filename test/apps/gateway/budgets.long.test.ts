@@ -70,8 +70,11 @@ async function testClient(t: Test, client: Client): Promise<void> {
       reason: 'a test',
     });
 
-  /** Returns the screen below the prompt, once it shows that text and the client is idle. */
-  const send = async (steps: readonly Step[], shows: RegExp, withinMs = WITHIN_MS) => {
+  /**
+   * Returns the screen below the prompt, once it shows that text and the client is idle. A long
+   * turn pushes its prompt off the screen, so all of that counts.
+   */
+  const send = async (steps: readonly Step[], shows: RegExp, isLong = false) => {
     const { prompt } = model.task(steps);
     await terminal.paste(prompt);
     await terminal.waitFor((text) => text !== '', WITHIN_MS, prompt);
@@ -82,8 +85,8 @@ async function testClient(t: Test, client: Client): Promise<void> {
       await terminal.press('Enter');
     const text = await terminal.waitFor(
       (one) => shows.test(one) && !BUSY.test(one),
-      withinMs,
-      prompt,
+      isLong ? 4 * WITHIN_MS : WITHIN_MS,
+      isLong ? '' : prompt,
     );
     t.comment(text.slice(0, 900));
     return text;
@@ -103,7 +106,7 @@ async function testClient(t: Test, client: Client): Promise<void> {
   const loop = model.task(Array(LOOP_STEPS).fill(client.shell('true')));
   // Below a sub-agent's failure, the main agent must be stopped too.
   const capped = /[■∷●⎿] (API Error: [^·]*· )?Halos stopped this prompt: .* Send a new message/;
-  matches(t, await send(DELEGATE[client.name](loop.prompt), capped, 4 * WITHIN_MS), capped);
+  matches(t, await send(DELEGATE[client.name](loop.prompt), capped, true), capped);
   const steps = loop.results.length;
   t.ok(steps >= 4 && steps < LOOP_STEPS / 4, `the sub-agent made ${steps} steps`);
   matches(t, await send([], WORKS), WORKS, 'the next message continues');
@@ -111,8 +114,10 @@ async function testClient(t: Test, client: Client): Promise<void> {
     const before = setup.provider.calls.length;
     await terminal.paste('/goal Keep going');
     await terminal.press('Enter');
-    const stopped = await terminal.waitFor((text) => capped.test(text), WITHIN_MS, 'Keep going');
-    matches(t, stopped, capped, 'a goal is capped too');
+    // The previous denial can still be on the screen, but not below the last response.
+    const endOf = (text: string): string => text.slice(text.lastIndexOf(TEXT));
+    const stopped = await terminal.waitFor((text) => capped.test(endOf(text)), WITHIN_MS);
+    matches(t, endOf(stopped), capped, 'a goal is capped too');
     t.ok(setup.provider.calls.length - before < LOOP_STEPS / 4);
     await station.restart();
   }
