@@ -37,6 +37,7 @@ import { type Membership, RequestEntities } from './request/request-entities.js'
 import { RequestFaults, withoutValues } from './request/request-errors.js';
 import { ResourceAliases, unnamedIds } from './request/resource-aliases.js';
 import { ServerContext } from './request/server-context.js';
+import { type Rule, rulesIn } from './rules.js';
 import { SCHEMA_FILE } from './validation/cedar-source.js';
 import { type CheckedPolicy, checkPolicy, type ReadyPolicy } from './validation/check-policy.js';
 import { fileIssue, type PolicyFile, type PolicyIssue } from './validation/issue.js';
@@ -60,6 +61,7 @@ export interface Policy {
   /** The models that permits name. Unlike a restriction, a permit covers only that exact name. */
   readonly models: readonly string[];
   readonly names: PolicyNames;
+  rules(): readonly Rule[];
   /** The `@message` of the first of these policies that has one. */
   messageOf(reasons: readonly string[]): string | undefined;
   /**
@@ -204,6 +206,10 @@ class CedarPolicy implements Policy {
 
   normalize(request: PolicyRequest, agent?: AgentContext, all?: JsonObject): PolicyRequest {
     return normalizeRequest(this.ready.actions, request, agent, all);
+  }
+
+  rules(): readonly Rule[] {
+    return rulesIn(this.ready);
   }
 
   messageOf(reasons: readonly string[]): string | undefined {

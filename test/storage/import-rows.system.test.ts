@@ -35,6 +35,7 @@ const NOT_COPIED = [
   'halo_calls',
   'halo_call_batches',
   'halo_spend',
+  'halo_rule_counts',
   // The file backend derives it from its records.
   'halo_prompts',
 ];

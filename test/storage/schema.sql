@@ -166,6 +166,16 @@ CREATE TABLE halo_replicas (
   CONSTRAINT halo_replicas_pkey PRIMARY KEY (replica)
 ) WITH (fillfactor=50);
 
+CREATE TABLE halo_rule_counts (
+  hour_ms bigint NOT NULL,
+  rule text COLLATE "C" NOT NULL,
+  outcome text COLLATE "C" NOT NULL,
+  calls bigint NOT NULL,
+  last_at_ms bigint NOT NULL,
+  expires_at_ms bigint NOT NULL,
+  CONSTRAINT halo_rule_counts_pkey PRIMARY KEY (hour_ms, rule, outcome)
+);
+
 CREATE TABLE halo_schema_migrations (
   version integer NOT NULL,
   min_binary integer NOT NULL,

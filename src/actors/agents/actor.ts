@@ -11,6 +11,7 @@ import { agentOwnersFile } from '#policy/files/agent-owners.js';
 import { teamsFile } from '#policy/files/teams-file.js';
 import type { ActorDefinition } from '#runtime/actors/actor.js';
 import type { OverlaidMap } from '#runtime/collections/overlaid-map.js';
+import { hasPart } from '#runtime/collections/part-index.js';
 import type { Random } from '#runtime/random.js';
 import type { ReadView } from '#runtime/streams/stream-behavior.js';
 import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
@@ -139,9 +140,10 @@ function readsOf(environment: AgentsEnvironment): Reads<typeof agents, AgentsSta
         .filter(({ jti, expiresAtMs }) => jti > after && storeTimeMs < expiresAtMs)
         .sort((one, other) => (one.jti < other.jti ? -1 : 1))
         .slice(0, limit),
-    list: (state, { after, limit, prefix = '' }, view) =>
+    list: (state, { after, limit, prefix = '', part = '' }, view) =>
       summaries(snapshotOf(state, view), settings)
         .filter(({ name }) => name > after && name.toLowerCase().startsWith(prefix))
+        .filter(({ name }) => hasPart(name.toLowerCase(), part))
         .slice(0, limit),
   };
 }

@@ -118,8 +118,11 @@ export const agents = actor(
     stillAllowed: read<void, StillAllowed>({ shared: true }),
     /** Sorted by token ID. */
     revocations: read<KeyPage, readonly Revocation[]>(),
-    /** Sorted by name. `prefix` is in lowercase. */
-    list: read<KeyPage & { readonly prefix?: string }, readonly AgentSummary[]>(),
+    /** Sorted by name. `prefix` and `part` are in lowercase. */
+    list: read<
+      KeyPage & { readonly prefix?: string; readonly part?: string },
+      readonly AgentSummary[]
+    >(),
     /** Returns the claims to sign. */
     exchange: write<Exchange, Claims>(),
     issuePersonal: write<IssuePersonal, Claims>(),

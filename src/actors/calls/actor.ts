@@ -1,12 +1,13 @@
 /**
  * The calls actor.
  *
- * Owns call records and daily totals, and follows no stream. It runs one storage operation at a
- * time, so reports use at most one database connection however many are requested.
+ * Owns call records, daily totals and rule counts, and follows no stream. It runs one storage
+ * operation at a time, so reports use at most one database connection however many are requested.
  *
  * Everything that it acknowledges is stored, so a crash loses nothing. Bounds: `WAITING_MAX`
  * operations, and the retention options.
  */
+
 import { REASON_LENGTH_MAX, recordText } from '#client/calls/call-record.js';
 import { httpProblems } from '#http/problems/problems.js';
 import {
@@ -27,9 +28,11 @@ import { CallOrigins } from './call-origins.js';
 import {
   BLOCK_WEIGHT,
   type CallFilter,
+  type CallQuery,
   type CallStore,
   DAY_MS,
   type Reach,
+  type StoredCall,
   weightOf,
 } from './call-store.js';
 import { CallTables } from './call-tables.js';
@@ -39,10 +42,12 @@ import {
   type ListCalls,
   type RecordedCall,
   type ReportRequest,
+  type RuleCounts,
   type SessionRepository,
 } from './contract.js';
 import { Days } from './days.js';
 import type { CallRetention } from './options.js';
+import { HOUR_MS, hourlyCounts, hourOf, RULE_WINDOW_MS } from './rule-counts.js';
 import { SessionRepositories } from './session-repositories.js';
 import { recordedRepository, repositoriesFile } from './settings.js';
 import { dailyTotals, firstKeptDay, spendReport } from './state.js';
@@ -124,9 +129,11 @@ class CallsActor implements ActorHandlers {
         return { ...report, zone: this.days.zone };
       }
       if (kind === 'reach') return this.reach();
+      if (kind === 'ruleCounts') return this.ruleCounts();
       const query = payload as ListCalls;
       const kept = { ...query, sinceMs: Math.max(query.sinceMs ?? 0, this.keptSinceMs) };
-      return kind === 'list' ? this.store.calls(kept) : this.store.sessions(kept);
+      if (kind === 'list') return this.list(kept);
+      return kind === 'sessions' ? this.store.sessions(kept) : this.store.costliestSessions(kept);
     });
   }
 
@@ -168,6 +175,26 @@ class CallsActor implements ActorHandlers {
     return {};
   }
 
+  private async ruleCounts(): Promise<RuleCounts> {
+    const sinceMs = hourOf(this.clock.wallMs() - RULE_WINDOW_MS) + HOUR_MS;
+    return { sinceMs, counts: await this.store.ruleCounts(sinceMs) };
+  }
+
+  /** A rule's calls are searched only between its first and its last. */
+  private async list(query: CallQuery): Promise<StoredCall[]> {
+    const { filter, sinceMs, before } = query;
+    if (filter.rule === undefined) return this.store.calls(query);
+    const all = await this.store.ruleCounts(hourOf(sinceMs));
+    const counts = all.filter(({ rule }) => rule === filter.rule);
+    if (counts.length === 0) return [];
+    const end = { atMs: Math.max(...counts.map(({ lastAtMs }) => lastAtMs)) + 1, requestId: '' };
+    return this.store.calls({
+      ...query,
+      sinceMs: Math.max(sinceMs, Math.min(...counts.map(({ hourMs }) => hourMs))),
+      before: before !== undefined && before.atMs < end.atMs ? before : end,
+    });
+  }
+
   /** Records that have expired may not be pruned yet. */
   private async reach(): Promise<Reach> {
     const { okSinceMs, failedSinceMs, ...others } = await this.store.reach();
@@ -187,7 +214,8 @@ class CallsActor implements ActorHandlers {
         .filter(({ kind, atMs }) => kind !== 'total' && atMs >= sinceMs)
         .map((call) => this.withMaskedReason(call));
       for (const record of records) this.addedSincePrune += weightOf(record);
-      return this.store.add({ batchId, records, totals: dailyTotals(all, this.days) });
+      const ruleCounts = hourlyCounts(all, Math.max(nowMs - sinceMs, RULE_WINDOW_MS));
+      return this.store.add({ batchId, records, totals: dailyTotals(all, this.days), ruleCounts });
     });
   }
 

@@ -13,7 +13,7 @@ export type Amount = (typeof AMOUNTS)[number];
 export type TextField = (typeof CALL_FILTERS)[number];
 
 /** Unpacking a page takes about half a millisecond. */
-const PAGE_RECORDS = 100;
+export const PAGE_RECORDS = 100;
 /** A longer read is first checked against the file's size. */
 const PAGE_BYTES_TRUSTED = 1_048_576;
 const AMOUNT_BYTES = Float64Array.BYTES_PER_ELEMENT;

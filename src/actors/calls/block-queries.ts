@@ -1,5 +1,6 @@
 /** The queries of `CallStore`, on one block. */
-import { type BlockFile, checksumOf } from './block-file.js';
+
+import { type BlockFile, checksumOf, PAGE_RECORDS } from './block-file.js';
 import { addToSession, compare, matcherOf, type SessionSums } from './call-index.js';
 import {
   CALL_FILTERS,
@@ -8,6 +9,7 @@ import {
   FAILED,
   type StoredCall,
 } from './call-store.js';
+import type { SessionCosts } from './session-costs.js';
 
 const OK = checksumOf('ok');
 
@@ -32,10 +34,18 @@ function positionsWhere(count: number, isWanted: (position: number) => boolean):
   return positions;
 }
 
-/** Newest first. */
-export async function callsIn(block: BlockFile, query: CallQuery): Promise<StoredCall[]> {
+/** Newest first. If `pages` are given, only those are searched. */
+export async function callsIn(
+  block: BlockFile,
+  query: CallQuery,
+  pages?: readonly number[],
+): Promise<StoredCall[]> {
   const { filter, sinceMs, before, limit } = query;
-  const positions = await candidates(block, filter);
+  const all = await candidates(
+    block,
+    filter.rule ? { ...filter, outcome: filter.outcome ?? FAILED } : filter,
+  );
+  const positions = pages ? all.filter((at) => pages.includes(Math.floor(at / PAGE_RECORDS))) : all;
   if (positions.length === 0) return [];
   const times = await block.amounts('atMs');
   const untilMs = before?.atMs ?? Infinity;
@@ -49,6 +59,26 @@ export async function callsIn(block: BlockFile, query: CallQuery): Promise<Store
     if (found.length === limit) break;
   }
   return found;
+}
+
+/** Adds the matching calls to `costs`. `recordAt` reads one of them after the block is closed. */
+export async function addCosts(
+  block: BlockFile,
+  { filter, sinceMs }: Pick<CallQuery, 'filter' | 'sinceMs'>,
+  costs: SessionCosts,
+  recordAt: (position: number) => Promise<StoredCall | undefined>,
+): Promise<void> {
+  const positions = await candidates(block, filter);
+  if (positions.length === 0) return;
+  const sessions = await block.checksums('session');
+  const users = await block.checksums('user');
+  const agents = await block.checksums('agent');
+  const times = await block.amounts('atMs');
+  const amounts = await block.amounts('microusd');
+  for (const at of positions) {
+    if ((times[at] ?? 0) < sinceMs) continue;
+    costs.add([sessions[at], users[at], agents[at]], amounts[at] ?? 0, () => recordAt(at));
+  }
 }
 
 /** Whether a matching record has a command. */

@@ -2,7 +2,9 @@
  * A block is a file of older call records. Its summary is stored as a document and kept in memory,
  * so that a query or a cleanup opens only the files that it needs.
  */
+
 import { join } from 'node:path';
+import { PAGE_RECORDS } from './block-file.js';
 import { digestOf, promptKeyOf, type StoredCall } from './call-store.js';
 
 export const BLOCK_KIND = 'call-block';
@@ -21,6 +23,8 @@ export interface BlockSummary {
   readonly firstFailedAtMs: number | undefined;
   /** The digests of the prompts that have been counted. */
   readonly prompts: readonly string[];
+  /** The pages on which each rule occurs. Unknown for a block of an earlier release. */
+  readonly rulePages?: readonly (readonly [rule: string, pages: readonly number[]])[];
 }
 
 export function activityFolder(dataDir: string): string {
@@ -47,5 +51,24 @@ export function summaryOf(id: string, calls: readonly StoredCall[]): BlockSummar
     firstOkAtMs: calls.find(({ outcome }) => outcome === 'ok')?.atMs,
     firstFailedAtMs: others[0]?.atMs,
     prompts: [...prompts].map(digestOf),
+    rulePages: rulePagesOf(calls),
   };
+}
+
+function rulePagesOf(calls: readonly StoredCall[]): [string, number[]][] {
+  const pages = new Map<string, Set<number>>();
+  for (const [at, { rules = [] }] of calls.entries()) {
+    const page = Math.floor(at / PAGE_RECORDS);
+    for (const rule of rules) pages.set(rule, (pages.get(rule) ?? new Set()).add(page));
+  }
+  return [...pages].map(([rule, all]) => [rule, [...all]]);
+}
+
+/** The pages that can have a record with this rule. Undefined if any page can. */
+export function pagesWith(
+  { rulePages }: BlockSummary,
+  rule: string | undefined,
+): readonly number[] | undefined {
+  if (rule === undefined || rulePages === undefined) return undefined;
+  return rulePages.find(([one]) => one === rule)?.[1] ?? [];
 }

@@ -5,6 +5,7 @@
  * Its file is durable before that, so a crash leaves at most a file without a document, which the
  * next start removes. A damaged file is named and skipped, so that the others stay usable.
  */
+
 import { hash } from 'node:crypto';
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -13,8 +14,8 @@ import { writeWhole } from '#storage/module-files.js';
 import type { DocumentChange } from '#storage/store.js';
 import { StoreError } from '#storage/store-error.js';
 import { BlockFile, encodeBlock, isDamage } from './block-file.js';
-import { callsIn, hasCommand, sumSessions } from './block-queries.js';
-import { BLOCK_KIND, type BlockSummary, callerOf, summaryOf } from './block-summary.js';
+import { addCosts, callsIn, hasCommand, sumSessions } from './block-queries.js';
+import { BLOCK_KIND, type BlockSummary, callerOf, pagesWith, summaryOf } from './block-summary.js';
 import { compare, type SessionSums, withoutCommand } from './call-index.js';
 import {
   type CallFilter,
@@ -22,11 +23,13 @@ import {
   digestOf,
   earliest,
   PROMPT_KEPT_MS,
+  RANKED_CALLS_MAX,
   type Reach,
   type Retention,
   type StoredCall,
 } from './call-store.js';
 import { type Counts, excessOf } from './eviction.js';
+import type { SessionCosts } from './session-costs.js';
 
 /** 128 bits. */
 const ID_DIGITS = 32;
@@ -94,11 +97,24 @@ export class CallBlocks {
       const sinceMs = Math.max(query.sinceMs, found[limit - 1]?.atMs ?? 0);
       if (summary.lastAtMs < sinceMs) break;
       if (before !== undefined && summary.firstAtMs > before.atMs) continue;
-      const more = await this.read(summary, (block) => callsIn(block, { ...query, sinceMs }));
+      const pages = pagesWith(summary, query.filter.rule);
+      if (pages?.length === 0) continue;
+      const more = await this.read(summary, (block) =>
+        callsIn(block, { ...query, sinceMs }, pages),
+      );
       if (more === undefined || more.length === 0) continue;
       found = [...found, ...more].sort((one, other) => compare(other, one)).slice(0, limit);
     }
     return found;
+  }
+
+  async addCosts(costs: SessionCosts, filter: CallFilter, sinceMs: number): Promise<void> {
+    for (const summary of this.blocks.toReversed()) {
+      if (summary.lastAtMs < sinceMs || costs.calls >= RANKED_CALLS_MAX) continue;
+      const recordAt = (position: number) =>
+        this.read(summary, async (block) => (await block.records([position]).next()).value);
+      await this.read(summary, (block) => addCosts(block, { filter, sinceMs }, costs, recordAt));
+    }
   }
 
   async sumSessions(rows: readonly SessionSums[], sinceMs: number): Promise<void> {

@@ -3,6 +3,7 @@
  * copy in memory, which is loaded on first use, so that it does not delay startup. With a data
  * directory, all but the newest records move on to `call-blocks.ts`.
  */
+
 import { CodedError } from '#runtime/failure.js';
 import { silentLog } from '#runtime/log/log.js';
 import { problemError } from '#runtime/problem.js';
@@ -34,6 +35,7 @@ import {
   type NewTotal,
   namesOf,
   noMeasures,
+  RANKED_CALLS_MAX,
   type Reach,
   type Retention,
   SESSION_CALLS_MAX,
@@ -43,6 +45,15 @@ import {
   type StoredCall,
   TOTALS_DAYS,
 } from './call-store.js';
+import {
+  countIdOf,
+  countsSince,
+  type HourlyCount,
+  RULE_COUNT_KIND,
+  type RuleCount,
+  sumOf,
+} from './rule-counts.js';
+import { SessionCosts } from './session-costs.js';
 
 const KINDS = { batches: 'call-batches', records: 'call-records', total: 'call-total' };
 /** Documents per read or deletion: a few milliseconds of work. */
@@ -56,11 +67,14 @@ const ORIGIN_TOTALS_MAX = 150_000;
 const NO_CALLER_CHOICES = { repository: '', client: '', apiKey: '' };
 /** What the totals of earlier releases can lack. */
 const TOTAL_DEFAULTS = { ...NO_CALLER_CHOICES, tier: '', ...noMeasures() };
+/** A week in which 100 rules each stop calls in every hour has a third of this. */
+const RULE_COUNTS_MAX = 50_000;
 const CHUNK_ID_DIGITS = 12;
 
 export class CallDocuments implements CallStore {
   private index: CallIndex | undefined;
   private blocks: CallBlocks | undefined;
+  private readonly counts = new Map<string, HourlyCount>();
   private lastChunk = 0;
 
   constructor(
@@ -70,14 +84,17 @@ export class CallDocuments implements CallStore {
     private readonly log = silentLog,
   ) {}
 
-  async add({ batchId, records, totals }: NewCalls): Promise<boolean> {
+  async add({ batchId, records, totals, ruleCounts = [] }: NewCalls): Promise<boolean> {
     const index = await this.loaded();
     const isCounted = (key: string) => index.prompts.has(key) || !!this.blocks?.hasPrompt(key);
     const sums = sumsWith(totals, index, index.totalCount < this.originTotalsMax, isCounted);
     const isFull = index.totalCount >= TOTALS_MAX && sums.some((one) => !index.total(one));
     this.lastChunk += 1;
     const chunk = String(this.lastChunk).padStart(CHUNK_ID_DIGITS, '0');
-    const documents = sums.map(putTotal);
+    const counts = ruleCounts
+      .filter((one) => this.counts.size < RULE_COUNTS_MAX || this.counts.has(countIdOf(one)))
+      .map((one) => sumOf(one, this.counts.get(countIdOf(one))));
+    const documents = [...sums.map(putTotal), ...counts.map(putCount)];
     if (records.length > 0) documents.push(put(KINDS.records, chunk, records, null));
     const { series = '', bit = 0n } = batchId === undefined ? {} : batchBit(batchId);
     const row = { kind: KINDS.batches, id: series };
@@ -95,6 +112,7 @@ export class CallDocuments implements CallStore {
     await this.reloadingIfUnknown(committed);
     if (!isNew) return false;
     for (const sum of sums) index.setTotal(sum);
+    for (const count of counts) this.counts.set(countIdOf(count), count);
     index.addRecords(chunk, records);
     return true;
   }
@@ -133,6 +151,23 @@ export class CallDocuments implements CallStore {
     return rows.sort((one, other) => other.lastAtMs - one.lastAtMs);
   }
 
+  async costliestSessions({ filter, sinceMs, limit }: CallQuery): Promise<SessionRow[]> {
+    const index = await this.loaded();
+    const costs = new SessionCosts();
+    for (const call of index.calls({ filter, sinceMs, limit: RANKED_CALLS_MAX }))
+      costs.addCall(call);
+    await this.blocks?.addCosts(costs, filter, sinceMs);
+    const rows = sessionsOf(await costs.costliest(limit), limit);
+    index.sumSessions(rows, sinceMs);
+    await this.blocks?.sumSessions(rows, sinceMs);
+    return rows.sort((one, other) => other.microusd - one.microusd);
+  }
+
+  async ruleCounts(sinceMs: number): Promise<RuleCount[]> {
+    await this.loaded();
+    return countsSince(this.counts.values(), sinceMs);
+  }
+
   async reach(): Promise<Reach> {
     const parts = [(await this.loaded()).reach(), this.blocks?.reach()];
     const damagedFiles = this.blocks?.damagedFiles ?? [];
@@ -143,10 +178,12 @@ export class CallDocuments implements CallStore {
     };
   }
 
-  /** Deletes only the documents of call records. Those of totals expire automatically. */
+  /** Deletes only the documents of call records. Those of totals and counts expire automatically. */
   async prune(retention: Retention): Promise<boolean> {
     const index = await this.loaded();
-    const { blocks } = this;
+    const { blocks, counts } = this;
+    const nowMs = this.clock.wallMs();
+    for (const [id, { expiresAtMs }] of counts) if (expiresAtMs < nowMs) counts.delete(id);
     // Only blocks choose which records give way.
     index.drop(blocks === undefined ? retention : { ...retention, recordsMax: Infinity });
     const empty = index.emptyChunks.slice(0, PAGE_MAX);
@@ -193,6 +230,9 @@ export class CallDocuments implements CallStore {
       index.addRecords(id, JSON.parse(body));
       this.lastChunk = Number(id);
     }
+    this.counts.clear();
+    for await (const { id, body } of this.all(RULE_COUNT_KIND))
+      this.counts.set(id, JSON.parse(body));
     this.blocks = await this.openBlocks();
     this.index = index;
     return index;
@@ -249,6 +289,10 @@ function putTotal(total: DailyTotal): DocumentChange {
   // Two more days cover every time zone.
   const expiresAtMs = Date.parse(total.day) + (TOTALS_DAYS + 2) * DAY_MS;
   return put(KINDS.total, `${total.day}/${total.key}`, total, expiresAtMs);
+}
+
+function putCount(count: HourlyCount): DocumentChange {
+  return put(RULE_COUNT_KIND, countIdOf(count), count, count.expiresAtMs);
 }
 
 function put(kind: string, id: string, value: unknown, expiresAtMs: number | null): DocumentChange {

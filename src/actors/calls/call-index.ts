@@ -226,7 +226,9 @@ export function compare(one: CallPosition, other: CallPosition): number {
 
 export function matcherOf(filter: CallFilter): (call: StoredCall) => boolean {
   const names = CALL_FILTERS.filter((name) => filter[name] !== undefined);
+  const { rule } = filter;
   return (call) =>
+    (rule === undefined || call.rules?.includes(rule) === true) &&
     names.every((name) =>
       name === 'outcome' && filter.outcome === FAILED
         ? call.outcome !== 'ok'

@@ -2,9 +2,11 @@
  * Storage for call records and daily totals. PostgreSQL has tables for them, and the other backends
  * use documents and files. Only the calls actor uses it, and never concurrently.
  */
+
 import { hash } from 'node:crypto';
 import { isBilled } from '#client/calls/call-record.js';
 import { parseNumberedId } from '#runtime/numbered-id.js';
+import type { HourlyCount, RuleCount } from './rule-counts.js';
 
 /** The dimensions that a client reports about itself. */
 export const ORIGINS = ['repository', 'client'] as const;
@@ -56,12 +58,18 @@ export const CALL_FILTERS = [
   'model',
   'outcome',
 ] as const;
-export type CallFilter = { readonly [Name in (typeof CALL_FILTERS)[number]]?: string | undefined };
+type CallFields = { readonly [Name in (typeof CALL_FILTERS)[number]]?: string | undefined };
+
+export interface CallFilter extends CallFields {
+  /** One of the record's `rules`. It has no index, so the rule's counts narrow the time range. */
+  readonly rule?: string | undefined;
+}
+
 /** As a filter, this outcome matches every one but `ok`. */
 export const FAILED = 'failed';
 
 /** A call record. Fields that are not declared here are stored unchanged. */
-export interface StoredCall extends CallFilter {
+export interface StoredCall extends CallFields {
   readonly atMs: number;
   readonly requestId: string;
   readonly outcome: string;
@@ -72,6 +80,7 @@ export interface StoredCall extends CallFilter {
   readonly client?: string | undefined;
   readonly promptId?: string | undefined;
   readonly command?: string | undefined;
+  readonly rules?: readonly string[] | undefined;
 }
 
 /** `day` is `YYYY-MM-DD`, and an absent dimension is ''. `key` is a digest of the dimensions. */
@@ -88,6 +97,8 @@ export interface NewCalls {
   readonly records: readonly StoredCall[];
   /** Amounts to add to the stored totals. No two have the same day and key. */
   readonly totals: readonly NewTotal[];
+  /** Likewise. No two have the same hour, rule and outcome. */
+  readonly ruleCounts?: readonly HourlyCount[];
 }
 
 export interface SpendQuery {
@@ -152,6 +163,10 @@ export interface CallStore {
   calls(query: CallQuery): Promise<StoredCall[]>;
   /** The sessions of the newest `SESSION_CALLS_MAX` matching calls, most recently active first. */
   sessions(query: Omit<CallQuery, 'before'>): Promise<SessionRow[]>;
+  /** The sessions of about the newest `RANKED_CALLS_MAX` matching calls, costliest first. */
+  costliestSessions(query: Omit<CallQuery, 'before'>): Promise<SessionRow[]>;
+  /** For each rule and outcome, the sum of the hours that start at or after this time. */
+  ruleCounts(sinceMs: number): Promise<RuleCount[]>;
   reach(): Promise<Reach>;
   /**
    * Deletes a bounded batch of rows that exceed the retention limits. Returns true if more may be
@@ -162,6 +177,8 @@ export interface CallStore {
 
 /** Bounds the search for recent sessions. */
 export const SESSION_CALLS_MAX = 5_000;
+/** Bounds the search for the costliest sessions. A busy user makes a tenth of this in a week. */
+export const RANKED_CALLS_MAX = 200_000;
 export const DAY_MS = 86_400_000;
 export const TOTALS_DAYS = 400;
 /** A prompt that runs for longer than this counts again. */

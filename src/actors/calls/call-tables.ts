@@ -19,6 +19,7 @@ import {
   type Measures,
   type NewCalls,
   PROMPT_KEPT_MS,
+  RANKED_CALLS_MAX,
   type Reach,
   type Retention,
   SESSION_CALLS_MAX,
@@ -29,6 +30,13 @@ import {
   totalField,
 } from './call-store.js';
 import { TableEviction } from './eviction-tables.js';
+import {
+  addRuleCounts,
+  pruneRuleCounts,
+  ruleCountOf,
+  SUM_RULE_COUNTS,
+} from './rule-count-table.js';
+import { RULE_COUNT_KIND, type RuleCount } from './rule-counts.js';
 
 /** Rows per table in one deletion: tens of milliseconds. */
 const PRUNE_MAX = 5_000;
@@ -76,9 +84,7 @@ const NEW_PROMPTS = `(
   WHERE prompts.key IN (SELECT json_array_elements_text(r->'promptKeys')))`;
 
 /** A concurrent retry waits for the lock on the series, and then finds its bit set. */
-const ADD: Statement = {
-  name: 'halo_calls_add',
-  text: `
+const ADD_STEPS = `
     WITH marked AS (
       INSERT INTO halo_call_batches AS b (series, counted, expires_at)
       SELECT $1, ('x' || $2)::bit(1024), now() + interval '${BATCH_KEPT_MS} milliseconds'
@@ -94,7 +100,15 @@ const ADD: Statement = {
       SELECT key, now() + interval '${PROMPT_KEPT_MS} milliseconds'
       FROM fresh, unnest($5::text[]) AS key ORDER BY key
       ON CONFLICT DO NOTHING RETURNING key
-    ), totals AS (${addTotals('fresh, json_array_elements($4::json) AS r', NEW_PROMPTS)})
+    ), totals AS (${addTotals('fresh, json_array_elements($4::json) AS r', NEW_PROMPTS)})`;
+
+const ADD: Statement = { name: 'halo_calls_add', text: `${ADD_STEPS} SELECT count(*) FROM fresh` };
+
+/** A statement of its own, so that a batch without a stopped call does not pay for the step. */
+const ADD_WITH_COUNTS: Statement = {
+  name: 'halo_calls_add_with_counts',
+  text: `${ADD_STEPS},
+    counts AS (${addRuleCounts('fresh, json_array_elements($6::json) AS r')})
     SELECT count(*) FROM fresh`,
 };
 
@@ -106,11 +120,12 @@ export const MOVE_CALL_DOCUMENTS = `
   ${insertCalls(`${bodies('call-records')} AS d (list), json_array_elements(list) AS r`)};
   ${insertCalls(`${bodies('call-block')} AS d (list), json_array_elements(list) AS r`)};
   ${addTotals(`${bodies('call-total')} AS d (r)`)};
+  ${addRuleCounts(`${bodies(RULE_COUNT_KIND)} AS d (r)`)};
   INSERT INTO halo_call_batches (series, counted, expires_at)
   SELECT id, ('x' || btrim(body, '"'))::bit(1024), expires_at FROM halo_documents
   WHERE kind = 'call-batches';
   DELETE FROM halo_documents
-  WHERE kind IN ('call-records', 'call-block', 'call-total', 'call-batches');
+  WHERE kind IN ('call-records', 'call-block', 'call-total', 'call-batches', '${RULE_COUNT_KIND}');
   ANALYZE halo_calls, halo_spend`;
 
 /** Indexes: the primary key, and that of failed calls. */
@@ -138,6 +153,7 @@ const PRUNE: Statement = {
       DELETE FROM halo_call_batches WHERE ctid = ANY(ARRAY(
         SELECT ctid FROM halo_call_batches WHERE expires_at < now()
         LIMIT ${PRUNE_MAX} FOR UPDATE SKIP LOCKED))
+    ), counts AS (${pruneRuleCounts(PRUNE_MAX)}
     ), prompts AS (
       DELETE FROM halo_prompts WHERE ctid = ANY(ARRAY(
         SELECT ctid FROM halo_prompts WHERE expires_at < now()
@@ -165,12 +181,14 @@ export class CallTables implements CallStore {
     this.eviction = new TableEviction(sql);
   }
 
-  async add({ batchId, records, totals }: NewCalls): Promise<boolean> {
+  async add({ batchId, records, totals, ruleCounts = [] }: NewCalls): Promise<boolean> {
     const { series = '', bit = 0n } = batchId === undefined ? {} : batchBit(batchId);
     const sent = totals.map((one) => ({ ...one, promptKeys: one.promptKeys?.map(digestOf) }));
     const prompts = sent.flatMap(({ promptKeys = [] }) => promptKeys);
     const values = [series, bitsText(bit), JSON.stringify(records), JSON.stringify(sent), prompts];
-    const [row = []] = await this.sql.write(ADD, values);
+    const [row = []] = await (ruleCounts.length === 0
+      ? this.sql.write(ADD, values)
+      : this.sql.write(ADD_WITH_COUNTS, [...values, JSON.stringify(ruleCounts)]));
     return integer(row, 0) > 0;
   }
 
@@ -218,20 +236,37 @@ export class CallTables implements CallStore {
     return rows.map((row) => JSON.parse(text(row, 0)) as StoredCall);
   }
 
-  async sessions(query: CallQuery): Promise<SessionRow[]> {
+  sessions(query: CallQuery): Promise<SessionRow[]> {
+    return this.rankedSessions(query, 'max(at_ms)', SESSION_CALLS_MAX);
+  }
+
+  costliestSessions(query: CallQuery): Promise<SessionRow[]> {
+    return this.rankedSessions(query, 'sum(microusd)', RANKED_CALLS_MAX);
+  }
+
+  async ruleCounts(sinceMs: number): Promise<RuleCount[]> {
+    return (await this.sql.read(SUM_RULE_COUNTS, [sinceMs])).map(ruleCountOf);
+  }
+
+  private async rankedSessions(
+    query: CallQuery,
+    rank: 'max(at_ms)' | 'sum(microusd)',
+    callsMax: number,
+  ): Promise<SessionRow[]> {
     const values = new Values();
-    const recent = { ...query, limit: SESSION_CALLS_MAX };
+    const recent = { ...query, limit: callsMax };
     const sessions = `
       SELECT s.session, s."user", s.agent, sums.* FROM (
         SELECT session, "user", agent
-        FROM (${newest('session, "user", agent, at_ms', recent, values)}) AS recent
-        WHERE session IS NOT NULL GROUP BY 1, 2, 3 ORDER BY max(at_ms) DESC LIMIT ${query.limit}
+        FROM (${newest('session, "user", agent, at_ms, microusd', recent, values)}) AS recent
+        WHERE session IS NOT NULL GROUP BY 1, 2, 3 ORDER BY ${rank} DESC LIMIT ${query.limit}
       ) AS s, LATERAL (
-        SELECT min(at_ms), max(at_ms) AS last, count(*), count(*) FILTER (WHERE outcome <> 'ok'),
-          sum(microusd), sum(microusd) FILTER (WHERE strpos(record, '"estimated":true') > 0)
+        SELECT min(at_ms), max(at_ms), count(*), count(*) FILTER (WHERE outcome <> 'ok'),
+          sum(microusd), sum(microusd) FILTER (WHERE strpos(record, '"estimated":true') > 0),
+          ${rank} AS rank
         FROM halo_calls AS c WHERE c.session = s.session AND at_ms >= ${values.of(query.sinceMs)}
           AND (c."user", c.agent) IS NOT DISTINCT FROM (s."user", s.agent)
-      ) AS sums ORDER BY last DESC`;
+      ) AS sums ORDER BY rank DESC`;
     return (await this.read(sessions, values)).map((row) => ({
       session: text(row, 0),
       user: row[1] ?? undefined,
@@ -287,6 +322,12 @@ function conditionsOf(filter: CallFilter, values: Values): string[] {
     if (name === 'outcome' && value !== 'ok') conditions.push(`outcome <> 'ok'`);
     if (name !== 'outcome' || value !== FAILED)
       conditions.push(`${columnOf(name)} = ${values.of(value)}`);
+  }
+  if (filter.rule !== undefined) {
+    conditions.push(`outcome <> 'ok'`);
+    // A rule's ID has no quote or bracket, and inside a JSON string the quotes are escaped.
+    const rules = `substring(record FROM '"rules": ?\\[[^]]*')`;
+    conditions.push(`strpos(substr(${rules}, 9), ${values.of(`"${filter.rule}"`)}) > 0`);
   }
   return conditions;
 }

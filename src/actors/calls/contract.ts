@@ -1,6 +1,7 @@
 import type { View } from '#http/schema/view.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
 import type { CallFilter, CallPosition, Reach, SessionRow, SpendQuery } from './call-store.js';
+import type { RuleCount } from './rule-counts.js';
 import type { call, spendReport } from './schemas.js';
 
 export type RecordedCall = View<typeof call>;
@@ -37,6 +38,12 @@ export interface ListCalls {
   readonly limit: number;
 }
 
+export interface RuleCounts {
+  /** The start of the first full hour of the last seven days. */
+  readonly sinceMs: number;
+  readonly counts: readonly RuleCount[];
+}
+
 export const calls = actor(
   'calls',
   // With many threads, each has one pooled database connection. Admissions do not use this
@@ -54,5 +61,7 @@ export const calls = actor(
     list: read<ListCalls, readonly RecordedCall[]>(),
     reach: read<void, Reach>(),
     sessions: read<ListCalls, readonly SessionRow[]>(),
+    costliestSessions: read<ListCalls, readonly SessionRow[]>(),
+    ruleCounts: read<void, RuleCounts>(),
   },
 );

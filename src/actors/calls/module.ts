@@ -7,7 +7,14 @@ export const callsModule = defineModule({
   settings: [repositoriesFile],
   stored: {
     // An import then moves all but the last into their own tables.
-    documents: ['call-batches', 'call-records', 'call-block', 'call-total', 'call-sessions'],
+    documents: [
+      'call-batches',
+      'call-records',
+      'call-block',
+      'call-total',
+      'call-rule-count',
+      'call-sessions',
+    ],
   },
   auditEvents: {},
   writes: {

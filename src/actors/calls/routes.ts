@@ -16,6 +16,7 @@ import {
   name,
   textLike,
   userName,
+  word,
   yesOrNo,
 } from '#http/schema/schema.js';
 import type { Ask } from '#runtime/actors/contract.js';
@@ -31,6 +32,7 @@ import {
   date,
   dimensions,
   LISTED_COMMAND_MAX,
+  ruleId,
   sentCall,
   spendReport,
 } from './schemas.js';
@@ -41,6 +43,7 @@ const SESSIONS_MAX = 20;
 const TOP_MAX = 100;
 const GROUPINGS = ['day', ...DIMENSIONS];
 const GROUPING = `(${GROUPINGS.join('|')})`;
+const DIMENSION = `(${DIMENSIONS.join('|')})`;
 /** PostgreSQL cannot store U+0000 in text, and a reason is one line. */
 const CONTROL = /\p{Cc}/u;
 /** Leaves room for the suffix of a resumed session. */
@@ -85,6 +88,7 @@ const addCalls = defineRoute({
             'the same reason with release 1.1.',
         ),
       ),
+      hasRules: optional(yesOrNo('Likewise, set it if a record has `rules`.')),
       records: listOf(asGiven(sentCall), 1, CALL_RECORDS_MAX),
     }),
     example: {
@@ -188,6 +192,13 @@ const getSpend = (scope: Scope, requireLead?: RequireLead): Route =>
       top: optional(
         integerBetween(1, TOP_MAX, 'Keeps the costliest values of the first dimension in `by`.'),
       ),
+      without: optional(
+        textLike(
+          new RegExp(`^${DIMENSION}(,${DIMENSION}){0,${DIMENSIONS.length}}$`),
+          `a comma-separated list of ${DIMENSIONS.join(', ')}`,
+          'Only calls that have none of these, such as `user`. A filter on one takes precedence.',
+        ),
+      ),
       ...scope.filters,
       key,
       provider,
@@ -203,10 +214,12 @@ const getSpend = (scope: Scope, requireLead?: RequireLead): Route =>
       ...(requireLead ? [httpProblems.role_missing] : []),
     ],
     caching: 'private-entity-tag',
-    handle: async ({ query: { from, to, days, by, top, ...given }, caller }, { ask }) => {
+    handle: async ({ query: { from, to, days, by, top, without, ...given }, caller }, { ask }) => {
       await requireLead?.(ask, caller, given.team ?? '');
       const groups = [...new Set(by?.split(','))] as Grouping[];
-      const request = { from, to, days, top, by: groups, filter: scope.limited(given, caller) };
+      const absent = Object.fromEntries(without?.split(',').map((name) => [name, '']) ?? []);
+      const filter = scope.limited({ ...absent, ...given }, caller);
+      const request = { from, to, days, top, by: groups, filter };
       return { status: 200, body: await withKeyNames(await ask(calls).spend(request), ask) };
     },
   });
@@ -223,7 +236,9 @@ const listCalls = (scope: Scope): Route =>
       session: sentCall.schema.session,
       outcome: optional(name('`ok`, an error code, or `failed` for every outcome but `ok`.')),
       requestId: optional(name('The request ID.')),
+      rule: optional(ruleId('Only calls that this policy rule stopped, or would have stopped.')),
       since: optional(instant('Only calls that ended at or after this time.')),
+      until: optional(instant('Only calls that ended before this time.')),
       ...pages.query,
     }),
     answers: [
@@ -235,9 +250,12 @@ const listCalls = (scope: Scope): Route =>
     ],
     problems: [httpProblems.stale],
     caching: 'private-entity-tag',
-    handle: async ({ query: { since, limit: size, cursor, ...given }, caller }, { ask }) => {
-      const { limit, after: before } = pages.parse({ limit: size, cursor });
+    handle: async ({ query: { since, until, limit: size, cursor, ...given }, caller }, { ask }) => {
+      const { limit, after } = pages.parse({ limit: size, cursor });
       const sinceMs = since === undefined ? undefined : Math.ceil(instantMs(since) ?? 0);
+      const untilMs = until === undefined ? Infinity : Math.ceil(instantMs(until) ?? 0);
+      const isPastEnd = until !== undefined && (after?.atMs ?? Infinity) >= untilMs;
+      const before = isPastEnd ? { atMs: untilMs, requestId: '' } : after;
       const filter = scope.limited(given, caller);
       const found = await ask(calls).list({ filter, sinceMs, before, limit: limit + 1 });
       const shown = found.map((one) => scope.shown(one, filter.requestId !== undefined));
@@ -248,22 +266,22 @@ const listCalls = (scope: Scope): Route =>
 const listSessions = (scope: Scope): Route =>
   defineRoute({
     operationId: `list${scope.id}CallSessions`,
-    summary: `List ${scope.whose}most recently active client sessions`,
+    summary: `List ${scope.whose}most recently active or costliest client sessions`,
     method: 'GET',
     path: `${scope.path}/calls/sessions`,
     callers: scope.callers('auditor'),
     query: fields({
       ...scope.filters,
       session: sentCall.schema.session,
+      sort: optional(word(['recent', 'cost'], 'Which sessions come first. Default: `recent`.')),
       limit: optional(integerBetween(1, SESSIONS_MAX, 'The number of sessions.', SESSIONS_MAX)),
     }),
-    answers: [
-      { status: 200, description: 'Newest first.', body: fields({ items: array(callSession) }) },
-    ],
+    answers: [{ status: 200, description: 'Sorted.', body: fields({ items: array(callSession) }) }],
     problems: [httpProblems.stale],
     caching: 'private-entity-tag',
-    handle: async ({ query: { limit = SESSIONS_MAX, ...given }, caller }, { ask }) => {
-      const items = await ask(calls).sessions({ filter: scope.limited(given, caller), limit });
+    handle: async ({ query: { limit = SESSIONS_MAX, sort, ...given }, caller }, { ask }) => {
+      const query = { filter: scope.limited(given, caller), limit };
+      const items = await ask(calls)[sort === 'cost' ? 'costliestSessions' : 'sessions'](query);
       return { status: 200, view: { items } };
     },
   });

@@ -1,13 +1,16 @@
 /** Schemas of call records and spend reports, for HTTP and for messages between threads. */
+
 import { array, optional, type Struct } from 'superstruct';
 import { EVENT_BYTES_MAX } from '#audit/format/format.js';
 import { CALL_KINDS, REASON_LENGTH_MAX } from '#client/calls/call-record.js';
+import { CALL_RULES_MAX, RULE_ID } from '#client/calls/call-rules.js';
 import {
   count,
   fields,
   finiteNumber,
   integerBetween,
   type Leaf,
+  listOf,
   name,
   opaque,
   textLike,
@@ -30,6 +33,9 @@ const TOOL_FEES = 'The part of the cost that is for the provider’s tools, such
 
 export const date = (description: string): Struct<string, Leaf> =>
   textLike(/^\d{4}-\d{2}-\d{2}$/, 'a date such as 2026-01-31', description);
+
+export const ruleId = (description: string): Struct<string, Leaf> =>
+  textLike(RULE_ID, 'the ID of a policy rule', description);
 
 export const dimensions = {
   user: optional(name('The user, or the user whom the agent acts for.')),
@@ -57,6 +63,9 @@ export const sentCall = fields({
   status: optional(integerBetween(100, 999, 'The provider’s HTTP status.')),
   reason: optional(opaque(REASON_LENGTH_MAX, 'Why the call was denied or ended.')),
   decision: optional(name('The audit ref of the policy decision.')),
+  rules: optional(
+    listOf(ruleId('A rule that stopped the call, or would have.'), 1, CALL_RULES_MAX),
+  ),
   budget: optional(name('The budget that was full.')),
   subject: optional(name('The subject of that budget.')),
   kill: optional(name('The kill that stopped the call, as KIND:ID.')),

@@ -35,6 +35,7 @@ import { directoryView } from '../directory/shared-view.js';
 import { followGateways, GATEWAYS_STREAM } from '../gateways/state.js';
 import { applyKillRecord, KILL_LIST_STREAM } from '../kill-list/state.js';
 import { REQUESTS_STREAM } from '../requests/record.js';
+import { activePolicy } from './active-policy.js';
 import { keyOf } from './approvals.js';
 import {
   type Decide,
@@ -137,6 +138,7 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
     confirmation: (state, input) =>
       readConfirmation(this.environment.store, state, this.process.recorder, input),
     policy: (_, digest) => archivedPolicy(this.environment.store, digest),
+    activePolicy: () => activePolicy(this.environment.store, this.holder.active),
     namedModels: () => this.holder.active?.models ?? [],
     names: async () => ({
       policy: this.holder.active?.names ?? NO_POLICY_NAMES,

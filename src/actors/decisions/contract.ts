@@ -10,6 +10,7 @@ import type { DocumentKey } from '#storage/store.js';
 import type { ByAdmin, Idempotency } from '#storage/writes/idempotency.js';
 import type { Requester } from '../devices/requester.js';
 import type { Posture } from '../fleet/contract.js';
+import type { ActivePolicy } from './active-policy.js';
 import type { AgentCredential } from './credential.js';
 import { type HookActivity, type HookCall, type HookOutcome, hookCalls } from './hooks/contract.js';
 import { mandateCalls } from './mandates/contract.js';
@@ -221,6 +222,7 @@ export const decisions = actor(
     waiting: read<ListWaiting, WaitingPage>(),
     /** A policy's files, by its digest; null if it was never accepted or has been evicted. */
     policy: read<string, readonly PolicyFile[] | null>(),
+    activePolicy: read<void, ActivePolicy | null>(),
     /** The models that the active policy's permits name. */
     namedModels: read<void, readonly string[]>(),
     /** The names in the active policy, and those of recent decisions. */

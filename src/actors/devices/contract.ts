@@ -11,7 +11,7 @@ import type { PrefixPage } from '#runtime/collections/key-index.js';
 import type { AllowsStale } from '#runtime/streams/stream-behavior.js';
 import type { ByAdmin, Idempotency } from '#storage/writes/idempotency.js';
 import type { CreatedCredential } from '../directory/receipt.js';
-import type { DEVICE_STATUSES, device, selfEnrollment } from './schemas.js';
+import type { DEVICE_SORTS, DEVICE_STATUSES, device, selfEnrollment } from './schemas.js';
 
 /** The caller of a call that both devices and administrators can make. */
 export type Caller =
@@ -106,7 +106,7 @@ export interface ConfirmFirstUse {
   readonly credentialDigest: string;
 }
 
-/** A page of devices in enrollment order. */
+/** A page of devices, by default in enrollment order. */
 export interface ListDevices extends AllowsStale {
   readonly limit: number;
   /** The ordinal of the previous page's last device; 0 for the first page. */
@@ -117,6 +117,9 @@ export interface ListDevices extends AllowsStale {
   readonly status?: DeviceStatus | undefined;
   /** The beginning of the name, ID or user, in lowercase. */
   readonly prefix?: string | undefined;
+  /** Any part of the name or user, or the beginning of the ID, in lowercase. */
+  readonly part?: string | undefined;
+  readonly sort?: (typeof DEVICE_SORTS)[number] | undefined;
 }
 
 export type DeviceStatus = (typeof DEVICE_STATUSES)[number];

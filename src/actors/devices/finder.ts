@@ -1,31 +1,31 @@
-/** Filters and searches devices through indexes that are built on first use. */
+/** Filters, sorts and searches devices through indexes that are built on first use. */
 
 import { countWhile, KeyIndex, type PrefixPage } from '#runtime/collections/key-index.js';
+import { TEXT_END as END, hasPart } from '#runtime/collections/part-index.js';
 import type { Clock } from '#runtime/time/clock.js';
 import { userIn } from '../directory/state.js';
 import { userBlockOf } from '../directory/user-block.js';
 import type { DeviceStatus, FoundDevice, ListDevices, UserDeviceStatus } from './contract.js';
 import { countUnrevoked, revocationOf } from './generations.js';
 import { type DevicesState, isKilled, type KnownDevice } from './state.js';
+import { ID_PREFIX, matchesText } from './text-match.js';
 
 /** With more matches than this, scanning in enrollment order fills a page faster than sorting. */
 const CANDIDATES_MAX = 1_000;
-const ID_PREFIX = 'dev_';
-/** Separates an entry's text from its ordinal; names contain no control characters. */
-const END = '\0';
 const ORDINAL_DIGITS = 10;
 
 export class DeviceFinder {
   readonly users: KeyIndex;
   private readonly ids: KeyIndex;
   private readonly names: KeyIndex;
+  private readonly owners: KeyIndex;
   private readonly platforms: KeyIndex;
 
   constructor(
     readonly state: DevicesState,
     private readonly clock: Clock,
   ) {
-    const indexBy = (field: 'name' | 'platform'): KeyIndex =>
+    const indexBy = (field: 'name' | 'user' | 'platform'): KeyIndex =>
       new KeyIndex(state.byId, (id) => {
         const device = state.byId.get(id) as KnownDevice;
         return entryOf(device[field], device.ordinal);
@@ -33,14 +33,15 @@ export class DeviceFinder {
     this.users = new KeyIndex(state.byUser);
     this.ids = new KeyIndex(state.byId);
     this.names = indexBy('name');
+    this.owners = indexBy('user');
     this.platforms = indexBy('platform');
   }
 
-  /** One page in enrollment order, and the ordinal after which the next page begins. */
+  /** One page in the requested order, and the ordinal of the device after which the next begins. */
   async list(page: ListDevices, nowMs: number): Promise<{ found: KnownDevice[]; next?: number }> {
     const found: KnownDevice[] = [];
     let last = page.after;
-    for (const ordinal of (await this.candidates(page)) ?? this.all(page.after)) {
+    for (const ordinal of await this.inOrder(page, nowMs)) {
       const device = this.state.byOrdinal[ordinal];
       if (device === undefined || !this.matches(device, page, nowMs)) continue;
       if (found.length === page.limit) return { found, next: last };
@@ -50,15 +51,17 @@ export class DeviceFinder {
     return { found };
   }
 
-  async search({ prefix, after, limit }: PrefixPage, nowMs: number): Promise<FoundDevice[]> {
+  /** By a part of the name, and then by the beginning of the ID. */
+  async search(page: PrefixPage, nowMs: number): Promise<FoundDevice[]> {
     const { state, clock } = this;
+    const { part = '', after, limit } = page;
     // A cursor into the name index contains `END`; a cursor into the ID index does not.
     const isPastNames = after !== '' && !after.includes(END);
-    const names = isPastNames ? [] : await this.names.find({ prefix, after, limit }, clock);
-    const rest = { prefix, after: isPastNames ? after : '', limit: limit - names.length };
+    const names = isPastNames ? [] : await this.names.find(page, clock);
+    const rest = { prefix: part, after: isPastNames ? after : '', limit: limit - names.length };
     const isNew = (id: string): boolean =>
-      !state.byId.get(id)?.name.toLowerCase().startsWith(prefix);
-    const ids = prefix.startsWith(ID_PREFIX) ? await this.ids.find(rest, clock, isNew) : [];
+      !hasPart(state.byId.get(id)?.name.toLowerCase() ?? '', part);
+    const ids = part.startsWith(ID_PREFIX) ? await this.ids.find(rest, clock, isNew) : [];
     return [...names, ...ids].flatMap((place) => {
       const device = place.includes(END)
         ? state.byOrdinal[ordinalIn(place)]
@@ -68,38 +71,70 @@ export class DeviceFinder {
     });
   }
 
-  private *all(after: number): Generator<number> {
-    for (let ordinal = after + 1; ordinal < this.state.nextOrdinal; ordinal += 1) yield ordinal;
+  /** The ordinals after the page's cursor. They include its matches, and one more if any is left. */
+  private async inOrder(page: ListDevices, nowMs: number): Promise<Iterable<number>> {
+    const { byOrdinal } = this.state;
+    const { sort = 'enrolled', after, limit } = page;
+    const isDescending = sort.startsWith('-');
+    const field = sort.replace('-', '') as 'enrolled' | 'name' | 'user';
+    const some = await this.candidates(page);
+    if (field === 'enrolled') {
+      if (some === undefined) return this.all(after, isDescending);
+      if (!isDescending)
+        return some.slice(countWhile(some.length, (at) => (some[at] ?? 0) <= after));
+      return some.filter((ordinal) => after === 0 || ordinal < after).reverse();
+    }
+    const entryAt = (ordinal: number): string =>
+      entryOf(byOrdinal[ordinal]?.[field] ?? '', ordinal);
+    const last = after === 0 ? '' : entryAt(after);
+    if (some !== undefined) {
+      const isLater = (entry: string) =>
+        last === '' || (isDescending ? entry < last : entry > last);
+      const sorted = some.map(entryAt).filter(isLater).sort().map(ordinalIn);
+      return isDescending ? sorted.reverse() : sorted;
+    }
+    const entries = await (field === 'name' ? this.names : this.owners).find(
+      { prefix: '', after: last, limit: limit + 1, isDescending },
+      this.clock,
+      (entry) => this.matches(byOrdinal[ordinalIn(entry)] as KnownDevice, page, nowMs),
+    );
+    return entries.map(ordinalIn);
+  }
+
+  private *all(after: number, isDescending: boolean): Generator<number> {
+    const { nextOrdinal } = this.state;
+    if (isDescending) {
+      for (let at = Math.min(after || nextOrdinal, nextOrdinal) - 1; at > 0; at -= 1) yield at;
+    } else for (let at = after + 1; at < nextOrdinal; at += 1) yield at;
   }
 
   private matches(device: KnownDevice, page: ListDevices, nowMs: number): boolean {
-    const { platform, status, prefix } = page;
+    const { platform, status } = page;
     if (platform !== undefined && device.platform.toLowerCase() !== platform.toLowerCase())
       return false;
     if (status !== undefined && statusOf(this.state, device, nowMs) !== status) return false;
-    if (prefix === undefined || device.user.startsWith(prefix)) return true;
-    const isId = prefix.startsWith(ID_PREFIX) && device.id.startsWith(prefix);
-    return isId || device.name.toLowerCase().startsWith(prefix);
+    return matchesText(device, page);
   }
 
   /** Sorted ordinals that include the page's matches; undefined if no index narrows them down. */
   private async candidates(page: ListDevices): Promise<readonly number[] | undefined> {
-    const { user, prefix, status, after } = page;
-    const some =
+    const { user, prefix = '', part, status } = page;
+    return (
       (user === undefined ? undefined : this.state.ordinalsOf(user)) ??
-      (prefix === undefined ? undefined : await this.withPrefix(prefix)) ??
+      (prefix || part ? await this.withText(prefix, part) : undefined) ??
       (status === undefined ? undefined : this.withStatus(status)) ??
-      (await this.withPlatform(page));
-    return some?.slice(countWhile(some.length, (at) => (some[at] ?? 0) <= after));
+      (await this.withPlatform(page))
+    );
   }
 
-  private async withPrefix(prefix: string): Promise<number[] | undefined> {
-    const { clock } = this;
-    const page = { prefix, after: '', limit: CANDIDATES_MAX };
-    const names = await this.names.find(page, clock);
-    const users = await this.users.find(page, clock);
-    const ids = prefix.startsWith(ID_PREFIX) ? await this.ids.find(page, clock) : [];
-    if ([names, users, ids].some(({ length }) => length === CANDIDATES_MAX)) return undefined;
+  private async withText(prefix: string, part = ''): Promise<number[] | undefined> {
+    const page = { prefix, part: prefix ? '' : part, after: '', limit: CANDIDATES_MAX };
+    const names = await this.names.find(page, this.clock);
+    if (names.length === CANDIDATES_MAX) return undefined;
+    const users = await this.users.find(page, this.clock);
+    const idPage = { ...page, prefix: prefix || part, part: '' };
+    const ids = idPage.prefix.startsWith(ID_PREFIX) ? await this.ids.find(idPage, this.clock) : [];
+    if (users.length === CANDIDATES_MAX || ids.length === CANDIDATES_MAX) return undefined;
     return this.ordinals(ids, users, names.map(ordinalIn));
   }
 
@@ -118,11 +153,15 @@ export class DeviceFinder {
   }
 
   private async withPlatform(page: ListDevices): Promise<number[] | undefined> {
-    const { platform, status, prefix } = page;
+    const { platform, status, prefix, part, sort = 'enrolled' } = page;
     if (platform === undefined) return undefined;
-    const isOnlyFilter = status === undefined && prefix === undefined;
+    const isInOrder = sort === 'enrolled';
+    const isOnlyFilter = isInOrder && status === undefined && !prefix && !part;
     const limit = isOnlyFilter ? page.limit + 1 : CANDIDATES_MAX;
-    const range = { prefix: platform.toLowerCase() + END, after: entryOf(platform, page.after) };
+    const range = {
+      prefix: platform.toLowerCase() + END,
+      after: entryOf(platform, isInOrder ? page.after : 0),
+    };
     const entries = await this.platforms.find({ ...range, limit }, this.clock);
     return isOnlyFilter || entries.length < limit ? entries.map(ordinalIn) : undefined;
   }

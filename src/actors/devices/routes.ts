@@ -16,7 +16,6 @@ import {
   fields,
   integerBetween,
   name,
-  nameWithText,
   userName,
   word,
 } from '#http/schema/schema.js';
@@ -28,7 +27,15 @@ import type { ListUsers } from '../directory/required-routes.js';
 import type { ListDevices } from './contract.js';
 import { type Caller, devices } from './contract.js';
 import { deviceProblems } from './problems.js';
-import { DEVICE_STATUSES, device, devicePage, devicePages, rotatedDevice } from './schemas.js';
+import {
+  DEVICE_SORTS,
+  DEVICE_STATUSES,
+  device,
+  devicePage,
+  devicePages,
+  deviceSearch,
+  rotatedDevice,
+} from './schemas.js';
 
 /** One hour. A device that is off for longer needs an operator to install its new credential. */
 const OVERLAP_SECONDS_MAX = 3600;
@@ -39,7 +46,7 @@ const byId = fields({ id: name('The device ID.') });
 
 const listDevices = defineRoute({
   operationId: 'listDevices',
-  summary: 'List devices in enrollment order',
+  summary: 'List devices, by default in enrollment order',
   method: 'GET',
   path: '/api/v1/devices',
   callers: ['viewer'],
@@ -49,13 +56,15 @@ const listDevices = defineRoute({
     user: optional(userName()),
     platform: optional(name('Only devices of this platform, in any letter case.')),
     status: optional(word(DEVICE_STATUSES, 'Only devices with this status.')),
-    q: optional(nameWithText('Only devices whose name, ID or user begins with this text.')),
+    ...deviceSearch,
+    sort: optional(word(DEVICE_SORTS, 'The order. A leading `-` reverses it.')),
   }),
   answers: [{ status: 200, description: 'One page.', body: devicePage, headers: STALE_HEADERS }],
   caching: 'entity-tag',
   handle: ({ query }, { ask }) => {
-    const { user, platform, status, q } = query;
-    const given = Object.entries({ user, platform, status, prefix: q && canonicalUser(q) });
+    const { user, platform, status, q, search, sort } = query;
+    const texts = { prefix: q && canonicalUser(q), part: search && canonicalUser(search) };
+    const given = Object.entries({ user, platform, status, sort, ...texts });
     const filter = Object.fromEntries(given.filter(([, value]) => value !== undefined));
     return listedDevices(ask, query, { ...filter, ...staleOption(query) });
   },

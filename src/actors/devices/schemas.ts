@@ -1,6 +1,15 @@
 import { array, boolean, optional } from 'superstruct';
 import { BY_EPOCH_POSITION, paging } from '#http/routes/paging.js';
-import { count, fields, name, opaque, time, userName, word } from '#http/schema/schema.js';
+import {
+  count,
+  fields,
+  name,
+  nameWithText,
+  opaque,
+  time,
+  userName,
+  word,
+} from '#http/schema/schema.js';
 
 const identity = {
   id: name('`dev_` followed by a UUID.'),
@@ -44,6 +53,13 @@ export const enrollmentToken = fields({
 
 /** A device that is both revoked and killed has the status `revoked`. */
 export const DEVICE_STATUSES = ['active', 'revoked', 'killed'] as const;
+
+export const DEVICE_SORTS = ['enrolled', '-enrolled', 'name', '-name', 'user', '-user'] as const;
+
+export const deviceSearch = {
+  q: optional(nameWithText('Only devices whose name, ID or user begins with this text.')),
+  search: optional(nameWithText('As `q`, but two or more characters match anywhere in a name.')),
+};
 
 /** Whether a user can enroll a device without an administrator. */
 export const selfEnrollment = fields({

@@ -53,6 +53,8 @@ export interface ListFleetDevices {
   readonly user?: string | undefined;
   /** The beginning of the name, ID or user, in lowercase. */
   readonly prefix?: string | undefined;
+  /** Any part of the name or user, or the beginning of the ID, in lowercase. */
+  readonly part?: string | undefined;
 }
 
 /** A cursor is valid only within its epoch. */

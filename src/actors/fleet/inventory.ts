@@ -2,9 +2,11 @@
  * Counts and lists the fleet. Scans yield to the event loop, because this thread also authenticates
  * devices. Their results are informational: enforcement never uses them.
  */
+
 import type { Clock } from '#runtime/time/clock.js';
 import { revocationOf } from '../devices/generations.js';
 import type { Device } from '../devices/state.js';
+import { matchesText } from '../devices/text-match.js';
 import type {
   FleetDevice,
   FleetDevicePage,
@@ -143,12 +145,11 @@ function itemOf(at: Snapshot, device: Device): FleetDevice {
   return Object.assign(item, { reportedAtMs: report.receivedAtMs }, version && { version });
 }
 
-function matchesDevice(device: Device, { platform, prefix }: ListFleetDevices): boolean {
+function matchesDevice(device: Device, page: ListFleetDevices): boolean {
+  const { platform } = page;
   if (platform !== undefined && device.platform.toLowerCase() !== platform.toLowerCase())
     return false;
-  if (prefix === undefined || device.user.startsWith(prefix)) return true;
-  const isId = prefix.startsWith('dev_') && device.id.startsWith(prefix);
-  return isId || device.name.toLowerCase().startsWith(prefix);
+  return matchesText(device, page);
 }
 
 function matches(item: FleetDevice, page: ListFleetDevices): boolean {

@@ -2,7 +2,7 @@ import { array, optional } from 'superstruct';
 import { httpProblems } from '#http/problems/problems.js';
 import { BY_EPOCH_POSITION, cursorInvalid, type PageQuery, paging } from '#http/routes/paging.js';
 import { type Answer, defineRoute, type Route, type RouteContext } from '#http/routes/route.js';
-import { fields, name, nameWithText, userName, word } from '#http/schema/schema.js';
+import { fields, name, userName, word } from '#http/schema/schema.js';
 import { mayActAs } from '#identity/roles.js';
 import { canonicalUser } from '#policy/request/user-name.js';
 import type { Ask } from '#runtime/actors/contract.js';
@@ -11,6 +11,7 @@ import { problemError } from '#runtime/problem.js';
 import { withKillReason } from '../catalog/kill-reasons.js';
 import { DEVICE_REJECTIONS, deviceProblems } from '../devices/problems.js';
 import { requesterOf } from '../devices/requester.js';
+import { deviceSearch } from '../devices/schemas.js';
 import { fleet, type ListFleetDevices, type Reason } from './contract.js';
 import { fleetReportRoutes } from './report-routes.js';
 import {
@@ -92,12 +93,16 @@ const listFleetDevices = defineRoute({
     platform: optional(name('Only devices of this platform, in any letter case.')),
     version: optional(name('Only devices with this daemon version, or `unknown`.')),
     user: optional(userName()),
-    q: optional(nameWithText('Only devices whose name, ID or user begins with this text.')),
+    ...deviceSearch,
   }),
   answers: [{ status: 200, description: 'One page.', body: fleetDevicePage }],
   caching: 'entity-tag',
-  handle: ({ query: { limit, cursor, q, ...filter } }, { ask }) =>
-    listed(ask, { limit, cursor }, { ...filter, prefix: q && canonicalUser(q) }),
+  handle: ({ query: { limit, cursor, q, search, ...filter } }, { ask }) =>
+    listed(
+      ask,
+      { limit, cursor },
+      { ...filter, prefix: q && canonicalUser(q), part: search && canonicalUser(search) },
+    ),
 });
 
 const listOwnPosture = defineRoute({

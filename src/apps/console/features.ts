@@ -15,6 +15,7 @@ import { models } from './screens/models/feature.js';
 import { myAccess } from './screens/my-access/feature.js';
 import { overview } from './screens/overview/feature.js';
 import { people } from './screens/people/feature.js';
+import { policy } from './screens/policy/feature.js';
 import { releases } from './screens/releases/feature.js';
 import { spend } from './screens/spend/feature.js';
 import { system } from './screens/system/feature.js';
@@ -24,6 +25,7 @@ export const FEATURES: readonly Feature[] = [
   overview,
   spend,
   activity,
+  policy,
   approvals,
   budgets,
   killList,

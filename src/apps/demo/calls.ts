@@ -90,9 +90,9 @@ function recordsOf(demo: Demo, { caller, daysAgo, microusd }: DaySpend): CallRec
       durationMs: Math.round(durationMs / 50),
     } as const;
     if (dice < 0.99) return [call, { ...tool, tool: demo.pick(TOOLS), outcome: 'ok' }];
-    const reason =
-      'Halos denied tool:call on Tool::"github/delete_repository": no_matching_permit.';
-    return [call, { ...tool, tool: 'github/delete_repository', outcome: 'policy_denied', reason }];
+    const reason = 'Halos denied tool:call on Tool::"github/delete_repository": no_policy_permits.';
+    const denied = { outcome: 'policy_denied', reason, rules: ['no_policy_permits'] };
+    return [call, { ...tool, tool: 'github/delete_repository', ...denied }];
   });
 }
 

@@ -8,7 +8,7 @@ import {
   findLocalServer,
   findSetupDirectory,
 } from '#cli/api/local-server.js';
-import { unmatchedNamesText } from '#cli/api/unknown-name.js';
+import { optionalGet, unmatchedNamesText } from '#cli/api/unknown-name.js';
 import { othersCanRead } from '#cli/files/private-file.js';
 import {
   declareOptions,
@@ -38,6 +38,7 @@ import { unusedProxy } from '#runtime/proxy-environment.js';
 import { keepProcessAlive } from '#runtime/time/keep-alive.js';
 import { declareBackup } from './backup/command.js';
 import { CHAOS_COMMAND } from './chaos-command.js';
+import { hookModeText } from './hook-mode-text.js';
 import { declareInit } from './init/command.js';
 import { MODULE_COMMANDS } from './module-commands.js';
 import { POLICY_COMMANDS } from './policy-commands.js';
@@ -102,7 +103,8 @@ const STATUS: CommandSpec = {
     const status = await showStatus(api);
     const warnings = status.hasFailed ? '' : await unmatchedNamesText(api);
     if (output.isJson) output.err(warnings);
-    return { ...status, text: status.text + warnings };
+    const mode = status.hasFailed ? '' : hookModeText(await optionalGet(api, '/api/v1/overview'));
+    return { ...status, text: status.text + mode + warnings };
   },
 };
 

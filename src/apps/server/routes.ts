@@ -69,6 +69,7 @@ import type { ModuleName } from './modules.js';
 import { nameRoutes } from './names/routes.js';
 import { operationRoutes } from './operation-routes.js';
 import { overviewRoutes } from './overview/routes.js';
+import { activePolicyRoutes } from './policy/routes.js';
 import { searchRoutes } from './search/routes.js';
 import { userListRoutes } from './search/user-routes.js';
 import { leadRoutes } from './self-service/lead-routes.js';
@@ -162,6 +163,7 @@ export const ROUTES: readonly Route[] = [
   ...nameRoutes,
   ...overviewRoutes,
   ...searchRoutes,
+  ...activePolicyRoutes,
   ...userListRoutes,
   ...operationRoutes,
 ].map((route) => withAgentProblems(withSessionProblems(route)));

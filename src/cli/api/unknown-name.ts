@@ -24,7 +24,10 @@ export async function unmatchedNamesText(api: Api): Promise<string> {
     .join('');
 }
 
-async function optionalGet(api: Api, path: string): Promise<Readonly<Record<string, unknown>>> {
+export async function optionalGet(
+  api: Api,
+  path: string,
+): Promise<Readonly<Record<string, unknown>>> {
   try {
     const found = await api.get(path);
     return isRecord(found) ? found : {};

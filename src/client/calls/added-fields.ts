@@ -26,10 +26,12 @@ export const BILLING_FIELDS = added('hasBilling', '*', [
   'cacheWrite1hTokens',
   'toolMicrousd',
 ]);
+/** Unknown to release 1.1. */
+const RULE_FIELDS = added('hasRules', '&', ['rules']);
 /** Unknown to release 1.0. */
 export const ORIGIN_FIELDS = added('hasOrigins', '+', ['repository', 'client', 'promptId']);
 /** Newest first. */
-export const ADDED_FIELDS = [BILLING_FIELDS, ORIGIN_FIELDS];
+export const ADDED_FIELDS = [RULE_FIELDS, BILLING_FIELDS, ORIGIN_FIELDS];
 
 /** The record without these fields, and the fields that it had. */
 export function splitRecord(record: object, { names }: AddedFields): [rest: object, added: object] {

@@ -48,6 +48,8 @@ export interface CallDetails {
   reason: string;
   /** The audit ref of the policy decision. */
   decision: string;
+  /** The policy rules that denied the call, or require its approval. */
+  rules: readonly string[];
   /** The budget that was exhausted, and its subject. */
   budget: string;
   subject: string;

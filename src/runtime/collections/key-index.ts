@@ -1,12 +1,16 @@
 /**
- * Prefix search over a map whose keys are never deleted. The index is built on first use and
- * catches up on each search, so writes and replays pay nothing for it.
+ * Searches a map whose keys are never deleted, by prefix or by any part. The index is built on
+ * first use and catches up on each search, so writes and replays pay nothing for it.
  */
 import type { Clock } from '../time/clock.js';
+import { hasPart, PartIndex } from './part-index.js';
 
 /** One page of the entries that begin with `prefix`, in code unit order. */
 export interface PrefixPage {
   readonly prefix: string;
+  /** Only entries for which `hasPart` holds. */
+  readonly part?: string | undefined;
+  readonly isDescending?: boolean | undefined;
   /** The last entry of the previous page; '' for the first page. */
   readonly after: string;
   readonly limit: number;
@@ -16,13 +20,20 @@ export interface PrefixPage {
 const CHUNK_MAX = 512;
 /** A few milliseconds of indexing, after which the event loop serves other requests. */
 const KEYS_PER_TURN = 2_000;
+/** With more matches of a part than this, walking in order fills a page sooner than sorting. */
+const SORTED_MAX = 500;
+/** A noncharacter, which sorts after the characters of names. */
+const LAST_UNIT = '\uffff';
 
 export class KeyIndex {
   /** Each chunk is sorted and nonempty, and the chunks are in order. */
   private readonly chunks: string[][] = [];
   /** Advanced only while keys remain: an exhausted iterator would miss later keys. */
   private keys: Iterator<string> | undefined;
-  private indexed = 0;
+  /** In the order of the source. */
+  private readonly entries: string[] = [];
+  private readonly parts = new PartIndex();
+  private partsIndexed = 0;
 
   /** `entryOf` returns the text under which a key is found. It must be unique and constant. */
   constructor(
@@ -31,25 +42,60 @@ export class KeyIndex {
   ) {}
 
   async find(
-    { prefix, after, limit }: PrefixPage,
+    page: PrefixPage,
     clock: Pick<Clock, 'afterTurn'>,
     accepts: (entry: string) => boolean = () => true,
   ): Promise<string[]> {
-    while (this.indexMore()) await new Promise<void>((resolve) => clock.afterTurn(resolve));
+    const { prefix, part = '', after, limit } = page;
+    while (this.indexMore() || (part.length > 1 && this.indexMoreParts())) {
+      await new Promise<void>((resolve) => clock.afterTurn(resolve));
+    }
     const found: string[] = [];
-    for (const entry of this.from(after > prefix ? after : prefix)) {
-      if (found.length === limit || !entry.startsWith(prefix)) break;
-      if (entry !== after && accepts(entry)) found.push(entry);
+    for (const entry of this.candidates(page)) {
+      if (found.length === limit) break;
+      const isMatch = entry !== after && entry.startsWith(prefix) && hasPart(entry, part);
+      if (isMatch && accepts(entry)) found.push(entry);
     }
     return found;
+  }
+
+  /** In the page's order. They include all of its matches. */
+  private *candidates(page: PrefixPage): Generator<string> {
+    const { part = '', after, isDescending } = page;
+    const few = part.length > 1 ? this.parts.find(part, SORTED_MAX)?.sort() : undefined;
+    if (few !== undefined) {
+      if (isDescending) yield* few.filter((entry) => after === '' || entry < after).reverse();
+      else yield* few.filter((entry) => entry > after);
+      return;
+    }
+    const prefix = page.prefix || (part.length === 1 ? part : '');
+    const end = prefix + LAST_UNIT;
+    const entries = isDescending
+      ? this.before(after !== '' && after < end ? after : end)
+      : this.from(after !== '' && after > prefix ? after : prefix);
+    for (const entry of entries) {
+      if (!entry.startsWith(prefix)) return;
+      yield entry;
+    }
   }
 
   /** Returns whether keys remain. */
   private indexMore(): boolean {
     this.keys ??= this.source.keys();
-    const end = Math.min(this.source.size, this.indexed + KEYS_PER_TURN);
-    for (; this.indexed < end; this.indexed += 1) this.add(this.entryOf(this.keys.next().value));
-    return this.indexed < this.source.size;
+    const end = Math.min(this.source.size, this.entries.length + KEYS_PER_TURN);
+    while (this.entries.length < end) {
+      const entry = this.entryOf(this.keys.next().value);
+      this.entries.push(entry);
+      this.add(entry);
+    }
+    return this.entries.length < this.source.size;
+  }
+
+  private indexMoreParts(): boolean {
+    const more = this.entries.slice(this.partsIndexed, this.partsIndexed + KEYS_PER_TURN);
+    for (const entry of more) this.parts.add(entry);
+    this.partsIndexed += more.length;
+    return this.partsIndexed < this.entries.length;
   }
 
   private add(entry: string): void {
@@ -66,6 +112,13 @@ export class KeyIndex {
     for (let at = this.chunkOf(first); at < this.chunks.length; at += 1) {
       const chunk = this.chunks[at] ?? [];
       yield* chunk.slice(positionOf(chunk, first));
+    }
+  }
+
+  private *before(end: string): Generator<string> {
+    for (let at = this.chunkOf(end); at >= 0; at -= 1) {
+      const chunk = this.chunks[at] ?? [];
+      yield* chunk.slice(0, positionOf(chunk, end)).reverse();
     }
   }
 

@@ -5,7 +5,12 @@ const INVISIBLE = /(?![ \n])[\p{Cc}\p{Cf}\p{Z}\p{Default_Ignorable_Code_Point}\u
 
 /** JSON with every `INVISIBLE` character escaped. */
 export function visibleJson(value: unknown, indent = 0): string {
-  return (JSON.stringify(value, null, indent) ?? '').replace(INVISIBLE, (found) =>
+  return visibleText(JSON.stringify(value, null, indent) ?? '');
+}
+
+/** The text with every `INVISIBLE` character escaped. */
+export function visibleText(text: string): string {
+  return text.replace(INVISIBLE, (found) =>
     found.replace(/./gs, (half) => `\\u${half.charCodeAt(0).toString(16).padStart(4, '0')}`),
   );
 }

@@ -3,7 +3,7 @@ import { HttpProblem } from '#http/problems/problem-details.js';
 import { httpProblems } from '#http/problems/problems.js';
 import { isSameOrigin } from '#http/request/same-origin.js';
 import { defineRoute, type Route } from '#http/routes/route.js';
-import { fields, textLike } from '#http/schema/schema.js';
+import { fields, textLike, yesOrNo } from '#http/schema/schema.js';
 import { CodedError } from '#runtime/failure.js';
 import { problemError } from '#runtime/problem.js';
 import { bindingProblems } from '../../directory/binding-problems.js';
@@ -176,7 +176,27 @@ const backChannelLogout = defineRoute({
   },
 });
 
+const methods = defineRoute({
+  operationId: 'getSignInMethods',
+  summary: 'Get whether single sign-on is configured',
+  method: 'GET',
+  path: '/api/v1/sign-in-methods',
+  callers: ['anyone'],
+  answers: [
+    {
+      status: 200,
+      description: 'What a sign-in page can offer, in addition to an admin token.',
+      body: fields({ sso: yesOrNo('An identity provider is configured.') }),
+    },
+  ],
+  handle: (_call, { signIn }) => ({
+    status: 200,
+    body: { sso: signIn.settings.provider !== null },
+  }),
+});
+
 export const signInRoutes: readonly Route[] = [
+  methods,
   login,
   callback,
   signOutPage,

@@ -41,6 +41,8 @@ export interface Action<T = unknown> {
   readonly verb: string;
   readonly isDestructive?: boolean;
   readonly target?: readonly [name: string, detail?: string];
+  /** What the user decides on, if a name cannot convey it. Shown first. */
+  readonly subject?: ComponentChildren;
   /** Describes the consequences before the user confirms. */
   readonly effect?: ComponentChildren;
   readonly fields?: readonly Field[];
@@ -130,6 +132,7 @@ function Form<T>({ action, isBusy, error, onSubmit }: FormProps<T>): VNode {
   };
   return (
     <form ref={form} class="dialog-body" onInput={read} onSubmit={submit}>
+      {action.subject}
       {target && (
         <div class="target">
           <Named sub={target[1]}>{target[0]}</Named>

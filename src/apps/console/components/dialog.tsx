@@ -24,7 +24,8 @@ export function Dialog({ title, isBusy, children }: DialogProps): VNode {
     const opener = document.activeElement as HTMLElement | null;
     const dialog = element.current;
     dialog?.showModal();
-    dialog?.querySelector<HTMLElement>('input, select')?.focus();
+    // Scrolling to the field would hide what the dialog is about.
+    dialog?.querySelector<HTMLElement>('input, select')?.focus({ preventScroll: true });
     return () => {
       dialog?.close();
       (opener?.isConnected ? opener : document.querySelector('main'))?.focus();

@@ -1,11 +1,12 @@
 /** Filters live in the URL's query, so every filtered view can be shared. */
 import type { VNode } from 'preact';
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useId, useRef, useState } from 'preact/hooks';
 import { useLocation } from 'preact-iso/router';
 import { type Query, withQuery } from '../api/client.js';
 import { after } from '../clock.js';
 
 export const QUERY_LENGTH_MAX = 256;
+export const SUGGESTIONS_MAX = 10;
 const TYPING_PAUSE_MS = 250;
 
 export type Choices = readonly (readonly [value: string, label: string])[];
@@ -30,10 +31,14 @@ interface FilterProps {
   readonly name: string;
   readonly label: string;
   readonly placeholder?: string;
-  readonly type?: 'search' | 'date';
+  readonly type?: 'search' | 'date' | 'datetime-local';
+  /** Names that the browser offers while the user types. */
+  readonly suggestions?: readonly string[] | undefined;
 }
 
-export function TextFilter({ name, label, placeholder, type = 'search' }: FilterProps): VNode {
+export function TextFilter(props: FilterProps): VNode {
+  const { name, label, placeholder, type = 'search', suggestions } = props;
+  const listId = useId();
   const { query, route } = useLocation();
   const applied = query[name] ?? '';
   const [text, setText] = useState(applied);
@@ -48,15 +53,24 @@ export function TextFilter({ name, label, placeholder, type = 'search' }: Filter
     );
   };
   return (
-    <label class="field">
+    <label class={`field ${type}-field`}>
       <span>{label}</span>
       <input
         type={type as 'search'}
         value={text}
         placeholder={placeholder}
         maxLength={QUERY_LENGTH_MAX}
+        list={suggestions && listId}
+        autocomplete="off"
         onInput={(event) => change(event.currentTarget.value)}
       />
+      {suggestions && (
+        <datalist id={listId}>
+          {[...new Set(suggestions)].slice(0, SUGGESTIONS_MAX).map((one) => (
+            <option key={one} value={one} />
+          ))}
+        </datalist>
+      )}
     </label>
   );
 }

@@ -18,6 +18,7 @@ const PATHS = {
   activity: 'M3 12h4l3-7l4 14l3-7h4',
   log: 'M6 3h9l4 4v14H6zM9.5 11h6M9.5 15h6',
   agent: 'M5 8h14v11H5zM12 4v4M9.5 13v1M14.5 13v1M2.5 12v3M21.5 12v3',
+  policy: 'M12 4v16M7 20h10M5 7h14M5 7l-3 7h6zM19 7l-3 7h6z',
   model: 'M12 3l8 4.5v9L12 21l-8-4.5v-9zM4 7.5l8 4.5l8-4.5M12 12v9',
   gateway: 'M4 8h15M15 4l4 4l-4 4M20 16H5M9 12l-4 4l4 4',
   system: 'M4 4h16v7H4zM4 13h16v7H4zM7.5 7.5h.1M7.5 16.5h.1',

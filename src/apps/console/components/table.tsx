@@ -1,14 +1,16 @@
 /** Tables of polled rows, with server-side paging. On a phone, each row becomes a card. */
+
 import type { ComponentChildren, VNode } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { useLocation } from 'preact-iso/router';
 import { type Query, withQuery } from '../api/client.js';
 import { type Resource, useResource } from '../api/resource.js';
 import { changedUrl } from './filters.js';
+import { Heading, type Sorting, SortMenu } from './sorting.js';
 import { View } from './view.js';
 
 /** `changedUrl` recognizes cursors by this ending. */
-type CursorName = `${string}cursor`;
+export type CursorName = `${string}cursor`;
 
 export const PAGE_ROWS = 50;
 
@@ -27,15 +29,19 @@ interface RowsProps<Row> {
   readonly label: string;
   readonly columns: readonly Column<Row>[];
   readonly keyOf: (row: Row) => string;
+  /** The controls only. The rows must arrive in the selected order. */
+  readonly sorting?: Sorting | undefined;
 }
 
-interface TableProps<Row> extends RowsProps<Row> {
+export interface TableProps<Row> extends RowsProps<Row> {
   readonly of: Resource<Listed<Row>>;
   readonly empty: ComponentChildren;
   /** The query parameter of this table's cursor, if a screen has several. */
   readonly cursor?: CursorName;
   readonly nextLabel?: string;
   readonly isFixed?: boolean;
+  /** The parameters of the first and the next page, if the cursor alone does not select them. */
+  readonly pages?: { readonly first: Query | undefined; readonly next: Query | undefined };
 }
 
 /** Polls the page of a list that the URL's cursor selects. */
@@ -52,15 +58,13 @@ export function usePage<Row, Rest = unknown>(
 
 /** A plain table of rows that are already loaded. */
 export function Rows<Row>(props: RowsProps<Row> & { readonly rows: readonly Row[] }): VNode {
-  const { label, columns, keyOf, rows } = props;
+  const { label, columns, keyOf, rows, sorting } = props;
   return (
     <table aria-label={label}>
       <thead>
         <tr>
           {columns.map(([heading, , style]) => (
-            <th key={heading} scope="col" class={style}>
-              <span class={style === 'actions' ? 'unseen' : undefined}>{heading}</span>
-            </th>
+            <Heading key={heading} heading={heading} style={style} sorting={sorting} />
           ))}
         </tr>
       </thead>
@@ -86,10 +90,16 @@ function SteadyRows<Row>(props: TableProps<Row> & { readonly rows: readonly Row[
   const shown = useRef(rows);
   const [, setReleases] = useState(0);
   const render = (): void => setReleases((count) => count + 1);
+  // A new filter, order or page always replaces the rows.
+  const search = useRef(location.search);
+  const isSameView = search.current === location.search;
+  search.current = location.search;
   const isInUse = box.current?.querySelector('tbody:hover, tbody:focus-within') != null;
   const current = new Map(rows.map((row) => [keyOf(row), row]));
   shown.current =
-    isInUse && of.isPolled ? shown.current.map((row) => current.get(keyOf(row)) ?? row) : rows;
+    isSameView && isInUse && of.isPolled
+      ? shown.current.map((row) => current.get(keyOf(row)) ?? row)
+      : rows;
   const isHeld = shown.current.map(keyOf).join() !== rows.map(keyOf).join();
   const showAll = (): void => {
     shown.current = rows;
@@ -97,6 +107,7 @@ function SteadyRows<Row>(props: TableProps<Row> & { readonly rows: readonly Row[
   };
   return (
     <div class="rows" ref={box} onPointerLeave={render}>
+      {props.sorting && rows.length > 1 && <SortMenu sorting={props.sorting} />}
       {shown.current.length === 0 ? empty : <Rows {...props} rows={shown.current} />}
       {isHeld && (
         <button type="button" class="held" onClick={showAll}>
@@ -111,21 +122,24 @@ function SteadyRows<Row>(props: TableProps<Row> & { readonly rows: readonly Row[
 export function Table<Row>(props: TableProps<Row>): VNode {
   const { of, label, cursor = 'cursor', nextLabel = 'Next page', isFixed = false } = props;
   const position = useLocation().query[cursor];
-  const next = of.data?.next;
+  const { first, next } = props.pages ?? {
+    first: position === undefined ? undefined : { [cursor]: undefined },
+    next: of.data?.next === undefined ? undefined : { [cursor]: of.data.next },
+  };
   return (
     <>
       <View of={of} isFixed={isFixed}>
-        {({ items }) => <SteadyRows key={location.search} {...props} rows={items} />}
+        {({ items }) => <SteadyRows {...props} rows={items} />}
       </View>
-      {(position !== undefined || next !== undefined) && (
+      {(first || next) && (
         <nav class="pager" aria-label={`Pages of ${label}`}>
-          {position !== undefined && (
-            <a class="button" href={changedUrl({ [cursor]: undefined })}>
+          {first && (
+            <a class="button" href={changedUrl(first)}>
               First page
             </a>
           )}
-          {next !== undefined && (
-            <a class="button" href={changedUrl({ [cursor]: next })}>
+          {next && (
+            <a class="button" href={changedUrl(next)}>
               {nextLabel}
             </a>
           )}

@@ -1,4 +1,4 @@
-/** The Ctrl-K palette: screens, and records by the start of their name or ID. */
+/** The Ctrl-K palette: screens, and records by a part of their name or the start of their ID. */
 import type { VNode } from 'preact';
 import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
 import { useLocation } from 'preact-iso/router';
@@ -81,7 +81,7 @@ function Palette(): VNode {
           aria-expanded={options.length > 0}
           aria-controls="results"
           aria-activedescendant={options[selected] && `result-${selected}`}
-          placeholder="Agents, people, devices, gateways, budgets or IDs"
+          placeholder="People, teams, agents, devices, models, budgets or IDs"
           maxLength={QUERY_LENGTH_MAX}
           onInput={(event) => {
             setTyped(event.currentTarget.value);

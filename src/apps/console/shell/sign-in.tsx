@@ -1,8 +1,10 @@
 /** Shown at the requested URL, so that a shared link survives the sign-in. */
+
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { useLocation } from 'preact-iso/router';
 import { type ApiError, adminToken, revision, withQuery } from '../api/client.js';
+import { useResource } from '../api/resource.js';
 import { Logo } from '../components/icon.js';
 import { Notice } from '../components/layout.js';
 import { ErrorDetail } from '../components/view.js';
@@ -36,6 +38,9 @@ interface Props {
 export function SignIn(props: Props): VNode {
   const { url } = useLocation();
   const [isMalformed, setMalformed] = useState(false);
+  const methods = useResource<{ sso: boolean }>('/sign-in-methods', 0);
+  // A replica of an earlier release lacks the route, and may well have a provider.
+  const hasSso = methods.data?.sso ?? (methods.error && true);
   useEffect(() => {
     document.title = 'Sign in · Halos';
   }, []);
@@ -58,9 +63,17 @@ export function SignIn(props: Props): VNode {
             <Reason {...props} />
           )}
         </div>
-        <a class="button primary" href={withQuery('/auth/login', { return: url })}>
-          Sign in with SSO
-        </a>
+        {hasSso && (
+          <a class="button primary" href={withQuery('/auth/login', { return: url })}>
+            Sign in with SSO
+          </a>
+        )}
+        {hasSso === false && (
+          <p class="muted">
+            Single sign-on is not set up. Open the sign-in link that <code>halo up</code> prints, or
+            use an admin token.
+          </p>
+        )}
         <form onSubmit={submit}>
           <label class="field">
             <span>Admin token</span>
@@ -76,7 +89,9 @@ export function SignIn(props: Props): VNode {
             It stays in this tab’s memory. A new server writes one to <code>admin-token</code> in
             its data directory.
           </p>
-          <button type="submit">Use token</button>
+          <button type="submit" class={hasSso === false ? 'primary' : undefined}>
+            Use token
+          </button>
         </form>
       </div>
     </main>

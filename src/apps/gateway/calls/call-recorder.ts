@@ -1,7 +1,9 @@
 /** Turns each call of a known caller into a record for Halos and, if configured, a span. */
+
 import type { IncomingMessage } from 'node:http';
 import type { Identified } from '#client/admissions/admission-types.js';
 import { type CallRecord, REASON_LENGTH_MAX, recordText } from '#client/calls/call-record.js';
+import { rulesOf } from '#client/calls/call-rules.js';
 import type { Admissions, KillList } from '#client/gateway.js';
 import { BoundedCache } from '#runtime/collections/bounded-cache.js';
 import type { Clock } from '#runtime/time/clock.js';
@@ -106,9 +108,11 @@ export class CallRecorder {
     const watched = code === 'killed' ? identified?.watch : undefined;
     const kill = facts.kill ?? watched?.find(({ kind, id }) => kills.find(kind, id));
     const [full] = facts.refusedBy ?? [];
+    const isByPolicy = code === 'policy_denied' || code === 'approval_pending';
     return {
       reason: QUOTING.has(code) ? undefined : recordText(message, REASON_LENGTH_MAX),
       kill: kill && recordText(`${kill.kind}:${kill.id}`),
+      rules: isByPolicy ? rulesOf(facts.decision?.reasons ?? []) : undefined,
       budget: full?.budget,
       subject: full?.subject,
       ...(facts.decision && { decision: facts.decision.ref }),

@@ -2,6 +2,7 @@
  * Decides one tool call that a coding agent's hook reports. The agent is the principal, and acts
  * for the device's user.
  */
+
 import type { Infer } from 'superstruct';
 import { agents } from '#actors/agents/contract.js';
 import type { RecordedCall } from '#actors/calls/contract.js';
@@ -10,6 +11,7 @@ import { type Decided, decisions } from '#actors/decisions/contract.js';
 import { decide } from '#actors/decisions/decision-flow.js';
 import type { Requester } from '#actors/devices/requester.js';
 import type { JsonObject } from '#audit/format/canonical-json.js';
+import { rulesOf } from '#client/calls/call-rules.js';
 import { confirmationAdvice, WAITING_PATH } from '#coding-agents/hooks/links.js';
 import { httpProblems } from '#http/problems/problems.js';
 import type { RouteContext } from '#http/routes/route.js';
@@ -121,12 +123,13 @@ function activityOf(
   tool: string,
   names: readonly string[],
   { decision, observed, reasons, message, action }: Result,
-): Pick<RecordedCall, 'tool' | 'outcome' | 'reason' | 'kill'> {
+): Pick<RecordedCall, 'tool' | 'outcome' | 'reason' | 'kill' | 'rules'> {
   const label = names.length === 0 ? tool : `${tool}: ${names.join(', ')}`;
   const outcome = observed === undefined ? OUTCOMES[decision] : OBSERVED_OUTCOMES[observed];
   if (outcome === 'ok') return { tool: label, outcome };
   const [, kind, id] = /^killed:([^/]+)\/(.+)$/s.exec(reasons[0] ?? '') ?? [];
   if (kind !== undefined) return { tool: label, outcome: 'killed', kill: `${kind}:${id}` };
   const reason = `${action ?? tool}: ${reasons.join(', ')}. ${message ?? ''}`.trim();
-  return { tool: label, outcome, reason };
+  const rules = rulesOf(reasons);
+  return { tool: label, outcome, reason, ...(rules && { rules }) };
 }

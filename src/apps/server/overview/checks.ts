@@ -20,6 +20,7 @@ import { checkCatalogs } from './catalog-check.js';
 import type { OverviewContext } from './context.js';
 import { checkFleet } from './fleet-check.js';
 import { type GatewayState, gatewayStates } from './gateway-states.js';
+import { checkHookMode } from './hook-mode-check.js';
 import { checkHooks } from './hooks-check.js';
 import { checkNames } from './names-check.js';
 import { checkPolicyOrigin } from './policy-origin-check.js';
@@ -255,6 +256,7 @@ export const OVERVIEW_CHECKS: readonly OverviewCheck[] = [
   { name: 'audit sinks', role: 'auditor', run: checkSinks },
   { name: 'retention and disks', role: 'viewer', run: checkRetention },
   { name: 'webhooks', role: 'viewer', run: checkDeliveries },
+  { name: 'the mode of hooks', role: 'viewer', onlyCounts: true, run: checkHookMode },
   { name: 'pending approvals', role: 'approver', onlyCounts: true, run: countApprovals },
   {
     name: 'devices',

@@ -88,6 +88,7 @@ const getOverview = defineRoute({
       problems: ['critical', 'warning'].flatMap((level) =>
         problems.filter(({ severity }) => severity === level),
       ),
+      hooks: visible.find((found) => found.hooks)?.hooks,
       counts: Object.assign({}, ...visible.map((found) => found.counts)),
       replicas: visible.flatMap((found) => found.replicas ?? []),
       policyCommit: visible.find((found) => found.policyCommit)?.policyCommit,

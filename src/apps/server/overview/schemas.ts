@@ -1,8 +1,10 @@
 /** Response schemas of the overview. */
+
 import { array, boolean, optional, string } from 'superstruct';
 import { budgetSpend } from '#actors/budgets/schemas.js';
 import { replicaStatus } from '#actors/leader/schemas.js';
 import { count, fields, name, time, word } from '#http/schema/schema.js';
+import { hookMode, policyCommit } from '../policy/schemas.js';
 
 export const overviewProblem = fields({
   code: name('A stable name for the kind of problem, such as `gateway_lagging`.'),
@@ -17,6 +19,7 @@ export const overviewProblem = fields({
 export const overview = fields({
   asOf: time('When the overview was assembled.'),
   problems: array(overviewProblem),
+  hooks: optional(hookMode),
   counts: fields({
     devices: optional(count('Devices that are not revoked.')),
     revokedDevices: optional(count('Revoked devices.')),
@@ -29,12 +32,6 @@ export const overview = fields({
     pendingApprovals: optional(count('Pending decisions, counted up to 100. Requires `approver`.')),
   }),
   replicas: array(fields({ ...replicaStatus.schema, current: boolean() })),
-  policyCommit: optional(
-    fields({
-      branch: name('The branch that `halo policy sync` deploys.'),
-      commit: name('The commit of this replica’s active policy.'),
-      checkedAt: time('When the branch was last fetched.'),
-    }),
-  ),
+  policyCommit: optional(policyCommit),
   spend: array(budgetSpend),
 });

@@ -1,8 +1,8 @@
 /** `GET /search`: queries each source of `search/sources.ts` that the caller's roles allow. */
-import { array } from 'superstruct';
+import { array, optional } from 'superstruct';
 import { BY_KEY, cursorInvalid, paging } from '#http/routes/paging.js';
 import { defineRoute, type Route } from '#http/routes/route.js';
-import { fields, nameWithText } from '#http/schema/schema.js';
+import { fields, nameWithText, word } from '#http/schema/schema.js';
 import { mayActAs } from '#identity/roles.js';
 import { canonicalUser } from '#policy/request/user-name.js';
 import { rolesOf } from '../self-service/me-routes.js';
@@ -13,11 +13,20 @@ const pages = paging('Results', BY_KEY, { standard: 20, most: 100 });
 
 const search = defineRoute({
   operationId: 'search',
-  summary: 'Search users, kills, gateways, budgets, devices and other records by prefix',
+  summary: 'Search users, teams, kills, gateways, budgets, devices and other records',
   method: 'GET',
   path: '/api/v1/search',
   callers: ['viewer'],
-  query: fields({ q: nameWithText('The beginning of a name or an ID.'), ...pages.query }),
+  query: fields({
+    q: nameWithText('A part of a name, or the beginning of an ID.'),
+    kind: optional(
+      word(
+        SEARCH_SOURCES.map(({ kind }) => kind),
+        'Only results of this kind.',
+      ),
+    ),
+    ...pages.query,
+  }),
   answers: [
     {
       status: 200,
@@ -33,13 +42,13 @@ const search = defineRoute({
     if (first < 0) throw cursorInvalid();
     const request = {
       text: query.q.trim(),
-      prefix: canonicalUser(query.q),
+      part: canonicalUser(query.q),
       limit: limit + 1,
       caller,
     };
     const found = await Promise.all(
       SEARCH_SOURCES.slice(first).map(async ({ kind, role, find }, at) => {
-        if (!mayActAs(rolesOf(caller), role)) return [];
+        if ((query.kind ?? kind) !== kind || !mayActAs(rolesOf(caller), role)) return [];
         const after = at === 0 ? (cursor?.slice(kind.length + 1) ?? '') : '';
         return (await find({ ...request, after }, context)).map((hit) => ({ ...hit, kind }));
       }),

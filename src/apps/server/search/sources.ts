@@ -6,6 +6,7 @@ import { budgets } from '#actors/budgets/contract.js';
 import { budgetProblems } from '#actors/budgets/problems.js';
 import { subjectState } from '#actors/budgets/subject-state.js';
 import { calls } from '#actors/calls/contract.js';
+import { catalogs } from '#actors/catalog/contract.js';
 import { decisions } from '#actors/decisions/contract.js';
 import { devices } from '#actors/devices/contract.js';
 import { killList } from '#actors/kill-list/contract.js';
@@ -13,18 +14,19 @@ import { releases, type TrialKind } from '#actors/releases/contract.js';
 import { requests } from '#actors/requests/contract.js';
 import { requestProblems } from '#actors/requests/problems.js';
 import { sessions } from '#actors/sessions/contract.js';
-import { cursorInvalid } from '#http/routes/paging.js';
+import { cursorInvalid, type KeyPage } from '#http/routes/paging.js';
 import { onlyUser, type RouteCaller, type RouteContext } from '#http/routes/route.js';
 import type { Role } from '#identity/roles.js';
-import type { PrefixPage } from '#runtime/collections/key-index.js';
+import { hasPart } from '#runtime/collections/part-index.js';
 import { CodedError } from '#runtime/failure.js';
 import { parseObject } from '#runtime/json.js';
 import type { Problem } from '#runtime/problem.js';
 import { gatewayStates } from '../overview/gateway-states.js';
 import { findUsers } from './user-routes.js';
 
-/** `prefix` is the trimmed query in lowercase; `text` keeps its case. */
-interface SearchQuery extends PrefixPage {
+/** `part` is the trimmed query in lowercase; `text` keeps its case. */
+interface SearchQuery extends KeyPage {
+  readonly part: string;
   readonly text: string;
   readonly caller: RouteCaller;
 }
@@ -47,17 +49,15 @@ export interface SearchSource {
   readonly find: Find;
 }
 
-/**
- * For short lists that are read in full: matches a prefix of the name or the ID, and sorts by ID.
- */
+/** For short lists that are read in full: matches the name or the ID's start, and sorts by ID. */
 function searchList(
   all: readonly Omit<Hit, 'place'>[],
-  { prefix, after, limit }: PrefixPage,
+  { part, after, limit }: SearchQuery,
 ): Hit[] {
   return all
     .filter(
       ({ id, name }) =>
-        id > after && [id, name].some((text) => text.toLowerCase().startsWith(prefix)),
+        id > after && (hasPart(name.toLowerCase(), part) || id.toLowerCase().startsWith(part)),
     )
     .sort((one, other) => (one.id < other.id ? -1 : 1))
     .slice(0, limit)
@@ -71,7 +71,7 @@ function byId(
 ): Find {
   return async (query, context) => {
     const hit =
-      query.after === '' && form.test(query.prefix) ? await find(query, context) : undefined;
+      query.after === '' && form.test(query.part) ? await find(query, context) : undefined;
     return hit === undefined ? [] : [{ ...hit, place: hit.id }];
   };
 }
@@ -83,8 +83,8 @@ function fallbackOn<Value>({ code }: Problem, value: Value): (error: unknown) =>
   };
 }
 
-const findUser: Find = async ({ prefix, after, limit }, { ask }) => {
-  const names = await findUsers(ask, { prefix, after, limit });
+const findUser: Find = async ({ part, after, limit }, { ask }) => {
+  const names = await findUsers(ask, { prefix: '', part, after, limit });
   const standings = await ask(devices).standingOf(names);
   return names.map((id, at) => ({
     id,
@@ -92,6 +92,23 @@ const findUser: Find = async ({ prefix, after, limit }, { ask }) => {
     state: standings[at]?.state ?? 'active',
     place: id,
   }));
+};
+
+const findTeam: Find = async (query, { ask }) => {
+  const all = await ask(agents).teams({});
+  return searchList(
+    all.map(({ name, killed }) => ({ id: name, name, state: killed ? 'killed' : 'active' })),
+    query,
+  );
+};
+
+const findModel: Find = async (query, { ask }) => {
+  const all = (await ask(catalogs).list()).flatMap(({ models }) => models.map(({ name }) => name));
+  const names = [...new Set(all)].filter((name) => !name.endsWith('*'));
+  return searchList(
+    names.map((name) => ({ id: name, name, state: 'served' })),
+    query,
+  );
 };
 
 const findKill: Find = async (query, { ask }) => {
@@ -134,30 +151,28 @@ const findSubject: Find = async ({ text, after, limit }, { ask }) => {
 const ID = /^[a-z]+_[\da-f-]{36}$/;
 const REF_OR_NUMBER = /^(?:ev_[\da-f-]{36}|\d{1,15})$/;
 
-const findRequest = byId(ID, async ({ prefix: id }, { ask }) => {
+const findRequest = byId(ID, async ({ part: id }, { ask }) => {
   const found = await ask(requests)
     .get({ id })
     .catch(fallbackOn(requestProblems.request_unknown, undefined));
   return found && { id, name: `${found.user}: ${found.kind} ${found.item}`, state: found.status };
 });
 
-const findSession = byId(ID, async ({ prefix: id, caller }, { ask }) => {
+const findSession = byId(ID, async ({ part: id, caller }, { ask }) => {
   const found = await ask(sessions).get(id);
   if (found === null || (onlyUser(caller) ?? found.user) !== found.user) return undefined;
   return { id, name: found.user, state: 'active' };
 });
 
-const findApproval = byId(ID, async ({ prefix: ref }, { ask }) => {
+const findApproval = byId(ID, async ({ part: ref }, { ask }) => {
   const found = await ask(decisions).get({ ref });
   return found?.approval?.status === 'pending'
     ? { id: ref, name: ref, state: 'pending' }
     : undefined;
 });
 
-const findAuditRecord = byId(REF_OR_NUMBER, async ({ prefix }, { ask }) => {
-  const found = await ask(auditChainer).find(
-    ID.test(prefix) ? { ref: prefix } : { seq: Number(prefix) },
-  );
+const findAuditRecord = byId(REF_OR_NUMBER, async ({ part }, { ask }) => {
+  const found = await ask(auditChainer).find(ID.test(part) ? { ref: part } : { seq: Number(part) });
   if (found === null) return undefined;
   const { ref, text } = found.pending ? found.event : found.record;
   return { id: ref, name: kindIn(text), state: found.pending ? 'pending' : 'recorded' };
@@ -167,8 +182,8 @@ function kindIn(record: string): string {
   return String(parseObject(record)?.['kind'] ?? 'damaged record');
 }
 
-const findAgent: Find = async ({ prefix, after, limit }, { ask }) => {
-  const found = await ask(agents).list({ prefix, after, limit });
+const findAgent: Find = async ({ part, after, limit }, { ask }) => {
+  const found = await ask(agents).list({ part, after, limit });
   return found.map(({ name, killed }) => ({
     id: name,
     name,
@@ -198,10 +213,10 @@ const findCall: Find = async ({ text: requestId, after }, { ask }) => {
   }));
 };
 
-/**
- * In the order of the results. Devices are numerous, so they come last among the prefix searches.
- */
+/** In the order of the results. Devices are numerous, so they come last among the names. */
 export const SEARCH_SOURCES: readonly SearchSource[] = [
+  // Users are often named after their team, and would push it off the first page.
+  { kind: 'team', role: 'viewer', find: findTeam },
   { kind: 'user', role: 'viewer', find: findUser },
   { kind: 'kill', role: 'viewer', find: findKill },
   {
@@ -210,6 +225,7 @@ export const SEARCH_SOURCES: readonly SearchSource[] = [
     find: async (query, { ask }) => searchList(await gatewayStates(ask), query),
   },
   { kind: 'agent', role: 'viewer', find: findAgent },
+  { kind: 'model', role: 'viewer', find: findModel },
   { kind: 'experiment', role: 'viewer', find: findTrial('experiment') },
   { kind: 'rollout', role: 'viewer', find: findTrial('rollout') },
   { kind: 'budget', role: 'viewer', find: findBudget },
@@ -217,7 +233,8 @@ export const SEARCH_SOURCES: readonly SearchSource[] = [
   {
     kind: 'device',
     role: 'viewer',
-    find: ({ prefix, after, limit }, { ask }) => ask(devices).search({ prefix, after, limit }),
+    find: ({ part, after, limit }, { ask }) =>
+      ask(devices).search({ prefix: '', part, after, limit }),
   },
   { kind: 'request', role: 'viewer', find: findRequest },
   { kind: 'session', role: 'viewer', find: findSession },

@@ -5,7 +5,7 @@ import { directory } from '#actors/directory/contract.js';
 import { sessions } from '#actors/sessions/contract.js';
 import { BY_KEY, paging } from '#http/routes/paging.js';
 import { defineRoute, type Route } from '#http/routes/route.js';
-import { fields, nameWithText } from '#http/schema/schema.js';
+import { fields, nameWithText, word } from '#http/schema/schema.js';
 import { mayActAs } from '#identity/roles.js';
 import { canonicalUser } from '#policy/request/user-name.js';
 import type { Ask } from '#runtime/actors/contract.js';
@@ -22,7 +22,8 @@ export async function findUsers(ask: Ask, page: PrefixPage): Promise<string[]> {
     ask(devices).userNames(page),
     ask(sessions).userNames(page),
   ]);
-  return [...new Set(found.flat())].sort().slice(0, page.limit);
+  const names = [...new Set(found.flat())].sort();
+  return (page.isDescending ? names.reverse() : names).slice(0, page.limit);
 }
 
 const listUsers = defineRoute({
@@ -33,6 +34,8 @@ const listUsers = defineRoute({
   callers: ['viewer'],
   query: fields({
     q: optional(nameWithText('Only users whose name begins with this text.')),
+    search: optional(nameWithText('As `q`, but two or more characters match anywhere in a name.')),
+    sort: optional(word(['name', '-name'], 'The order. A leading `-` reverses it.')),
     ...pages.query,
   }),
   answers: [
@@ -47,6 +50,8 @@ const listUsers = defineRoute({
     const { limit, after = '' } = pages.parse(query);
     const found = await findUsers(ask, {
       prefix: canonicalUser(query.q ?? ''),
+      part: canonicalUser(query.search ?? ''),
+      isDescending: query.sort === '-name',
       after,
       limit: limit + 1,
     });

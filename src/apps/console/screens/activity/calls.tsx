@@ -6,6 +6,7 @@ import { useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
 import type { ActivityCall, CallSession } from '../../api/types.js';
 import { Badge, Card, Empty, Named, type Tone } from '../../components/layout.js';
+import { type Sorting, useOrder } from '../../components/sorting.js';
 import { type Column, type Listed, Table } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { counted, sentenceCase } from '../../text/format.js';
@@ -14,7 +15,9 @@ import type { Scope } from '../spend/report.js';
 import { markedDollars } from '../spend/report.js';
 import { activityHref } from './feature.js';
 
-const RECENT_SESSIONS = 5;
+const SESSIONS_SHOWN = 5;
+/** Ranking by cost reads many calls, so it is polled less often than a list. */
+const RANKING_POLL_MS = 30_000;
 /** The number of leading characters shown, which is enough to recognize a UUID. */
 const SESSION_SHOWN = 8;
 const NEUTRAL = /^(?:client_closed|approval_pending|confirmation_required|would_\w+)$/;
@@ -66,11 +69,17 @@ export function SessionLink({ of, isOwn }: { of: SessionName; isOwn?: boolean })
 /** Links to the call's decision, budget or kill, if the signed-in user may open them. */
 export function CauseLinks({ call }: { readonly call: ActivityCall }): VNode {
   const { may } = useSession();
-  const { decision, budget, subject = '', kill } = call;
+  const { decision, rules = [], budget, subject = '', kill } = call;
   const [kind, id] = kill === undefined ? [] : splitId(kill.replace(':', '/'));
   return (
     <span class="row">
       {decision && may('auditor') && <a href={path`/console/audit/${decision}`}>Policy decision</a>}
+      {may('auditor') &&
+        rules.map((rule) => (
+          <a key={rule} href={path`/console/policy/${rule}`}>
+            Rule {rule}
+          </a>
+        ))}
       {budget && may('viewer') && (
         <a href={path`/console/budgets/${budget}/${subject}`}>Budget {budget}</a>
       )}
@@ -81,10 +90,27 @@ export function CauseLinks({ call }: { readonly call: ActivityCall }): VNode {
   );
 }
 
-export function RecentSessions({ scope: { filter, isOwn = false } }: { scope: Scope }): VNode {
+interface SessionsProps {
+  readonly scope: Scope;
+  /** The order until the user selects another. */
+  readonly standard?: 'recent' | 'cost';
+}
+
+export function Sessions({
+  scope: { filter, isOwn = false },
+  standard = 'recent',
+}: SessionsProps): VNode {
+  const sorting: Sorting = {
+    name: 'agent-sessions-sort',
+    standard,
+    orders: { 'Last call': [['recent', 'descending']], Cost: [['cost', 'descending']] },
+  };
+  const isByCost = useOrder(sorting) === 'cost';
+  const title = isByCost ? 'Most expensive agent sessions' : 'Recent agent sessions';
   const url = withQuery(`${isOwn ? '/me' : ''}/calls/sessions`, {
     ...filter,
-    limit: RECENT_SESSIONS,
+    limit: SESSIONS_SHOWN,
+    sort: isByCost ? 'cost' : undefined,
   });
   const columns: Column<CallSession>[] = [
     ['Session', (row) => <SessionLink of={row} isOwn={isOwn} />],
@@ -100,12 +126,15 @@ export function RecentSessions({ scope: { filter, isOwn = false } }: { scope: Sc
   ];
   return (
     <Card
-      title="Recent agent sessions"
+      title={title}
+      note={isByCost && 'Among the calls that are still kept, by default those of the last 7 days.'}
       actions={<a href={activityHref(filter, isOwn)}>All calls</a>}
     >
       <Table
-        of={useResource<Listed<CallSession>>(url)}
-        label="Recent agent sessions"
+        of={useResource<Listed<CallSession>>(url, isByCost ? RANKING_POLL_MS : undefined)}
+        isFixed={isByCost}
+        sorting={sorting}
+        label={title}
         cursor="agent-sessions-cursor"
         columns={columns}
         keyOf={({ session, user, agent }) => `${session} ${user} ${agent}`}

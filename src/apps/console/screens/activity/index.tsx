@@ -6,17 +6,25 @@ import { path, type Query, withQuery } from '../../api/client.js';
 import { mapped, useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
 import type { ActivityCall, CallReach, CallSession } from '../../api/types.js';
-import { type Choices, SelectFilter, TextFilter } from '../../components/filters.js';
+import { type Choices, changedUrl, SelectFilter, TextFilter } from '../../components/filters.js';
 import { Card, Code, Empty, Facts, Named, Notice, Page } from '../../components/layout.js';
-import { type Column, type Listed, Table, usePage } from '../../components/table.js';
+import {
+  Completions,
+  type KnownNames,
+  NameFilter,
+  useCompletedPage,
+} from '../../components/names.js';
+import { type Column, type Listed, Table } from '../../components/table.js';
 import { Time } from '../../components/time.js';
+import { TimeRange, useTimeRange } from '../../components/time-range.js';
 import { counted, sentenceCase, visible } from '../../text/format.js';
 import { dollars, markedDollars, shortCount } from '../spend/report.js';
 import { CallerName, CauseLinks, Outcome, SessionLink } from './calls.js';
 import { activityHref } from './feature.js';
 
-const TEXT_FILTERS = [
-  ['requestId', 'Request ID'],
+/** The latest calls, whose names and session IDs are suggested. */
+const SUGGESTING_CALLS = 200;
+const NAME_FILTERS = [
   ['user', 'User'],
   ['agent', 'Agent'],
   ['team', 'Team'],
@@ -28,6 +36,8 @@ const OUTCOMES: Choices = [
   ['ok', 'OK'],
   ['failed', 'Denied or failed'],
   ['policy_denied', 'Policy denied'],
+  ['approval_pending', 'Approval pending'],
+  ['confirmation_required', 'Confirmation required'],
   ['would_deny', 'Would deny'],
   ['would_need_approval', 'Would need approval'],
   ['would_confirm', 'Would confirm'],
@@ -185,18 +195,26 @@ function Reach({ url }: { readonly url: string }): VNode | null {
 
 export function Calls({ isOwn }: { readonly isOwn: boolean }): VNode {
   const { query } = useLocation();
-  const texts = TEXT_FILTERS.filter(([name]) => !isOwn || (name !== 'user' && name !== 'team'));
-  const names = [...texts.map(([name]) => name), 'outcome'];
-  const filter = Object.fromEntries(names.map((name) => [name, query[name]]));
+  const texts = NAME_FILTERS.filter(([name]) => !isOwn || (name !== 'user' && name !== 'team'));
+  const named = texts.map(([name]) => name);
+  const names = [...named, 'requestId', 'outcome', 'rule'];
+  const typed = {
+    ...Object.fromEntries(names.map((name) => [name, query[name]])),
+    ...useTimeRange(),
+  };
   const url = isOwn ? '/me/calls' : '/calls';
-  const page = usePage<ActivityCall>(url, filter);
+  const latest = useResource<Listed<ActivityCall>>(withQuery(url, { limit: SUGGESTING_CALLS }), 0);
+  const known: KnownNames = Object.fromEntries(
+    named.map((name) => [name, latest.data?.items.map((call) => call[name]) ?? []]),
+  );
+  const { page, filter, matches } = useCompletedPage<ActivityCall>(url, typed, named, known);
   const isTimeline = !!query.session;
   const inOrder = mapped(page, (data) => ({ ...data, items: data.items.toReversed() }));
   const found = query.requestId ? page.data?.items[0] : undefined;
   const empty = (
     <Empty
       icon="activity"
-      title={names.some((name) => query[name]) ? 'No call matches' : 'No calls yet'}
+      title={Object.values(typed).some(Boolean) ? 'No call matches' : 'No calls yet'}
     >
       A call appears a few seconds after it ends, and is kept for 7 days by default. Calls with an
       unknown credential are only in the gateway’s log. To connect a client, see{' '}
@@ -214,10 +232,18 @@ export function Calls({ isOwn }: { readonly isOwn: boolean }): VNode {
       <Card>
         <div class="filters">
           {texts.map(([name, label]) => (
-            <TextFilter key={name} name={name} label={label} />
+            <NameFilter key={name} name={name} label={label} known={known} />
           ))}
+          <TextFilter name="requestId" label="Request ID" placeholder="Any" />
           <SelectFilter name="outcome" label="Outcome" choices={OUTCOMES} />
+          <TimeRange />
+          {query.rule && (
+            <a class="button chosen" href={changedUrl({ rule: undefined })}>
+              Rule: {query.rule} ×<span class="unseen"> (remove this filter)</span>
+            </a>
+          )}
         </div>
+        <Completions matches={matches} />
         <Table
           of={isTimeline ? inOrder : page}
           label="Calls"

@@ -7,7 +7,8 @@ import { useSession } from '../../api/session.js';
 import type { Agent, TokenExplanation, TokenRevocation } from '../../api/types.js';
 import { type Action, ActionButton } from '../../components/action.js';
 import { Badge, Card, Empty, Facts, Named, Page, Tags } from '../../components/layout.js';
-import { type Column, type Listed, Table, usePage } from '../../components/table.js';
+import { List, timeOf, useList } from '../../components/list.js';
+import type { Column, Listed } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
 import type { Params } from '../../feature.js';
@@ -84,11 +85,16 @@ const REVOCATION_COLUMNS: Column<TokenRevocation>[] = [
 ];
 
 function Revocations(): VNode {
-  const page = usePage<TokenRevocation>('/revocations', {}, 'revocations-cursor');
+  const page = useList<TokenRevocation>('/revocations', {}, 'revocations-cursor');
   return (
     <Card title="Revoked tokens" note="Listed for 48 hours; by then they have expired.">
-      <Table
+      <List
         of={page}
+        sorts={{ 'Revoked by': ({ by }) => by, Revoked: ({ revokedAt }) => timeOf(revokedAt) }}
+        search={{
+          placeholder: 'Token ID or reason',
+          textsOf: ({ jti, reason, by }) => [jti, reason, by],
+        }}
         label="Revoked tokens"
         cursor="revocations-cursor"
         columns={REVOCATION_COLUMNS}
@@ -100,7 +106,7 @@ function Revocations(): VNode {
 }
 
 export function AgentList(): VNode {
-  const page = usePage<Agent>('/agents');
+  const page = useList<Agent>('/agents');
   return (
     <Page
       title="Agents"
@@ -113,8 +119,17 @@ export function AgentList(): VNode {
       }
     >
       <Card>
-        <Table
+        <List
           of={page}
+          sorts={{
+            Agent: ({ name }) => name,
+            Status: ({ killed }) => Number(killed),
+            Owner: ({ owner }) => owner?.user ?? owner?.device,
+          }}
+          search={{
+            placeholder: 'Agent, owner or workload',
+            textsOf: ({ name, owner, workloads }) => [name, owner?.user, ...workloads],
+          }}
           label="Agents"
           columns={AGENT_COLUMNS}
           keyOf={({ name }) => name}

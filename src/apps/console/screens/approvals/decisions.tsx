@@ -1,81 +1,35 @@
 /** Agent actions that a policy holds until a user approves them. */
 
 import type { VNode } from 'preact';
-import { useState } from 'preact/hooks';
-import { visibleJson } from '#runtime/text/invisible.js';
-import { asApiError, mutate, path } from '../../api/client.js';
+import { path } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
 import type { AuditRecord, Entity, PendingDecision } from '../../api/types.js';
-import { randomKey } from '../../clock.js';
 import { type Action, ActionButton, REASON } from '../../components/action.js';
-import { Badge, Empty, Facts, Json, Named, Notice } from '../../components/layout.js';
-import { type Column, Table, usePage } from '../../components/table.js';
+import { Badge, Empty, Named } from '../../components/layout.js';
+import { List, timeOf, useList } from '../../components/list.js';
+import type { Column } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { sentenceCase } from '../../text/format.js';
 import { recordHref } from '../audit/feature.js';
-import { callerFacts, callerSummary } from './caller.js';
+import { callerSummary } from './caller.js';
+import { ApprovalDetails, type ApprovalRequest, linesOf } from './details.js';
 
 const CURSOR = 'decisions-cursor';
+/** The route's largest page. */
+const ROWS_MAX = 100;
 const DONE = { approve: 'Approved', deny: 'Denied', withdraw: 'Withdrew the approval of' } as const;
 
-type Details = Pick<PendingDecision, 'context' | 'resourceAttributes' | 'arguments'>;
-type ApprovalRequest = Details &
-  Pick<PendingDecision, 'ref' | 'principal' | 'action' | 'resource' | 'masked' | 'caller'> &
-  Pick<PendingDecision, 'directory' | 'repository'>;
-
-const isEmpty = (value: object | undefined): boolean => Object.keys(value ?? {}).length === 0;
-
-function Preview({ approvalRequest }: { readonly approvalRequest: ApprovalRequest }): VNode {
-  const [exact, setExact] = useState<Details>();
-  const [problem, setProblem] = useState('');
-  const reveal = (): void => {
-    mutate<Details>(
-      { method: 'POST', url: path`/decisions/${approvalRequest.ref}/reveal` },
-      randomKey(),
-    ).then(
-      ({ data }) => setExact(data),
-      (error: unknown) => setProblem(asApiError(error).message),
-    );
-  };
-  const { arguments: all, context, resourceAttributes } = exact ?? approvalRequest;
-  const { caller, repository, directory } = approvalRequest;
-  return (
-    <>
-      {caller && (
-        <Facts of={{ ...callerFacts(caller), Repository: repository, Directory: directory }} />
-      )}
-      {approvalRequest.masked && exact === undefined && (
-        <Notice tone="warning" title="Part of this request is hidden">
-          <p>
-            {problem ||
-              'A hidden value can contain a command. Revealing it is saved in the audit log.'}
-          </p>
-          <button type="button" onClick={reveal}>
-            Reveal
-          </button>
-        </Notice>
-      )}
-      {!isEmpty(all) && <Json label="Arguments" value={all} />}
-      {!isEmpty(context) && <Json label="Context" value={context} />}
-      {!isEmpty(resourceAttributes) && (
-        <Json label="Resource attributes" value={resourceAttributes} />
-      )}
-    </>
-  );
-}
-
 function settle(approvalRequest: ApprovalRequest, route: keyof typeof DONE): Action {
-  const { ref, principal, action, resource } = approvalRequest;
+  const { ref, principal, action } = approvalRequest;
   const verb = sentenceCase(route);
   return {
     title: `${verb} this action`,
     verb,
     isDestructive: route !== 'approve',
-    target: [`${action} on ${resource.id}`, `Requested for ${principal.type} ${principal.id}`],
+    subject: <ApprovalDetails of={approvalRequest} />,
     effect: route === 'approve' && 'The agent can perform exactly this action, once.',
     fields: [REASON],
-    preview: () => <Preview approvalRequest={approvalRequest} />,
     request: (body) => ({ method: 'POST', url: path`/decisions/${ref}/${route}`, body }),
     done: `${DONE[route]} ${action} for ${principal.id}`,
     result: () =>
@@ -97,17 +51,8 @@ function Buttons({ approvalRequest }: { readonly approvalRequest: ApprovalReques
   );
 }
 
-/** The arguments, then the facts that add to them. The dialog shows every fact. */
 function summaryOf(decision: PendingDecision): string {
-  const { action, arguments: given, context, resourceAttributes } = decision;
-  // A command's context is derived from its text and its directory, which the row already shows.
-  const isCommand = action === 'shell:run' && given !== undefined && 'command' in given;
-  const all = isCommand ? resourceAttributes : { ...resourceAttributes, ...context };
-  // `context.arguments` only repeats some of a tool call's arguments.
-  const facts = Object.entries(all ?? {}).filter(([name]) => !given || name !== 'arguments');
-  const details = [...Object.entries(given ?? {}), ...facts].map(
-    ([name, value]) => `${name}: ${visibleJson(value).replace(/^"(.*)"$/, '$1')}`,
-  );
+  const details = linesOf(decision.action, decision);
   // A whole HMAC would fill the two lines and hide the rest of a command.
   return details.join(' · ').replace(/\[hmac-sha256:[0-9a-f:]+\]/g, '[masked]');
 }
@@ -149,10 +94,19 @@ const COLUMNS: readonly Column<PendingDecision>[] = [
 
 /** For approvers only. */
 export function DecisionTable(): VNode {
-  const page = usePage<PendingDecision>('/approvals', {}, CURSOR);
+  const page = useList<PendingDecision>('/approvals', { limit: ROWS_MAX }, CURSOR);
   return (
-    <Table
+    <List
       of={page}
+      sorts={{
+        Action: ({ action, resource }) => `${action} ${resource.id}`,
+        'Requested for': ({ principal }) => principal.id,
+        Expires: ({ expiresAt }) => timeOf(expiresAt),
+      }}
+      search={{
+        placeholder: 'Agent, user or command',
+        textsOf: (one) => [one.principal.id, one.caller?.user, one.resource.id, summaryOf(one)],
+      }}
       label="Agent actions"
       cursor={CURSOR}
       columns={COLUMNS}

@@ -4,7 +4,7 @@ import { useSession } from '../../api/session.js';
 import type { AccessRequest } from '../../api/types.js';
 import { Tabs } from '../../components/filters.js';
 import { Card, Empty, Page } from '../../components/layout.js';
-import { usePage } from '../../components/table.js';
+import { useList } from '../../components/list.js';
 import { Forbidden } from '../../components/view.js';
 import { DecisionTable } from './decisions.js';
 import { REQUESTS_CURSOR, RequestTable } from './requests.js';
@@ -18,7 +18,7 @@ const VIEWS = [
 export function Inbox(): VNode {
   const { status = 'pending' } = useLocation().query;
   const { may } = useSession();
-  const page = usePage<AccessRequest>(
+  const page = useList<AccessRequest>(
     '/requests?stale=allow',
     { status: status === 'all' ? undefined : status },
     REQUESTS_CURSOR,

@@ -7,7 +7,8 @@ import { useSession } from '../../api/session.js';
 import type { AccessRequest, Role } from '../../api/types.js';
 import { type Action, ActionButton, REASON } from '../../components/action.js';
 import { Badge, Card, Facts, Named, Page, type Tone } from '../../components/layout.js';
-import { type Column, type Listed, Table } from '../../components/table.js';
+import { List, type Search, type Sorts, timeOf } from '../../components/list.js';
+import type { Column, Listed } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
 import type { Params } from '../../feature.js';
@@ -133,11 +134,23 @@ interface TableProps {
 
 export const REQUESTS_CURSOR = 'requests-cursor';
 
+const SORTS: Sorts<AccessRequest> = {
+  Access: titleOf,
+  Status: ({ status }) => STATUSES[status][1],
+  Expires: (request) => timeOf(endOf(request)),
+};
+const SEARCH: Search<AccessRequest> = {
+  placeholder: 'User, access or reason',
+  textsOf: (request) => [request.user, titleOf(request), request.reason],
+};
+
 export function RequestTable(props: TableProps): VNode {
   const { of, empty } = props;
   return (
-    <Table
+    <List
       of={of}
+      sorts={props.isOfOneUser ? SORTS : { ...SORTS, User: ({ user }) => user }}
+      search={props.isOfOneUser ? undefined : SEARCH}
       label="Access requests"
       cursor={REQUESTS_CURSOR}
       columns={columnsOf(props)}

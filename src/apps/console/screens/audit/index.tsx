@@ -8,6 +8,7 @@ import { Dialog, openDialog } from '../../components/dialog.js';
 import { DownloadButton } from '../../components/download-button.js';
 import { SelectFilter, TextFilter } from '../../components/filters.js';
 import { Badge, Card, Code, Empty, Notice, Page } from '../../components/layout.js';
+import { useNames } from '../../components/names.js';
 import { type Listed, PAGE_ROWS, Table } from '../../components/table.js';
 import { counted } from '../../text/format.js';
 import { RECORD_COLUMNS } from './activity.js';
@@ -69,10 +70,23 @@ function ExportDialog(): VNode {
 }
 
 function Filters(): VNode {
+  const { actor, target } = useLocation().query;
+  const initiators = useNames('user', actor);
+  const targets = [...useNames('agent', target), ...useNames('user', target)];
   return (
     <div class="filters">
-      <TextFilter name="actor" label="Initiator" placeholder="User or token" />
-      <TextFilter name="target" label="Target" placeholder="Agent, user or ID" />
+      <TextFilter
+        name="actor"
+        label="Initiator"
+        placeholder="User or token"
+        suggestions={initiators}
+      />
+      <TextFilter
+        name="target"
+        label="Target"
+        placeholder="Agent, user or ID"
+        suggestions={targets}
+      />
       <SelectFilter name="kind" label="Kind" choices={KINDS} />
       <SelectFilter name="decision" label="Decision" choices={DECISIONS} />
       <TextFilter name="from" label="From" type="date" />

@@ -7,9 +7,10 @@ import { useResource } from '../../api/resource.js';
 import type { Budget, Overview, Subject } from '../../api/types.js';
 import { ActionButton } from '../../components/action.js';
 import { DownloadButton } from '../../components/download-button.js';
-import { Tabs } from '../../components/filters.js';
 import { Badge, Card, Code, Empty, Facts, Named, Notice, Page } from '../../components/layout.js';
-import { type Column, type Listed, Table, usePage } from '../../components/table.js';
+import { List, useList } from '../../components/list.js';
+import { type Sorting, useOrder } from '../../components/sorting.js';
+import type { Column, Listed } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
 import type { Params } from '../../feature.js';
@@ -33,10 +34,12 @@ const EXAMPLE = `budgets:
     period: month
     limit: 50000000 # $50
     per: user`;
-const SORTS = [
-  ['', 'Highest usage'],
-  ['name', 'Name'],
-] as const;
+/** Storage has both orders, so they apply to a budget of any size. */
+const SORTING: Sorting = {
+  name: 'sort',
+  standard: 'used',
+  orders: { Subject: [['name', 'ascending']], Usage: [['used', 'descending']] },
+};
 const ROWS_PER_READ = 500;
 
 export function BudgetList(): VNode {
@@ -145,9 +148,9 @@ export function BudgetOrHolds({ params: { name = '' } }: { readonly params: Para
 }
 
 function OneBudget({ name }: { readonly name: string }): VNode {
-  const { sort = 'used' } = useLocation().query;
+  const sort = useOrder(SORTING);
   const all = useResource<Listed<Budget>>('/budgets');
-  const page = usePage<Subject, { budget: Budget }>(path`/budgets/${name}`, { sort });
+  const page = useList<Subject, { budget: Budget }>(path`/budgets/${name}`, { sort });
   const budget = page.data?.budget ?? all.data?.items.find((one) => one.name === name);
   const actions = budget && (
     <ActionButton needs="admin" action={override(budget)}>
@@ -170,7 +173,6 @@ function OneBudget({ name }: { readonly name: string }): VNode {
             note="Held amounts are reserved for calls in progress, and count against the limit."
             actions={
               <>
-                <Tabs name="sort" label="Sort by" choices={SORTS} />
                 <a class="button" href={holdsHref(name)}>
                   Open holds
                 </a>
@@ -180,8 +182,10 @@ function OneBudget({ name }: { readonly name: string }): VNode {
               </>
             }
           >
-            <Table
+            <List
               of={page}
+              sorting={SORTING}
+              search={{ placeholder: 'Name', textsOf: ({ subject }) => [subject] }}
               label="Subjects"
               columns={columnsOf(budget)}
               keyOf={({ subject }) => subject}

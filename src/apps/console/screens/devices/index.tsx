@@ -6,7 +6,8 @@ import type { Device } from '../../api/types.js';
 import { ActionButton } from '../../components/action.js';
 import { SelectFilter, TextFilter } from '../../components/filters.js';
 import { Card, Empty, Facts, Page } from '../../components/layout.js';
-import { usePage } from '../../components/table.js';
+import { Completions, NameFilter, useCompletedPage } from '../../components/names.js';
+import { useOrder } from '../../components/sorting.js';
 import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
 import type { Params } from '../../feature.js';
@@ -15,7 +16,7 @@ import { DevicePostureCard } from '../fleet/posture.js';
 import { KillToggle } from '../kill-list/toggle.js';
 import { UserLink } from '../links.js';
 import { enroll, revoke, rotate } from './actions.js';
-import { DeviceStatus, DeviceTable } from './table.js';
+import { DEVICE_SORTING, DeviceStatus, DeviceTable } from './table.js';
 
 const STATUSES = [
   ['', 'Any'],
@@ -26,11 +27,15 @@ const STATUSES = [
 
 export function DeviceList(): VNode {
   const { q, user, platform, status } = useLocation().query;
-  const page = usePage<Device>('/devices?stale=allow', { q, user, platform, status });
+  const order = useOrder(DEVICE_SORTING);
+  const sort = order === DEVICE_SORTING.standard ? undefined : order;
+  const typed = { search: q, user, platform, status, sort };
+  const { page, matches } = useCompletedPage<Device>('/devices?stale=allow', typed, ['user']);
+  const rows = page.data?.items ?? [];
   const empty =
     q || user || platform || status ? (
       <Empty icon="search" title="No devices match">
-        User and platform must match exactly. <a href="/console/devices">Clear filters</a>
+        The platform must match exactly. <a href="/console/devices">Clear filters</a>
       </Empty>
     ) : (
       <Empty icon="device" title="No devices yet">
@@ -49,11 +54,22 @@ export function DeviceList(): VNode {
     >
       <Card>
         <div class="filters">
-          <TextFilter name="q" label="Search" placeholder="Name, user or ID" />
-          <TextFilter name="user" label="User" placeholder="Any" />
-          <TextFilter name="platform" label="Platform" placeholder="Any" />
+          <TextFilter
+            name="q"
+            label="Search"
+            placeholder="Name, user or ID"
+            suggestions={rows.map(({ name }) => name)}
+          />
+          <NameFilter name="user" label="User" />
+          <TextFilter
+            name="platform"
+            label="Platform"
+            placeholder="Any"
+            suggestions={rows.map((one) => one.platform)}
+          />
           <SelectFilter name="status" label="Status" choices={STATUSES} />
         </div>
+        <Completions matches={matches} />
         <DeviceTable of={page} whose="all" empty={empty} />
       </Card>
     </Page>

@@ -5,6 +5,8 @@ import type { Resource } from '../../api/resource.js';
 import type { Device } from '../../api/types.js';
 import { ActionButton } from '../../components/action.js';
 import { Badge, Named } from '../../components/layout.js';
+import { List, type Sorts, timeOf } from '../../components/list.js';
+import { bothWays, type Sorting } from '../../components/sorting.js';
 import { type Column, type Listed, Table } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { UserLink } from '../links.js';
@@ -17,11 +19,28 @@ export function DeviceStatus({ device }: { readonly device: Device }): VNode {
   return device.killed ? <Badge tone="danger">Killed</Badge> : <Badge tone="ok">Active</Badge>;
 }
 
+/** Storage has no index of the times at which devices were last seen. */
+export const DEVICE_SORTING: Sorting = {
+  name: 'sort',
+  standard: 'enrolled',
+  orders: {
+    Device: bothWays('name'),
+    User: bothWays('user'),
+    Enrolled: bothWays('enrolled', true),
+  },
+};
+
 interface Props {
   readonly of: Resource<Listed<Device>>;
   readonly whose: 'all' | 'user' | 'own';
   readonly empty: ComponentChildren;
 }
+
+const SORTS: Sorts<Device> = {
+  Device: ({ name }) => name,
+  'Last seen': ({ lastSeenAt }) => timeOf(lastSeenAt),
+  Enrolled: ({ enrolledAt }) => timeOf(enrolledAt),
+};
 
 const USER: Column<Device> = ['User', ({ user }) => <UserLink user={user} />];
 
@@ -47,5 +66,10 @@ export function DeviceTable({ of, whose, empty }: Props): VNode {
       'actions',
     ],
   ];
-  return <Table of={of} label="Devices" columns={columns} keyOf={({ id }) => id} empty={empty} />;
+  const table = { of, label: 'Devices', columns, keyOf: ({ id }: Device) => id, empty };
+  return whose === 'all' ? (
+    <Table {...table} sorting={DEVICE_SORTING} />
+  ) : (
+    <List {...table} sorts={SORTS} />
+  );
 }

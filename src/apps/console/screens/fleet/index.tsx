@@ -69,10 +69,14 @@ function PointerNotice({ of: { pointer } }: { readonly of: Fleet }): VNode | nul
   );
 }
 
+/** `other` is the sum of the rare values. */
+const namesOf = (counts: Fleet['versions']): string[] =>
+  counts.map(({ name }) => name).filter((name) => name !== 'other');
+
 function Devices({ of }: { readonly of: Fleet }): VNode {
   const { show = '', q, platform, version } = useLocation().query;
   const filter = VIEWS.find(([value]) => value === show)?.[2];
-  const page = usePage<FleetDevice>('/fleet/devices', { ...filter, q, platform, version });
+  const page = usePage<FleetDevice>('/fleet/devices', { ...filter, search: q, platform, version });
   const empty =
     show || q || platform || version ? (
       <Empty icon="search" title="No devices match">
@@ -87,9 +91,24 @@ function Devices({ of }: { readonly of: Fleet }): VNode {
     <Card title="Devices" note={note}>
       <div class="filters">
         <SelectFilter name="show" label="Show" choices={VIEWS.map(([one, text]) => [one, text])} />
-        <TextFilter name="q" label="Search" placeholder="Name, user or ID" />
-        <TextFilter name="platform" label="Platform" placeholder="Any" />
-        <TextFilter name="version" label="halod version" placeholder="Any" />
+        <TextFilter
+          name="q"
+          label="Search"
+          placeholder="Name, user or ID"
+          suggestions={page.data?.items.map(({ name }) => name) ?? []}
+        />
+        <TextFilter
+          name="platform"
+          label="Platform"
+          placeholder="Any"
+          suggestions={namesOf(of.platforms)}
+        />
+        <TextFilter
+          name="version"
+          label="halod version"
+          placeholder="Any"
+          suggestions={namesOf(of.versions)}
+        />
       </div>
       <Table of={page} label="Devices" columns={COLUMNS} keyOf={({ id }) => id} empty={empty} />
     </Card>

@@ -6,8 +6,9 @@ import { mapped, useResource } from '../../api/resource.js';
 import type { Gateway, ListVersion } from '../../api/types.js';
 import { type Action, ActionButton } from '../../components/action.js';
 import { Badge, Card, Code, Empty, Named, Page } from '../../components/layout.js';
+import { List, timeOf, useList } from '../../components/list.js';
 import { OVERLAP, Secret } from '../../components/secret.js';
-import { type Column, type Listed, Table, usePage } from '../../components/table.js';
+import { type Column, type Listed, Table } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import type { Params } from '../../feature.js';
 import { counted } from '../../text/format.js';
@@ -99,7 +100,7 @@ const columns = (version: number): Column<Gateway>[] => [
 ];
 
 export function GatewayList(): VNode {
-  const page = usePage<Gateway, ListVersion>('/gateways?stale=allow');
+  const page = useList<Gateway, ListVersion>('/gateways?stale=allow');
   return (
     <Page
       title="Gateways"
@@ -107,8 +108,15 @@ export function GatewayList(): VNode {
       actions={<ActionButton needs="admin" look="primary" action={create} />}
     >
       <Card>
-        <Table
+        <List
           of={page}
+          sorts={{
+            Gateway: ({ name }) => name,
+            Connections: ({ connections }) => connections,
+            'Last acknowledged': ({ ackAt }) => timeOf(ackAt),
+            'Token issued': ({ rotatedAt, createdAt }) => timeOf(rotatedAt ?? createdAt),
+          }}
+          search={{ placeholder: 'Name or ID', textsOf: ({ name, id }) => [name, id] }}
           label="Gateways"
           columns={columns(page.data?.version ?? 0)}
           keyOf={({ id }) => id}

@@ -6,9 +6,10 @@ import { path } from '../../api/client.js';
 import { mapped, useResource } from '../../api/resource.js';
 import type { KillEntry } from '../../api/types.js';
 import { ActionButton } from '../../components/action.js';
-import { SelectFilter, TextFilter } from '../../components/filters.js';
+import { SelectFilter } from '../../components/filters.js';
 import { Badge, Card, Empty, Facts, Named, Page } from '../../components/layout.js';
-import { type Column, type Listed, PAGE_ROWS, Table } from '../../components/table.js';
+import { List, timeOf } from '../../components/list.js';
+import type { Column, Listed } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
 import type { Params } from '../../feature.js';
@@ -48,15 +49,10 @@ const COLUMNS: readonly Column<KillEntry>[] = [
   ['Actions', (entry) => <ActionButton needs="admin" action={lift(entry)} />, 'actions'],
 ];
 
-/** The API returns the whole list, which gateways need, so the console filters and pages it. */
-function pageOf({ entries }: KillList, { q = '', kind, cursor }: Params): Listed<KillEntry> {
-  const matches = entries
-    .filter((entry) => !kind || entry.kind === kind)
-    .filter(({ id, reason }) => `${id}\n${reason}`.toLowerCase().includes(q.toLowerCase()))
-    .sort((left, right) => Date.parse(right.at) - Date.parse(left.at));
-  const from = Number(cursor) || 0;
-  const to = from + PAGE_ROWS;
-  return { items: matches.slice(from, to), next: to < matches.length ? to : undefined };
+/** The API returns the whole list, which gateways need. Newest first. */
+function rowsOf({ entries }: KillList, { kind }: Params): Listed<KillEntry> {
+  const matches = entries.filter((entry) => !kind || entry.kind === kind);
+  return { items: matches.sort((left, right) => Date.parse(right.at) - Date.parse(left.at)) };
 }
 
 export function KillListScreen(): VNode {
@@ -82,12 +78,20 @@ export function KillListScreen(): VNode {
       }
     >
       <Card>
-        <div class="filters">
-          <TextFilter name="q" label="Target or reason" placeholder="Any" />
-          <SelectFilter name="kind" label="Kind" choices={[['', 'Any'], ...KIND_CHOICES]} />
-        </div>
-        <Table
-          of={mapped(list, (data) => pageOf(data, query))}
+        <List
+          of={mapped(list, (data) => rowsOf(data, query))}
+          sorts={{
+            Target: ({ id }) => id,
+            Killed: ({ at }) => timeOf(at),
+            Expires: ({ expiresAt }) => timeOf(expiresAt),
+          }}
+          search={{
+            placeholder: 'Target or reason',
+            textsOf: ({ id, reason, by }) => [id, reason, by],
+          }}
+          filters={
+            <SelectFilter name="kind" label="Kind" choices={[['', 'Any'], ...KIND_CHOICES]} />
+          }
           label="Kills"
           columns={COLUMNS}
           keyOf={({ kind, id }) => `${kind}/${id}`}

@@ -1,16 +1,21 @@
 /** Mandates: approvals given in advance, their usage, and revocation. */
+
 import type { VNode } from 'preact';
 import { path } from '../../api/client.js';
 import { useSession } from '../../api/session.js';
 import type { Mandate } from '../../api/types.js';
 import { type Action, ActionButton, REASON } from '../../components/action.js';
 import { Badge, Card, Empty, Named, Page } from '../../components/layout.js';
-import { type Column, Table, usePage } from '../../components/table.js';
+import { List, timeOf, useList } from '../../components/list.js';
+import type { Column } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { sentenceCase } from '../../text/format.js';
 import { UserLink } from '../links.js';
 
 const SUSPENDED: readonly Mandate['status'][] = ['key_removed', 'role_missing'];
+
+/** The route's largest page. */
+const ROWS_MAX = 100;
 
 const scopeOf = ({ actions, resources }: Mandate): string =>
   `${actions.join(', ')} on ${resources.map(({ id }) => id).join(', ')}`;
@@ -72,8 +77,17 @@ function MandateCard({ status }: { readonly status: 'active' | 'inactive' }): VN
   const title = `${sentenceCase(status)} mandates`;
   return (
     <Card title={title}>
-      <Table
-        of={usePage<Mandate>('/mandates', { status }, `${status}-cursor`)}
+      <List
+        of={useList<Mandate>('/mandates', { status, limit: ROWS_MAX }, `${status}-cursor`)}
+        sorts={{
+          Agent: granteeOf,
+          Signer: ({ signer }) => signer,
+          Expires: ({ expiresAt }) => timeOf(expiresAt),
+        }}
+        search={{
+          placeholder: 'Agent, action or signer',
+          textsOf: (one) => [one.agent.id, one.user, scopeOf(one), one.signer, one.id],
+        }}
         label={title}
         cursor={`${status}-cursor`}
         columns={COLUMNS}

@@ -1,9 +1,11 @@
 /** The models and prices of the running gateways, and client setup instructions. */
+
 import type { VNode } from 'preact';
 import { useResource } from '../../api/resource.js';
 import type { Catalog } from '../../api/types.js';
 import { Badge, Card, Code, Empty, Named, Notice, Page } from '../../components/layout.js';
-import { type Column, type Listed, Rows } from '../../components/table.js';
+import { List, type Sorts } from '../../components/list.js';
+import type { Column, Listed } from '../../components/table.js';
 import { View } from '../../components/view.js';
 import { Snippets } from './snippets.js';
 
@@ -47,6 +49,14 @@ const COLUMNS: readonly Column<Model>[] = [
   ['Context', ({ maxInputTokens }) => maxInputTokens.toLocaleString('en-US'), 'number'],
   ['Price from', sourceBadge],
 ];
+
+const SORTS: Sorts<Model> = {
+  Model: ({ name }) => name,
+  Provider: ({ provider }) => provider,
+  Input: ({ price }) => price?.input,
+  Output: ({ price }) => price?.output,
+  Context: ({ maxInputTokens }) => maxInputTokens,
+};
 
 /** Models in use come first, and patterns last. */
 function rank(model: Model): number {
@@ -96,9 +106,19 @@ function GatewayCatalog({ of }: { readonly of: Catalog }): VNode {
         <>
           <Snippets of={of} />
           <Card title={`Models of ${name}`} note={`${url} · US dollars per million tokens`}>
-            <div class="rows">
-              <Rows label="Models" columns={COLUMNS} keyOf={keyOf} rows={rows} />
-            </div>
+            <List
+              of={{ data: { items: rows } }}
+              label="Models"
+              cursor={`${of.gateway}-cursor`}
+              columns={COLUMNS}
+              keyOf={keyOf}
+              sorts={SORTS}
+              search={{
+                placeholder: 'Model or provider',
+                textsOf: (one) => [one.name, one.provider],
+              }}
+              empty={null}
+            />
           </Card>
         </>
       )}

@@ -32,7 +32,7 @@ function askForMore(usage: Usage): Action {
     target: [name, `${amount(used, unit)} of ${amount(limit, unit)} used by ${subject}`],
     effect:
       leadsMayAdd === undefined
-        ? 'An administrator decides. The higher limit lasts until the period ends.'
+        ? 'Another user with the admin role decides. The higher limit lasts until the period ends.'
         : `A lead of your team can add up to ${amount(leadsMayAdd, unit)} per period, and an ` +
           'administrator more. The higher limit lasts until the period ends.',
     fields: [amountField(usage, 'Amount to add'), { name: 'reason', label: 'Reason' }],

@@ -135,7 +135,7 @@ export function ConnectionsScreen(): VNode {
             {({ items }) =>
               items.length === 0 ? (
                 <Empty title="No MCP server needs your login">
-                  An administrator lists them in <code>connections.yaml</code>.
+                  Such servers are listed in the policy directory’s <code>connections.yaml</code>.
                 </Empty>
               ) : (
                 <List user={user} items={named ? [named] : items} />

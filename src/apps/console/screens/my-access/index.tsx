@@ -55,11 +55,13 @@ function requestAccess({ kind, item, seconds: longest }: Me['requestable'][numbe
 }
 
 function Catalog({ me: { requestable, grants } }: { readonly me: Me }): VNode {
+  const isAdmin = useSession().may('admin');
   return (
     <Card title="Request access" note="Temporary, and approved by someone else.">
       {requestable.length === 0 && (
         <Empty title="No temporary access is offered">
-          An administrator lists what is available in <code>requests.yaml</code>.
+          {isAdmin ? 'List' : 'An administrator lists'} what is available in{' '}
+          <code>requests.yaml</code>.
         </Empty>
       )}
       <ul class="list">
@@ -83,7 +85,10 @@ function Catalog({ me: { requestable, grants } }: { readonly me: Me }): VNode {
   );
 }
 
-function whyNotEnroll({ allowed, reason, maxDevices = 0 }: Me['enrollment']): string | undefined {
+function whyNotEnroll(
+  { allowed, reason, maxDevices = 0 }: Me['enrollment'],
+  isAdmin: boolean,
+): string | undefined {
   if (allowed) return undefined;
   if (reason === 'limit_reached')
     return `You have reached the limit of ${counted(maxDevices, 'device')}. Revoke one first.`;
@@ -91,7 +96,10 @@ function whyNotEnroll({ allowed, reason, maxDevices = 0 }: Me['enrollment']): st
     reason === 'not_in_group'
       ? 'Your groups may not enroll devices.'
       : 'Self-enrollment is turned off.';
-  return `${cause} Ask an administrator for an enrollment token.`;
+  const advice = isAdmin
+    ? 'As an administrator, you can enroll one under Devices, or allow this in portal.yaml.'
+    : 'Ask an administrator for an enrollment token.';
+  return `${cause} ${advice}`;
 }
 
 function SignInDue({ me: { signInDueAt, enrollment } }: { readonly me: Me }): VNode | null {
@@ -117,7 +125,7 @@ function Portal({ me }: { readonly me: Me }): VNode {
   const devices = usePage<Device>('/me/devices');
   const sessions = usePage<Session>('/sessions', { user }, SESSIONS_CURSOR);
   const { maxDevices, devices: enrolled } = me.enrollment;
-  const blocked = whyNotEnroll(me.enrollment);
+  const blocked = whyNotEnroll(me.enrollment, useSession().may('admin'));
   // Decided once, so that the card does not move while its first device enrolls.
   const [isNew] = useState(enrolled === 0);
   const deviceCard = (

@@ -35,6 +35,7 @@ function NeedsUser(): VNode {
 
 function Waiting(): VNode {
   const page = usePage<PendingDecision, { approvers: readonly string[] }>('/me/approvals');
+  const isAdmin = useSession().may('admin');
   const approvers = page.data?.approvers;
   return (
     <>
@@ -53,7 +54,10 @@ function Waiting(): VNode {
             {approvers.length > 0 ? (
               <Tags names={approvers} />
             ) : (
-              <p>No other user has the approver role. Ask an administrator.</p>
+              <p>
+                No other user has the approver role.{' '}
+                {isAdmin ? 'Give it to someone in roles.yaml.' : 'Ask an administrator.'}
+              </p>
             )}
           </div>
         </Card>

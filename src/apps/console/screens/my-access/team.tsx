@@ -56,7 +56,7 @@ export function LedTeamScreen({ params: { team = '' } }: { readonly params: Para
               />
             </Card>
             {budgets.length > 0 && (
-              <Card title="Team budgets" note="Only an administrator can raise these.">
+              <Card title="Team budgets" note="Raising these needs the admin role.">
                 {budgets.map((usage) => (
                   <Allowance key={usage.budget.name} usage={usage} />
                 ))}

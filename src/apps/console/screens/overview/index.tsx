@@ -1,4 +1,5 @@
 /** The start page: problems first, then counts, spend and recent activity. */
+
 import type { VNode } from 'preact';
 import { useResource } from '../../api/resource.js';
 import type { Overview } from '../../api/types.js';
@@ -6,9 +7,10 @@ import { Icon } from '../../components/icon.js';
 import { Card, Named, Notice, Page } from '../../components/layout.js';
 import { View } from '../../components/view.js';
 import { useFeatures } from '../../feature.js';
-
 import { Activity } from '../audit/activity.js';
 import { BudgetSummaries } from '../budgets/summary.js';
+import { POLICY_HOME } from '../policy/feature.js';
+import { ObserveNotice } from '../policy/observe-notice.js';
 
 function Problems({ problems }: Pick<Overview, 'problems'>): VNode {
   const features = useFeatures();
@@ -70,7 +72,7 @@ function Checklist({ of: { counts, replicas } }: { readonly of: Overview }): VNo
       replicas.some(({ policy }) => policy.digest),
       'Load a policy',
       'Cedar rules decide what agents may do.',
-      'system',
+      'policy',
     ],
     [counts.budgets, 'Set a budget', 'Limit what each user or agent can spend.', 'budgets'],
   ] as const;
@@ -151,6 +153,11 @@ export function OverviewScreen(): VNode {
       <View of={useResource<Overview>('/overview')}>
         {(data) => (
           <>
+            {data.hooks?.mode === 'observe' && (
+              <ObserveNotice>
+                <a href={POLICY_HOME}>Review the policy</a>
+              </ObserveNotice>
+            )}
             <Problems problems={data.problems} />
             <Checklist of={data} />
             <Counts counts={data.counts} />

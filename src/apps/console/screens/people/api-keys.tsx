@@ -1,4 +1,5 @@
 /** A user's API keys, for administrators and for the user. */
+
 import type { VNode } from 'preact';
 import { path } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
@@ -7,8 +8,9 @@ import type { ApiKey, Catalog } from '../../api/types.js';
 import { nowMs } from '../../clock.js';
 import { type Action, ActionButton, type Field } from '../../components/action.js';
 import { Badge, Card, Empty, Named, Tags } from '../../components/layout.js';
+import { List, timeOf, useList } from '../../components/list.js';
 import { Secret } from '../../components/secret.js';
-import { type Column, Table, usePage } from '../../components/table.js';
+import type { Column } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 
 const CURSOR = 'keys-cursor';
@@ -135,8 +137,13 @@ export function ApiKeys({ user, title }: { readonly user: string; readonly title
         </ActionButton>
       }
     >
-      <Table
-        of={usePage<ApiKey>('/api-keys', { user }, CURSOR)}
+      <List
+        of={useList<ApiKey>('/api-keys', { user }, CURSOR)}
+        sorts={{
+          Key: ({ name }) => name,
+          Created: ({ createdAt }) => timeOf(createdAt),
+          Expires: ({ expiresAt }) => timeOf(expiresAt),
+        }}
         label="API keys"
         cursor={CURSOR}
         columns={columns(isOwn)}

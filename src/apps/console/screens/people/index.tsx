@@ -16,6 +16,7 @@ import type {
 import { ActionButton } from '../../components/action.js';
 import { TextFilter } from '../../components/filters.js';
 import { Badge, Card, Empty, Facts, Named, Notice, Page, Tags } from '../../components/layout.js';
+import { bothWays, type Sorting, useOrder } from '../../components/sorting.js';
 import { type Column, type Listed, Table, usePage } from '../../components/table.js';
 import { Forbidden, View } from '../../components/view.js';
 import type { Params } from '../../feature.js';
@@ -55,11 +56,16 @@ const COLUMNS: readonly Column<ListedUser>[] = [
   ['Devices', ({ devices }) => devices, 'number'],
 ];
 
+const SORTING: Sorting = { name: 'sort', standard: 'name', orders: { User: bothWays('name') } };
+
 export function PeopleList(): VNode {
   const { q } = useLocation().query;
-  const page = usePage<ListedUser>('/users', { q });
+  const page = usePage<ListedUser>('/users', {
+    search: q,
+    sort: useOrder(SORTING) === '-name' ? '-name' : undefined,
+  });
   const empty = q ? (
-    <Empty icon="search" title="No name starts with that" />
+    <Empty icon="search" title="No name matches" />
   ) : (
     <Empty icon="people" title="No people yet">
       People appear when they sign in, enroll a device or are provisioned through SCIM.
@@ -69,11 +75,17 @@ export function PeopleList(): VNode {
     <Page title="People" lead="Everyone known from your directory, a device or a sign-in.">
       <Card>
         <div class="filters">
-          <TextFilter name="q" label="Name" placeholder="Starts with…" />
+          <TextFilter
+            name="q"
+            label="Search"
+            placeholder="Name"
+            suggestions={page.data?.items.map(({ user }) => user) ?? []}
+          />
         </div>
         <Table
           of={page}
           label="People"
+          sorting={SORTING}
           columns={COLUMNS}
           keyOf={({ user }) => user}
           empty={empty}

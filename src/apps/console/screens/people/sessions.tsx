@@ -3,7 +3,8 @@ import type { Resource } from '../../api/resource.js';
 import type { Session } from '../../api/types.js';
 import { type Action, ActionButton } from '../../components/action.js';
 import { Badge, Empty, Tags } from '../../components/layout.js';
-import { type Column, type Listed, Table } from '../../components/table.js';
+import { List, timeOf } from '../../components/list.js';
+import type { Column, Listed } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 
 export const SESSIONS_CURSOR = 'sessions-cursor';
@@ -33,8 +34,13 @@ const COLUMNS: readonly Column<Session>[] = [
 /** A user who may list a session may also end it. */
 export function SessionTable({ of }: { readonly of: Resource<Listed<Session>> }): VNode {
   return (
-    <Table
+    <List
       of={of}
+      sorts={{
+        'Signed in': ({ signedInAt }) => timeOf(signedInAt),
+        'Last used': ({ lastUsedAt }) => timeOf(lastUsedAt),
+        Expires: ({ expiresAt }) => timeOf(expiresAt),
+      }}
       label="Sessions"
       cursor={SESSIONS_CURSOR}
       columns={COLUMNS}

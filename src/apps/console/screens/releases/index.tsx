@@ -15,7 +15,8 @@ import {
   Page,
   type Tone,
 } from '../../components/layout.js';
-import { type Column, type Listed, Rows, Table } from '../../components/table.js';
+import { List } from '../../components/list.js';
+import { type Column, type Listed, Rows } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
 import type { Params } from '../../feature.js';
@@ -155,8 +156,18 @@ function TrialTable({ kind }: { readonly kind: Trial['kind'] }): VNode {
   );
   return (
     <Card title={label}>
-      <Table
+      <List
         of={useResource<Listed<Trial>>(`/${kind}s`)}
+        cursor={`${kind}s-cursor`}
+        sorts={{
+          Name: ({ name }) => name,
+          State: ({ state }) => state,
+          Share: ({ share }) => share,
+        }}
+        search={{
+          placeholder: 'Name or candidate',
+          textsOf: ({ name, release, candidate }) => [name, release, candidate],
+        }}
         label={label}
         columns={TRIALS}
         keyOf={({ name }) => name}

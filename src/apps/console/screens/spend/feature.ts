@@ -1,3 +1,4 @@
+import { withQuery } from '../../api/client.js';
 import type { Feature } from '../../feature.js';
 import { lazyScreens } from '../../lazy-screens.js';
 
@@ -8,4 +9,5 @@ export const spend: Feature = {
   icon: 'coin',
   needs: 'viewer',
   screens: { '/console/spend': screen('SpendScreen') },
+  results: { model: (model) => withQuery('/console/spend', { model }) },
 };

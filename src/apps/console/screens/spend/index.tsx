@@ -1,16 +1,19 @@
 /** The spend report: a daily chart and a ranking, for any grouping and period. */
+
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
 import { get, type Query, withQuery } from '../../api/client.js';
+import type { Resource } from '../../api/resource.js';
+import { useSession } from '../../api/session.js';
 import type { SpendReport } from '../../api/types.js';
 import { DownloadButton } from '../../components/download-button.js';
 import { type Choices, changedUrl, SelectFilter, TextFilter } from '../../components/filters.js';
 import { Card, Named, Notice, Page } from '../../components/layout.js';
-import { type Column, PAGE_ROWS, Rows } from '../../components/table.js';
-import { View } from '../../components/view.js';
+import { List, type Sorts } from '../../components/list.js';
+import type { Column } from '../../components/table.js';
 import { csv } from '../../text/download.js';
 import { sentenceCase } from '../../text/format.js';
-import { ActivityLink } from '../activity/calls.js';
+import { ActivityLink, Sessions } from '../activity/calls.js';
 import { DailySpend } from './chart.js';
 import {
   cacheHitRate,
@@ -49,6 +52,9 @@ const DRILL_DOWN: Readonly<Record<Dimension, Dimension>> = {
   repository: 'user',
   client: 'user',
 };
+
+/** The most that the API ranks. It sums the others in one row. */
+const RANKED_ROWS = 100;
 
 const TOKEN_COLUMNS: readonly Column<SpendItem>[] = [
   ['Input tokens', ({ inputTokens }) => shortCount(inputTokens), 'number'],
@@ -115,22 +121,62 @@ function priceNote({ fallbackMicrousd, estimatedMicrousd }: SpendItem): string |
   return estimatedMicrousd > 0 && `${dollars(estimatedMicrousd)} estimated`;
 }
 
-function Ranking({ report, by }: { readonly report: SpendReport; readonly by: Dimension }): VNode {
-  const { items, total } = report;
-  const percent = ({ microusd }: SpendItem): number => (100 * microusd) / (total.microusd || 1);
+/** The dimensions that the URL selects as absent, such as the user of a workload's calls. */
+function absentIn({ without = '' }: Readonly<Record<string, string>>): Dimension[] {
+  return DIMENSIONS.filter((name) => without.split(',').includes(name));
+}
+
+/** Selects a row, and groups its spend by a dimension that is still open. */
+function drillHref(
+  query: Readonly<Record<string, string>>,
+  item: SpendItem,
+  by: Dimension,
+): string {
+  const value = item[by];
+  const absent = [...new Set([...absentIn(query), ...(value === undefined ? [by] : [])])];
+  // Spend without a user is that of agents and keys.
+  const first = by === 'user' && value === undefined ? 'agent' : DRILL_DOWN[by];
+  const isOpen = (name: Dimension): boolean =>
+    name !== by && !query[name] && !absent.includes(name);
+  const next = ([first, 'agent', 'model', 'provider'] as const).find(isOpen) ?? first;
+  return changedUrl({
+    [by]: value,
+    without: absent.join(),
+    by: next.replace('user', ''),
+    q: '',
+    sort: '',
+  });
+}
+
+function sortsOf(by: Dimension): Sorts<SpendItem> {
+  return {
+    [sentenceCase(nounOf(by))]: (item) => item.keyName ?? item[by],
+    Spend: ({ microusd }) => microusd,
+    Calls: ({ calls }) => calls,
+  };
+}
+
+function Ranking({
+  of,
+  by,
+}: {
+  readonly of: Resource<SpendReport>;
+  readonly by: Dimension;
+}): VNode {
+  const { query } = useLocation();
+  const { items = [], total } = of.data ?? {};
+  const percent = ({ microusd }: SpendItem): number => (100 * microusd) / (total?.microusd || 1);
   const nameCell = (item: SpendItem): VNode => (
     <Named sub={by === 'model' && priceNote(item)}>
-      {item[by] === undefined ? (
+      {item.other ? (
         <span class="muted">{nameOf(item, by)}</span>
       ) : (
-        <a href={changedUrl({ [by]: item[by], by: DRILL_DOWN[by].replace('user', '') })}>
-          {nameOf(item, by)}
-        </a>
+        <a href={drillHref(query, item, by)}>{nameOf(item, by)}</a>
       )}
     </Named>
   );
   // A prompt can use several models, and counts only for the first.
-  const hasPrompts = total.prompts !== undefined && !['model', 'provider', 'tier'].includes(by);
+  const hasPrompts = total?.prompts !== undefined && !['model', 'provider', 'tier'].includes(by);
   const columns: Column<SpendItem>[] = [
     [sentenceCase(nounOf(by)), nameCell],
     ['Spend', markedDollars, 'number'],
@@ -141,9 +187,17 @@ function Ranking({ report, by }: { readonly report: SpendReport; readonly by: Di
   ];
   const keyOf = (item: SpendItem): string => `${item.other} ${item[by]}`;
   return (
-    <div class="rows">
-      <Rows label={`Spend by ${nounOf(by)}`} columns={columns} keyOf={keyOf} rows={items} />
-    </div>
+    <List
+      of={of}
+      isFixed
+      isPartial={items.some(({ other }) => other)}
+      label={`Spend by ${nounOf(by)}`}
+      columns={columns}
+      keyOf={keyOf}
+      sorts={sortsOf(by)}
+      search={{ placeholder: 'Name', textsOf: (item) => [nameOf(item, by)] }}
+      empty={null}
+    />
   );
 }
 
@@ -198,11 +252,18 @@ export function SpendScreen(): VNode {
   const chosen = DIMENSIONS.filter((name) => query[name]);
   const names = Object.fromEntries(chosen.map((name) => [name, query[name]]));
   const { user, team, agent, model } = names;
-  const filter = { ...names, ...(days === 'custom' ? { from, to } : { days }) };
-  const ranking = useSpend({ filter }, { by, top: PAGE_ROWS });
+  const absent = absentIn(query).filter((name) => !query[name]);
+  const callers = { user, team, agent, model };
+  const hasSessions = useSession().may('auditor') && !!(user ?? team ?? agent);
+  const filter = {
+    ...names,
+    without: absent.join(),
+    ...(days === 'custom' ? { from, to } : { days }),
+  };
+  const ranking = useSpend({ filter }, { by, top: RANKED_ROWS });
   const actions = (
     <>
-      <ActivityLink filter={{ user, team, agent, model }} />
+      {(absent.length === 0 || hasSessions) && <ActivityLink filter={callers} />}
       <DownloadButton name={`spend-by-${by}.csv`} load={() => exported(filter, by)}>
         Export CSV
       </DownloadButton>
@@ -226,16 +287,24 @@ export function SpendScreen(): VNode {
               <span class="unseen"> (remove this filter)</span>
             </a>
           ))}
+          {absent.map((name) => (
+            <a
+              key={name}
+              class="button chosen"
+              href={changedUrl({ without: absent.filter((one) => one !== name).join() })}
+            >
+              No {nounOf(name)} ×<span class="unseen"> (remove this filter)</span>
+            </a>
+          ))}
         </div>
         <DailySpend scope={{ filter }} by={by} />
       </Card>
       {ranking.data?.items.length !== 0 && ranking.error?.status !== 422 && (
         <Card title={`By ${nounOf(by)}`}>
-          <View of={ranking} isFixed>
-            {(report) => <Ranking report={report} by={by} />}
-          </View>
+          <Ranking of={ranking} by={by} />
         </Card>
       )}
+      {hasSessions && <Sessions scope={{ filter: { user, team, agent } }} standard="cost" />}
     </Page>
   );
 }

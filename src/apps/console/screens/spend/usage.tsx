@@ -3,7 +3,7 @@ import type { VNode } from 'preact';
 import { withQuery } from '../../api/client.js';
 import { useSession } from '../../api/session.js';
 import { Card } from '../../components/layout.js';
-import { RecentSessions } from '../activity/calls.js';
+import { Sessions } from '../activity/calls.js';
 import { DailySpend } from './chart.js';
 import type { Dimension, Scope } from './report.js';
 
@@ -18,7 +18,7 @@ export function Usage({ scope, by }: { readonly scope: Scope; readonly by: Dimen
       >
         <DailySpend scope={scope} by={by} />
       </Card>
-      {(scope.isOwn || may('auditor')) && <RecentSessions scope={scope} />}
+      {(scope.isOwn || may('auditor')) && <Sessions scope={scope} />}
     </>
   );
 }

@@ -1,3 +1,4 @@
+import { path } from '../../api/client.js';
 import type { Feature } from '../../feature.js';
 import { lazyScreens } from '../../lazy-screens.js';
 
@@ -9,4 +10,5 @@ export const teams: Feature = {
   section: 'Identity',
   needs: 'viewer',
   screens: { '/console/teams': screen('TeamList'), '/console/teams/:name': screen('OneTeam') },
+  results: { team: (name) => path`/console/teams/${name}` },
 };

@@ -1,9 +1,11 @@
 /** The teams of `teams.yaml`. They can be killed here, but are edited only in that file. */
+
 import type { VNode } from 'preact';
 import { mapped, useResource } from '../../api/resource.js';
 import type { Team } from '../../api/types.js';
 import { Badge, Card, Code, Empty, Named, Page, Tags } from '../../components/layout.js';
-import { type Column, type Listed, Table } from '../../components/table.js';
+import { List } from '../../components/list.js';
+import type { Column, Listed } from '../../components/table.js';
 import { View } from '../../components/view.js';
 import type { Params } from '../../feature.js';
 import { Activity } from '../audit/activity.js';
@@ -52,11 +54,16 @@ export function TeamList(): VNode {
   return (
     <Page
       title="Teams"
-      lead="In the order of teams.yaml. A caller can be in several teams, and the first one pays."
+      lead="A caller can be in several teams. The first of them in teams.yaml pays."
     >
       <Card>
-        <Table
+        <List
           of={useResource<Listed<Team>>('/teams')}
+          sorts={{ Team: ({ name }) => name, Status: ({ killed }) => Number(killed) }}
+          search={{
+            placeholder: 'Team, group or member',
+            textsOf: ({ name, groups, users, agents }) => [name, ...groups, ...users, ...agents],
+          }}
           label="Teams"
           columns={COLUMNS}
           keyOf={({ name }) => name}

@@ -1,0 +1,79 @@
+/**
+ * How many calls each policy rule stopped, per hour. Counts are added in the commit that stores
+ * the call records, so they cost a call nothing and agree with the activity log.
+ */
+import type { StoredCall } from './call-store.js';
+
+export const RULE_COUNT_KIND = 'call-rule-count';
+export const HOUR_MS = 3_600_000;
+/** The period that the Policy screen reports. */
+export const RULE_WINDOW_MS = 7 * 24 * HOUR_MS;
+/** In place of a rule: each call once, however many rules stopped it. */
+export const ANY_RULE = '';
+
+export const RULE_OUTCOMES = [
+  'policy_denied',
+  'approval_pending',
+  'confirmation_required',
+  'would_deny',
+  'would_need_approval',
+  'would_confirm',
+] as const;
+export type RuleOutcome = (typeof RULE_OUTCOMES)[number];
+
+export interface RuleCount {
+  readonly rule: string;
+  readonly outcome: RuleOutcome;
+  /** The start of the hour. For a sum of several hours, that of the first. */
+  readonly hourMs: number;
+  readonly calls: number;
+  readonly lastAtMs: number;
+}
+
+export interface HourlyCount extends RuleCount {
+  readonly expiresAtMs: number;
+}
+
+export function hourOf(atMs: number): number {
+  return atMs - (atMs % HOUR_MS);
+}
+
+export function countIdOf({ hourMs, outcome, rule }: RuleCount): string {
+  return `${hourMs} ${outcome} ${rule}`;
+}
+
+export function sumOf<Count extends RuleCount>(one: Count, other: RuleCount | undefined): Count {
+  if (other === undefined) return one;
+  return {
+    ...one,
+    hourMs: Math.min(one.hourMs, other.hourMs),
+    calls: one.calls + other.calls,
+    lastAtMs: Math.max(one.lastAtMs, other.lastAtMs),
+  };
+}
+
+/** `keptMs` is how long a count is needed after its hour. */
+export function hourlyCounts(records: readonly StoredCall[], keptMs: number): HourlyCount[] {
+  const counts = new Map<string, HourlyCount>();
+  for (const { rules, outcome: given, atMs } of records) {
+    const outcome = rules && RULE_OUTCOMES.find((one) => one === given);
+    if (outcome === undefined) continue;
+    const hourMs = hourOf(atMs);
+    const expiresAtMs = Math.ceil(hourMs + HOUR_MS + keptMs);
+    for (const rule of new Set(rules).add(ANY_RULE)) {
+      const count = { rule, outcome, hourMs, calls: 1, lastAtMs: atMs, expiresAtMs };
+      counts.set(countIdOf(count), sumOf(count, counts.get(countIdOf(count))));
+    }
+  }
+  return [...counts.values()];
+}
+
+/** One sum for each rule and outcome. */
+export function countsSince(all: Iterable<HourlyCount>, sinceMs: number): RuleCount[] {
+  const sums = new Map<string, RuleCount>();
+  for (const { expiresAtMs: _, ...count } of all) {
+    const key = `${count.outcome} ${count.rule}`;
+    if (count.hourMs >= sinceMs) sums.set(key, sumOf(count, sums.get(key)));
+  }
+  return [...sums.values()];
+}

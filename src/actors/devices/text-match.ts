@@ -1,0 +1,18 @@
+import { hasPart } from '#runtime/collections/part-index.js';
+import type { ListDevices } from './contract.js';
+import type { Device } from './state.js';
+
+export const ID_PREFIX = 'dev_';
+
+/** The text filters of the lists of devices. An ID matches only from its beginning. */
+export function matchesText(
+  { id, name, user }: Device,
+  { prefix, part }: Pick<ListDevices, 'prefix' | 'part'>,
+): boolean {
+  const matches = (text: string | undefined, test: typeof hasPart): boolean =>
+    text === undefined ||
+    test(user, text) ||
+    (text.startsWith(ID_PREFIX) && id.startsWith(text)) ||
+    test(name.toLowerCase(), text);
+  return matches(prefix, (whole, text) => whole.startsWith(text)) && matches(part, hasPart);
+}

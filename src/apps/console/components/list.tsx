@@ -1,0 +1,136 @@
+/**
+ * A list that is short enough to load whole, so that the browser searches, sorts and pages it. If
+ * the server has more rows, those controls are left out, because they would miss some.
+ */
+import type { ComponentChildren, VNode } from 'preact';
+import { useLocation } from 'preact-iso/router';
+import { type Query, withQuery } from '../api/client.js';
+import { mapped, type Resource, useResource } from '../api/resource.js';
+import { changedUrl, TextFilter } from './filters.js';
+import { Empty } from './layout.js';
+import { bothWays, type Sorting, useOrder } from './sorting.js';
+import { type CursorName, type Listed, PAGE_ROWS, Table, type TableProps } from './table.js';
+
+/** The largest page of most routes. */
+const WHOLE_ROWS = 500;
+const COLLATOR = new Intl.Collator('en', { numeric: true });
+
+/** Text sorts ascending first, and numbers descending. Rows without a value come last. */
+type SortValue = string | number | undefined;
+export type Sorts<Row> = Readonly<Record<string, (row: Row) => SortValue>>;
+
+export interface Search<Row> {
+  readonly placeholder: string;
+  /** The texts to search. The first is the row's name, which is suggested. */
+  readonly textsOf: (row: Row) => readonly (string | undefined)[];
+}
+
+interface ListProps<Row> extends TableProps<Row> {
+  /** By column heading. */
+  readonly sorts?: Sorts<Row>;
+  readonly search?: Search<Row> | undefined;
+  /** Further filters, which the caller applies. */
+  readonly filters?: ComponentChildren;
+  /** Rows are missing, although there is no next page. */
+  readonly isPartial?: boolean;
+}
+
+/** Polls as many rows as one request returns. */
+export function useList<Row, Rest = unknown>(
+  url: string | undefined,
+  filters: Query = {},
+  cursor: CursorName = 'cursor',
+): Resource<Listed<Row> & Rest> {
+  const { query } = useLocation();
+  return useResource(
+    url && withQuery(url, { limit: WHOLE_ROWS, ...filters, cursor: query[cursor] }),
+  );
+}
+
+export function timeOf(at: string | null | undefined): number | undefined {
+  return at ? Date.parse(at) : undefined;
+}
+
+export function includesText(text: string | undefined, part: string): boolean {
+  return text?.toLowerCase().includes(part.toLowerCase()) ?? false;
+}
+
+const keyOf = (heading: string): string => heading.toLowerCase().replaceAll(' ', '-');
+
+function sortingOf<Row>(name: string, sorts: Sorts<Row>, rows: readonly Row[]): Sorting {
+  const orders = Object.entries(sorts).map(([heading, sortValue]) => {
+    const isNumeric = rows.some((row) => typeof sortValue(row) === 'number');
+    return [heading, bothWays(keyOf(heading), isNumeric)];
+  });
+  return { name, orders: Object.fromEntries(orders) };
+}
+
+function sorted<Row>(rows: readonly Row[], sorts: Sorts<Row>, order = ''): readonly Row[] {
+  const sign = order.startsWith('-') ? -1 : 1;
+  const [, sortValue] =
+    Object.entries(sorts).find(([one]) => keyOf(one) === order.replace(/^-/, '')) ?? [];
+  if (sortValue === undefined) return rows;
+  return rows.toSorted((left, right) => {
+    const one = sortValue(left);
+    const other = sortValue(right);
+    if (one === undefined || other === undefined)
+      return Number(one === undefined) - Number(other === undefined);
+    return (
+      sign * (typeof one === 'number' ? one - Number(other) : COLLATOR.compare(one, String(other)))
+    );
+  });
+}
+
+/** Its parameters in the URL start like its cursor's: `requests-q` for `requests-cursor`. */
+export function List<Row>(props: ListProps<Row>): VNode {
+  const { of, sorts, search, filters, cursor = 'cursor', isPartial = false } = props;
+  const { query } = useLocation();
+  const prefix = cursor.replace(/cursor$/, '');
+  const rowCursor = `${prefix}row-cursor`;
+  const { items = [], next } = of.data ?? {};
+  const isWhole = !isPartial && next === undefined && query[cursor] === undefined;
+  const text = (isWhole && search && query[`${prefix}q`]) || '';
+  const own = isWhole && sorts ? sortingOf(`${prefix}sort`, sorts, items) : undefined;
+  const found = items.filter(
+    (row) => !text || search?.textsOf(row).some((one) => includesText(one, text)),
+  );
+  const rows = sorted(found, sorts ?? {}, useOrder(own));
+  const from = Math.max(0, Math.trunc(Number(query[rowCursor])) || 0);
+  const to = from + PAGE_ROWS;
+  const start = { [cursor]: undefined, [rowCursor]: undefined };
+  const more = next === undefined ? undefined : { ...start, [cursor]: next };
+  const names = found.flatMap((row) => search?.textsOf(row)[0] ?? []);
+  const hasSearch = search !== undefined && isWhole && (items.length > 0 || text !== '');
+  const noMatch = (
+    <Empty icon="search" title="Nothing matches">
+      <a href={changedUrl({ [`${prefix}q`]: undefined })}>Clear the search</a>
+    </Empty>
+  );
+  return (
+    <>
+      {(hasSearch || filters) && (
+        <div class="filters">
+          {hasSearch && (
+            <TextFilter
+              name={`${prefix}q`}
+              label="Search"
+              placeholder={search.placeholder}
+              suggestions={names}
+            />
+          )}
+          {filters}
+        </div>
+      )}
+      <Table
+        {...props}
+        of={mapped(of, () => ({ items: rows.slice(from, to) }))}
+        sorting={own ?? props.sorting}
+        empty={text ? noMatch : props.empty}
+        pages={{
+          first: from > 0 || query[cursor] !== undefined ? start : undefined,
+          next: to < rows.length ? { [rowCursor]: to } : more,
+        }}
+      />
+    </>
+  );
+}

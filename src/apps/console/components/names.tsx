@@ -1,0 +1,88 @@
+/** Filters that storage matches only by a whole name. The console completes a part of one. */
+import type { VNode } from 'preact';
+import { useLocation } from 'preact-iso/router';
+import { type Query, withQuery } from '../api/client.js';
+import { type Resource, useResource } from '../api/resource.js';
+import { useSession } from '../api/session.js';
+import type { SearchResult } from '../api/types.js';
+import { changedUrl, SUGGESTIONS_MAX, TextFilter } from './filters.js';
+import { includesText } from './list.js';
+import { type Listed, usePage } from './table.js';
+
+/** Names that the screen has seen, by parameter. The search knows only those that are set up. */
+export type KnownNames = Readonly<Record<string, readonly (string | undefined)[]>>;
+/** The names that contain a filter's text, by parameter. */
+export type Matches = Readonly<Record<string, readonly string[]>>;
+
+/** Parameters that are also kinds of search results. */
+const SEARCHED = ['user', 'agent', 'team', 'model'];
+
+/** The names that contain the text of this parameter. */
+export function useNames(name: string, text: string | undefined, known: KnownNames = {}): string[] {
+  const maySearch = useSession().may('viewer') && SEARCHED.includes(name) && !!text?.trim();
+  const url = withQuery('/search', { q: text, kind: name, limit: SUGGESTIONS_MAX });
+  const found = useResource<Listed<SearchResult>>(maySearch ? url : undefined, 0).data?.items ?? [];
+  const seen = (known[name] ?? []).flatMap((one) =>
+    one && includesText(one, text ?? '') ? one : [],
+  );
+  return [...new Set([...found.map((one) => one.name), ...seen])];
+}
+
+interface NameFilterProps {
+  readonly name: string;
+  readonly label: string;
+  readonly known?: KnownNames;
+}
+
+export function NameFilter({ name, label, known }: NameFilterProps): VNode {
+  const suggestions = useNames(name, useLocation().query[name], known);
+  return <TextFilter name={name} label={label} placeholder="Any" suggestions={suggestions} />;
+}
+
+/**
+ * A page for the filter as it was typed. If that is empty, a part of exactly one name stands for
+ * that name. `names` are the parameters to complete, and must not change between renders.
+ */
+export function useCompletedPage<Row>(
+  url: string,
+  filter: Query,
+  names: readonly string[],
+  known?: KnownNames,
+): { page: Resource<Listed<Row>>; filter: Query; matches: Matches } {
+  const typed = usePage<Row>(url, filter);
+  const { query } = useLocation();
+  const isEmpty = typed.data?.items.length === 0;
+  const matches = Object.fromEntries(
+    names
+      .map((name) => [name, useNames(name, query[name], known)] as const)
+      .filter(
+        ([name, all]) => isEmpty && query[name] && all.length > 0 && !all.includes(query[name]),
+      ),
+  );
+  const sole = Object.entries(matches).flatMap(([name, all]) =>
+    all.length === 1 ? [[name, all[0]]] : [],
+  );
+  const whole = { ...filter, ...Object.fromEntries(sole) };
+  const completed = usePage<Row>(sole.length > 0 ? url : undefined, whole);
+  return { page: sole.length > 0 ? completed : typed, filter: whole, matches };
+}
+
+/** Names what a part stands for, or offers the names that it could stand for. */
+export function Completions({ matches }: { readonly matches: Matches }): VNode {
+  const { query } = useLocation();
+  return (
+    <div role="status">
+      {Object.entries(matches).map(([name, all]) => (
+        <p key={name} class="completions row">
+          {all.length === 1 ? 'Showing the only' : 'Choose the'} {name} that matches “{query[name]}
+          ”:
+          {all.slice(0, SUGGESTIONS_MAX).map((one) => (
+            <a key={one} class="button" href={changedUrl({ [name]: one })}>
+              {one}
+            </a>
+          ))}
+        </p>
+      ))}
+    </div>
+  );
+}

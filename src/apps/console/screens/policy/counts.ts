@@ -1,0 +1,27 @@
+/** Reading the counts of the calls that rules stopped. */
+import { type Resource, useResource } from '../../api/resource.js';
+import { useSession } from '../../api/session.js';
+import type { PolicyRules } from '../../api/types.js';
+
+export type Rule = PolicyRules['items'][number];
+export type Stopped = Rule['stopped'];
+
+/** A week's counts change slowly. */
+const POLL_MS = 8_000;
+
+/** Stays empty for a caller who may not see calls. */
+export function useRules(): Resource<PolicyRules> {
+  const url = useSession().may('auditor') ? '/policy/rules' : undefined;
+  return useResource(url, POLL_MS);
+}
+
+export const enforced = (all: Stopped): Stopped => all.filter((one) => !isObserved(one));
+export const observed = (all: Stopped): Stopped => all.filter(isObserved);
+
+function isObserved({ outcome }: Stopped[number]): boolean {
+  return outcome.startsWith('would_');
+}
+
+export function callsIn(all: Stopped): number {
+  return all.reduce((sum, { calls }) => sum + calls, 0);
+}

@@ -1,0 +1,17 @@
+import type { VNode } from 'preact';
+import { Notice, type Parent } from '../../components/layout.js';
+import { counted } from '../../text/format.js';
+import { callsIn, observed, useRules } from './counts.js';
+
+/** Observing is a stage of a rollout, so this informs and does not warn. */
+export function ObserveNotice({ children }: Parent): VNode {
+  const total = useRules().data?.total;
+  return (
+    <Notice tone="info" title="Hooks only observe: the policy stops no command">
+      Coding agents can run any command and read any file, unless they are killed.{' '}
+      {total &&
+        `In the last 7 days, enforcement would have stopped ${counted(callsIn(observed(total)), 'call')}. `}
+      {children}
+    </Notice>
+  );
+}

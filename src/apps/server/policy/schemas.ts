@@ -1,0 +1,48 @@
+/** Response schemas of the active policy. */
+import { array, optional, string } from 'superstruct';
+import { RULE_OUTCOMES } from '#actors/calls/rule-counts.js';
+import { count, fields, name, time, word } from '#http/schema/schema.js';
+import { RULE_EFFECTS } from '#policy/rules.js';
+
+export const hookMode = fields({
+  mode: word(['observe', 'enforce'], 'With `observe`, hooks enforce only kills and revocations.'),
+  onOutage: word(['allow', 'deny'], 'What a hook does while no server responds.'),
+});
+
+export const policyCommit = fields({
+  branch: name('The branch that `halo policy sync` deploys.'),
+  commit: name('The commit of this replica’s active policy.'),
+  checkedAt: time('When the branch was last fetched.'),
+});
+
+/** Empty if no policy is loaded. */
+export const policySummary = fields({
+  digest: optional(name('SHA-256 of all its files, in hexadecimal.')),
+  acceptedAt: optional(time('When a replica last accepted it.')),
+  rules: optional(count('Its Cedar rules.')),
+  hooks: optional(hookMode),
+  directory: optional(string()),
+  commit: optional(policyCommit),
+});
+
+const stoppedCalls = array(
+  fields({
+    outcome: word(RULE_OUTCOMES, 'The outcome in the activity log.'),
+    calls: count('Calls with this outcome.'),
+    lastAt: time('The latest of them.'),
+  }),
+);
+
+export const policyRules = fields({
+  digest: policySummary.schema.digest,
+  since: time('The start of the counts: the first full hour of the last seven days.'),
+  items: array(
+    fields({
+      id: name('The rule’s `@id`, or a built-in reason such as `no_policy_permits`.'),
+      effect: optional(word(RULE_EFFECTS, 'Absent for a built-in reason or a removed rule.')),
+      message: optional(string()),
+      stopped: stoppedCalls,
+    }),
+  ),
+  total: stoppedCalls,
+});
