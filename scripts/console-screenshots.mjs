@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { startChromium } from '../dist/test/fixtures/http/chromium.js';
 import { HaloServer, newInstallation } from '../dist/test/fixtures/programs/halo-server.js';
 
-const DESKTOP = { width: 1360, height: 860 };
+const DESKTOP = { width: 1366, height: 768 };
 const VARIANTS = {
   light: { viewport: DESKTOP, colorScheme: 'light' },
   dark: { viewport: DESKTOP, colorScheme: 'dark' },
@@ -25,8 +25,13 @@ async function fillKillDialog(page) {
   await page.getByRole('dialog').locator('.notice strong').waitFor();
 }
 
+async function openApproval(page) {
+  const row = page.getByRole('row', { name: /terraform/ });
+  await row.getByRole('button', { name: 'Approve' }).click();
+}
+
 async function search(page) {
-  await page.keyboard.press('Control+k');
+  await page.getByRole('button', { name: 'Search' }).click();
   await page.keyboard.type('r');
   await page
     .getByRole('option', { name: /runaway/ })
@@ -38,6 +43,7 @@ async function search(page) {
 const SHOTS = {
   overview: { path: '', docs: 'light' },
   spend: { path: '/spend?by=model', docs: 'light' },
+  'spend-without-user': { path: '/spend?without=user&by=agent' },
   activity: { path: '/activity' },
   call: { path: '/activity?outcome=policy_denied', prepare: openFirstRow },
   session: { path: '/agents/runaway-refactor', prepare: openFirstRow },
@@ -46,6 +52,12 @@ const SHOTS = {
   kill: { path: '/kill-list', prepare: fillKillDialog, docs: 'light' },
   'kill-list': { path: '/kill-list' },
   approvals: { path: '/approvals', docs: 'light' },
+  approval: { path: '/approvals', prepare: openApproval },
+  policy: { path: '/policy', docs: 'light' },
+  rule: { path: '/policy', prepare: openFirstRow },
+  agents: { path: '/agents' },
+  models: { path: '/models' },
+  releases: { path: '/releases' },
   mandates: { path: '/mandates' },
   budgets: { path: '/budgets' },
   budget: { path: '/budgets/agent-spend?days=7', docs: 'dark' },

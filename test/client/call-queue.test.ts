@@ -127,9 +127,9 @@ t.test(
   'added fields survive a crash, and earlier releases get only those that they know',
   async (t) => {
     const origin = { repository: 'github.com/acme/shop', client: 'codex/1.2.3', promptId: 'p' };
-    const billing = { key: 'key_1', tier: 'fast', cacheWrite1hTokens: 4 };
+    const billing = { key: 'key_1', tier: 'fast', cacheWrite1hTokens: 4, rules: ['no-opus'] };
     const releases = [
-      [['hasOrigins', 'hasBilling'], { ...origin, ...billing }],
+      [['hasOrigins', 'hasBilling', 'hasRules'], { ...origin, ...billing }],
       [['hasOrigins'], origin],
       [[], {}],
     ] as const;
@@ -146,8 +146,8 @@ t.test(
         const names = readdirSync(copy, { recursive: true }) as string[];
         const text = readFileSync(join(copy, names.find((name) => name.endsWith(suffix))!), 'utf8');
         const readable = text.split('\n').filter((line) => line.startsWith('{'));
-        t.notMatch(readable.join(), /acme|codex|promptId|key_1|fast|cacheWrite/);
-        t.notMatch(text, /^\+.*(key_1|fast|cacheWrite)/m, 'release 1.1 reads these lines');
+        t.notMatch(readable.join(), /acme|codex|promptId|key_1|fast|cacheWrite|no-opus/);
+        t.notMatch(text, /^\+.*(key_1|fast|cacheWrite|no-opus)/m, 'release 1.1 reads these lines');
         Object.assign(state, { hasRoute: true, knownFlags });
         await open(copy).close();
         t.strictSame(all('calls'), [{ ...callOf(1), ...known }, callOf(2)]);

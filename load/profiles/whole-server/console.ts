@@ -30,6 +30,8 @@ const PAGES = [
   'users?limit=50',
   'devices?limit=50',
   'devices?limit=50&q=nothing',
+  'devices?limit=50&search=nothing',
+  'devices?limit=50&sort=-name',
   'devices?limit=50&platform=none',
   'devices?limit=50&status=revoked',
 ];

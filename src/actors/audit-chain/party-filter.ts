@@ -1,5 +1,6 @@
-/** The `actor` and `target` filters. No index covers them, so records are scanned. */
+/** The `actor`, `target` and `rule` filters. No index covers them, so records are scanned. */
 
+import { rulesOf } from '#client/calls/call-rules.js';
 import { canonicalUser } from '#policy/request/user-name.js';
 import { parseObject } from '#runtime/json.js';
 
@@ -9,6 +10,8 @@ export interface PartyFilter {
   readonly actor?: string | undefined;
   /** What was acted on: the value or ID of one of `TARGET_FIELDS`. */
   readonly target?: string | undefined;
+  /** A policy rule among a decision's reasons. */
+  readonly rule?: string | undefined;
 }
 
 /** The fields of an event's data that name what it concerns. */
@@ -41,7 +44,7 @@ interface Parties {
  * Returns a predicate on a record's text. A name matches as given or as a canonical user name;
  * invalid JSON never matches.
  */
-export function partyMatcher({ actor, target }: PartyFilter): (text: string) => boolean {
+export function partyMatcher({ actor, target, rule }: PartyFilter): (text: string) => boolean {
   const actors = spellingsOf(actor);
   const targets = spellingsOf(target);
   // Records are canonical JSON, so most can be ruled out without parsing them.
@@ -50,10 +53,17 @@ export function partyMatcher({ actor, target }: PartyFilter): (text: string) => 
   );
   return (text) => {
     if (!quoted.every((names) => names.some((name) => text.includes(name)))) return false;
+    if (rule !== undefined && !text.includes(rule)) return false;
     const record = (parseObject(text) ?? {}) as Parties;
+    if (rule !== undefined && !hasRule(record, rule)) return false;
     if (actors !== undefined && !actors.includes(record.by?.id)) return false;
     return targets === undefined || targetsOf(record).some((id) => targets.includes(id));
   };
+}
+
+function hasRule({ data }: Parties, rule: string): boolean {
+  const reasons = data?.['reasons'];
+  return Array.isArray(reasons) && rulesOf(reasons.map(String))?.includes(rule) === true;
 }
 
 function spellingsOf(name: string | undefined): readonly unknown[] | undefined {

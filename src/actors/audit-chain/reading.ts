@@ -67,9 +67,9 @@ async function read(
   search: EvidenceSearch & { readonly filter: PartyFilter },
   headSeq: number,
 ): Promise<EvidencePage> {
-  const { actor, target, ...filter } = search.filter;
-  if (actor === undefined && target === undefined) return readIndexed(store, search, headSeq);
-  const matches = partyMatcher({ actor, target });
+  const { actor, target, rule, ...filter } = search.filter;
+  if ((actor ?? target ?? rule) === undefined) return readIndexed(store, search, headSeq);
+  const matches = partyMatcher({ actor, target, rule });
   const records: ChainedRecord[] = [];
   let { from } = search;
   let scanned = 0;

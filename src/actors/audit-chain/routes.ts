@@ -2,6 +2,7 @@ import { optional, string } from 'superstruct';
 import type { Party } from '#audit/format/event.js';
 import { KIND_CHARACTERS_MAX, KIND_PATTERN } from '#audit/format/format.js';
 import type { EvidenceFilter } from '#audit/format/lookup.js';
+import { RULE_ID } from '#client/calls/call-rules.js';
 import { HttpProblem } from '#http/problems/problem-details.js';
 import { httpProblems } from '#http/problems/problems.js';
 import { type Answer, administrator, defineRoute, type Route } from '#http/routes/route.js';
@@ -70,6 +71,9 @@ const readAudit = defineRoute({
     ),
     actor: optional(nameWithText('Only events whose `by.id` is this user, token name or ID.')),
     target: optional(nameWithText('Only events that concern this ID or name.')),
+    rule: optional(
+      textLike(RULE_ID, 'the ID of a policy rule', 'Only decisions with this reason.'),
+    ),
     since: optional(instant('Only records at or after this time.')),
     until: optional(instant('Only records before this time.')),
     tail: optional(
@@ -88,8 +92,13 @@ const readAudit = defineRoute({
   ],
   caching: 'private-entity-tag',
   handle: async ({ query }, { ask }) => {
-    const { after, before, limit = PAGE_LIMIT_DEFAULT, tail, actor, target } = query;
-    const filter = { ...filterOf(query), ...(actor && { actor }), ...(target && { target }) };
+    const { after, before, limit = PAGE_LIMIT_DEFAULT, tail, actor, target, rule } = query;
+    const filter = {
+      ...filterOf(query),
+      ...(actor && { actor }),
+      ...(target && { target }),
+      ...(rule && { rule }),
+    };
     if (tail === undefined) {
       if (before !== undefined) throw wrongQuery('before', 'omitted unless tail is set');
       const page = await ask(auditChainer).page({ afterSeq: after ?? -1, limit, ...filter });

@@ -47,7 +47,7 @@ import {
 } from './contract.js';
 import { Days } from './days.js';
 import type { CallRetention } from './options.js';
-import { HOUR_MS, hourlyCounts, hourOf, RULE_WINDOW_MS } from './rule-counts.js';
+import { HOUR_MS, hourlyCounts, hourOf, RULE_WINDOW_MS, type Stop } from './rule-counts.js';
 import { SessionRepositories } from './session-repositories.js';
 import { recordedRepository, repositoriesFile } from './settings.js';
 import { dailyTotals, firstKeptDay, spendReport } from './state.js';
@@ -147,6 +147,7 @@ class CallsActor implements ActorHandlers {
     const together = records.length === 0 ? true : this.add({ records });
     const results = asks.map(({ kind, payload }) => {
       if (kind === 'setRepository') return this.setRepository(payload as SessionRepository);
+      if (kind === 'countStops') return this.countStops(payload as Stop[]);
       if (kind !== 'add')
         return this.enqueue(() => this.store.eraseCommands(payload as CallFilter));
       const batch = payload as AddCalls;
@@ -214,9 +215,19 @@ class CallsActor implements ActorHandlers {
         .filter(({ kind, atMs }) => kind !== 'total' && atMs >= sinceMs)
         .map((call) => this.withMaskedReason(call));
       for (const record of records) this.addedSincePrune += weightOf(record);
-      const ruleCounts = hourlyCounts(all, Math.max(nowMs - sinceMs, RULE_WINDOW_MS));
+      const ruleCounts = hourlyCounts(
+        all.filter(({ kind }) => kind !== 'total'),
+        this.countsKeptMs,
+      );
       return this.store.add({ batchId, records, totals: dailyTotals(all, this.days), ruleCounts });
     });
+  }
+
+  private countStops(stops: readonly Stop[]): Promise<boolean> {
+    const ruleCounts = hourlyCounts(stops, this.countsKeptMs);
+    return this.enqueue(() =>
+      this.store.add({ batchId: undefined, records: [], totals: [], ruleCounts }),
+    );
   }
 
   private setRepository({ repository: given, ...session }: SessionRepository): Promise<null> {
@@ -245,6 +256,11 @@ class CallsActor implements ActorHandlers {
 
   private get keptSinceMs(): number {
     return this.clock.wallMs() - (this.environment.callRetention?.days ?? DAYS_DEFAULT) * DAY_MS;
+  }
+
+  /** As long as the records too, because a search by rule starts from its counts. */
+  private get countsKeptMs(): number {
+    return Math.max(this.clock.wallMs() - this.keptSinceMs, RULE_WINDOW_MS);
   }
 
   private get days(): Days {

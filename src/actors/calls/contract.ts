@@ -1,7 +1,7 @@
 import type { View } from '#http/schema/view.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
 import type { CallFilter, CallPosition, Reach, SessionRow, SpendQuery } from './call-store.js';
-import type { RuleCount } from './rule-counts.js';
+import type { RuleCount, Stop } from './rule-counts.js';
 import type { call, spendReport } from './schemas.js';
 
 export type RecordedCall = View<typeof call>;
@@ -52,6 +52,8 @@ export const calls = actor(
   {
     /** False if the batch was added before. Code: `store_full`. */
     add: write<AddCalls, boolean>(),
+    /** Adds to the rule counts only. It must not be sent again. */
+    countStops: write<readonly Stop[], boolean>(),
     /** Applies to the session's calls that arrive later and name no repository. */
     setRepository: write<SessionRepository, null>(),
     /** Removes `command` from some matching records. Returns how many; 0 when none is left. */

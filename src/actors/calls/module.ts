@@ -19,6 +19,7 @@ export const callsModule = defineModule({
   auditEvents: {},
   writes: {
     add: 'Call records are a log of their own; decisions are audited separately.',
+    countStops: 'It only counts decisions, which are audited.',
     setRepository: 'It only labels later call records.',
     eraseCommands: 'The decisions actor records `commands.erased` first.',
   },

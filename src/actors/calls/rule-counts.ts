@@ -18,6 +18,9 @@ export const RULE_OUTCOMES = [
   'would_deny',
   'would_need_approval',
   'would_confirm',
+  // The results of `POST /decisions`, which have an audit record but no call record.
+  'deny',
+  'needs_approval',
 ] as const;
 export type RuleOutcome = (typeof RULE_OUTCOMES)[number];
 
@@ -28,6 +31,11 @@ export interface RuleCount {
   readonly hourMs: number;
   readonly calls: number;
   readonly lastAtMs: number;
+}
+
+/** A call record, or `calls` equal decisions. */
+export interface Stop extends Pick<StoredCall, 'atMs' | 'outcome' | 'rules'> {
+  readonly calls?: number | undefined;
 }
 
 export interface HourlyCount extends RuleCount {
@@ -53,15 +61,15 @@ export function sumOf<Count extends RuleCount>(one: Count, other: RuleCount | un
 }
 
 /** `keptMs` is how long a count is needed after its hour. */
-export function hourlyCounts(records: readonly StoredCall[], keptMs: number): HourlyCount[] {
+export function hourlyCounts(stops: readonly Stop[], keptMs: number): HourlyCount[] {
   const counts = new Map<string, HourlyCount>();
-  for (const { rules, outcome: given, atMs } of records) {
+  for (const { rules, outcome: given, atMs, calls = 1 } of stops) {
     const outcome = rules && RULE_OUTCOMES.find((one) => one === given);
     if (outcome === undefined) continue;
     const hourMs = hourOf(atMs);
     const expiresAtMs = Math.ceil(hourMs + HOUR_MS + keptMs);
     for (const rule of new Set(rules).add(ANY_RULE)) {
-      const count = { rule, outcome, hourMs, calls: 1, lastAtMs: atMs, expiresAtMs };
+      const count = { rule, outcome, hourMs, calls, lastAtMs: atMs, expiresAtMs };
       counts.set(countIdOf(count), sumOf(count, counts.get(countIdOf(count))));
     }
   }

@@ -133,6 +133,7 @@ const makeDecision = defineRoute({
       ...(idempotency === undefined ? {} : { idempotency }),
     });
     const { decision, reasons, ref, pending } = decided;
+    if (decision !== 'allow') services.stopCounter.count(decision, reasons);
     const used = { approval: decided.approval, mandate: decided.mandate, message: decided.message };
     return { status: 200, body: { decision, reasons, ref, pending, ...used }, ref };
   },

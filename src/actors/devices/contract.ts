@@ -193,7 +193,7 @@ export const devices = actor(
     mayRotate: read<MayRotate, true>(),
     list: read<ListDevices, DevicePage>(),
     get: read<string, DeviceView>(),
-    /** Prefix search: matches by name come first, then matches by ID. */
+    /** Matches by name come first, then matches by ID. */
     search: read<PrefixPage, readonly FoundDevice[]>(),
     /** Names of users who have ever enrolled a device. */
     userNames: read<PrefixPage, readonly string[]>(),

@@ -194,6 +194,7 @@ export class FrontServer {
     this.isDraining = true;
     await this.push.end();
     await idle(this.metrics, this.services.clock, deadlineMs);
+    await this.modules.stopCounter.flush();
   }
 
   /** Closes every connection immediately. Idempotent, and safe before `listen`. */

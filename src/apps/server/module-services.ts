@@ -1,6 +1,7 @@
 /** The services that modules provide to routes. Only HTTP threads load this file. */
 
 import { createAgentServices } from '#actors/agents/services.js';
+import { createCallServices } from '#actors/calls/services.js';
 import { createConnectionServices } from '#actors/connections/services.js';
 import { createDeviceServices } from '#actors/devices/services.js';
 import { createFleetServices } from '#actors/fleet/services.js';
@@ -11,6 +12,7 @@ import type { FrontServices } from './services.js';
 
 const FACTORIES = [
   createAgentServices,
+  createCallServices,
   createConnectionServices,
   createDeviceServices,
   createFleetServices,

@@ -5,8 +5,8 @@ export const RULE_ID = /^[A-Za-z0-9][A-Za-z0-9._/-]{0,127}$/;
 /** Far more rules than match one call. */
 export const CALL_RULES_MAX = 16;
 
-/** These reasons qualify the rules that come with them. */
-const QUALIFIER = /^(?:confirmation_required$|halod_outdated$|mandate_)/;
+/** These reasons qualify the rules that come with them, and a kill is not the policy's doing. */
+const NO_RULE = /^(?:confirmation_required$|halod_outdated$|mandate_|killed:)/;
 const FAILED_RULE = /^evaluation_failed:(?=\S)/;
 
 /**
@@ -14,7 +14,9 @@ const FAILED_RULE = /^evaluation_failed:(?=\S)/;
  * details, such as `request_invalid: …`, counts under its code. Undefined if there are none.
  */
 export function rulesOf(reasons: readonly string[]): string[] | undefined {
-  const codes = reasons.map((reason) => reason.replace(FAILED_RULE, '').split(':', 1)[0] ?? '');
-  const rules = new Set(codes.filter((code) => RULE_ID.test(code) && !QUALIFIER.test(code)));
+  const codes = reasons
+    .filter((reason) => !NO_RULE.test(reason))
+    .map((reason) => reason.replace(FAILED_RULE, '').split(':', 1)[0] ?? '');
+  const rules = new Set(codes.filter((code) => RULE_ID.test(code)));
   return rules.size === 0 ? undefined : [...rules].slice(0, CALL_RULES_MAX);
 }

@@ -25,7 +25,7 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
   t.test('rarely used screens start hidden, and the keyboard reaches each', async (t) => {
     await tab.load('');
     const daily = await shown();
-    t.strictSame(daily.slice(0, 4), ['Overview', 'Spend', 'Activity', 'Approvals']);
+    t.strictSame(daily.slice(0, 4), ['Overview', 'Spend', 'Activity', 'Policy']);
     t.notOk(daily.some((label) => GROUPED.includes(label)));
     await navigation.getByRole('link').last().focus();
     const reached: (string | null)[] = [];

@@ -7,7 +7,14 @@ import { decide, spend } from './journeys.js';
 
 export const MARKUP = '<img src=x onerror=alert(1)>/?#%\u202egpj';
 /** The screens that `seedMarkup` does not return. */
-export const OTHER_SCREENS = ['/system', '/me', '/me/connections', '/waiting', '/missing/page'];
+export const OTHER_SCREENS = [
+  '/system',
+  '/policy',
+  '/me',
+  '/me/connections',
+  '/waiting',
+  '/missing/page',
+];
 
 export async function startConsoleServer(t: Test): Promise<HaloServer> {
   const installation = newInstallation();

@@ -103,6 +103,7 @@ t.test('an error’s request ID leads to the policy, budget or kill that caused 
   const free = await gateway.call(credential, { body: requestFor('chat', { model: 'free' }) });
   const denied = await explained(t, free);
   matches(t, denied, { user, model: 'free', outcome: 'policy_denied', reason: /not-free/ });
+  t.strictSame(denied.rules, ['not-free']);
   matches(t, free.text, containing(denied.decision));
   t.match((await halo('calls', denied.requestId)).out, /^reason +Halos denied .*not-free/m);
   matches(t, (await get(`/search?q=${denied.requestId}`)).items, [{ kind: 'call' }]);

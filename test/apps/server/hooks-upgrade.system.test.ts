@@ -1,4 +1,5 @@
 /** Hook calls while the last release runs on the same database. */
+
 import { join } from 'node:path';
 import t from 'tap';
 import { STARTER, writeFiles } from '../../fixtures/hooks/starter.js';
@@ -6,7 +7,8 @@ import { keepAlive } from '../../fixtures/keep-alive.js';
 import { matches } from '../../fixtures/match.js';
 import { startReplicas } from '../../fixtures/programs/halo-cluster.js';
 import { eventually, HaloServer, newInstallation } from '../../fixtures/programs/halo-server.js';
-import { RELEASE_0_1, testWithRelease } from './fixtures/released-build.js';
+import { askToDeploy, hookCall, writeObservedPolicy } from './fixtures/observed-hooks.js';
+import { RELEASE_0_1, RELEASE_1_1, testWithRelease } from './fixtures/released-build.js';
 
 keepAlive(t);
 
@@ -55,5 +57,38 @@ testWithRelease(
       (await old.admin('GET', '/api/v1/audit?kind=hook.missing')).json.items;
     await eventually(async () => (await flags()).length > 0, 60_000, 'the record');
     matches(t, await flags(), [{ data: { device, session: 'bare' } }]);
+  },
+);
+
+testWithRelease(
+  t,
+  RELEASE_1_1,
+  'it runs beside rule counts, which survive a restart',
+  async (t, program) => {
+    const options = ['--policy-dir', writeObservedPolicy()];
+    const cluster = await startReplicas(1, options);
+    const current = cluster.servers[0]!;
+    const old = await HaloServer.start(cluster.installation, cluster.storage(), options, program);
+    t.teardown(() => old.stop('SIGKILL').then(() => cluster.stop()));
+    const { credential } = await old.enroll('ann');
+    for (const server of [current, old, current]) await hookCall(server, credential, 'deploy');
+    const listed = async () => (await old.admin('GET', '/api/v1/calls')).json.items;
+    await eventually(async () => (await listed()).length === 3, 30_000, 'the calls');
+    matches(t, await listed(), Array(3).fill({ outcome: 'would_deny' }));
+    // Its count is still in memory when the shutdown begins.
+    await askToDeploy(current);
+    await current.stop();
+    const next = await HaloServer.start(cluster.installation, cluster.storage(), options);
+    const { total } = (await next.admin('GET', '/api/v1/policy/rules')).json;
+    await next.stop();
+    matches(
+      t,
+      total,
+      [
+        { outcome: 'would_deny', calls: 2 },
+        { outcome: 'deny', calls: 1 },
+      ],
+      'the older replica counts nothing',
+    );
   },
 );

@@ -99,6 +99,21 @@ export function SelectFilter(props: FilterProps & { readonly choices: Choices })
   );
 }
 
+/** A filter that a link has set, and that has no field. Selecting it applies `changes`. */
+export function ChosenFilter({
+  text,
+  changes,
+}: {
+  readonly text: string;
+  readonly changes: Query;
+}): VNode {
+  return (
+    <a class="button chosen" href={changedUrl(changes)}>
+      {text} ×<span class="unseen"> (remove this filter)</span>
+    </a>
+  );
+}
+
 /** A few choices as a row of links. */
 export function Tabs({ name, label, choices }: FilterProps & { readonly choices: Choices }): VNode {
   const current = useLocation().query[name] ?? '';

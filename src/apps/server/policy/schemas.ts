@@ -27,7 +27,7 @@ export const policySummary = fields({
 
 const stoppedCalls = array(
   fields({
-    outcome: word(RULE_OUTCOMES, 'The outcome in the activity log.'),
+    outcome: word(RULE_OUTCOMES, 'As in the activity log, or the result of `POST /decisions`.'),
     calls: count('Calls with this outcome.'),
     lastAt: time('The latest of them.'),
   }),

@@ -6,7 +6,7 @@ import { path, type Query, withQuery } from '../../api/client.js';
 import { mapped, useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
 import type { ActivityCall, CallReach, CallSession } from '../../api/types.js';
-import { type Choices, changedUrl, SelectFilter, TextFilter } from '../../components/filters.js';
+import { type Choices, ChosenFilter, SelectFilter, TextFilter } from '../../components/filters.js';
 import { Card, Code, Empty, Facts, Named, Notice, Page } from '../../components/layout.js';
 import {
   Completions,
@@ -18,6 +18,7 @@ import { type Column, type Listed, Table } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { TimeRange, useTimeRange } from '../../components/time-range.js';
 import { counted, sentenceCase, visible } from '../../text/format.js';
+import { DeviceLink } from '../approvals/caller.js';
 import { dollars, markedDollars, shortCount } from '../spend/report.js';
 import { CallerName, CauseLinks, Outcome, SessionLink } from './calls.js';
 import { activityHref } from './feature.js';
@@ -139,7 +140,7 @@ function OneCall({ call, isOwn }: { readonly call: ActivityCall; readonly isOwn:
             Output: outputTokens ? counted(outputTokens, 'token') : undefined,
             'First byte': firstByteMs !== undefined && seconds(firstByteMs),
             Duration: call.durationMs !== undefined && seconds(call.durationMs),
-            Device: linked('devices', device),
+            Device: device && (may('viewer') ? <DeviceLink id={device} /> : device),
             'API key': call.key,
             Gateway: gateway,
             'Allowed by': !call.reason && !!call.decision && <CauseLinks call={call} />,
@@ -224,7 +225,7 @@ export function Calls({ isOwn }: { readonly isOwn: boolean }): VNode {
   return (
     <Page
       title={isOwn ? 'My activity' : 'Activity'}
-      lead="Model calls, tool calls and tunnels. Prompts, responses and file contents are not kept."
+      lead="Model calls, tool calls, commands and tunnels. Prompts, responses and file contents are not kept."
       back={isOwn ? ['My access', '/console/me'] : undefined}
     >
       {isTimeline && <SessionSummary url={`${url}/sessions`} filter={filter} />}
@@ -238,9 +239,7 @@ export function Calls({ isOwn }: { readonly isOwn: boolean }): VNode {
           <SelectFilter name="outcome" label="Outcome" choices={OUTCOMES} />
           <TimeRange />
           {query.rule && (
-            <a class="button chosen" href={changedUrl({ rule: undefined })}>
-              Rule: {query.rule} ×<span class="unseen"> (remove this filter)</span>
-            </a>
+            <ChosenFilter text={`Rule: ${query.rule}`} changes={{ rule: undefined }} />
           )}
         </div>
         <Completions matches={matches} />

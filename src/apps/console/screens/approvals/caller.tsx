@@ -5,7 +5,7 @@ import type { Caller, Device } from '../../api/types.js';
 import { Tags } from '../../components/layout.js';
 import { UserLink } from '../links.js';
 
-function DeviceLink({ id }: { readonly id: string }): VNode {
+export function DeviceLink({ id }: { readonly id: string }): VNode {
   const name = useResource<Device>(path`/devices/${id}`, 0).data?.name;
   return (
     <a href={path`/console/devices/${id}`} title={id}>

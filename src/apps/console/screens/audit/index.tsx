@@ -6,7 +6,7 @@ import { POLL_MS, useResource } from '../../api/resource.js';
 import type { AuditRecord } from '../../api/types.js';
 import { Dialog, openDialog } from '../../components/dialog.js';
 import { DownloadButton } from '../../components/download-button.js';
-import { SelectFilter, TextFilter } from '../../components/filters.js';
+import { ChosenFilter, SelectFilter, TextFilter } from '../../components/filters.js';
 import { Badge, Card, Code, Empty, Notice, Page } from '../../components/layout.js';
 import { useNames } from '../../components/names.js';
 import { type Listed, PAGE_ROWS, Table } from '../../components/table.js';
@@ -70,7 +70,7 @@ function ExportDialog(): VNode {
 }
 
 function Filters(): VNode {
-  const { actor, target } = useLocation().query;
+  const { actor, target, rule } = useLocation().query;
   const initiators = useNames('user', actor);
   const targets = [...useNames('agent', target), ...useNames('user', target)];
   return (
@@ -91,12 +91,13 @@ function Filters(): VNode {
       <SelectFilter name="decision" label="Decision" choices={DECISIONS} />
       <TextFilter name="from" label="From" type="date" />
       <TextFilter name="to" label="To" type="date" />
+      {rule && <ChosenFilter text={`Rule: ${rule}`} changes={{ rule: undefined }} />}
     </div>
   );
 }
 
 export function AuditLog(): VNode {
-  const { actor, target, kind, decision, principal, from, to, cursor } = useLocation().query;
+  const { actor, target, kind, decision, principal, rule, from, to, cursor } = useLocation().query;
   const [isPaused, setPaused] = useState(false);
   const isLive = !isPaused && cursor === undefined;
   const filters = {
@@ -105,6 +106,7 @@ export function AuditLog(): VNode {
     kind,
     decision,
     principal,
+    rule,
     since: midnight(from, 0),
     until: midnight(to, 1),
   };

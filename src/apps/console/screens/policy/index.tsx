@@ -3,7 +3,7 @@ import type { VNode } from 'preact';
 import { path } from '../../api/client.js';
 import { type Resource, useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
-import type { PolicySummary } from '../../api/types.js';
+import type { Overview, PolicySummary } from '../../api/types.js';
 import { Badge, Card, Code, Empty, Facts, Notice, Page } from '../../components/layout.js';
 import { Time } from '../../components/time.js';
 import { Forbidden, View } from '../../components/view.js';
@@ -31,7 +31,8 @@ function Mode({ of: { hooks, commit } }: { readonly of: PolicySummary }): VNode 
       </Notice>
     );
   }
-  if (hooks.mode === 'enforce') return <Notice tone="ok" title="Hooks enforce this policy" />;
+  if (hooks.mode === 'enforce')
+    return <Notice tone="ok" title="Hooks enforce this policy, as gateways do" />;
   return (
     <ObserveNotice>
       Gateways always enforce the policy.
@@ -48,6 +49,22 @@ function Mode({ of: { hooks, commit } }: { readonly of: PolicySummary }): VNode 
         </div>
       </details>
     </ObserveNotice>
+  );
+}
+
+/** What is shown is the accepted policy, which is then not what the files contain. */
+function Problems(): VNode {
+  const problems = useResource<Overview>('/overview').data?.problems ?? [];
+  return (
+    <>
+      {problems
+        .filter(({ code }) => code.startsWith('policy_'))
+        .map(({ title, detail, nextStep }) => (
+          <Notice key={title + detail} tone="warning" title={title}>
+            {detail} {nextStep}
+          </Notice>
+        ))}
+    </>
   );
 }
 
@@ -100,7 +117,7 @@ function Accepted({ of }: { readonly of: PolicySummary }): VNode {
       <Card>
         <Empty icon="policy" title="No policy is loaded, so every decision is a denial">
           Start the server with <code>--policy-dir</code>; <code>halo init</code> writes a starter
-          policy. If the server rejected its policy, <a href="/console/system">System</a> shows why.
+          policy.
         </Empty>
       </Card>
     );
@@ -138,6 +155,7 @@ export function PolicyScreen(): VNode {
         )
       }
     >
+      <Problems />
       <View of={summary}>{(data) => <Accepted of={data} />}</View>
     </Page>
   );

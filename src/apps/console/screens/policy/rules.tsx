@@ -1,7 +1,7 @@
 /** The rules of the active policy, with the calls that each stopped. Auditors only. */
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
-import { path } from '../../api/client.js';
+import { path, withQuery } from '../../api/client.js';
 import { mapped } from '../../api/resource.js';
 import { type Choices, SelectFilter } from '../../components/filters.js';
 import { Badge, Card, Empty, Named, type Tone } from '../../components/layout.js';
@@ -28,6 +28,8 @@ const BUILT_IN = new Map([
   ['request_invalid', 'The call does not fit the policy’s schema.'],
   ['evaluation_failed', 'The policy could not be evaluated.'],
   ['agent_not_personal', 'workloads.yaml does not let the user run this agent.'],
+  ['credential', 'The agent’s token was rejected.'],
+  ['deprovisioned', 'The user is deprovisioned.'],
   ['approval_denied', 'An approver denied the call.'],
   ['approval_withdrawn', 'The call’s approval was withdrawn.'],
 ]);
@@ -35,13 +37,15 @@ const OUTCOMES: Readonly<Record<Stopped[number]['outcome'], string>> = {
   policy_denied: 'denied',
   approval_pending: 'held for approval',
   confirmation_required: 'to confirm',
+  deny: 'denied through the API',
+  needs_approval: 'held through the API',
   would_deny: 'to deny',
   would_need_approval: 'to approve',
   would_confirm: 'to confirm',
 };
 
 export function noteOf({ id, effect, message }: Rule): string | undefined {
-  return effect ? message : (BUILT_IN.get(id) ?? 'It is not in the active policy.');
+  return effect ? message : (BUILT_IN.get(id) ?? 'The active policy has no rule with this ID.');
 }
 
 export function Effect({ rule: { id, effect } }: { readonly rule: Rule }): VNode {
@@ -64,13 +68,20 @@ export function Counts({ of, rule, since }: CountsProps): VNode {
     <>
       {of.map(({ outcome, calls }) => (
         <div key={outcome}>
-          <a class="count" href={activityHref({ rule, outcome, range: 'custom', from })}>
+          <a class="count" href={callsHref(rule, outcome, from)}>
             {`${calls.toLocaleString('en-US')} ${OUTCOMES[outcome]}`}
           </a>
         </div>
       ))}
     </>
   );
+}
+
+/** A decision that was requested through the API is only in the audit log. */
+function callsHref(rule: string, outcome: string, from: string): string {
+  return outcome === 'deny' || outcome === 'needs_approval'
+    ? withQuery('/console/audit', { rule, decision: outcome, from: from.slice(0, 10) })
+    : activityHref({ rule, outcome, range: 'custom', from });
 }
 
 /** The value of a `datetime-local` field. */
@@ -128,15 +139,7 @@ export function Rules(): VNode {
       .sort((one, other) => callsIn(other.stopped) - callsIn(one.stopped)),
   }));
   return (
-    <Card
-      title="Rules, and the calls that they stopped in the last 7 days"
-      note={
-        <>
-          Counts cover hooks and gateways. Decisions that other programs request are in the{' '}
-          <a href="/console/audit?decision=deny">audit log</a>.
-        </>
-      }
-    >
+    <Card title="Rules, and the calls that they stopped in the last 7 days">
       <List
         of={shown}
         isFixed

@@ -7,7 +7,13 @@ import type { Resource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
 import type { SpendReport } from '../../api/types.js';
 import { DownloadButton } from '../../components/download-button.js';
-import { type Choices, changedUrl, SelectFilter, TextFilter } from '../../components/filters.js';
+import {
+  type Choices,
+  ChosenFilter,
+  changedUrl,
+  SelectFilter,
+  TextFilter,
+} from '../../components/filters.js';
 import { Card, Named, Notice, Page } from '../../components/layout.js';
 import { List, type Sorts } from '../../components/list.js';
 import type { Column } from '../../components/table.js';
@@ -245,6 +251,16 @@ async function exported(filter: Query, by: Dimension): Promise<Blob> {
   return csv([['from', 'to', by, 'usd', 'estimated_usd', 'fallback_usd', ...counts], ...rows]);
 }
 
+/** Names the selection, because the totals appear above the filters. */
+function leadOf(query: Readonly<Record<string, string>>): string {
+  const parts = DIMENSIONS.flatMap((name) => {
+    if (query[name]) return `${nounOf(name)} ${query[name]}`;
+    return absentIn(query).includes(name) ? `no ${nounOf(name)}` : [];
+  });
+  if (parts.length === 0) return 'What model calls through your gateways cost.';
+  return `Only calls with ${parts.join(', ')}.`;
+}
+
 export function SpendScreen(): VNode {
   const { query } = useLocation();
   const { days, from, to } = query;
@@ -270,7 +286,7 @@ export function SpendScreen(): VNode {
     </>
   );
   return (
-    <Page title="Spend" lead="What model calls through your gateways cost." actions={actions}>
+    <Page title="Spend" lead={leadOf(query)} actions={actions}>
       {ranking.data && <Totals total={ranking.data.total} />}
       {ranking.data && by === 'repository' && chosen.length === 0 && (
         <RepositoryAdvice items={ranking.data.items} />
@@ -282,19 +298,18 @@ export function SpendScreen(): VNode {
           {days === 'custom' && <TextFilter name="from" label="From" type="date" />}
           {days === 'custom' && <TextFilter name="to" label="To" type="date" />}
           {chosen.map((name) => (
-            <a key={name} class="button chosen" href={changedUrl({ [name]: undefined })}>
-              {sentenceCase(nounOf(name))}: {query[name]} ×
-              <span class="unseen"> (remove this filter)</span>
-            </a>
+            <ChosenFilter
+              key={name}
+              text={`${sentenceCase(nounOf(name))}: ${query[name]}`}
+              changes={{ [name]: undefined }}
+            />
           ))}
           {absent.map((name) => (
-            <a
+            <ChosenFilter
               key={name}
-              class="button chosen"
-              href={changedUrl({ without: absent.filter((one) => one !== name).join() })}
-            >
-              No {nounOf(name)} ×<span class="unseen"> (remove this filter)</span>
-            </a>
+              text={`No ${nounOf(name)}`}
+              changes={{ without: absent.filter((one) => one !== name).join() }}
+            />
           ))}
         </div>
         <DailySpend scope={{ filter }} by={by} />
