@@ -1,12 +1,21 @@
 /** The Policy screen, the controls that every list shares, and what each screen leads with. */
+
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { runHalo } from '#apps/halo/program.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { hasChromium, startChromium } from '../../fixtures/http/chromium.js';
 import { ConsoleTab } from '../../fixtures/http/console-tab.js';
 import { requireInstalled } from '../../fixtures/installed.js';
-import { eventually, HaloServer, newInstallation } from '../../fixtures/programs/halo-server.js';
+import { matches } from '../../fixtures/match.js';
+import {
+  ADMIN_TOKEN,
+  eventually,
+  HaloServer,
+  newInstallation,
+} from '../../fixtures/programs/halo-server.js';
+import { runInProcess } from '../../fixtures/programs/run-in-process.js';
 import { askToDeploy, hookCall, writeObservedPolicy } from '../server/fixtures/observed-hooks.js';
 
 const WITHIN_MS = 20_000;
@@ -55,6 +64,10 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
   const { page } = tab;
   await page.setViewportSize({ width: 1366, height: 768 });
 
+  const tokenFile = join(installation.directory, 'token');
+  writeFileSync(tokenFile, ADMIN_TOKEN, { mode: 0o600 });
+  const status = () =>
+    runInProcess(runHalo, ['status', '--url', server.url, '--token-file', tokenFile]);
   const table = (name: string) => page.getByRole('table', { name, exact: true });
   const field = (label: string) => page.getByRole('combobox', { name: label, exact: true });
   const sortBy = (name: string) =>
@@ -83,6 +96,7 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
       JSON.stringify((await server.admin('GET', '/api/v1/overview')).json.problems),
       /observ/,
     );
+    matches(t, await status(), { exitCode: 0, out: /^Hooks only observe/m });
     await page.getByRole('link', { name: 'Review the policy' }).click();
     await tab.sees(policy);
     await page.getByText('How to turn on enforcement').click();
@@ -107,6 +121,11 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
       action: 'egress',
       resource: { type: 'Host', id: 'example.com' },
     });
+    const counted = async () =>
+      (await server.admin('GET', '/api/v1/policy/rules')).json.total.some(
+        ({ outcome }: any) => outcome === 'deny',
+      );
+    await eventually(counted, WITHIN_MS, 'the count');
     await tab.load('/policy/no-deploys');
     await page.getByRole('link', { name: '1 denied through the API' }).click();
     await tab.sees('Rule: no-deploys');
@@ -157,7 +176,7 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     await shows('Devices', 2, [/aisha/, /ben/]);
     await sortBy('User');
     await shows('Devices', 2, [/ben/, /aisha/]);
-    t.equal(await page.locator('[aria-sort=descending]').innerText(), 'User');
+    t.equal(await page.locator('[aria-sort=descending]').textContent(), 'User');
     await field('Search').fill('khan');
     await shows('Devices', 2, [/aisha/]);
     await tab.load('/fleet?show=all&q=shaw');
@@ -189,6 +208,19 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     t.match(page.url(), /\?sort=team$/);
   });
 
+  t.test('the kill list finds a device by the name that it shows', async (t) => {
+    const { token } = (await server.admin('POST', '/api/v1/enrollment-tokens', { user: SHAW }))
+      .json;
+    const body = { token, name: 'stolen-laptop', platform: 'linux' };
+    const { id } = (await server.call('POST', '/api/v1/enroll', { body })).json.device;
+    for (const target of [`device/${id}`, 'agent/other'])
+      await server.admin('PUT', `/api/v1/kill-list/${target}`, { reason: 'a test' });
+    await tab.load('/kill-list');
+    await field('Search').fill('laptop');
+    await shows('Kills', 1, [/stolen-laptop/]);
+    t.match(page.url(), /q=laptop/);
+  });
+
   t.test('the global search finds a surname and a team', async (t) => {
     for (const [text, name] of [
       ['khan', AISHA],
@@ -204,12 +236,12 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
 
   t.test('every row of Spend opens, and leads to the most expensive session', async (t) => {
     await tab.load('/spend');
-    await page.getByRole('link', { name: 'No user' }).click();
+    await table('Spend by user').getByRole('link', { name: 'No user' }).click();
     await shows('Spend by agent', 1, [/release-bot/]);
     await page.getByRole('link', { name: /No user ×/ }).click();
     await shows('Spend by agent', 1, [/No agent/, /release-bot/]);
     await tab.load('/spend');
-    await page.locator('tbody a').first().click();
+    await page.locator('.legend a').first().click();
     await shows('Most expensive agent sessions', 1, [/costly/, /cheap/, /hooked/]);
     await sortBy('Last call');
     await shows('Recent agent sessions', 1, [/hooked/, /cheap/, /costly/]);
@@ -227,15 +259,16 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     await tab.press('Approve');
     const { dialog } = tab;
     await tab.sees(AISHA, dialog);
-    t.match(await dialog.innerText(), /^Approve this action\s+Command\s+Copy\s+tofu apply \\u200b/);
-    t.notMatch(await dialog.innerText(), /"command"/, 'raw JSON is folded');
+    t.match(await dialog.textContent(), /^Approve this actionCommandCopytofu apply \\u200b/);
+    t.notOk(await dialog.getByText('"command"').first().isVisible(), 'raw JSON is folded');
     await dialog.getByText('Raw JSON').click();
     await tab.sees('"command"', dialog);
     await dialog.evaluate((element) => element.scrollTo(0, 0));
     const box = await dialog.locator('[type=submit]').boundingBox();
     t.ok(box!.y + box!.height < 768, 'the buttons are visible without scrolling');
     await tab.load('');
-    t.notMatch(await page.innerText('main'), /only observe/);
+    await page.getByText('Hooks only observe').waitFor({ state: 'detached' });
+    t.notMatch((await status()).out, /only observe/);
     writeFileSync(join(policy, 'own.cedar'), 'forbid (');
     await tab.load('/policy');
     await tab.sees('The latest policy change was rejected');
@@ -246,7 +279,7 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     async (t) => {
       for (const path of ['/me', '/me/connections', '/waiting']) {
         await tab.load(path);
-        t.notMatch(await page.innerText('main'), /ask an administrator|an administrator lists/i);
+        t.notMatch(await page.textContent('main'), /ask an administrator|an administrator lists/i);
       }
       const stranger = await ConsoleTab.open(chromium, server.url);
       t.teardown(() => stranger.close());

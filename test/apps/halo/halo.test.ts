@@ -234,19 +234,6 @@ t.test('status shows every field that the server reports', async (t) => {
   t.strictSame(JSON.parse((await halo('status', '--json')).out), status);
 });
 
-t.test('status reports hooks that only observe, and still succeeds', async (t) => {
-  const status = { readiness: { ready: true, reasons: [] }, replica: 'r1', actors: [] };
-  for (const mode of ['observe', 'enforce']) {
-    const { halo } = await mockServer(t, [
-      [200, status],
-      [200, { problems: [], hooks: { mode } }],
-      [200, { problems: [], hooks: { mode } }],
-    ]);
-    const { exitCode, out } = await halo('status');
-    t.strictSame([exitCode, out.includes('Hooks only observe')], [0, mode === 'observe']);
-  }
-});
-
 t.test('status shows unreadiness first, and marks unknown values', async (t) => {
   const status = {
     readiness: { ready: false, reasons: ['storage is not writable', 'no policy'] },

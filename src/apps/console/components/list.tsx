@@ -12,7 +12,7 @@ import { bothWays, type Sorting, useOrder } from './sorting.js';
 import { type CursorName, type Listed, PAGE_ROWS, Table, type TableProps } from './table.js';
 
 /** The largest page of most routes. */
-const WHOLE_ROWS = 500;
+export const WHOLE_ROWS = 500;
 const COLLATOR = new Intl.Collator('en', { numeric: true });
 
 /** Text sorts ascending first, and numbers descending. Rows without a value come last. */

@@ -8,14 +8,14 @@ import type { OpenHold } from '../../api/types.js';
 import { type Action, ActionButton, REASON } from '../../components/action.js';
 import { Tabs } from '../../components/filters.js';
 import { Badge, Card, Empty, Named, Page } from '../../components/layout.js';
-import { type Column, type Listed, Table } from '../../components/table.js';
+import { List, timeOf, WHOLE_ROWS } from '../../components/list.js';
+import type { Column, Listed } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { amount, type Unit } from '../../text/format.js';
 import { budgetHref } from './feature.js';
 
 /** Listing scans the stored holds, so it is polled less often than other lists. */
 const POLL_MS = 30_000;
-const PAGE_ROWS = 50;
 const STATES = [
   ['', 'All'],
   ['true', 'Expired'],
@@ -63,7 +63,7 @@ const COLUMNS: Column<OpenHold>[] = [
 /** The URL's query selects the subject, the state and the page. */
 export function Holds({ name }: { readonly name: string }): VNode {
   const { subject, expired, cursor } = useLocation().query;
-  const query = { budget: name, subject, expired, cursor, limit: PAGE_ROWS };
+  const query = { budget: name, subject, expired, cursor, limit: WHOLE_ROWS };
   const page = useResource<Listed<OpenHold>>(withQuery('/holds', query), POLL_MS);
   return (
     <Page
@@ -75,9 +75,14 @@ export function Holds({ name }: { readonly name: string }): VNode {
         title={subject === undefined ? name : `${subject} in ${name}`}
         actions={<Tabs name="expired" label="State" choices={STATES} />}
       >
-        <Table
+        <List
           of={page}
           label="Holds"
+          sorts={{ Hold: ({ id }) => id, Expires: ({ expiresAt }) => timeOf(expiresAt) }}
+          search={{
+            placeholder: 'Hold or subject',
+            textsOf: ({ id, items }) => [id, ...items.map((one) => one.subject)],
+          }}
           columns={COLUMNS}
           keyOf={({ gateway, id }) => `${gateway}/${id}`}
           empty={<Empty title="No open holds" />}

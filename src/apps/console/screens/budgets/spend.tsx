@@ -15,9 +15,12 @@ import { subjectKind } from './subject-kind.js';
 function Line(props: { budget: Budget; subject: string; kind: string }): VNode {
   const { budget, subject, kind } = props;
   const usage = useResource<Subject>(path`/budgets/${budget.name}?explain=${subject}`);
+  // Only a gateway's configuration can make this a subject of such a budget.
+  const isUncertain = subjectKind(budget) === undefined && usage.data?.used === 0;
+  const note = isUncertain ? `, if a gateway charges this ${kind} to it` : '';
   return (
     <li>
-      <Named sub={period(budget.period)}>
+      <Named sub={period(budget.period) + note}>
         <a href={budgetHref(budget.name, subject)}>{budget.name}</a>
       </Named>
       <View of={usage}>

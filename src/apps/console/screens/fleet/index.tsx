@@ -80,7 +80,8 @@ function Devices({ of }: { readonly of: Fleet }): VNode {
   const empty =
     show || q || platform || version ? (
       <Empty icon="search" title="No devices match">
-        Platform and version must match exactly. <a href={HOME}>Clear filters</a>
+        Only the devices selected under Show are searched, and platform and version must match
+        exactly. <a href={HOME}>Clear filters</a>
       </Empty>
     ) : (
       <Empty icon="ok" title="Every device is compliant" />

@@ -4,11 +4,11 @@ import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
 import { path } from '../../api/client.js';
 import { mapped, useResource } from '../../api/resource.js';
-import type { KillEntry } from '../../api/types.js';
+import type { Device, KillEntry } from '../../api/types.js';
 import { ActionButton } from '../../components/action.js';
 import { SelectFilter } from '../../components/filters.js';
 import { Badge, Card, Empty, Facts, Named, Page } from '../../components/layout.js';
-import { List, timeOf } from '../../components/list.js';
+import { List, timeOf, useList } from '../../components/list.js';
 import type { Column, Listed } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
@@ -58,6 +58,9 @@ function rowsOf({ entries }: KillList, { kind }: Params): Listed<KillEntry> {
 export function KillListScreen(): VNode {
   const { query } = useLocation();
   const list = useResource<KillList>('/kill-list');
+  // A device's kill has only its ID, but the list shows its name.
+  const named = useList<Device>(query.q?.trim() ? '/devices' : undefined, { search: query.q });
+  const deviceName = (id: string) => named.data?.items.find((one) => one.id === id)?.name;
   const empty = list.data?.entries.length ? (
     <Empty icon="search" title="No kills match">
       <a href="/console/kill-list">Clear filters</a>
@@ -87,7 +90,7 @@ export function KillListScreen(): VNode {
           }}
           search={{
             placeholder: 'Target or reason',
-            textsOf: ({ id, reason, by }) => [id, reason, by],
+            textsOf: ({ id, reason, by }) => [deviceName(id) ?? id, id, reason, by],
           }}
           filters={
             <SelectFilter name="kind" label="Kind" choices={[['', 'Any'], ...KIND_CHOICES]} />

@@ -5,7 +5,15 @@ import type { SpendReport } from '../../api/types.js';
 import { Empty } from '../../components/layout.js';
 import { View } from '../../components/view.js';
 import { compactAmount } from '../../text/format.js';
-import { DAY_MS, type Dimension, dollars, nameOf, type Scope, useSpend } from './report.js';
+import {
+  DAY_MS,
+  type Dimension,
+  dollars,
+  nameOf,
+  type Scope,
+  type SpendItem,
+  useSpend,
+} from './report.js';
 
 /** One series per chart color. */
 const SERIES_MAX = 6;
@@ -18,6 +26,8 @@ const labelOf = (day = ''): string => LABEL.format(new Date(day));
 interface Series {
   readonly name: string;
   readonly isOther: boolean;
+  /** Any of its items. */
+  readonly item: SpendItem;
   readonly days: Map<string | undefined, number>;
   total: number;
 }
@@ -28,7 +38,7 @@ function seriesOf({ items }: SpendReport, by: Dimension): Series[] {
     const key = item.other ? null : item[by];
     const name = nameOf(item, by);
     const isOther = !!item.other;
-    const series = all.get(key) ?? { name, isOther, days: new Map(), total: 0 };
+    const series = all.get(key) ?? { name, isOther, item, days: new Map(), total: 0 };
     all.set(key, series);
     series.days.set(item.day, item.microusd);
     series.total += item.microusd;
@@ -50,7 +60,13 @@ function roundUp(value: number): number {
   return power * ([1, 1.5, 2, 3, 4, 5, 6, 8].find((step) => step * power >= value) ?? 10);
 }
 
-function Stacks({ report, by }: { readonly report: SpendReport; readonly by: Dimension }): VNode {
+interface Grouped {
+  readonly by: Dimension;
+  /** Makes the names in the legend links. */
+  readonly hrefOf?: ((item: SpendItem) => string) | undefined;
+}
+
+function Stacks({ report, by, hrefOf }: Grouped & { readonly report: SpendReport }): VNode {
   const [hovered, setHovered] = useState<string>();
   const series = seriesOf(report, by);
   const days = daysOf(report);
@@ -97,7 +113,9 @@ function Stacks({ report, by }: { readonly report: SpendReport; readonly by: Dim
         {series.map((one, at) => (
           <li key={at}>
             <span class={colorOf(one, at)} />
-            <bdi>{one.name}</bdi>
+            <bdi>
+              {hrefOf && !one.isOther ? <a href={hrefOf(one.item)}>{one.name}</a> : one.name}
+            </bdi>
             <span class="muted">{dollars(hovered ? (one.days.get(hovered) ?? 0) : one.total)}</span>
           </li>
         ))}
@@ -107,13 +125,7 @@ function Stacks({ report, by }: { readonly report: SpendReport; readonly by: Dim
 }
 
 /** The scope's filter can also select the period. */
-export function DailySpend({
-  scope,
-  by,
-}: {
-  readonly scope: Scope;
-  readonly by: Dimension;
-}): VNode {
+export function DailySpend({ scope, by, hrefOf }: Grouped & { readonly scope: Scope }): VNode {
   return (
     <View of={useSpend(scope, { by: `day,${by}`, top: SERIES_MAX })} isFixed>
       {(report) =>
@@ -123,7 +135,7 @@ export function DailySpend({
             client, see <a href="/console/models">Models</a>.
           </Empty>
         ) : (
-          <Stacks report={report} by={by} />
+          <Stacks report={report} by={by} hrefOf={hrefOf} />
         )
       }
     </View>

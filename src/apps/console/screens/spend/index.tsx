@@ -312,7 +312,7 @@ export function SpendScreen(): VNode {
             />
           ))}
         </div>
-        <DailySpend scope={{ filter }} by={by} />
+        <DailySpend scope={{ filter }} by={by} hrefOf={(item) => drillHref(query, item, by)} />
       </Card>
       {ranking.data?.items.length !== 0 && ranking.error?.status !== 422 && (
         <Card title={`By ${nounOf(by)}`}>

@@ -3,7 +3,7 @@
 import type { VNode } from 'preact';
 import { mapped, useResource } from '../../api/resource.js';
 import type { Team } from '../../api/types.js';
-import { Badge, Card, Code, Empty, Named, Page, Tags } from '../../components/layout.js';
+import { Badge, Card, Code, Empty, Facts, Named, Page, Tags } from '../../components/layout.js';
 import { List } from '../../components/list.js';
 import type { Column, Listed } from '../../components/table.js';
 import { View } from '../../components/view.js';
@@ -34,8 +34,8 @@ const COLUMNS: readonly Column<Team>[] = [
     ),
   ],
   ['Status', statusBadge],
-  ['Groups', ({ groups }) => <Tags names={groups} />],
-  ['Users', ({ users }) => <Tags names={users} />],
+  ['Members of the groups', ({ groups }) => <Tags names={groups} />],
+  ['Further users', ({ users }) => <Tags names={users} />],
   ['Agents', ({ agents }) => <Tags names={agents} />],
   ['Actions', ({ name }) => <KillToggle kind="team" id={name} />, 'actions'],
 ];
@@ -76,15 +76,16 @@ export function TeamList(): VNode {
 
 function Members({ team: { groups, users, agents, leads = [] } }: { readonly team: Team }): VNode {
   return (
-    <ul class="list">
-      {Object.entries({ Groups: groups, Users: users, Agents: agents, Leads: leads }).map(
-        ([label, names]) => (
-          <li key={label}>
-            <Named sub={<Tags names={names} />}>{label}</Named>
-          </li>
-        ),
-      )}
-    </ul>
+    <div class="pad">
+      <Facts
+        of={{
+          'Members of the groups': <Tags names={groups} />,
+          'Further users': <Tags names={users} />,
+          Agents: <Tags names={agents} />,
+          Leads: <Tags names={leads} />,
+        }}
+      />
+    </div>
   );
 }
 
