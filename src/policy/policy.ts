@@ -61,7 +61,7 @@ export interface Policy {
   /** The models that permits name. Unlike a restriction, a permit covers only that exact name. */
   readonly models: readonly string[];
   readonly names: PolicyNames;
-  rules(): readonly Rule[];
+  readonly rules: readonly Rule[];
   /** The `@message` of the first of these policies that has one. */
   messageOf(reasons: readonly string[]): string | undefined;
   /**
@@ -174,6 +174,7 @@ class CedarPolicy implements Policy {
   readonly hooks: HookSettings;
   readonly models: readonly string[];
   readonly names: PolicyNames;
+  readonly rules: readonly Rule[];
   private readonly declared: DeclaredTexts;
   private readonly entities: RequestEntities;
   private readonly known = new ResultCache<PolicyVerdict>();
@@ -196,6 +197,7 @@ class CedarPolicy implements Policy {
     this.hooks = ready.hooks;
     this.names = ready.names;
     this.models = ready.models;
+    this.rules = rulesIn(ready);
     this.declared = new DeclaredTexts(ready.declared);
     this.entities = new RequestEntities(ready, this.declared);
     this.classes = new RequestClasses(ready, (query) => this.entities.marksOf(query));
@@ -206,10 +208,6 @@ class CedarPolicy implements Policy {
 
   normalize(request: PolicyRequest, agent?: AgentContext, all?: JsonObject): PolicyRequest {
     return normalizeRequest(this.ready.actions, request, agent, all);
-  }
-
-  rules(): readonly Rule[] {
-    return rulesIn(this.ready);
   }
 
   messageOf(reasons: readonly string[]): string | undefined {

@@ -178,7 +178,7 @@ export class CallDocuments implements CallStore {
     };
   }
 
-  /** Deletes only the documents of call records. Those of totals and counts expire automatically. */
+  /** Deletes only the documents of call records. Totals and counts expire automatically. */
   async prune(retention: Retention): Promise<boolean> {
     const index = await this.loaded();
     const { blocks, counts } = this;

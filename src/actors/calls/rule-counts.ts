@@ -2,7 +2,6 @@
  * How many calls each policy rule stopped, per hour. Counts are added in the commit that stores
  * the call records, so they cost a call nothing and agree with the activity log.
  */
-import type { StoredCall } from './call-store.js';
 
 export const RULE_COUNT_KIND = 'call-rule-count';
 export const HOUR_MS = 3_600_000;
@@ -34,7 +33,10 @@ export interface RuleCount {
 }
 
 /** A call record, or `calls` equal decisions. */
-export interface Stop extends Pick<StoredCall, 'atMs' | 'outcome' | 'rules'> {
+export interface Stop {
+  readonly atMs: number;
+  readonly outcome: string;
+  readonly rules?: readonly string[] | undefined;
   readonly calls?: number | undefined;
 }
 

@@ -138,7 +138,8 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
     confirmation: (state, input) =>
       readConfirmation(this.environment.store, state, this.process.recorder, input),
     policy: (_, digest) => archivedPolicy(this.environment.store, digest),
-    activePolicy: () => activePolicy(this.environment.store, this.holder.active),
+    activePolicy: () =>
+      activePolicy(this.environment.store, this.holder.active, hookSettingsOf(this.holder.active)),
     namedModels: () => this.holder.active?.models ?? [],
     names: async () => ({
       policy: this.holder.active?.names ?? NO_POLICY_NAMES,

@@ -2,15 +2,16 @@ import type { JsonObject } from '#audit/format/canonical-json.js';
 import type { Party } from '#audit/format/event.js';
 import type { Caller } from '#client/admissions/admission-types.js';
 import type { TemporaryRoles } from '#identity/roles.js';
+import type { HookSettings } from '#policy/files/halos-file.js';
 import type { Named, PolicyNames } from '#policy/names/references.js';
 import type { CanonicalRequest, PolicyRequest } from '#policy/request/request.js';
+import type { Rule } from '#policy/rules.js';
 import type { PolicyFile, PolicyIssue } from '#policy/validation/issue.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
 import type { DocumentKey } from '#storage/store.js';
 import type { ByAdmin, Idempotency } from '#storage/writes/idempotency.js';
 import type { Requester } from '../devices/requester.js';
 import type { Posture } from '../fleet/contract.js';
-import type { ActivePolicy } from './active-policy.js';
 import type { AgentCredential } from './credential.js';
 import { type HookActivity, type HookCall, type HookOutcome, hookCalls } from './hooks/contract.js';
 import { mandateCalls } from './mandates/contract.js';
@@ -194,6 +195,15 @@ export interface RequestedDecision {
 export interface WaitingPage {
   readonly items: readonly WaitingApproval[];
   readonly next?: string;
+}
+
+export interface ActivePolicy {
+  readonly digest: string;
+  /** When a replica last accepted it. */
+  readonly acceptedAtMs: number | undefined;
+  /** Null unless the policy decides local actions. */
+  readonly hooks: HookSettings | null;
+  readonly rules: readonly Rule[];
 }
 
 export interface PolicyFacts {

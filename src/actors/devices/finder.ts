@@ -71,7 +71,7 @@ export class DeviceFinder {
     });
   }
 
-  /** The ordinals after the page's cursor. They include its matches, and one more if any is left. */
+  /** Ordinals after the cursor. They include the page's matches, and the next one if any. */
   private async inOrder(page: ListDevices, nowMs: number): Promise<Iterable<number>> {
     const { byOrdinal } = this.state;
     const { sort = 'enrolled', after, limit } = page;

@@ -225,7 +225,7 @@ export function Calls({ isOwn }: { readonly isOwn: boolean }): VNode {
   return (
     <Page
       title={isOwn ? 'My activity' : 'Activity'}
-      lead="Model calls, tool calls, commands and tunnels. Prompts, responses and file contents are not kept."
+      lead="Model, tool and network calls. Prompts, responses and file contents are not kept."
       back={isOwn ? ['My access', '/console/me'] : undefined}
     >
       {isTimeline && <SessionSummary url={`${url}/sessions`} filter={filter} />}

@@ -23,6 +23,7 @@ function useFiles(digest: string | undefined): Resource<{ files: PolicyFile[] }>
 }
 
 function Mode({ of: { hooks, commit } }: { readonly of: PolicySummary }): VNode {
+  const where = commit ? `, and push it to ${commit.branch}` : ' in the policy directory';
   if (hooks === undefined) {
     return (
       <Notice tone="info" title="This policy has no rules for hooks">
@@ -42,8 +43,7 @@ function Mode({ of: { hooks, commit } }: { readonly of: PolicySummary }): VNode 
           <p>
             Review what each rule would have stopped. Then change the mode in{' '}
             <code>halos.yaml</code>
-            {commit ? `, and push it to the branch ${commit.branch}.` : ' in the policy directory.'}{' '}
-            It applies without a restart.
+            {where}. It applies without a restart.
           </p>
           <Code label="halos.yaml" text={'hooks:\n  mode: enforce'} />
         </div>

@@ -6,11 +6,11 @@ import { callsIn, observed, useRules } from './counts.js';
 /** Observing is a stage of a rollout, so this informs and does not warn. */
 export function ObserveNotice({ children }: Parent): VNode {
   const total = useRules().data?.total;
+  const calls = total && counted(callsIn(observed(total)), 'call');
   return (
     <Notice tone="info" title="Hooks only observe: the policy stops no command">
       Coding agents can run any command and read any file, unless they are killed.{' '}
-      {total &&
-        `In the last 7 days, enforcement would have stopped ${counted(callsIn(observed(total)), 'call')}. `}
+      {calls && `In the last 7 days, enforcement would have stopped ${calls}. `}
       {children}
     </Notice>
   );
