@@ -4,6 +4,7 @@ import { array, optional, type Struct } from 'superstruct';
 import { EVENT_BYTES_MAX } from '#audit/format/format.js';
 import { CALL_KINDS, REASON_LENGTH_MAX } from '#client/calls/call-record.js';
 import { CALL_RULES_MAX, RULE_ID } from '#client/calls/call-rules.js';
+import { quickCheck, quickStruct } from '#http/schema/quick-check.js';
 import {
   count,
   fields,
@@ -37,6 +38,15 @@ export const date = (description: string): Struct<string, Leaf> =>
 export const ruleId = (description: string): Struct<string, Leaf> =>
   textLike(RULE_ID, 'the ID of a policy rule', description);
 
+const ruleList = listOf(ruleId('A rule that stopped the call, or would have.'), 1, CALL_RULES_MAX);
+const isRuleList = quickCheck(ruleList as unknown as Struct<unknown, unknown>);
+const rules = optional(ruleList);
+// A gateway's records get only the quick check, and `optional` does not keep that of a list.
+quickStruct(
+  rules as unknown as Struct<unknown, unknown>,
+  (value) => value === undefined || isRuleList(value),
+);
+
 export const dimensions = {
   user: optional(name('The user, or the user whom the agent acts for.')),
   team: optional(name('The paying team.')),
@@ -63,9 +73,7 @@ export const sentCall = fields({
   status: optional(integerBetween(100, 999, 'The provider’s HTTP status.')),
   reason: optional(opaque(REASON_LENGTH_MAX, 'Why the call was denied or ended.')),
   decision: optional(name('The audit ref of the policy decision.')),
-  rules: optional(
-    listOf(ruleId('A rule that stopped the call, or would have.'), 1, CALL_RULES_MAX),
-  ),
+  rules,
   budget: optional(name('The budget that was full.')),
   subject: optional(name('The subject of that budget.')),
   kill: optional(name('The kill that stopped the call, as KIND:ID.')),
