@@ -37,6 +37,7 @@ import { type Membership, RequestEntities } from './request/request-entities.js'
 import { RequestFaults, withoutValues } from './request/request-errors.js';
 import { ResourceAliases, unnamedIds } from './request/resource-aliases.js';
 import { ServerContext } from './request/server-context.js';
+import { type Rule, rulesIn } from './rules.js';
 import { SCHEMA_FILE } from './validation/cedar-source.js';
 import { type CheckedPolicy, checkPolicy, type ReadyPolicy } from './validation/check-policy.js';
 import { fileIssue, type PolicyFile, type PolicyIssue } from './validation/issue.js';
@@ -60,6 +61,7 @@ export interface Policy {
   /** The models that permits name. Unlike a restriction, a permit covers only that exact name. */
   readonly models: readonly string[];
   readonly names: PolicyNames;
+  readonly rules: readonly Rule[];
   /** The `@message` of the first of these policies that has one. */
   messageOf(reasons: readonly string[]): string | undefined;
   /**
@@ -172,6 +174,7 @@ class CedarPolicy implements Policy {
   readonly hooks: HookSettings;
   readonly models: readonly string[];
   readonly names: PolicyNames;
+  readonly rules: readonly Rule[];
   private readonly declared: DeclaredTexts;
   private readonly entities: RequestEntities;
   private readonly known = new ResultCache<PolicyVerdict>();
@@ -194,6 +197,7 @@ class CedarPolicy implements Policy {
     this.hooks = ready.hooks;
     this.names = ready.names;
     this.models = ready.models;
+    this.rules = rulesIn(ready);
     this.declared = new DeclaredTexts(ready.declared);
     this.entities = new RequestEntities(ready, this.declared);
     this.classes = new RequestClasses(ready, (query) => this.entities.marksOf(query));

@@ -7,11 +7,19 @@ export const callsModule = defineModule({
   settings: [repositoriesFile],
   stored: {
     // An import then moves all but the last into their own tables.
-    documents: ['call-batches', 'call-records', 'call-block', 'call-total', 'call-sessions'],
+    documents: [
+      'call-batches',
+      'call-records',
+      'call-block',
+      'call-total',
+      'call-rule-count',
+      'call-sessions',
+    ],
   },
   auditEvents: {},
   writes: {
     add: 'Call records are a log of their own; decisions are audited separately.',
+    countStops: 'It only counts decisions, which are audited.',
     setRepository: 'It only labels later call records.',
     eraseCommands: 'The decisions actor records `commands.erased` first.',
   },

@@ -2,8 +2,10 @@ import type { JsonObject } from '#audit/format/canonical-json.js';
 import type { Party } from '#audit/format/event.js';
 import type { Caller } from '#client/admissions/admission-types.js';
 import type { TemporaryRoles } from '#identity/roles.js';
+import type { HookSettings } from '#policy/files/halos-file.js';
 import type { Named, PolicyNames } from '#policy/names/references.js';
 import type { CanonicalRequest, PolicyRequest } from '#policy/request/request.js';
+import type { Rule } from '#policy/rules.js';
 import type { PolicyFile, PolicyIssue } from '#policy/validation/issue.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
 import type { EvidenceEvent } from '#storage/evidence-store.js';
@@ -201,6 +203,15 @@ export interface WaitingPage {
   readonly next?: string;
 }
 
+export interface ActivePolicy {
+  readonly digest: string;
+  /** When a replica last accepted it. */
+  readonly acceptedAtMs: number | undefined;
+  /** Null unless the policy decides local actions. */
+  readonly hooks: HookSettings | null;
+  readonly rules: readonly Rule[];
+}
+
 export interface PolicyFacts {
   /** The active policy's digest, or null. */
   readonly digest: string | null;
@@ -227,6 +238,7 @@ export const decisions = actor(
     waiting: read<ListWaiting, WaitingPage>(),
     /** A policy's files, by its digest; null if it was never accepted or has been evicted. */
     policy: read<string, readonly PolicyFile[] | null>(),
+    activePolicy: read<void, ActivePolicy | null>(),
     /** The models that the active policy's permits name. */
     namedModels: read<void, readonly string[]>(),
     /** The names in the active policy, and those of recent decisions. */
