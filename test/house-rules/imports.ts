@@ -140,6 +140,7 @@ function isSharedWithBrowser(target: string, isTypeOnly = false): boolean {
     'src/identity/roles.ts',
     'src/runtime/text/invisible.ts',
     'src/runtime/text/csv.ts',
+    'src/runtime/text/amount.ts',
   ];
   return shared.includes(target) || (isTypeOnly && target.endsWith('schemas.ts'));
 }

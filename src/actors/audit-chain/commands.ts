@@ -1,5 +1,6 @@
 import type { EvidenceFilter } from '#audit/format/lookup.js';
 import { type Api, ApiError, textOf } from '#cli/api/api.js';
+import { resolveEntity } from '#cli/api/device-name.js';
 import { readAs } from '#cli/api/read-response.js';
 import {
   type AuditKey,
@@ -93,7 +94,12 @@ const tailCommand = (withChain: WithChain): CommandSpec => ({
     const where = dataLocation(given);
     const request = tailRequest(given);
     if (where === undefined) {
-      return (api, output) => tailAudit(serverSource(api), request, output, systemClock);
+      return async (api, output) => {
+        const { filter } = request;
+        const principal = filter.principal && (await resolveEntity(api, filter.principal, output));
+        const resolved = { ...request, filter: principal ? { ...filter, principal } : filter };
+        return tailAudit(serverSource(api), resolved, output, systemClock);
+      };
     }
     if ('dataDir' in where && request.followMs !== undefined) {
       throw new UsageError(

@@ -11,7 +11,7 @@ const BUDGET_STANDING = {
   limit: 'in that unit',
   used: 'in that unit',
   held: 'the part of `used` that is held and not yet settled',
-  resetAt: 'when the oldest usage expires; null if it never does',
+  resetAt: 'when the oldest usage expires, or a full budget has capacity again; null if never',
 };
 
 /** An override must expire in the future, also on a server whose clock is somewhat ahead. */

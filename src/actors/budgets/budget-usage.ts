@@ -124,15 +124,25 @@ export class BudgetUsage {
     this.use.renew();
   }
 
-  status(): BudgetStatus {
+  /** `amount` is what a call needs. If it does not fit, the reset is when it will. */
+  status(amount = 1): BudgetStatus {
     const { limit, used, slots } = this;
-    const oldest = this.activeSlots().findLast((slot) => (this.count.slots[slot]?.[0] ?? 0) > 0);
-    return { limit, used, resetAtMs: oldest === undefined ? null : slots.endsAtMs(oldest) };
+    let left = used;
+    let resetAtMs: number | null = null;
+    for (const slot of this.activeSlots().reverse()) {
+      const expiring = this.count.slots[slot]?.[0] ?? 0;
+      if (expiring === 0) continue;
+      left -= expiring;
+      resetAtMs = slots.endsAtMs(slot);
+      if (resetAtMs === null || used + amount <= limit) break;
+      if (left + amount <= this.limitAt(resetAtMs)) break;
+    }
+    return { limit, used, resetAtMs };
   }
 
   /** The status that a hold with these terms is measured against. */
-  statusFor(_terms: HoldTerms): BudgetStatus {
-    return this.status();
+  statusFor({ metered }: HoldTerms, amount?: number): BudgetStatus {
+    return this.status(metered === undefined || this.budget.unit === 'requests' ? amount : 1);
   }
 
   view(): SubjectView {
@@ -149,6 +159,13 @@ export class BudgetUsage {
   protected charge(slot: string, used: number, held: number): void {
     const [usedBefore, heldBefore, cuts = 0, uncut = 0] = this.count.slots[slot] ?? [0, 0];
     this.use.put(this.count.slots, slot, [usedBefore + used, heldBefore + held, cuts, uncut]);
+  }
+
+  /** A temporary override may have ended by then. */
+  private limitAt(atMs: number): number {
+    const own = this.use.ownLimit(this.budget);
+    const lasting = [own, own?.revertsTo].find((one) => one && (one.untilMs ?? Infinity) > atMs);
+    return lasting?.limit ?? defaultLimit(this.budget, this.subject, this.nowMs);
   }
 
   /** The slots that count toward the limit, newest first. A calendar period has at most one. */

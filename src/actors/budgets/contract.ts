@@ -26,7 +26,10 @@ export type BudgetAmount = View<typeof budgetAmount>;
 export interface BudgetStatus {
   readonly limit: number;
   readonly used: number;
-  /** When the oldest counted usage expires, in ms since the Unix epoch. Null if it never does. */
+  /**
+   * When the oldest counted usage expires or, if the budget is full, when a call fits again. In ms
+   * since the Unix epoch. Null if usage never expires.
+   */
   readonly resetAtMs: number | null;
 }
 

@@ -1,18 +1,9 @@
-/** Dollar amounts as users write and read them. They are stored in microdollars. */
+/** Dollar amounts as users read them. They are stored in microdollars. */
 
 const MICRO = 1_000_000;
 const CENT = 10_000;
-const DOLLARS = /^(-\$|\$-?)(\d{1,9}|\d{1,3}(?:,\d{3}){1,2})(?:\.(\d{1,6}))?$/;
 /** Ten cents. A smaller limit hardly pays for one call. */
 const SUSPICIOUS_BELOW = 100_000;
-
-/** Microdollars for text such as `$100` or `$0.25`; undefined for anything else. */
-export function parseDollars(text: string): number | undefined {
-  const [, sign = '', whole, fraction = ''] = DOLLARS.exec(text) ?? [];
-  if (whole === undefined) return undefined;
-  const micro = Number(whole.replaceAll(',', '') + fraction.padEnd(6, '0'));
-  return sign.includes('-') ? 0 - micro : micro;
-}
 
 /** Formats microdollars without rounding, such as `$50.00` or `$0.012345`. */
 export function dollarsText(micro: number): string {

@@ -57,7 +57,7 @@ export function makeHold(draft: BudgetsDraft, request: CreateHold): HoldResult {
   const full = items.filter(({ use, amount }) => !use.admits(amount, terms));
   if (full.length > 0) {
     const refusedBy = full.map(({ budget, subject, amount, use }) => {
-      const status = { budget, subject, ...use.statusFor(terms) };
+      const status = { budget, subject, ...use.statusFor(terms, amount) };
       if (!request.waits && metered === undefined) {
         draft.recordDenial(use, amount);
         return status;

@@ -66,7 +66,7 @@ export class BudgetReader {
 
   check(request: BudgetAmount, view: View): CheckedBudget | Promise<CheckedBudget> {
     return this.withUsage(request, view, (use, { unit, period }) => {
-      const { limit, used, resetAtMs } = use.status();
+      const { limit, used, resetAtMs } = use.status(request.amount);
       const allowed = use.fits(request.amount);
       const length = rollingMs({ period }) ?? null;
       return { allowed, atMs: view.storeTimeMs, unit, rollingMs: length, limit, used, resetAtMs };

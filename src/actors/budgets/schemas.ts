@@ -71,7 +71,10 @@ const standing = {
   limit: count('In the budget’s unit.'),
   used: count('Current usage, including holds.'),
   resetAt: optional(
-    time('When the oldest usage expires. Absent if it never does or there is no usage.'),
+    time(
+      'When the oldest usage expires or, if the budget is full, when a call fits again. ' +
+        'Absent if usage never expires or there is none.',
+    ),
   ),
 };
 

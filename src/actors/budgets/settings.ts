@@ -4,9 +4,10 @@ import { BUDGET_SCOPES } from '#client/admissions/admission-types.js';
 import type { SettingsFile } from '#policy/files/settings-file.js';
 import { type Teams, teamsFile } from '#policy/files/teams-file.js';
 import { referencesIn } from '#policy/names/references.js';
+import { parseDollars } from '#runtime/text/amount.js';
 import type { YamlReader } from '#runtime/yaml/yaml-reader.js';
 import { fraction, name, timeZone, word } from '#runtime/yaml/yaml-values.js';
-import { parseDollars, unitWarning } from './dollars.js';
+import { unitWarning } from './dollars.js';
 import { CALENDAR_PERIODS, isCalendarZone, ROLLING_PERIODS, WEEKDAYS } from './periods.js';
 import { parseDays, RETAIN_DAYS_MAX } from './schemas.js';
 
@@ -25,11 +26,14 @@ const days = define<string>(
 
 const PERIODS = [...Object.keys(ROLLING_PERIODS), ...CALENDAR_PERIODS, 'total'];
 
+/** Another spelling of `1m`, which cannot be taken for a month. */
+const MINUTE = '1min';
+
 const budget = object({
   name,
   unit: word('microusd', 'tokens', 'requests'),
   /** Required, except with `per: prompt`. */
-  period: optional(word(...PERIODS)),
+  period: optional(word(...PERIODS, MINUTE)),
   /** Like `weekStart`, applies only to calendar periods. */
   zone: defaulted(timeZone, 'UTC'),
   weekStart: defaulted(word(...WEEKDAYS), 'monday'),
@@ -76,6 +80,7 @@ export interface PayingTeam {
 const APPLIED_MAX = 100;
 const NO_ZONE =
   'a zone applies only to day, week and month; this is a rolling period (1m is a minute)';
+const MONEY_PER_MINUTE = `period: 1m is one minute; write month, or ${MINUTE} if you mean a minute`;
 const NO_WEEK = 'weekStart applies only to the period week';
 const BAD_ZONE = 'zone must be an IANA time zone such as Europe/Berlin, not an abbreviation';
 const NO_RETAIN = 'retain applies only to the period total; other counters expire automatically';
@@ -112,7 +117,7 @@ export const budgetsFile: SettingsFile<ReadonlyMap<string, Budget>> = {
 /** Validates cross-field constraints, and converts dollars and days. */
 function validateBudget(yaml: YamlReader, index: number, written: Infer<typeof budget>): Budget {
   const { limit, retain, teamLimits, leadsMayAdd, period = 'prompt', ...rest } = written;
-  const one = { ...rest, period };
+  const one = { ...rest, period: period === MINUTE ? '1m' : period };
   const at = (field: string): (string | number)[] => ['budgets', index, field];
   if (one.period in ROLLING_PERIODS) yaml.warnAt(at('zone'), NO_ZONE);
   else if (!isCalendarZone(one.zone)) {
@@ -122,6 +127,7 @@ function validateBudget(yaml: YamlReader, index: number, written: Infer<typeof b
     else yaml.atPath(at('zone'), BAD_ZONE);
     one.zone = 'UTC';
   }
+  if (period === '1m' && one.unit === 'microusd') yaml.warnAt(at('period'), MONEY_PER_MINUTE);
   if (one.period !== 'week') yaml.warnAt(at('weekStart'), NO_WEEK);
   if (one.period !== 'total') yaml.warnAt(at('retain'), NO_RETAIN);
   checkScope(yaml, index, written);

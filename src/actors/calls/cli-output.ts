@@ -1,7 +1,14 @@
 /** The tables and CSV of `halo spend` and `halo calls`. */
 
 import type { Received } from '#cli/api/read-response.js';
-import { type Column, factsText, printable, tableText } from '#cli/program/console.js';
+import {
+  type Column,
+  factsText,
+  fittedTableText,
+  LINE_WIDTH,
+  printable,
+  tableText,
+} from '#cli/program/console.js';
 import { numberText } from '#cli/program/progress-line.js';
 import { ADDED_FIELDS } from '#client/calls/added-fields.js';
 import { csvLine } from '#runtime/text/csv.js';
@@ -105,7 +112,6 @@ export function spendText({ from, to, zone, items, total }: Report, by: readonly
   const period = `from ${from} to ${to} (${printable(zone)})`;
   if (items.length === 0) return `No spend ${period}.\n`;
   const columns: Column<Item>[] = [
-    ...by.map(groupColumn),
     { heading: 'COST', value: (item) => markedCost(item.microusd, item.estimatedMicrousd > 0) },
     ...(total.prompts === undefined ? [] : PROMPT_COLUMNS),
     ...(by.includes('tier') ? PRICED_COLUMNS : USAGE_COLUMNS),
@@ -120,7 +126,9 @@ export function spendText({ from, to, zone, items, total }: Report, by: readonly
     toolMicrousd > 0 && by.includes('tier') && `${cost(toolMicrousd)} is for providers’ tools.`,
     isUnnamed && 'To name repositories, list their organizations in repositories.yaml.',
   ];
-  return `${tableText(columns, items)}${lines.filter(Boolean).join(' ')}\n`;
+  const notes = lines.filter(Boolean);
+  const separator = notes.join(' ').length > LINE_WIDTH ? '\n' : ' ';
+  return `${fittedTableText(by.map(groupColumn), columns, items)}${notes.join(separator)}\n`;
 }
 
 const timeText = (at: string): string => at.slice(0, 19).replace('T', ' ');

@@ -1,6 +1,6 @@
 import { type Received, readAs } from '#cli/api/read-response.js';
 import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
-import { factsText } from '#cli/program/console.js';
+import { wrappedFactsText } from '#cli/program/console.js';
 import { type connectionCheck, connectionChecks } from './schemas.js';
 
 const SCOPE_SOURCES: Readonly<Record<string, string>> = {
@@ -42,5 +42,5 @@ function checkText(check: Received<typeof connectionCheck>): string {
     ['scopes', request && (request.scopes.join(' ') || 'the issuer’s default')],
     ['scopes from', request && SCOPE_SOURCES[request.scopeSource]],
   ];
-  return factsText(facts.filter((fact): fact is [string, string] => fact[1] !== undefined));
+  return wrappedFactsText(facts.filter((fact): fact is [string, string] => fact[1] !== undefined));
 }

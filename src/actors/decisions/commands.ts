@@ -4,6 +4,7 @@
  */
 
 import { REF_PATTERN } from '#audit/format/format.js';
+import { resolveEntity } from '#cli/api/device-name.js';
 import { LIMIT, limitOf } from '#cli/api/pages.js';
 import { readAs } from '#cli/api/read-response.js';
 import {
@@ -70,8 +71,11 @@ const checkCommand = (withDecisions: WithDecisions): CommandSpec => ({
     const request = readRequest(call.words, call.given);
     const redeemed = readExtras(call.given);
     if (place === undefined) {
-      const body = { ...request, ...redeemed };
-      return async (api) => shownDecision(await api.post('/api/v1/decisions', body));
+      return async (api, output) => {
+        const principal = await resolveEntity(api, request.principal, output);
+        const body = { ...request, principal, ...redeemed };
+        return shownDecision(await api.post('/api/v1/decisions', body));
+      };
     }
     return new Offline((output) =>
       withDecisions(place, output, async (ask, caller) => {

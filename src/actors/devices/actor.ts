@@ -33,6 +33,7 @@ import {
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { groupsView } from '../directory/scim/user-groups.js';
 import { directoryView } from '../directory/shared-view.js';
+import { userIn } from '../directory/state.js';
 import { signInDueAtMs, type TeamViews } from '../directory/teams.js';
 import { KILL_LIST_STREAM } from '../kill-list/state.js';
 import {
@@ -112,6 +113,12 @@ class DevicesParts implements StreamParts<typeof devices, DevicesState, DevicesD
     mayRotate: (state, input, view) => mayRotate(state, input, view.storeTimeMs),
     list: (state, page, view) => this.list(state, page, view),
     get: (state, id, view) => this.get(state, id, view.storeTimeMs),
+    named: async (state, { name, limit }, view) =>
+      this.views(state, await this.finderOf(state).named(name, limit), view.storeTimeMs),
+    unknownOf: ({ byId, byUser, directory }, { ids, users }) => ({
+      ids: ids.filter((id) => !byId.has(id)),
+      users: users.filter((user) => !byUser.has(user) && !userIn(directory, user).isProvisioned),
+    }),
     search: (state, page, view) => this.finderOf(state).search(page, view.storeTimeMs),
     userNames: (state, page) => this.finderOf(state).users.find(page, this.environment.clock),
     standingOf: (state, users, view) =>

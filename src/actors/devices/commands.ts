@@ -1,3 +1,4 @@
+import { forDevice } from '#cli/api/device-name.js';
 import { LIMIT, limitOf } from '#cli/api/pages.js';
 import { forKnownUser } from '#cli/api/unknown-user.js';
 import { parseDurationMs } from '#cli/options/option-values.js';
@@ -46,31 +47,28 @@ export const DEVICE_COMMANDS: CommandGroup = {
       },
     },
     {
-      usage: 'show <id>',
-      description: 'Show a device',
-      prepare:
-        ({ words: [id = ''] }) =>
-        (api) =>
-          showDevice(api, id),
+      usage: 'show <device>',
+      description: 'Show a device, by its ID or name',
+      prepare: ({ words: [device = ''] }) => forDevice(device, showDevice),
     },
     {
-      usage: 'revoke <id>',
+      usage: 'revoke <device>',
       description: 'Permanently revoke a device on every replica',
       options: [
         { name: 'reason', value: 'TEXT', help: 'Reason, stored with the device (required)' },
       ],
-      prepare: ({ words: [id = ''], given }) => {
+      prepare: ({ words: [device = ''], given }) => {
         const reason = reasonOf(given);
-        return (api) => revokeDevice(api, id, reason);
+        return forDevice(device, (api, id) => revokeDevice(api, id, reason));
       },
     },
     {
-      usage: 'rotate <id>',
+      usage: 'rotate <device>',
       description: 'Rotate a device’s credential and print the new one',
       options: [OVERLAP],
-      prepare: ({ words: [id = ''], given }) => {
+      prepare: ({ words: [device = ''], given }) => {
         const overlap = overlapSeconds(given);
-        return (api) => rotateDevice(api, id, overlap);
+        return forDevice(device, (api, id) => rotateDevice(api, id, overlap));
       },
     },
   ],

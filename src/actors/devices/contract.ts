@@ -127,6 +127,11 @@ export interface FoundDevice extends Pick<DeviceView, 'id' | 'name'> {
   readonly place: string;
 }
 
+export interface DevicesAndUsers {
+  readonly ids: readonly string[];
+  readonly users: readonly string[];
+}
+
 export interface UserDeviceStatus {
   readonly state: 'active' | 'deprovisioned' | 'killed';
   readonly provisioned: boolean;
@@ -190,6 +195,10 @@ export const devices = actor(
     mayRotate: read<MayRotate, true>(),
     list: read<ListDevices, DevicePage>(),
     get: read<string, DeviceView>(),
+    /** The device with this ID, or else the first unrevoked ones with this name in any case. */
+    named: read<{ readonly name: string; readonly limit: number }, readonly DeviceView[]>(),
+    /** Of these device IDs and user names, those that were never enrolled or provisioned. */
+    unknownOf: read<DevicesAndUsers, DevicesAndUsers>(),
     /** Prefix search: matches by name come first, then matches by ID. */
     search: read<PrefixPage, readonly FoundDevice[]>(),
     /** Names of users who have ever enrolled a device. */

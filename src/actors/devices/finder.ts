@@ -68,6 +68,17 @@ export class DeviceFinder {
     });
   }
 
+  /** Devices choose their own names, so an ID takes precedence, even that of a revoked device. */
+  async named(name: string, limit: number): Promise<KnownDevice[]> {
+    const { state } = this;
+    const identified = state.byId.get(name);
+    if (identified !== undefined) return [identified];
+    const deviceOf = (entry: string) => state.byOrdinal[ordinalIn(entry)] as KnownDevice;
+    const page = { prefix: name.toLowerCase() + END, after: '', limit };
+    const isUnrevoked = (entry: string) => revocationOf(state, deviceOf(entry)) === undefined;
+    return (await this.names.find(page, this.clock, isUnrevoked)).map(deviceOf);
+  }
+
   private *all(after: number): Generator<number> {
     for (let ordinal = after + 1; ordinal < this.state.nextOrdinal; ordinal += 1) yield ordinal;
   }

@@ -26,6 +26,8 @@ export const device = fields({
 export const devicePages = paging('Devices', BY_EPOCH_POSITION);
 export const devicePage = fields({ items: array(device), ...devicePages.next });
 
+export const namedDevices = fields({ items: array(device), more: boolean() });
+
 export const allowedDevice = fields({
   device: fields({ id: identity.id, user: identity.user }),
 });

@@ -42,7 +42,7 @@ const RELINK: CommandSpec = {
 
 export const USER_COMMANDS: CommandGroup = {
   name: 'user',
-  description: 'Show, deprovision, reinstate and relink users',
+  description: 'List, show, deprovision, reinstate and relink users',
   commands: [
     {
       usage: 'show <user>',

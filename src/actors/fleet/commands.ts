@@ -1,4 +1,5 @@
 import type { Api } from '#cli/api/api.js';
+import { forDevice } from '#cli/api/device-name.js';
 import { fetchItems, LIMIT, limitOf, moreText } from '#cli/api/pages.js';
 import { readAs } from '#cli/api/read-response.js';
 import { forKnownUser } from '#cli/api/unknown-user.js';
@@ -45,19 +46,19 @@ const LIST: CommandSpec = {
 };
 
 const SHOW: CommandSpec = {
-  usage: 'show [device-id]',
+  usage: 'show [device]',
   description: 'Show the fleet’s counts and release pointer, or one device’s posture and facts',
   prepare:
-    ({ words: [id] }) =>
-    async (api) => {
-      if (id !== undefined) return showDevice(api, id.trim());
+    ({ words: [device] }) =>
+    async (api, output) => {
+      if (device !== undefined) return forDevice(device.trim(), showDevice)(api, output);
       const value = await api.get(PATH);
       return { value, text: summaryText(readAs(fleetSummary, value)) };
     },
 };
 
 async function showDevice(api: Api, id: string): Promise<CommandOutput> {
-  if (id === '') throw new UsageError('[device-id] is empty');
+  if (id === '') throw new UsageError('[device] is empty');
   const path = `/api/v1/devices/${encodeURIComponent(id)}/posture`;
   const posture = readAs(devicePosture, await api.get(path));
   const query = { limit: 1, kind: DEVICE_KIND, reporter: id };

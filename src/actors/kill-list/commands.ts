@@ -1,11 +1,12 @@
 import type { Api } from '#cli/api/api.js';
+import { resolveDevice } from '#cli/api/device-name.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
 import { forKnownUser } from '#cli/api/unknown-user.js';
 import type { GivenOptions } from '#cli/options/option-table.js';
 import { parseDurationMs } from '#cli/options/option-values.js';
 import { reasonOf } from '#cli/options/reason-option.js';
-import type { CommandOutput, CommandSpec } from '#cli/program/command.js';
-import { type Column, factsText, tableText, timeColumn } from '#cli/program/console.js';
+import type { CommandOutput, CommandSpec, Output } from '#cli/program/command.js';
+import { type Column, factsText, printable, tableText, timeColumn } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
 import { systemClock } from '#runtime/time/clock.js';
 import {
@@ -15,7 +16,9 @@ import {
   type WaitForGateways,
 } from './ack-status.js';
 import { killChecked, type Target } from './kill-target.js';
+import { KILL_KINDS } from './kinds.js';
 import { type killEntry, killListDocument, killResult, liftResult } from './schemas.js';
+import { fetchMarks, type Marks } from './unmatched-marks.js';
 
 /** A temporary kill lasts at most a year; for longer, omit the expiration. */
 const EXPIRES_IN_BOUNDS = { minMs: 1_000, maxMs: 366 * 24 * 3_600_000 };
@@ -34,6 +37,7 @@ const killCommand = (waitForGateways: WaitForGateways): CommandSpec => ({
   description:
     'Kill switch: block a device, user, agent, model, … everywhere; `kill list` shows active ' +
     'kills',
+  firstWords: ['list', ...KILL_KINDS],
   options: [
     {
       name: 'reason',
@@ -72,21 +76,42 @@ const killCommand = (waitForGateways: WaitForGateways): CommandSpec => ({
       ...(wait === undefined ? {} : { wait }),
     };
     const skipPrompt = given.on('yes');
-    return (api, output) =>
-      killChecked(api, request, output, skipPrompt, async () => {
-        const { value, place, facts } = await kill(api, request);
-        if (request.wait === undefined) return { value, text: factsText(facts) };
-        const acks = await waitForGateways(api, place, request.wait, systemClock);
-        return {
-          value: { ...value, ...acks },
-          text: factsText([...facts, ['known', ackStatusText(acks)]]),
-          hasFailed: !isFullyAcknowledged(acks, request.wait.connectedOnly),
-        };
-      });
+    return async (api, output) => {
+      const { kind, id } = target;
+      const resolved = kind === 'device' ? await resolveDevice(api, id, output) : id;
+      const named = { ...request, id: resolved };
+      return killChecked(api, named, output, skipPrompt, () =>
+        killAndWait(api, named, output, waitForGateways),
+      );
+    };
   },
 });
 
-type Entry = Received<typeof killEntry>;
+async function killAndWait(
+  api: Api,
+  request: KillRequest,
+  output: Output,
+  waitForGateways: WaitForGateways,
+): Promise<CommandOutput> {
+  const { value, place, facts } = await kill(api, request);
+  if (request.wait === undefined) return { value, text: factsText(facts) };
+  const acks = await waitForGateways(api, place, request.wait, systemClock);
+  const marks = await fetchMarks(api, value.entry);
+  warnOfGap(marks, output);
+  const unmatched = marks.of(value.entry);
+  const mark = unmatched === undefined ? [] : [['matches', `nothing. ${unmatched}`] as const];
+  return {
+    value: { ...value, ...acks, unmatched },
+    text: factsText([...facts, ['known', ackStatusText(acks)], ...mark]),
+    hasFailed: !isFullyAcknowledged(acks, request.wait.connectedOnly),
+  };
+}
+
+function warnOfGap({ gap }: Marks, output: Output): void {
+  if (gap !== undefined) output.err(`halo: warning: ${printable(gap)}\n`);
+}
+
+type Entry = Received<typeof killEntry> & { readonly unmatched: string | undefined };
 const COLUMNS: readonly Column<Entry>[] = [
   { heading: 'KIND', value: ({ kind }) => kind },
   { heading: 'ID', value: ({ id }) => id },
@@ -96,20 +121,35 @@ const COLUMNS: readonly Column<Entry>[] = [
   { heading: 'REASON', value: ({ reason }) => reason },
 ];
 
-async function listKills(api: Api): Promise<CommandOutput> {
-  const value = await api.get('/api/v1/kill-list');
-  const { entries } = readAs(killListDocument, value);
-  const text = entries.length === 0 ? 'No active kills.\n' : tableText(COLUMNS, entries);
-  return { value, text };
+const MARK: Column<Entry> = {
+  heading: 'NOTE',
+  value: ({ unmatched }) => (unmatched === undefined ? '' : `matches nothing. ${unmatched}`),
+};
+
+async function listKills(api: Api, output: Output): Promise<CommandOutput> {
+  const list = readAs(killListDocument, await api.get('/api/v1/kill-list'));
+  if (list.entries.length === 0) return { value: list, text: 'No active kills.\n' };
+  const marks = await fetchMarks(api);
+  warnOfGap(marks, output);
+  const entries = list.entries.map((entry) => ({ ...entry, unmatched: marks.of(entry) }));
+  const isMarked = entries.some(({ unmatched }) => unmatched !== undefined);
+  const text = tableText(isMarked ? [...COLUMNS, MARK] : COLUMNS, entries);
+  return { value: { ...list, entries }, text };
 }
 
 const LIFT: CommandSpec = {
   usage: 'lift <kind> <id>',
+  firstWords: KILL_KINDS,
   description: 'Lift a kill; does nothing if the target is not killed',
   prepare: ({ words }) => {
     const { kind, id } = targetOf(words);
-    return forKnownUser(kind === 'user' ? id : undefined, async (api) => {
-      const value = readAs(liftResult, await api.delete(pathOf(kind, id)));
+    return forKnownUser(kind === 'user' ? id : undefined, async (api, output) => {
+      const lift = async (one: string) => readAs(liftResult, await api.delete(pathOf(kind, one)));
+      // An entry may hold a device's name, if the API or an older `halo` created it.
+      const literal = await lift(id);
+      const isName = kind === 'device' && literal.lifted === false;
+      const resolved = isName ? await resolveDevice(api, id, output) : id;
+      const value = resolved === id ? literal : await lift(resolved);
       const place = ['version', String(value.version)] as const;
       // Report a no-op, or a misspelled name would look lifted while the target stays killed.
       const wasKilled = value.lifted !== false;
@@ -163,7 +203,7 @@ function waitOf(given: GivenOptions<string>): KillRequest['wait'] {
 }
 
 interface Killed {
-  readonly value: object;
+  readonly value: Received<typeof killResult>;
   readonly place: ListPosition;
   readonly facts: ReadonlyArray<readonly [string, string]>;
 }

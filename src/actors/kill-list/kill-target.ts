@@ -7,25 +7,7 @@ import { nameWarnings } from '#cli/api/unknown-name.js';
 import { isUnknownUser, unknownUserText } from '#cli/api/unknown-user.js';
 import type { Output } from '#cli/program/command.js';
 import { printable } from '#cli/program/console.js';
-import { canonicalHostPattern } from '#policy/request/resource-groups.js';
-
-/** The built-in kinds. Users may define others. */
-const KINDS = [
-  'device',
-  'user',
-  'team',
-  'agent',
-  'workload',
-  'model',
-  'provider',
-  'mcp-server',
-  'tool',
-  'host',
-  'skill',
-  'experiment',
-  'rollout',
-  'mandate',
-];
+import { intendedKind, KILL_KINDS, patternMistake } from './kinds.js';
 
 export interface Target {
   readonly kind: string;
@@ -57,19 +39,17 @@ export async function killChecked<Killed>(
 }
 
 async function targetWarning(api: Api, { kind, id }: Target): Promise<string | undefined> {
-  if (!KINDS.includes(kind)) {
-    return `${kind} is a custom kind; the built-in kinds are ${KINDS.join(', ')}`;
+  if (!KILL_KINDS.includes(kind)) {
+    const meant = intendedKind(kind);
+    const suggestion = meant === undefined ? '' : `; did you mean ${meant}?`;
+    return `${kind} is a custom kind; the built-in kinds are ${KILL_KINDS.join(', ')}${suggestion}`;
   }
   if (kind === 'device' && (await isMissing(api, `/api/v1/devices/${encodeURIComponent(id)}`))) {
     return `no device has the ID ${id}; \`halo devices\` lists them`;
   }
-  if (['tool', 'mcp-server', 'model'].includes(kind) && id.includes('*')) {
-    return `* is not a wildcard in a kill of kind ${kind}`;
-  }
+  const mistake = patternMistake({ kind, id });
+  if (mistake !== undefined) return mistake;
   if (kind === 'tool' && !id.includes('/')) return 'the gateway names a tool as SERVER/TOOL';
-  if (kind === 'host' && canonicalHostPattern(id) === undefined) {
-    return `${id} matches no host; write HOST, HOST:PORT or *.DOMAIN`;
-  }
   if (kind === 'user' && (await isUnknownUser(api, id))) return unknownUserText(id);
   const warnings = await nameWarnings(api, kind, id);
   return warnings === undefined && kind === 'team' ? teamWarning(api, id) : warnings?.[0];

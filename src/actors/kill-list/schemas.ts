@@ -1,4 +1,4 @@
-import { array, boolean, optional } from 'superstruct';
+import { array, boolean, optional, string } from 'superstruct';
 import { count, fields, name, textLike, time } from '#http/schema/schema.js';
 
 /** One kill list entry. Killed devices and users also fail authentication. */
@@ -30,3 +30,8 @@ export const killListDocument = fields({
 export const killResult = fields({ ...listPosition, entry: killEntry });
 
 export const liftResult = fields({ ...listPosition, lifted: optional(boolean()) });
+
+export const unmatchedKills = fields({
+  items: array(fields({ kind: killEntry.schema.kind, id: killEntry.schema.id, detail: string() })),
+  more: boolean(),
+});

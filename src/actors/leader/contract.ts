@@ -1,12 +1,33 @@
 import type { Party } from '#audit/format/event.js';
 import type { View } from '#http/schema/view.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
-import type { begunTerm, endingTerm, lease, replicaStatus } from './schemas.js';
+import type {
+  actorFigures,
+  begunTerm,
+  endingTerm,
+  lease,
+  replicaStatus,
+  vanishedReplica,
+} from './schemas.js';
 
 export type LeaseFacts = View<typeof lease>;
 export type TermFacts = View<typeof begunTerm>;
 export type StepDownRequested = View<typeof endingTerm>;
-export type ReplicaStatus = View<typeof replicaStatus>;
+export type ActorFigures = View<typeof actorFigures>;
+export type ReplicaStatus = View<typeof replicaStatus> & {
+  /** Absent for release 1.1. */
+  readonly actors?: readonly ActorFigures[];
+};
+export type VanishedReplica = View<typeof vanishedReplica>;
+
+export interface Replicas {
+  /** Sorted by ID. */
+  readonly running: readonly ReplicaStatus[];
+  /** Those that stopped reporting within the last day without shutting down, the latest first. */
+  readonly vanished: readonly VanishedReplica[];
+  /** The storage clock. */
+  readonly nowMs: number;
+}
 
 export interface StepDown {
   readonly lease: string;
@@ -17,6 +38,8 @@ export interface StepDown {
 export interface PublishStatus {
   readonly status: ReplicaStatus;
   readonly ttlMs: number;
+  /** It withdraws its status because of a fatal error, so it still counts as vanished. */
+  readonly hasCrashed?: boolean;
 }
 
 export const leader = actor(
@@ -29,8 +52,7 @@ export const leader = actor(
     terms: read<string, readonly TermFacts[]>(),
     /** Returns once the request is stored. The holder steps down asynchronously. */
     stepDown: write<StepDown, StepDownRequested>(),
-    /** The unexpired status documents of all replicas, sorted by ID. */
-    replicas: read<void, readonly ReplicaStatus[]>(),
+    replicas: read<void, Replicas>(),
     /** Stores this replica's status; a lifetime of 0 removes it. */
     publishStatus: write<PublishStatus, null>(),
   },

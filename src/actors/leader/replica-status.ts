@@ -1,27 +1,80 @@
-/** Expiring documents through which the replicas of one database see each other's status. */
-import type { Store } from '#storage/store.js';
-import type { PublishStatus, ReplicaStatus } from './contract.js';
+/**
+ * Expiring documents through which the replicas of one database see each other. A replica's status
+ * expires within seconds. Its presence lasts a day, unless it shuts down, and so reveals a crash.
+ * Release 1.1 writes no presence.
+ */
+import type { DocumentKey, Store } from '#storage/store.js';
+import type { PublishStatus, ReplicaStatus, Replicas, VanishedReplica } from './contract.js';
 
-const KIND = 'replica-status';
+const STATUS_KIND = 'replica-status';
+const PRESENCE_KIND = 'replica-presence';
 /** Far more replicas than one database can serve. */
 const REPLICAS_MAX = 500;
+const PRESENCE_TTL_MS = 24 * 3_600_000;
 
-/** Sorted by ID, which is the order in which they started. */
-export async function readReplicas(store: Store): Promise<readonly ReplicaStatus[]> {
-  const documents = await store.listDocuments(KIND, '', REPLICAS_MAX);
-  return documents.map(({ body }) => JSON.parse(body) as ReplicaStatus);
+interface Presence extends VanishedReplica {
+  /** A restore starts a new epoch. The replicas of the backup did not vanish from this history. */
+  readonly epoch: string;
+  /** When its status expires, or was withdrawn. */
+  readonly dueAtMs: number;
 }
 
-/** Only the replica itself writes its document, so nothing is locked. */
-export async function publishStatus(store: Store, { status, ttlMs }: PublishStatus): Promise<null> {
-  const key = { kind: KIND, id: status.id };
-  const body = JSON.stringify(status);
-  await store.commit({ streams: [], position: await store.position() }, ({ storeTimeMs }) => ({
-    documents: [
-      ttlMs === 0
-        ? { op: 'delete', ...key }
-        : { op: 'put', ...key, body, expiresAtMs: storeTimeMs + ttlMs },
-    ],
-  }));
+export async function readReplicas(store: Store): Promise<Replicas> {
+  // The time is read first, so that a replica that renews its presence meanwhile is not overdue.
+  const { position, storeTimeMs } = await store.catchUp(await store.position());
+  const [running, presences] = await Promise.all([
+    readAll<ReplicaStatus>(store, STATUS_KIND),
+    readAll<Presence>(store, PRESENCE_KIND),
+  ]);
+  const vanished = presences
+    .filter(({ epoch, dueAtMs }) => epoch === position.epoch && dueAtMs <= storeTimeMs)
+    .filter(({ id }) => !running.some((one) => one.id === id))
+    .sort((one, other) => other.lastSeenAtMs - one.lastSeenAtMs)
+    .map(({ epoch: _epoch, dueAtMs: _dueAtMs, ...replica }) => replica);
+  return { running, vanished, nowMs: storeTimeMs };
+}
+
+async function readAll<Body>(store: Store, kind: string): Promise<Body[]> {
+  const documents = await store.listDocuments(kind, '', REPLICAS_MAX);
+  return documents.map(({ body }) => JSON.parse(body) as Body);
+}
+
+/** Newest first, so that after a long crash loop the page that is read has the latest replicas. */
+function presenceKey({ id, startedAtMs }: ReplicaStatus): DocumentKey {
+  return { kind: PRESENCE_KIND, id: `${Number.MAX_SAFE_INTEGER - startedAtMs}/${id}` };
+}
+
+/** Only the replica itself writes its documents, so nothing is locked. */
+export async function publishStatus(store: Store, publish: PublishStatus): Promise<null> {
+  const { status, ttlMs, hasCrashed = false } = publish;
+  const { id, host = id, version, startedAtMs } = status;
+  const position = await store.position();
+  await store.commit({ streams: [], position }, ({ storeTimeMs }) => {
+    const write = (key: DocumentKey, body: ReplicaStatus | Presence, lastsMs: number) =>
+      lastsMs === 0
+        ? ({ op: 'delete', ...key } as const)
+        : ({
+            op: 'put',
+            ...key,
+            body: JSON.stringify(body),
+            expiresAtMs: storeTimeMs + lastsMs,
+          } as const);
+    const presence = {
+      id,
+      host,
+      version,
+      startedAtMs,
+      lastSeenAtMs: storeTimeMs,
+      epoch: position.epoch,
+      dueAtMs: storeTimeMs + ttlMs,
+    };
+    const hasShutDown = ttlMs === 0 && !hasCrashed;
+    return {
+      documents: [
+        write({ kind: STATUS_KIND, id }, status, ttlMs),
+        write(presenceKey(status), presence, hasShutDown ? 0 : PRESENCE_TTL_MS),
+      ],
+    };
+  });
   return null;
 }

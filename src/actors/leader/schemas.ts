@@ -1,5 +1,5 @@
 import { array, boolean, optional, string } from 'superstruct';
-import { count, fields, name, textLike, time } from '#http/schema/schema.js';
+import { count, fields, finiteNumber, name, textLike, time } from '#http/schema/schema.js';
 import { verification } from '../audit-chain/schemas.js';
 
 export const leaseName = textLike(
@@ -30,6 +30,7 @@ export const termList = fields({ items: array(begunTerm) });
 
 export const replicaStatus = fields({
   id: name('The replica ID.'),
+  host: optional(name('Its host name. Release 1.1 does not report it.')),
   version: name('The server version.'),
   backend: name('`file` or `postgres`.'),
   ready: boolean(),
@@ -51,4 +52,31 @@ export const replicaStatus = fields({
   auditBacklog: optional(count('Audit events waiting to be appended to the audit log.')),
   auditError: optional(string()),
   auditVerification: optional(verification),
+});
+
+export const actorFigures = fields({
+  name: name('The actor’s name.'),
+  thread: name('The thread that runs it.'),
+  state: name('`opening`, `running`, `restarting` or `stopped`.'),
+  readDepth: count('Reads in its mailbox.'),
+  writeDepth: count('Writes in its mailbox.'),
+  readBatch: finiteNumber('The mean size of its read batches since the thread started.'),
+  writeBatch: finiteNumber('The same for writes.'),
+  restarts: count('Restarts of the actor within its thread.'),
+  threadRestarts: count('Restarts of its whole thread.'),
+});
+
+export const vanishedReplica = fields({
+  id: replicaStatus.schema.id,
+  host: name('Its host name.'),
+  version: replicaStatus.schema.version,
+  startedAt: replicaStatus.schema.startedAt,
+  lastSeenAt: time('When it last reached the database.'),
+});
+
+export const replicaList = fields({
+  items: array(
+    fields({ ...replicaStatus.schema, current: boolean(), actors: optional(array(actorFigures)) }),
+  ),
+  vanished: array(vanishedReplica),
 });

@@ -32,7 +32,7 @@ export interface Feature {
   readonly results?: Readonly<Record<string, (id: string, name: string) => string>>;
   /** The link of an overview problem, by its `code`; `subject` is its subject’s ID. */
   readonly problems?: Readonly<
-    Record<string, (subject: string) => readonly [label: string, href: string]>
+    Record<string, (subject: string) => readonly [label: string, href: string] | undefined>
   >;
 }
 

@@ -24,6 +24,7 @@ import { SESSION_COMMANDS } from '#actors/sessions/commands.js';
 import { LOGIN_LINK_COMMAND } from '#actors/sessions/sign-in/commands.js';
 import { COMMAND_TEXT_COMMANDS } from '#apps/server/hooks/commands.js';
 import type { ModuleName } from '#apps/server/modules.js';
+import { LIST_USERS_COMMAND } from '#apps/server/search/user-command.js';
 import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
 
 /** Direct storage access is loaded only by the commands that use it. */
@@ -42,7 +43,7 @@ const AUDIT_TOOLS: AuditTools = {
   runRedo: async (...input) => (await import('./backup/redo/redo.js')).runRedo(...input),
 };
 
-/** In the order of the help text. Keyed by name, so that a missing module is a compile error. */
+/** Keyed by name, so that a missing module is a compile error. */
 export const MODULE_COMMANDS: Readonly<
   Record<ModuleName, readonly (CommandSpec | CommandGroup)[]>
 > = {
@@ -50,7 +51,7 @@ export const MODULE_COMMANDS: Readonly<
   'api-keys': [KEY_COMMANDS],
   connections: [CONNECTION_COMMANDS],
   fleet: [FLEET_COMMANDS, PROFILE_COMMANDS],
-  directory: [USER_COMMANDS],
+  directory: [{ ...USER_COMMANDS, commands: [LIST_USERS_COMMAND, ...USER_COMMANDS.commands] }],
   sessions: [LOGIN_LINK_COMMAND, SESSION_COMMANDS],
   agents: [TEAMS_COMMAND, TOKEN_COMMANDS],
   requests: [REQUEST_COMMANDS],

@@ -6,6 +6,7 @@
 import { join, resolve } from 'node:path';
 import { policyFiles } from '#actors/decisions/schemas.js';
 import { readAs } from '#cli/api/read-response.js';
+import { policyDirectoryOf } from '#cli/files/setup-policy.js';
 import { parsePath } from '#cli/options/option-values.js';
 import type { CommandGroup } from '#cli/program/command.js';
 import { type CommandSpec, Offline } from '#cli/program/command.js';
@@ -14,9 +15,9 @@ import { UsageError } from '#cli/program/exit-codes.js';
 
 const CHECK: CommandSpec = {
   usage: 'check <DIR>',
-  description: 'Validate a policy directory; with a server, also find names that match nothing',
+  description: 'Validate a policy directory or setup; with a server, also find unmatched names',
   prepare: ({ words: [path = ''] }) => {
-    const directory = parsePath('DIR', path);
+    const directory = policyDirectoryOf(parsePath('DIR', path));
     return new Offline(async (output, _, openApi) => {
       const { checkPolicy } = await import('./policy-check.js');
       const { fetchObservedNames } = await import('./policy-names.js');
@@ -29,7 +30,7 @@ const TEST: CommandSpec = {
   usage: 'test <DIR> [FILE]',
   description: 'Check the example requests in FILE (default: DIR/tests.yaml), without a server',
   prepare: ({ words: [path = '', file] }) => {
-    const directory = parsePath('DIR', path);
+    const directory = policyDirectoryOf(parsePath('DIR', path));
     const tests = file === undefined ? join(directory, 'tests.yaml') : parsePath('FILE', file);
     return new Offline(async () => {
       const { checkPolicy } = await import('./policy-check.js');
@@ -44,7 +45,7 @@ const STARTER: CommandSpec = {
   usage: 'starter <DIR>',
   description: 'Write this release’s starter policy to a new directory, to compare it with yours',
   prepare: ({ words: [path = ''] }) => {
-    const directory = parsePath('DIR', path);
+    const directory = policyDirectoryOf(parsePath('DIR', path));
     return new Offline(async () => (await import('./policy-starter.js')).writeStarter(directory));
   },
 };

@@ -8,7 +8,6 @@ import {
   findLocalServer,
   findSetupDirectory,
 } from '#cli/api/local-server.js';
-import { unmatchedNamesText } from '#cli/api/unknown-name.js';
 import { othersCanRead } from '#cli/files/private-file.js';
 import {
   declareOptions,
@@ -38,6 +37,8 @@ import { unusedProxy } from '#runtime/proxy-environment.js';
 import { keepProcessAlive } from '#runtime/time/keep-alive.js';
 import { declareBackup } from './backup/command.js';
 import { CHAOS_COMMAND } from './chaos-command.js';
+import { declareCompletion } from './completion.js';
+import { groupCommands } from './help-groups.js';
 import { declareInit } from './init/command.js';
 import { MODULE_COMMANDS } from './module-commands.js';
 import { POLICY_COMMANDS } from './policy-commands.js';
@@ -60,9 +61,10 @@ const COMMON_OPTIONS = [
 ] as const satisfies ReadonlyArray<OptionSpec<string>>;
 
 const EPILOGUE = `
---url, --token-file and --json can also be set with the environment variables HALO_URL,
-HALO_TOKEN_FILE and HALO_JSON. A running \`halo up\` in ./halos supplies the first two.
-Exit codes: 0 success, 1 failure, 2 usage error.
+Run \`halo COMMAND --help\` for a command’s arguments and options.
+--url, --token-file and --json can also be set with the environment variables
+HALO_URL, HALO_TOKEN_FILE and HALO_JSON. A running \`halo up\` in ./halos supplies
+the first two. Exit codes: 0 success, 1 failure, 2 usage error.
 `;
 
 export async function runHalo(args: readonly string[], console: Console): Promise<number> {
@@ -97,19 +99,16 @@ function errorDetails({ problem }: ApiError): string {
 
 const STATUS: CommandSpec = {
   usage: 'status',
-  description: 'Show the server’s status, and fail if it is not ready',
-  prepare: () => async (api, output) => {
-    const status = await showStatus(api);
-    const warnings = status.hasFailed ? '' : await unmatchedNamesText(api);
-    if (output.isJson) output.err(warnings);
-    return { ...status, text: status.text + warnings };
-  },
+  description: 'Show status and problems; fail if not ready, or if the audit log is broken',
+  prepare: () => showStatus,
 };
 
 /** The exit code of a command that did not throw. */
 interface ExitStatus {
   exitCode: number;
 }
+
+const specs = new WeakMap<Command, CommandSpec>();
 
 function buildProgram(console: Console, end: ExitStatus): Command {
   const program = applyConsole(new Command('halo'), console)
@@ -143,6 +142,8 @@ function buildProgram(console: Console, end: ExitStatus): Command {
     const verify = group.command('verify').copyInheritedSettings(group);
     declareVerify(verify, console, { isTerminal: console.isTerminal === true }, setExitCode);
   }
+  declareCompletion(program, console, specs);
+  groupCommands(program);
   return program;
 }
 
@@ -151,6 +152,7 @@ function addCommand(parent: Command, spec: CommandSpec, console: Console, end: E
     .command(spec.usage, { isDefault: spec.isDefault ?? false })
     .description(spec.description)
     .copyInheritedSettings(parent);
+  specs.set(command, spec);
   declareOptions(command, spec.options ?? []);
   declareOptions(command, globalOptionsFor(spec));
   // Otherwise a mistyped subcommand is reported as an excess argument of the default one.

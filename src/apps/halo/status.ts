@@ -1,32 +1,45 @@
-import type { Api } from '#cli/api/api.js';
+import { type Api, notHalos } from '#cli/api/api.js';
 import { formatDuration } from '#cli/options/option-values.js';
 import type { CommandOutput } from '#cli/program/command.js';
-import { type Column, factsText, printable, tableText } from '#cli/program/console.js';
+import { type Column, factsText, tableText, wrappedLines } from '#cli/program/console.js';
 import { type DeliveryStatus, deliveriesOf } from '#delivery/outbox/status.js';
 import { isRecord } from '#runtime/json.js';
+import { fetchProblems, problemsText } from './status-problems.js';
 
-/** Up to 80 columns that end with a whole word, or one longer word. */
-const WRAPPED_LINE = /\S.{0,79}(?= |$)|\S+/g;
-
-/** Also prints the fields that only a newer server returns. */
+/**
+ * Also prints the fields that only a newer server returns. Fails unless the replica is ready and
+ * its audit log is intact. Other problems are printed, but a health check must survive them.
+ */
 export async function showStatus(api: Api): Promise<CommandOutput> {
   const value = await api.get('/v1/status');
-  if (!isRecord(value)) return { value, text: `${JSON.stringify(value)}\n` };
+  if (!isRecord(value) || typeof value['replica'] !== 'string' || !Array.isArray(value['actors'])) {
+    throw notHalos(api, 'a response without a replica’s status');
+  }
   const { readiness, actors, leader, leases, auditVerification, ...rest } = value;
   const fields = { ...readinessFacts(readiness), ...rest, ...leadershipFacts(leader, leases) };
   if (isRecord(rest['policy']) && rest['policy']['digest'] === null) fields['policy'] = 'none';
   if (fields['chain_lag_records'] === null) fields['chain_lag_records'] = 'unknown';
   if (isRecord(auditVerification)) fields['audit log'] = verificationText(auditVerification);
   const facts = Object.entries(fields).map(([name, fact]) => [name, oneLine(fact)] as const);
-  const rows = Array.isArray(actors) ? actors.filter(isRecord) : [];
+  const rows = (actors as unknown[]).filter(isRecord).map(withThreadRestarts);
   const deliveries = deliveriesOf(rows).map(deliveryFact);
+  const problems = await fetchProblems(api);
+  const isReady = isRecord(readiness) && readiness['ready'] === true;
+  const isReported = problems.some(({ code }) => code === 'audit_broken');
+  // The overview can be a second behind this replica's own verification.
+  const isBroken =
+    isReported || (isRecord(auditVerification) && isRecord(auditVerification['failure']));
+  const isHealthy = isReady && !isBroken;
+  const sections = [
+    factsText([...facts, ...deliveries, ...rows.flatMap(sinkFacts)]),
+    actorsText(rows),
+    isReported ? '' : adviceText(auditVerification),
+    problemsText(problems) || (isHealthy ? 'Nothing needs attention.\n' : ''),
+  ];
   return {
-    value,
-    hasFailed: isRecord(readiness) && readiness['ready'] === false,
-    text:
-      factsText([...facts, ...deliveries, ...rows.flatMap(sinkFacts)]) +
-      adviceText(auditVerification) +
-      actorsText(rows),
+    value: { ...value, problems },
+    hasFailed: !isHealthy,
+    text: sections.filter((section) => section !== '').join('\n'),
   };
 }
 
@@ -42,7 +55,7 @@ function verificationText({ status, completedAt, failure }: Row): string {
 function adviceText(verification: unknown): string {
   const nextStep = isRecord(verification) ? verification['nextStep'] : undefined;
   if (typeof nextStep !== 'string') return '';
-  return `\n${printable(nextStep).match(WRAPPED_LINE)?.join('\n') ?? ''}\n`;
+  return `${wrappedLines(nextStep).join('\n')}\n`;
 }
 
 function sinkFacts({ sinks }: Row): (readonly [string, string])[] {
@@ -102,7 +115,17 @@ const OMITTED = new Set([
   'digest',
   'deliveries',
   'verification',
+  'readBatch',
+  'writeBatch',
+  'threadRestarts',
 ]);
+
+/** An actor also restarts with its thread. */
+function withThreadRestarts(row: Row): Row {
+  const { restarts, threadRestarts } = row;
+  if (typeof restarts !== 'number' || typeof threadRestarts !== 'number') return row;
+  return { ...row, restarts: restarts + threadRestarts };
+}
 
 /** One line per actor: common fields in columns, and the rest as `name value` pairs. */
 function actorsText(rows: readonly Row[]): string {
@@ -117,7 +140,7 @@ function actorsText(rows: readonly Row[]): string {
     );
     return oneLine(Object.fromEntries(facts));
   };
-  return `\n${tableText([...columns, { heading: 'MORE', value: specificFacts }], rows)}`;
+  return tableText([...columns, { heading: 'MORE', value: specificFacts }], rows);
 }
 
 /** Empty values and all-zero counters are omitted to keep lines short. */

@@ -1,9 +1,10 @@
 /** `halod budget`: shows the user's budgets, asks for more, and changes the cap per prompt. */
-import { parseDollars, roundedText } from '#actors/budgets/dollars.js';
+import { roundedText } from '#actors/budgets/dollars.js';
 import type { ownBudget } from '#apps/server/self-service/schemas.js';
 import { formatDuration, parseChoice, parseDurationMs } from '#cli/options/option-values.js';
 import { type Console, factsText, printable } from '#cli/program/console.js';
 import { EXIT_DONE, UsageError } from '#cli/program/exit-codes.js';
+import { ambiguityWarning, parseDollars } from '#runtime/text/amount.js';
 import type { Device } from './device.js';
 import { deviceOf, type Given, SHARED } from './device-options.js';
 import type { Host } from './host.js';
@@ -78,7 +79,7 @@ async function requestMore(
   const isForLeads = amount <= (budget.leadsMayAdd ?? 0);
   const who = isForLeads ? 'A lead of your team or an administrator' : 'An administrator';
   return (
-    `Requested ${roundedText(amount, budget.unit)} more in ${budget.name} for ${subject}. ` +
+    `${warningOf(text)}Requested ${roundedText(amount, budget.unit)} more in ${budget.name} for ${subject}. ` +
     `${who} can approve it in the console (${id}).`
   );
 }
@@ -102,7 +103,8 @@ async function setCap(
   const path = `/me/budgets/${encodeURIComponent(budget.name)}/cap`;
   await device.call({ path, body: { limit, seconds: Math.floor(ms / 1_000) } });
   const cap = roundedText(limit, budget.unit);
-  return `For ${formatDuration(ms)}, each prompt can use ${cap}. Your other budgets still apply.`;
+  const result = `For ${formatDuration(ms)}, each prompt can use ${cap}.`;
+  return `${warningOf(text)}${result} Your other budgets still apply.`;
 }
 
 function chosen(candidates: readonly OwnBudget[], given: Given, ifNone: string): OwnBudget {
@@ -119,9 +121,19 @@ function chosen(candidates: readonly OwnBudget[], given: Given, ifNone: string):
 function amountOf(text: string, unit: string): number {
   const isMoney = unit === 'microusd';
   const count = /^\d{1,15}$/.test(text) ? Number(text) : undefined;
-  const amount = isMoney ? parseDollars(text.startsWith('$') ? text : `$${text}`) : count;
+  const amount = isMoney ? parseDollars(withSign(text)) : count;
   if (amount !== undefined && amount > 0) return amount;
   const form = isMoney ? 'dollars without a $ sign, such as 50' : `a whole number of ${unit}`;
   const range = amount === undefined ? 'is not a usable number' : 'must be above 0';
   throw new UsageError(`the amount ${range}: write ${form}`);
+}
+
+function withSign(text: string): string {
+  return text.startsWith('$') ? text : `$${text}`;
+}
+
+/** Only dollars can be ambiguous: `amountOf` rejects a count with a separator. */
+function warningOf(text: string): string {
+  const warning = ambiguityWarning(withSign(text));
+  return warning === undefined ? '' : `Warning: ${warning.replaceAll('$', '')}.\n`;
 }

@@ -8,10 +8,11 @@ import { type Host, systemHost } from './host.js';
 import { isRejected } from './server-client.js';
 
 const EPILOGUE = `
-Options can also be set in the environment, such as HALO_STATE_DIR for --state-dir.
+Options can also be set in the environment, such as HALO_STATE_DIR for
+--state-dir.
 HTTPS_PROXY and NO_PROXY select a proxy.
-Exit codes: 0 success, 1 failure or diagnosed problem, 2 usage error or not enrolled,
-3 device revoked.
+Exit codes: 0 success, 1 failure or diagnosed problem, 2 usage error or not
+enrolled, 3 device revoked.
 \`hook\` exits with 2 on any failure, which blocks the tool call.`;
 
 export async function runHalod(

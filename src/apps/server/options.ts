@@ -4,6 +4,7 @@
  */
 
 import { join } from 'node:path';
+import { policyDirectoryOf } from '#cli/files/setup-policy.js';
 import { CHECKPOINTS_NAME, SIGNING_KEY_NAME } from '#cli/options/data-location.js';
 import { SECRETS_GROUP } from '#cli/options/module-options.js';
 import type { GivenOptions, OptionSpec } from '#cli/options/option-table.js';
@@ -237,7 +238,7 @@ export function readServeOptions(given: Given): ServeOptions {
     backend,
     ...secrets,
     scimTokenFile: readPath(given, 'scim-token-file') ?? null,
-    policyDir: readPath(given, 'policy-dir') ?? null,
+    policyDir: readPolicyDir(given),
     modules: MODULE_OPTIONS.parse(given, { dev, listen, publicUrl, dataDir }),
     outbound: readOutboundOptions(given),
     frontThreads: readThreads(given, 'front-threads'),
@@ -302,4 +303,9 @@ function readDuration(
   bounds: { readonly minMs: number; readonly maxMs: number },
 ): number {
   return parseDurationMs(given.origin(name), given.text(name) ?? fallback, bounds);
+}
+
+function readPolicyDir(given: GivenOptions<string>): string | null {
+  const path = readPath(given, 'policy-dir');
+  return path === undefined ? null : policyDirectoryOf(path);
 }

@@ -1,10 +1,16 @@
 /** Summarizes this replica's status, and publishes it for the overview of the other replicas. */
+
+import { hostname } from 'node:os';
 import { auditFacts } from '#actors/audit-chain/metrics.js';
 import { policyFacts } from '#actors/decisions/metrics.js';
-import type { PublishStatus, ReplicaStatus } from '#actors/leader/contract.js';
+import type { ActorFigures, PublishStatus, ReplicaStatus } from '#actors/leader/contract.js';
+import { actorFigures } from '#actors/leader/schemas.js';
 import type { Readiness } from '#http/routes/probe-routes.js';
+import { bodyOf } from '#http/schema/view.js';
+import type { HistogramSnapshot } from '#runtime/histogram.js';
+import type { PlacedActor } from '#runtime/threads/supervisor.js';
 import type { Clock } from '#runtime/time/clock.js';
-import type { StatusDocument } from './services.js';
+import type { ActorStatus, StatusDocument } from './services.js';
 
 /** A replica that crashed stays listed this long, which outlasts two failed renewals. */
 const TTL_MS = 20_000;
@@ -12,6 +18,32 @@ const RENEW_MS = 5_000;
 const ISSUES_MAX = 20;
 /** The ID is `rep_` and a UUID version 7, which begins with its creation time. */
 const ID_TIME = /^rep_([\da-f]{8})-([\da-f]{4})/;
+
+const HOST = hostname();
+
+/** What every actor reports about its mailbox and its restarts. */
+export function actorFiguresOf(actor: PlacedActor): ActorFigures {
+  const { name, thread, state, readDepth, writeDepth, restarts, threadRestarts = 0 } = actor;
+  const readBatch = meanOf(actor.readBatch);
+  const writeBatch = meanOf(actor.writeBatch);
+  return {
+    name,
+    thread,
+    state,
+    readDepth,
+    writeDepth,
+    readBatch,
+    writeBatch,
+    restarts,
+    threadRestarts,
+  };
+}
+
+/** To one decimal; 0 without observations. */
+function meanOf({ counts, sum }: HistogramSnapshot): number {
+  const total = counts.reduce((all, count) => all + count, 0);
+  return total === 0 ? 0 : Math.round((10 * sum) / total) / 10;
+}
 
 /** The part of the status that operators compare across replicas. */
 export function replicaStatusOf(
@@ -24,6 +56,7 @@ export function replicaStatusOf(
   const [, high = '0', low = ''] = ID_TIME.exec(status.replica) ?? [];
   return {
     id: status.replica,
+    ...(HOST === '' ? {} : { host: HOST }),
     version: status.version,
     backend: status.backend,
     ready,
@@ -34,6 +67,8 @@ export function replicaStatusOf(
     ...(typeof lagRecords === 'number' ? { auditBacklog: lagRecords } : {}),
     ...(stopped ? { auditError: stopped } : {}),
     ...(verification ? { auditVerification: verification } : {}),
+    // The conversion drops each actor's own facts.
+    actors: status.actors.map((actor) => bodyOf(actorFigures)(actor as ActorStatus & ActorFigures)),
   };
 }
 
@@ -65,12 +100,14 @@ export class StatusPublisher {
 
   /**
    * Removes the published status at shutdown, so that a rolling restart is not reported as a
-   * failure.
+   * failure. After a fatal error, the replica is listed as vanished instead.
    */
-  async withdraw(): Promise<void> {
+  async withdraw(hasCrashed = false): Promise<void> {
+    if (this.isWithdrawn) return;
     this.isWithdrawn = true;
     await this.writing;
-    if (this.last !== undefined) await this.send({ status: this.last.status, ttlMs: 0 });
+    if (this.last !== undefined)
+      await this.send({ status: this.last.status, ttlMs: 0, hasCrashed });
   }
 
   /** Readiness already reports a storage failure, and the next renewal tries again. */
@@ -79,7 +116,7 @@ export class StatusPublisher {
   }
 }
 
-/** The backlog changes constantly, so it is published only with renewals. */
+/** The backlog and the actors' figures change constantly, so they are published only with renewals. */
 function comparisonKey(status: ReplicaStatus): string {
-  return JSON.stringify({ ...status, auditBacklog: 0 });
+  return JSON.stringify({ ...status, auditBacklog: 0, actors: [] });
 }

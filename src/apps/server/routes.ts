@@ -28,6 +28,7 @@ import { policyRoutes } from '#actors/decisions/policy-routes.js';
 import { decisionRoutes } from '#actors/decisions/routes.js';
 import { deviceAuthentication } from '#actors/devices/authentication-route.js';
 import { enrollmentRoutes } from '#actors/devices/enrollment-routes.js';
+import { deviceNameRoute } from '#actors/devices/name-route.js';
 import {
   countEndedDevices,
   deviceRoutes,
@@ -160,6 +161,7 @@ export const ROUTES: readonly Route[] = [
   promptRoute,
   ...profileRoutes,
   ...nameRoutes,
+  deviceNameRoute,
   ...overviewRoutes,
   ...searchRoutes,
   ...userListRoutes,

@@ -37,7 +37,7 @@ import { systemRandom, uuidV7 } from '#runtime/random.js';
 import type { ThreadCounts } from '#runtime/threads/placement.js';
 import type { SupervisedThread } from '#runtime/threads/supervised-thread.js';
 import { type PlacedActor, Supervisor } from '#runtime/threads/supervisor.js';
-import { systemClock } from '#runtime/time/clock.js';
+import { delay, systemClock } from '#runtime/time/clock.js';
 import { openServerStorage } from '#startup/backend.js';
 import { usableCores } from '#startup/cores.js';
 import { threadHeapMaxMib, usableMemoryBytes } from '#startup/heap.js';
@@ -58,7 +58,7 @@ import { Leadership } from './leadership.js';
 import { type ActorSettings, MODULE_OPTIONS } from './module-options.js';
 import type { ServeOptions } from './options.js';
 import { type ProblemKind, ProblemMetric } from './overview/problem-metric.js';
-import { replicaStatusOf, StatusPublisher } from './replica-status.js';
+import { actorFiguresOf, replicaStatusOf, StatusPublisher } from './replica-status.js';
 import type { StatusDocument } from './services.js';
 import {
   actorThreadSpecs,
@@ -73,6 +73,9 @@ const random = systemRandom;
 /** Longer than an actor call's deadline, so that checks which time out still leave a result. */
 const CHECKS_WITHIN_MS = 20_000;
 
+/** A replica that fails to withdraw looks crashed, but unavailable storage must not delay exit. */
+const WITHDRAW_WITHIN_MS = 500;
+
 /** For the main thread only. */
 export class Server extends ThreadedService<ServeOptions, FrontControl> {
   private leadership: Leadership | undefined;
@@ -84,6 +87,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
   private hintsListening = false;
   /** For each thread, the digest of the policy directory whose settings it uses. */
   private settingsDigests: Readonly<Record<string, string>> = {};
+  private withdrawn: Promise<void> | undefined;
   private last: FrontUpdate;
   private readonly replica = `rep_${uuidV7(random, clock.wallMs())}`;
   private readonly version = packageVersion();
@@ -107,11 +111,11 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
       status: this.statusOf([]),
       ...this.tokens.known,
     };
+    void this.fatal.then(() => this.publisher.withdraw(true));
   }
 
   override stop(): Promise<void> {
-    // Not awaited: the write drains with all others, and unavailable storage must not delay exit.
-    void this.publisher.withdraw();
+    this.withdrawn = Promise.race([this.publisher.withdraw(), delay(clock, WITHDRAW_WITHIN_MS)]);
     return super.stop();
   }
 
@@ -120,6 +124,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
     return [
       () => this.leadership?.stop(),
       () => this.supervisor?.eachFront(async (front) => front.stopAccepting()),
+      () => this.withdrawn,
     ];
   }
 
@@ -283,15 +288,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
       chain_lag_records: auditFacts(actors)?.lagRecords ?? null,
       ...verificationStatus(actors),
       policy: { digest: policyFacts(actors)?.digest ?? null, threads: this.settingsDigests },
-      actors: actors.map(({ name, thread, state, readDepth, writeDepth, restarts, facts }) => ({
-        name,
-        thread,
-        state,
-        readDepth,
-        writeDepth,
-        restarts,
-        ...facts,
-      })),
+      actors: actors.map((actor) => ({ ...actorFiguresOf(actor), ...actor.facts })),
     };
   }
 

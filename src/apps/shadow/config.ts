@@ -15,12 +15,12 @@ import {
   type Struct,
   string,
 } from 'superstruct';
-import { parseDollars } from '#actors/budgets/dollars.js';
 import { loadConfigFile, startupErrors } from '#cli/files/config-file.js';
 import { othersCanRead, readText, whyUnreadable } from '#cli/files/private-file.js';
 import { parseDurationMs } from '#cli/options/option-values.js';
 import { type PriceEntry, readPriceFile } from '#pricing/price-file.js';
 import { CodedError } from '#runtime/failure.js';
+import { parseDollars } from '#runtime/text/amount.js';
 import { onlySecret } from '#runtime/text/secret-lines.js';
 import type { YamlReader } from '#runtime/yaml/yaml-reader.js';
 import { fraction, name, wholeNumber, word } from '#runtime/yaml/yaml-values.js';

@@ -65,10 +65,11 @@ const OPTIONS = [
 type Name = (typeof OPTIONS)[number]['name'];
 
 const EPILOGUE = `
-FILE is an export (JSON Lines, ending in a checkpoint), and DIR is a directory of segments. A data
-directory or database can be verified while a server writes to it. Without --key or --checkpoint,
-only the log’s internal consistency is verified. Exit codes: 0 verified, 10 tampered,
-11 incomplete, 12 unreadable, 2 usage error.
+FILE is an export (JSON Lines, ending in a checkpoint), and DIR is a directory
+of segments. A data directory or database can be verified while a server writes
+to it. Without --key or --checkpoint, only the log’s internal consistency is
+verified. Exit codes: 0 verified, 10 tampered, 11 incomplete, 12 unreadable,
+2 usage error.
 `;
 
 /** Progress is shown only on a terminal. */

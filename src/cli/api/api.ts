@@ -193,7 +193,7 @@ function parseResponse(response: Response, text: string, from: Api): unknown {
 }
 
 /** For a response that is not in the API's format, which usually means a wrong URL. */
-function notHalos({ url }: Api, what: string): ApiError {
+export function notHalos({ url }: Api, what: string): ApiError {
   return new ApiError(`${what} from ${url}: is this a Halos server? Specify another with --url`);
 }
 

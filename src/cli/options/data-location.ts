@@ -2,8 +2,10 @@
  * Options that locate storage for commands that run without a server. Kept separate from the code
  * that opens it (`one-shot.ts`), so that other commands need not load that.
  */
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { policyDirectoryOf } from '../files/setup-policy.js';
 import { UsageError } from '../program/exit-codes.js';
 import type { GivenOptions, OptionSpec } from './option-table.js';
 import { parsePath } from './option-values.js';
@@ -66,7 +68,7 @@ export function oneShotLocation(given: GivenOptions<string>): OneShotLocation | 
   }
   const signingKeyFile = keyFile ?? keyFileIn(where);
   if (signingKeyFile === undefined) throw new UsageError('a database requires --signing-key-file');
-  return { where, signingKeyFile, policyDir };
+  return { where, signingKeyFile, policyDir: policyDir && policyDirectoryOf(policyDir) };
 }
 
 /** The server's default signing key path. PostgreSQL has no default. */

@@ -35,6 +35,8 @@ export interface CommandSpec {
   readonly description: string;
   readonly options?: ReadonlyArray<OptionSpec<string>>;
   readonly isDefault?: boolean;
+  /** What shell completion offers for the first argument. */
+  readonly firstWords?: readonly string[];
   /** Help text for --token-file, if the command does not take an admin token. */
   readonly tokenHelp?: string;
   /** Validates the arguments and options, and returns the action to run. */

@@ -77,7 +77,17 @@ export function applyConsole(command: Command, console: Console): Command {
       writeOut: (text) => console.out(text),
       writeErr: (text) => console.err(withoutCredentials(text)),
     })
+    .configureHelp({ minWidthToWrap: 20, subcommandTerm: commandTerm })
     .showHelpAfterError('(run with --help for usage)');
+}
+
+/** Omits `[options]`, which every command has, to leave more of the line for the description. */
+function commandTerm(command: Command): string {
+  const words = command.registeredArguments.map((one) => {
+    const name = one.name() + (one.variadic ? '...' : '');
+    return one.required ? `<${name}>` : `[${name}]`;
+  });
+  return [command.name(), ...words].join(' ');
 }
 
 export function withoutCredentials(text: string): string {
@@ -100,6 +110,56 @@ export function factsText(facts: ReadonlyArray<readonly [name: string, value: st
   return facts
     .map(([name, value]) => `${alignLine([name, printable(value)], [widest])}\n`)
     .join('');
+}
+
+/** The width of a terminal that output is laid out for. */
+export const LINE_WIDTH = 80;
+
+/** Breaks text at spaces. A word that is longer than `most`, such as a URL, stays whole. */
+export function wrappedLines(text: string, most = LINE_WIDTH): string[] {
+  const line = new RegExp(`\\S.{0,${most - 1}}(?= |$)|\\S+`, 'g');
+  return printable(text).match(line) ?? [];
+}
+
+/** Like `factsText`, but a long value continues on the next lines. */
+export function wrappedFactsText(facts: Parameters<typeof factsText>[0]): string {
+  const most = LINE_WIDTH - GAP.length - Math.max(...facts.map(([name]) => width(name)));
+  return factsText(
+    facts.flatMap(([name, value]) =>
+      wrappedLines(value, most).map((line, at) => [at === 0 ? name : '', line] as const),
+    ),
+  );
+}
+
+/**
+ * A table that fits a terminal without cutting a value. Columns that do not fit continue in a
+ * further table, which repeats the `keys`. If even those are too wide, each row becomes a list.
+ */
+export function fittedTableText<Row>(
+  keys: ReadonlyArray<Column<Row>>,
+  columns: ReadonlyArray<Column<Row>>,
+  rows: readonly Row[],
+): string {
+  const widthOf = ({ heading, value }: Column<Row>): number =>
+    GAP.length + rows.reduce((most, row) => Math.max(most, width(value(row))), width(heading));
+  const free = keys.reduce((left, key) => left - widthOf(key), LINE_WIDTH + GAP.length);
+  const parts: Column<Row>[][] = [];
+  let left = 0;
+  for (const column of columns) {
+    const needed = widthOf(column);
+    if (needed > free) return rows.map((row) => rowFacts([...keys, ...columns], row)).join('\n');
+    if (needed > left) {
+      parts.push([...keys]);
+      left = free;
+    }
+    parts.at(-1)?.push(column);
+    left -= needed;
+  }
+  return parts.map((part) => tableText(part, rows)).join('\n');
+}
+
+function rowFacts<Row>(columns: ReadonlyArray<Column<Row>>, row: Row): string {
+  return factsText(columns.map(({ heading, value }) => [heading.toLowerCase(), value(row)]));
 }
 
 /** Replaces control and format characters, so that server text cannot control the terminal. */

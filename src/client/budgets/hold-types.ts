@@ -25,6 +25,6 @@ export interface FullBudget {
   readonly used: number;
   /** For an admission or a metered hold: the part of `used` that is not settled. */
   readonly held?: number;
-  /** When the oldest usage expires, in RFC 3339 format. Absent if it never does. */
+  /** When the denied amount fits again, in RFC 3339 format. Absent if usage never expires. */
   readonly resetAt?: string;
 }

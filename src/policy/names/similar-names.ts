@@ -65,7 +65,7 @@ function digitsOf(name: string): string {
 }
 
 /** Insertions, deletions, replacements and swaps of neighbors. Gives up above `limit`. */
-function editDistance(one: string, other: string, limit: number): number {
+export function editDistance(one: string, other: string, limit: number): number {
   let beforeLast: number[] = [];
   let last: number[] = [];
   for (let at = 0; at <= other.length; at += 1) last.push(at);

@@ -25,6 +25,8 @@ export interface ActorThreadSpec extends ThreadSpec {
 
 export interface PlacedActor extends ActorSnapshot {
   readonly thread: string;
+  /** The actor's own counters start again with its thread. */
+  readonly threadRestarts?: number;
 }
 
 /** The whole process at one moment, for `/readyz`, `/metrics` and the status page. */
@@ -40,6 +42,7 @@ export interface Inspection {
 interface ActorThread {
   readonly spec: ActorThreadSpec;
   readonly thread: SupervisedThread<ActorThreadControl>;
+  deaths: number;
 }
 
 /** A thread whose snapshot takes longer is reported as not responding. */
@@ -157,10 +160,11 @@ export class Supervisor<FrontControl extends FrontThreadControl> {
       return this.opened.has(name) ? [] : `thread ${name} is not listening yet`;
     });
     await Promise.all(
-      this.actorThreads.map(async ({ spec, thread }) => {
+      this.actorThreads.map(async ({ spec, thread, deaths }) => {
+        const placed = { thread: spec.name, threadRestarts: deaths };
         const found = await this.snapshotOf(thread);
         if (!found) problems.push(`thread ${spec.name} is not responding`);
-        actors.push(...(found?.actors ?? []).map((actor) => ({ ...actor, thread: spec.name })));
+        actors.push(...(found?.actors ?? []).map((actor) => ({ ...actor, ...placed })));
         for (const [name, value] of Object.entries(found?.store ?? {})) {
           store[name] = (store[name] ?? 0) + value;
         }
@@ -205,6 +209,7 @@ export class Supervisor<FrontControl extends FrontThreadControl> {
   private actorThread(spec: ActorThreadSpec): ActorThread {
     const own: ActorThread = {
       spec,
+      deaths: 0,
       thread: new SupervisedThread<ActorThreadControl>(
         spec,
         this.environment,
@@ -229,6 +234,7 @@ export class Supervisor<FrontControl extends FrontThreadControl> {
   }
 
   private actorThreadDied(own: ActorThread): void {
+    own.deaths += 1;
     this.sharedNames.delete(own.spec.name);
     if (this.stopping) return;
     void this.eachFront(async (control) => control.detach(own.spec.name));

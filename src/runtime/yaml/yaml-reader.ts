@@ -16,6 +16,7 @@ import {
   visit,
   type YAMLMap,
 } from 'yaml';
+import { ambiguityWarning } from '../text/amount.js';
 import { durationMs } from '../time/duration.js';
 import type { ConfigIssue } from './issue.js';
 import { isEmptyNode, withEmptyKeys } from './yaml-empty-keys.js';
@@ -42,6 +43,7 @@ const YAML_FAULTS_MAX = 20;
 const DOTTED_THOUSANDS = /^[1-9]\d{0,2}\.000$/;
 /** Inside braces, the digits after the comma parse as another key. */
 const COMMA_OF_THOUSANDS = /^.*: +\d{1,3},\d{3}\b/;
+const COMMA_IN_DOLLARS = /: +\$[\d.]+,\d/;
 /** Bounds the work per error: a one-line file may have thousands. */
 const LINE_SCANNED_MAX = 500;
 
@@ -68,6 +70,11 @@ function causeOf({ key, type, value, message }: Failure): string {
   }
   const expected = EXPECTED[type] ?? message;
   return value === undefined ? `missing, ${expected}` : expected;
+}
+
+function commaHint(line: string): string {
+  if (COMMA_OF_THOUSANDS.test(line)) return ' (remove the thousands separator)';
+  return COMMA_IN_DOLLARS.test(line) ? ' (write dollars without a comma: $2000 or $750.50)' : '';
 }
 
 /** For an invalid value, methods report an issue and return undefined. */
@@ -166,6 +173,10 @@ export class YamlReader {
           const message = `${source} is parsed as ${String(value)}: remove the thousands separator`;
           this.issueAt(this.locationOf(node), message, 'warning');
         }
+        const ambiguity = typeof value === 'string' ? ambiguityWarning(value) : undefined;
+        if (ambiguity !== undefined && !this.file.hasSecrets) {
+          this.issueAt(this.locationOf(node), ambiguity, 'warning');
+        }
         if (typeof value !== 'number' || !Number.isInteger(value) || Number.isSafeInteger(value))
           return;
         this.at(node, 'integers beyond 2^53 lose precision');
@@ -235,8 +246,7 @@ export class YamlReader {
     const location = this.locationAt(offset);
     const from = offset - location.column + 1;
     const line = this.file.text.slice(from, from + LINE_SCANNED_MAX);
-    const hint = COMMA_OF_THOUSANDS.test(line) ? ' (remove the thousands separator)' : '';
-    this.issueAt(location, `${message}${hint}`);
+    this.issueAt(location, `${message}${commaHint(line)}`);
   }
 
   private locationAt(offset: number): YamlLocation {

@@ -74,7 +74,8 @@ for (const backend of ['file', 'postgres']) {
     await eventually(async () => (await auditProblems(server)).length > 0, WITHIN_MS, 'a problem');
     matches(t, await auditProblems(server), [{ code: 'audit_broken', severity: 'critical' }]);
     t.match(await metrics(), /^halo_chain_broken 1$/m);
-    t.match((await halo('status')).out, containing(`BROKEN: record ${seq} fails the check hash.`));
+    const out = containing(`BROKEN: record ${seq} fails the check hash.`);
+    matches(t, await halo('status'), { exitCode: 1, out });
     t.match((await halo('audit', 'tail')).err, containing(`audit record ${seq} was changed`));
     t.ok(await canKill(server, 'first'));
 

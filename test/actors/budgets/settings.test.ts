@@ -1,8 +1,9 @@
 /** `budgets.yaml` is validated as it is used, and its amounts are not misread. */
 import t from 'tap';
-import { dollarsText, parseDollars } from '#actors/budgets/dollars.js';
+import { dollarsText } from '#actors/budgets/dollars.js';
 import { budgetsFile } from '#actors/budgets/settings.js';
 import type { PolicyIssue } from '#policy/validation/issue.js';
+import { parseDollars } from '#runtime/text/amount.js';
 import { YamlReader } from '#runtime/yaml/yaml-reader.js';
 import { matches } from '../../fixtures/match.js';
 
@@ -52,4 +53,24 @@ t.test('retain is a number of days, for total budgets', async (t) => {
   t.equal(retain('total', '30d').budget?.retainDays, 30);
   matches(t, retain('total', '30').issues, [/^error .*days/]);
   matches(t, retain('day', '30d').issues, [/^warning .*total/]);
+});
+
+t.test('an ambiguous amount or period loads as before, with a warning', async (t) => {
+  const spend = (fields: string) => read(`unit: microusd, ${fields}`);
+  matches(t, spend('period: month, limit: $2.000'), {
+    budget: { limit: 2_000_000 },
+    issues: ['warning $2.000 is ambiguous, and is read as 2 dollars; write $2000 or $2.00'],
+  });
+  matches(t, spend('period: 1m, limit: $2000'), {
+    budget: { period: '1m' },
+    issues: [/^warning period: 1m is one minute; write month, or 1min/],
+  });
+  matches(t, spend('period: 1min, limit: $5'), { budget: { period: '1m' }, issues: [] });
+  t.strictSame(read('unit: requests, period: 1m, limit: 60').issues, []);
+  for (const clear of ['"$2,000"', '$0.125', '$2.50', '$1234.567']) {
+    t.strictSame(spend(`period: month, limit: ${clear}`).issues, [], clear);
+  }
+  for (const split of ['$2,000', '$750,50']) {
+    matches(t, spend(`period: month, limit: ${split}`).issues, [/^error .*without a comma/], split);
+  }
 });

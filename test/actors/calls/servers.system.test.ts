@@ -75,7 +75,8 @@ t.test('halo spend shows the cost per prompt by repository and client', async (t
     return text;
   };
   const table = await spend('--by', 'repository,client');
-  t.match(table, /^REPOSITORY +CLIENT +COST +PROMPTS +PER PROMPT +CALLS +INPUT +CACHED/);
+  t.match(table, /^REPOSITORY +CLIENT +COST +PROMPTS +PER PROMPT +CALLS +INPUT/);
+  t.notMatch(table, /^.{81}/m);
   t.match(table, /\nother +codex\/1.2.3 +\$0.00007 +1 +\$0.00007 +1 /);
   t.match(table, /repositories\.yaml/);
   const [names, row] = (await spend('--client', 'codex/1.2.3', '--csv')).split(/\r?\n/);

@@ -61,13 +61,20 @@ t.test('each error names the missing setting', async (t) => {
 
 t.test('the check shows the scopes, and fails if users could not connect', async (t) => {
   const one = await setup.must('halo', 'connection', 'check', 'no-scope');
-  t.match(one, /^scopes +repo delete_repo offline_access\nscopes from +all that .* set scope/m);
+  t.match(
+    one.replaceAll(/\n +/g, ' '),
+    /^scopes +repo delete_repo offline_access\nscopes from +all that .* set scope/m,
+  );
   const { code, out } = await setup.run('halo', 'connection', 'check');
   t.equal(code, 1);
   const failed = [...out.matchAll(/^server +(\S+)\nresult +failed/gm)].map(([, name]) => name);
   t.strictSame(failed, ['no-issuer', 'no-client', 'no-endpoints', 'mistyped']);
-  t.match(out, /^server +mistyped\nresult +failed: .*status 404; check its url/m);
+  t.match(
+    out.replaceAll(/\n +/g, ' '),
+    /^server +mistyped\nresult +failed: .*status 404; check its url/m,
+  );
   t.notMatch(out, /^warning/m);
+  t.notMatch(out, /^.{81}/m);
   const unknown = await setup.admin('GET', '/connection-checks?server=other');
   t.equal(unknown.code, 'connection_server_unknown');
 });

@@ -39,7 +39,7 @@ async function mockServer(t: Test, responses: readonly Answer[]) {
     });
     request.on('end', () => {
       const { method = '', url = '', headers } = request;
-      // `halo status` also looks for unmatched names, which must not take a scripted response.
+      // `halo status` also reads the overview, which must not take a scripted response.
       if (url === '/api/v1/overview') return void response.end('{"problems":[]}');
       calls.push({ method, path: url, headers, body });
       const [status, value] = rest.shift() ?? [500, {}];
@@ -231,7 +231,7 @@ t.test('status shows every field that the server reports', async (t) => {
     'actor-specific and unknown fields are shown on the actor’s line',
   );
   t.equal(calls[0]?.path, '/v1/status');
-  t.strictSame(JSON.parse((await halo('status', '--json')).out), status);
+  t.strictSame(JSON.parse((await halo('status', '--json')).out), { ...status, problems: [] });
 });
 
 t.test('status shows unreadiness first, and marks unknown values', async (t) => {

@@ -189,7 +189,7 @@ t.test('workload keys, MCP metadata and the release pointer come through the pro
 
 t.test('the check of a connection warns that gateways do not use the proxy', async (t) => {
   const admin = ['--url', server.url, '--token-file', write('admin-token', `${ADMIN_TOKEN}\n`)];
-  const out = /^result +ok\nwarning +gateways .* directly.* proxy in connections\.yaml/m;
+  const out = /^result +ok\nwarning +gateways .* directly[\s\S]* proxy\s+in\s+connections\.yaml/m;
   matches(t, await halo({}, 'connection', 'check', ...admin), { code: 0, out });
 });
 

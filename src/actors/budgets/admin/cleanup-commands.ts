@@ -6,7 +6,7 @@ import type { CommandOutput, CommandSpec } from '#cli/program/command.js';
 import { type Column, factsText, tableText } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
 import { openHold, parseDays, purgedCounters, RETAIN_DAYS_MAX, releasedHold } from '../schemas.js';
-import { amountText, budgetPath } from './cli-output.js';
+import { amountText, budgetPath, resolveSubject } from './cli-output.js';
 
 type Hold = Received<typeof openHold>;
 type Item = Hold['items'][number];
@@ -44,8 +44,10 @@ const HOLDS: CommandSpec = {
     const expired = given.on('expired') ? 'true' : undefined;
     const limit = limitOf(given);
     const query = { budget, subject, gateway: given.text('gateway'), expired, limit };
-    return async (api) => {
-      const value = await fetchItems(api, PATH, openHold, query, PAGE_MAX);
+    return async (api, output) => {
+      const id = budget && subject && (await resolveSubject(api, budget, subject, output));
+      const resolved = { ...query, subject: id || subject };
+      const value = await fetchItems(api, PATH, openHold, resolved, PAGE_MAX);
       const rows = value.items.flatMap((hold) => hold.items.map((item) => ({ ...hold, ...item })));
       const text = rows.length === 0 ? 'No open holds.\n' : tableText(HOLD_COLUMNS, rows);
       return { value, text: text + moreText(value.more, limit) };

@@ -1,7 +1,8 @@
 import { type Api, ApiError } from '#cli/api/api.js';
+import { resolveDevice } from '#cli/api/device-name.js';
 import { fetchItems } from '#cli/api/pages.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
-import type { CommandOutput } from '#cli/program/command.js';
+import type { CommandOutput, Output } from '#cli/program/command.js';
 import { type Column, factsText, tableText } from '#cli/program/console.js';
 import { dollarsText } from '../dollars.js';
 import { adjustedUsage, budgetList, explainedSubject, withBudget } from '../schemas.js';
@@ -53,8 +54,23 @@ export function amountText(amount: number, unit: string | undefined): string {
  * The budget's unit. Undefined if the lookup fails; the command's own request then gives the error.
  */
 export async function unitOf(api: Api, budget: string): Promise<string | undefined> {
+  return (await listedBudget(api, budget))?.unit;
+}
+
+/** In a budget with `per: device`, a device's name stands for its ID. */
+export async function resolveSubject(
+  api: Api,
+  budget: string,
+  subject: string,
+  output: Output,
+): Promise<string> {
+  const isDevice = (await listedBudget(api, budget))?.per === 'device';
+  return isDevice ? resolveDevice(api, subject, output) : subject;
+}
+
+async function listedBudget(api: Api, budget: string) {
   try {
-    return readAs(budgetList, await api.get(PATH)).items.find(({ name }) => name === budget)?.unit;
+    return readAs(budgetList, await api.get(PATH)).items.find(({ name }) => name === budget);
   } catch (error) {
     if (error instanceof ApiError) return undefined;
     throw error;

@@ -5,12 +5,19 @@ import { isUnknownUser, warnOfUnknownUser } from '#cli/api/unknown-user.js';
 import type { GivenOptions } from '#cli/options/option-table.js';
 import { parseDurationMs } from '#cli/options/option-values.js';
 import { reasonOf } from '#cli/options/reason-option.js';
-import type { CommandGroup, CommandSpec, Output, ServerCommand } from '#cli/program/command.js';
+import type {
+  CommandGroup,
+  CommandOutput,
+  CommandSpec,
+  Output,
+  ServerCommand,
+} from '#cli/program/command.js';
 import { printable } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
+import { ambiguityWarning, parseDollars } from '#runtime/text/amount.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { instantMs, isInstant } from '#runtime/time/instant.js';
-import { dollarsText, parseDollars, unitWarning } from '../dollars.js';
+import { dollarsText, unitWarning } from '../dollars.js';
 import { withBudget } from '../schemas.js';
 import { CLEANUP_COMMANDS, REASON } from './cleanup-commands.js';
 import {
@@ -20,6 +27,7 @@ import {
   listBudgets,
   listSubjects,
   removeLimit,
+  resolveSubject,
   setLimit,
   unitOf,
 } from './cli-output.js';
@@ -47,7 +55,7 @@ const EXPLAIN: CommandSpec = {
   prepare: ({ words: [budget = '', subject] }) =>
     subject === undefined
       ? (api) => listSubjects(api, budget)
-      : forSubject(budget, subject, (api) => explainBudget(api, budget, subject)),
+      : forSubject(budget, subject, (api, id) => explainBudget(api, budget, id)),
 };
 
 const LIMIT: CommandSpec = {
@@ -65,7 +73,7 @@ const LIMIT: CommandSpec = {
   prepare: ({ words: [budget = '', subject = '', limit], given }) => {
     if (given.on('remove')) {
       if (limit !== undefined) throw new UsageError('specify either a limit or --remove, not both');
-      return forSubject(budget, subject, (api) => removeLimit(api, budget, subject));
+      return forSubject(budget, subject, (api, id) => removeLimit(api, budget, id));
     }
     if (limit === undefined) throw new UsageError('specify a limit or --remove');
     const until = untilOf(given);
@@ -75,9 +83,9 @@ const LIMIT: CommandSpec = {
       reason: reasonOf(given),
       ...(until === undefined ? {} : { until }),
     };
-    return forSubject(budget, subject, async (api, output) => {
+    return forSubject(budget, subject, async (api, id, output) => {
       const unit = await unitFor(api, output, budget, amount);
-      return setLimit(api, { budget, subject, unit }, body);
+      return setLimit(api, { budget, subject: id, unit }, body);
     });
   },
 };
@@ -88,10 +96,10 @@ const ADJUST: CommandSpec = {
   options: [REASON],
   prepare: ({ words: [budget = '', subject = '', amount = ''], given }) => {
     const typed = typedAmount(amount, true);
-    const body = { subject, amount: typed.value, reason: reasonOf(given) };
-    return forSubject(budget, subject, async (api, output) => {
+    const body = { amount: typed.value, reason: reasonOf(given) };
+    return forSubject(budget, subject, async (api, id, output) => {
       const unit = await unitFor(api, output, budget, typed);
-      return adjustBudget(api, { budget, unit }, body);
+      return adjustBudget(api, { budget, unit }, { subject: id, ...body });
     });
   },
 };
@@ -103,9 +111,13 @@ export const BUDGET_COMMANDS: CommandGroup = {
 };
 
 /** Runs the command, then warns if the subject is a user, team or agent that is unknown. */
-function forSubject(budget: string, subject: string, work: ServerCommand): ServerCommand {
+function forSubject(
+  budget: string,
+  subject: string,
+  work: (api: Api, id: string, output: Output) => Promise<CommandOutput>,
+): ServerCommand {
   return async (api, output) => {
-    const result = await work(api, output);
+    const result = await work(api, await resolveSubject(api, budget, subject, output), output);
     const path = `${budgetPath(budget)}?limit=1`;
     // The command has succeeded: a failed check must not report otherwise.
     const found = await api
@@ -142,6 +154,8 @@ async function unitFor(
   { text, value, isDollars }: TypedAmount,
 ): Promise<string | undefined> {
   const unit = await unitOf(api, budget);
+  const ambiguity = ambiguityWarning(text);
+  if (ambiguity !== undefined) output.err(`halo: warning: ${ambiguity}\n`);
   if (isDollars && unit !== 'microusd') {
     // Rejects with the server's error if the budget is unknown.
     const found = readAs(withBudget, await api.get(`${budgetPath(budget)}?limit=1`)).budget?.unit;

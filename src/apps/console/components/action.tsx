@@ -29,7 +29,8 @@ export interface Field {
   readonly choices?: Choices;
   /** Makes the first choice, whose value must be empty, a placeholder that cannot be submitted. */
   readonly mustChoose?: boolean;
-  readonly number?: { readonly min?: number; readonly step: number };
+  /** Reads the text as it is typed. An error prevents saving; either result is shown. */
+  readonly check?: (text: string) => { readonly error: string } | { readonly meaning: string };
   /** The ID of a `datalist` with suggestions. */
   readonly list?: string;
 }
@@ -48,6 +49,8 @@ export interface Action<T = unknown> {
   readonly requiresTypedName?: boolean;
   /** Shown below the fields as they are filled in. */
   readonly preview?: (values: Values) => ComponentChildren;
+  /** Looks up values that replace or add to the typed ones. If it rejects, nothing is sent. */
+  readonly resolve?: (values: Values) => Promise<Values>;
   /** `startMs` is the server's time at the first attempt, so that a retry sends the same body. */
   readonly request: (values: Values, startMs: number) => Mutation;
   /** The success message. */
@@ -62,10 +65,16 @@ export function start<T>(action: Action<T>): void {
 }
 
 function Input({ field }: { readonly field: Field }): VNode {
-  const { name, label, hint, initial, choices, number, list } = field;
+  const { name, label, hint, initial, choices, check, list } = field;
   const id = useId();
   const [chosen, choose] = useState(initial ?? choices?.[0]?.[0]);
-  const shared = { id, name, 'aria-describedby': hint && `${id}-hint` };
+  const [text, setText] = useState(initial ?? '');
+  const checked = text.trim() === '' ? undefined : check?.(text.trim());
+  const error = checked && 'error' in checked ? checked.error : undefined;
+  const input = useRef<HTMLInputElement>(null);
+  useLayoutEffect(() => input.current?.setCustomValidity(error ?? ''), [error]);
+  const described = [hint && `${id}-hint`, check && `${id}-check`].filter(Boolean).join(' ');
+  const shared = { id, name, 'aria-describedby': described || undefined };
   return (
     <div class="field">
       <label for={id}>{label}</label>
@@ -85,7 +94,10 @@ function Input({ field }: { readonly field: Field }): VNode {
       ) : (
         <input
           {...shared}
-          {...((number ? { type: 'number', ...number } : { list, pattern: '.*\\S.*' }) as object)}
+          {...({ list, pattern: '.*\\S.*' } as object)}
+          ref={input}
+          aria-invalid={error !== undefined}
+          onInput={(event) => setText(event.currentTarget.value)}
           required
           autocomplete="off"
           autocapitalize="off"
@@ -97,6 +109,12 @@ function Input({ field }: { readonly field: Field }): VNode {
         <span id={`${id}-hint`} class="muted small">
           {hint}
         </span>
+      )}
+      {check && (
+        <div id={`${id}-check`} aria-live="polite">
+          {checked && 'meaning' in checked && <Notice tone="info" title={checked.meaning} />}
+          {error && <Notice tone="danger" title={error} />}
+        </div>
       )}
     </div>
   );
@@ -203,8 +221,8 @@ function ActionDialog<T>({ action }: { readonly action: Action<T> }): VNode {
   const [error, setError] = useState<ApiError>();
   const [sent, setSent] = useState<Outcome<T> & { readonly values: Values }>();
   const attempt = useRef({ input: '', key: '', startMs: 0 });
-  const submit = async (values: Values): Promise<void> => {
-    const input = JSON.stringify(values);
+  const submit = async (typed: Values): Promise<void> => {
+    const input = JSON.stringify(typed);
     if (attempt.current.input !== input) {
       attempt.current = { input, key: randomKey(), startMs: nowMs() };
     }
@@ -212,6 +230,7 @@ function ActionDialog<T>({ action }: { readonly action: Action<T> }): VNode {
     setBusy(true);
     setError(undefined);
     try {
+      const values = { ...typed, ...(await action.resolve?.(typed)) };
       setSent({ ...(await mutate<T>(action.request(values, startMs), key)), values });
     } catch (cause) {
       setError(asApiError(cause));

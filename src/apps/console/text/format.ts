@@ -43,11 +43,6 @@ export function inputAmount(value: number, unit: Unit): number {
   return unit === 'microusd' ? value / MICRO : value;
 }
 
-/** The reverse of `inputAmount`. */
-export function storedAmount(typed: string, unit: Unit): number {
-  return Math.round(Number(typed) * (unit === 'microusd' ? MICRO : 1));
-}
-
 /** An approximate duration in its largest unit, such as `3 hours`. */
 export function roughly(seconds: number): string {
   const [unit, size] = SPANS.find(([, one]) => seconds >= one * 0.99) ?? SPANS[3];

@@ -158,7 +158,7 @@ export function budgetExhausted(
       `${unit === 'microusd' ? '' : ` ${unit}`} are spent` +
       (held > 0 ? `, and running calls hold ${text(held)}.` : '.') +
       (isExact ? ` This call needs up to ${text(amount)}.` : '') +
-      (canFit ? ` Usage next expires at ${timeText(resetAt, nowMs)}.` : '')
+      (canFit ? ` A call fits again at ${timeText(resetAt, nowMs)}.` : '')
     );
   });
   const message = causes.join(' ') + SEE_MY_ACCESS;

@@ -16,8 +16,8 @@ import { CONFIG_OPTION, GATEWAY_OPTIONS, readConfigPath, readGatewayOptions } fr
 import { INIT_OPTIONS, init } from './init.js';
 
 const EPILOGUE = `
-Every option can also be set as an environment variable, such as HALO_CONFIG_FILE for --config-file.
-Secrets are read only from files.
+Every option can also be set as an environment variable, such as
+HALO_CONFIG_FILE for --config-file. Secrets are read only from files.
 Exit codes: 0 success, 1 failure, 2 usage error.
 `;
 

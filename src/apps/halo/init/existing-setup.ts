@@ -4,13 +4,13 @@ import { join, resolve } from 'node:path';
 import { parseDocument } from 'yaml';
 import { cloudSettings } from '#apps/gateway/clouds/cloud.js';
 import { ENVIRONMENT_FILE } from '#cli/api/local-server.js';
+import { EnvironmentFileError, readAssignments } from '#cli/files/environment-file.js';
 import { hasCode, whyUnreadable } from '#cli/files/private-file.js';
 import type { Console } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
 import { POLICY_FILE } from '#policy/validation/cedar-source.js';
 import { isRecord } from '#runtime/json.js';
 import { decodeText } from '#runtime/text/decode-text.js';
-import { EnvironmentFileError, readAssignments } from '../up/environment-file.js';
 import { PROVIDERS, type Provider, type ProviderName } from './files.js';
 
 const POLICY_FOLDER = 'policy/';

@@ -6,6 +6,7 @@ import { Command } from 'commander';
 import { type GatewayOptions, readGatewayOptions } from '#apps/gateway/options.js';
 import { readServeOptions, SERVE_OPTIONS, type ServeOptions } from '#apps/server/options.js';
 import { DEFAULT_SETUP_DIR, ENVIRONMENT_FILE } from '#cli/api/local-server.js';
+import { EnvironmentFileError, readAssignments } from '#cli/files/environment-file.js';
 import { readText, whyUnreadable } from '#cli/files/private-file.js';
 import {
   declareOptions,
@@ -15,7 +16,6 @@ import {
 } from '#cli/options/option-table.js';
 import type { Console } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
-import { EnvironmentFileError, readAssignments } from './environment-file.js';
 
 const SPECS = [
   ...SERVE_OPTIONS,

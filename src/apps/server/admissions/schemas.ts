@@ -103,7 +103,7 @@ export const admission = fields({
         period: budget.schema.period,
         limit: count('The caller’s limit.'),
         settled: count('The usage without holds.'),
-        resetAt: optional(time('When the oldest usage expires.')),
+        resetAt: optional(time('When the oldest usage expires, or a call fits again.')),
       }),
     ),
   ),

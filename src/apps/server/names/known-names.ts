@@ -52,15 +52,21 @@ export async function knownNames(ask: Ask): Promise<KnownNames> {
 export async function checkTarget(ask: Ask, names: NameCheck, target: Named): Promise<NameResult> {
   const result = names.check({ ...target, usage: 'kill' });
   if (result.status !== 'unknown' || target.kind !== 'agent') return result;
-  return (await hasUsage(ask, target.name)) ? { status: 'known' } : result;
+  return (await hasUsage(ask, 'agent', target.name)) ? { status: 'known' } : result;
 }
 
-/** A custom gateway may name its agents only as the subjects of a budget. */
-async function hasUsage(ask: Ask, subject: string): Promise<boolean> {
+/** A custom gateway may name its agents and users only as the subjects of a budget. */
+export async function hasUsage(
+  ask: Ask,
+  kind: 'agent' | 'user',
+  subject: string,
+): Promise<boolean> {
   const all = await ask(budgets).list();
-  const untyped = all.filter(({ per, subjects }) => per === undefined && subjects === 'any');
+  const searched = all.filter(({ per, subjects }) =>
+    kind === 'user' ? subjects === 'user' : per === undefined && subjects === 'any',
+  );
   const found = await Promise.all(
-    untyped
+    searched
       .slice(0, BUDGETS_SEARCHED_MAX)
       .map(({ name }) => ask(budgets).explain({ budget: name, subject })),
   );

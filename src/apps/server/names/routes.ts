@@ -1,10 +1,13 @@
+import { optional } from 'superstruct';
 import { agents } from '#actors/agents/contract.js';
+import { unmatchedKills } from '#actors/kill-list/schemas.js';
 import { defineRoute, type Route } from '#http/routes/route.js';
 import { fields, name } from '#http/schema/schema.js';
 import { type NameCheck, unknownNameText } from '#policy/names/name-check.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { checkTarget, knownNames } from './known-names.js';
 import { checkedName, nameKind, observedNames } from './schemas.js';
+import { findUnmatchedKills } from './unmatched-kills.js';
 
 const listNames = defineRoute({
   operationId: 'listNames',
@@ -46,6 +49,36 @@ const checkName = defineRoute({
   },
 });
 
+/** Each can cost several calls. A list with more needs cleaning up, not more marks. */
+const UNMATCHED_MAX = 100;
+
+const listUnmatchedKills = defineRoute({
+  operationId: 'listUnmatchedKills',
+  summary: 'List the active kills that match nothing',
+  method: 'GET',
+  path: '/api/v1/names/kills',
+  callers: ['viewer'],
+  query: fields({
+    kind: optional(name('With `id`: only the kill of this target.')),
+    id: optional(name('The target’s ID, as the kill list has it.')),
+  }),
+  answers: [
+    {
+      status: 200,
+      description: `The newest ${UNMATCHED_MAX} with the reason, and whether there are more.`,
+      body: unmatchedKills,
+    },
+  ],
+  handle: async ({ query: { kind, id } }, { ask, settings }) => {
+    // Without its policy, a replica would report every team.
+    if (settings.isAwaited) return { status: 200, view: { items: [], more: false } };
+    const only = kind === undefined || id === undefined ? undefined : { kind, id };
+    const found = await findUnmatchedKills(ask, await knownNames(ask), UNMATCHED_MAX + 1, only);
+    const view = { items: found.slice(0, UNMATCHED_MAX), more: found.length > UNMATCHED_MAX };
+    return { status: 200, view };
+  },
+});
+
 async function groupWarnings(ask: Ask, names: NameCheck, team: string): Promise<string[]> {
   const found = (await ask(agents).teams({})).find(({ name }) => name === team);
   return (found?.groups ?? []).flatMap((name) => {
@@ -56,4 +89,4 @@ async function groupWarnings(ask: Ask, names: NameCheck, team: string): Promise<
   });
 }
 
-export const nameRoutes: readonly Route[] = [listNames, checkName];
+export const nameRoutes: readonly Route[] = [listNames, checkName, listUnmatchedKills];

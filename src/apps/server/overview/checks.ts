@@ -8,13 +8,12 @@ import { type BudgetSummary, budgets } from '#actors/budgets/contract.js';
 import { decisions } from '#actors/decisions/contract.js';
 import { devices } from '#actors/devices/contract.js';
 import { killList } from '#actors/kill-list/contract.js';
-import { leader, type ReplicaStatus } from '#actors/leader/contract.js';
+import type { ReplicaStatus } from '#actors/leader/contract.js';
 import { releases } from '#actors/releases/contract.js';
 import { requests } from '#actors/requests/contract.js';
 import { deliveriesOf } from '#delivery/outbox/status.js';
 import type { View } from '#http/schema/view.js';
 import type { Role } from '#identity/roles.js';
-import { replicaStatusOf } from '../replica-status.js';
 import { verificationProblems } from './audit-check.js';
 import { checkCatalogs } from './catalog-check.js';
 import type { OverviewContext } from './context.js';
@@ -23,6 +22,7 @@ import { type GatewayState, gatewayStates } from './gateway-states.js';
 import { checkHooks } from './hooks-check.js';
 import { checkNames } from './names-check.js';
 import { checkPolicyOrigin } from './policy-origin-check.js';
+import { knownReplicas, replicaName, vanishedProblems } from './replicas.js';
 import { checkRetention } from './retention-check.js';
 import type { overview, overviewProblem } from './schemas.js';
 
@@ -49,33 +49,26 @@ const APPROVALS_COUNTED_MAX = 100;
 /** Gateways reported individually; the counts cover the rest. */
 const GATEWAYS_NAMED_MAX = 10;
 
-async function checkReplicas({
-  ask,
-  status,
-  readiness,
-  clock,
-}: OverviewContext): Promise<Findings> {
-  const own = replicaStatusOf(await status(), readiness());
-  const others = (await ask(leader).replicas()).filter(({ id }) => id !== own.id);
-  const all = [own, ...others].sort((one, other) => (one.id < other.id ? -1 : 1));
+async function checkReplicas(context: OverviewContext): Promise<Findings> {
+  const known = await knownReplicas(context);
+  const all = known.running;
   // Report a problem once: replicas share the audit backlog, and usually the policy directory.
   const distinct = new Map<string, Problem>();
   for (const problem of all.flatMap(replicaProblems)) {
     const key = problem.code === 'audit_backlog' ? problem.code : problem.title + problem.detail;
     if (!distinct.has(key)) distinct.set(key, problem);
   }
-  const replicas = all.map((replica) => ({ ...replica, current: replica === own }));
-  const problems = [...verificationProblems(all, clock.wallMs()), ...distinct.values()];
-  return { replicas, problems };
+  const ofLog = verificationProblems(all, context.clock.wallMs());
+  return { replicas: all, problems: [...ofLog, ...distinct.values(), ...vanishedProblems(known)] };
 }
 
 function* problemsOfReplica(replica: ReplicaStatus): Generator<Problem> {
-  const { id, ready, reasons, policy, auditBacklog = 0, auditError } = replica;
+  const { ready, reasons, policy, auditBacklog = 0, auditError } = replica;
   if (!ready) {
     yield {
       code: 'replica_unready',
       severity: 'critical',
-      title: `Replica …${id.slice(-8)} is not ready`,
+      title: `Replica ${replicaName(replica)} is not ready`,
       detail: `It reports: ${reasons.join('; ').replace(/\.$/, '')}.`,
       nextStep: 'Check its log and its connection to storage.',
     };

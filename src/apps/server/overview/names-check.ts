@@ -1,12 +1,12 @@
 /** Overview problems about names in kills, limits and the policy directory that match nothing. */
 
 import { budgets } from '#actors/budgets/contract.js';
-import { killList } from '#actors/kill-list/contract.js';
 import type { View } from '#http/schema/view.js';
 import { type NameResult, nounOf } from '#policy/names/name-check.js';
 import { isNameKind, type Named } from '#policy/names/references.js';
 import type { Ask } from '#runtime/actors/contract.js';
-import { checkTarget, type KnownNames, knownNames } from '../names/known-names.js';
+import { type KnownNames, knownNames } from '../names/known-names.js';
+import { findUnmatchedKills, unknownNameDetail } from '../names/unmatched-kills.js';
 import type { OverviewContext } from './context.js';
 import type { overviewProblem } from './schemas.js';
 
@@ -37,6 +37,8 @@ export async function checkNames({
       title: 'More names match nothing',
       detail: `Only the first ${NAMED_MAX} in kills, in limits and in policy files are shown.`,
       nextStep: 'Correct those to see the others. `halo policy check` lists all in policy files.',
+      // Those that are shown raise the alert, if any does.
+      silent: true,
     });
   }
   return { problems };
@@ -48,34 +50,24 @@ function problemOf(source: string, { kind, name }: Named, { suggestion }: NameRe
     code: 'name_unmatched',
     severity: 'warning',
     title: `${source} names the unknown ${noun} ${name}`,
-    detail:
-      suggestion === undefined
-        ? `Halos knows no ${noun} by that name.`
-        : `Did you mean ${suggestion}?`,
+    detail: unknownNameDetail(noun, suggestion),
   } as const;
 }
 
-async function unmatchedKills(ask: Ask, { names, retainedTeams }: KnownNames): Promise<Problem[]> {
-  const { entries } = await ask(killList).list();
-  const problems: Problem[] = [];
-  for (const { kind, id: name } of entries.toReversed()) {
-    if (problems.length > NAMED_MAX) break;
-    if (!isNameKind(kind) || kind === 'group') continue;
-    const result = await checkTarget(ask, names, { kind, name });
-    if (result.status !== 'unknown') continue;
-    const problem = problemOf('A kill', { kind, name }, result);
-    const isRetained = kind === 'team' && retainedTeams.includes(name);
-    problems.push({
-      ...problem,
-      ...(isRetained && {
-        title: `The killed team ${name} is no longer in teams.yaml`,
-        detail: 'Its last members stay blocked, but new members of a renamed team are not.',
-      }),
-      nextStep:
-        'Kill the intended name, then lift this kill. Keep it if the name is yet to appear.',
-    });
-  }
-  return problems;
+/** A kill may be made in advance on purpose, so only an evident mistake raises an alert. */
+async function unmatchedKills(ask: Ask, known: KnownNames): Promise<Problem[]> {
+  const found = await findUnmatchedKills(ask, known, NAMED_MAX + 1);
+  return found.map(({ kind, id, title, detail, isMistake }) => ({
+    code: 'name_unmatched',
+    severity: 'warning',
+    title,
+    detail,
+    nextStep: isMistake
+      ? 'Lift this kill, and kill the intended target.'
+      : 'Kill the intended name, then lift this kill. Keep it if the name is yet to appear.',
+    subject: { kind: 'kill', id: `${kind}/${id}` },
+    ...(!isMistake && { silent: true }),
+  }));
 }
 
 async function unmatchedLimits(ask: Ask, { names }: KnownNames): Promise<Problem[]> {

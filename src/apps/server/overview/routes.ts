@@ -8,6 +8,7 @@ import { rolesOf } from '../self-service/me-routes.js';
 import { type Findings, OVERVIEW_CHECKS, type OverviewCheck } from './checks.js';
 import type { OverviewContext } from './context.js';
 import type { ProblemKind } from './problem-metric.js';
+import { replicasRoute } from './replicas.js';
 import { overview } from './schemas.js';
 
 /** All open consoles share one run of the checks for this long. */
@@ -54,13 +55,13 @@ function failedCheck({ name }: OverviewCheck, error: unknown): Findings {
   return { problems: [problem] };
 }
 
-/** The problems that an admin sees. During a storage outage, those that can still be checked. */
+/** The problems that raise an alert. During a storage outage, those that can still be checked. */
 export async function currentProblems(context: OverviewContext): Promise<ProblemKind[]> {
   const findings = OVERVIEW_CHECKS.filter(({ onlyCounts }) => !onlyCounts).map((check) =>
     check.run(context).catch((error: unknown) => failedCheck(check, error)),
   );
   const problems = (await Promise.all(findings)).flatMap((found) => found.problems ?? []);
-  return problems.map(({ code, severity }) => ({ code, severity }));
+  return problems.filter(({ silent }) => !silent).map(({ code, severity }) => ({ code, severity }));
 }
 
 const getOverview = defineRoute({
@@ -97,4 +98,4 @@ const getOverview = defineRoute({
   },
 });
 
-export const overviewRoutes: readonly Route[] = [getOverview];
+export const overviewRoutes: readonly Route[] = [getOverview, replicasRoute];

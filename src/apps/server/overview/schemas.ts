@@ -2,7 +2,7 @@
 import { array, boolean, optional, string } from 'superstruct';
 import { budgetSpend } from '#actors/budgets/schemas.js';
 import { replicaStatus } from '#actors/leader/schemas.js';
-import { count, fields, name, time, word } from '#http/schema/schema.js';
+import { count, fields, name, time, word, yesOrNo } from '#http/schema/schema.js';
 
 export const overviewProblem = fields({
   code: name('A stable name for the kind of problem, such as `gateway_lagging`.'),
@@ -11,6 +11,7 @@ export const overviewProblem = fields({
   detail: string(),
   nextStep: string(),
   subject: optional(fields({ kind: name('Such as `gateway`.'), id: name('Its ID or name.') })),
+  silent: optional(yesOrNo('True if `halo_problems` omits it, so that it raises no alert.')),
 });
 
 /** The state of the whole installation. A count is absent if the caller may not see it. */

@@ -8,9 +8,10 @@ import { readShadowOptions, SHADOW_OPTIONS } from '../options.js';
 import { SHADOW_COMMANDS } from './commands.js';
 
 const EPILOGUE = `
-Every option can also be set as an environment variable, such as HALO_CONFIG_FILE for --config-file.
-Secrets are read only from files.
-Exit codes: 0 success, 1 failure, 2 usage error, 3 rejected (data directory in use).
+Every option can also be set as an environment variable, such as
+HALO_CONFIG_FILE for --config-file. Secrets are read only from files.
+Exit codes: 0 success, 1 failure, 2 usage error, 3 rejected (data directory in
+use).
 `;
 
 export function runHaloShadow(args: readonly string[], console: Console): Promise<number> {

@@ -5,22 +5,23 @@ import type { Budget, Subject } from '../../api/types.js';
 import { type Action, type Field, REASON } from '../../components/action.js';
 import { useDebounced } from '../../components/filters.js';
 import { Notice } from '../../components/layout.js';
-import { amount, inputAmount, storedAmount } from '../../text/format.js';
+import { amount, period } from '../../text/format.js';
+import { resolveDevice, SameNamedDevices } from '../devices/names.js';
 import { isUnknown, useCheckedName, useFindings } from '../kill-list/preview.js';
+import { amountField, perPeriod, typedAmount } from './amount-field.js';
 import { subjectKind, subjectNoun } from './subject-kind.js';
 
 const SUBJECT_HINTS = {
   user: 'The user’s name.',
   team: 'The team’s name.',
   agent: 'The agent’s name.',
-  device: 'The device’s ID.',
+  device: 'The device’s name or ID.',
   root: 'The ID of the first agent token of a delegation chain.',
   all: 'All callers share the subject “all”.',
   unknown: 'The user, team or agent, exactly as gateways report it.',
 };
 
 const unitName = ({ unit }: Budget): string => (unit === 'microusd' ? 'US dollars' : unit);
-const stepOf = ({ unit }: Budget): number => inputAmount(1, unit);
 
 function targetOf({ name, unit }: Budget, { subject, used, limit }: Subject): [string, string] {
   return [subject, `${amount(used, unit)} of ${amount(limit, unit)} used in ${name}`];
@@ -48,13 +49,15 @@ function UnknownSubjectWarning(props: { readonly budget: Budget; readonly typed:
   const url = subject === '' ? undefined : path`/budgets/${budget.name}?explain=${subject}`;
   const usage = useResource<Subject>(url, 0).data;
   const canLookUp = kind !== undefined && kind !== 'root' && kind !== 'all';
-  const { isKnown } = useFindings({ kind: kind ?? '', id: canLookUp ? subject : '' });
+  const { isKnown, fact } = useFindings({ kind: kind ?? '', id: canLookUp ? subject : '' });
   const checked = useCheckedName({ kind: kind ?? '', id: subject });
   const isUnlisted = canLookUp
     ? isUnknown(checked, isKnown)
     : !(kind === 'all' && subject === 'all');
   return (
     <div aria-live="polite">
+      {kind === 'device' && fact && <Notice tone="neutral">{fact}</Notice>}
+      {kind === 'device' && <SameNamedDevices name={subject} />}
       {usage?.used === 0 && isUnlisted && (
         <Notice tone="warning" title={`Halos has not seen this ${subjectNoun(budget)}`}>
           {checked?.suggestion && <strong>Did you mean {checked.suggestion}? </strong>}
@@ -69,13 +72,14 @@ function UnknownSubjectWarning(props: { readonly budget: Budget; readonly typed:
 /** Without a subject, the dialog asks for one. */
 export function override(budget: Budget, of?: Subject): Action<Subject> {
   const { name, unit } = budget;
-  const limitField: Field = {
+  const limitField = amountField(unit, {
     name: 'limit',
     label: `New limit in ${unitName(budget)}`,
     hint: `The default is ${defaultLimit(budget)}.`,
-    initial: String(inputAmount((of ?? budget).limit, unit)),
-    number: { min: 0, step: stepOf(budget) },
-  };
+    initial: (of ?? budget).limit,
+    allows: 'zero or more',
+    sentence: (words) => `The limit will be ${perPeriod(words, budget)}.`,
+  });
   const choices = [
     ['', 'Until removed'],
     ['1', '1 day'],
@@ -95,13 +99,18 @@ export function override(budget: Budget, of?: Subject): Action<Subject> {
     preview: ({ subject = of?.subject ?? '' }) => (
       <UnknownSubjectWarning budget={budget} typed={subject} />
     ),
+    resolve: async ({ subject }) => {
+      if (subject === undefined || budget.per !== 'device') return {};
+      const { id, label } = await resolveDevice(subject);
+      return { subject: id, label };
+    },
     request: ({ subject = of?.subject ?? '', limit = '', days, reason }, startMs) => {
       const until = days ? new Date(startMs + Number(days) * 86_400_000).toISOString() : undefined;
-      const body = { limit: storedAmount(limit, unit), until, reason };
+      const body = { limit: typedAmount(limit, unit), until, reason };
       return { method: 'PUT', url: path`/budgets/${name}/limits/${subject}`, body };
     },
-    done: ({ subject = of?.subject, limit = '' }) =>
-      `The limit of ${subject} is now ${amount(storedAmount(limit, unit), unit)}`,
+    done: ({ subject = of?.subject, label = subject, limit = '' }) =>
+      `The limit of ${label} is now ${amount(typedAmount(limit, unit), unit)}`,
   };
 }
 
@@ -126,19 +135,21 @@ export function adjust(budget: Budget, of: Subject): Action<{ applied: number; u
     verb: 'Adjust',
     target: targetOf(budget, of),
     fields: [
-      {
+      amountField(unit, {
         name: 'amount',
         label: `Amount in ${unitName(budget)}`,
         hint,
-        number: { step: stepOf(budget) },
-      },
+        allows: 'any',
+        sentence: (words, value) =>
+          `Usage ${period(budget.period)} will ${value < 0 ? 'fall' : 'rise'} by ${words}.`,
+      }),
       REASON,
     ],
     request: (values) => {
       const body = {
         ...values,
         subject: of.subject,
-        amount: storedAmount(values.amount ?? '', unit),
+        amount: typedAmount(values.amount, unit),
       };
       return { method: 'POST', url: path`/budgets/${name}/adjust`, body };
     },

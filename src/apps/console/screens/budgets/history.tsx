@@ -16,7 +16,7 @@ import { View } from '../../components/view.js';
 import { appearance } from '../../shell/theme.js';
 import { useStore } from '../../store.js';
 import { csv } from '../../text/download.js';
-import { amount, compactAmount, inputAmount, storedAmount, type Unit } from '../../text/format.js';
+import { amount, compactAmount, inputAmount, type Unit } from '../../text/format.js';
 
 type Day = History['days'][number];
 
@@ -51,7 +51,7 @@ function Chart({ days, unit }: { readonly days: readonly Day[]; readonly unit: U
   useEffect(() => {
     if (typeof bundle !== 'object' || element.current === null) return;
     const format = (value: number): string => compactAmount(value, unit);
-    const emptyMax = storedAmount('10', unit);
+    const emptyMax = 10 / inputAmount(1, unit);
     return bundle.drawBars(element.current, {
       labels: days.map(labelOf),
       values,

@@ -2,8 +2,10 @@ import { path } from '../../api/client.js';
 import type { ListVersion } from '../../api/types.js';
 import { type Action, type Field, REASON, type Values } from '../../components/action.js';
 import { sentenceCase } from '../../text/format.js';
+import { resolveDevice } from '../devices/names.js';
 import { Acknowledgments } from './acknowledgments.js';
 import { KillPreview, SUGGESTIONS, type Target } from './preview.js';
+import { UnmatchedNotice } from './unmatched.js';
 
 const KINDS = [
   'agent',
@@ -43,10 +45,12 @@ const DURATION: Field = {
   ],
 };
 
+type Killed = ListVersion & { readonly entry: Target };
+
 function killAction(
   targetOf: (values: Values) => Target,
   name?: string,
-): Omit<Action<ListVersion>, 'title'> {
+): Omit<Action<Killed>, 'title'> {
   return {
     verb: 'Kill',
     isDestructive: true,
@@ -58,23 +62,30 @@ function killAction(
       const body = { reason: values.reason, expiresAt };
       return { method: 'PUT', url: path`/kill-list/${kind}/${id}`, body };
     },
-    done: (values) => `Killed ${targetOf(values).kind} ${name ?? targetOf(values).id}`,
-    result: (version) => <Acknowledgments of={version} />,
+    done: (values) =>
+      `Killed ${targetOf(values).kind} ${name ?? values.label ?? targetOf(values).id}`,
+    result: (killed) => (
+      <>
+        <UnmatchedNotice {...killed.entry} />
+        <Acknowledgments of={killed} />
+      </>
+    ),
   };
 }
 
 /** Without a target, the dialog asks for one. `name` is the display name of a target with an ID. */
-export function kill(target?: Target, name?: string): Action<ListVersion> {
+export function kill(target?: Target, name?: string): Action<Killed> {
   return {
     ...killAction(({ kind = '', id = '' }) => target ?? { kind, id }, name),
     title: target ? `Kill this ${target.kind}` : 'Add a kill',
     ...(target && { target: [name ?? target.id, name ? target.id : kindLabel(target.kind)] }),
+    resolve: async ({ kind, id = '' }) => (kind === 'device' ? resolveDevice(id) : {}),
     fields: [...(target ? [] : TARGET_FIELDS), REASON, DURATION],
   };
 }
 
 /** Asks for the kind. It has no default, because a kill of the wrong kind blocks nothing. */
-export function killOfUnknownKind(id: string): Action<ListVersion> {
+export function killOfUnknownKind(id: string): Action<Killed> {
   const kindField: Field = {
     name: 'kind',
     label: 'Kind',

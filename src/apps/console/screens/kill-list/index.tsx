@@ -19,6 +19,7 @@ import { KIND_CHOICES, kill, kindLabel, lift } from './actions.js';
 import { hrefOf } from './feature.js';
 import { EFFECTS, type KillList, useKillEntry } from './preview.js';
 import { KillToggle } from './toggle.js';
+import { UnmatchedMark, UnmatchedNotice } from './unmatched.js';
 
 function TargetName({ entry: { kind, id } }: { readonly entry: KillEntry }): VNode {
   const device = useResource<{ name: string }>(
@@ -26,9 +27,12 @@ function TargetName({ entry: { kind, id } }: { readonly entry: KillEntry }): VNo
     0,
   );
   return (
-    <Named sub={device.data ? `Device ${id}` : kindLabel(kind)}>
-      <a href={hrefOf(kind, id)}>{device.data?.name ?? id}</a>
-    </Named>
+    <>
+      <Named sub={device.data ? `Device ${id}` : kindLabel(kind)}>
+        <a href={hrefOf(kind, id)}>{device.data?.name ?? id}</a>
+      </Named>
+      <UnmatchedMark kind={kind} id={id} />
+    </>
   );
 }
 
@@ -129,6 +133,7 @@ export function TargetScreen({
             <div class="pad">
               {entry ? (
                 <>
+                  <UnmatchedNotice kind={kind} id={id} />
                   <Facts
                     of={{
                       Reason: entry.reason,

@@ -1,4 +1,5 @@
 /** Previews the effect of a kill. A failed lookup never delays the kill. */
+
 import type { VNode } from 'preact';
 import { path, splitId, withQuery } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
@@ -16,6 +17,7 @@ import type { Listed } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { amount, counted } from '../../text/format.js';
 import { subjectKind } from '../budgets/subject-kind.js';
+import { deviceNameUrl, type NamedDevices, SameNamedDevices } from '../devices/names.js';
 
 export interface Target {
   readonly kind: string;
@@ -79,6 +81,8 @@ interface Findings {
   /** Undefined while the lookup is pending, or if it failed with anything but 404. */
   readonly isKnown: boolean | undefined;
   readonly fact?: string | VNode | undefined;
+  /** The ID of a device, which may have been found by its name. */
+  readonly id?: string;
 }
 
 /** Looks the target up. An empty ID sends no request. */
@@ -86,7 +90,7 @@ export function useFindings({ kind, id }: Target, suggestion?: string): Findings
   const url = {
     user: withQuery('/users', { q: id, limit: 1 }),
     team: '/teams',
-    device: path`/devices/${id}`,
+    device: deviceNameUrl(id),
   }[kind];
   const { data, error } = useResource<unknown>(
     id === ''
@@ -96,8 +100,9 @@ export function useFindings({ kind, id }: Target, suggestion?: string): Findings
   );
   if (data === undefined) return { isKnown: error?.status === 404 ? false : undefined };
   if (kind === 'device') {
-    const { name, user } = data as { name: string; user: string };
-    return { isKnown: true, fact: `${name}, a device of ${user}` };
+    const [device, other] = (data as NamedDevices).items;
+    if (device === undefined || other !== undefined) return { isKnown: device !== undefined };
+    return { isKnown: true, id: device.id, fact: `${device.name}, a device of ${device.user}` };
   }
   if (kind === 'team') {
     const team = (data as Listed<Team>).items.find(({ name }) => name === id);
@@ -156,11 +161,16 @@ export function KillPreview({ kind, id: typed }: Target): VNode {
   );
   const overview = useResource<Overview>('/overview').data;
   const suggestions = suggestionsOf(kind, found.data?.items ?? [], overview?.spend ?? []);
-  const { isKnown, fact } = useFindings({ kind, id: kind && id }, suggestions.get(id));
+  const {
+    isKnown,
+    fact,
+    id: deviceId,
+  } = useFindings({ kind, id: kind && id }, suggestions.get(id));
   const checked = useCheckedName({ kind, id });
   const mayBeMistaken = kind === '' || kind === 'agent';
   const isUser = useFindings({ kind: 'user', id: mayBeMistaken ? id : '' }).isKnown;
-  const entry = useKillEntry({ kind, id });
+  const isDevice = useFindings({ kind: 'device', id: mayBeMistaken ? id : '' }).isKnown;
+  const entry = useKillEntry({ kind, id: deviceId ?? id });
   const connected = overview?.counts.connectedGateways;
   return (
     <div class="stack tight" aria-live="polite">
@@ -188,6 +198,12 @@ export function KillPreview({ kind, id: typed }: Target): VNode {
           To stop this user, the kind must be User.
         </Notice>
       )}
+      {isDevice && (
+        <Notice tone={kind === '' ? 'info' : 'warning'} title={`${id} is a device`}>
+          To stop this device, the kind must be Device.
+        </Notice>
+      )}
+      {kind === 'device' && <SameNamedDevices name={id} />}
       {entry && (
         <Notice tone="info" title={`Already killed by ${entry.by}`}>
           {entry.reason}

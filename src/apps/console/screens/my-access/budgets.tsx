@@ -1,4 +1,5 @@
 /** The budgets that charge the signed-in user, and the ways to get more. */
+
 import type { VNode } from 'preact';
 import { path } from '../../api/client.js';
 import { useSession } from '../../api/session.js';
@@ -8,8 +9,9 @@ import { Card, Empty, Page } from '../../components/layout.js';
 import { usePage } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
-import { amount, duration, inputAmount, storedAmount } from '../../text/format.js';
+import { amount, duration } from '../../text/format.js';
 import { REQUESTS_CURSOR, RequestTable } from '../approvals/requests.js';
+import { amountField, perPeriod, typedAmount } from '../budgets/amount-field.js';
 import { Meter } from '../budgets/meter.js';
 import { Difference } from '../spend/difference.js';
 
@@ -17,10 +19,15 @@ type Usage = Me['budgets'][number];
 
 const CAP_SECONDS = [3_600, 14_400, 43_200, 86_400, 259_200];
 
-function amountField({ budget: { unit } }: Usage, label: string): Field {
-  const step = unit === 'microusd' ? inputAmount(10_000, unit) : 1;
-  const hint = unit === 'microusd' ? 'In US dollars.' : `In ${unit}.`;
-  return { name: 'amount', label, hint, number: { min: step, step } };
+function ownAmount({ budget }: Usage, label: string, start: string): Field {
+  const { unit } = budget;
+  return amountField(unit, {
+    name: 'amount',
+    label,
+    hint: unit === 'microusd' ? 'In US dollars.' : `In ${unit}.`,
+    allows: 'more than zero',
+    sentence: (words) => `${start} ${perPeriod(words, budget)}.`,
+  });
 }
 
 function askForMore(usage: Usage): Action {
@@ -35,13 +42,16 @@ function askForMore(usage: Usage): Action {
         ? 'An administrator decides. The higher limit lasts until the period ends.'
         : `A lead of your team can add up to ${amount(leadsMayAdd, unit)} per period, and an ` +
           'administrator more. The higher limit lasts until the period ends.',
-    fields: [amountField(usage, 'Amount to add'), { name: 'reason', label: 'Reason' }],
+    fields: [
+      ownAmount(usage, 'Amount to add', 'The limit would rise by'),
+      { name: 'reason', label: 'Reason' },
+    ],
     request: (values) => ({
       method: 'POST',
       url: path`/me/budgets/${name}/requests`,
       body: {
         subject,
-        amount: storedAmount(values['amount'] ?? '', unit),
+        amount: typedAmount(values['amount'], unit),
         reason: values['reason'],
       },
     }),
@@ -58,14 +68,14 @@ function changeCap(usage: Usage): Action {
     target: [name, `Now ${amount(usage.limit, unit)} per prompt`],
     effect: 'For a long task. Your other budgets still apply.',
     fields: [
-      amountField(usage, 'Cap per prompt'),
+      ownAmount(usage, 'Cap per prompt', 'The cap will be'),
       { name: 'seconds', label: 'Duration', choices, initial: '43200' },
     ],
     request: (values) => ({
       method: 'POST',
       url: path`/me/budgets/${name}/cap`,
       body: {
-        limit: storedAmount(values['amount'] ?? '', unit),
+        limit: typedAmount(values['amount'], unit),
         seconds: Number(values['seconds']),
       },
     }),

@@ -13,6 +13,7 @@ export const system: Feature = {
   screens: { '/console/system': screen('System') },
   problems: {
     replica_unready: open,
+    replica_vanished: open,
     policy_rejected: open,
     audit_stopped: open,
     audit_backlog: open,

@@ -1,70 +1,33 @@
-/** The health of Halos: replicas, policy, leases, the SCIM directory and audit sinks. */
+/** The health of Halos: replicas, policy, actors, leases, the SCIM directory and audit sinks. */
+
 import type { VNode } from 'preact';
-import { mapped, useResource } from '../../api/resource.js';
+import { useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
-import type { Lease, Overview, Sink } from '../../api/types.js';
+import type { Lease, Overview, ReplicaList, Sink } from '../../api/types.js';
 import { Badge, Card, Empty, Facts, Named, Notice, Page, Tags } from '../../components/layout.js';
 import { type Column, type Listed, Table } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { Forbidden, View } from '../../components/view.js';
 import { counted } from '../../text/format.js';
+import { DIGEST_SHOWN, holds, Replicas, replicaName } from './replicas.js';
+import { Runtime } from './runtime.js';
 
 type Replica = Overview['replicas'][number];
 
-const DIGEST_SHOWN = 12;
-
-const REPLICAS: readonly Column<Replica>[] = [
-  [
-    'Replica',
-    ({ id, version, backend, current }) => (
-      <Named sub={`Version ${version} · ${backend} backend${current ? ' · this replica' : ''}`}>
-        {id}
-      </Named>
-    ),
-  ],
-  [
-    'Status',
-    ({ ready, reasons }) => (
-      <>
-        <Badge tone={ready ? 'ok' : 'danger'}>{ready ? 'Ready' : 'Not ready'}</Badge>
-        <div class="small">{reasons.join(', ')}</div>
-      </>
-    ),
-  ],
-  [
-    'Policy',
-    ({ policy }) =>
-      policy.digest ? (
-        <code title={policy.digest}>{policy.digest.slice(0, DIGEST_SHOWN)}</code>
-      ) : (
-        'None'
-      ),
-  ],
-  [
-    'Audit backlog',
-    ({ auditBacklog, auditError }) =>
-      auditError ?? (auditBacklog === undefined ? '—' : counted(auditBacklog, 'record')),
-  ],
-  [
-    'Audit log verified',
-    ({ auditVerification }) => {
-      const { status, completedAt } = auditVerification ?? {};
-      if (status === 'broken') return <Badge tone="danger">Broken</Badge>;
-      if (status === 'unverified') return 'No: a key is missing';
-      return completedAt === undefined ? 'Not yet' : <Time at={completedAt} />;
-    },
-  ],
-  ['Started', ({ startedAt }) => <Time at={startedAt} />],
-];
-
-const LEASES: readonly Column<Lease>[] = [
+const leaseColumns = (replicas: readonly Replica[]): readonly Column<Lease>[] => [
   ['Lease', ({ lease }) => <Named>{lease}</Named>],
   [
     'Status',
     ({ remainingMs }) =>
       remainingMs > 0 ? <Badge tone="ok">Held</Badge> : <Badge tone="warning">Vacant</Badge>,
   ],
-  ['Last holder', ({ holder }) => <code>{holder}</code>],
+  [
+    'Last holder',
+    (lease) => {
+      const replica = replicas.find((one) => holds(lease, one));
+      return replica ? replicaName(replica) : <code>{lease.holder}</code>;
+    },
+  ],
   ['Fencing token', ({ token }) => token, 'number'],
 ];
 
@@ -108,8 +71,12 @@ function PolicyStatus({ replicas }: { readonly replicas: readonly Replica[] }): 
   }
   return (
     <>
-      {failing.map(({ id, policy }) => (
-        <Notice key={id} tone="danger" title={`${id} rejected the newest policy files`}>
+      {failing.map(({ policy, ...replica }) => (
+        <Notice
+          key={replica.id}
+          tone="danger"
+          title={`${replicaName(replica)} rejected the newest policy files`}
+        >
           <ul>
             {policy.issues.map(({ file, line, message }) => (
               <li key={`${file}${line}${message}`}>
@@ -159,19 +126,12 @@ function Directory(): VNode {
 export function System(): VNode {
   const isAuditor = useSession().may('auditor');
   const overview = useResource<Overview>('/overview');
+  const replicas = useResource<ReplicaList>('/replicas');
   const leases = useResource<Listed<Lease>>('/leases');
   const sinks = useResource<Listed<Sink>>(isAuditor ? '/audit/sinks' : undefined);
   return (
     <Page title="System" lead="The health of Halos itself.">
-      <Card title="Replicas">
-        <Table
-          of={mapped(overview, ({ replicas }) => ({ items: replicas }))}
-          label="Replicas"
-          columns={REPLICAS}
-          keyOf={({ id }) => id}
-          empty={<Empty title="No replica has reported yet" />}
-        />
-      </Card>
+      <Replicas replicas={replicas} leases={leases.data?.items ?? []} />
       <div class="columns">
         <Card title="Policy">
           <View of={overview}>
@@ -195,7 +155,7 @@ export function System(): VNode {
         <Table
           of={leases}
           label="Leases"
-          columns={LEASES}
+          columns={leaseColumns(replicas.data?.items ?? [])}
           keyOf={({ lease }) => lease}
           empty={<Empty title="No leases" />}
         />
@@ -213,6 +173,7 @@ export function System(): VNode {
           <Forbidden>Audit sinks are shown to auditors.</Forbidden>
         )}
       </Card>
+      <Runtime replicas={replicas} />
     </Page>
   );
 }

@@ -1,0 +1,30 @@
+import { defineRoute, type Route } from '#http/routes/route.js';
+import { fields, name } from '#http/schema/schema.js';
+import { devices } from './contract.js';
+import { namedDevices } from './schemas.js';
+
+/** Enough to choose from. A name that more devices share does not identify any. */
+const NAMED_MAX = 20;
+
+export const deviceNameRoute: Route = defineRoute({
+  operationId: 'resolveDevice',
+  summary: 'Find the devices that an ID or a name denotes',
+  method: 'GET',
+  path: '/api/v1/device-names/{name}',
+  callers: ['viewer'],
+  pathParameters: fields({ name: name('A device’s ID, or its name in any letter case.') }),
+  answers: [
+    {
+      status: 200,
+      description:
+        `The device with this ID, or else up to ${NAMED_MAX} unrevoked devices with this name. ` +
+        '`more` reports whether there are others.',
+      body: namedDevices,
+    },
+  ],
+  handle: async ({ path }, { ask }) => {
+    const found = await ask(devices).named({ name: path.name, limit: NAMED_MAX + 1 });
+    const view = { items: found.slice(0, NAMED_MAX), more: found.length > NAMED_MAX };
+    return { status: 200, view };
+  },
+});

@@ -1,0 +1,43 @@
+/** The built-in kinds of kill, and the mistakes that the form of a target alone reveals. */
+import { editDistance, folded } from '#policy/names/similar-names.js';
+import { canonicalHostPattern } from '#policy/request/resource-groups.js';
+import type { KillTarget } from './contract.js';
+
+/** Users may define others. */
+export const KILL_KINDS: readonly string[] = [
+  'device',
+  'user',
+  'team',
+  'agent',
+  'workload',
+  'model',
+  'provider',
+  'mcp-server',
+  'tool',
+  'host',
+  'skill',
+  'experiment',
+  'rollout',
+  'mandate',
+];
+
+/**
+ * The built-in kind that a custom one is one edit away from, as `agents` is from `agent`. Another
+ * first letter makes another word, such as `pool` or `cost`.
+ */
+export function intendedKind(kind: string): string | undefined {
+  if (KILL_KINDS.includes(kind)) return undefined;
+  const typed = folded(kind);
+  return KILL_KINDS.find((one) => one[0] === typed[0] && editDistance(typed, folded(one), 1) <= 1);
+}
+
+/** Why no name can match this target. */
+export function patternMistake({ kind, id }: KillTarget): string | undefined {
+  if (['tool', 'mcp-server', 'model'].includes(kind) && id.includes('*')) {
+    return `* is not a wildcard in a kill of kind ${kind}`;
+  }
+  if (kind === 'host' && canonicalHostPattern(id) === undefined) {
+    return `${id} matches no host; write HOST, HOST:PORT or *.DOMAIN`;
+  }
+  return undefined;
+}

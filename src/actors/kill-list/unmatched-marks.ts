@@ -1,0 +1,29 @@
+/** Marks the kills that match nothing in the output of `halo kill`. */
+import { type Api, ApiError } from '#cli/api/api.js';
+import { readAs } from '#cli/api/read-response.js';
+import type { KillTarget } from './contract.js';
+import { unmatchedKills } from './schemas.js';
+
+export interface Marks {
+  /** Why the kill matches nothing; undefined if it matches, or if that is not known. */
+  readonly of: (target: KillTarget) => string | undefined;
+  /** Why some kills may lack their mark. */
+  readonly gap?: string;
+}
+
+/** Never rejects with `ApiError`: the kill has succeeded, and an older server has no marks. */
+export async function fetchMarks(api: Api, only?: KillTarget): Promise<Marks> {
+  const query = only ? `?${new URLSearchParams({ kind: only.kind, id: only.id })}` : '';
+  try {
+    const { items, more } = readAs(unmatchedKills, await api.get(`/api/v1/names/kills${query}`));
+    const details = new Map(items.map(({ kind, id, detail }) => [`${kind}/${id}`, detail]));
+    return {
+      of: ({ kind, id }) => details.get(`${kind}/${id}`),
+      ...(more && { gap: `only the newest ${items.length} kills that match nothing are marked` }),
+    };
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    const gap = `kills that match nothing are not marked: ${error.message}`;
+    return { of: () => undefined, ...((error.problem.status ?? 0) >= 500 && { gap }) };
+  }
+}

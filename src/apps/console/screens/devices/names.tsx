@@ -1,0 +1,50 @@
+/** Lets a form that takes a device's ID accept its name too. */
+import type { VNode } from 'preact';
+import { ApiError, get, path } from '../../api/client.js';
+import { useResource } from '../../api/resource.js';
+import type { Device } from '../../api/types.js';
+import { Notice } from '../../components/layout.js';
+import { Time } from '../../components/time.js';
+
+export interface NamedDevices {
+  readonly items: readonly Device[];
+  readonly more: boolean;
+}
+
+export const deviceNameUrl = (text: string): string => path`/device-names/${text}`;
+
+const DEVICE_ID = /^dev_[\da-f-]{36}$/;
+
+/**
+ * The ID of the device that `text` denotes, and words for it; `text` itself if there is none or
+ * the lookup fails, which must not prevent a kill. Rejects if several devices have that name.
+ */
+export async function resolveDevice(text: string): Promise<{ id: string; label: string }> {
+  const literal = { id: text, label: text };
+  if (DEVICE_ID.test(text)) return literal;
+  const found = await get<NamedDevices>(deviceNameUrl(text)).catch(() => undefined);
+  const [device, other] = found?.items ?? [];
+  if (other !== undefined) {
+    throw new ApiError(400, { title: 'Nothing was changed. Enter the ID of one device.' });
+  }
+  return device ? { id: device.id, label: `${device.name} of ${device.user}` } : literal;
+}
+
+/** Lists the devices if several have the name. */
+export function SameNamedDevices({ name }: { readonly name: string }): VNode | null {
+  const { data } = useResource<NamedDevices>(name === '' ? undefined : deviceNameUrl(name), 0);
+  if (data === undefined || data.items.length < 2) return null;
+  const count = `${data.more ? 'More than ' : ''}${data.items.length}`;
+  return (
+    <Notice tone="warning" title={`${count} devices are named ${name}`}>
+      Enter the ID of the one that you mean:
+      <ul>
+        {data.items.map(({ id, user, lastSeenAt }) => (
+          <li key={id}>
+            <code>{id}</code> of {user}, last seen <Time at={lastSeenAt} absent="never" />
+          </li>
+        ))}
+      </ul>
+    </Notice>
+  );
+}

@@ -1,0 +1,35 @@
+/** Marks the kills that match nothing, which gateways acknowledge like any other. */
+import type { VNode } from 'preact';
+import { withQuery } from '../../api/client.js';
+import { useResource } from '../../api/resource.js';
+import type { UnmatchedKills } from '../../api/types.js';
+import { Badge, Notice } from '../../components/layout.js';
+import type { Target } from './preview.js';
+
+const PATH = '/names/kills';
+
+function useDetail(url: string, { kind, id }: Target): string | undefined {
+  const items = useResource<UnmatchedKills>(url).data?.items;
+  return items?.find((one) => one.kind === kind && one.id === id)?.detail;
+}
+
+/** For the rows of a list, which share one request. */
+export function UnmatchedMark({ kind, id }: Target): VNode | null {
+  const detail = useDetail(PATH, { kind, id });
+  if (detail === undefined) return null;
+  return (
+    <div class="small">
+      <Badge tone="warning">Matches nothing</Badge> {detail}
+    </div>
+  );
+}
+
+export function UnmatchedNotice({ kind, id }: Target): VNode | null {
+  const detail = useDetail(withQuery(PATH, { kind, id }), { kind, id });
+  if (detail === undefined) return null;
+  return (
+    <Notice tone="warning" title="This kill matches nothing">
+      {detail} Keep it only if the target is yet to appear.
+    </Notice>
+  );
+}

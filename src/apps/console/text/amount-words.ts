@@ -1,0 +1,39 @@
+/** Amounts in words, in which a misplaced separator cannot hide. */
+import type { Unit } from './format.js';
+
+const SMALL = (
+  'zero one two three four five six seven eight nine ten eleven twelve thirteen fourteen fifteen ' +
+  'sixteen seventeen eighteen nineteen'
+).split(' ');
+const TENS = 'twenty thirty forty fifty sixty seventy eighty ninety'.split(' ');
+const SCALES = [
+  [1e12, 'trillion'],
+  [1e9, 'billion'],
+  [1e6, 'million'],
+  [1e3, 'thousand'],
+  [100, 'hundred'],
+] as const;
+const MICRO = 1_000_000;
+const CENT = 10_000;
+
+function numberWords(value: number): string {
+  const [size, scale] = SCALES.find(([one]) => value >= one) ?? [10];
+  if (value < SMALL.length) return SMALL[value] ?? '';
+  const count = Math.floor(value / size);
+  const head = scale ? `${numberWords(count)} ${scale}` : (TENS[count - 2] ?? '');
+  return value % size === 0 ? head : `${head}${scale ? ' ' : '-'}${numberWords(value % size)}`;
+}
+
+function countWords(count: number, noun: string): string {
+  return `${Number.isInteger(count) ? numberWords(count) : count} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+/** Such as `seven hundred fifty dollars and fifty cents`. The sign is left to the caller. */
+export function amountWords(signed: number, unit: Unit): string {
+  const value = Math.abs(signed);
+  if (unit !== 'microusd') return countWords(value, unit.slice(0, -1));
+  const dollars = countWords(Math.floor(value / MICRO), 'dollar');
+  const cents = countWords((value % MICRO) / CENT, 'cent');
+  if (value % MICRO === 0) return dollars;
+  return value < MICRO ? cents : `${dollars} and ${cents}`;
+}

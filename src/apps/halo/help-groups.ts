@@ -1,0 +1,58 @@
+/** Arranges the commands of `halo --help` by task. */
+import type { Command } from 'commander';
+
+/** A heading ends with "commands:", by which the reference's generator finds the commands. */
+const GROUPS: Readonly<Record<string, readonly string[]>> = {
+  'Setup and operation commands:': [
+    'init',
+    'up',
+    'status',
+    'backup',
+    'restore',
+    'gateway',
+    'leader',
+    'chaos',
+  ],
+  'Incident and audit commands:': ['kill', 'lift', 'calls', 'audit', 'command'],
+  'User and access commands:': [
+    'user',
+    'teams',
+    'session',
+    'login-link',
+    'request',
+    'key',
+    'token',
+    'connection',
+  ],
+  'Device commands:': ['devices', 'enroll-token', 'fleet', 'profile'],
+  'Policy and approval commands:': [
+    'policy',
+    'check',
+    'approvals',
+    'approve',
+    'deny',
+    'withdraw',
+    'mandate',
+  ],
+  'Cost and model commands:': ['spend', 'budget', 'prices', 'exp'],
+};
+const OTHERS = 'Other commands:';
+
+/** Call it last. Lists names without arguments, so that most descriptions fit on their line. */
+export function groupCommands(program: Command): void {
+  const order = Object.values(GROUPS).flat();
+  const rankOf = (command: Command): number => {
+    const at = order.indexOf(command.name());
+    return at < 0 ? order.length : at;
+  };
+  // Commander lists groups and commands in the order of this array.
+  (program.commands as Command[]).sort((one, other) => rankOf(one) - rankOf(other));
+  for (const command of program.commands) {
+    const group = Object.entries(GROUPS).find(([, names]) => names.includes(command.name()));
+    command.helpGroup(group?.[0] ?? OTHERS);
+  }
+  program
+    .commandsGroup(OTHERS)
+    .helpCommand('help [command]', 'Show the help of a command')
+    .configureHelp({ ...program.configureHelp(), subcommandTerm: (command) => command.name() });
+}

@@ -1,0 +1,33 @@
+/** The overview's problems in `halo status`, so that it gives the same account as the console. */
+import { type Api, ApiError } from '#cli/api/api.js';
+import { LINE_WIDTH, printable, wrappedLines } from '#cli/program/console.js';
+import { isRecord } from '#runtime/json.js';
+
+type Problem = Readonly<Record<string, unknown>>;
+
+const INDENT = '  ';
+
+/** An overview that cannot be read is itself a problem, so that it never looks like none. */
+export async function fetchProblems(api: Api): Promise<readonly Problem[]> {
+  let detail = 'The response lists no problems.';
+  try {
+    const overview = await api.get('/api/v1/overview');
+    const problems = isRecord(overview) ? overview['problems'] : undefined;
+    if (Array.isArray(problems)) return problems.filter(isRecord);
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    detail = error.message;
+  }
+  const title = 'Could not read the overview';
+  const nextStep = 'Other problems may exist. Check the server log.';
+  return [{ code: 'check_failed', severity: 'warning', title, detail, nextStep }];
+}
+
+/** The first line of each is not wrapped, so that `grep` finds all of it. */
+export function problemsText(problems: readonly Problem[]): string {
+  const lines = problems.flatMap(({ severity, title, detail, nextStep }) => [
+    printable(`${severity}: ${title}. ${detail}`),
+    ...wrappedLines(String(nextStep), LINE_WIDTH - INDENT.length).map((line) => INDENT + line),
+  ]);
+  return lines.map((line) => `${line}\n`).join('');
+}

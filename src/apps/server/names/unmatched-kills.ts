@@ -1,0 +1,177 @@
+/** Finds the kills that block nothing, for the overview, the kill list and `halo kill --wait`. */
+
+import { apiKeys } from '#actors/api-keys/contract.js';
+import { decisions } from '#actors/decisions/contract.js';
+import { mandateProblems } from '#actors/decisions/mandates/problems.js';
+import { devices } from '#actors/devices/contract.js';
+import { directory } from '#actors/directory/contract.js';
+import { type KillTarget, killList } from '#actors/kill-list/contract.js';
+import { intendedKind, patternMistake } from '#actors/kill-list/kinds.js';
+import { releases, type TrialKind } from '#actors/releases/contract.js';
+import { sessions } from '#actors/sessions/contract.js';
+import { nounOf } from '#policy/names/name-check.js';
+import { isNameKind } from '#policy/names/references.js';
+import { SimilarNames } from '#policy/names/similar-names.js';
+import type { Ask } from '#runtime/actors/contract.js';
+import { CodedError } from '#runtime/failure.js';
+import { checkTarget, hasUsage, type KnownNames } from './known-names.js';
+
+export interface UnmatchedKill extends KillTarget {
+  readonly title: string;
+  readonly detail: string;
+  /** It cannot be a kill in advance: what it was meant for exists, and is not blocked. */
+  readonly isMistake?: true;
+}
+
+type Finding = Omit<UnmatchedKill, keyof KillTarget>;
+
+/** Targets that need calls of their own, per search. Older ones are taken to match. */
+const LOOKUPS_MAX = 300;
+
+/** Newest first, at most `limit`. With `only`, examines just that kill. */
+export async function findUnmatchedKills(
+  ask: Ask,
+  known: KnownNames,
+  limit: number,
+  only?: KillTarget,
+): Promise<UnmatchedKill[]> {
+  const entries = (await ask(killList).list()).entries
+    .filter(({ kind, id }) => only === undefined || (kind === only.kind && id === only.id))
+    .sort((one, other) => other.atMs - one.atMs);
+  const search = new Search(ask, known);
+  const found: UnmatchedKill[] = [];
+  for (const { kind, id } of await withoutEnrolled(ask, entries)) {
+    if (found.length === limit) break;
+    const finding = await search.examine({ kind, id });
+    if (finding !== undefined) found.push({ kind, id, ...finding });
+  }
+  return found;
+}
+
+/** One call settles the devices and users that exist, which most kills name. */
+async function withoutEnrolled(ask: Ask, all: readonly KillTarget[]): Promise<KillTarget[]> {
+  const idsOf = (wanted: string) => all.filter(({ kind }) => kind === wanted).map(({ id }) => id);
+  const { ids, users } = await ask(devices).unknownOf({
+    ids: idsOf('device'),
+    users: idsOf('user'),
+  });
+  const unknown = new Map([
+    ['device', new Set(ids)],
+    ['user', new Set(users)],
+  ]);
+  return all.filter(({ kind, id }) => unknown.get(kind)?.has(id) ?? true);
+}
+
+export function unknownNameDetail(noun: string, suggestion: string | undefined): string {
+  return suggestion === undefined
+    ? `Halos knows no ${noun} by that name.`
+    : `Did you mean ${suggestion}?`;
+}
+
+function unknownName(noun: string, id: string, suggestion?: string): Finding {
+  return {
+    title: `A kill names the unknown ${noun} ${id}`,
+    detail: unknownNameDetail(noun, suggestion),
+  };
+}
+
+class Search {
+  private lookups = 0;
+
+  constructor(
+    private readonly ask: Ask,
+    private readonly known: KnownNames,
+  ) {}
+
+  async examine(target: KillTarget): Promise<Finding | undefined> {
+    const { kind, id } = target;
+    const title = `The kill of ${kind} ${id} matches nothing`;
+    const meant = intendedKind(kind);
+    if (meant !== undefined) {
+      return { title, detail: `${kind} is not a built-in kind. Did you mean ${meant}?` };
+    }
+    const mistake = patternMistake(target);
+    if (mistake !== undefined) return { title, detail: `${mistake}.` };
+    if (isNameKind(kind) && kind !== 'group') {
+      const result = await checkTarget(this.ask, this.known.names, { kind, name: id });
+      if (result.status !== 'unknown') return undefined;
+      if (kind === 'team' && this.known.retainedTeams.includes(id)) return removedTeam(id);
+      return unknownName(nounOf(kind), id, result.suggestion);
+    }
+    return this.lookups < LOOKUPS_MAX ? this.lookUp(target) : undefined;
+  }
+
+  private lookUp({ kind, id }: KillTarget): Promise<Finding | undefined> | undefined {
+    const lookUp = LOOKUPS.get(kind);
+    if (lookUp !== undefined) this.lookups += 1;
+    return lookUp?.(this.ask, id);
+  }
+}
+
+function removedTeam(name: string): Finding {
+  return {
+    title: `The killed team ${name} is no longer in teams.yaml`,
+    detail: 'Its last members stay blocked, but new members of a renamed team are not.',
+    isMistake: true,
+  };
+}
+
+const LOOKUPS = new Map<string, (ask: Ask, id: string) => Promise<Finding | undefined>>([
+  ['device', unknownDevice],
+  ['user', unknownUser],
+  ['mandate', unknownMandate],
+  ['experiment', (ask, id) => mistypedRelease(ask, 'experiment', id)],
+  ['rollout', (ask, id) => mistypedRelease(ask, 'rollout', id)],
+]);
+
+async function unknownDevice(ask: Ask, id: string): Promise<Finding> {
+  const named = await ask(devices).named({ name: id, limit: 2 });
+  const [first] = named;
+  if (first === undefined)
+    return { ...unknownName('device', id), detail: 'No device has this ID.' };
+  const whose = named.length > 1 ? 'several devices' : `${first.user}’s device ${first.id}`;
+  return {
+    title: `The kill of device ${id} matches nothing`,
+    detail: `A kill needs a device’s ID, and this is the name of ${whose}.`,
+    ...(named.some(({ killed }) => !killed) && { isMistake: true }),
+  };
+}
+
+async function unknownUser(ask: Ask, user: string): Promise<Finding | undefined> {
+  const traces = await Promise.all([
+    ask(directory)
+      .identityOf(user)
+      .then(({ isKnown }) => isKnown),
+    ask(sessions).knows(user),
+    ask(apiKeys)
+      .list({ user, after: '', limit: 1 })
+      .then(({ length }) => length > 0),
+    hasUsage(ask, 'user', user),
+  ]);
+  return traces.includes(true) ? undefined : unknownName('user', user);
+}
+
+async function unknownMandate(ask: Ask, id: string): Promise<Finding | undefined> {
+  try {
+    await ask(decisions).mandate(id);
+    return undefined;
+  } catch (error) {
+    if (error instanceof CodedError && error.code === mandateProblems.mandate_unknown.code) {
+      return { ...unknownName('mandate', id), detail: 'No mandate has this ID.' };
+    }
+    throw error;
+  }
+}
+
+/** Shadow workers and custom gateways define releases too, so only a misspelling is reported. */
+async function mistypedRelease(
+  ask: Ask,
+  kind: TrialKind,
+  id: string,
+): Promise<Finding | undefined> {
+  const names = (await ask(releases).list(kind)).map(({ name }) => name);
+  if (names.includes(id)) return undefined;
+  const similar = new SimilarNames(names);
+  const suggestion = similar.respelled(id) ?? similar.mistyped(id);
+  return suggestion === undefined ? undefined : unknownName(kind, id, suggestion);
+}

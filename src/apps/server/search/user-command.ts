@@ -1,0 +1,31 @@
+import { fetchItems, LIMIT, limitOf, moreText } from '#cli/api/pages.js';
+import type { Received } from '#cli/api/read-response.js';
+import type { CommandSpec } from '#cli/program/command.js';
+import { type Column, tableText } from '#cli/program/console.js';
+import { listedUser } from './schemas.js';
+
+/** The API's maximum page size. */
+const PAGE_MAX = 500;
+
+const COLUMNS: readonly Column<Received<typeof listedUser>>[] = [
+  { heading: 'USER', value: ({ user }) => user },
+  { heading: 'STATE', value: ({ state }) => state },
+  { heading: 'DEVICES', value: ({ devices }) => String(devices) },
+  { heading: 'SESSIONS', value: ({ sessions }) => String(sessions ?? '-') },
+  { heading: 'ROLES', value: ({ roles }) => roles.join(', ') || '-' },
+];
+
+export const LIST_USERS_COMMAND: CommandSpec = {
+  usage: 'list',
+  description: 'List the users who have signed in, enrolled a device or been provisioned (default)',
+  isDefault: true,
+  options: [{ name: 'search', value: 'TEXT', help: 'Only users whose name matches' }, LIMIT],
+  prepare: ({ given }) => {
+    const query = { limit: limitOf(given), q: given.text('search') };
+    return async (api) => {
+      const value = await fetchItems(api, '/api/v1/users', listedUser, query, PAGE_MAX);
+      const text = value.items.length === 0 ? 'No users.\n' : tableText(COLUMNS, value.items);
+      return { value, text: text + moreText(value.more, query.limit) };
+    };
+  },
+};

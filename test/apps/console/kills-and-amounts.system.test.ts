@@ -1,0 +1,205 @@
+/** Kills and limits do what was meant, in `halo` and in the console, on a real server. */
+
+import { appendFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t, { type Test } from 'tap';
+import { runHalo } from '#apps/halo/program.js';
+import { hasChromium, startChromium } from '../../fixtures/http/chromium.js';
+import { ConsoleTab, consolePolicy } from '../../fixtures/http/console-tab.js';
+import { requireInstalled } from '../../fixtures/installed.js';
+import { containing, matches } from '../../fixtures/match.js';
+import { eventually, HaloServer, newInstallation } from '../../fixtures/programs/halo-server.js';
+import { runInProcess } from '../../fixtures/programs/run-in-process.js';
+
+const WITHIN_MS = 20_000;
+const REASON = ['--reason', 'stolen'];
+
+const installation = newInstallation();
+const policy = consolePolicy();
+appendFileSync(
+  join(policy[1]!, 'budgets.yaml'),
+  '  - {name: laptops, per: device, unit: microusd, period: day, limit: $5}\n' +
+    '  - {name: prompt, per: prompt, unit: microusd, limit: $1}\n',
+);
+const storage = ['--data-dir', join(installation.directory, 'data')];
+const server = await HaloServer.start(installation, storage, ['--dev', ...policy]);
+t.teardown(() => server.stop());
+
+const access = ['--url', server.url, '--token-file', installation.tokenFile];
+const halo = (...args: string[]) => runInProcess(runHalo, [...args, ...access]);
+const get = async (path: string): Promise<any> =>
+  (await server.admin('GET', `/api/v1${path}`)).json;
+const killed = async (): Promise<string[]> =>
+  (await get('/kill-list')).entries.map(({ id }: any) => id);
+const putKill = (target: string) =>
+  server.admin('PUT', `/api/v1/kill-list/${target}`, { reason: 'r' });
+
+async function enroll(user: string, name: string): Promise<{ id: string; credential: string }> {
+  const { token } = (await server.admin('POST', '/api/v1/enrollment-tokens', { user })).json;
+  const body = { token, name, platform: 'linux' };
+  const { device, credential } = (await server.call('POST', '/api/v1/enroll', { body })).json;
+  return { id: device.id, credential };
+}
+
+async function liftAll(): Promise<void> {
+  for (const { kind, id } of (await get('/kill-list')).entries) await halo('lift', kind, id);
+}
+
+const former = await enroll('ann', 'ann-laptop');
+await halo('devices', 'revoke', former.id, ...REASON);
+const laptop = await enroll('ann', 'Ann-Laptop');
+await enroll('ann', 'ann-laptop-2');
+const twins = [await enroll('bob', 'macbook'), await enroll('cy', 'MacBook')];
+const impostor = await enroll('eve', laptop.id);
+
+t.test('a device is killed and lifted by its name, and its ID is stored', async (t) => {
+  const err = containing(`ann-laptop is the device ${laptop.id} of ann\n`);
+  matches(t, await halo('kill', 'device', 'ann-laptop', ...REASON), { exitCode: 0, err });
+  t.strictSame(await killed(), [laptop.id]);
+  t.equal(await server.authenticate(laptop.credential), 'device_killed');
+  await putKill('device/ann-laptop');
+  await halo('lift', 'device', 'ann-laptop');
+  t.strictSame(await killed(), [laptop.id], 'the literal entry is lifted first');
+  await halo('lift', 'device', 'ann-laptop');
+  t.equal(await server.authenticate(laptop.credential), 'in');
+});
+
+t.test('an ID wins over a name, and a shared name changes nothing', async (t) => {
+  matches(t, await get(`/device-names/${laptop.id}`), { items: [{ id: laptop.id }] });
+  for (const command of [
+    ['kill', 'device'],
+    ['devices', 'revoke'],
+  ]) {
+    const { exitCode, err } = await halo(...command, 'macbook', ...REASON);
+    t.equal(exitCode, 1);
+    t.match(
+      err,
+      new RegExp(`${twins[0]?.id} +bob.*\n${twins[1]?.id} +cy.*\n.*nothing was changed`),
+    );
+  }
+  for (const { credential } of [...twins, impostor])
+    t.equal(await server.authenticate(credential), 'in');
+  t.strictSame(await killed(), []);
+});
+
+t.test('the other commands that take a device accept its name', async (t) => {
+  for (const command of ['devices', 'fleet']) {
+    matches(t, await halo(command, 'show', 'ann-laptop'), {
+      exitCode: 0,
+      out: containing(laptop.id),
+    });
+  }
+  matches(t, await halo('devices', 'show', 'nothing'), { exitCode: 1, err: /device_not_found/ });
+  const limit = await halo('budget', 'limit', 'laptops', 'ann-laptop', '$2.000', ...REASON);
+  t.match(limit.err, /\$2\.000 is ambiguous/);
+  t.equal((await get(`/budgets/laptops?explain=${laptop.id}`)).limit, 2_000_000);
+  await halo('check', 'Device::ann-laptop', 'tool:call', 'Tool::pay');
+  const tail = await halo('audit', 'tail', '--principal', 'Device::ann-laptop', '--json');
+  matches(t, tail.out, containing(laptop.id));
+  t.match((await halo('user', 'list', '--search', 'an')).out, /^USER .*\nann +active +2 +0 +-\n$/);
+});
+
+t.test('a kill that matches nothing is marked, and one in advance raises no alert', async (t) => {
+  const wait = [...REASON, '--wait', '--connected-only'];
+  matches(t, await halo('kill', 'agents', 'coder', ...wait), {
+    exitCode: 0,
+    out: /\nmatches +nothing\. agents is not a built-in kind\. Did you mean agent\?\n$/,
+  });
+  const unmatched = ['device/next-laptop', 'user/newcomer', 'model/a*', 'mandate/none'];
+  const matching = ['user/bob', `device/${former.id}`, 'pool/blue', 'region/eu'];
+  for (const target of [...unmatched, ...matching]) await putKill(target);
+  const { entries } = JSON.parse((await halo('kill', 'list', '--json')).out);
+  t.strictSame(
+    entries.filter((one: any) => one.unmatched).map(({ kind, id }: any) => `${kind}/${id}`),
+    ['agents/coder', ...unmatched],
+  );
+  t.match((await halo('kill', 'list')).out, /^user +newcomer .* matches nothing\./m);
+  const shown = async () => (await halo('status')).out.match(/^warning: .*kill/gm)?.length;
+  await eventually(async () => (await shown()) === 5, WITHIN_MS, 'five problems');
+  const alerts = async () =>
+    /^halo_problems\{code="name_unmatched".* (\d+)$/m.exec(
+      await (await fetch(`${server.metricsUrl}/metrics`)).text(),
+    )?.[1];
+  t.equal(await alerts(), undefined);
+  await putKill('device/ann-laptop');
+  await eventually(async () => (await alerts()) === '1', WITHIN_MS, 'an alert for a device name');
+  await enroll('newcomer', 'new');
+  t.strictSame((await get('/names/kills?kind=user&id=newcomer')).items, [], 'it has appeared');
+  await liftAll();
+});
+
+async function killForm(t: Test, tab: ConsoleTab): Promise<void> {
+  const { dialog } = tab;
+  await tab.navigate('Kill list');
+  await tab.press('Add a kill');
+  await tab.fill({ 'Name or ID': 'macbook', Reason: 'stolen' });
+  await tab.sees('macbook is a device', dialog);
+  await tab.fill({ Kind: 'Device' });
+  await tab.sees('2 devices are named macbook', dialog);
+  await dialog.locator('[type=submit]').click();
+  await tab.sees('Nothing was changed', dialog);
+  t.strictSame(await killed(), []);
+  await tab.fill({ 'Name or ID': 'ann-laptop' });
+  await tab.sees('Ann-Laptop, a device of ann', dialog);
+  await tab.submit();
+  await tab.sees('Killed device Ann-Laptop of ann', dialog);
+  t.strictSame(await killed(), [laptop.id]);
+  await tab.press('Done');
+  await tab.press('Add a kill');
+  await tab.submit({ Kind: 'Device', 'Name or ID': 'ghost', Reason: 'in advance' });
+  await tab.sees('This kill matches nothing', dialog);
+  await tab.press('Done');
+  await tab.sees('Matches nothing', tab.row('ghost'));
+  t.equal(await tab.page.getByText('Matches nothing').count(), 1);
+  await tab.navigate('Overview');
+  await tab.row('unknown device ghost').getByRole('link', { name: 'Open kill' }).click();
+  await tab.sees('This kill matches nothing');
+}
+
+async function amountForms(t: Test, tab: ConsoleTab): Promise<void> {
+  const { dialog } = tab;
+  const limit = async (): Promise<number> =>
+    (await get(`/budgets/laptops?explain=${laptop.id}`)).limit;
+  await tab.load('/budgets/laptops');
+  await tab.page.getByRole('button', { name: /limit/i }).first().click();
+  await tab.fill({ Subject: 'ann-laptop', Reason: 'a test' });
+  const rejected = {
+    '750,50': 'with a point before the cents',
+    '2.000': 'ambiguous',
+    '-1': 'zero or more',
+  };
+  for (const [typed, error] of Object.entries(rejected)) {
+    await tab.fill({ 'New limit': typed });
+    await tab.sees(error, dialog);
+    t.equal(await dialog.locator('input:invalid').count(), 1, `${typed} cannot be saved`);
+  }
+  await tab.fill({ 'New limit': '$1,750.25' });
+  await tab.sees('one thousand seven hundred fifty dollars and twenty-five cents per day', dialog);
+  t.strictSame(await tab.accessibilityFindings(), []);
+  await tab.submit();
+  t.equal(await limit(), 1_750_250_000);
+  await tab.load(`/budgets/laptops/${laptop.id}`);
+  await tab.press('Adjust');
+  await tab.fill({ Amount: '-0.5' });
+  await tab.sees('Usage per day will fall by fifty cents.', dialog);
+  await tab.load('/me');
+  await tab.press('Ask for more');
+  await tab.fill({ 'Amount to add': '20' });
+  await tab.sees('The limit would rise by twenty dollars per month.', dialog);
+  await tab.press('Cancel');
+  await tab.press('Change cap');
+  await tab.fill({ 'Cap per prompt': '1.01' });
+  await tab.sees('The cap will be one dollar and one cent per prompt.', dialog);
+}
+
+if (requireInstalled(t, 'chromium', hasChromium())) {
+  t.test('in the console', async (t) => {
+    const chromium = await startChromium([], 0);
+    t.teardown(() => chromium.stop());
+    const tab = await ConsoleTab.signIn(chromium, server, 'olga', 'ops');
+    await t.test('the kill form resolves names, and marks the rest', (t) => killForm(t, tab));
+    await t.test('forms reject ambiguous amounts, and repeat others', (t) => amountForms(t, tab));
+    t.strictSame(tab.faults, []);
+    await tab.close();
+  });
+}
