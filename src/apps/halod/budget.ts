@@ -79,7 +79,8 @@ async function requestMore(
   const isForLeads = amount <= (budget.leadsMayAdd ?? 0);
   const who = isForLeads ? 'A lead of your team or an administrator' : 'An administrator';
   return (
-    `${warningOf(text)}Requested ${roundedText(amount, budget.unit)} more in ${budget.name} for ${subject}. ` +
+    warningOf(text) +
+    `Requested ${roundedText(amount, budget.unit)} more in ${budget.name} for ${subject}. ` +
     `${who} can approve it in the console (${id}).`
   );
 }

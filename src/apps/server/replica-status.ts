@@ -116,7 +116,7 @@ export class StatusPublisher {
   }
 }
 
-/** The backlog and the actors' figures change constantly, so they are published only with renewals. */
+/** The backlog and the actors' figures change constantly, so only renewals publish them. */
 function comparisonKey(status: ReplicaStatus): string {
   return JSON.stringify({ ...status, auditBacklog: 0, actors: [] });
 }

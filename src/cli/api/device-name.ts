@@ -51,7 +51,7 @@ async function lookUp(api: Api, text: string, err: Output['err']): Promise<Devic
   }
 }
 
-/** Runs `work` with `text` as the ID, and if no device has that ID, with the device of that name. */
+/** Runs `work` with `text` as the ID, and if no device has it, with the device of that name. */
 export function forDevice(
   text: string,
   work: (api: Api, id: string) => ReturnType<ServerCommand>,

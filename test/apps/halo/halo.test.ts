@@ -41,6 +41,7 @@ async function mockServer(t: Test, responses: readonly Answer[]) {
       const { method = '', url = '', headers } = request;
       // `halo status` also reads the overview, which must not take a scripted response.
       if (url === '/api/v1/overview') return void response.end('{"problems":[]}');
+      if (url.startsWith('/api/v1/device-names/')) return void response.end('{"items":[]}');
       calls.push({ method, path: url, headers, body });
       const [status, value] = rest.shift() ?? [500, {}];
       response.writeHead(status, { 'content-type': 'application/json' });
