@@ -8,19 +8,20 @@ type Problem = Readonly<Record<string, unknown>>;
 const INDENT = '  ';
 
 /** An overview that cannot be read is itself a problem, so that it never looks like none. */
-export async function fetchProblems(api: Api): Promise<readonly Problem[]> {
+export async function fetchOverview(api: Api): Promise<{ readonly problems: readonly Problem[] }> {
   let detail = 'The response lists no problems.';
   try {
     const overview = await api.get('/api/v1/overview');
-    const problems = isRecord(overview) ? overview['problems'] : undefined;
-    if (Array.isArray(problems)) return problems.filter(isRecord);
+    if (isRecord(overview) && Array.isArray(overview['problems'])) {
+      return { ...overview, problems: overview['problems'].filter(isRecord) };
+    }
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     detail = error.message;
   }
   const title = 'Could not read the overview';
   const nextStep = 'Other problems may exist. Check the server log.';
-  return [{ code: 'check_failed', severity: 'warning', title, detail, nextStep }];
+  return { problems: [{ code: 'check_failed', severity: 'warning', title, detail, nextStep }] };
 }
 
 /** The first line of each is not wrapped, so that `grep` finds all of it. */

@@ -4,7 +4,8 @@ import type { CommandOutput } from '#cli/program/command.js';
 import { type Column, factsText, tableText, wrappedLines } from '#cli/program/console.js';
 import { type DeliveryStatus, deliveriesOf } from '#delivery/outbox/status.js';
 import { isRecord } from '#runtime/json.js';
-import { fetchProblems, problemsText } from './status-problems.js';
+import { hookModeText } from './hook-mode-text.js';
+import { fetchOverview, problemsText } from './status-problems.js';
 
 /**
  * Also prints the fields that only a newer server returns. Fails unless the replica is ready and
@@ -23,7 +24,8 @@ export async function showStatus(api: Api): Promise<CommandOutput> {
   const facts = Object.entries(fields).map(([name, fact]) => [name, oneLine(fact)] as const);
   const rows = (actors as unknown[]).filter(isRecord).map(withThreadRestarts);
   const deliveries = deliveriesOf(rows).map(deliveryFact);
-  const problems = await fetchProblems(api);
+  const overview = await fetchOverview(api);
+  const { problems } = overview;
   const isReady = isRecord(readiness) && readiness['ready'] === true;
   const isReported = problems.some(({ code }) => code === 'audit_broken');
   // The overview can be a second behind this replica's own verification.
@@ -34,6 +36,7 @@ export async function showStatus(api: Api): Promise<CommandOutput> {
     factsText([...facts, ...deliveries, ...rows.flatMap(sinkFacts)]),
     actorsText(rows),
     isReported ? '' : adviceText(auditVerification),
+    hookModeText(overview),
     problemsText(problems) || (isHealthy ? 'Nothing needs attention.\n' : ''),
   ];
   return {

@@ -103,7 +103,7 @@ t.test('a kill that matches nothing is marked, and one in advance raises no aler
   const wait = [...REASON, '--wait', '--connected-only'];
   matches(t, await halo('kill', 'agents', 'coder', ...wait), {
     exitCode: 0,
-    out: /\nmatches +nothing\. agents is not a built-in kind\. Did you mean agent\?\n$/,
+    out: /\nmatches +nothing\. The kind agents is not built in\. Did you mean agent\?\n$/,
   });
   const unmatched = ['device/next-laptop', 'user/newcomer', 'model/a*', 'mandate/none'];
   const matching = ['user/bob', `device/${former.id}`, 'pool/blue', 'region/eu'];
@@ -148,6 +148,7 @@ async function killForm(t: Test, tab: ConsoleTab): Promise<void> {
   await tab.press('Add a kill');
   await tab.submit({ Kind: 'Device', 'Name or ID': 'ghost', Reason: 'in advance' });
   await tab.sees('This kill matches nothing', dialog);
+  t.equal(await dialog.getByText('Killed device').count(), 0);
   await tab.press('Done');
   await tab.sees('Matches nothing', tab.row('ghost'));
   t.equal(await tab.page.getByText('Matches nothing').count(), 1);

@@ -55,6 +55,8 @@ export interface Action<T = unknown> {
   readonly request: (values: Values, startMs: number) => Mutation;
   /** The success message. */
   readonly done: string | ((values: Values) => string);
+  /** Shows the success message instead of a green notice, if the change may have no effect. */
+  readonly headline?: (data: T, message: string) => ComponentChildren;
   readonly result?: (data: T, values: Values) => ComponentChildren;
 }
 
@@ -187,19 +189,20 @@ function Form<T>({ action, isBusy, error, onSubmit }: FormProps<T>): VNode {
 }
 
 function Result({
-  title,
+  headline,
   auditRef,
   children,
-}: Parent & { readonly title: string; readonly auditRef: string | undefined }): VNode {
+}: Parent & {
+  readonly headline: ComponentChildren;
+  readonly auditRef: string | undefined;
+}): VNode {
   const button = useRef<HTMLButtonElement>(null);
   useLayoutEffect(() => button.current?.focus({ preventScroll: true }), []);
   const { may } = useSession();
   const ref = <code>{auditRef}</code>;
   return (
     <div class="dialog-body">
-      <div role="alert">
-        <Notice tone="ok" title={title} />
-      </div>
+      <div role="alert">{headline}</div>
       {children}
       {auditRef && (
         <p class="muted small">
@@ -214,6 +217,10 @@ function Result({
       </div>
     </div>
   );
+}
+
+function successNotice(_data: unknown, message: string): VNode {
+  return <Notice tone="ok" title={message} />;
 }
 
 function ActionDialog<T>({ action }: { readonly action: Action<T> }): VNode {
@@ -237,12 +244,12 @@ function ActionDialog<T>({ action }: { readonly action: Action<T> }): VNode {
     }
     setBusy(false);
   };
-  const { title, done, result } = action;
+  const { title, done, result, headline = successNotice } = action;
   return (
     <Dialog title={title} isBusy={isBusy}>
       {sent ? (
         <Result
-          title={typeof done === 'string' ? done : done(sent.values)}
+          headline={headline(sent.data, typeof done === 'string' ? done : done(sent.values))}
           auditRef={sent.auditRef}
         >
           {result?.(sent.data, sent.values)}

@@ -88,7 +88,7 @@ class Search {
     const title = `The kill of ${kind} ${id} matches nothing`;
     const meant = intendedKind(kind);
     if (meant !== undefined) {
-      return { title, detail: `${kind} is not a built-in kind. Did you mean ${meant}?` };
+      return { title, detail: `The kind ${kind} is not built in. Did you mean ${meant}?` };
     }
     const mistake = patternMistake(target);
     if (mistake !== undefined) return { title, detail: `${mistake}.` };

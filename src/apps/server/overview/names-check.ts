@@ -63,7 +63,7 @@ async function unmatchedKills(ask: Ask, known: KnownNames): Promise<Problem[]> {
     title,
     detail,
     nextStep: isMistake
-      ? 'Lift this kill, and kill the intended target.'
+      ? 'Kill the intended target, then lift this kill.'
       : 'Kill the intended name, then lift this kill. Keep it if the name is yet to appear.',
     subject: { kind: 'kill', id: `${kind}/${id}` },
     ...(!isMistake && { silent: true }),

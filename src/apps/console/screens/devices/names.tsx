@@ -41,7 +41,10 @@ export function SameNamedDevices({ name }: { readonly name: string }): VNode | n
       <ul>
         {data.items.map(({ id, user, lastSeenAt }) => (
           <li key={id}>
-            <code>{id}</code> of {user}, last seen <Time at={lastSeenAt} absent="never" />
+            <strong>{user}</strong>, last seen <Time at={lastSeenAt} absent="never" />
+            <div>
+              <code>{id}</code>
+            </div>
           </li>
         ))}
       </ul>

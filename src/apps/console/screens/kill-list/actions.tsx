@@ -5,7 +5,7 @@ import { sentenceCase } from '../../text/format.js';
 import { resolveDevice } from '../devices/names.js';
 import { Acknowledgments } from './acknowledgments.js';
 import { KillPreview, SUGGESTIONS, type Target } from './preview.js';
-import { UnmatchedNotice } from './unmatched.js';
+import { KillHeadline } from './unmatched.js';
 
 const KINDS = [
   'agent',
@@ -64,12 +64,8 @@ function killAction(
     },
     done: (values) =>
       `Killed ${targetOf(values).kind} ${name ?? values.label ?? targetOf(values).id}`,
-    result: (killed) => (
-      <>
-        <UnmatchedNotice {...killed.entry} />
-        <Acknowledgments of={killed} />
-      </>
-    ),
+    headline: ({ entry }, message) => <KillHeadline target={entry} message={message} />,
+    result: (version) => <Acknowledgments of={version} />,
   };
 }
 

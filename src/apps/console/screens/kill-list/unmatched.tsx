@@ -29,7 +29,15 @@ export function UnmatchedNotice({ kind, id }: Target): VNode | null {
   if (detail === undefined) return null;
   return (
     <Notice tone="warning" title="This kill matches nothing">
-      {detail} Keep it only if the target is yet to appear.
+      {detail} The kill is saved; keep it only if the target is yet to appear.
     </Notice>
   );
+}
+
+/** Turns green only once the server has not marked the new kill. */
+export function KillHeadline(props: { readonly target: Target; readonly message: string }): VNode {
+  const { kind, id } = props.target;
+  const { data } = useResource<UnmatchedKills>(withQuery(PATH, { kind, id }));
+  if (data?.items.length) return <UnmatchedNotice kind={kind} id={id} />;
+  return <Notice tone={data ? 'ok' : 'neutral'} title={props.message} />;
 }

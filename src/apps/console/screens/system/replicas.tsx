@@ -53,7 +53,9 @@ const STATE: readonly Column<Replica>[] = [
     'Policy',
     ({ policy }) =>
       policy.digest ? (
-        <code title={policy.digest}>{policy.digest.slice(0, DIGEST_SHOWN)}</code>
+        <code class="nowrap" title={policy.digest}>
+          {policy.digest.slice(0, DIGEST_SHOWN)}
+        </code>
       ) : (
         'None'
       ),
@@ -97,7 +99,7 @@ export function Replicas({ replicas, leases }: Props): VNode {
     (replica) => (
       <Name
         replica={replica}
-        note={`${replica.backend} backend${replica.current ? ' · this replica' : ''}`}
+        note={`${replica.backend}${replica.current ? ' · this replica' : ''}`}
         isLeader={leading !== undefined && holds(leading, replica)}
       />
     ),
