@@ -10,7 +10,7 @@ import { bodyOf } from '#http/schema/view.js';
 import type { HistogramSnapshot } from '#runtime/histogram.js';
 import type { PlacedActor } from '#runtime/threads/supervisor.js';
 import type { Clock } from '#runtime/time/clock.js';
-import type { ActorStatus, StatusDocument } from './services.js';
+import type { StatusDocument } from './services.js';
 
 /** A replica that crashed stays listed this long, which outlasts two failed renewals. */
 const TTL_MS = 20_000;
@@ -68,7 +68,7 @@ export function replicaStatusOf(
     ...(stopped ? { auditError: stopped } : {}),
     ...(verification ? { auditVerification: verification } : {}),
     // The conversion drops each actor's own facts.
-    actors: status.actors.map((actor) => bodyOf(actorFigures)(actor as ActorStatus & ActorFigures)),
+    actors: status.actors.map(bodyOf(actorFigures)),
   };
 }
 

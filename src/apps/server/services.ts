@@ -1,5 +1,6 @@
 /** The services that the host process provides to the HTTP front end, and the status it reports. */
 
+import type { ActorFigures } from '#actors/leader/contract.js';
 import type { LeaseStatus } from '#actors/leader/metrics.js';
 import type { ChosenFront } from '#http/front/choose-front.js';
 import type { OutboundClient } from '#http/outbound/client.js';
@@ -80,9 +81,6 @@ export interface StatusDocument {
   readonly actors: readonly ActorStatus[];
 }
 
-export interface ActorStatus {
-  readonly name: string;
-  readonly thread: string;
-  readonly state?: string;
+export interface ActorStatus extends ActorFigures {
   readonly [fact: string]: unknown;
 }
