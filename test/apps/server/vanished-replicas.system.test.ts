@@ -73,7 +73,7 @@ async function systemScreen(t: Test): Promise<void> {
   t.equal(await table('Replicas').getByText('Leader').count(), 1);
   const row = table('Actors').getByRole('row').filter({ hasText: 'kill-list' });
   t.match(
-    await row.innerText(),
+    (await row.getByRole('cell').allTextContents()).join(' '),
     /^kill-list\s+actors-\d\s+Running\s+\d+\s+\d+\s+\d+\.\d\s+\S+\s+0$/,
   );
   t.strictSame(await tab.accessibilityFindings(), []);
