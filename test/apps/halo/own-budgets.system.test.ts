@@ -121,7 +121,7 @@ t.test(
 t.test('a full budget names the way to ask for more', async (t) => {
   const { message } = (await inPrompt('third')).json.error;
   matches(t, message, /budget spend of ann is full: \$\d+\.\d\d of /);
-  matches(t, message, /expires at 20.* UTC, in \d+ .*halod budget request.*me\/budgets/);
+  matches(t, message, /fits again at 20.* UTC, in \d+ .*halod budget request.*me\/budgets/);
   matches(t, await setup.run('halod', 'budget', 'request', '0', '--reason', 'x'), {
     code: 2,
     err: /without a \$ sign/,
