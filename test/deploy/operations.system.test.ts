@@ -56,7 +56,11 @@ async function haloOptions(words: readonly string[]): Promise<string[]> {
     help += text;
   };
   await runHalo([...words, '--help'], { environment: {}, out, err: () => undefined });
-  const commands = [...(help.split('\nCommands:\n')[1] ?? '').matchAll(/^ {2}([a-z][a-z-]+)/gm)];
+  const lists = help
+    .split(/^.*commands:\n/im)
+    .slice(1)
+    .join('');
+  const commands = [...lists.matchAll(/^ {2}([a-z][a-z-]+)/gm)];
   const below = commands.map(([, name = '']) => name).filter((name) => name !== 'help');
   const nestedOptions = await Promise.all(below.map((name) => haloOptions([...words, name])));
   return [...help.matchAll(/^ .*? --([a-z-]+)/gm)]
