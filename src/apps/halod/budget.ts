@@ -10,6 +10,11 @@ import type { Host } from './host.js';
 
 export type OwnBudget = typeof ownBudget.TYPE;
 
+interface OwnBudgets {
+  readonly items: readonly OwnBudget[];
+  readonly needsTeam: boolean;
+}
+
 const CAP_BOUNDS = { minMs: 60_000, maxMs: 3 * 86_400_000 };
 
 export const BUDGET_OPTIONS = [
@@ -35,7 +40,7 @@ export async function budgetCommand(
     throw new UsageError(`specify an amount, as in \`halod budget ${action} ${example}\``);
   }
   const device = await deviceOf(given, console, host);
-  const own = await fetchBudgets(device);
+  const { items: own = [] } = await fetchBudgets(device);
   if (action === 'list') {
     console.out(own.length === 0 ? 'No budget applies to you.\n' : factsText(own.map(budgetRow)));
     return EXIT_DONE;
@@ -45,8 +50,8 @@ export async function budgetCommand(
   return EXIT_DONE;
 }
 
-export async function fetchBudgets(device: Device): Promise<readonly OwnBudget[]> {
-  return (await device.call<{ items: OwnBudget[] }>({ path: '/me/budgets' })).items ?? [];
+export function fetchBudgets(device: Device): Promise<Partial<OwnBudgets>> {
+  return device.call<OwnBudgets>({ path: '/me/budgets' });
 }
 
 export function budgetRow(usage: OwnBudget): [string, string] {

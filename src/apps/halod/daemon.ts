@@ -1,4 +1,4 @@
-/** `halod run`: reports the device's facts, and rotates its credential when that is due. */
+/** `halod run`: reports the device's facts, and keeps its credential and settings current. */
 import { type Console, printable } from '#cli/program/console.js';
 import type { Device } from './device.js';
 import { collectFacts, type Facts } from './facts.js';
@@ -9,8 +9,9 @@ import { refreshProfile } from './profile/refresh.js';
 import { sendReport } from './report.js';
 import { type Attempt, Schedule } from './schedule.js';
 import { CallError, isRejected } from './server-client.js';
+import { convergeSettings } from './setup/converge.js';
 import type { Contact, StateDirectory } from './state.js';
-import { PROFILE_MS, RETRY_MS_MAX } from './upkeep.js';
+import { isNewVersion, PROFILE_MS, RETRY_MS_MAX } from './upkeep.js';
 
 /** After a failure, the calls of clients start no background attempt for this long. */
 const RETRY_MS = 60_000;
@@ -67,16 +68,24 @@ export class Daemon {
         ? await this.attempt('rotate the credential', () => this.rotate())
         : undefined;
     this.recordFailure(rotation);
-    if (failure === undefined && usesProfile(this.device, this.state, this.contact)) {
-      const { device, state, console, host } = this;
-      const surroundings = { state, environment: console.environment, host };
-      await this.attempt('refresh the profile', () => refreshProfile(device, surroundings));
-    }
+    await this.updateSettings(failure === undefined);
     return {
       withinMs: this.contact.hasProfile ? PROFILE_MS : undefined,
       isFailed: failure !== undefined || rotation !== undefined,
       retryAfterMs: Math.max(failure?.retryAfterMs ?? 0, rotation?.retryAfterMs ?? 0),
     };
+  }
+
+  private async updateSettings(hasReported: boolean): Promise<void> {
+    const { device, state, console, host } = this;
+    const surroundings = { state, environment: console.environment, host };
+    const hasProfile = usesProfile(device, state, this.contact);
+    const converge = () => convergeSettings(surroundings, hasReported && !hasProfile);
+    await this.attempt('update the settings', converge);
+    if (isNewVersion(this.contact, host)) this.record({ settingsCheckedBy: host.version });
+    if (hasReported && hasProfile) {
+      await this.attempt('refresh the profile', () => refreshProfile(device, surroundings));
+    }
   }
 
   private recordFailure(failure: CallError | undefined): void {

@@ -44,7 +44,12 @@ export function launcherPath(state: StateDirectory): string {
   return join(state.path, 'bin', 'halod');
 }
 
-/** Returns the command that runs `halod`. Windows has no `sh`, so there it names Node itself. */
+/** The command that runs `halod`. Windows has no `sh`, so there it names Node itself. */
+export function launcherCommand(state: StateDirectory, host: Host): readonly string[] {
+  return host.platform === 'win32' ? host.program() : [launcherPath(state)];
+}
+
+/** Returns `launcherCommand`. */
 export async function installLauncher(
   state: StateDirectory,
   environment: Console['environment'],

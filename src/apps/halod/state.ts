@@ -58,6 +58,8 @@ export interface Contact {
   readonly retryAtMs?: number | undefined;
   /** Whether the server has a profile for the device. */
   readonly hasProfile?: boolean | undefined;
+  /** The newest version of `halod` whose upkeep has checked the clients' settings. */
+  readonly settingsCheckedBy?: string | undefined;
 }
 
 const IDENTITY = 'device.json';
@@ -106,7 +108,10 @@ export class StateDirectory {
     return await this.lockedAt(this.path, work, waitMs);
   }
 
-  /** A lock of its own, because a daemon holds the directory's for as long as it runs. */
+  /**
+   * Guards the profile and the clients' settings. It is a lock of its own, because a daemon holds
+   * the directory's for as long as it runs.
+   */
   async profileLocked<T>(work: () => Promise<T>): Promise<T> {
     this.host.fileSystem.makeDirectory(this.profilePath);
     return await this.lockedAt(this.profilePath, work, PROFILE_LOCK_WAIT_MS);

@@ -4,6 +4,7 @@
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { compareVersions } from '#coding-agents/profiles/client-version.js';
 import type { Device } from './device.js';
 import type { Host } from './host.js';
 import type { Contact, StateDirectory } from './state.js';
@@ -31,11 +32,16 @@ export function isBackingOff({ retryAtMs = 0 }: Contact, nowMs: number): boolean
   return nowMs < retryAtMs && retryAtMs - nowMs <= RETRY_MS_MAX;
 }
 
+/** True after an update, when the clients' settings may lack what this version needs. */
+export function isNewVersion({ settingsCheckedBy }: Contact, { version }: Host): boolean {
+  return settingsCheckedBy === undefined || compareVersions(settingsCheckedBy, version) < 0;
+}
+
 export function isUpkeepDue(device: Device, state: StateDirectory, host: Host): boolean {
   const contact = state.contact(device.identity);
   const nowMs = host.clock.wallMs();
   if (contact.isRevoked || isBackingOff(contact, nowMs)) return false;
-  return device.isRotationDue || isReportDue(contact, nowMs);
+  return device.isRotationDue || isReportDue(contact, nowMs) || isNewVersion(contact, host);
 }
 
 /** Never throws: a full disk or a process limit must not fail the client's call. */

@@ -3,12 +3,13 @@
 import { join } from 'node:path';
 import { type Finding, problem } from '../finding.js';
 import type { DiagnosisPart, Installed } from '../parts/diagnosis.js';
-import type { Machine } from '../parts/files.js';
+import type { Environment, Machine } from '../parts/files.js';
 import { halodHooks } from '../settings/hook-settings.js';
 import { tableOrEmpty } from '../settings/read-settings.js';
 import { type Table, valueAt } from '../settings/table.js';
 import { FILES } from './files.js';
 import { managedFiles } from './managed-settings.js';
+import { sandboxFindings } from './sandbox.js';
 import { BASE_URL, HINT_HEADERS, OVERRIDING_VARIABLES } from './setup.js';
 
 type Source = readonly [file: string, table: Table];
@@ -22,14 +23,33 @@ export const diagnosis: DiagnosisPart = {
     command: String(table['apiKeyHelper']),
     baseUrl: valueAt(table, ['env', BASE_URL]),
   }),
-  gatewayIn: ({ path, value }) => (path[1] === BASE_URL ? String(value) : undefined),
   overridesOf,
+  whyNoPromptId,
+  sandboxFindings,
 };
 
 function readSources(files: readonly string[]): Promise<Source[]> {
   return Promise.all(
     [...new Set(files)].map(async (file) => [file, await tableOrEmpty(file)] as const),
   );
+}
+
+function projectFiles(directory: string): string[] {
+  return ['settings.json', 'settings.local.json'].map((one) => join(directory, '.claude', one));
+}
+
+async function whyNoPromptId(
+  userFile: string,
+  machine: Machine,
+  directory: () => string,
+  environment: Environment,
+): Promise<string | undefined> {
+  const files = [userFile, ...projectFiles(directory()), ...managedFiles(machine)];
+  const valueIn = (table: Table): unknown => valueAt(table, ['env', HINT_HEADERS]);
+  const last = (await readSources(files)).findLast(([, table]) => valueIn(table) !== undefined);
+  const value = last === undefined ? environment[HINT_HEADERS] : valueIn(last[1]);
+  if (/^(?:1|true|yes|on)$/i.test(String(value))) return undefined;
+  return `${HINT_HEADERS} is ${last === undefined ? 'not set' : `turned off in ${last[0]}`}`;
 }
 
 async function overridesOf(
@@ -39,10 +59,8 @@ async function overridesOf(
 ): Promise<Finding[]> {
   const { file, gatewayUrl, hasHook } = installed;
   const managed = await readSources(managedFiles(machine));
-  const project = ['settings.json', 'settings.local.json'].map((one) =>
-    join(directory(), '.claude', one),
-  );
-  const sources = [...new Map([...(await readSources([file, ...project])), ...managed])];
+  const personal = await readSources([file, ...projectFiles(directory())]);
+  const sources = [...new Map([...personal, ...managed])];
   const findings: Finding[] = [];
   const report = (source: string, key: string, effect: string): void => {
     const isManaged = managed.some(([one]) => one === source);

@@ -3,13 +3,8 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { SetupPart, Target } from '../parts/setup.js';
-import {
-  clientName,
-  hookSettings,
-  MODEL_AUDIENCE,
-  shellCommand,
-  tokenCommand,
-} from '../settings/commands.js';
+import { commandLine } from '../settings/command-line.js';
+import { clientName, hookSettings, MODEL_AUDIENCE, tokenCommand } from '../settings/commands.js';
 import { tableOrEmpty } from '../settings/read-settings.js';
 import { type Setting, settingAt, settingsUnder } from '../settings/table.js';
 import { FILES } from './files.js';
@@ -31,12 +26,18 @@ export const setup: SetupPart = {
   files: FILES,
   managedFiles,
   settings,
+  choicesIn(settings) {
+    const url = settings.find(({ path }) => path[1] === BASE_URL)?.value;
+    return { gatewayUrl: typeof url === 'string' ? url : undefined, allowsWebSearch: true };
+  },
+  canTravel: true,
+  recordCopyName: 'settings.halos-undo.json',
   leftoversIn(file, table, isOwn) {
     const helper = settingAt(file, table, 'apiKeyHelper');
     const servers = settingsUnder(file, table, FILES.mcpKey).filter(({ value }) => isOwn(value));
     if (!isOwn(helper.value)) return servers;
-    const variables = [BASE_URL, HINT_HEADERS].map((name) => settingAt(file, table, 'env', name));
-    return [helper, ...servers, ...variables];
+    const hint = { file, path: ['env', HINT_HEADERS], value: '1' };
+    return [helper, ...servers, settingAt(file, table, 'env', BASE_URL), hint];
   },
   vendor: 'Claude',
   // On macOS the login is in the keychain, and only the account is in a file.
@@ -52,14 +53,18 @@ function settings(target: Target): Setting[] {
   const { file, mcpFile } = FILES.userFiles(target.home, target.environment);
   if (target.gatewayUrl === undefined) return hookSettings(target, file);
   return [
-    { file, path: ['apiKeyHelper'], value: shellCommand(tokenCommand(target, MODEL_AUDIENCE)) },
+    {
+      file,
+      path: ['apiKeyHelper'],
+      value: commandLine(tokenCommand(target, MODEL_AUDIENCE), target),
+    },
     { file, path: ['env', BASE_URL], value: target.gatewayUrl },
     // Adds the prompt's ID to each call, for the cap per prompt.
     { file, path: ['env', HINT_HEADERS], value: '1' },
     ...OVERRIDING_VARIABLES.map((name) => ({ file, path: ['env', name], value: undefined })),
     ...hookSettings(target, file),
     ...target.mcp.map(({ name, url }) => {
-      const headersHelper = shellCommand(tokenCommand(target, url, '--header'));
+      const headersHelper = commandLine(tokenCommand(target, url, '--header'), target);
       const value = { type: 'http', url, headersHelper };
       return { file: mcpFile, path: [FILES.mcpKey, clientName(name)], value };
     }),

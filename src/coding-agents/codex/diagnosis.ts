@@ -10,6 +10,7 @@ import { hookStateOf } from './hook-trust.js';
 import { FORK_ADVICE, hasChatGptLogin, hasSessions } from './sessions.js';
 
 const PROFILE = '.config.toml';
+const SANDBOX_FAILURE = /bwrap|bubblewrap|namespace|landlock/i;
 const HOOK_STATES = {
   disabled: 'The hook is disabled in Codex.',
   untrusted: 'Codex does not trust the hook, and skips it.',
@@ -20,16 +21,12 @@ export const diagnosis: DiagnosisPart = {
   overridingVariables: [],
   proxyVariables: /^(http|all)_proxy$/i,
   caVariables: ['CODEX_CA_CERTIFICATE', 'SSL_CERT_FILE'],
-  optionalKeys: ['web_search', FILES.mcpKey],
+  optionalKeys: [FILES.mcpKey],
   keyCommandIn(table) {
     const provider = (...path: string[]) => valueAt(table, ['model_providers', 'halos', ...path]);
     const command = [provider('auth', 'command'), provider('auth', 'args')].flat().map(String);
     return { command, baseUrl: provider('base_url') };
   },
-  gatewayIn: ({ path, value }) =>
-    path[0] === 'model_providers' && isTable(value)
-      ? String(value['base_url']).replace(/\/v1$/, '')
-      : undefined,
   overridesOf,
   async hookFindings(file, environment, clock, fix) {
     const state = await hookStateOf(file, environment, clock);
@@ -37,6 +34,14 @@ export const diagnosis: DiagnosisPart = {
     const advice =
       state === 'ignored' ? 'Check /hooks in Codex.' : `${fix} Or use /hooks in Codex.`;
     return [problem(HOOK_STATES[state], advice)];
+  },
+  async sandboxFindings({ sandbox_mode: mode }, { platform }, run) {
+    if (platform !== 'linux' || mode === undefined || mode === 'danger-full-access') return [];
+    const { failure = '' } = await run(['codex', 'sandbox', '--', '/bin/sh', '-c', ':']);
+    // A Codex that is missing, or too old for this command, fails in other words.
+    if (!SANDBOX_FAILURE.test(failure)) return [];
+    const text = `Your profile requires the sandbox, which cannot start: ${failure}`;
+    return [problem(text, 'Allow bubblewrap to create user namespaces.')];
   },
   sessionFindings,
 };

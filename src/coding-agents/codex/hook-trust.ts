@@ -10,7 +10,7 @@ import { basename, dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Clock } from '#runtime/time/clock.js';
 import type { HookTrust } from '../parts/setup.js';
-import { type Handler, HOOKS, halodHooks } from '../settings/hook-settings.js';
+import { type Handler, HOOKS, halodHooks, handlersOf } from '../settings/hook-settings.js';
 import { readTable } from '../settings/read-settings.js';
 import { isSame, isTable, type Setting, type Table, valueAt } from '../settings/table.js';
 
@@ -92,7 +92,8 @@ function keyOf(
   position: string,
   environment: NodeJS.ProcessEnv,
 ): string {
-  const path = environment['CODEX_HOME'] ? join(realpathSync(dirname(file)), 'config.toml') : file;
+  const isResolved = environment['CODEX_HOME'] && existsSync(dirname(file));
+  const path = isResolved ? join(realpathSync(dirname(file)), 'config.toml') : file;
   return `${path}:${eventOf(list)}:${position}`;
 }
 
@@ -103,10 +104,54 @@ function hashOf(list: readonly string[], handler: Handler): string {
   return `sha256:${hash('sha256', JSON.stringify(identity))}`;
 }
 
+/** Codex silently skips a hook until its hash is recorded as trusted. */
+export function computeTrust(
+  hooks: readonly Setting[],
+  table: Table,
+  environment: NodeJS.ProcessEnv,
+): Setting[] {
+  return hooks.map((hook) => {
+    const { file, path, value } = hook;
+    const index = (valueAt(table, path) as unknown[]).findIndex((group) => isSame(group, value));
+    const key = keyOf(file, path, `${index}:0`, environment);
+    return trustSetting(file, key, hashOf(path, handlerOf(value)));
+  });
+}
+
 /**
- * Codex silently skips a hook until its hash is recorded as trusted. This queries the installed
- * Codex for the hash, which also proves that it loads the hook, and otherwise computes it. The
- * hooks' settings must already be written.
+ * Needs no Codex. Setup had Codex confirm the present entries, so one that `hashOf` reproduces
+ * shows both how Codex names this file, and that it hashes a hook as `hashOf` does.
+ */
+export function renewTrust(hook: Setting, index: number, table: Table): Setting[] | undefined {
+  const { file, path, value } = hook;
+  const replaced = (valueAt(table, path) as unknown[] | undefined)?.[index];
+  const [{ position: toolPosition, ...toolHandler } = { position: '', command: '' }] =
+    halodHooks(table);
+  const proof =
+    replaced === undefined
+      ? { list: HOOKS, position: toolPosition, handler: toolHandler }
+      : { list: path, position: `${index}:0`, handler: handlerOf(replaced) };
+  const names = [...new Set(namesOf(file))].filter((name) => {
+    const entry = valueAt(table, [...TRUST, `${name}:${eventOf(proof.list)}:${proof.position}`]);
+    const expected = hashOf(proof.list, proof.handler);
+    return isTable(entry) && entry['enabled'] !== false && entry['trusted_hash'] === expected;
+  });
+  if (names.length === 0) return undefined;
+  const digest = hashOf(path, handlerOf(value));
+  return names.map((name) => trustSetting(file, `${name}:${eventOf(path)}:${index}:0`, digest));
+}
+
+function handlerOf(group: unknown): Handler {
+  return handlersOf(group)[0] as Handler;
+}
+
+function trustSetting(file: string, key: string, digest: string): Setting {
+  return { file, path: [...TRUST, key], value: { trusted_hash: digest } };
+}
+
+/**
+ * Queries the installed Codex for each hook's hash, which also proves that it loads the hook, and
+ * otherwise computes it. The hooks' settings must already be written.
  */
 export async function trustHooks(
   hooks: readonly Setting[],
@@ -116,14 +161,10 @@ export async function trustHooks(
   const listed = await listHooks(environment, clock);
   const settings: Setting[] = [];
   let isVerified = true;
-  for (const { file, path, value } of hooks) {
-    const [handler] = (value as { hooks: [Handler] }).hooks;
-    const own = listed?.find(({ command }) => command === handler.command);
-    const groups = valueAt(await readTable(file), path) as unknown[];
-    const index = groups.findIndex((group) => isSame(group, value));
-    const key = own?.key ?? keyOf(file, path, `${index}:0`, environment);
-    const trusted_hash = own?.currentHash ?? hashOf(path, handler);
-    settings.push({ file, path: [...TRUST, key], value: { trusted_hash } });
+  for (const hook of hooks) {
+    const own = listed?.find(({ command }) => command === handlerOf(hook.value).command);
+    if (own !== undefined) settings.push(trustSetting(hook.file, own.key, own.currentHash));
+    else settings.push(...computeTrust([hook], await readTable(hook.file), environment));
     isVerified &&= own !== undefined;
   }
   if (isVerified) return { settings };

@@ -1,16 +1,11 @@
 /** The settings that connect Codex to Halos. */
 
 import type { SetupPart, Target } from '../parts/setup.js';
-import {
-  clientName,
-  hookSettings,
-  MODEL_AUDIENCE,
-  shellCommand,
-  tokenCommand,
-} from '../settings/commands.js';
-import { type Setting, settingsUnder, valueAt } from '../settings/table.js';
+import { commandLine } from '../settings/command-line.js';
+import { clientName, hookSettings, MODEL_AUDIENCE, tokenCommand } from '../settings/commands.js';
+import { isTable, type Setting, settingsUnder, valueAt } from '../settings/table.js';
 import { FILES, managedFiles } from './files.js';
-import { moveTrust, trustHooks } from './hook-trust.js';
+import { computeTrust, moveTrust, renewTrust, trustHooks } from './hook-trust.js';
 import { managedSteps } from './managed-steps.js';
 import { EARLIER_SESSIONS, hasChatGptLogin } from './sessions.js';
 
@@ -28,6 +23,10 @@ export const setup: SetupPart = {
   files: FILES,
   managedFiles,
   settings,
+  choicesIn,
+  // It runs its key helper without a shell, and a hook's trust entry has the path of its file.
+  canTravel: false,
+  recordCopyName: 'halos-undo-config.toml',
   leftoversIn(file, table, isOwn) {
     const own = ['model_providers', FILES.mcpKey]
       .flatMap((key) => settingsUnder(file, table, key))
@@ -43,11 +42,25 @@ export const setup: SetupPart = {
   vendor: 'ChatGPT',
   hasLogin: ({ file }) => hasChatGptLogin(file),
   sessions: EARLIER_SESSIONS,
+  computeTrust,
+  renewTrust,
   trustHooks,
   moveTrust,
   printNotice: 'In a user’s own config.toml, Codex would not trust the hook.',
   managedSteps,
 };
+
+function choicesIn(settings: readonly Setting[]): ReturnType<SetupPart['choicesIn']> {
+  const provider = settings.find(({ path }) => path.join() === 'model_providers,halos')?.value;
+  return {
+    gatewayUrl: isTable(provider) ? String(provider['base_url']).replace(/\/v1$/, '') : undefined,
+    allowsWebSearch: !settings.some(({ path }) => path[0] === 'web_search'),
+    earlierProviders: settings.flatMap(({ path: [key, name = 'halos'] }) => {
+      if (key === 'openai_base_url') return 'openai';
+      return key === 'model_providers' && name !== 'halos' ? name : [];
+    }),
+  };
+}
 
 function settings(target: Target): Setting[] {
   const { file } = FILES.userFiles(target.home, target.environment);
@@ -74,7 +87,7 @@ function settings(target: Target): Setting[] {
     ),
     ...hookSettings(target, file),
     ...target.mcp.map(({ name, url }) => {
-      const helper = shellCommand(tokenCommand(target, url, '--header'));
+      const helper = commandLine(tokenCommand(target, url, '--header'), target);
       const value = { url, http_headers_helper: helper };
       return { file, path: [FILES.mcpKey, clientName(name)], value };
     }),

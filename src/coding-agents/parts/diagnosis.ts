@@ -1,7 +1,8 @@
 /** What `halod status` must know about a coding agent to find out why it bypasses Halos. */
 import type { Clock } from '#runtime/time/clock.js';
 import type { Finding } from '../finding.js';
-import type { Setting, Table } from '../settings/table.js';
+import type { Settings } from '../profiles/entries.js';
+import type { Table } from '../settings/table.js';
 import type { Environment, Machine } from './files.js';
 
 export interface Installed {
@@ -19,6 +20,11 @@ export interface KeyCommand {
   readonly baseUrl: unknown;
 }
 
+/** Runs a program as the client would find it. `failure` is undefined if it exits with code 0. */
+export type Run = (
+  command: readonly string[],
+) => Promise<{ readonly failure?: string; readonly isMissing?: boolean }>;
+
 export interface DiagnosisPart {
   /** Environment variables that take precedence over the settings. */
   readonly overridingVariables: readonly string[];
@@ -31,8 +37,6 @@ export interface DiagnosisPart {
 
   /** The command that prints its API key, even if `halod setup` did not configure it. */
   keyCommandIn(table: Table): KeyCommand;
-  /** The gateway that this setting of a setup selects, if it selects one. */
-  gatewayIn(setting: Setting): string | undefined;
   /** The settings in its other files that defeat a setup. `directory` is the current project. */
   overridesOf(installed: Installed, machine: Machine, directory: () => string): Promise<Finding[]>;
   /** Why it would skip the hook in `file`. `fix` is the advice to repeat the setup. */
@@ -42,6 +46,15 @@ export interface DiagnosisPart {
     clock: Clock,
     fix: string,
   ): Promise<Finding[]>;
+  /** Why its model calls lack the prompt's ID, without which no cap per prompt applies. */
+  whyNoPromptId?(
+    userFile: string,
+    machine: Machine,
+    directory: () => string,
+    environment: Environment,
+  ): Promise<string | undefined>;
+  /** Why this machine cannot start the sandbox, if these settings of a profile require it. */
+  sandboxFindings?(profile: Settings, machine: Machine, run: Run): Promise<Finding[]>;
   /** The existing sessions that would bypass the gateway. */
   sessionFindings?(file: string): Promise<Finding[]>;
 }

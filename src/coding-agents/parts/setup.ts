@@ -9,6 +9,8 @@ export interface Target {
   readonly environment: Environment;
   /** Returns the full command line that runs `halod` with these arguments for this device. */
   readonly halod: (...words: string[]) => string[];
+  /** Whether commands name the paths in `home` through `$HOME`, to work on other machines. */
+  readonly isPortable?: boolean;
   readonly agent: string;
   /** For a workload, the options of `halod token` that replace `--agent`. */
   readonly workload?: readonly string[];
@@ -67,6 +69,14 @@ export interface SetupPart {
   managedFiles(machine: Machine): string[];
   /** The settings that connect it to Halos. The first is in its main file. */
   settings(target: Target): Setting[];
+  /** The inverse of `settings`, for what only this agent's settings show. Reads any release's. */
+  choicesIn(
+    settings: readonly Setting[],
+  ): Pick<Target, 'gatewayUrl' | 'allowsWebSearch' | 'earlierProviders'>;
+  /** Whether one settings file can serve several machines: a shell runs all of its commands. */
+  readonly canTravel: boolean;
+  /** The copy of a setup's record, next to the main file. The starter policy must protect it. */
+  readonly recordCopyName: string;
   /** An earlier setup's settings, other than hooks. `isOwn` recognizes a command of that setup. */
   leftoversIn(file: string, table: Table, isOwn: (value: unknown) => boolean): Setting[];
 
@@ -78,7 +88,14 @@ export interface SetupPart {
   readonly loginNotice?: string;
   readonly sessions?: EarlierSessions;
 
-  /** For an agent that runs only trusted hooks. The hooks' settings are already written. */
+  /** For an agent that runs only trusted hooks: the trust entries for these hooks in `table`. */
+  computeTrust?(hooks: readonly Setting[], table: Table, environment: Environment): Setting[];
+  /**
+   * The trust entries for a hook that is to replace or follow the others at `index` of its list in
+   * `table`. Undefined if the agent might not trust it then, or does not trust the one it replaces.
+   */
+  renewTrust?(hook: Setting, index: number, table: Table): Setting[] | undefined;
+  /** Has the agent confirm or correct the trust entries. The hooks are already written. */
   trustHooks?(
     hooks: readonly Setting[],
     environment: Environment,

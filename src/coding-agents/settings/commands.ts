@@ -1,15 +1,11 @@
 /** The `halod` commands that setup writes into a coding agent's settings. */
 
-import { shellWord } from '#cli/program/shell-word.js';
 import type { Target } from '../parts/setup.js';
+import { commandLine } from './command-line.js';
 import { hookSetting, promptHookSetting } from './hook-settings.js';
 import type { Setting } from './table.js';
 
 export const MODEL_AUDIENCE = 'halo:gateway';
-
-export function shellCommand(words: readonly string[]): string {
-  return words.map(shellWord).join(' ');
-}
 
 export function tokenCommand(target: Target, audience: string, ...more: string[]): string[] {
   const { halod, agent, workload = ['--agent', agent] } = target;
@@ -21,8 +17,9 @@ export function hookSettings(target: Target, file: string): Setting[] {
   if (workload !== undefined) return [];
   const servers = mcp.map(({ name }) => clientName(name)).join();
   const words = halod('hook', agent, ...(servers === '' ? [] : ['--gateway-mcp', servers]));
-  const prompt = promptHookSetting(file, halod('prompt', agent));
-  return hookMode === undefined ? [prompt] : [hookSetting(file, words, serverUrl), prompt];
+  const prompt = promptHookSetting(file, commandLine(halod('prompt', agent), target));
+  if (hookMode === undefined) return [prompt];
+  return [hookSetting(file, commandLine(words, target), serverUrl), prompt];
 }
 
 /** Neither client accepts a dot in the name of an MCP server. */

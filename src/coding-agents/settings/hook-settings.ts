@@ -1,5 +1,4 @@
 /** The settings that make a client run `halod hook` before every tool call, and `halod prompt`. */
-import { shellWord } from '#cli/program/shell-word.js';
 import { WAITING_PATH } from '../hooks/links.js';
 import { CODING_AGENTS } from '../names.js';
 import { isSame, isTable, type Setting, type Table, valueAt } from './table.js';
@@ -20,8 +19,7 @@ export interface Handler {
  * Both clients use this format. Without `onFailure`, every tool call is allowed if the hook cannot
  * start.
  */
-export function hookSetting(file: string, words: readonly string[], serverUrl?: string): Setting {
-  const command = words.map(shellWord).join(' ');
+export function hookSetting(file: string, command: string, serverUrl?: string): Setting {
   const handler = {
     command,
     onFailure: 'block',
@@ -33,14 +31,29 @@ export function hookSetting(file: string, words: readonly string[], serverUrl?: 
 }
 
 /** Exit code 2, as from a missing Node or an older `halod`, would block every prompt. */
-export function promptHookSetting(file: string, words: readonly string[]): Setting {
-  const command = `${words.map(shellWord).join(' ')} || exit 0`;
+export function promptHookSetting(file: string, line: string): Setting {
+  const command = `${line} || exit 0`;
   const handler = { command, timeout: PROMPT_TIMEOUT_SECONDS, type: 'command' };
   return { file, path: PROMPT_HOOKS, value: { hooks: [handler] }, isItem: true };
 }
 
 export function isToolHook({ path }: Setting): boolean {
   return isSame(path, HOOKS);
+}
+
+/** The handlers of one item in a list of hooks. */
+export function handlersOf(group: unknown): unknown[] {
+  return isTable(group) && Array.isArray(group['hooks']) ? group['hooks'] : [];
+}
+
+/** The key with which this item of the list keeps the hook from deciding every tool call. */
+export function limitingKeyOf(group: unknown): string | undefined {
+  const matcher = isTable(group) ? (group['matcher'] ?? '') : '';
+  if (!['', '*', '.*'].includes(String(matcher))) return 'matcher';
+  const own = handlersOf(group)
+    .filter(isTable)
+    .find(({ command }) => HALOD_HOOK.test(String(command)));
+  return ['if', 'async'].find((key) => own?.[key]);
 }
 
 /**

@@ -13,7 +13,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { networkInterfaces } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t, { type Test } from 'tap';
 import { clientSession } from '#apps/gateway/http/client-session.js';
@@ -24,6 +24,7 @@ import { requireInstalled, requirePrograms } from '../../fixtures/installed.js';
 import { matches } from '../../fixtures/match.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { NewSetup, programPath } from '../../fixtures/programs/new-setup.js';
+import { RELEASE_1_0, testWithRelease } from '../server/fixtures/released-build.js';
 
 const CODEX_OFFLINE = `check_for_update_on_startup = false
 analytics.enabled = false
@@ -234,6 +235,19 @@ async function testSpend(t: Test, name: string, client: Client, machine: Machine
   ]);
 }
 
+/** The client must still trust and run a hook that upkeep has rewritten. */
+async function testUpdate(t: Test, name: string, machine: Machine, older: string): Promise<void> {
+  const { setup, run, has } = machine;
+  const { settingsFile, shell } = CLIENTS[name]!;
+  await setup.must('halod', 'setup', name, '--undo');
+  matches(t, await setup.spawn(process.execPath, [older, 'setup', name]), { code: 0 });
+  await setup.must('halod', 'run', '--once');
+  t.notOk(setup.read(settingsFile).includes(older), 'every command is rewritten');
+  matches(t, await setup.run('halod', 'status'), { code: 0, out: / ok \(.*\)\n$/ });
+  await run([shell('touch updated'), shell('touch unguarded .mcp.json')]);
+  t.strictSame(['updated', 'unguarded'].filter(has), ['updated']);
+}
+
 const isInstalled = Object.values(CLIENTS).every(({ program }) => program);
 if (Object.keys(networkInterfaces()).join() === 'lo' && process.argv[2] === 'isolated') {
   for (const [name, client] of Object.entries(CLIENTS)) {
@@ -242,6 +256,9 @@ if (Object.keys(networkInterfaces()).join() === 'lo' && process.argv[2] === 'iso
       await testSpend(t, name, client, machine);
       await testDecisions(t, client, machine);
       await testDetection(t, client, machine);
+      testWithRelease(t, RELEASE_1_0, 'upkeep updates the settings', (t, program) =>
+        testUpdate(t, name, machine, join(dirname(program), 'halod.js')),
+      );
     });
   }
 } else if (

@@ -1,6 +1,13 @@
 /** What a device does with a profile, against a server that may offer anything. */
 import { once } from 'node:events';
-import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  writeFileSync,
+} from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { dirname, join } from 'node:path';
@@ -109,6 +116,11 @@ class Laptop {
     return readFileSync(join(this.home, path), 'utf8');
   }
 
+  /** Without the line that lists the profile's entries. */
+  unmarked(path: string): string {
+    return this.text(path).replace(/,\s*"halosProfile": .*|^# halosProfile: .*\r?\n/m, '');
+  }
+
   write(path: string, content: object | string): void {
     mkdirSync(dirname(join(this.home, path)), { recursive: true, mode: 0o755 });
     const text = typeof content === 'string' ? content : JSON.stringify(content);
@@ -197,7 +209,7 @@ t.test('managed settings that cannot be repeated are left to the client', async 
     matches(t, await laptop.halod('policy-helper'), { exitCode: 0, out: '{}\n' });
     const settings = { model: `model-${at}` };
     matches(t, await laptop.receive({ stable: offered('v1', settings) }), { problem });
-    t.strictSame(JSON.parse(laptop.text(CLAUDE)), settings, 'the user’s file has the profile');
+    t.strictSame(JSON.parse(laptop.unmarked(CLAUDE)), settings, 'the user’s file has the profile');
   }
   laptop.write(CONSENT, { unchecked: ['sandbox.newKey'] });
   laptop.write(MANAGED, { sandbox: { newKey: 1 } });
@@ -310,11 +322,14 @@ t.test(
     const rules = { prefix_rules: [{ pattern, decision: 'forbidden' }] };
     const stable = offered('v1', claude, { sandbox_mode: 'read-only', model: 'gpt', rules });
     await laptop.receive({ stable });
-    t.strictSame(JSON.parse(laptop.text(CLAUDE)), {
+    t.strictSame(JSON.parse(laptop.unmarked(CLAUDE)), {
       ...own,
       permissions: { deny: ['Edit', 'Write'] },
     });
-    t.equal(laptop.text(CODEX), '# mine\r\nsandbox_mode = "read-only" # too\r\nmodel = "gpt"\r\n');
+    t.equal(
+      laptop.unmarked(CODEX),
+      '# mine\r\nsandbox_mode = "read-only" # too\r\nmodel = "gpt"\r\n',
+    );
     t.match(
       laptop.text(RULES),
       /\nprefix_rule\(pattern=\["a\\"b",\["c","d"\]\], decision="forbidden"\)/,
@@ -334,13 +349,26 @@ t.test(
   },
 );
 
+t.test('a rollback removes what an older halod has applied since this one', async (t) => {
+  const laptop = await Laptop.personal(t, {}, '');
+  await laptop.receive({ stable: offered('v1', { model: 'opus' }) });
+  // Release 1.1 replaces the entries and its record, and leaves the list in the file as it is.
+  const { halosProfile } = JSON.parse(laptop.text(CLAUDE));
+  laptop.write(CLAUDE, { effortLevel: 'low', halosProfile });
+  const record = readdirSync(join(laptop.home, '.halod/profile')).find((one) => /^sec/.test(one));
+  const applied = [{ file: join(laptop.home, CLAUDE), path: ['effortLevel'], value: 'low' }];
+  laptop.write(`.halod/profile/${record}`, { applied });
+  await laptop.receive({});
+  t.strictSame(JSON.parse(laptop.text(CLAUDE)), {});
+});
+
 t.test('a file that cannot be edited is reported, and is not the candidate’s fault', async (t) => {
   const laptop = await Laptop.personal(t, '{"model":', '');
   const candidate = offered('v2', { model: 'opus' }, { model: 'gpt' });
   const report = await laptop.receive({ stable: offered('v1', {}), candidate, run: 'run_1' });
   t.match(report.problem, /not valid JSON/);
   t.strictSame([report.digest, report.rejectedRun], [undefined, undefined]);
-  t.strictSame([laptop.text(CLAUDE), laptop.text(CODEX)], ['{"model":', 'model = "gpt"\n']);
+  t.strictSame([laptop.text(CLAUDE), laptop.unmarked(CODEX)], ['{"model":', 'model = "gpt"\n']);
 });
 
 t.test('a key that other settings make ineffective is reported', async (t) => {
@@ -373,7 +401,7 @@ t.test('a profile does not loosen the machine’s defaults for Codex', async (t)
   laptop.write('etc/codex/config.toml', 'sandbox_mode = "read-only"\nweb_search = "live"');
   const codex = { sandbox_mode: 'workspace-write', web_search: 'disabled' };
   await laptop.receive({ stable: offered('v1', {}, codex) });
-  t.equal(laptop.text(CODEX), 'web_search = "disabled"\n');
+  t.equal(laptop.unmarked(CODEX), 'web_search = "disabled"\n');
 });
 
 t.test('a profile that would exceed the client’s 1 MB is left out', async (t) => {

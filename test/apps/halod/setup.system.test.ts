@@ -205,7 +205,7 @@ t.test('edited or unrecorded settings are repaired and undone, not duplicated', 
       rmSync(join(laptop.home, '.halod'), { recursive: true });
       if (isRepaired) {
         await laptop.enroll();
-        matches(t, await laptop.halod('status'), { exitCode: 1, out: /program has moved/ });
+        matches(t, await laptop.halod('status'), { exitCode: 1, out: /cannot start/ });
         await setup();
         matches(t, await laptop.halod('status'), { exitCode: 0 });
       }
@@ -339,7 +339,8 @@ t.test('settings that name Node’s path keep working, and are replaced or undon
     ];
     laptop.write(CLAUDE, JSON.stringify({ apiKeyHelper, env, hooks: { PreToolUse: [group] } }));
     laptop.write('.halod/setup-claude-code.json', JSON.stringify({ applied }));
-    matches(t, await laptop.halod('status'), { exitCode: 0, out: /ok .*\nnote .*Node’s path/ });
+    const out = /HINT_HEADERS is missing.*\n.*\nnote .*out of date/;
+    matches(t, await laptop.halod('status'), { exitCode: 1, out });
     await laptop.halod(step);
     t.notMatch(JSON.stringify(laptop.read(CLAUDE)), process.execPath);
     await laptop.halod('setup claude-code --undo');

@@ -14,7 +14,7 @@ t.test(
   async (t) => {
     const directory = t.testdir({ 'config.toml': '[[hooks.PreToolUse]]\nmatcher = "own"\n' });
     const file = join(directory, 'config.toml');
-    const setting = hookSetting(file, ['halod', 'hook', 'codex']);
+    const setting = hookSetting(file, 'halod hook codex');
     await replaceSettings(join(directory, 'record.json'), [setting], systemRandom);
     matches(t, await trustHooks([setting], { PATH: directory }, systemClock), {
       settings: [
@@ -37,7 +37,7 @@ t.test('a user’s later hooks stay trusted when setup is repeated or undone', a
     const file = join(directory, 'config.toml');
     const record = join(directory, 'record.json');
     const setUp = async (program: string) => {
-      const setting = hookSetting(file, [program, 'hook', 'codex']);
+      const setting = hookSetting(file, `${program} hook codex`);
       await replaceSettings(record, [setting], systemRandom);
       const { settings } = await trustHooks([setting], {}, systemClock);
       await replaceSettings(record, [setting, ...settings], systemRandom);

@@ -9,10 +9,11 @@ import { entriesOf } from '#coding-agents/profiles/entries.js';
 import type { Device } from '../device.js';
 import { deviceOf, type Given, stateOf } from '../device-options.js';
 import type { Host } from '../host.js';
+import type { Surroundings } from '../setup/installations.js';
 import { filesOf } from '../setup/machine.js';
 import type { StateDirectory } from '../state.js';
 import { type Cache, readCache } from './cache.js';
-import { Delivery, type Surroundings } from './deliver.js';
+import { Delivery } from './deliver.js';
 import { refreshProfile } from './refresh.js';
 import { writeSection } from './user-section.js';
 
@@ -37,7 +38,9 @@ function profileText(cache: Cache | undefined): string {
       ({ path, value }): Row => [client, `${path.join('.')}: ${JSON.stringify(value)}`],
     ),
   );
-  const notes = profileFindings(cache).map(({ text, fix }): Row => ['note', `${text} ${fix}`]);
+  const notes = [...profileFindings(cache), ...exclusionsOf(cache)].map(
+    ({ text, fix }): Row => ['note', `${text} ${fix}`],
+  );
   return factsText([['profile', cache.report.version], ...notes, ...values]);
 }
 
@@ -48,17 +51,20 @@ export function profileFindings(cache: Cache | undefined): Finding[] {
     ? 'This device rejected a new profile'
     : 'The profile applies only in part';
   const advice = 'If that is not yours to fix, your Halos administrator sees it too.';
-  const exclusions = CODING_AGENTS.flatMap((client) => {
+  return problem === undefined ? [] : [note(`${what}: ${problem}.`, advice)];
+}
+
+function exclusionsOf(cache: Cache): Finding[] {
+  return CODING_AGENTS.flatMap((client) => {
     const bounds = boundsOf(cache.settings[client] ?? {});
     const text = exclusionOf(client, cache.report[client], bounds);
     return text === undefined ? [] : note(text, `Run \`${installCommand(client, bounds)}\`.`);
   });
-  return [...(problem === undefined ? [] : [note(`${what}: ${problem}.`, advice)]), ...exclusions];
 }
 
 /**
  * Runs a setup or an undo while the client's file has no profile, so that neither records the
- * other's values as the user's. The lock keeps a background refresh from writing meanwhile.
+ * other's values as the user's. The lock keeps the background upkeep from writing meanwhile.
  */
 export async function withoutSection(
   client: CodingAgent,
@@ -67,9 +73,8 @@ export async function withoutSection(
   isRestored: boolean,
 ): Promise<void> {
   const { state, environment } = surroundings;
-  if (!existsSync(state.profilePath)) return work();
   const { file } = filesOf(client, environment);
-  await state.profileLocked(async () => {
+  const run = async (): Promise<void> => {
     await writeSection({ ...surroundings, client, file }, []);
     try {
       await work();
@@ -77,7 +82,9 @@ export async function withoutSection(
       const cache = isRestored ? readCache(state, state.requireIdentity().id) : undefined;
       if (cache !== undefined) await (await Delivery.open(surroundings)).write(cache.settings);
     }
-  });
+  };
+  // Without a state directory, nothing runs in the background.
+  await (existsSync(state.path) ? state.profileLocked(run) : run());
 }
 
 /** Fetches the profile for a client that was just set up, so that its first start has it. */

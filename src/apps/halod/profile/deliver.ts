@@ -1,6 +1,4 @@
 /** Brings a profile to each client that uses Halos on this device. */
-import { join } from 'node:path';
-import type { Console } from '#cli/program/console.js';
 import {
   CODING_AGENTS,
   type CodingAgent,
@@ -11,21 +9,13 @@ import type { Settings } from '#coding-agents/profiles/entries.js';
 import type { ClientSettings } from '#coding-agents/profiles/user-profile.js';
 import { DELIVERY_PARTS } from '#coding-agents/registry/delivery.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
-import { namesIn, tableOrEmpty } from '#coding-agents/settings/read-settings.js';
-import type { Host } from '../host.js';
+import { tableOrEmpty } from '#coding-agents/settings/read-settings.js';
+import { recordedInstallations, type Surroundings } from '../setup/installations.js';
 import { filesOf } from '../setup/machine.js';
-import { recordedSettings } from '../setup/settings.js';
-import type { StateDirectory } from '../state.js';
 import { commandsIn } from '../status/installed-commands.js';
 import { type Accepted, acceptProfile } from './accept.js';
 import { type Consent, readConsent } from './consent.js';
-import { writeSection } from './user-section.js';
-
-export interface Surroundings {
-  readonly state: StateDirectory;
-  readonly environment: Console['environment'];
-  readonly host: Host;
-}
+import { inspectSection, type SectionState, writeSection } from './user-section.js';
 
 /** Reads the machine's configuration once, so that two profiles are compared on equal terms. */
 export class Delivery {
@@ -68,13 +58,23 @@ export class Delivery {
     const failures = [...this.helperFaults];
     const reasonOf = (error: unknown): string[] => [(error as Error).message];
     for (const client of CODING_AGENTS) {
-      const entries = this.managed.has(client) ? [] : this.accept(client, settings).entries;
+      const entries = this.userEntries(client, settings);
       for (const file of this.files[client]) {
         const section = { ...this.surroundings, client, file };
         failures.push(...(await writeSection(section, entries).catch(reasonOf)));
       }
     }
     return failures;
+  }
+
+  /** Whether the user's `file` has the profile. Changes nothing. */
+  inspect(client: CodingAgent, file: string, settings: ClientSettings): Promise<SectionState> {
+    const section = { ...this.surroundings, client, file };
+    return inspectSection(section, this.userEntries(client, settings));
+  }
+
+  private userEntries(client: CodingAgent, settings: ClientSettings): Accepted['entries'] {
+    return this.managed.has(client) ? [] : this.accept(client, settings).entries;
   }
 
   private accept(client: CodingAgent, settings: ClientSettings): Accepted {
@@ -87,12 +87,7 @@ async function settingsFiles(
   client: CodingAgent,
   { state, environment, host }: Surroundings,
 ): Promise<string[]> {
-  const isRecord = new RegExp(`^setup-${client}(-[0-9a-f]+)?\\.json$`);
-  const files = new Set<string>();
-  for (const name of namesIn(state.path).filter((one) => isRecord.test(one))) {
-    const [first] = await recordedSettings(join(state.path, name)).catch(() => []);
-    if (first !== undefined) files.add(first.file);
-  }
+  const files = new Set((await recordedInstallations(client, state)).map(({ file }) => file));
   const tables = await Promise.all(SETUP_PARTS[client].managedFiles(host).map(tableOrEmpty));
   if (tables.some((table) => commandsIn(client, table).length > 0)) {
     files.add(filesOf(client, environment).file);

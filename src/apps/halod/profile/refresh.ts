@@ -13,9 +13,10 @@ import {
 } from '#coding-agents/profiles/delivery.js';
 import { isRecord } from '#runtime/json.js';
 import type { Device } from '../device.js';
+import type { Surroundings } from '../setup/installations.js';
 import { type Cache, cachePath, readCache } from './cache.js';
 import { installedVersion } from './client-versions.js';
-import { Delivery, type Surroundings } from './deliver.js';
+import { Delivery } from './deliver.js';
 
 /** Keeps the report within its 4 KB. */
 const PROBLEM_LENGTH_MAX = 500;

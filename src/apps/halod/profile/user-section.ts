@@ -1,9 +1,11 @@
 /** Keeps a profile's settings current in the user's own files, and removes them again. */
 import { hash } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { mkdir, readFile, rm } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { replacePrivateFile } from '#cli/files/private-file.js';
 import type { CodingAgent } from '#coding-agents/names.js';
-import type { OtherSettings } from '#coding-agents/parts/delivery.js';
+import type { OtherSettings, SeparateFiles } from '#coding-agents/parts/delivery.js';
 import { combine, without } from '#coding-agents/profiles/combine.js';
 import {
   type Entry,
@@ -13,11 +15,15 @@ import {
   valueIn,
 } from '#coding-agents/profiles/entries.js';
 import { DELIVERY_PARTS } from '#coding-agents/registry/delivery.js';
-import type { Setting, Table } from '#coding-agents/settings/table.js';
+import { tableOrEmpty } from '#coding-agents/settings/read-settings.js';
+import { isSame, type Setting, type Table, valueAt } from '#coding-agents/settings/table.js';
 import type { Host } from '../host.js';
-import { replaceSection } from '../setup/settings.js';
+import { entriesIn } from '../setup/record.js';
+import { requireWritable, write } from '../setup/settings-file.js';
+import { type Applied, apply, revert } from '../setup/table-edits.js';
 import type { StateDirectory } from '../state.js';
 import { tightenWithImplied } from './accept.js';
+import { type Marked, markedEntries, markOf, readMarked, renderMarked } from './section-mark.js';
 
 /** Enough to tell one user's files apart. */
 const DIGEST_LENGTH = 12;
@@ -30,28 +36,110 @@ export interface Section {
   readonly host: Host;
 }
 
+export interface SectionState {
+  /** Whether the files have every entry that can take effect. */
+  readonly isApplied: boolean;
+  /** Why keys do not take effect. */
+  readonly problems: readonly string[];
+}
+
+/** What a client's main file should be with a profile. Writing and status both begin here. */
+interface Plan {
+  readonly current: Marked;
+  readonly desired: Marked;
+  readonly earlier: readonly Applied[];
+  readonly applied: readonly Applied[];
+  readonly problems: string[];
+}
+
 /**
  * Needs the profile's lock. Without entries, it restores the user's own values. Returns why keys
  * do not take effect.
  */
 export async function writeSection(section: Section, entries: readonly Entry[]): Promise<string[]> {
-  const { client, file, state, host } = section;
-  const part = DELIVERY_PARTS[client];
-  const remaining = (await part.writeSeparateFiles?.(file, entries, host.random)) ?? entries;
-  const others = remaining.filter(({ rule }) => !rule.isManagedOnly);
-  const name = `section-${hash('sha256', file).slice(0, DIGEST_LENGTH)}.json`;
-  const record = join(state.profilePath, name);
-  if (others.length === 0 && !existsSync(record)) return [];
-  const machine = await part.machineSettings(host);
-  const wanted = others.filter((entry) => !loosens(entry, machine));
-  const problems: Problem[] = [];
-  const settingsWith = (own: Table): Setting[] => {
-    const changes = tightenWithImplied(client, own, file, wanted);
-    problems.push(...changes.problems, ...ignoredKeys(client, wanted, { own, machine }));
-    return settingsFor(file, own, changes.entries);
+  const { file, host } = section;
+  const { files, remaining } = separated(section, entries);
+  for (const { path, text } of files) {
+    if (text === (await textOf(path))) continue;
+    if (text === undefined) await rm(path, { force: true });
+    else {
+      await mkdir(dirname(path), { recursive: true, mode: 0o700 });
+      await replacePrivateFile(path, text, host.random);
+    }
+  }
+  const plan = await planOf(section, remaining);
+  if (plan === undefined) return [];
+  const { current, desired, earlier, applied } = plan;
+  const record = recordOf(section);
+  if (!isSame(current.table, desired.table) || current.mark !== desired.mark) {
+    requireWritable(file);
+    await write(file, renderMarked(file, desired, [...earlier, ...applied]), host.random);
+  }
+  // For an older `halod`, and in case the user deletes the mark.
+  if (applied.length === 0) await rm(record, { force: true });
+  else await write(record, JSON.stringify({ applied, isMarked: true }), host.random);
+  return plan.problems;
+}
+
+export async function inspectSection(
+  section: Section,
+  entries: readonly Entry[],
+): Promise<SectionState> {
+  const { files, remaining } = separated(section, entries);
+  const hasFiles = files.map(async ({ path, text }) => !text || text === (await textOf(path)));
+  const plan = await planOf(section, remaining);
+  const isPresent = ({ path, value, isItem }: Setting): boolean => {
+    const found = valueAt(plan?.current.table ?? {}, path);
+    return (isItem && Array.isArray(found) ? found : [found]).some((one) => isSame(one, value));
   };
-  await replaceSection(record, file, settingsWith, host.random);
-  return problems.map((problem) => problemText(client, problem));
+  const results = [...(await Promise.all(hasFiles)), ...(plan?.applied ?? []).map(isPresent)];
+  return { isApplied: !results.includes(false), problems: plan?.problems ?? [] };
+}
+
+function separated({ client, file }: Section, entries: readonly Entry[]): SeparateFiles {
+  return DELIVERY_PARTS[client].separateFiles?.(file, entries) ?? { files: [], remaining: entries };
+}
+
+function textOf(path: string): Promise<string | undefined> {
+  return readFile(path, 'utf8').catch(() => undefined);
+}
+
+function recordOf({ file, state }: Section): string {
+  return join(state.profilePath, `section-${hash('sha256', file).slice(0, DIGEST_LENGTH)}.json`);
+}
+
+/** Undefined if the file has no profile and needs none, so that it may even be invalid. */
+async function planOf(section: Section, entries: readonly Entry[]): Promise<Plan | undefined> {
+  const { client, file, host } = section;
+  const others = entries.filter(({ rule }) => !rule.isManagedOnly);
+  const isIdle = others.length === 0 && !existsSync(recordOf(section));
+  const current = await readMarked(file).catch((error: unknown) => {
+    if (!isIdle) throw error;
+  });
+  if (current === undefined || (isIdle && current.mark === undefined)) return undefined;
+  const earlier = await earlierEntries(section, current);
+  const own = structuredClone(current.table);
+  for (const one of earlier.toReversed()) revert(own, one);
+  const machine = await DELIVERY_PARTS[client].machineSettings(host);
+  const wanted = others.filter((entry) => !loosens(entry, machine));
+  const changes = tightenWithImplied(client, own, file, wanted);
+  const problems = [...changes.problems, ...ignoredKeys(client, wanted, { own, machine })];
+  const table = structuredClone(own);
+  const applied = settingsFor(file, own, changes.entries).map((one) => apply(table, one));
+  const desired = { ...current, table, mark: markOf(applied) };
+  const texts = problems.map((problem) => problemText(client, problem));
+  return { current, desired, earlier, applied, problems: texts };
+}
+
+/**
+ * The mark describes the file, wherever that came from. The record adds to it only if an older
+ * `halod` wrote it. If both are damaged, the entries count as the user's.
+ */
+async function earlierEntries(section: Section, current: Marked): Promise<Applied[]> {
+  const record = await tableOrEmpty(recordOf(section));
+  const marked = markedEntries(section.file, current);
+  if (marked !== undefined && record['isMarked'] === true) return marked;
+  return [...(marked ?? []), ...entriesIn(record['applied'])];
 }
 
 /** Unless these are reported, the fleet shows the device as current. */

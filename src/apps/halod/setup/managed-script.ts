@@ -11,7 +11,7 @@ import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import type { Setting } from '#coding-agents/settings/table.js';
 import type { Device } from '../device.js';
 import { offerOf } from './offer.js';
-import { settingsAlone } from './settings.js';
+import { settingsAlone } from './settings-file.js';
 import type { Setup } from './setup.js';
 
 const LAUNCHER = `#!/bin/sh

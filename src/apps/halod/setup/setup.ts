@@ -1,8 +1,6 @@
 /** `halod setup`: verifies the gateway as the client's agent, and writes the settings. */
-import { hash } from 'node:crypto';
-import { dirname, join } from 'node:path';
 import { type Console, printable } from '#cli/program/console.js';
-import { movedDirectory, type UserFiles } from '#coding-agents/parts/files.js';
+import type { UserFiles } from '#coding-agents/parts/files.js';
 import type { Target } from '#coding-agents/parts/setup.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
@@ -15,12 +13,12 @@ import type { Host } from '../host.js';
 import { installLauncher } from '../launcher.js';
 import { overridesOf } from '../status/overrides.js';
 import type { Workload } from '../workload.js';
+import { desiredSettings } from './desired.js';
+import { copyFileOf, recordFileOf } from './installations.js';
 import { filesOf, homeOf } from './machine.js';
 import { type Choice, INITIALIZE, type Offer, offerOf, verify, verifyAgent } from './offer.js';
-import { originalTable, replaceSettings, settingsAlone } from './settings.js';
-
-/** Enough to tell one user's directories apart. */
-const DIGEST_LENGTH = 12;
+import { originalTable, type Replacement, replaceSettings } from './settings.js';
+import { settingsAlone } from './settings-file.js';
 
 /** Only a string is printed. */
 type Line = string | false | undefined;
@@ -103,7 +101,7 @@ export async function undo(setup: Setup): Promise<void> {
     recordFile(setup),
     [],
     setup.host.random,
-    await readableFiles(setup),
+    await replacementOf(setup),
   );
   const lines = files.map((file) => `Restored ${file}`);
   print(setup.console, files.length === 0 ? ['Nothing to undo.'] : [...lines, leavingNotice]);
@@ -117,24 +115,20 @@ async function writeSettings(
 ): Promise<string[]> {
   const { name, state, console, host } = setup;
   const { environment } = console;
-  const launcher = await installLauncher(state, environment, host);
-  const halod = (...words: string[]) => [...launcher, ...words, '--state-dir', state.path];
-  const target = {
-    ...offer,
-    agent: name,
-    halod,
-    home: homeOf(environment),
-    environment,
-    canExplain: true,
-  };
-  const settings = SETUP_PARTS[name].settings(target);
-  const searched = await readableFiles(setup);
-  const files = await replaceSettings(recordFile(setup), settings, host.random, searched);
+  await installLauncher(state, environment, host);
+  const choices = { ...offer, agent: name, home: homeOf(environment), environment };
+  const settings = desiredSettings(choices, setup);
+  const { computeTrust, trustHooks } = SETUP_PARTS[name];
+  const replacement = await replacementOf(setup);
+  const files = await replaceSettings(recordFile(setup), settings, host.random, {
+    ...replacement,
+    trustFor: (hooks, table) => computeTrust?.(hooks, table, environment) ?? [],
+  });
   const hooks = settings.filter(({ path }) => path[0] === 'hooks');
-  const { trustHooks } = SETUP_PARTS[name];
   if (hooks.length > 0 && trustHooks !== undefined) {
     const trust = await trustHooks(hooks, environment, host.clock);
-    await replaceSettings(recordFile(setup), [...settings, ...trust.settings], host.random);
+    const trusted = [...settings, ...trust.settings];
+    await replaceSettings(recordFile(setup), trusted, host.random, replacement);
     if (trust.warning !== undefined) warn(console, trust.warning);
   }
   const { file } = ownFiles(setup);
@@ -149,7 +143,7 @@ async function writeSettings(
 async function usableServers(setup: Setup, offer: Offer, device: Device): Promise<Offer['mcp']> {
   if (offer.mcp.length === 0) return [];
   const { mcpFile } = ownFiles(setup);
-  const table = await originalTable(recordFile(setup), mcpFile);
+  const table = await originalTable(recordFile(setup), mcpFile, await replacementOf(setup));
   const usable: Offer['mcp'][number][] = [];
   for (const { name, url } of offer.mcp) {
     const path = [SETUP_PARTS[setup.name].files.mcpKey, clientName(name)];
@@ -173,9 +167,14 @@ async function earlierProvidersOf(setup: Setup, isSignedIn: boolean): Promise<st
   const { file } = ownFiles(setup);
   return sessions.providersToRedirect(
     file,
-    await originalTable(recordFile(setup), file),
+    await originalTable(recordFile(setup), file, await replacementOf(setup)),
     isSignedIn,
   );
+}
+
+async function replacementOf(setup: Setup): Promise<Replacement> {
+  const copyFile = copyFileOf(setup.name, ownFiles(setup).file);
+  return { files: await readableFiles(setup), copyFile, version: setup.host.version };
 }
 
 /** A file that setup has no other reason to change must not make it fail. */
@@ -205,15 +204,8 @@ function ownFiles({ name, console: { environment } }: Setup): UserFiles {
   return filesOf(name, environment);
 }
 
-/** One per settings directory, so that setting up a second one does not revert the first. */
 function recordFile({ state, name, console }: Setup): string {
-  const { environment } = console;
-  const { files } = SETUP_PARTS[name];
-  const directory = movedDirectory(files, environment);
-  const usual = dirname(files.userFiles(homeOf(environment), {}).file);
-  const isUsual = directory === undefined || directory === usual;
-  const suffix = isUsual ? '' : `-${hash('sha256', directory).slice(0, DIGEST_LENGTH)}`;
-  return join(state.path, `setup-${name}${suffix}.json`);
+  return recordFileOf(name, state, console.environment);
 }
 
 function print(console: Console, lines: readonly Line[]): void {

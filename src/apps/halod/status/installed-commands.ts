@@ -5,6 +5,7 @@ import type { CodingAgent } from '#coding-agents/names.js';
 import type { Environment } from '#coding-agents/parts/files.js';
 import { DIAGNOSIS_PARTS } from '#coding-agents/registry/diagnosis.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
+import { NOT_SET_UP } from '#coding-agents/settings/command-line.js';
 import { halodHooks } from '#coding-agents/settings/hook-settings.js';
 import { isTable, type Table, valueAt } from '#coding-agents/settings/table.js';
 import type { Device } from '../device.js';
@@ -14,6 +15,7 @@ export interface InstalledCommand {
   readonly title: string;
   readonly command: string | readonly string[];
   readonly isHook?: boolean;
+  readonly isKeyHelper?: boolean;
   /** The gateway that must accept the command's output. */
   readonly gatewayUrl?: string | undefined;
 }
@@ -35,6 +37,7 @@ export function commandsIn(name: CodingAgent, table: Table): InstalledCommand[] 
     {
       title: 'The key helper',
       command,
+      isKeyHelper: true,
       gatewayUrl: typeof url === 'string' ? url.replace(/\/v1$/, '') : undefined,
     },
     ...Object.keys(isTable(servers) ? servers : {}).map((server) => ({
@@ -57,6 +60,9 @@ export async function tryCommand(
   const help = typeof command === 'string' ? `${command} --help` : [...command, '--help'];
   const { out, failure, isMissing } = await runCommand(isOnlyStarted ? help : command, environment);
   if (isMissing) return [problem(`${title} cannot start, as a program has moved: ${failure}`, fix)];
+  if (failure?.startsWith(NOT_SET_UP)) {
+    return [problem(`${title} cannot start, as halod’s launcher is missing.`, fix)];
+  }
   const ask = 'If that cause is not yours to fix, send it to your administrator.';
   const cause = failure?.replace(/^halod: /, '') ?? decodeNotice(out.trim())?.text;
   if (cause !== undefined) return [problem(`${title} fails: ${cause}`, ask)];

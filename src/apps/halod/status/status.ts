@@ -7,12 +7,11 @@ import { collectFacts, type Facts } from '../facts.js';
 import type { Host } from '../host.js';
 import { missingProgram } from '../launcher.js';
 import { type Posture, postureIn, postureRows } from '../posture.js';
-import { readCache } from '../profile/cache.js';
-import { profileFindings } from '../profile/command.js';
 import { refreshPosture } from '../refresh-posture.js';
 import { CallError, isRejected, SIGN_IN_REQUIRED } from '../server-client.js';
 import type { StateDirectory } from '../state.js';
 import { type ClientStatus, inspectClients } from './clients.js';
+import { currentProfile } from './guards.js';
 
 type Row = readonly [string, string];
 
@@ -69,8 +68,12 @@ export async function readStatus(
   const now = failure === undefined ? 'active' : (blockedState(failure) ?? saved);
   const errors = [error, (failure as Error | undefined)?.message].flatMap((one) => one ?? []);
   const accepted = now === 'active' ? device : undefined;
-  const clients = await inspectClients({ state, environment, host, device: accepted });
-  const cache = readCache(state, id);
+  const surroundings = { state, environment, host };
+  const own = accepted && (await fetchBudgets(accepted).catch(() => undefined));
+  const { items: budgets = [], needsTeam = false } = own ?? {};
+  const { cache, findings: ofProfile } = await currentProfile(accepted, surroundings);
+  const guards = { budgets, needsTeam, cache };
+  const clients = await inspectClients({ ...surroundings, ...guards, device: accepted });
   return {
     device: id,
     user,
@@ -80,13 +83,13 @@ export async function readStatus(
     isRotating: nextCredential !== undefined,
     lastContactAt: reportedAtMs === undefined ? null : new Date(reportedAtMs).toISOString(),
     posture: blockedState(failure) === undefined ? (current ?? posture) : null,
-    budgets: accepted ? await fetchBudgets(accepted).catch(() => []) : [],
+    budgets,
     profile: cache?.report.version ?? null,
     errors: [...new Set(errors)],
     ...collectFacts(state.factsPath, host.version),
     findings: [
       ...deviceFindings(failure, state),
-      ...profileFindings(cache),
+      ...ofProfile,
       ...(clients.length > 0 ? accessFindings(failure, state) : []),
     ],
     clients,

@@ -25,6 +25,7 @@ import { checkNames } from './names-check.js';
 import { checkPolicyOrigin } from './policy-origin-check.js';
 import { checkRetention } from './retention-check.js';
 import type { overview, overviewProblem } from './schemas.js';
+import { checkTeamless } from './teamless-check.js';
 
 type Problem = View<typeof overviewProblem>;
 
@@ -249,6 +250,7 @@ export const OVERVIEW_CHECKS: readonly OverviewCheck[] = [
   { name: 'names', role: 'viewer', run: checkNames },
   { name: 'models', role: 'viewer', run: checkCatalogs },
   { name: 'budgets', role: 'viewer', run: checkBudgets },
+  { name: 'spend outside teams', role: 'viewer', run: checkTeamless },
   { name: 'releases', role: 'viewer', run: checkReleases },
   { name: 'the fleet', role: 'viewer', run: checkFleet },
   { name: 'hooks', role: 'viewer', run: checkHooks },

@@ -11,11 +11,11 @@ import { BUDGET_KIND } from '#actors/requests/record.js';
 import { creationResponse, resolveRequester } from '#actors/requests/routes.js';
 import { accessRequest } from '#actors/requests/schemas.js';
 import { defineRoute, type Route } from '#http/routes/route.js';
-import { fields, integerBetween, name, nameWithText } from '#http/schema/schema.js';
+import { fields, integerBetween, name, nameWithText, yesOrNo } from '#http/schema/schema.js';
 import { fieldProblem } from '#http/schema/validation.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { problemError } from '#runtime/problem.js';
-import { type OwnBudget, ownBudgets, usageOf } from './own-budgets.js';
+import { needsTeam, type OwnBudget, ownBudgets, usageOf } from './own-budgets.js';
 import { ownBudget } from './schemas.js';
 
 /** A night, and at most a weekend. */
@@ -51,15 +51,21 @@ const listOwnBudgets = defineRoute({
     {
       status: 200,
       description: 'In the order of `budgets.yaml`.',
-      body: fields({ items: array(ownBudget) }),
+      body: fields({
+        items: array(ownBudget),
+        needsTeam: optional(yesOrNo('Paid model calls are denied until the caller is in a team.')),
+      }),
     },
   ],
   problems: DEVICE_REJECTIONS,
   caching: 'private-entity-tag',
-  handle: async (call, { ask }) => ({
-    status: 200,
-    view: { items: (await callerOf(call, ask)).own },
-  }),
+  handle: async (call, { ask }) => {
+    const { own: items } = await callerOf(call, ask);
+    return {
+      status: 200,
+      view: { items, ...((await needsTeam(ask, items)) && { needsTeam: true }) },
+    };
+  },
 });
 
 const requestMore = defineRoute({

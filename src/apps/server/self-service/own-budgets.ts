@@ -19,6 +19,8 @@ export interface Spender {
 
 /** More than a user enrolls. */
 const DEVICES_MAX = 100;
+/** If a model has money budgets of these scopes, one of them must apply to its caller. */
+const PERSONAL_SCOPES = ['user', 'team', 'agent', 'device'];
 
 /** Empty until a policy is loaded, so that users can still sign in and see what is wrong. */
 export async function ownBudgets(ask: Ask, spender: Spender): Promise<OwnBudget[]> {
@@ -33,6 +35,17 @@ export async function ownBudgets(ask: Ask, spender: Spender): Promise<OwnBudget[
       return [];
     throw error;
   }
+}
+
+/** Whether every paid model call is denied, because only a team's budget could be charged for it. */
+export async function needsTeam(ask: Ask, own: readonly OwnBudget[]): Promise<boolean> {
+  const isPersonal = ({ unit, per = 'all', callers }: BudgetView): boolean =>
+    unit === 'microusd' && callers === undefined && PERSONAL_SCOPES.includes(per);
+  if (own.some(({ budget }) => isPersonal(budget))) return false;
+  const all = await ask(budgets)
+    .list()
+    .catch(() => []);
+  return all.some((one) => isPersonal(one) && one.per === 'team' && one.models === undefined);
 }
 
 export async function usageOf(ask: Ask, budget: BudgetView, name: string): Promise<OwnBudget> {

@@ -1,0 +1,137 @@
+/**
+ * Brings the settings of an earlier `halod setup` up to this version, in the background. It changes
+ * only what `halod` itself wrote, and adds only what was never there. Status reports the rest.
+ */
+import { existsSync } from 'node:fs';
+import { CODING_AGENTS } from '#coding-agents/names.js';
+import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
+import { parseSettings, readSettings } from '#coding-agents/settings/read-settings.js';
+import { isSame, type Setting, type Table, valueAt } from '#coding-agents/settings/table.js';
+import { installLauncher, launcherPath } from '../launcher.js';
+import { Delivery } from '../profile/deliver.js';
+import { type Comparison, compare, isSamePlace } from './compare.js';
+import { choicesOf, desiredSettings } from './desired.js';
+import {
+  copyFileOf,
+  type Installation,
+  recordedInstallations,
+  type Surroundings,
+} from './installations.js';
+import { ownSettings } from './own-settings.js';
+import { saveRecord } from './record.js';
+import { render, requireWritable, write } from './settings-file.js';
+import { type Applied, apply, put, revert } from './table-edits.js';
+
+interface Changes {
+  /** Replace the record's entries for the same keys. */
+  readonly applied: Applied[];
+  /** The entries that this version no longer has. */
+  readonly dropped: Applied[];
+}
+
+/**
+ * `hasNoProfile`: the server has just confirmed that, so a profile's entries that came with a
+ * copied file are removed. Throws the first failure, after it has tried every client.
+ */
+export async function convergeSettings(
+  surroundings: Surroundings,
+  hasNoProfile: boolean,
+): Promise<void> {
+  const { state } = surroundings;
+  const all = async (): Promise<Installation[]> =>
+    (await Promise.all(CODING_AGENTS.map((one) => recordedInstallations(one, state)))).flat();
+  if ((await all()).length === 0) return;
+  const failures: unknown[] = [];
+  await state.profileLocked(async () => {
+    // Read again, because an `--undo` may have held the lock.
+    for (const installation of await all()) {
+      await converge(installation, surroundings).catch((error) => failures.push(error));
+    }
+    if (hasNoProfile) await (await Delivery.open(surroundings)).write({});
+  });
+  if (failures.length > 0) throw failures[0];
+}
+
+async function converge(installation: Installation, surroundings: Surroundings): Promise<void> {
+  const { client, file: main, recordFile, applied: earlier } = installation;
+  const { state, environment, host } = surroundings;
+  const choices = choicesOf(installation, surroundings);
+  if (choices === undefined || recordFile === undefined) return;
+  const desired = desiredSettings(choices, surroundings);
+  const changes: Changes = { applied: [], dropped: [] };
+  const texts = new Map<string, string>();
+  for (const file of new Set([main, ...desired.map((one) => one.file)])) {
+    const { text, table, newline } = await readSettings(file);
+    const comparisons = desired
+      .filter((one) => one.file === file)
+      .map((one) => compare(one, earlier, table, state.path));
+    // The user has taken Halos out by hand, or the file is another machine's.
+    if (file === main && ownSettings(file, table, state.path).length === 0) return;
+    if (comparisons.some((one) => one.state === 'foreign')) return;
+    const { applied, dropped } = update(installation, comparisons, file, table);
+    changes.applied.push(...applied);
+    changes.dropped.push(...dropped);
+    if (isSame(table, parseSettings(file, text))) continue;
+    requireWritable(file);
+    texts.set(file, render(file, text, table, [...applied, ...dropped]).replaceAll('\n', newline));
+  }
+  const copyFile = copyFileOf(client, main);
+  const isRecorded = changes.applied.length + changes.dropped.length === 0;
+  if (isRecorded && installation.version === host.version && existsSync(copyFile)) return;
+  if (!existsSync(launcherPath(state))) await installLauncher(state, environment, host);
+  const record = (applied: readonly Applied[]) =>
+    saveRecord({ recordFile, copyFile }, { applied, version: host.version }, host.random);
+  // Only replacements are recorded first. After a crash, an addition would seem to be removed.
+  const isNew = (one: Setting): boolean => !earlier.some((old) => isSamePlace(old, one));
+  if (texts.size > 0) await record([...earlier, ...changes.applied.filter((one) => !isNew(one))]);
+  for (const [file, text] of texts) await write(file, text, host.random);
+  const kept = earlier
+    .filter((one) => !changes.dropped.includes(one))
+    .map((one) => changes.applied.find((next) => isSamePlace(next, one)) ?? one);
+  await record([...new Set(kept), ...changes.applied.filter(isNew)]);
+}
+
+/** Changes `table`. */
+function update(
+  installation: Installation,
+  comparisons: readonly Comparison[],
+  file: string,
+  table: Table,
+): Changes {
+  const original = structuredClone(table);
+  const applied = comparisons.flatMap((comparison): Applied[] => {
+    const { setting, recorded, found, merged, state } = comparison;
+    const before = recorded === undefined && !setting.isItem ? found : recorded?.before;
+    const entry = { ...setting, before };
+    if (state === 'current') return recorded && isSame(recorded.value, entry.value) ? [] : [entry];
+    if (state !== 'missing' && state !== 'outdated') return [];
+    if (setting.isItem) return updateHook(installation, comparison, original, table);
+    put(table, setting, merged);
+    return [entry];
+  });
+  // Trust entries are not among the desired settings, because they depend on the file.
+  const isDropped = (one: Applied): boolean =>
+    one.file === file &&
+    (one.isItem || one.path[0] !== 'hooks') &&
+    !comparisons.some(({ setting }) => isSamePlace(setting, one));
+  const dropped = installation.applied.filter(isDropped);
+  for (const one of dropped) revert(table, one);
+  return { applied, dropped };
+}
+
+/** The hook keeps its position, on which the trust in the user's own hooks can depend. */
+function updateHook(
+  { client }: Installation,
+  { setting, found, merged }: Comparison,
+  original: Table,
+  table: Table,
+): Applied[] {
+  const items = valueAt(table, setting.path) ?? [];
+  if (!Array.isArray(items)) return [];
+  const at = found === undefined ? items.length : items.indexOf(found);
+  const { renewTrust } = SETUP_PARTS[client];
+  const trust = renewTrust ? renewTrust(setting, at, original) : [];
+  if (trust === undefined) return [];
+  put(table, setting, items.toSpliced(at, 1, merged));
+  return [setting, ...trust.map((one) => ({ ...apply(table, one), before: undefined }))];
+}

@@ -1,0 +1,63 @@
+/**
+ * What a client's settings should be. Setup applies them, upkeep converges on them, and status
+ * compares the files with them. A profile's entries go on top: see `profile/user-section.ts`.
+ */
+import { dirname } from 'node:path';
+import type { CodingAgent } from '#coding-agents/names.js';
+import type { Environment } from '#coding-agents/parts/files.js';
+import type { Target } from '#coding-agents/parts/setup.js';
+import { compareVersions } from '#coding-agents/profiles/client-version.js';
+import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
+import { isToolHook } from '#coding-agents/settings/hook-settings.js';
+import { isTable, type Setting } from '#coding-agents/settings/table.js';
+import { launcherCommand } from '../launcher.js';
+import type { Installation, Surroundings } from './installations.js';
+import { homeOf } from './machine.js';
+import { homeIn } from './own-settings.js';
+
+/** What the user chose in `halod setup`, and what the server offered then. */
+export interface Choices extends Omit<Target, 'agent' | 'halod' | 'canExplain' | 'isPortable'> {
+  readonly agent: CodingAgent;
+}
+
+export function desiredSettings(
+  choices: Choices,
+  { state, host }: Pick<Surroundings, 'state' | 'host'>,
+): Setting[] {
+  const part = SETUP_PARTS[choices.agent];
+  const launcher = launcherCommand(state, host);
+  return part.settings({
+    ...choices,
+    halod: (...words) => [...launcher, ...words, '--state-dir', state.path],
+    canExplain: true,
+    isPortable: part.canTravel && host.platform !== 'win32' && choices.workload === undefined,
+  });
+}
+
+/**
+ * Reads the choices back from what a setup applied, so that this works for the records of every
+ * release. Undefined if that is all there is to go by: for a workload, and after a newer `halod`.
+ */
+export function choicesOf(
+  { client, file, applied, version }: Installation,
+  { state, environment, host }: Surroundings,
+): Choices | undefined {
+  const isWorkload = /[ "]--workload[ "]/.test(JSON.stringify(applied.map(({ value }) => value)));
+  if (isWorkload || compareVersions(version ?? '0.0.0', host.version) > 0) return undefined;
+  const { files, choicesIn } = SETUP_PARTS[client];
+  const home = homeIn(applied, state.path) ?? homeOf(environment);
+  const usual = Object.values(files.userFiles(home, {}));
+  const moved: Environment = { [files.directoryVariable]: dirname(file) };
+  return {
+    ...choicesIn(applied),
+    agent: client,
+    home,
+    environment: applied.every((one) => usual.includes(one.file)) ? {} : moved,
+    // The server decides the mode of each call, so the settings are the same for every mode.
+    hookMode: applied.some(isToolHook) ? 'any' : undefined,
+    serverUrl: state.requireIdentity().url,
+    mcp: applied.flatMap(({ path: [key, name = ''], value }) =>
+      key === files.mcpKey && isTable(value) ? { name, url: String(value['url']) } : [],
+    ),
+  };
+}

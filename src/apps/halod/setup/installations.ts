@@ -1,0 +1,81 @@
+/** Finds the settings directories in which a client is set up. */
+import { hash } from 'node:crypto';
+import { dirname, join } from 'node:path';
+import type { CodingAgent } from '#coding-agents/names.js';
+import { type Environment, movedDirectory } from '#coding-agents/parts/files.js';
+import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
+import { namesIn, tableOrEmpty } from '#coding-agents/settings/read-settings.js';
+import { isSame, valueAt } from '#coding-agents/settings/table.js';
+import type { Host } from '../host.js';
+import type { StateDirectory } from '../state.js';
+import { filesOf, homeOf } from './machine.js';
+import { ownSettings } from './own-settings.js';
+import { readRecord, type SetupRecord } from './record.js';
+
+/** Enough to tell one user's directories apart. */
+const DIGEST_LENGTH = 12;
+
+export interface Surroundings {
+  readonly state: StateDirectory;
+  readonly environment: Environment;
+  readonly host: Host;
+}
+
+export interface Installation extends SetupRecord {
+  readonly client: CodingAgent;
+  /** The client's main settings file. */
+  readonly file: string;
+  /** Undefined if the settings were copied here, or have outlived the state directory. */
+  readonly recordFile: string | undefined;
+}
+
+/** One per settings directory, so that setting up a second one does not revert the first. */
+export function recordFileOf(
+  client: CodingAgent,
+  state: StateDirectory,
+  environment: Environment,
+): string {
+  const { files } = SETUP_PARTS[client];
+  const directory = movedDirectory(files, environment);
+  const usual = dirname(files.userFiles(homeOf(environment), {}).file);
+  const isUsual = directory === undefined || directory === usual;
+  const suffix = isUsual ? '' : `-${hash('sha256', directory).slice(0, DIGEST_LENGTH)}`;
+  return join(state.path, `setup-${client}${suffix}.json`);
+}
+
+/** `file` is the client's main settings file. */
+export function copyFileOf(client: CodingAgent, file: string): string {
+  return join(dirname(file), SETUP_PARTS[client].recordCopyName);
+}
+
+/** Those that `halod setup` has configured on this device, and `--undo` has not removed. */
+export async function recordedInstallations(
+  client: CodingAgent,
+  state: StateDirectory,
+): Promise<Installation[]> {
+  const isRecord = new RegExp(`^setup-${client}(-[0-9a-f]+)?\\.json$`);
+  const found: Installation[] = [];
+  for (const name of namesIn(state.path).filter((one) => isRecord.test(one))) {
+    const recordFile = join(state.path, name);
+    const record = await readRecord(recordFile).catch(() => undefined);
+    const file = record?.applied[0]?.file;
+    if (record && file !== undefined) found.push({ ...record, client, file, recordFile });
+  }
+  return found;
+}
+
+/** Also the current settings file, if it runs `halod` without a record. */
+export async function installationsOf(
+  client: CodingAgent,
+  { state, environment }: Surroundings,
+): Promise<Installation[]> {
+  const recorded = await recordedInstallations(client, state);
+  const { file } = filesOf(client, environment);
+  if (recorded.some((one) => one.file === file)) return recorded;
+  const table = await tableOrEmpty(file);
+  const applied = ownSettings(file, table, state.path).filter(
+    ({ path, value, isItem }) => isItem || (!!value && isSame(valueAt(table, path), value)),
+  );
+  if (applied.length === 0) return recorded;
+  return [...recorded, { client, file, applied, recordFile: undefined }];
+}

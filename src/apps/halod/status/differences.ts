@@ -1,0 +1,144 @@
+/** Reports how a client's files differ from the settings that they should have. */
+import { type Finding, note, problem } from '#coding-agents/finding.js';
+import { DIAGNOSIS_PARTS } from '#coding-agents/registry/diagnosis.js';
+import { PRODUCTS } from '#coding-agents/registry/product.js';
+import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
+import { halodHooks, isToolHook, limitingKeyOf } from '#coding-agents/settings/hook-settings.js';
+import { readTable } from '#coding-agents/settings/read-settings.js';
+import { isSame, isTable, type Setting, type Table } from '#coding-agents/settings/table.js';
+import type { Device } from '../device.js';
+import { type Comparison, compare } from '../setup/compare.js';
+import { choicesOf, desiredSettings } from '../setup/desired.js';
+import type { Installation, Surroundings } from '../setup/installations.js';
+import { offerOf } from '../setup/offer.js';
+import { foreignDirectoryIn, isOwn } from '../setup/own-settings.js';
+
+export interface InspectedSettings {
+  readonly findings: readonly Finding[];
+  /** The files that could be read. */
+  readonly tables: readonly Table[];
+  readonly isForeign: boolean;
+}
+
+interface Inspection extends Surroundings {
+  readonly device: Device | undefined;
+}
+
+/** `fix` is the advice to repeat the setup. */
+export async function inspectSettings(
+  installation: Installation,
+  inspection: Inspection,
+  fix: string,
+): Promise<InspectedSettings> {
+  const { client, file: main, applied, recordFile } = installation;
+  const statePath = inspection.state.path;
+  const { desired, needsNoHook } = await desiredNow(installation, inspection);
+  const findings: Finding[] = [];
+  const tables: Table[] = [];
+  let isOutdated = false;
+  for (const file of new Set([main, ...desired.map((one) => one.file)])) {
+    const table = await readTable(file).catch((error: Error) => {
+      const text = `${PRODUCTS[client].title} ${error.message.split(';')[0]}.`;
+      findings.push(problem(text, 'Correct the file.'));
+    });
+    if (table === undefined) continue;
+    tables.push(table);
+    for (const setting of desired.filter((one) => one.file === file)) {
+      const comparison = compare(setting, applied, table, statePath);
+      if (comparison.state === 'foreign') {
+        const foreign = foreignFinding(installation, comparison, statePath, fix);
+        return { findings: [foreign], tables, isForeign: true };
+      }
+      const finding = findingOf(installation, comparison, table, statePath, fix);
+      if (finding !== undefined) findings.push(finding);
+      else isOutdated ||= ['missing', 'outdated'].includes(comparison.state);
+    }
+    if (needsNoHook && halodHooks(table).length > 0) {
+      const text = 'The policy no longer covers tool calls, so the hook denies them all.';
+      findings.push(problem(text, fix));
+    }
+  }
+  if (recordFile === undefined) {
+    findings.push(
+      note('This device has no record of these settings, and never updates them.', fix),
+    );
+  } else if (isOutdated) {
+    findings.push(note('These settings are out of date. Normal use usually updates them.', fix));
+  }
+  return { findings, tables, isForeign: false };
+}
+
+/** Follows what the server offers now, which can have changed since the setup. */
+async function desiredNow(
+  installation: Installation,
+  inspection: Inspection,
+): Promise<{ readonly desired: readonly Setting[]; readonly needsNoHook: boolean }> {
+  const { state, device } = inspection;
+  const choices = choicesOf(installation, inspection);
+  if (choices === undefined) {
+    const desired = installation.applied.filter(
+      ({ isItem, path }) => isItem || path[0] !== 'hooks',
+    );
+    return { desired, needsNoHook: false };
+  }
+  const isHooksOnly = choices.gatewayUrl === undefined;
+  const choice = { name: installation.client, state, gateway: undefined, isHooksOnly };
+  const offer = device && (await offerOf(choice, device).catch(() => undefined));
+  if (offer === undefined) {
+    return { desired: desiredSettings(choices, inspection), needsNoHook: false };
+  }
+  const { hookMode } = offer;
+  const { allowsWebSearch } = offer.gatewayUrl === choices.gatewayUrl ? offer : choices;
+  const desired = desiredSettings({ ...choices, hookMode, allowsWebSearch }, inspection);
+  return { desired, needsNoHook: hookMode === undefined };
+}
+
+function foreignFinding(
+  { client }: Installation,
+  { setting, found }: Comparison,
+  statePath: string,
+  fix: string,
+): Finding {
+  const directory = foreignDirectoryIn(found, statePath);
+  const text = `${setting.file} was set up on another machine: it names ${directory}.`;
+  const advice = SETUP_PARTS[client].canTravel
+    ? 'The file then works on both machines.'
+    : `${PRODUCTS[client].title} needs absolute paths, so give each machine its own file.`;
+  return problem(text, `${fix} ${advice}`);
+}
+
+/** Undefined for a difference that is harmless until upkeep removes it. */
+function findingOf(
+  { client }: Installation,
+  { setting, recorded, found, state }: Comparison,
+  table: Table,
+  statePath: string,
+  fix: string,
+): Finding | undefined {
+  const { file, path, isItem } = setting;
+  if (isToolHook(setting)) {
+    if (halodHooks(table).length === 0) return problem(`The hook is missing from ${file}.`, fix);
+    const key = limitingKeyOf(found);
+    if (key) return problem(`${key} in ${file} keeps the hook from deciding every call.`, fix);
+  }
+  const isOptional =
+    isItem || path.some((key) => DIAGNOSIS_PARTS[client].optionalKeys.includes(key));
+  if (state === 'current' || state === 'outdated' || (state === 'missing' && isOptional)) {
+    return undefined;
+  }
+  const key = path.join('.');
+  if (state === 'missing') return problem(`${key} is missing from ${file}.`, fix);
+  // Running an edited command shows whether it still works.
+  const isTuned =
+    isOwn(found, statePath) &&
+    (typeof found === 'string' || differsInNumbers(found, (recorded ?? setting).value));
+  const what = state === 'removed' ? 'was removed' : 'has changed';
+  return (isOptional || isTuned ? note : problem)(`${key} in ${file} ${what} since setup.`, fix);
+}
+
+/** Timeouts and retries are the user's to tune. */
+function differsInNumbers(found: unknown, written: unknown): boolean {
+  if (typeof written === 'number') return true;
+  if (!isTable(found) || !isTable(written)) return isSame(found, written);
+  return Object.entries(written).every(([key, value]) => differsInNumbers(found[key], value));
+}

@@ -1,0 +1,140 @@
+/** Checks that budgets and the profile let a client's next call pass, and that they take effect. */
+import { roundedText } from '#actors/budgets/dollars.js';
+import { matches } from '#client/admissions/hold-plan.js';
+import { type Finding, note, problem } from '#coding-agents/finding.js';
+import type { CodingAgent } from '#coding-agents/names.js';
+import { boundsOf, exclusionOf, installCommand } from '#coding-agents/profiles/client-version.js';
+import { DIAGNOSIS_PARTS } from '#coding-agents/registry/diagnosis.js';
+import { PRODUCTS } from '#coding-agents/registry/product.js';
+import { tableOrEmpty } from '#coding-agents/settings/read-settings.js';
+import type { OwnBudget } from '../budget.js';
+import type { Device } from '../device.js';
+import { type Cache, readCache, usesProfile } from '../profile/cache.js';
+import { installedVersion } from '../profile/client-versions.js';
+import { profileFindings } from '../profile/command.js';
+import { Delivery } from '../profile/deliver.js';
+import { refreshProfile } from '../profile/refresh.js';
+import { runCommand } from '../run-command.js';
+import type { Surroundings } from '../setup/installations.js';
+import { PROFILE_MS } from '../upkeep.js';
+
+export interface Guards {
+  readonly budgets: readonly OwnBudget[];
+  /** Only a team's budget could be charged, and the user is in no team. */
+  readonly needsTeam: boolean;
+  /** The device's profile. */
+  readonly cache: Cache | undefined;
+}
+
+export interface Guarded {
+  readonly name: CodingAgent;
+  /** The user's main settings file, also where managed settings connect the client. */
+  readonly userFile: string;
+  readonly gatewayUrl: string | undefined;
+  /** How to have its settings written again. */
+  readonly fix: string;
+  /** Whether `halod profile` writes to `userFile`. */
+  readonly isMaintained: boolean;
+}
+
+const NO_TEAM = problem(
+  'Model calls are denied, because they are charged to a team, and you are in none.',
+  'Ask your Halos administrator to add you to a team.',
+);
+
+/** Refreshes the profile if that is due, so that an idle device is not compared with an old one. */
+export async function currentProfile(
+  device: Device | undefined,
+  surroundings: Surroundings,
+): Promise<{ readonly cache: Cache | undefined; readonly findings: Finding[] }> {
+  const { state, host } = surroundings;
+  const identity = state.requireIdentity();
+  const ageMs = Math.abs(host.clock.wallMs() - (readCache(state, identity.id)?.checkedAtMs ?? 0));
+  const failures: Finding[] = [];
+  if (device && ageMs >= PROFILE_MS && usesProfile(device, state, state.contact(identity))) {
+    await refreshProfile(device, surroundings).catch(({ message }: Error) => {
+      const report = readCache(state, identity.id) === undefined ? problem : note;
+      failures.push(report(`The profile cannot be fetched: ${message}`, 'Run `halod profile`.'));
+    });
+  }
+  const cache = readCache(state, identity.id);
+  return { cache, findings: [...failures, ...profileFindings(cache)] };
+}
+
+export async function guardFindings(
+  guarded: Guarded,
+  inspection: Guards & Surroundings,
+): Promise<Finding[]> {
+  const { cache } = inspection;
+  const hasBudgets = guarded.gatewayUrl !== undefined;
+  return [
+    ...(hasBudgets ? await budgetFindings(guarded, inspection) : []),
+    ...(cache?.report.version ? await findingsOfProfile(guarded, cache, inspection) : []),
+  ];
+}
+
+async function budgetFindings(
+  { name, userFile, fix }: Guarded,
+  { budgets, needsTeam, host, environment }: Guards & Surroundings,
+): Promise<Finding[]> {
+  const { title, defaultModel } = PRODUCTS[name];
+  const own = budgets.filter(({ budget, subject }) => budget.per !== 'agent' || subject === name);
+  const { model = defaultModel } = await tableOrEmpty(userFile);
+  const findings = own.filter(isFull).map((usage) => fullFinding(usage, String(model)));
+  if (needsTeam) findings.push(NO_TEAM);
+  const cap = own.find(({ budget }) => budget.per === 'prompt');
+  const { whyNoPromptId } = DIAGNOSIS_PARTS[name];
+  const cause = cap && (await whyNoPromptId?.(userFile, host, host.directory, environment));
+  if (cap === undefined || cause === undefined) return findings;
+  const most = roundedText(cap.limit, cap.budget.unit);
+  const text = `The cap of ${most} per prompt does not apply to ${title}, because ${cause}.`;
+  return [...findings, problem(text, fix)];
+}
+
+/** Holds end with their calls, and a rate limit frees up within a minute. */
+function isFull({ budget, used, held, limit }: OwnBudget): boolean {
+  if (limit === 0) return true;
+  return budget.per !== 'prompt' && budget.period !== '1m' && used - held >= limit;
+}
+
+/** `model` can be an alias, which is a part of the model's name. */
+function fullFinding({ budget, resetAt }: OwnBudget, model: string): Finding {
+  const { name, models } = budget;
+  const isCovered = models?.some((one) => matches(one, model) || one.includes(model)) ?? true;
+  const calls = models === undefined ? 'model calls' : `calls to ${models.join(', ')}`;
+  const wait = resetAt === undefined ? '' : ' Or wait until it resets.';
+  return (isCovered ? problem : note)(
+    `The budget ${name} is used up, so ${calls} are denied.`,
+    `Run \`halod budget request AMOUNT --budget ${name} --reason TEXT\`.${wait}`,
+  );
+}
+
+async function findingsOfProfile(
+  { name, userFile, fix, isMaintained }: Guarded,
+  cache: Cache,
+  surroundings: Surroundings,
+): Promise<Finding[]> {
+  const { environment, host } = surroundings;
+  const settings = cache.settings[name] ?? {};
+  const findings: Finding[] = [];
+  const known = { version: cache.report[name], program: cache.programs[name] };
+  const { version } = await installedVersion(name, known, environment);
+  const bounds = boundsOf(settings);
+  const exclusion = exclusionOf(name, version, bounds);
+  if (exclusion) findings.push(problem(exclusion, `Run \`${installCommand(name, bounds)}\`.`));
+  const delivery = await Delivery.open(surroundings);
+  const { isApplied, problems } = await delivery
+    .inspect(name, userFile, cache.settings)
+    .catch(() => ({ isApplied: false, problems: [] }));
+  if (!isApplied) {
+    const text = `${userFile} lacks settings of the profile ${cache.report.version}.`;
+    findings.push(problem(text, isMaintained ? 'Run `halod profile`.' : fix));
+  }
+  for (const text of problems) {
+    const advice = 'Remove the setting that prevents it, or ask your Halos administrator.';
+    findings.push(problem(`In your profile, ${text}.`, advice));
+  }
+  const run = (command: readonly string[]) => runCommand(command, environment);
+  const sandbox = await DIAGNOSIS_PARTS[name].sandboxFindings?.(settings, host, run);
+  return [...findings, ...(sandbox ?? [])];
+}

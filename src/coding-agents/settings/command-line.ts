@@ -1,0 +1,43 @@
+/** Writes the shell commands in a coding agent's settings, and reads them back. */
+import { shellWord } from '#cli/program/shell-word.js';
+import type { Target } from '../parts/setup.js';
+
+/** What a client shows on a machine to which only its settings have traveled. */
+export const NOT_SET_UP = 'Halos is not set up here.';
+
+/** Never `PATH`, which a project's tools routinely change. */
+const HOME = '"$HOME"';
+const STATE_DIRECTORY = /halod\S* (?:hook|prompt|token) .*--state-dir ((?:'[^']*'|\\'|[^\s'\\])+)/s;
+
+export interface NamedDirectory {
+  /** If `isInHome`, the part after the home directory, with its leading slash. */
+  readonly path: string;
+  readonly isInHome: boolean;
+}
+
+/**
+ * `words` begin with the program. A portable command is the same on every machine. It is still one
+ * simple command, so that arguments can be appended, and its exit code 2 blocks a tool call.
+ */
+export function commandLine(
+  words: readonly string[],
+  { isPortable, home, agent }: Pick<Target, 'isPortable' | 'home' | 'agent'>,
+): string {
+  const prefix = home.replace(/\/*$/, '/');
+  if (!isPortable || !words[0]?.startsWith(prefix)) return words.map(shellWord).join(' ');
+  const advice = `${NOT_SET_UP} Enroll this device, then: halod setup ${agent}`;
+  const guard = `[ -x "$0" ] && exec "$0" "$@"; echo "${advice}" >&2; exit 2`;
+  const portable = words.map((word) =>
+    word.startsWith(prefix) ? HOME + shellWord(word.slice(prefix.length - 1)) : shellWord(word),
+  );
+  return ['/bin/sh', '-c', shellWord(guard), ...portable].join(' ');
+}
+
+/** Undefined unless the command runs `halod` as some version of `halod setup` has written it. */
+export function stateDirectoryOf(command: string): NamedDirectory | undefined {
+  const word = STATE_DIRECTORY.exec(command)?.[1];
+  if (word === undefined) return undefined;
+  const isInHome = word.startsWith(HOME);
+  const path = word.slice(isInHome ? HOME.length : 0).replace(/'([^']*)'|\\(')/g, '$1$2');
+  return { path, isInHome };
+}

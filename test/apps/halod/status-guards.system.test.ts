@@ -1,0 +1,128 @@
+/** "ok" means that the next call works, and that each configured guard is in effect. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { call, streamOf } from '../../fixtures/gateway/client.js';
+import { WITHIN_MS } from '../../fixtures/gateway/site.js';
+import { matches } from '../../fixtures/match.js';
+import { eventually } from '../../fixtures/programs/halo-server.js';
+import { avoidMidnight } from '../halo/fixtures/midnight.js';
+import { type Client, Company, FILES, Laptop } from './fixtures/laptop.js';
+import { HINT } from './life/observe.js';
+
+const CLAUDE = FILES['claude-code'];
+const BUDGETS = `budgets:
+  - {name: calls, per: user, unit: requests, period: total, limit: 1}
+  - {name: spend, per: user, unit: microusd, period: total, limit: $100}
+  - {name: team, per: team, unit: microusd, period: total, limit: $100}
+  - {name: prompt, per: prompt, unit: microusd, limit: $6}`;
+
+// The spend report is by day.
+await avoidMidnight();
+const company = await Company.start(t, ({ home }) => {
+  writeFileSync(join(home, 'halos/policy/budgets.yaml'), BUDGETS);
+  writeFileSync(join(home, 'halos/policy/teams.yaml'), 'teams: [{name: shop, users: [ann]}]');
+});
+const { site } = company;
+
+async function laptopWith(client: Client, settings?: object, user?: string): Promise<Laptop> {
+  company.profile = settings && { version: 'v1', settings: { [client]: settings } };
+  const laptop = await new Laptop(company).enroll(user);
+  await laptop.must(`setup ${client}`);
+  return laptop;
+}
+
+const failing = (out: RegExp) => ({ code: 1, out });
+
+t.test('a full budget fails status, and the overview names a user without a team', async (t) => {
+  const sent = streamOf('messages', { model: 'claude-haiku-4-5' });
+  for (const user of ['ann', 'cy']) {
+    const laptop = await laptopWith('claude-code', undefined, user);
+    const token = (await laptop.must('token --agent claude-code')).trim();
+    t.equal((await call(site.ready.gatewayUrl, token, sent)).outcome, '200');
+    const isSettled = async () => /calls: 1 \w* ?of 1/.test(await laptop.must('budget'));
+    await eventually(isSettled, WITHIN_MS, 'the usage');
+    t.not((await call(site.ready.gatewayUrl, token, sent)).outcome, '200');
+    matches(t, await laptop.halod('status'), failing(/attention.*\nproblem .*calls is used up/));
+    await laptop.must('setup claude-code --hooks-only');
+    matches(t, await laptop.halod('status'), { code: 0 }, 'no budget limits a subscription');
+  }
+  const isReported = async () => (await site.admin('GET', '/spend?by=user')).items.length === 2;
+  await eventually(isReported, WITHIN_MS, 'the spend report');
+  const { problems } = await site.admin('GET', '/overview');
+  matches(
+    t,
+    problems.filter(({ code }: any) => code === 'spend_outside_teams'),
+    [{ title: 'cy spends outside every team', detail: /^Since yesterday, cy spent .*\(team\)/ }],
+  );
+});
+
+t.test('status fails if only a team could pay, and the user is in none', async (t) => {
+  const laptop = await laptopWith('claude-code', undefined, 'dee');
+  const token = (await laptop.must('token --agent claude-code')).trim();
+  const change = async (budgets: string, count: number): Promise<void> => {
+    site.edit('halos/policy/budgets.yaml', () => budgets);
+    const isLoaded = async () => (await site.admin('GET', '/budgets')).items.length === count;
+    await eventually(isLoaded, WITHIN_MS, 'the budgets');
+  };
+  await change(BUDGETS.replace(/.*name: spend.*\n/, ''), 3);
+  const sent = streamOf('messages', { model: 'claude-haiku-4-5' });
+  t.equal((await call(site.ready.gatewayUrl, token, sent)).outcome, '403 budget_subject_missing');
+  matches(t, await laptop.halod('status'), failing(/charged to a team, and you are in none/));
+  await change(BUDGETS, 4);
+  matches(t, await laptop.halod('status'), { code: 0 });
+});
+
+t.test('a version bound fails status until the client is updated', async (t) => {
+  const laptop = await laptopWith('claude-code', { requiredMinimumVersion: '2.1.5' });
+  laptop.write('bin/claude', '#!/bin/sh\necho 2.1.4');
+  matches(t, await laptop.halod('status'), failing(/2.1.4 is older.*\nfix .*claude install/));
+  await laptop.must('profile');
+  laptop.write('bin/claude', '#!/bin/sh\necho 2.1.5');
+  matches(t, await laptop.halod('status'), { code: 0 });
+});
+
+t.test('a sandbox that cannot start fails status', async (t) => {
+  const laptop = await laptopWith('claude-code', { sandbox: { enabled: true } });
+  laptop.host = { platform: 'darwin' };
+  matches(t, await laptop.halod('status'), { code: 0 });
+  laptop.host = { platform: 'linux' };
+  matches(t, await laptop.halod('status'), failing(/cannot start: bwrap is missing/));
+  const denied = '#!/bin/sh\necho bwrap: No permissions to create a new namespace >&2; exit 1';
+  laptop.write('bin/bwrap', denied);
+  matches(t, await laptop.halod('status'), failing(/cannot start: bwrap: No permissions/));
+  laptop.write('bin/bwrap', '#!/bin/sh');
+  matches(t, await laptop.halod('status'), failing(/cannot start: socat is missing/));
+  laptop.write('bin/socat', '#!/bin/sh');
+  matches(t, await laptop.halod('status'), { code: 0 });
+
+  const other = await laptopWith('codex', { sandbox_mode: 'read-only' });
+  other.host = { platform: 'linux' };
+  matches(t, await other.halod('status'), { code: 0 });
+  other.write('bin/codex', denied);
+  matches(t, await other.halod('status'), failing(/cannot start: bwrap: No permissions/));
+});
+
+t.test('a guard that the user’s settings defeat fails status', async (t) => {
+  const profile = { permissions: { deny: ['Edit'] }, availableModels: ['haiku'] };
+  const laptop = await laptopWith('claude-code', profile);
+  const healthy = laptop.text(CLAUDE);
+  const [group] = laptop.read(CLAUDE).hooks.PreToolUse;
+  const faults: [string[], unknown, RegExp][] = [
+    [['permissions', 'deny'], ['Read'], /lacks settings of the profile v1/],
+    [['availableModels'], ['opus'], /In your profile, .*availableModels .* leaves no model/],
+    [['env', HINT], '0', /The cap of \$6.* per prompt does not apply/],
+    [['hooks', 'PreToolUse'], [{ ...group, matcher: 'Bash' }], /matcher in .* keeps the hook/],
+  ];
+  for (const [path, value, out] of faults) {
+    laptop.set(CLAUDE, path, value);
+    matches(t, await laptop.halod('status'), failing(out));
+    laptop.write(CLAUDE, healthy);
+  }
+  laptop.set(CLAUDE, ['permissions', 'deny'], ['Edit', 'Read']);
+  matches(t, await laptop.halod('status'), { code: 0 });
+
+  const other = await laptopWith('codex');
+  other.set(FILES.codex, ['web_search'], 'live');
+  matches(t, await other.halod('status'), failing(/web_search in .* has changed/));
+});
