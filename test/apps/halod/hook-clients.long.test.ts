@@ -35,6 +35,7 @@ interface Client {
   readonly provider: string;
   readonly program: string | undefined;
   readonly settingsFile: string;
+  readonly isPortable?: boolean;
   args(prompt: string, resumes: boolean): string[];
   shell(command: string): Step;
   write(path: string): Step;
@@ -46,6 +47,7 @@ const CLIENTS: Record<string, Client> = {
     provider: 'anthropic',
     program: process.env['CLAUDE_CODE_PROGRAM'],
     settingsFile: '.claude/settings.json',
+    isPortable: true,
     args: (prompt, resumes) => [
       '--print',
       prompt,
@@ -140,7 +142,8 @@ async function prepare(t: Test, name: string, client: Client) {
 
 type Machine = Awaited<ReturnType<typeof prepare>>;
 
-async function testDecisions(t: Test, { shell, write }: Client, machine: Machine): Promise<void> {
+async function testDecisions(t: Test, client: Client, machine: Machine): Promise<void> {
+  const { shell, write, isPortable } = client;
   const { setup, proxy, run, has } = machine;
   const results = await run([
     shell('touch allowed'),
@@ -172,11 +175,12 @@ async function testDecisions(t: Test, { shell, write }: Client, machine: Machine
   t.ok(has('moved'), 'the launcher has a copy of the program');
 
   const launcher = join(setup.home, '.halod/bin/halod');
-  await run([
+  const [crashed] = await run([
     { ...shell('touch crashed'), before: () => renameSync(launcher, `${launcher}.away`) },
   ]);
   renameSync(`${launcher}.away`, launcher);
   t.notOk(has('crashed'), 'a hook that cannot start blocks the call');
+  if (isPortable) matches(t, crashed, /Halos is not set up here/);
 }
 
 async function testDetection(t: Test, client: Client, machine: Machine): Promise<void> {

@@ -339,7 +339,7 @@ t.test('settings that name Node’s path keep working, and are replaced or undon
     ];
     laptop.write(CLAUDE, JSON.stringify({ apiKeyHelper, env, hooks: { PreToolUse: [group] } }));
     laptop.write('.halod/setup-claude-code.json', JSON.stringify({ applied }));
-    const out = /HINT_HEADERS is missing.*\n.*\nnote .*out of date/;
+    const out = /note .*out of date.*\n.*\nproblem .*per prompt does not apply/;
     matches(t, await laptop.halod('status'), { exitCode: 1, out });
     await laptop.halod(step);
     t.notMatch(JSON.stringify(laptop.read(CLAUDE)), process.execPath);

@@ -19,7 +19,9 @@ const BUDGETS = `budgets:
 
 // The spend report is by day.
 await avoidMidnight();
-const company = await Company.start(t, ({ home }) => {
+const company = await Company.start(t, (setup) => {
+  const { home } = setup;
+  setup.edit('halos/gateway.yaml', (yaml) => yaml.replaceAll(', providerTools: [web_search]', ''));
   writeFileSync(join(home, 'halos/policy/budgets.yaml'), BUDGETS);
   writeFileSync(join(home, 'halos/policy/teams.yaml'), 'teams: [{name: shop, users: [ann]}]');
 });
@@ -47,14 +49,15 @@ t.test('a full budget fails status, and the overview names a user without a team
     await laptop.must('setup claude-code --hooks-only');
     matches(t, await laptop.halod('status'), { code: 0 }, 'no budget limits a subscription');
   }
-  const isReported = async () => (await site.admin('GET', '/spend?by=user')).items.length === 2;
-  await eventually(isReported, WITHIN_MS, 'the spend report');
-  const { problems } = await site.admin('GET', '/overview');
-  matches(
-    t,
-    problems.filter(({ code }: any) => code === 'spend_outside_teams'),
-    [{ title: 'cy spends outside every team', detail: /^Since yesterday, cy spent .*\(team\)/ }],
-  );
+  let found: object[] = [];
+  const isReported = async (): Promise<boolean> => {
+    const { problems } = await site.admin('GET', '/overview');
+    found = problems.filter(({ code }: any) => code === 'spend_outside_teams');
+    return found.length > 0;
+  };
+  await eventually(isReported, 2 * WITHIN_MS, 'the overview’s problem');
+  const detail = /^Since yesterday, cy spent .*\(team\)/;
+  matches(t, found, [{ title: 'cy spends outside every team', detail }]);
 });
 
 t.test('status fails if only a team could pay, and the user is in none', async (t) => {

@@ -30,6 +30,6 @@ t.test('it needs a team budget, and clears when the users have joined a team', a
   members = ['ann', 'bob', 'cy'];
   await check();
   t.equal(reports, 1, 'storage is not read every second');
-  nowMs = 30_000;
+  nowMs = 10_000;
   t.strictSame(await check(), { problems: [] });
 });

@@ -16,7 +16,7 @@ const DAYS = 2;
 const USERS_MAX = 1_000;
 const NAMED_MAX = 5;
 /** A spend report reads storage, which is too costly for every second. */
-const CACHED_MS = 30_000;
+const CACHED_MS = 10_000;
 
 const cache = new WeakMap<Ask, { readonly atMs: number; readonly problems: Problem[] }>();
 

@@ -94,7 +94,8 @@ testWithRelease(t, RELEASE_1_0, 'a laptop stays right throughout its life', asyn
     };
     const company = await Company.start(t);
     const shared = { programs, dotfiles: await dotfilesOf(company, programs['1.1']) };
-    const played = new Set<Kind>();
+    // Every life begins with this step.
+    const played = new Set<Kind>(['own-helper']);
     for (let seed = FIRST_SEED; seed < FIRST_SEED + ROUNDS; seed++) {
       for (const kind of await play(t, company, shared, seed)) played.add(kind);
     }
