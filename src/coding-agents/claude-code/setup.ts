@@ -56,7 +56,7 @@ function settings(target: Target): Setting[] {
     {
       file,
       path: ['apiKeyHelper'],
-      value: commandLine(tokenCommand(target, MODEL_AUDIENCE), target),
+      value: commandLine(tokenCommand(target, MODEL_AUDIENCE), target, 'error'),
     },
     { file, path: ['env', BASE_URL], value: target.gatewayUrl },
     // Adds the prompt's ID to each call, for the cap per prompt.
@@ -64,7 +64,7 @@ function settings(target: Target): Setting[] {
     ...OVERRIDING_VARIABLES.map((name) => ({ file, path: ['env', name], value: undefined })),
     ...hookSettings(target, file),
     ...target.mcp.map(({ name, url }) => {
-      const headersHelper = commandLine(tokenCommand(target, url, '--header'), target);
+      const headersHelper = commandLine(tokenCommand(target, url, '--header'), target, 'error');
       const value = { type: 'http', url, headersHelper };
       return { file: mcpFile, path: [FILES.mcpKey, clientName(name)], value };
     }),

@@ -15,22 +15,30 @@ export interface NamedDirectory {
   readonly isInHome: boolean;
 }
 
+/** The ways in which a command can report a missing launcher, as shell commands. */
+const REPORTS = {
+  error: (text: string) => `echo "${text}" >&2; exit 2`,
+  notice: (text: string) => `echo "{\\"systemMessage\\":\\"${text}\\"}"`,
+};
+
 /**
- * `words` begin with the program. A portable command is the same on every machine. It is still one
- * simple command, so that arguments can be appended, and its exit code 2 blocks a tool call.
+ * `words` begin with the program. A portable command is the same on every machine, and reports a
+ * missing launcher as `ifMissing`. It is still one simple command, so arguments can be appended.
  */
 export function commandLine(
   words: readonly string[],
   { isPortable, home, agent }: Pick<Target, 'isPortable' | 'home' | 'agent'>,
+  ifMissing?: keyof typeof REPORTS,
 ): string {
   const prefix = home.replace(/\/*$/, '/');
   if (!isPortable || !words[0]?.startsWith(prefix)) return words.map(shellWord).join(' ');
-  const advice = `${NOT_SET_UP} Enroll this device, then: halod setup ${agent}`;
-  const guard = `[ -x "$0" ] && exec "$0" "$@"; echo "${advice}" >&2; exit 2`;
   const portable = words.map((word) =>
     word.startsWith(prefix) ? HOME + shellWord(word.slice(prefix.length - 1)) : shellWord(word),
   );
-  return ['/bin/sh', '-c', shellWord(guard), ...portable].join(' ');
+  if (ifMissing === undefined) return portable.join(' ');
+  const report = REPORTS[ifMissing](`${NOT_SET_UP} Enroll this device, then: halod setup ${agent}`);
+  const check = `[ -x "$0" ] && exec "$0" "$@"; ${report}`;
+  return ['/bin/sh', '-c', shellWord(check), ...portable].join(' ');
 }
 
 /** Undefined unless the command runs `halod` as some version of `halod setup` has written it. */

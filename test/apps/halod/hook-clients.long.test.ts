@@ -35,7 +35,6 @@ interface Client {
   readonly provider: string;
   readonly program: string | undefined;
   readonly settingsFile: string;
-  readonly isPortable?: boolean;
   args(prompt: string, resumes: boolean): string[];
   shell(command: string): Step;
   write(path: string): Step;
@@ -47,7 +46,6 @@ const CLIENTS: Record<string, Client> = {
     provider: 'anthropic',
     program: process.env['CLAUDE_CODE_PROGRAM'],
     settingsFile: '.claude/settings.json',
-    isPortable: true,
     args: (prompt, resumes) => [
       '--print',
       prompt,
@@ -142,8 +140,7 @@ async function prepare(t: Test, name: string, client: Client) {
 
 type Machine = Awaited<ReturnType<typeof prepare>>;
 
-async function testDecisions(t: Test, client: Client, machine: Machine): Promise<void> {
-  const { shell, write, isPortable } = client;
+async function testDecisions(t: Test, { shell, write }: Client, machine: Machine): Promise<void> {
   const { setup, proxy, run, has } = machine;
   const results = await run([
     shell('touch allowed'),
@@ -175,12 +172,11 @@ async function testDecisions(t: Test, client: Client, machine: Machine): Promise
   t.ok(has('moved'), 'the launcher has a copy of the program');
 
   const launcher = join(setup.home, '.halod/bin/halod');
-  const [crashed] = await run([
+  await run([
     { ...shell('touch crashed'), before: () => renameSync(launcher, `${launcher}.away`) },
   ]);
   renameSync(`${launcher}.away`, launcher);
   t.notOk(has('crashed'), 'a hook that cannot start blocks the call');
-  if (isPortable) matches(t, crashed, /Halos is not set up here/);
 }
 
 async function testDetection(t: Test, client: Client, machine: Machine): Promise<void> {

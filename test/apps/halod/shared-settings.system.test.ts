@@ -23,11 +23,11 @@ t.test('Claude Code’s settings are the same on each machine, and say where to 
   second.write(CLAUDE, first.text(CLAUDE));
   second.write('bin/halod', '#!/bin/sh\necho from-the-project');
   const { apiKeyHelper, hooks } = second.read(CLAUDE);
-  const err = 'Halos is not set up here. Enroll this device, then: halod setup claude-code\n';
-  for (const command of [apiKeyHelper, hooks.PreToolUse[0].hooks[0].command]) {
-    t.strictSame(await second.shell(command), { code: 2, out: '', err });
-  }
-  matches(t, await second.shell(hooks.UserPromptSubmit[0].hooks[0].command), { code: 0, out: '' });
+  const advice = 'Halos is not set up here. Enroll this device, then: halod setup claude-code';
+  t.strictSame(await second.shell(apiKeyHelper), { code: 2, out: '', err: `${advice}\n` });
+  const notice = await second.shell(hooks.UserPromptSubmit[0].hooks[0].command);
+  t.strictSame([notice.code, JSON.parse(notice.out)], [0, { systemMessage: advice }]);
+  matches(t, await second.shell(hooks.PreToolUse[0].hooks[0].command), { code: 127, out: '' });
   await second.enroll();
   await second.must('setup claude-code');
   t.equal(second.text(CLAUDE), first.text(CLAUDE));
@@ -79,7 +79,7 @@ t.test('the manual’s dev container survives a rebuild as the same device', asy
   if (!requirePrograms(t, 'curl')) return;
   const page = readFileSync('docs/guides/dev-containers.md', 'utf8');
   const block = (language: string): string => page.split(`\`\`\`${language}`)[1]!.split('```')[0]!;
-  t.match(JSON.parse(block('json')).mounts[0], /^type=volume,.*target=\/home\/node\/\.halod$/);
+  t.match(JSON.parse(block('json')).mounts[0], /^type=volume,.*target=USER_HOME\/\.halod$/);
   const script = block('sh').replace('https://halo.example.com', company.site.ready.url);
   const container = new Laptop(company);
   const volume = `${container.home}-volume`;

@@ -1,6 +1,6 @@
 /**
- * What was applied to a client's files, and which of the user's values it replaced. A setup's record
- * is in the state directory. A copy next to the settings outlives that directory. The replaced
+ * What was applied to a client's files, and which of the user's values it replaced. The record is
+ * in the state directory, and a copy next to the settings outlives that directory. The replaced
  * values can be secrets, so they never go into the settings file, which users share and publish.
  */
 import { rm } from 'node:fs/promises';

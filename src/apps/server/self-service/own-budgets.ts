@@ -37,7 +37,7 @@ export async function ownBudgets(ask: Ask, spender: Spender): Promise<OwnBudget[
   }
 }
 
-/** Whether every paid model call is denied, because only a team's budget could be charged for it. */
+/** Whether every paid model call is denied, because only a team could be charged for it. */
 export async function needsTeam(ask: Ask, own: readonly OwnBudget[]): Promise<boolean> {
   const isPersonal = ({ unit, per = 'all', callers }: BudgetView): boolean =>
     unit === 'microusd' && callers === undefined && PERSONAL_SCOPES.includes(per);

@@ -1,12 +1,12 @@
 /**
- * Draws a laptop's life, and plays it against a real server with released builds and this one. After
+ * Draws a laptop's life, and plays it against a real server with each release of `halod`. After
  * each step, status must say "ok" exactly when the client would work, and no user's value is lost.
  */
 import { hash } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
-import { programPath } from '../../../fixtures/programs/new-setup.js';
+import { programPath } from '#test/fixtures/programs/new-setup.js';
 import { RELEASE_1_0, RELEASE_1_1, testWithRelease } from '../../server/fixtures/released-build.js';
 import { type Client, Company, FILES, Laptop } from '../fixtures/laptop.js';
 import { Life, profileOf, type Release } from './life.js';

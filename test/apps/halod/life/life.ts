@@ -2,7 +2,14 @@
 import { rmSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { type Client, FILES, type Laptop } from '../fixtures/laptop.js';
-import { halosHookAt, hookFault, isTrusted, keyHelperOf, modelFault, trustKey } from './observe.js';
+import {
+  halosHookAt,
+  hookFault,
+  isTrusted,
+  keyCommandOf,
+  modelFault,
+  trustKey,
+} from './observe.js';
 
 export type Release = '1.0' | '1.1' | 'current';
 
@@ -99,7 +106,7 @@ export class Life {
   async faults(): Promise<string[]> {
     const { laptop, client } = this;
     const needsGateway =
-      this.mode === 'gateway' || keyHelperOf(client, this.settings) !== undefined;
+      this.mode === 'gateway' || keyCommandOf(client, this.settings) !== undefined;
     const version = laptop.company.profile?.version;
     const faults = await Promise.all([
       hookFault(laptop, client),
@@ -128,7 +135,7 @@ export class Life {
       client === 'codex'
         ? isTrusted(laptop, 'UserPromptSubmit')
         : halosHookAt(settings, 'UserPromptSubmit') >= 0;
-    const written = JSON.stringify([settings.hooks?.PreToolUse, keyHelperOf(client, settings)]);
+    const written = JSON.stringify([settings.hooks?.PreToolUse, keyCommandOf(client, settings)]);
     const isOutdated = written.includes(client === 'codex' ? process.execPath : laptop.home);
     return [
       !hasPromptHook && this.edits.length === 0 && 'the prompt hook is missing or untrusted',

@@ -29,11 +29,11 @@ export function isTrusted(laptop: Laptop, event: 'PreToolUse' | 'UserPromptSubmi
 }
 
 /** The key helper of Halos, if the settings have it. */
-export function keyHelperOf(client: Client, settings: any): string | undefined {
+export function keyCommandOf(client: Client, settings: any): string | undefined {
   const { command, args } = settings.model_providers?.halos?.auth ?? {};
   const ofCodex = command && [command, ...args].map(shellWord).join(' ');
-  const helper = client === 'codex' ? ofCodex : settings.apiKeyHelper;
-  return helper?.includes('--state-dir') ? helper : undefined;
+  const keyCommand = client === 'codex' ? ofCodex : settings.apiKeyHelper;
+  return keyCommand?.includes('--state-dir') ? keyCommand : undefined;
 }
 
 /** Undefined if the hook decides a harmless call. That call is never run. */
@@ -52,12 +52,12 @@ export async function hookFault(laptop: Laptop, client: Client): Promise<string 
 /** Undefined if a model call would reach the gateway with a valid token and its prompt's ID. */
 export async function modelFault(laptop: Laptop, client: Client): Promise<string | undefined> {
   const settings = laptop.read(FILES[client]);
-  const helper = keyHelperOf(client, settings);
-  if (helper === undefined) return 'there is no key helper';
+  const keyCommand = keyCommandOf(client, settings);
+  if (keyCommand === undefined) return 'there is no key helper';
   const isCodex = client === 'codex';
   if (isCodex && settings.model_provider !== 'halos') return 'another provider is selected';
   if (!isCodex && settings.env?.[HINT] !== '1') return 'calls have no prompt ID';
-  const { code, out, err } = await laptop.shell(helper);
+  const { code, out, err } = await laptop.shell(keyCommand);
   if (code !== 0) return `the key helper fails: ${err}`;
   const url = isCodex
     ? settings.model_providers.halos.base_url

@@ -1,7 +1,7 @@
 /** What can happen to a laptop. Each step acts on it, and updates the model. */
 import type { Client } from '../fixtures/laptop.js';
 import { type Life, profileOf, type Release } from './life.js';
-import { HINT, halosHookAt, keyHelperOf, trustKey } from './observe.js';
+import { HINT, halosHookAt, keyCommandOf, trustKey } from './observe.js';
 
 export interface World {
   readonly programs: Readonly<Record<Release, string>>;
@@ -148,7 +148,7 @@ export const STEPS = {
     run: async (life) => void removeHook(life, 'UserPromptSubmit'),
   },
   tune: {
-    weight: (life) => (life.mode === 'gateway' && keyHelperOf(life.client, life.settings) ? 2 : 0),
+    weight: (life) => (life.mode === 'gateway' && keyCommandOf(life.client, life.settings) ? 2 : 0),
     async run(life) {
       const isCodex = life.client === 'codex';
       const path = isCodex ? ['model_providers', 'halos', 'stream_max_retries'] : ['env', HINT];
