@@ -13,7 +13,7 @@ import type { Setting } from '#coding-agents/settings/table.js';
 import type { Device } from '../device.js';
 import { MANAGED_LAUNCHER, NODE_CHECKS, RECORD_NODES } from './managed-launcher.js';
 import { offerOf } from './offer.js';
-import { settingsAlone } from './settings.js';
+import { settingsAlone } from './settings-file.js';
 import type { Setup } from './setup.js';
 
 /** Its directory is on the default `PATH` of Linux and macOS. */
