@@ -49,14 +49,11 @@ import { LogVerification } from './verification.js';
 
 /** The tick interval. Each tick also chains the events that other processes enqueued. */
 const TICK_MS = 2_000;
-/** How often to check for events that this process enqueued. */
-const WAKE_MS = 50;
 /**
- * After a drain of at least `BUSY_EVENTS`, the next one is this much later, because full batches
- * cost less per event.
+ * How often to check for events that this process enqueued. The latency target is 20 to 50 ms, and
+ * fewer drains cost less per event.
  */
-const BUSY_PAUSE_MS = 200;
-const BUSY_EVENTS = 10;
+const WAKE_MS = 50;
 /** Bounds the final drain at shutdown. Another replica or the next start chains the rest. */
 const LAST_DRAIN_MAX_MS = 2_000;
 /** Write batches are small, because statements are rare. */
@@ -86,8 +83,6 @@ class AuditChainer implements ActorHandlers {
   private readonly checkedReads: CheckedReads;
   private wake: Timer | undefined;
   private seen = 0;
-  /** Monotonic time. */
-  private pausedUntilMs = 0;
   private draining: Promise<void> | undefined;
   private readonly known = new AuditState();
   /** The head hash at which this replica was last confirmed to have the current signing key. */
@@ -262,7 +257,6 @@ class AuditChainer implements ActorHandlers {
   private async drainIfEnqueued(): Promise<void> {
     const enqueued = this.environment.chaining.enqueued();
     if (enqueued === this.seen || this.closed) return;
-    if (this.environment.clock.monotonicMs() < this.pausedUntilMs) return;
     this.seen = enqueued;
     await this.drain().catch((error: unknown) => this.reportFailure(error));
   }
@@ -278,18 +272,13 @@ class AuditChainer implements ActorHandlers {
 
   private async drainAll(): Promise<void> {
     await this.requirePublished();
-    let events = 0;
     for (;;) {
       const result = await this.chain.drain(DRAIN_BATCH_MAX);
       if (result.kind === 'busy') break;
       this.known.head = result.head;
       this.known.chained(result.events);
-      events += result.events;
       await this.statements.checkpointIfDue();
       if (result.events < DRAIN_BATCH_MAX) break;
-    }
-    if (events >= BUSY_EVENTS) {
-      this.pausedUntilMs = this.environment.clock.monotonicMs() + BUSY_PAUSE_MS;
     }
     this.known.stopped = '';
   }
