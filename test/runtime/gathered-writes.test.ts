@@ -26,7 +26,7 @@ function connect() {
     await askForValue(channel.ref('toy'), 'write', 1, { gathered: true });
     latencies.push(clock.monotonicMs() - startMs);
   };
-  /** Sends at a steady rate, whatever the responses. */
+  /** Sends at a steady rate, without waiting for responses. */
   const pace = async (count: number, gapMs: number): Promise<void> => {
     for (let sent = 0; sent < count; sent += 1) {
       void write().catch(() => undefined);
