@@ -10,6 +10,8 @@ export interface PartyFilter {
   readonly actor?: string | undefined;
   /** What was acted on: the value or ID of one of `TARGET_FIELDS`. */
   readonly target?: string | undefined;
+  /** With `target`: a second ID that matches in its place. */
+  readonly orTarget?: string | undefined;
   /** A policy rule among a decision's reasons. */
   readonly rule?: string | undefined;
 }
@@ -44,9 +46,10 @@ interface Parties {
  * Returns a predicate on a record's text. A name matches as given or as a canonical user name;
  * invalid JSON never matches.
  */
-export function partyMatcher({ actor, target, rule }: PartyFilter): (text: string) => boolean {
+export function partyMatcher(filter: PartyFilter): (text: string) => boolean {
+  const { actor, target, orTarget, rule } = filter;
   const actors = spellingsOf(actor);
-  const targets = spellingsOf(target);
+  const targets = spellingsOf(target)?.concat(orTarget ?? []);
   // Records are canonical JSON, so most can be ruled out without parsing them.
   const quoted = [actors, targets].flatMap((names) =>
     names ? [names.map((name) => JSON.stringify(name))] : [],

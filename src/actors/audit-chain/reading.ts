@@ -67,9 +67,9 @@ async function read(
   search: EvidenceSearch & { readonly filter: PartyFilter },
   headSeq: number,
 ): Promise<EvidencePage> {
-  const { actor, target, rule, ...filter } = search.filter;
+  const { actor, target, orTarget, rule, ...filter } = search.filter;
   if ((actor ?? target ?? rule) === undefined) return readIndexed(store, search, headSeq);
-  const matches = partyMatcher({ actor, target, rule });
+  const matches = partyMatcher({ actor, target, orTarget, rule });
   const records: ChainedRecord[] = [];
   let { from } = search;
   let scanned = 0;

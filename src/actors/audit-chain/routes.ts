@@ -71,6 +71,7 @@ const readAudit = defineRoute({
     ),
     actor: optional(nameWithText('Only events whose `by.id` is this user, token name or ID.')),
     target: optional(nameWithText('Only events that concern this ID or name.')),
+    orTarget: optional(nameWithText('With `target`: also events that concern this ID.')),
     rule: optional(
       textLike(RULE_ID, 'the ID of a policy rule', 'Only decisions with this reason.'),
     ),
@@ -96,7 +97,7 @@ const readAudit = defineRoute({
     const filter = {
       ...filterOf(query),
       ...(actor && { actor }),
-      ...(target && { target }),
+      ...(target && { target, orTarget: query.orTarget }),
       ...(rule && { rule }),
     };
     if (tail === undefined) {

@@ -193,6 +193,48 @@ async function amountForms(t: Test, tab: ConsoleTab): Promise<void> {
   await tab.sees('The cap will be one dollar and one cent per prompt.', dialog);
 }
 
+async function namesInUrls(t: Test, tab: ConsoleTab): Promise<void> {
+  const { page } = tab;
+  const twin = twins[1]!.id;
+  const screens = ['/devices', '/kill-list/device', '/budgets/laptops'];
+  for (const screen of screens) {
+    await tab.load(`${screen}/ann-laptop`);
+    await page.waitForURL(`**${screen}/${laptop.id}`);
+    await page.getByRole('heading', { name: 'Ann-Laptop', exact: true }).waitFor();
+    await tab.load(`${screen}/macbook`);
+    await tab.sees('2 devices are named macbook');
+    await page.getByRole('link', { name: twin }).click();
+    await page.waitForURL(`**${screen}/${twin}`);
+  }
+  await tab.load('/devices/nothing');
+  await tab.sees('device_not_found');
+  await tab.load('/budgets/laptops?q=ann-lap');
+  await tab.sees('Ann-Laptop of ann');
+  await tab.load('/budgets/agents/ann-laptop');
+  await tab.sees('Current period');
+  t.match(page.url(), /ann-laptop$/, 'the subjects of other budgets are not devices');
+  await putKill('device/ann-laptop');
+  await tab.load('/kill-list/device/ann-laptop');
+  await tab.sees('This kill matches nothing');
+  t.match(page.url(), /ann-laptop$/, 'a literal entry can still be opened and lifted');
+}
+
+async function namesInAuditLog(t: Test, tab: ConsoleTab): Promise<void> {
+  const namesake = await enroll('eve', 'rogue');
+  await putKill('agent/rogue');
+  await putKill(`device/${namesake.id}`);
+  await tab.load('/audit?kind=kill-list.killed');
+  await tab.page.getByLabel('Target').fill('rogue');
+  await tab.sees('Includes the records of rogue, a device of eve');
+  const records = tab.page.locator('tbody tr');
+  await eventually(async () => (await records.count()) === 2, WITHIN_MS, 'both kills');
+  await tab.page.getByLabel('Target').fill('macbook');
+  await tab.sees('2 devices are named macbook');
+  t.strictSame(await tab.accessibilityFindings(), []);
+  await tab.page.getByRole('link', { name: twins[0]!.id }).click();
+  await tab.page.waitForURL(new RegExp(`target=${twins[0]!.id}`));
+}
+
 if (requireInstalled(t, 'chromium', hasChromium())) {
   t.test('in the console', async (t) => {
     const chromium = await startChromium([], 0);
@@ -200,6 +242,8 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     const tab = await ConsoleTab.signIn(chromium, server, 'olga', 'ops');
     await t.test('the kill form resolves names, and marks the rest', (t) => killForm(t, tab));
     await t.test('forms reject ambiguous amounts, and repeat others', (t) => amountForms(t, tab));
+    await t.test('URLs take the name of a device', (t) => namesInUrls(t, tab));
+    await t.test('a device’s name adds its records to a target’s', (t) => namesInAuditLog(t, tab));
     t.strictSame(tab.faults, []);
     await tab.close();
   });

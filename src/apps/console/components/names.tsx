@@ -15,7 +15,7 @@ export type KnownNames = Readonly<Record<string, readonly (string | undefined)[]
 export type Matches = Readonly<Record<string, readonly string[]>>;
 
 /** Parameters that are also kinds of search results. */
-const SEARCHED = ['user', 'agent', 'team', 'model'];
+const SEARCHED = ['user', 'agent', 'team', 'model', 'device'];
 
 /** The names that contain the text of this parameter. */
 export function useNames(name: string, text: string | undefined, known: KnownNames = {}): string[] {

@@ -6,11 +6,13 @@ import { POLL_MS, useResource } from '../../api/resource.js';
 import type { AuditRecord } from '../../api/types.js';
 import { Dialog, openDialog } from '../../components/dialog.js';
 import { DownloadButton } from '../../components/download-button.js';
-import { ChosenFilter, SelectFilter, TextFilter } from '../../components/filters.js';
+import { ChosenFilter, changedUrl, SelectFilter, TextFilter } from '../../components/filters.js';
 import { Badge, Card, Code, Empty, Notice, Page } from '../../components/layout.js';
 import { useNames } from '../../components/names.js';
 import { type Listed, PAGE_ROWS, Table } from '../../components/table.js';
 import { counted } from '../../text/format.js';
+import { useNamedDevices } from '../devices/name-in-url.js';
+import { DeviceChoice, type NamedDevices } from '../devices/names.js';
 import { RECORD_COLUMNS } from './activity.js';
 import { wholeExport } from './export.js';
 import { SENTENCES } from './sentences.js';
@@ -72,7 +74,11 @@ function ExportDialog(): VNode {
 function Filters(): VNode {
   const { actor, target, rule } = useLocation().query;
   const initiators = useNames('user', actor);
-  const targets = [...useNames('agent', target), ...useNames('user', target)];
+  const targets = [
+    ...useNames('agent', target),
+    ...useNames('user', target),
+    ...useNames('device', target),
+  ];
   return (
     <div class="filters">
       <TextFilter
@@ -84,7 +90,7 @@ function Filters(): VNode {
       <TextFilter
         name="target"
         label="Target"
-        placeholder="Agent, user or ID"
+        placeholder="Agent, user, device or ID"
         suggestions={targets}
       />
       <SelectFilter name="kind" label="Kind" choices={KINDS} />
@@ -96,13 +102,34 @@ function Filters(): VNode {
   );
 }
 
+/** Names the device that the target also stands for, or offers those that it could stand for. */
+function TargetDevices({ name, of }: { name: string; of: NamedDevices }): VNode | null {
+  const [device, other] = of.items;
+  if (device === undefined) return null;
+  if (other === undefined) {
+    return (
+      <p class="completions" role="status">
+        Includes the records of {device.name}, a device of {device.user}.
+      </p>
+    );
+  }
+  return (
+    <div class="pad">
+      <DeviceChoice name={name} of={of} hrefOf={(target) => changedUrl({ target })} />
+    </div>
+  );
+}
+
 export function AuditLog(): VNode {
   const { actor, target, kind, decision, principal, rule, from, to, cursor } = useLocation().query;
   const [isPaused, setPaused] = useState(false);
   const isLive = !isPaused && cursor === undefined;
+  const devices = useNamedDevices(target);
   const filters = {
     actor,
     target,
+    // Devices choose their own names, so one must not hide the records of a user or an agent.
+    orTarget: devices.items.length === 1 ? devices.items[0]?.id : undefined,
     kind,
     decision,
     principal,
@@ -142,6 +169,7 @@ export function AuditLog(): VNode {
       )}
       <Card>
         <Filters />
+        {target && <TargetDevices name={target} of={devices} />}
         <Table
           of={page}
           isFixed={!isLive}

@@ -17,6 +17,8 @@ import type { Params } from '../../feature.js';
 import { csv } from '../../text/download.js';
 import { amount, inputAmount } from '../../text/format.js';
 import { Activity } from '../audit/activity.js';
+import { ByDeviceName, useSearchedNames } from '../devices/name-in-url.js';
+import { useDevice } from '../devices/names.js';
 import { useKillEntry } from '../kill-list/preview.js';
 import { TeamLink } from '../links.js';
 import { adjust, override, removeOverride } from './actions.js';
@@ -26,6 +28,7 @@ import { Holds, holdsHref } from './holds.js';
 import { Meter } from './meter.js';
 import { StopSubject } from './stop-subject.js';
 import { subjectKind } from './subject-kind.js';
+import { SubjectLink } from './subject-link.js';
 import { BudgetSummaries, termsOf } from './summary.js';
 
 const EXAMPLE = `budgets:
@@ -94,7 +97,7 @@ function columnsOf(budget: Budget): Column<Subject>[] {
       'Subject',
       ({ subject, ownLimit }) => (
         <Named sub={ownLimit && 'Limit overridden'}>
-          <a href={budgetHref(name, subject)}>{subject}</a>
+          <SubjectLink budget={budget} subject={subject} />
         </Named>
       ),
     ],
@@ -152,6 +155,7 @@ function OneBudget({ name }: { readonly name: string }): VNode {
   const all = useResource<Listed<Budget>>('/budgets');
   const page = useList<Subject, { budget: Budget }>(path`/budgets/${name}`, { sort });
   const budget = page.data?.budget ?? all.data?.items.find((one) => one.name === name);
+  const deviceName = useSearchedNames(budget?.per === 'device');
   const actions = budget && (
     <ActionButton needs="admin" action={override(budget)}>
       Override a limit
@@ -185,7 +189,10 @@ function OneBudget({ name }: { readonly name: string }): VNode {
             <List
               of={page}
               sorting={SORTING}
-              search={{ placeholder: 'Name', textsOf: ({ subject }) => [subject] }}
+              search={{
+                placeholder: 'Name',
+                textsOf: ({ subject }) => [deviceName(subject), subject],
+              }}
               label="Subjects"
               columns={columnsOf(budget)}
               keyOf={({ subject }) => subject}
@@ -230,16 +237,35 @@ function SubjectUsage({ budget, of }: { readonly budget: Budget; readonly of: Su
   );
 }
 
+type Explained = Subject & { budget: Budget };
+
+const explainUrl = (name: string, subject: string): string =>
+  path`/budgets/${name}?explain=${subject}`;
+
 export function OneSubject({
   params: { name = '', subject = '' },
 }: {
   readonly params: Params;
 }): VNode {
-  const resource = useResource<Subject & { budget: Budget }>(
-    path`/budgets/${name}?explain=${subject}`,
+  const screen = <SubjectScreen name={name} subject={subject} />;
+  const { data } = useResource<Explained>(explainUrl(name, subject));
+  if (data?.budget.per !== 'device') return screen;
+  const isLiteral = async (): Promise<boolean> => {
+    const { used, ownLimit } = await get<Explained>(explainUrl(name, subject));
+    return used !== 0 || !!ownLimit;
+  };
+  return (
+    <ByDeviceName text={subject} hrefOf={(id) => budgetHref(name, id)} isLiteral={isLiteral}>
+      {screen}
+    </ByDeviceName>
   );
+}
+
+function SubjectScreen({ name, subject }: { name: string; subject: string }): VNode {
+  const resource = useResource<Explained>(explainUrl(name, subject));
   const { data } = resource;
   const target = { kind: (data && subjectKind(data.budget)) ?? '', id: subject };
+  const device = useDevice(target);
   const badge = useKillEntry(target) && <Badge tone="danger">Killed</Badge>;
   const actions = data && (
     <>
@@ -249,7 +275,13 @@ export function OneSubject({
     </>
   );
   return (
-    <Page title={subject} back={[name, budgetHref(name)]} badge={badge} actions={actions}>
+    <Page
+      title={device?.name ?? subject}
+      lead={device && `Device ${subject} of ${device.user}`}
+      back={[name, budgetHref(name)]}
+      badge={badge}
+      actions={actions}
+    >
       <Card title="Current period">
         <View of={resource}>{(usage) => <SubjectUsage budget={usage.budget} of={usage} />}</View>
       </Card>

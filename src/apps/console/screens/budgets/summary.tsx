@@ -7,6 +7,7 @@ import { amount, counted, period } from '../../text/format.js';
 import { budgetHref } from './feature.js';
 import { Meter } from './meter.js';
 import { subjectNoun } from './subject-kind.js';
+import { SubjectLink } from './subject-link.js';
 
 /** Such as `$50.00 per month for each user, on claude-*`. */
 export function termsOf(budget: Budget): string {
@@ -50,7 +51,7 @@ export function BudgetSummaries({ spend }: { readonly spend: Overview['spend'] }
                 {top.map((usage) => (
                   <li key={usage.subject}>
                     <Named>
-                      <a href={budgetHref(budget.name, usage.subject)}>{usage.subject}</a>
+                      <SubjectLink budget={budget} subject={usage.subject} />
                     </Named>
                     <Meter of={usage} unit={budget.unit} alertAt={budget.alertAt} />
                   </li>

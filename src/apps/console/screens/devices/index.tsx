@@ -16,6 +16,8 @@ import { DevicePostureCard } from '../fleet/posture.js';
 import { KillToggle } from '../kill-list/toggle.js';
 import { UserLink } from '../links.js';
 import { enroll, revoke, rotate } from './actions.js';
+import { deviceHref } from './feature.js';
+import { ByDeviceName } from './name-in-url.js';
 import { DEVICE_SORTING, DeviceStatus, DeviceTable } from './table.js';
 
 const STATUSES = [
@@ -77,6 +79,14 @@ export function DeviceList(): VNode {
 }
 
 export function OneDevice({ params: { id = '' } }: { readonly params: Params }): VNode {
+  return (
+    <ByDeviceName text={id} hrefOf={deviceHref}>
+      <DeviceScreen id={id} />
+    </ByDeviceName>
+  );
+}
+
+function DeviceScreen({ id }: { readonly id: string }): VNode {
   const resource = useResource<Device>(path`/devices/${id}`);
   const { data } = resource;
   const blocked = data?.revokedAt !== undefined && 'This device is already revoked.';

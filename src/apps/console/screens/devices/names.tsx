@@ -13,7 +13,7 @@ export interface NamedDevices {
 
 export const deviceNameUrl = (text: string): string => path`/device-names/${text}`;
 
-const DEVICE_ID = /^dev_[\da-f-]{36}$/;
+export const DEVICE_ID = /^dev_[\da-f-]{36}$/;
 
 /**
  * The ID of the device that `text` denotes, and words for it; `text` itself if there is none or
@@ -34,20 +34,36 @@ export async function resolveDevice(text: string): Promise<{ id: string; label: 
 export function SameNamedDevices({ name }: { readonly name: string }): VNode | null {
   const { data } = useResource<NamedDevices>(name === '' ? undefined : deviceNameUrl(name), 0);
   if (data === undefined || data.items.length < 2) return null;
-  const count = `${data.more ? 'More than ' : ''}${data.items.length}`;
+  return <DeviceChoice name={name} of={data} />;
+}
+
+interface ChoiceProps {
+  readonly name: string;
+  readonly of: NamedDevices;
+  /** Turns each device into a link. */
+  readonly hrefOf?: (id: string) => string;
+}
+
+export function DeviceChoice({ name, of: { items, more }, hrefOf }: ChoiceProps): VNode {
+  const count = `${more ? 'More than ' : ''}${items.length}`;
   return (
     <Notice tone="warning" title={`${count} devices are named ${name}`}>
-      Enter the ID of the one that you mean:
+      {hrefOf ? 'Select' : 'Enter'} the ID of the one that you mean:
       <ul>
-        {data.items.map(({ id, user, lastSeenAt }) => (
+        {items.map(({ id, user, lastSeenAt }) => (
           <li key={id}>
             <strong>{user}</strong>, last seen <Time at={lastSeenAt} absent="never" />
             <div>
-              <code>{id}</code>
+              <code>{hrefOf ? <a href={hrefOf(id)}>{id}</a> : id}</code>
             </div>
           </li>
         ))}
       </ul>
     </Notice>
   );
+}
+
+/** The device with this ID, for screens whose records hold only the ID. */
+export function useDevice({ kind, id }: { kind: string; id: string }): Device | undefined {
+  return useResource<Device>(kind === 'device' ? path`/devices/${id}` : undefined, 0).data;
 }

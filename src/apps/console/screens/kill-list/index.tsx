@@ -2,35 +2,34 @@
 
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
-import { path } from '../../api/client.js';
+import { get } from '../../api/client.js';
 import { mapped, useResource } from '../../api/resource.js';
-import type { Device, KillEntry } from '../../api/types.js';
+import type { KillEntry } from '../../api/types.js';
 import { ActionButton } from '../../components/action.js';
 import { SelectFilter } from '../../components/filters.js';
 import { Badge, Card, Empty, Facts, Named, Page } from '../../components/layout.js';
-import { List, timeOf, useList } from '../../components/list.js';
+import { List, timeOf } from '../../components/list.js';
 import type { Column, Listed } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
 import type { Params } from '../../feature.js';
 import { Activity } from '../audit/activity.js';
 import { SubjectSpend } from '../budgets/spend.js';
+import { ByDeviceName, useSearchedNames } from '../devices/name-in-url.js';
+import { useDevice } from '../devices/names.js';
 import { Acknowledgments } from './acknowledgments.js';
 import { KIND_CHOICES, kill, kindLabel, lift } from './actions.js';
 import { hrefOf } from './feature.js';
-import { EFFECTS, type KillList, useKillEntry } from './preview.js';
+import { EFFECTS, type KillList, type Target, useKillEntry } from './preview.js';
 import { KillToggle } from './toggle.js';
 import { UnmatchedMark, UnmatchedNotice } from './unmatched.js';
 
 function TargetName({ entry: { kind, id } }: { readonly entry: KillEntry }): VNode {
-  const device = useResource<{ name: string }>(
-    kind === 'device' ? path`/devices/${id}` : undefined,
-    0,
-  );
+  const device = useDevice({ kind, id });
   return (
     <>
-      <Named sub={device.data ? `Device ${id}` : kindLabel(kind)}>
-        <a href={hrefOf(kind, id)}>{device.data?.name ?? id}</a>
+      <Named sub={device ? `Device ${id}` : kindLabel(kind)}>
+        <a href={hrefOf(kind, id)}>{device?.name ?? id}</a>
       </Named>
       <UnmatchedMark kind={kind} id={id} />
     </>
@@ -62,9 +61,7 @@ function rowsOf({ entries }: KillList, { kind }: Params): Listed<KillEntry> {
 export function KillListScreen(): VNode {
   const { query } = useLocation();
   const list = useResource<KillList>('/kill-list');
-  // A device's kill has only its ID, but the list shows its name.
-  const named = useList<Device>(query.q?.trim() ? '/devices' : undefined, { search: query.q });
-  const deviceName = (id: string) => named.data?.items.find((one) => one.id === id)?.name;
+  const deviceName = useSearchedNames(true);
   const empty = list.data?.entries.length ? (
     <Empty icon="search" title="No kills match">
       <a href="/console/kill-list">Clear filters</a>
@@ -94,7 +91,7 @@ export function KillListScreen(): VNode {
           }}
           search={{
             placeholder: 'Target or reason',
-            textsOf: ({ id, reason, by }) => [deviceName(id) ?? id, id, reason, by],
+            textsOf: ({ id, reason, by }) => [deviceName(id), id, reason, by],
           }}
           filters={
             <SelectFilter name="kind" label="Kind" choices={[['', 'Any'], ...KIND_CHOICES]} />
@@ -119,7 +116,20 @@ export function TargetScreen({
 }: {
   readonly params: Params;
 }): VNode {
+  const screen = <OneTarget kind={kind} id={id} />;
+  if (kind !== 'device') return screen;
+  const isListed = async (): Promise<boolean> =>
+    (await get<KillList>('/kill-list')).entries.some((one) => one.kind === kind && one.id === id);
+  return (
+    <ByDeviceName text={id} hrefOf={(device) => hrefOf(kind, device)} isLiteral={isListed}>
+      {screen}
+    </ByDeviceName>
+  );
+}
+
+function OneTarget({ kind, id }: Target): VNode {
   const list = useResource<KillList>('/kill-list');
+  const device = useDevice({ kind, id });
   const entry = useKillEntry({ kind, id });
   const badge = entry ? (
     <Badge tone="danger">Killed</Badge>
@@ -128,11 +138,11 @@ export function TargetScreen({
   );
   return (
     <Page
-      title={id}
-      lead={kindLabel(kind)}
+      title={device?.name ?? id}
+      lead={device ? `Device ${id} of ${device.user}` : kindLabel(kind)}
       back={['Kill list', '/console/kill-list']}
       badge={badge}
-      actions={<KillToggle kind={kind} id={id} />}
+      actions={<KillToggle kind={kind} id={id} {...(device && { name: device.name })} />}
     >
       <Card>
         <View of={list}>

@@ -1,0 +1,14 @@
+import type { VNode } from 'preact';
+import type { Budget } from '../../api/types.js';
+import { useDevice } from '../devices/names.js';
+import { budgetHref } from './feature.js';
+
+/** Shows a device by its name and owner, because the subject is only its ID. */
+export function SubjectLink({ budget, subject }: { budget: Budget; subject: string }): VNode {
+  const device = useDevice({ kind: budget.per ?? '', id: subject });
+  return (
+    <a href={budgetHref(budget.name, subject)}>
+      {device ? `${device.name} of ${device.user}` : subject}
+    </a>
+  );
+}

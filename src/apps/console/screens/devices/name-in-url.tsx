@@ -1,0 +1,70 @@
+/** Lets a URL or a filter that takes a device's ID accept its name too. */
+import type { VNode } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import { useLocation } from 'preact-iso/router';
+import { get } from '../../api/client.js';
+import { useResource } from '../../api/resource.js';
+import type { Device } from '../../api/types.js';
+import { Page } from '../../components/layout.js';
+import { useList } from '../../components/list.js';
+import { Loading } from '../../components/view.js';
+import { DEVICE_ID, DeviceChoice, deviceNameUrl, type NamedDevices } from './names.js';
+
+const NONE: NamedDevices = { items: [], more: false };
+
+interface Props {
+  /** An ID or a name. */
+  readonly text: string;
+  /** This screen's URL for a device. */
+  readonly hrefOf: (id: string) => string;
+  /** Whether the screen has a record under the text itself, which must stay reachable. */
+  readonly isLiteral?: () => Promise<boolean>;
+  /** The screen for the text as it is. */
+  readonly children: VNode;
+}
+
+/** A failed lookup finds nothing, and the screen then reports the failure of its own request. */
+async function lookUp({ text, isLiteral }: Props): Promise<NamedDevices> {
+  try {
+    const found = await get<NamedDevices>(deviceNameUrl(text));
+    const isName = found.items.some(({ id }) => id !== text);
+    return isName && !(await isLiteral?.()) ? found : NONE;
+  } catch {
+    return NONE;
+  }
+}
+
+/**
+ * Replaces a device's name in the URL with its ID, or lists the devices that share the name. It
+ * looks once and bypasses the cache, because a name can pass to another device.
+ */
+export function ByDeviceName(props: Props): VNode {
+  const { text, hrefOf, children } = props;
+  const { route } = useLocation();
+  const [found, setFound] = useState(DEVICE_ID.test(text) ? NONE : undefined);
+  useEffect(() => {
+    if (found === undefined) void lookUp(props).then(setFound);
+    else if (found.items.length === 1) route(hrefOf(found.items[0]?.id ?? ''), true);
+  }, [found]);
+  if (found === NONE) return children;
+  const isShared = found !== undefined && found.items.length > 1;
+  return (
+    <Page title={text}>
+      {isShared ? <DeviceChoice name={text} of={found} hrefOf={hrefOf} /> : <Loading />}
+    </Page>
+  );
+}
+
+/** The devices that have a filter's text as their name. */
+export function useNamedDevices(text: string | undefined): NamedDevices {
+  const url = text && !DEVICE_ID.test(text) ? deviceNameUrl(text) : undefined;
+  const found = useResource<NamedDevices>(url, 0).data;
+  return found?.items.some(({ id }) => id !== text) ? found : NONE;
+}
+
+/** For a list that holds only IDs: the name of each device that its search matches, or the ID. */
+export function useSearchedNames(hasDevices: boolean): (id: string) => string {
+  const { q } = useLocation().query;
+  const found = useList<Device>(hasDevices && q?.trim() ? '/devices' : undefined, { search: q });
+  return (id) => found.data?.items.find((one) => one.id === id)?.name ?? id;
+}
