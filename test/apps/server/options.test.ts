@@ -1,4 +1,5 @@
 /** Parsing and validation of `halo-server serve` options, from flags and the environment. */
+import { join } from 'node:path';
 import { Command } from 'commander';
 import t from 'tap';
 import {
@@ -7,6 +8,7 @@ import {
   type ServeOptionName,
   type ServeOptions,
 } from '#apps/server/options.js';
+import { ONE_SHOT_OPTIONS, oneShotLocation } from '#cli/options/data-location.js';
 import { declareOptions, gatherOptions } from '#cli/options/option-table.js';
 import {
   formatDuration,
@@ -263,4 +265,17 @@ t.test('addresses, durations and networks are parsed', async (t) => {
     '2001:db8::/32',
     '127.0.0.1/32',
   ]);
+});
+
+t.test('--policy-dir takes a setup, for a server and for a command without one', async (t) => {
+  const setup = t.testdir({ 'server.env': 'HALO_POLICY_DIR=rules\n', rules: { 'a.cedar': '' } });
+  const rules = join(setup, 'rules');
+  for (const given of [setup, rules]) {
+    t.equal(read('--dev', { HALO_POLICY_DIR: given }).policyDir, rules);
+    const command = new Command('check');
+    declareOptions(command, ONE_SHOT_OPTIONS);
+    const args = ['--data-dir', setup, '--signing-key-file', 'key', '--policy-dir', given];
+    command.parse(args, { from: 'user' });
+    t.equal(oneShotLocation(gatherOptions(command, ONE_SHOT_OPTIONS, {}))?.policyDir, rules);
+  }
 });
