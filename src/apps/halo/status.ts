@@ -1,7 +1,13 @@
 import { type Api, notHalos } from '#cli/api/api.js';
 import { formatDuration } from '#cli/options/option-values.js';
 import type { CommandOutput } from '#cli/program/command.js';
-import { type Column, factsText, tableText, wrappedLines } from '#cli/program/console.js';
+import {
+  type Column,
+  factsText,
+  fittedTableText,
+  wrappedFactsText,
+  wrappedLines,
+} from '#cli/program/console.js';
 import { type DeliveryStatus, deliveriesOf } from '#delivery/outbox/status.js';
 import { isRecord } from '#runtime/json.js';
 import { hookModeText } from './hook-mode-text.js';
@@ -19,6 +25,7 @@ export async function showStatus(api: Api): Promise<CommandOutput> {
   const { readiness, actors, leader, leases, auditVerification, ...rest } = value;
   const fields = { ...readinessFacts(readiness), ...rest, ...leadershipFacts(leader, leases) };
   if (isRecord(rest['policy']) && rest['policy']['digest'] === null) fields['policy'] = 'none';
+  else if (isRecord(rest['policy'])) delete fields['policy'];
   if (fields['chain_lag_records'] === null) fields['chain_lag_records'] = 'unknown';
   if (isRecord(auditVerification)) fields['audit log'] = verificationText(auditVerification);
   const facts = Object.entries(fields).map(([name, fact]) => [name, oneLine(fact)] as const);
@@ -34,7 +41,9 @@ export async function showStatus(api: Api): Promise<CommandOutput> {
   const isHealthy = isReady && !isBroken;
   const sections = [
     factsText([...facts, ...deliveries, ...rows.flatMap(sinkFacts)]),
+    policyText(rest['policy']),
     actorsText(rows),
+    wrappedFactsText(rows.map(actorFacts)),
     isReported ? '' : adviceText(auditVerification),
     hookModeText(overview),
     problemsText(problems) || (isHealthy ? 'Nothing needs attention.\n' : ''),
@@ -44,6 +53,16 @@ export async function showStatus(api: Api): Promise<CommandOutput> {
     hasFailed: !isHealthy,
     text: sections.filter((section) => section !== '').join('\n'),
   };
+}
+
+/** Its own section, because a digest fills a line. Names only the threads that use another. */
+function policyText(policy: unknown): string {
+  if (!isRecord(policy) || policy['digest'] === null) return '';
+  const { threads, ...rest } = policy;
+  const others = Object.entries(isRecord(threads) ? threads : {}).filter(
+    ([, digest]) => digest !== policy['digest'],
+  );
+  return wrappedFactsText([['policy', oneLine({ ...rest, ...Object.fromEntries(others) })]]);
 }
 
 function verificationText({ status, completedAt, failure }: Row): string {
@@ -103,15 +122,16 @@ type Row = Readonly<Record<string, unknown>>;
 
 /** Fields that every actor has, each shown in its own column. */
 const SHARED: ReadonlyArray<readonly [heading: string, name: string]> = [
-  ['NAME', 'name'],
   ['THREAD', 'thread'],
   ['STATE', 'state'],
   ['READS WAITING', 'readDepth'],
   ['WRITES WAITING', 'writeDepth'],
   ['RESTARTS', 'restarts'],
 ];
-/** Fields that are already shown above the table, or are useful only to programs. */
+/** Fields that are already shown elsewhere, or are useful only to programs. */
 const OMITTED = new Set([
+  'name',
+  ...SHARED.map(([, name]) => name),
   'epoch',
   'cursors',
   'replayedRecords',
@@ -130,20 +150,24 @@ function withThreadRestarts(row: Row): Row {
   return { ...row, restarts: restarts + threadRestarts };
 }
 
-/** One line per actor: common fields in columns, and the rest as `name value` pairs. */
 function actorsText(rows: readonly Row[]): string {
   if (rows.length === 0) return '';
   const columns = SHARED.map(
     ([heading, name]): Column<Row> => ({ heading, value: (row) => oneLine(row[name]) }),
   );
-  const shared = new Set(SHARED.map(([, name]) => name));
-  const specificFacts = (row: Row): string => {
-    const facts = Object.entries(row).filter(
-      ([name, fact]) => !shared.has(name) && !OMITTED.has(name) && !isAllZero(fact),
-    );
-    return oneLine(Object.fromEntries(facts));
-  };
-  return tableText([...columns, { heading: 'MORE', value: specificFacts }], rows);
+  return fittedTableText(
+    [{ heading: 'NAME', value: (row) => oneLine(row['name']) }],
+    columns,
+    rows,
+  );
+}
+
+/** The fields that only this actor has, as `name value` pairs. */
+function actorFacts(row: Row): readonly [string, string] {
+  const facts = Object.entries(row).filter(
+    ([name, fact]) => !OMITTED.has(name) && !isAllZero(fact),
+  );
+  return [oneLine(row['name']), oneLine(Object.fromEntries(facts))];
 }
 
 /** Empty values and all-zero counters are omitted to keep lines short. */

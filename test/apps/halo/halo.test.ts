@@ -222,14 +222,17 @@ t.test('status shows every field that the server reports', async (t) => {
     ].join('\n'),
   );
   t.equal(
-    out.split('\n\n')[1],
+    out.split('\n\n').slice(1).join('\n\n'),
     [
-      'NAME       THREAD   STATE  READS WAITING  WRITES WAITING  RESTARTS  MORE',
-      'devices    actor-1  -      2              -               -         devices 3',
-      'kill-list  actor-2  -      -              -               -         newer a 1',
+      'NAME       THREAD   STATE  READS WAITING  WRITES WAITING  RESTARTS',
+      'devices    actor-1  -      2              -               -',
+      'kill-list  actor-2  -      -              -               -',
+      '',
+      'devices    devices 3',
+      'kill-list  newer a 1',
       '',
     ].join('\n'),
-    'actor-specific and unknown fields are shown on the actor’s line',
+    'actor-specific and unknown fields are shown below the table',
   );
   t.equal(calls[0]?.path, '/v1/status');
   t.strictSame(JSON.parse((await halo('status', '--json')).out), { ...status, problems: [] });

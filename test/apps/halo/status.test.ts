@@ -56,6 +56,27 @@ t.test('a broken audit log fails, whichever replica found it', async (t) => {
   t.notMatch(own.out, /Nothing needs attention/);
 });
 
+t.test('the actors fit 80 columns, and lose no field', async (t) => {
+  const counts = Array.from({ length: 20 }, (_, at) => [`counter${at}`, at + 1]);
+  const actor = { name: 'a-rather-long-actor-name', thread: 'actors-1', state: 'restarting' };
+  const { out } = await status(
+    { ...READY, actors: [{ ...actor, ...Object.fromEntries(counts) }] },
+    [],
+  );
+  t.strictSame(
+    out.split('\n').filter(({ length }) => length > 80),
+    [],
+  );
+  t.equal(out.match(/counter\d+\s+\d+/g)?.length, counts.length);
+});
+
+t.test('the policy fits 80 columns, and names only a thread that uses another', async (t) => {
+  const [digest, other] = ['a'.repeat(64), 'b'.repeat(64)];
+  const policy = { digest, threads: { 'front-0': digest, 'actors-0': other } };
+  const { out } = await status({ ...READY, policy }, []);
+  t.equal(out.split('\n\n')[1], `policy  digest ${digest},\n        actors-0\n        ${other}`);
+});
+
 t.test('JSON from another service fails', async (t) => {
   for (const body of [{}, [], 'ok', { status: 'ok' }, { readiness: { ready: true } }]) {
     matches(t, await status(body, []), { exitCode: 1, out: '', err: /is this a Halos server/ });
