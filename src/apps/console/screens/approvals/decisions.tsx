@@ -6,14 +6,13 @@ import { useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
 import type { AuditRecord, Entity, PendingDecision } from '../../api/types.js';
 import { type Action, ActionButton, REASON } from '../../components/action.js';
-import { Badge, Empty, Named } from '../../components/layout.js';
+import { Badge, Empty } from '../../components/layout.js';
 import { List, timeOf, useList } from '../../components/list.js';
 import type { Column } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { sentenceCase } from '../../text/format.js';
-import { recordHref } from '../audit/feature.js';
-import { callerSummary } from './caller.js';
-import { ApprovalDetails, type ApprovalRequest, linesOf } from './details.js';
+import { ApprovalDetails, type ApprovalRequest } from './details.js';
+import { Request, Requester, summaryOf } from './summary.js';
 
 const CURSOR = 'decisions-cursor';
 /** The route's largest page. */
@@ -49,40 +48,6 @@ function Buttons({ approvalRequest }: { readonly approvalRequest: ApprovalReques
       <ActionButton needs="approver" look="primary" action={settle(approvalRequest, 'approve')} />
     </>
   );
-}
-
-function summaryOf(decision: PendingDecision): string {
-  const details = linesOf(decision.action, decision);
-  // A whole HMAC would fill the two lines and hide the rest of a command.
-  return details.join(' · ').replace(/\[hmac-sha256:[0-9a-f:]+\]/g, '[masked]');
-}
-
-export function Request({ decision }: { readonly decision: PendingDecision }): VNode {
-  const { ref, action, resource, repository, directory } = decision;
-  const title = `${action} on ${resource.id}`;
-  const summary = summaryOf(decision);
-  const sub = (
-    <>
-      <span class="clamped">{summary}</span>
-      {directory && <div>In {[repository, directory].filter(Boolean).join(', ')}</div>}
-    </>
-  );
-  return (
-    <Named sub={summary && sub}>
-      {useSession().may('auditor') ? <a href={recordHref(ref)}>{title}</a> : title}
-    </Named>
-  );
-}
-
-export function Requester({ decision }: { readonly decision: PendingDecision }): VNode {
-  const { principal, caller, reasons } = decision;
-  const sub = (
-    <>
-      {caller && <div>{callerSummary(caller)}</div>}
-      Policy: {reasons.join(', ')}
-    </>
-  );
-  return <Named sub={sub}>{principal.id}</Named>;
 }
 
 const COLUMNS: readonly Column<PendingDecision>[] = [

@@ -1,43 +1,19 @@
 /** What an approver decides on: the command or call first, then who wants it, then raw JSON. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import { visibleJson, visibleText } from '#runtime/text/invisible.js';
+import { visibleText } from '#runtime/text/invisible.js';
 import { asApiError, mutate, path } from '../../api/client.js';
 import type { PendingDecision } from '../../api/types.js';
 import { randomKey } from '../../clock.js';
 import { Code, Facts, Json, Named, Notice } from '../../components/layout.js';
 import { callerFacts } from './caller.js';
+import { commandOf, type Inputs, linesOf } from './summary.js';
 
-type Inputs = Pick<PendingDecision, 'context' | 'resourceAttributes' | 'arguments'>;
 export type ApprovalRequest = Inputs &
   Pick<PendingDecision, 'ref' | 'principal' | 'action' | 'resource' | 'masked' | 'caller'> &
   Pick<PendingDecision, 'directory' | 'repository'>;
 
 const isEmpty = (value: object | undefined): boolean => Object.keys(value ?? {}).length === 0;
-
-function commandOf(action: string, { arguments: given }: Inputs): string | undefined {
-  const command = given?.['command'];
-  return action === 'shell:run' && typeof command === 'string' ? command : undefined;
-}
-
-/** The arguments, then the facts that add to them, each as `name: value`. */
-export function linesOf(action: string, inputs: Inputs): string[] {
-  const { arguments: given, context, resourceAttributes } = inputs;
-  // A command's context is derived from its text and its directory, which are shown anyway.
-  const isCommand = commandOf(action, inputs) !== undefined;
-  const all = [resourceAttributes, isCommand ? {} : context].flatMap((one) =>
-    Object.entries(one ?? {}),
-  );
-  // `context.arguments` only repeats some of a tool call's arguments.
-  const facts = all.filter(([name]) => !given || name !== 'arguments');
-  return [...Object.entries(given ?? {}), ...facts].map(
-    ([name, value]) => `${unquoted(name)}: ${unquoted(value)}`,
-  );
-}
-
-function unquoted(value: unknown): string {
-  return visibleJson(value).replace(/^"(.*)"$/, '$1');
-}
 
 function Call({ of, inputs }: { readonly of: ApprovalRequest; readonly inputs: Inputs }): VNode {
   const { action, resource } = of;

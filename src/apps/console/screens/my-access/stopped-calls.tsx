@@ -10,7 +10,7 @@ import { type Column, Table, usePage } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
 import type { Params } from '../../feature.js';
-import { Request, Requester } from '../approvals/decisions.js';
+import { Request, Requester } from '../approvals/summary.js';
 
 const BACK = ['My access', '/console/me'] as const;
 

@@ -1,0 +1,68 @@
+/** A held call in a few lines. My access shows these too, without the code that decides on one. */
+import type { VNode } from 'preact';
+import { visibleJson } from '#runtime/text/invisible.js';
+import { useSession } from '../../api/session.js';
+import type { PendingDecision } from '../../api/types.js';
+import { Named } from '../../components/layout.js';
+import { recordHref } from '../audit/feature.js';
+import { callerSummary } from './caller.js';
+
+export type Inputs = Pick<PendingDecision, 'context' | 'resourceAttributes' | 'arguments'>;
+
+export function commandOf(action: string, { arguments: given }: Inputs): string | undefined {
+  const command = given?.['command'];
+  return action === 'shell:run' && typeof command === 'string' ? command : undefined;
+}
+
+/** The arguments, then the facts that add to them, each as `name: value`. */
+export function linesOf(action: string, inputs: Inputs): string[] {
+  const { arguments: given, context, resourceAttributes } = inputs;
+  // A command's context is derived from its text and its directory, which are shown anyway.
+  const isCommand = commandOf(action, inputs) !== undefined;
+  const all = [resourceAttributes, isCommand ? {} : context].flatMap((one) =>
+    Object.entries(one ?? {}),
+  );
+  // `context.arguments` only repeats some of a tool call's arguments.
+  const facts = all.filter(([name]) => !given || name !== 'arguments');
+  return [...Object.entries(given ?? {}), ...facts].map(
+    ([name, value]) => `${unquoted(name)}: ${unquoted(value)}`,
+  );
+}
+
+function unquoted(value: unknown): string {
+  return visibleJson(value).replace(/^"(.*)"$/, '$1');
+}
+
+export function summaryOf(decision: PendingDecision): string {
+  const details = linesOf(decision.action, decision);
+  // A whole HMAC would fill the two lines and hide the rest of a command.
+  return details.join(' · ').replace(/\[hmac-sha256:[0-9a-f:]+\]/g, '[masked]');
+}
+
+export function Request({ decision }: { readonly decision: PendingDecision }): VNode {
+  const { ref, action, resource, repository, directory } = decision;
+  const title = `${action} on ${resource.id}`;
+  const summary = summaryOf(decision);
+  const sub = (
+    <>
+      <span class="clamped">{summary}</span>
+      {directory && <div>In {[repository, directory].filter(Boolean).join(', ')}</div>}
+    </>
+  );
+  return (
+    <Named sub={summary && sub}>
+      {useSession().may('auditor') ? <a href={recordHref(ref)}>{title}</a> : title}
+    </Named>
+  );
+}
+
+export function Requester({ decision }: { readonly decision: PendingDecision }): VNode {
+  const { principal, caller, reasons } = decision;
+  const sub = (
+    <>
+      {caller && <div>{callerSummary(caller)}</div>}
+      Policy: {reasons.join(', ')}
+    </>
+  );
+  return <Named sub={sub}>{principal.id}</Named>;
+}
