@@ -128,12 +128,19 @@ t.test('a kill that matches nothing is marked, and one in advance raises no aler
   await liftAll();
 });
 
+t.test('a device that is killed as an agent is marked', async (t) => {
+  await putKill('agent/ann-laptop');
+  matches(t, (await get('/names/kills')).items, [{ kind: 'agent', detail: /use the kind device/ }]);
+  await liftAll();
+});
+
 async function killForm(t: Test, tab: ConsoleTab): Promise<void> {
   const { dialog } = tab;
   await tab.navigate('Kill list');
   await tab.press('Add a kill');
   await tab.fill({ 'Name or ID': 'macbook', Reason: 'stolen' });
   await tab.sees('macbook is a device', dialog);
+  t.equal(await dialog.getByText('Check the spelling').count(), 0);
   await tab.fill({ Kind: 'Device' });
   await tab.sees('2 devices are named macbook', dialog);
   await dialog.locator('[type=submit]').click();

@@ -77,6 +77,7 @@ function unknownName(noun: string, id: string, suggestion?: string): Finding {
 
 class Search {
   private lookups = 0;
+  private agentLookups = 0;
 
   constructor(
     private readonly ask: Ask,
@@ -94,6 +95,10 @@ class Search {
     if (mistake !== undefined) return { title, detail: `${mistake}.` };
     if (isNameKind(kind) && kind !== 'group') {
       const result = await checkTarget(this.ask, this.known.names, { kind, name: id });
+      if (kind === 'agent' && result.status !== 'known' && this.agentLookups++ < LOOKUPS_MAX) {
+        const detail = await deviceTakenForAgent(this.ask, id);
+        if (detail !== undefined) return { title, detail };
+      }
       if (result.status !== 'unknown') return undefined;
       if (kind === 'team' && this.known.retainedTeams.includes(id)) return removedTeam(id);
       return unknownName(nounOf(kind), id, result.suggestion);
@@ -135,6 +140,13 @@ async function unknownDevice(ask: Ask, id: string): Promise<Finding> {
     detail: `A kill needs a device’s ID, and this is the name of ${whose}.`,
     ...(named.some(({ killed }) => !killed) && { isMistake: true }),
   };
+}
+
+/** The kill form starts with the kind `agent`. Devices name themselves, so no alert follows. */
+async function deviceTakenForAgent(ask: Ask, name: string): Promise<string | undefined> {
+  const [device] = await ask(devices).named({ name, limit: 1 });
+  if (device === undefined || (await hasUsage(ask, 'agent', name))) return undefined;
+  return `${name} is a device, and no known agent. To stop it, use the kind device.`;
 }
 
 async function unknownUser(ask: Ask, user: string): Promise<Finding | undefined> {

@@ -243,6 +243,9 @@ export function Calls({ isOwn }: { readonly isOwn: boolean }): VNode {
           )}
         </div>
         <Completions matches={matches} />
+        {isTimeline && page.data?.next !== undefined && (
+          <p class="completions">The session began before the first call on this page.</p>
+        )}
         <Table
           of={isTimeline ? inOrder : page}
           label="Calls"

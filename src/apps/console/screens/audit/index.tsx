@@ -87,12 +87,7 @@ function Filters(): VNode {
         placeholder="User or token"
         suggestions={initiators}
       />
-      <TextFilter
-        name="target"
-        label="Target"
-        placeholder="Agent, user, device or ID"
-        suggestions={targets}
-      />
+      <TextFilter name="target" label="Target" placeholder="Name or ID" suggestions={targets} />
       <SelectFilter name="kind" label="Kind" choices={KINDS} />
       <SelectFilter name="decision" label="Decision" choices={DECISIONS} />
       <TextFilter name="from" label="From" type="date" />

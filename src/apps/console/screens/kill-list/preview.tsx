@@ -215,7 +215,7 @@ export function KillPreview({ kind, id: typed }: Target): VNode {
             {warning}
           </Notice>
         ))}
-      {!entry && isUnknown(checked, isKnown) && found.data && (
+      {!entry && !isDevice && isUnknown(checked, isKnown) && found.data && (
         <Notice tone="warning" title={`Halos has not seen this ${kind}`}>
           {checked?.suggestion && <strong>Did you mean {checked.suggestion}? </strong>}
           Check the spelling: a misspelled name blocks nothing. You can still kill it.

@@ -65,7 +65,7 @@ function Checklist({ of: { counts, replicas } }: { readonly of: Overview }): VNo
     [
       counts.devices,
       'Enroll a device',
-      'One command also connects Claude Code or Codex. Next to halo up, it is halod setup.',
+      'One command also connects Claude Code or Codex. Where halo up runs, use halod setup.',
       'devices',
     ],
     [
