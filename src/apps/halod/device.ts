@@ -7,6 +7,7 @@
  */
 import { printable } from '#cli/program/console.js';
 import { digestOf, mintSecret } from '#identity/secrets.js';
+import { SeenKills } from './hook/seen-kills.js';
 import type { Host } from './host.js';
 import {
   CallError,
@@ -26,7 +27,7 @@ const OVERLAP_SECONDS = 3_600;
 /** Agents give their API key helper only a few seconds. */
 const PROBE_MS_MAX = 3_000;
 
-const STOPPED = ['device_killed', 'device_revoked', 'agent_killed'];
+const STOPPED = ['device_killed', 'device_revoked'];
 
 /** The route that only authenticates. Every server version has it. */
 export const AUTHENTICATE = '/auth/device';
@@ -77,7 +78,12 @@ export class Device {
     onceWithinMs?: number,
   ): Promise<string> {
     const attempt = () =>
-      this.call<{ access_token: string }>({ path: '/agent-credentials', body }, onceWithinMs);
+      this.call<{ access_token: string }>({ path: '/agent-credentials', body }, onceWithinMs).catch(
+        (error: unknown) => {
+          if (isRejected(error, 'agent_killed')) new SeenKills(this.state).add(body, 'agent');
+          throw error;
+        },
+      );
     const { access_token: token } = await (onceWithinMs === undefined
       ? this.client.retrying(attempt)
       : attempt());

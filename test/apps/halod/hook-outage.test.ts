@@ -33,7 +33,8 @@ const TOKEN = ['token', '--agent', 'codex', '--audience', 'halo:gateway'];
 async function laptop(t: Test, onOutage = 'allow') {
   const claims = JSON.stringify({ device: DEVICE_ID, exp: Date.now() / 1_000 + 3_600 });
   const token = `a.${Buffer.from(claims).toString('base64url')}.c`;
-  const healthy = { decision: 'allow', onOutage, device: { id: DEVICE_ID }, access_token: token };
+  const device = { id: DEVICE_ID };
+  const healthy = { decision: 'allow', mode: 'observe', onOutage, device, access_token: token };
   const state = {
     /** Responds instead of the server: to all requests, or only to those with a call. */
     all: undefined as Reply | undefined,
@@ -67,14 +68,15 @@ async function laptop(t: Test, onOutage = 'allow') {
   };
   const home = t.testdir();
   const halod = enrolledAt(home, url);
-  const hook = async (variables = {}): Promise<string> => {
-    const event = { session_id: 's', cwd: home, tool_name: 'Bash', tool_input: { command: 'ls' } };
+  const hook = async (variables = {}, client = 'codex', tool = 'Bash'): Promise<string> => {
+    const event = { session_id: 's', cwd: home, tool_name: tool, tool_input: { command: 'ls' } };
     const input = () => Readable.from([JSON.stringify(event)]);
-    const ran = await halod(['hook', 'codex', '--wait', '0s'], { clock, input }, variables);
+    const ran = await halod(['hook', client, '--wait', '0s'], { clock, input }, variables);
     return ran.exitCode === 0 && ran.out === '' ? 'allowed' : ran.out + ran.err;
   };
   t.equal(await hook(), 'allowed');
-  return { state, home, hook, token: () => halod(TOKEN, { clock }) };
+  const printSettings = () => halod(['setup', 'codex', '--hooks-only', '--print'], { clock });
+  return { state, home, hook, printSettings, token: () => halod(TOKEN, { clock }) };
 }
 
 for (const [name, foreign] of Object.entries(FOREIGN)) {
@@ -131,6 +133,47 @@ t.test('a kill holds during an outage, whichever request has seen it', async (t)
       t.match(await hook(), /^Halos blocked this call, because Halos is unavailable/);
     });
   }
+});
+
+const killed = (target: string): Reply =>
+  reply(200, { decision: 'deny', reasons: [`killed:${target}`], onOutage: 'deny' });
+const OUTAGE = /^Halos blocked this call, because Halos is unavailable/;
+
+t.test('an agent’s kill holds during an outage, until that agent’s call passes', async (t) => {
+  for (const seenBy of ['hook', 'token']) {
+    await t.test(seenBy, async (t) => {
+      const { state, hook, token, printSettings } = await laptop(t);
+      state.all = seenBy === 'hook' ? killed('agent/codex') : problem(403, 'agent_killed');
+      t.match(seenBy === 'hook' ? await hook() : (await token()).err, /killed/);
+      for (const isAllowed of [false, true]) {
+        state.all = undefined;
+        t.equal((await printSettings()).exitCode, 0);
+        t.equal(await hook({}, isAllowed ? 'codex' : 'claude-code'), 'allowed');
+        state.all = reply(403, '<html>');
+        t.match(await hook(), isAllowed ? /^allowed$/ : OUTAGE);
+        t.equal(await hook({}, 'claude-code'), 'allowed');
+      }
+    });
+  }
+});
+
+t.test('a team’s kill holds for every agent, and a tool’s for that tool', async (t) => {
+  const { state, hook, printSettings } = await laptop(t);
+  const useTool = () => hook({}, 'codex', 'mcp__db__drop');
+  state.all = killed('team/shop');
+  t.match(await hook(), /killed/);
+  state.all = undefined;
+  await printSettings();
+  state.all = reply(403, '<html>');
+  t.match(await hook({}, 'claude-code'), OUTAGE);
+
+  state.all = killed('tool/db/drop');
+  t.match(await useTool(), /killed/);
+  state.all = undefined;
+  await hook();
+  state.all = reply(403, '<html>');
+  t.equal(await hook(), 'allowed');
+  t.match(await useTool(), OUTAGE);
 });
 
 t.test('the last model token bridges a foreign page', async (t) => {

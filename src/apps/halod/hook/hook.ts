@@ -27,6 +27,7 @@ import type { EventSource } from './gateway-route.js';
 import { withFallback } from './older-servers.js';
 import { HookRequests, InterceptedCall } from './outage.js';
 import { type HookResult, reasonOf, responseOf } from './responses.js';
+import { SeenKills } from './seen-kills.js';
 
 const EXIT_BLOCKED = 2;
 /** Clients write the whole event immediately. */
@@ -96,16 +97,14 @@ async function decideUnreadable(
 ): Promise<Partial<HookResult>> {
   const { state, client, home } = source;
   const device = await source.device().catch(() => Promise.reject(cause));
+  const allowsOutage = new SeenKills(state).allowsDuringOutage({ agent: client });
   try {
     const requests = new HookRequests(device, state, host);
-    const { mode } = await requests.call<{ mode: string }>(
-      { path: '/hooks' },
-      state.allowsDuringOutage,
-    );
+    const { mode } = await requests.call<{ mode: string }>({ path: '/hooks' }, allowsOutage);
     if (mode !== 'observe') throw cause;
   } catch (error) {
     if (isDeviceRejected(error)) state.allowsDuringOutage = false;
-    if (isOutage(error) && state.allowsDuringOutage) return { decision: 'allow' };
+    if (isOutage(error) && allowsOutage) return { decision: 'allow' };
     throw isDeviceRejected(error) ? error : cause;
   }
   const result = await new Hook(unreadableCall(client, home), device, state, host).decide(0);
@@ -164,7 +163,7 @@ class Hook {
     const deadlineMs = startMs + waitMs;
     // Before the first call, so that a signal during it cannot leave a request behind.
     const stop = waitMs > 0 ? this.host.stopSignal() : undefined;
-    const allowsOutage = this.state.allowsDuringOutage;
+    const allowsOutage = new SeenKills(this.state).allowsDuringOutage(this.body);
     let result: Partial<HookResult>;
     try {
       result = await this.send(allowsOutage ? startMs + ALLOWED_OUTAGE_MS : Infinity);
@@ -198,7 +197,10 @@ class Hook {
       });
     try {
       const result = await device.client.retrying(attempt);
-      if (result.onOutage !== undefined) state.allowsDuringOutage = result.onOutage === 'allow';
+      // A call without actions has no `onOutage`, because the server does not evaluate it.
+      if (result.onOutage === undefined) return result;
+      new SeenKills(state).onDecision(this.body, result.reasons ?? []);
+      state.allowsDuringOutage = result.onOutage === 'allow';
       return result;
     } catch (error) {
       // A killed or revoked device must not regain access by going offline.

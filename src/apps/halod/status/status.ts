@@ -4,6 +4,7 @@ import { type Finding, note, problem } from '#coding-agents/finding.js';
 import { budgetRow, fetchBudgets, type OwnBudget } from '../budget.js';
 import type { Device } from '../device.js';
 import { collectFacts, type Facts } from '../facts.js';
+import { SeenKills } from '../hook/seen-kills.js';
 import type { Host } from '../host.js';
 import { missingProgram } from '../launcher.js';
 import { type Posture, postureIn, postureRows } from '../posture.js';
@@ -90,7 +91,7 @@ export async function readStatus(
     findings: [
       ...deviceFindings(failure, state),
       ...ofProfile,
-      ...(clients.length > 0 ? accessFindings(failure, state) : []),
+      ...(clients.length > 0 ? accessFindings(failure, state, clients) : []),
     ],
     clients,
   };
@@ -118,7 +119,11 @@ function deviceFindings(failure: unknown, state: StateDirectory): Finding[] {
 }
 
 /** What a kill or an outage means for the clients. */
-function accessFindings(failure: unknown, state: StateDirectory): Finding[] {
+function accessFindings(
+  failure: unknown,
+  state: StateDirectory,
+  clients: readonly ClientStatus[],
+): Finding[] {
   if (blockedState(failure) === 'killed') {
     const text = 'Halos denies every call, because this device or its user is killed.';
     return [problem(text, 'Only a Halos administrator can lift a kill.')];
@@ -126,8 +131,13 @@ function accessFindings(failure: unknown, state: StateDirectory): Finding[] {
   const isOwnFinding = (error: CallError): boolean =>
     error.isUnknownCredential || isRejected(error, 'device_revoked', SIGN_IN_REQUIRED);
   if (failure === undefined || (failure instanceof CallError && isOwnFinding(failure))) return [];
-  const isAllowed = state.allowsDuringOutage && isOutage(failure);
-  const effect = isAllowed ? 'run unchecked' : 'are blocked';
+  const kills = new SeenKills(state);
+  const agents = [...new Set(clients.map(({ client }) => client))];
+  const allowed = agents.filter(
+    (agent) => isOutage(failure) && kills.allowsDuringOutage({ agent }),
+  );
+  const only = allowed.length < agents.length ? ` in ${allowed.join(', ')} only` : '';
+  const effect = allowed.length > 0 ? `run unchecked${only}` : 'are blocked';
   const text = `Halos is unavailable, so tool calls ${effect}, and model calls may fail.`;
   return [
     problem(text, 'Check your network or VPN. If this lasts, tell your Halos administrator.'),
