@@ -31,7 +31,6 @@ export const setup: SetupPart = {
     return { gatewayUrl: typeof url === 'string' ? url : undefined, allowsWebSearch: true };
   },
   canTravel: true,
-  recordCopyName: 'settings.halos-undo.json',
   leftoversIn(file, table, isOwn) {
     const helper = settingAt(file, table, 'apiKeyHelper');
     const servers = settingsUnder(file, table, FILES.mcpKey).filter(({ value }) => isOwn(value));

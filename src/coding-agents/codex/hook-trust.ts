@@ -33,7 +33,7 @@ function eventOf(path: readonly string[]): string {
   return (path[1] ?? '').replace(/\B[A-Z]/g, '_$&').toLowerCase();
 }
 
-/** Call this after removing groups from `before`, the list at `path`. Returns the changed paths. */
+/** Call this after removing hooks from `before`, the list at `path`. Returns the changed paths. */
 export function moveTrust(
   file: string,
   table: Table,
@@ -47,14 +47,22 @@ export function moveTrust(
   const moves = Object.entries(trust).flatMap(([from, value]) => {
     const [, name = '', event, group, hook] = KEY.exec(from) ?? [];
     const old = Number(group);
-    const at = after.indexOf(before[Number(group)]);
-    const isListed = names.includes(name) && event === eventOf(path) && old < before.length;
-    if (!isListed || at === old) return [];
-    return [{ from, to: at < 0 ? undefined : `${name}:${event}:${at}:${hook}`, value }];
+    if (!names.includes(name) || event !== eventOf(path) || old >= before.length) return [];
+    const position = positionIn(after, before[old], Number(hook));
+    const to = position && `${name}:${event}:${position}`;
+    return to === from ? [] : [{ from, to, value }];
   });
   for (const { from } of moves) delete trust[from];
   for (const { to, value } of moves) if (to !== undefined) trust[to] = value;
   return moves.flatMap(({ from, to }) => [from, to ?? from]).map((key) => [...TRUST, key]);
+}
+
+/** Where the hook at `index` of an earlier `group` is now. Undefined if it was removed. */
+function positionIn(groups: readonly unknown[], group: unknown, index: number): string | undefined {
+  if (groups.includes(group)) return `${groups.indexOf(group)}:${index}`;
+  const handler = handlersOf(group)[index];
+  const at = groups.findIndex((one) => handlersOf(one).includes(handler));
+  return at < 0 ? undefined : `${at}:${handlersOf(groups[at]).indexOf(handler)}`;
 }
 
 /** A key may name the file with its symbolic links resolved. */

@@ -26,7 +26,6 @@ export const setup: SetupPart = {
   choicesIn,
   // It runs its key helper without a shell, and a hook's trust entry has the path of its file.
   canTravel: false,
-  recordCopyName: 'halos-undo-config.toml',
   leftoversIn(file, table, isOwn) {
     const own = ['model_providers', FILES.mcpKey]
       .flatMap((key) => settingsUnder(file, table, key))

@@ -75,8 +75,6 @@ export interface SetupPart {
   ): Pick<Target, 'gatewayUrl' | 'allowsWebSearch' | 'earlierProviders'>;
   /** Whether one settings file can serve several machines: a shell runs all of its commands. */
   readonly canTravel: boolean;
-  /** The copy of a setup's record, next to the main file. The starter policy must protect it. */
-  readonly recordCopyName: string;
   /** An earlier setup's settings, other than hooks. `isOwn` recognizes a command of that setup. */
   leftoversIn(file: string, table: Table, isOwn: (value: unknown) => boolean): Setting[];
 

@@ -1,5 +1,13 @@
 /** Settings that serve several machines, or outlive the state directory. */
-import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import {
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+} from 'node:fs';
 import t from 'tap';
 import { requirePrograms } from '../../fixtures/installed.js';
 import { matches } from '../../fixtures/match.js';
@@ -8,6 +16,7 @@ import { profileOf } from './life/life.js';
 import { hookFault, modelFault } from './life/observe.js';
 
 const CLAUDE = FILES['claude-code'];
+const COPIES = '.local/state/.halod';
 const company = await Company.start(t);
 const faultsOf = async (laptop: Laptop) =>
   [await hookFault(laptop, 'claude-code'), await modelFault(laptop, 'claude-code')].filter(Boolean);
@@ -61,6 +70,12 @@ for (const [client, own] of [
       await laptop.must(`setup ${client}`);
       t.match(laptop.text(file), /from-profile-v1/);
       t.notMatch(laptop.text(file), /sk-own/);
+      t.strictSame(readdirSync(laptop.path(`${file}/..`)), [file.split('/')[1]], 'nothing to sync');
+      const copies = () => readdirSync(laptop.path(COPIES)).map((one) => `${COPIES}/${one}`);
+      t.strictSame(
+        [COPIES, ...copies()].map((one) => statSync(laptop.path(one)).mode & 0o777),
+        [0o700, 0o600],
+      );
       rmSync(laptop.path('.halod'), { recursive: true });
       if (isRolledBack) {
         company.profile = undefined;
@@ -70,7 +85,38 @@ for (const [client, own] of [
       await laptop.must(`setup ${client} --undo`);
       t.strictSame(laptop.read(file), original);
       t.notMatch(laptop.text(file), /halos/i);
-      t.strictSame(readdirSync(laptop.path(`${file}/..`)), [file.split('/')[1]]);
+      t.strictSame(copies(), []);
+    }
+  });
+
+  t.test(`setup and --undo take Halos out of a hook group that ${client} shares`, async (t) => {
+    const file = FILES[client];
+    const mine = { type: 'command', command: 'mine' };
+    for (const [at, isRepeated] of [
+      [0, false],
+      [1, false],
+      [1, true],
+    ] as const) {
+      const laptop = await new Laptop(company).enroll();
+      await laptop.must(`setup ${client} --hooks-only`);
+      const [{ hooks }] = laptop.read(file).hooks.PreToolUse;
+      laptop.set(file, ['hooks', 'PreToolUse'], [{ hooks: hooks.toSpliced(at, 0, mine) }]);
+      const key = (index: number) => `${laptop.path(file)}:pre_tool_use:0:${index}`;
+      const trust = { trusted_hash: 'mine' };
+      if (client === 'codex') {
+        laptop.set(file, ['hooks', 'state', key(1 - at)], laptop.read(file).hooks.state[key(0)]);
+        laptop.set(file, ['hooks', 'state', key(at)], trust);
+      }
+      if (isRepeated) {
+        await laptop.must(`setup ${client} --hooks-only`);
+        t.equal(laptop.text(file).split(` hook ${client}`).length, 2, 'one hook');
+        matches(t, await laptop.halod('status'), { code: 0 });
+      }
+      await laptop.must(`setup ${client} --undo`);
+      const state = client === 'codex' && { state: { [key(0)]: trust } };
+      t.strictSame(structuredClone(laptop.read(file)), {
+        hooks: { PreToolUse: [{ hooks: [mine] }], ...state },
+      });
     }
   });
 }

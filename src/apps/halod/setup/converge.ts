@@ -75,7 +75,7 @@ async function converge(installation: Installation, surroundings: Surroundings):
     requireWritable(file);
     texts.set(file, render(file, text, table, [...applied, ...dropped]).replaceAll('\n', newline));
   }
-  const copyFile = copyFileOf(client, main);
+  const copyFile = copyFileOf(client, main, environment);
   const isRecorded = changes.applied.length + changes.dropped.length === 0;
   if (isRecorded && installation.version === host.version && existsSync(copyFile)) return;
   if (!existsSync(launcherPath(state))) await installLauncher(state, environment, host);

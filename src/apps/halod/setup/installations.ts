@@ -43,9 +43,13 @@ export function recordFileOf(
   return join(state.path, `setup-${client}${suffix}.json`);
 }
 
-/** `file` is the client's main settings file. */
-export function copyFileOf(client: CodingAgent, file: string): string {
-  return join(dirname(file), SETUP_PARTS[client].recordCopyName);
+/**
+ * Where the record's copy is, for the client's main settings file. Every starter policy keeps
+ * agents from reading and writing a directory named `.halod`.
+ */
+export function copyFileOf(client: CodingAgent, file: string, environment: Environment): string {
+  const name = `undo-${client}-${hash('sha256', file).slice(0, DIGEST_LENGTH)}.json`;
+  return join(homeOf(environment), '.local', 'state', '.halod', name);
 }
 
 /** Those that `halod setup` has configured on this device, and `--undo` has not removed. */

@@ -9,7 +9,14 @@ import { join } from 'node:path';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import { type NamedDirectory, stateDirectoryOf } from '#coding-agents/settings/command-line.js';
 import { handlersOf } from '#coding-agents/settings/hook-settings.js';
-import { isTable, type Setting, settingsUnder, type Table } from '#coding-agents/settings/table.js';
+import {
+  isSame,
+  isTable,
+  type Setting,
+  settingsUnder,
+  type Table,
+} from '#coding-agents/settings/table.js';
+import { put } from './table-edits.js';
 
 /** Whether the value runs `halod` for this state directory, or for one without a device. */
 export function isOwn(value: unknown, statePath: string): boolean {
@@ -55,14 +62,24 @@ export function ownSettings(file: string, table: Table, statePath: string): Sett
   const own = Object.values(SETUP_PARTS).flatMap((part) =>
     part.leftoversIn(file, table, (value) => isOwn(value, statePath)),
   );
-  const isOwnGroup = (group: unknown): boolean => {
-    const handlers = handlersOf(group);
-    return handlers.length > 0 && handlers.every((handler) => isOwn(handler, statePath));
-  };
   const groups = settingsUnder(file, table, 'hooks').flatMap(({ path, value }) =>
-    (Array.isArray(value) ? value : [])
-      .filter(isOwnGroup)
-      .map((group) => ({ file, path, value: group, isItem: true })),
+    (Array.isArray(value) ? value : []).flatMap((group) => {
+      // The user may have added handlers to the group.
+      const hooks = handlersOf(group).filter((handler) => isOwn(handler, statePath));
+      return hooks.length === 0 ? [] : { file, path, value: { ...group, hooks }, isItem: true };
+    }),
   );
   return [...own, ...groups];
+}
+
+/** Removes the handlers that run `halod` from the groups that also have handlers of the user's. */
+export function removeFromSharedGroups(file: string, table: Table, statePath: string): void {
+  for (const setting of settingsUnder(file, table, 'hooks')) {
+    if (!Array.isArray(setting.value)) continue;
+    const groups = setting.value.map((group) => {
+      const hooks = handlersOf(group).filter((handler) => !isOwn(handler, statePath));
+      return hooks.length < handlersOf(group).length ? { ...group, hooks } : group;
+    });
+    if (!isSame(groups, setting.value)) put(table, setting, groups);
+  }
 }

@@ -1,14 +1,15 @@
 /**
  * What was applied to a client's files, and which of the user's values it replaced. The record is
- * in the state directory, and a copy next to the settings outlives that directory. The replaced
- * values can be secrets, so they never go into the settings file, which users share and publish.
+ * in the state directory, and a copy outlives that directory. The replaced values can be secrets,
+ * so they stay out of the client's directory, which users sync, mount and publish.
  */
-import { rm } from 'node:fs/promises';
-import { dirname, join, relative } from 'node:path';
+import { mkdir, rm } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { replacePrivateFile } from '#cli/files/private-file.js';
 import { readTable, tableOrEmpty } from '#coding-agents/settings/read-settings.js';
 import { isTable } from '#coding-agents/settings/table.js';
 import type { Random } from '#runtime/random.js';
-import { settingsAlone, write } from './settings-file.js';
+import { write } from './settings-file.js';
 import type { Applied } from './table-edits.js';
 
 export interface SetupRecord {
@@ -27,11 +28,10 @@ export async function readRecord(recordFile: string): Promise<SetupRecord> {
   return { applied: [], ...(await readTable(recordFile)) };
 }
 
-/** Only the entries about `files` count, because the copy may have come from another machine. */
+/** Returns the entries about `files`. */
 export async function readCopy(copyFile: string, files: readonly string[]): Promise<Applied[]> {
-  return entriesIn((await tableOrEmpty(copyFile))['applied'])
-    .map((one) => ({ ...one, file: join(dirname(copyFile), String(one.file)) }))
-    .filter(({ file }) => files.includes(file));
+  const { applied } = await tableOrEmpty(copyFile);
+  return entriesIn(applied).filter(({ file }) => files.includes(file));
 }
 
 /** Leaves out whatever an edit has damaged. */
@@ -49,15 +49,12 @@ export async function saveRecord(
 ): Promise<void> {
   if (record.applied.length === 0) await rm(recordFile, { force: true });
   else await write(recordFile, JSON.stringify(record), random);
-  if (copyFile === undefined) return;
-  if (record.applied.length === 0) return rm(copyFile, { force: true });
-  const directory = dirname(copyFile);
-  const value = record.applied.map((one) => ({ ...one, file: relative(directory, one.file) }));
   // Setup works without the copy, as it must where only the settings file itself is writable.
-  try {
-    const [[, text = ''] = []] = settingsAlone([{ file: copyFile, path: ['applied'], value }]);
-    await write(copyFile, text, random);
-  } catch {
-    return;
-  }
+  if (copyFile !== undefined) await saveCopy(copyFile, record, random).catch(() => undefined);
+}
+
+async function saveCopy(file: string, { applied }: SetupRecord, random: Random): Promise<void> {
+  if (applied.length === 0) return rm(file, { force: true });
+  await mkdir(dirname(file), { recursive: true, mode: 0o700 });
+  await replacePrivateFile(file, JSON.stringify({ applied }), random);
 }

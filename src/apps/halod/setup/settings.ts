@@ -15,7 +15,7 @@ import {
   valueAt,
 } from '#coding-agents/settings/table.js';
 import type { Random } from '#runtime/random.js';
-import { isOwn, ownSettings } from './own-settings.js';
+import { isOwn, ownSettings, removeFromSharedGroups } from './own-settings.js';
 import { readCopy, readRecord, saveRecord } from './record.js';
 import { render, requireWritable, write } from './settings-file.js';
 import { type Applied, apply, revert } from './table-edits.js';
@@ -130,5 +130,6 @@ function revertAll(
   }
   const unrecorded = [...unlisted, ...ownSettings(file, table, statePath)];
   for (const one of unrecorded) revert(table, one);
+  removeFromSharedGroups(file, table, statePath);
   return unrecorded;
 }

@@ -173,7 +173,7 @@ async function earlierProvidersOf(setup: Setup, isSignedIn: boolean): Promise<st
 }
 
 async function replacementOf(setup: Setup): Promise<Replacement> {
-  const copyFile = copyFileOf(setup.name, ownFiles(setup).file);
+  const copyFile = copyFileOf(setup.name, ownFiles(setup).file, setup.console.environment);
   return { files: await readableFiles(setup), copyFile, version: setup.host.version };
 }
 
