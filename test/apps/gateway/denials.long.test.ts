@@ -1,5 +1,5 @@
 /** What a user of the real Claude Code and Codex sees for each denial and outage, and how soon. */
-import { writeFileSync } from 'node:fs';
+import { renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { TEXT } from '../../fixtures/gateway/replies.js';
@@ -288,6 +288,22 @@ const ROWS: readonly Row[] = [
       await station.restart();
     },
     shows: PROXY_OUTAGE,
+  },
+  {
+    name: 'a machine without halod, in a new session',
+    arrange: async (t, station) => {
+      const state = join(station.setup.home, '.halod');
+      renameSync(state, `${state}.away`);
+      t.teardown(async () => {
+        renameSync(`${state}.away`, state);
+        await station.restart();
+      });
+      await station.restart();
+    },
+    shows: {
+      'claude-code': /Halos is not set up here. Enroll this device, then: halod setup claude-code/,
+      codex: /On a new machine, enroll it and run `halod setup`/,
+    },
   },
   {
     name: 'a killed agent, in a new session',

@@ -18,7 +18,7 @@ const DIAGNOSE = 'Run `halod status`, and restart this client once the cause is 
 const ADVICE: Partial<Record<ErrorCode, string>> = {
   credential_missing:
     'If halod provides it, Halos is unavailable, or this device, user or agent is killed or ' +
-    'revoked. Run `halod status` to see which.',
+    'revoked. Run `halod status` to see which. On a new machine, enroll it and run `halod setup`.',
   credential_invalid: DIAGNOSE,
   agent_required: 'Run `halod setup` for this client.',
   killed: 'Only a Halos administrator can lift a kill.',
