@@ -71,7 +71,8 @@ t.test('the actors fit 80 columns, and lose no field', async (t) => {
 });
 
 t.test('the policy fits 80 columns, and names only a thread that uses another', async (t) => {
-  const [digest, other] = ['a'.repeat(64), 'b'.repeat(64)];
+  const digest = 'a'.repeat(64);
+  const other = 'b'.repeat(64);
   const policy = { digest, threads: { 'front-0': digest, 'actors-0': other } };
   const { out } = await status({ ...READY, policy }, []);
   t.equal(out.split('\n\n')[1], `policy  digest ${digest},\n        actors-0\n        ${other}`);

@@ -86,14 +86,18 @@ for (const [name, foreign] of Object.entries(FOREIGN)) {
     t.equal(await hook(), 'allowed');
     state.all = undefined;
     state.calls = foreign;
-    t.match(await hook(), /^Halos blocked this call, because a firewall or proxy/);
+    matches(t, await hook(), /^Halos blocked this call, because a firewall or proxy/);
   });
 }
 
 t.test('with onOutage: deny, a foreign page blocks the call as an outage', async (t) => {
   const { state, hook } = await laptop(t, 'deny');
   state.all = reply(403, '<html>');
-  t.match(await hook(), /^Halos blocked this call, because Halos is unavailable: .* returned 403/);
+  matches(
+    t,
+    await hook(),
+    /^Halos blocked this call, because Halos is unavailable: .* returned 403/,
+  );
 });
 
 t.test('Halos’s own 503 is an outage, and its 500 is not', async (t) => {
@@ -101,7 +105,7 @@ t.test('Halos’s own 503 is an outage, and its 500 is not', async (t) => {
   state.calls = problem(503, 'store_unavailable');
   t.equal(await hook(), 'allowed');
   state.calls = problem(500, 'internal_error');
-  t.match(await hook(), /could not check: internal_error/);
+  matches(t, await hook(), /could not check: internal_error/);
 });
 
 t.test('a replica that fails once does not look like a firewall', async (t) => {
@@ -110,7 +114,7 @@ t.test('a replica that fails once does not look like a firewall', async (t) => {
     state.calls = reply(200, { decision: 'deny', reasons: ['second_attempt'] });
     reply(502, 'Bad Gateway')(response);
   };
-  t.match(await hook(), /second_attempt/);
+  matches(t, await hook(), /second_attempt/);
 });
 
 t.test('an untrusted certificate and an unsupported proxy are outages', async (t) => {
@@ -130,7 +134,7 @@ t.test('a kill holds during an outage, whichever request has seen it', async (t)
       if (seenBy === 'probe') state.calls = reply(403, '<html>');
       t.match(seenBy === 'token' ? (await token()).err : await hook(), /device_killed/);
       state.all = reply(403, '<html>');
-      t.match(await hook(), /^Halos blocked this call, because Halos is unavailable/);
+      matches(t, await hook(), /^Halos blocked this call, because Halos is unavailable/);
     });
   }
 });
@@ -150,7 +154,7 @@ t.test('an agent’s kill holds during an outage, until that agent’s call pass
         t.equal((await printSettings()).exitCode, 0);
         t.equal(await hook({}, isAllowed ? 'codex' : 'claude-code'), 'allowed');
         state.all = reply(403, '<html>');
-        t.match(await hook(), isAllowed ? /^allowed$/ : OUTAGE);
+        matches(t, await hook(), isAllowed ? /^allowed$/ : OUTAGE);
         t.equal(await hook({}, 'claude-code'), 'allowed');
       }
     });
@@ -161,19 +165,19 @@ t.test('a team’s kill holds for every agent, and a tool’s for that tool', as
   const { state, hook, printSettings } = await laptop(t);
   const useTool = () => hook({}, 'codex', 'mcp__db__drop');
   state.all = killed('team/shop');
-  t.match(await hook(), /killed/);
+  matches(t, await hook(), /killed/);
   state.all = undefined;
   await printSettings();
   state.all = reply(403, '<html>');
-  t.match(await hook({}, 'claude-code'), OUTAGE);
+  matches(t, await hook({}, 'claude-code'), OUTAGE);
 
   state.all = killed('tool/db/drop');
-  t.match(await useTool(), /killed/);
+  matches(t, await useTool(), /killed/);
   state.all = undefined;
   await hook();
   state.all = reply(403, '<html>');
   t.equal(await hook(), 'allowed');
-  t.match(await useTool(), OUTAGE);
+  matches(t, await useTool(), OUTAGE);
 });
 
 t.test('the last model token bridges a foreign page', async (t) => {
@@ -199,8 +203,8 @@ t.test('after a timeout, allowed calls wait briefly for a minute, and kills arri
   state.all = hang;
   t.strictSame(await waitsOf(1), [5_000], 'a response ends the short waits');
   state.all = problem(403, 'device_killed');
-  t.match(await hook(), /device_killed/);
+  matches(t, await hook(), /device_killed/);
   state.all = hang;
-  t.match(await hook(), /Halos is unavailable/);
+  matches(t, await hook(), /Halos is unavailable/);
   t.strictSame(state.waitsMs, [5_000, 5_000, 5_000, 5_000], 'a call that is blocked waits in full');
 });
