@@ -15,6 +15,7 @@ export async function activePolicy(
   const { digest } = policy;
   const [index] = await store.documents([POLICY_INDEX]);
   const archived = JSON.parse(index?.body ?? '[]') as readonly ArchivedPolicy[];
-  const acceptedAtMs = archived.find((one) => one.digest === digest)?.atMs;
+  const entry = archived.find((one) => one.digest === digest);
+  const acceptedAtMs = entry?.sinceMs ?? entry?.atMs;
   return { digest, acceptedAtMs, hooks, rules: policy.rules };
 }

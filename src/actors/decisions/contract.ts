@@ -205,7 +205,7 @@ export interface WaitingPage {
 
 export interface ActivePolicy {
   readonly digest: string;
-  /** When a replica last accepted it. */
+  /** When it replaced another policy. A restart does not change this. */
   readonly acceptedAtMs: number | undefined;
   /** Null unless the policy decides local actions. */
   readonly hooks: HookSettings | null;

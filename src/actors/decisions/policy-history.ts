@@ -23,8 +23,10 @@ const MESSAGE_RECORDED_MAX = 1_000;
 export interface ArchivedPolicy {
   readonly digest: string;
   readonly characters: number;
-  /** When a replica last accepted it. */
+  /** When a replica last accepted it, which each start does. */
   readonly atMs: number;
+  /** When it replaced another policy. Release 1.1 does not write this. */
+  readonly sinceMs?: number;
 }
 
 /** The index with `newest` first, and the entries that no longer fit. */
@@ -66,7 +68,9 @@ export function recordPolicy(
 export function archivePolicy(unit: OpenUnitOfWork, digest: string, packed: string): void {
   const body = unit.document(POLICY_INDEX);
   const before = body === undefined ? [] : (JSON.parse(body) as readonly ArchivedPolicy[]);
-  const newest = { digest, characters: packed.length, atMs: unit.nowMs };
+  const [last] = before;
+  const sinceMs = last?.digest === digest ? (last.sinceMs ?? last.atMs) : unit.nowMs;
+  const newest = { digest, characters: packed.length, atMs: unit.nowMs, sinceMs };
   const { index, forgotten } = indexWith(before, newest);
   unit.putDocument(POLICY_INDEX, JSON.stringify(index), null);
   const isKnown = before.some((one) => one.digest === digest);

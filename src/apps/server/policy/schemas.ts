@@ -18,7 +18,7 @@ export const policyCommit = fields({
 /** Empty if no policy is loaded. */
 export const policySummary = fields({
   digest: optional(name('SHA-256 of all its files, in hexadecimal.')),
-  acceptedAt: optional(time('When a replica last accepted it.')),
+  acceptedAt: optional(time('When it replaced another policy.')),
   rules: optional(count('Its Cedar rules.')),
   hooks: optional(hookMode),
   directory: optional(string()),
