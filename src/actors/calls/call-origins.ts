@@ -63,13 +63,16 @@ export class CallOrigins {
     settings: RepositorySettings,
     days: Days,
   ): Promise<RecordedCall[]> {
-    const unnamed = records.filter((call) => call.client && call.session && !call.repository);
+    const unnamed = records.filter(
+      (call) => call.kind !== 'hook' && call.client && call.session && !call.repository,
+    );
     const sessions = await this.sessions.of(new Set(unnamed.flatMap(({ user }) => user ?? [])));
     const lookups = { left: LOOKUPS_MAX };
     const resolved: RecordedCall[] = [];
     for (const call of records) {
       const { user = '', session = '', client, repository: given } = call;
-      if (client === undefined && given === undefined) {
+      // A hook's client has no prompt cache, and its calls have no cost to attribute.
+      if (call.kind === 'hook' || (client === undefined && given === undefined)) {
         resolved.push(call);
         continue;
       }

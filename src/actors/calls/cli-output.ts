@@ -11,6 +11,7 @@ import {
 } from '#cli/program/console.js';
 import { numberText } from '#cli/program/progress-line.js';
 import { ADDED_FIELDS } from '#client/calls/added-fields.js';
+import { senderOf } from '#coding-agents/hooks/sender.js';
 import { csvLine } from '#runtime/text/csv.js';
 import { dollarsText } from '../budgets/dollars.js';
 import { BILLING_MEASURES, CALL_MEASURES } from './call-store.js';
@@ -133,12 +134,14 @@ export function spendText({ from, to, zone, items, total }: Report, by: readonly
 
 const timeText = (at: string): string => at.slice(0, 19).replace('T', ' ');
 
+function callerText(one: ShownCall): string {
+  const agent = [senderOf(one), one.agent].filter(Boolean).join(' as ');
+  return [agent, one.user].filter(Boolean).join(' for ') || '-';
+}
+
 const CALL_COLUMNS: readonly Column<ShownCall>[] = [
   { heading: 'TIME (UTC)', value: ({ at }) => timeText(at) },
-  {
-    heading: 'CALLER',
-    value: ({ agent, user }) => [agent, user].filter(Boolean).join(' for ') || '-',
-  },
+  { heading: 'CALLER', value: callerText },
   { heading: 'CALLED', value: ({ model, tool, host }) => model ?? tool ?? host ?? '-' },
   { heading: 'OUTCOME', value: ({ outcome }) => outcome },
   {

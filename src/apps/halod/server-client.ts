@@ -95,6 +95,7 @@ export interface DeviceRequest {
   readonly credential?: string;
   /** `URLSearchParams` are sent as a form, and any other object as JSON. */
   readonly body?: object;
+  readonly headers?: Readonly<Record<string, string>>;
   /** The path is not under `/api/v1`. */
   readonly isAtRoot?: boolean;
   /** The response is a program, so `NODE_TLS_REJECT_UNAUTHORIZED` does not apply. */
@@ -225,6 +226,7 @@ export class ServerClient {
     const body = isForm ? String(call.body) : call.body && JSON.stringify(call.body);
     const type = isForm ? 'application/x-www-form-urlencoded' : 'application/json';
     const headers = {
+      ...call.headers,
       host: url.host,
       accept: `application/json${this.access.isGateway ? ', text/event-stream' : ''}`,
       'user-agent': `halod/${this.host.version}`,

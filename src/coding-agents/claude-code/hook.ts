@@ -2,6 +2,7 @@
 
 import { isRecord } from '#runtime/json.js';
 import { decisionOutput, noticeOutput } from '../hooks/output.js';
+import { senderText } from '../hooks/sender.js';
 import type { HookPart, ReportedServer, Tool } from '../parts/hook.js';
 import { claudeCodeAsks, isPrintMode } from './asking.js';
 import { isCursorEvent, translateCursorEvent } from './cursor.js';
@@ -28,8 +29,14 @@ export const hook: HookPart = {
   toolEventOf(event, { home, environment }) {
     if (isCursorEvent(event)) {
       const fields = translateCursorEvent(event, home);
-      // Cursor is not known to enforce a request for confirmation.
-      return { fields, start: String(fields['project']), canConfirm: false, mayUseGateway: false };
+      return {
+        fields,
+        start: String(fields['project']),
+        // Cursor is not known to enforce a request for confirmation.
+        canConfirm: false,
+        mayUseGateway: false,
+        sender: senderText('cursor', event['cursor_version']),
+      };
     }
     return {
       fields: event,

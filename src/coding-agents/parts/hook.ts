@@ -28,6 +28,8 @@ export interface ToolEvent {
   readonly mayUseGateway: boolean;
   /** The MCP server that gets the call, if the agent reports it. */
   readonly server?: ReportedServer | undefined;
+  /** The program that sent the event, if it is not this agent; see `senderText`. */
+  readonly sender?: string;
 }
 
 export interface ReportedServer {

@@ -262,7 +262,7 @@ t.test('a malformed or oversized event is blocked in enforce mode', async (t) =>
 });
 
 t.test('the same rules decide the events of Cursor', async (t) => {
-  const { send, cwd } = await laptop(t);
+  const { send, cwd, user, bash } = await laptop(t);
   const use = (tool_name: string, tool_input: unknown) => {
     const event = { conversation_id: 'c', cursor_version: '1', workspace_roots: [cwd], cwd: '' };
     return send(`\ufeff${JSON.stringify({ ...event, tool_name, tool_input })}`);
@@ -279,6 +279,20 @@ t.test('the same rules decide the events of Cursor', async (t) => {
   matches(t, await use('Read', { path: '../.ssh/id_rsa' }), credentials);
   matches(t, await use('Delete', { path: '../.ssh/id_rsa' }), credentials);
   t.match(await use('MCP:drop', '{"force": true}'), /^deny: .*no-forced-tools/);
+
+  await bash('ls');
+  let calls: any[] = [];
+  await eventually(async () => {
+    calls = (await server.admin('GET', `/api/v1/calls?user=${user}`)).json.items;
+    return calls.length === 8;
+  }, WITHIN_MS);
+  t.strictSame(
+    calls.map(({ session, client, agent }) => [session, client, agent]).sort(),
+    [...Array(7).fill(['c', 'cursor/1', 'claude-code']), [`of-${user}`, undefined, 'claude-code']],
+    'Activity names Cursor, and keeps the principal',
+  );
+  await site.kill(t, 'agent', 'claude-code');
+  t.match(await use('Shell', { command: 'ls' }), /^deny: .*killed/);
 });
 
 t.test('observe mode blocks an unknown client only for a kill', async (t) => {

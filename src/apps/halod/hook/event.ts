@@ -28,6 +28,8 @@ export interface HookBody extends LocalCall {
   readonly project: string;
   readonly repository?: string;
   readonly canConfirm: boolean;
+  /** Sent as a header. */
+  readonly sender?: string;
 }
 
 export async function readEvent(input: NodeJS.ReadableStream): Promise<string> {
@@ -69,6 +71,7 @@ export async function bodyOf(text: string, source: EventSource): Promise<HookBod
     directory: workspace.directory,
     project: workspace.projects[0] ?? directory,
     ...(repository && { repository }),
+    ...(toolEvent.sender && { sender: toolEvent.sender }),
   };
   return { ...call, agent: client, session, tool, ...located, canConfirm };
 }

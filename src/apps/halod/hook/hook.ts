@@ -6,6 +6,7 @@
 import { homedir } from 'node:os';
 import { type Console, printable } from '#cli/program/console.js';
 import { UnusableCall } from '#coding-agents/hooks/actions.js';
+import { SENDER_HEADER } from '#coding-agents/hooks/sender.js';
 import type { CodingAgent } from '#coding-agents/names.js';
 import { HOOK_PARTS } from '#coding-agents/registry/hook.js';
 import { parseObject } from '#runtime/json.js';
@@ -183,8 +184,9 @@ class Hook {
   private async send(retryUntilMs = Infinity): Promise<Partial<HookResult>> {
     const { device, state } = this;
     const requests = new HookRequests(device, state, this.host);
-    const post = async (body: HookBody) => {
-      const call = { path: '/hooks/calls', body };
+    const post = async ({ sender, ...body }: HookBody) => {
+      const headers = sender === undefined ? {} : { [SENDER_HEADER]: sender };
+      const call = { path: '/hooks/calls', body, headers };
       const result = await requests.call<HookResult>(call, retryUntilMs !== Infinity);
       if (DECISIONS.includes(result.decision)) return result;
       throw new ForeignResponse('the server returned no decision', 200);

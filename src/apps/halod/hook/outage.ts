@@ -3,7 +3,14 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { AUTHENTICATE, type Device } from '../device.js';
 import type { Host } from '../host.js';
-import { CallError, ForeignResponse, isOutage, isRejected, TIMED_OUT } from '../server-client.js';
+import {
+  CallError,
+  type DeviceRequest,
+  ForeignResponse,
+  isOutage,
+  isRejected,
+  TIMED_OUT,
+} from '../server-client.js';
 import type { StateDirectory } from '../state.js';
 
 /** The timeout of one attempt; a call has up to four. */
@@ -40,7 +47,7 @@ export class HookRequests {
 
   /** Only a call that an outage would allow anyway may be cut short. */
   async call<T extends object>(
-    call: { readonly path: string; readonly body?: object },
+    call: Omit<DeviceRequest, 'credential'>,
     allowsOutage: boolean,
   ): Promise<Partial<T>> {
     const timedOutAtMs = this.timedOutAtMs();

@@ -36,7 +36,7 @@ const OBSERVED_OUTCOMES = {
 } as const;
 
 export async function decideHookCall(
-  call: Infer<typeof hookCall>,
+  call: Infer<typeof hookCall> & { readonly sender?: string },
   caller: Extract<Requester, { type: 'device' }>,
   context: RouteContext,
 ): Promise<Result> {
@@ -45,7 +45,8 @@ export async function decideHookCall(
   const principal = { type: 'Agent', id: agent };
   const readings = requestsOf(principal, call);
   const [request] = readings.requests;
-  const shown = { kind: 'hook', user, agent, device, session } as const;
+  const client = call.sender === undefined ? {} : { client: call.sender };
+  const shown = { kind: 'hook', user, agent, device, session, ...client } as const;
   if (request === undefined) {
     await context.ask(decisions).noteHook({ device, user, agent, session });
     const requestId = `req_${Buffer.from(context.random.bytes(12)).toString('hex')}`;

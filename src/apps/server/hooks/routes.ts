@@ -8,6 +8,7 @@ import { WITHIN_MS_MAX } from '#actors/decisions/hooks/presence.js';
 import { decisionProblems } from '#actors/decisions/problems.js';
 import { DEVICE_REJECTIONS } from '#actors/devices/problems.js';
 import { requesterOf } from '#actors/devices/requester.js';
+import { isSender, SENDER_HEADER } from '#coding-agents/hooks/sender.js';
 import { httpProblems } from '#http/problems/problems.js';
 import { defineRoute, type Route } from '#http/routes/route.js';
 import { fields, integerBetween, name, userName, word, yesOrNo } from '#http/schema/schema.js';
@@ -46,11 +47,14 @@ const decideCall = defineRoute({
   },
   answers: [{ status: 200, description: 'What the client must do.', body: hookResult }],
   problems: [...DEVICE_REJECTIONS, httpProblems.evidence_too_large, httpProblems.evidence_invalid],
-  handle: async ({ body, caller }, context) => {
+  handle: async (request, context) => {
+    const { body, caller } = request;
     const { ask } = context;
     const device = await requesterOf(caller, ask).catch(withKillReason(caller, ask));
     if (device.type !== 'device') throw new Error('only a device can run a hook');
-    const result = await decideHookCall(body, device, context);
+    const sender = request.header(SENDER_HEADER);
+    const call = isSender(sender) ? { ...body, sender } : body;
+    const result = await decideHookCall(call, device, context);
     return { status: 200, body: await withKillMessage(result, ask) };
   },
 });

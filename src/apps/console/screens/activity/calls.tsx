@@ -1,6 +1,7 @@
 /** Shared components for calls and client sessions. */
 
 import type { VNode } from 'preact';
+import { senderOf } from '#coding-agents/hooks/sender.js';
 import { path, type Query, splitId, withQuery } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
@@ -37,12 +38,17 @@ export function Outcome({ outcome }: Pick<ActivityCall, 'outcome'>): VNode {
   return <Badge tone={tone}>{outcome === 'ok' ? 'OK' : sentenceCase(outcome)}</Badge>;
 }
 
-export function CallerName({ user, agent }: Pick<CallSession, 'user' | 'agent'>): VNode {
+type Caller = Pick<CallSession, 'user' | 'agent'> & Partial<Pick<ActivityCall, 'kind' | 'client'>>;
+
+export function CallerName(caller: Caller): VNode {
+  const { user, agent } = caller;
+  const sender = senderOf(caller);
   const { may } = useSession();
   const userLink = user === undefined ? undefined : <UserLink user={user} />;
   if (agent === undefined) return userLink ?? <span class="muted">Unknown</span>;
   return (
     <Named sub={userLink && <>for {userLink}</>}>
+      {sender && `${sender} as `}
       {may('viewer') ? <a href={path`/console/agents/${agent}`}>{agent}</a> : agent}
     </Named>
   );

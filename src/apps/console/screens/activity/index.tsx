@@ -151,9 +151,18 @@ function OneCall({ call, isOwn }: { readonly call: ActivityCall; readonly isOwn:
   );
 }
 
-function SessionSummary({ url, filter }: { readonly url: string; readonly filter: Query }): VNode {
+interface SessionSummaryProps {
+  readonly url: string;
+  readonly filter: Query;
+  /** Tell which program made the session's calls. */
+  readonly calls: readonly ActivityCall[];
+}
+
+function SessionSummary({ url, filter, calls }: SessionSummaryProps): VNode {
   const { session, user, agent } = filter;
   const found = useResource<Listed<CallSession>>(withQuery(url, { session, user, agent }));
+  const callOf = (one: CallSession) =>
+    calls.find((call) => call.user === one.user && call.agent === one.agent);
   return (
     <>
       {found.data?.items.map((one) => (
@@ -161,7 +170,7 @@ function SessionSummary({ url, filter }: { readonly url: string; readonly filter
           <div class="pad">
             <Facts
               of={{
-                Caller: <CallerName {...one} />,
+                Caller: <CallerName {...(callOf(one) ?? one)} />,
                 'First call': <Time at={one.firstAt} />,
                 'Last call': <Time at={one.lastAt} />,
                 Calls: one.calls.toLocaleString('en-US'),
@@ -228,7 +237,9 @@ export function Calls({ isOwn }: { readonly isOwn: boolean }): VNode {
       lead="Model, tool and network calls. Prompts, responses and file contents are not kept."
       back={isOwn ? ['My access', '/console/me'] : undefined}
     >
-      {isTimeline && <SessionSummary url={`${url}/sessions`} filter={filter} />}
+      {isTimeline && (
+        <SessionSummary url={`${url}/sessions`} filter={filter} calls={page.data?.items ?? []} />
+      )}
       {found && <OneCall call={found} isOwn={isOwn} />}
       <Card>
         <div class="filters">

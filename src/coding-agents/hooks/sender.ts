@@ -1,0 +1,27 @@
+/**
+ * A program can run the hooks of another agent. Its calls are decided as that agent's, so that the
+ * agent's kills and rules cover them, and are shown under its own name.
+ */
+
+/** A header, because an older server ignores it, but would reject an unknown field. */
+export const SENDER_HEADER = 'x-halo-client';
+
+const SENDER = /^[a-z][a-z-]{0,23}(?:\/[\w.+-]{1,32})?$/;
+
+export function isSender(text: string | undefined): text is string {
+  return text !== undefined && SENDER.test(text);
+}
+
+/** Such as `cursor/2.4.7`. A version in another form is left out. */
+export function senderText(name: string, version: unknown): string {
+  const text = `${name}/${String(version)}`;
+  return typeof version === 'string' && isSender(text) ? text : name;
+}
+
+/** The program that made a recorded call, if it is not the call's agent. */
+export function senderOf(call: {
+  readonly kind?: string | undefined;
+  readonly client?: string | undefined;
+}): string | undefined {
+  return call.kind === 'hook' ? call.client?.split(/[/ ]/, 1)[0] : undefined;
+}
