@@ -181,8 +181,8 @@ async function run(script: string): Promise<string> {
     gatewayPaths = read(setup, 'Caddyfile').match(/(?<= )\/[^\s*]+/g) ?? [];
   } else {
     if (script.startsWith('halo session')) await browser.open(`${origin}/auth/login`);
-    if (script.includes('halo-server migrate')) await createDatabase();
-    if (script.includes('halo-server import')) await stopHalos();
+    if (script.includes('secrets/owner-url')) await createDatabase();
+    if (script.startsWith('halo move-to-postgres')) await stopHalos();
     const output = await shell(script);
     if (script.includes('halo policy check')) await policyApplies(output);
     return output;

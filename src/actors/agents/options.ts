@@ -9,7 +9,7 @@ import { CodedError } from '#runtime/failure.js';
 import type { Random } from '#runtime/random.js';
 
 /** The key file that development mode creates in the data directory. */
-const TOKEN_KEY_NAME = 'token-key.pem';
+export const TOKEN_KEY_NAME = 'token-key.pem';
 const GROUP = 'Agent identity:';
 
 const FLAGS = [

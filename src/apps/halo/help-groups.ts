@@ -9,6 +9,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
     'status',
     'backup',
     'restore',
+    'move-to-postgres',
     'gateway',
     'leader',
     'chaos',

@@ -41,6 +41,7 @@ import { declareCompletion } from './completion.js';
 import { groupCommands } from './help-groups.js';
 import { declareInit } from './init/command.js';
 import { MODULE_COMMANDS } from './module-commands.js';
+import { declareMove } from './move/command.js';
 import { POLICY_COMMANDS } from './policy-commands.js';
 import { PRICE_COMMANDS } from './prices-command.js';
 import { showStatus } from './status.js';
@@ -121,6 +122,7 @@ function buildProgram(console: Console, end: ExitStatus): Command {
   declareInit(program, console, setExitCode);
   declareUp(program, console, setExitCode);
   declareBackup(program, console, setExitCode);
+  declareMove(program, console, setExitCode);
   const commands = [
     STATUS,
     ...Object.values(MODULE_COMMANDS).flat(),

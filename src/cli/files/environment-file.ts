@@ -44,6 +44,12 @@ export function readAssignments(text: string, environment: Variables): Assignmen
   return assignments;
 }
 
+/** A line that `readAssignments` and a shell read as this value. */
+export function assignmentLine(name: string, value: string): string {
+  const isPlain = /^[\w./:@+-]+$/.test(value);
+  return `${name}=${isPlain ? value : `'${value.replaceAll("'", "'\\''")}'`}`;
+}
+
 function readValue(
   written: string,
   variables: ReadonlyMap<string, string | undefined>,

@@ -83,12 +83,20 @@ export async function filesBelow(folder: string, prefix = ''): Promise<string[]>
   return paths.sort();
 }
 
+async function syncContent(path: string): Promise<void> {
+  const file = await open(path, 'r');
+  await fsyncHandle(file).finally(() => file.close());
+}
+
+/** Makes a new file durable. */
+export async function syncFile(path: string): Promise<void> {
+  await syncContent(path);
+  await syncFolder(dirname(path));
+}
+
 /** Makes everything below a folder durable. */
 export async function syncTree(folder: string): Promise<void> {
   const paths = (await filesBelow(folder)).map((path) => join(folder, path));
-  for (const path of paths) {
-    const file = await open(path, 'r');
-    await fsyncHandle(file).finally(() => file.close());
-  }
+  for (const path of paths) await syncContent(path);
   for (const one of new Set([folder, ...paths.map(dirname)])) await syncFolder(one);
 }

@@ -22,8 +22,9 @@ const NO_FLAGS = { text: () => undefined, origin: (name: string) => name, on: ()
 export async function readServerOptions(
   path: string,
   environment: Console['environment'],
+  file?: string,
 ): Promise<ServeOptions> {
-  return (await readUpOptions(path, NO_FLAGS, { environment })).server;
+  return (await readUpOptions(path, NO_FLAGS, { environment }, file)).server;
 }
 
 export async function readSetup(path: string, console: Console, file?: string): Promise<Setup> {

@@ -33,18 +33,27 @@ export async function retire(dataDir: string): Promise<string> {
   return path;
 }
 
-/** Throws `incompatible` for a directory that was retired; `newest` is the path of its last log. */
-export function requireInUse(fileSystem: FileSystem, newest: string): void {
-  const descriptor = fileSystem.openToRead(newest);
+export function isRetired(dataDir: string): boolean {
+  const newest = findDataFiles(systemFileSystem, dataDir).logs.at(-1);
+  return newest !== undefined && isMarker(systemFileSystem, logPath(dataDir, newest));
+}
+
+function isMarker(fileSystem: FileSystem, path: string): boolean {
+  const descriptor = fileSystem.openToRead(path);
   try {
-    if (fileSystem.sizeBytes(descriptor) > FILE_BYTES_MAX) return;
+    if (fileSystem.sizeBytes(descriptor) > FILE_BYTES_MAX) return false;
     const bytes = Buffer.alloc(FILE_BYTES_MAX);
     const end = fileSystem.read(descriptor, bytes, 0, 0) - 1;
-    if (!isIntact(bytes, 0, end)) return;
-    if ((lineJson(bytes, 0, end) as { version?: unknown }).version !== LAYOUT) return;
+    if (!isIntact(bytes, 0, end)) return false;
+    return (lineJson(bytes, 0, end) as { version?: unknown }).version === LAYOUT;
   } finally {
     fileSystem.close(descriptor);
   }
+}
+
+/** Throws `incompatible` for a directory that was retired; `newest` is the path of its last log. */
+export function requireInUse(fileSystem: FileSystem, newest: string): void {
+  if (!isMarker(fileSystem, newest)) return;
   throw new StoreError(
     'incompatible',
     'This data directory was imported into a database: start the server with ' +

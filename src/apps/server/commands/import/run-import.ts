@@ -62,11 +62,16 @@ export async function runImport(
     const { code, message } = error;
     if (options.json) console.out(`${JSON.stringify({ ok: false, code, message })}\n`);
     else report(`${message} (${code})`);
-    return DATA_PROTECTION_CODES.has(code) ? EXIT_REJECTED : exitCodeOf(error);
+    return importExitCode(error);
   }
 }
 
-async function importAll(
+export function importExitCode(error: CodedError): number {
+  return DATA_PROTECTION_CODES.has(error.code) ? EXIT_REJECTED : exitCodeOf(error);
+}
+
+/** Leaves it to the caller to retire the directory. */
+export async function importAll(
   options: ImportOptions,
   report: (message: string) => void,
   console: Console,
@@ -149,13 +154,16 @@ function carriedFiles({ dataDir, signingKeyFile, checkpointFile }: ImportOptions
   return files.filter(({ file }) => existsSync(file));
 }
 
-function textOf(rows: ImportedRows, files: readonly CarriedFile[]): string {
-  const { journal, chain, ...others } = rows;
+export function importedText({ journal, chain, ...others }: ImportedRows): string {
   const other = Object.values(others).reduce((sum, count) => sum + count, 0);
-  const lines = [
+  return (
     `Imported ${numberText(journal)} records, ${numberText(other)} other rows and ` +
-      `${numberText(chain)} audit records.`,
-  ];
+    `${numberText(chain)} audit records.`
+  );
+}
+
+function textOf(rows: ImportedRows, files: readonly CarriedFile[]): string {
+  const lines = [importedText(rows)];
   if (files.length > 0) lines.push('Every replica needs:');
   for (const { file, option } of files) lines.push(`  ${option} ${file}`);
   lines.push(

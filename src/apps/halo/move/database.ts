@@ -1,0 +1,27 @@
+/** What a move can do to the database while Halos still runs, so that mistakes cost no downtime. */
+import { CodedError } from '#runtime/failure.js';
+import type { DatabaseAccess } from '#storage/postgres/connection/client-config.js';
+import { inspectDestination } from '#storage/postgres/import/destination.js';
+import { migrate } from '#storage/postgres/migration/migrate.js';
+
+export async function prepareDatabase(
+  owner: DatabaseAccess,
+  serving: DatabaseAccess,
+  print: (line: string) => void,
+): Promise<void> {
+  const { applied } = await migrate({ ...owner, onWaiting: print });
+  if (applied.length > 0) print('Created the tables.');
+  const asOwner = await inspectDestination(owner);
+  const asServer = await inspectDestination(serving);
+  if (asServer.unwritable.length > 0) {
+    throw new CodedError(
+      'database_unsuitable',
+      `The server’s role cannot use the table ${asServer.unwritable[0]}: grant it SELECT, ` +
+        'INSERT, UPDATE and DELETE on all tables, as docs/operations/postgresql.md describes.',
+    );
+  }
+  if (asServer.epoch !== asOwner.epoch) {
+    const message = 'The owner’s URL and the server’s URL lead to different databases.';
+    throw new CodedError('database_unsuitable', message);
+  }
+}

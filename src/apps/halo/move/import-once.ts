@@ -1,0 +1,73 @@
+/**
+ * Imports a setup's data and retires its directory. A note of what was being imported lets a later
+ * run tell its own finished import from a database with other data, or with an outdated copy.
+ */
+import { existsSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { importAll, importedText } from '#apps/server/commands/import/run-import.js';
+import { readText, replacePrivateFile } from '#cli/files/private-file.js';
+import type { Console } from '#cli/program/console.js';
+import { CodedError } from '#runtime/failure.js';
+import { parseObject } from '#runtime/json.js';
+import { systemRandom } from '#runtime/random.js';
+import { isRetired, retire } from '#storage/file/directory/retired.js';
+import { StoppedStore } from '#storage/file/directory/stopped-store.js';
+import type { DatabaseAccess } from '#storage/postgres/connection/client-config.js';
+import { inspectDestination } from '#storage/postgres/import/destination.js';
+import type { Setup } from '../backup/setup.js';
+
+const NOTE_FILE = 'data/move-to-postgres.json';
+
+export class ImportOnce {
+  private readonly noteFile: string;
+
+  constructor(
+    private readonly setup: Setup,
+    private readonly owner: DatabaseAccess & { readonly urlFile: string },
+    private readonly console: Console,
+  ) {
+    this.noteFile = join(setup.directory, NOTE_FILE);
+  }
+
+  async run(print: (line: string) => void): Promise<void> {
+    const { dataDir, server } = this.setup;
+    const note = existsSync(this.noteFile) ? parseObject(await readText(this.noteFile)) : undefined;
+    const { epoch, headHash } = await inspectDestination(this.owner);
+    const isImported =
+      note !== undefined && note['epoch'] === epoch && !!headHash && note['headHash'] === headHash;
+    if (isImported && isRetired(dataDir)) return print('The data is already imported.');
+
+    const { head, newestTimeMs, bytes } = await StoppedStore.open({ dataDir });
+    // Usage changes the files without an audit record.
+    const files = `${head.hash} ${newestTimeMs} ${bytes}`;
+    if (isImported && note['files'] === files) print('The data is already imported.');
+    else if (isImported) throw outdatedCopy();
+    else {
+      // A note beside a database that has data would claim that data as this import's.
+      if (!headHash) await this.writeNote({ epoch, headHash: head.hash, files });
+      const { urlFile, insecureTls = false } = this.owner;
+      const { signingKeyFile, checkpointFile } = server;
+      const source = { dataDir, signingKeyFile, checkpointFile, hasChain: true };
+      const options = { ...source, urlFile, insecureTls, retire: true, json: false };
+      print(importedText(await importAll(options, print, this.console)));
+    }
+    await retire(dataDir);
+  }
+
+  async forget(): Promise<void> {
+    await rm(this.noteFile, { force: true });
+  }
+
+  private writeNote(note: object): Promise<void> {
+    return replacePrivateFile(this.noteFile, `${JSON.stringify(note)}\n`, systemRandom);
+  }
+}
+
+function outdatedCopy(): CodedError {
+  return new CodedError(
+    'database_not_empty',
+    'Halos has run on its files since they were imported, so the copy in the database is ' +
+      'outdated. Drop the database, create it again, and repeat this command.',
+  );
+}

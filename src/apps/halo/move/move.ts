@@ -1,0 +1,94 @@
+/**
+ * `halo move-to-postgres`. Every step can be repeated, and `server.env` changes last. Until then,
+ * `halo up` either runs on the complete files or refuses to start.
+ */
+import { existsSync } from 'node:fs';
+import { link, rm } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
+import { importExitCode } from '#apps/server/commands/import/run-import.js';
+import { ENVIRONMENT_FILE } from '#cli/api/local-server.js';
+import { hasCode, readDatabaseUrl } from '#cli/files/private-file.js';
+import { type Console, printable } from '#cli/program/console.js';
+import { EXIT_DONE } from '#cli/program/exit-codes.js';
+import { CodedError } from '#runtime/failure.js';
+import { makeFolder } from '#runtime/files/make-folder.js';
+import { copyOne, filesBelow, syncFile, syncTree } from '../backup/copy-files.js';
+import { readServerOptions, readSetup } from '../backup/setup.js';
+import { setupPath } from '../up/options.js';
+import { prepareDatabase } from './database.js';
+import { ImportOnce } from './import-once.js';
+import { NewSettings } from './new-settings.js';
+
+export interface MoveRequest {
+  readonly directory: string | undefined;
+  readonly urlFile: string | undefined;
+  readonly ownerUrlFile: string | undefined;
+  readonly insecureTls: boolean;
+}
+
+const STOP_ADVICE =
+  'The database is ready. Stop Halos, which interrupts running agents, and repeat this command.';
+
+/** Returns the exit code. */
+export async function runMove(request: MoveRequest, console: Console): Promise<number> {
+  process.umask(0o077);
+  try {
+    await move(request, console);
+    return EXIT_DONE;
+  } catch (error) {
+    if (!(error instanceof CodedError)) throw error;
+    const message = error.code === 'directory_held' ? STOP_ADVICE : error.message;
+    console.err(`halo: ${printable(message)} (${error.code})\n`);
+    return importExitCode(error);
+  }
+}
+
+async function move(request: MoveRequest, console: Console): Promise<void> {
+  const print = (line: string): void => console.out(`${printable(line)}\n`);
+  const path = setupPath(request.directory);
+  const { backend } = await readServerOptions(path, console.environment);
+  if (backend.kind !== 'file') return print('This setup already uses PostgreSQL.');
+  const setup = await readSetup(path, console);
+  const { insecureTls } = request;
+  const urlFile = resolve(request.urlFile ?? join(path, 'secrets/database-url'));
+  const usualOwnerFile = join(setup.directory, 'secrets/owner-url');
+  const ownerFile = request.ownerUrlFile ?? (existsSync(usualOwnerFile) ? usualOwnerFile : urlFile);
+  const serving = { url: await readDatabaseUrl(urlFile), insecureTls };
+  const owner = { url: await readDatabaseUrl(ownerFile), insecureTls };
+
+  const settings = await NewSettings.plan(setup, { urlFile, insecureTls }, console);
+  await prepareDatabase(owner, serving, print);
+  const data = new ImportOnce(setup, { ...owner, urlFile: ownerFile }, console);
+  await data.run(print);
+  await carryFile(setup.server.checkpointFile, settings.checkpointFile);
+  await carryArchives(setup.archiveDir, settings.archiveDir);
+  await settings.save();
+  await data.forget();
+
+  print(`Changed ${ENVIRONMENT_FILE}:`);
+  for (const line of settings.added) print(`  ${line}`);
+  for (const line of settings.advice()) print(line);
+}
+
+/** A file from an earlier move that was undone describes another audit log. */
+async function carryFile(from: string, to: string): Promise<void> {
+  if (from === to) return;
+  if (await copyOne(from, to)) await syncFile(to);
+  else await rm(to, { force: true });
+}
+
+/** Links take no space, and leave the old directory complete. */
+async function carryArchives(from: string, to: string): Promise<void> {
+  if (from === to) return;
+  makeFolder(to);
+  for (const name of existsSync(from) ? await filesBelow(from) : []) {
+    const [source, target] = [join(from, name), join(to, name)];
+    makeFolder(dirname(target));
+    await rm(target, { force: true });
+    await link(source, target).catch(async (error: unknown) => {
+      if (!['EXDEV', 'EPERM', 'ENOTSUP'].some((code) => hasCode(error, code))) throw error;
+      await copyOne(source, target);
+    });
+  }
+  await syncTree(to);
+}

@@ -1,0 +1,126 @@
+/** The `server.env` with which a setup runs on PostgreSQL. */
+import { existsSync } from 'node:fs';
+import { chmod, mkdtemp, realpath, rm, stat, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join, relative } from 'node:path';
+import { TOKEN_KEY_NAME } from '#actors/agents/options.js';
+import { ENVIRONMENT_FILE, reachableUrl } from '#cli/api/local-server.js';
+import { assignmentLine, readAssignments } from '#cli/files/environment-file.js';
+import { readText, replacePrivateFile } from '#cli/files/private-file.js';
+import { environmentName } from '#cli/options/option-table.js';
+import type { Console } from '#cli/program/console.js';
+import { UsageError } from '#cli/program/exit-codes.js';
+import { giveToFolderOwner } from '#runtime/files/folder-owner.js';
+import { systemRandom } from '#runtime/random.js';
+import { isBelow } from '../backup/copy-files.js';
+import { readServerOptions, type Setup } from '../backup/setup.js';
+
+interface Database {
+  readonly urlFile: string;
+  readonly insecureTls: boolean;
+}
+
+const DATA_DIR = environmentName('data-dir');
+const HEADING = '# Added by `halo move-to-postgres`.';
+
+export class NewSettings {
+  /** The lines that the file gains. */
+  readonly added: readonly string[];
+  readonly archiveDir: string;
+  checkpointFile = '';
+  private readonly text: string;
+  private readonly hasSso: boolean;
+  /** By option. */
+  private readonly paths: Readonly<Record<string, string>>;
+
+  private constructor(
+    private readonly setup: Setup,
+    { urlFile, insecureTls }: Database,
+    old: string,
+    environment: Console['environment'],
+  ) {
+    const { directory, dataDir, archiveDir, server } = setup;
+    this.archiveDir = isBelow(archiveDir, dataDir) ? join(directory, 'data/archive') : archiveDir;
+    const tokenKey = join(dataDir, TOKEN_KEY_NAME);
+    // A server on files has defaults for these, and one on PostgreSQL has none.
+    this.paths = {
+      'admin-token-file': server.adminTokenFile,
+      'signing-key-file': server.signingKeyFile,
+      ...(existsSync(tokenKey) && { 'token-key-file': tokenKey }),
+      ...setup.paths,
+      'database-url-file': urlFile,
+      'audit-archive-dir': this.archiveDir,
+    };
+    const paths = Object.entries(this.paths).filter(([name, path]) => setup.paths[name] !== path);
+    const values: Record<string, string> = {
+      ...Object.fromEntries(paths.map(([name, path]) => [name, this.shown(path)])),
+      ...(insecureTls && { 'database-insecure-tls': 'true' }),
+      ...(server.publicUrl === null && { 'public-url': listenUrl(setup) }),
+    };
+    const names = Object.keys(values).map(environmentName);
+    this.added = Object.values(values).map((value, at) => assignmentLine(names[at] ?? '', value));
+
+    const assignments = readAssignments(old, environment);
+    const lines = old.trimEnd().split('\n');
+    for (const { line, name } of assignments) {
+      if (name === DATA_DIR || names.includes(name)) lines[line - 1] = `# ${lines[line - 1]}`;
+    }
+    this.text = [...lines, '', HEADING, ...this.added, ''].join('\n');
+    const issuer = environmentName('oidc-issuer');
+    this.hasSso = !!environment[issuer] || assignments.some(({ name }) => name === issuer);
+  }
+
+  /** Throws `UsageError` unless `halo up` would accept the result. Changes nothing. */
+  static async plan(setup: Setup, database: Database, console: Console): Promise<NewSettings> {
+    const { environment } = console;
+    if (environment[DATA_DIR]) {
+      throw new UsageError(`${DATA_DIR} is set in the environment: move it to ${ENVIRONMENT_FILE}`);
+    }
+    const old = await readText(join(setup.directory, ENVIRONMENT_FILE));
+    const settings = new NewSettings(setup, database, old, environment);
+    const scratch = await mkdtemp(join(tmpdir(), 'halos-move-'));
+    try {
+      const draft = join(scratch, ENVIRONMENT_FILE);
+      await writeFile(draft, settings.text);
+      const server = await readServerOptions(setup.directory, environment, draft);
+      settings.checkpointFile = server.checkpointFile;
+    } finally {
+      await rm(scratch, { recursive: true });
+    }
+    return settings;
+  }
+
+  async save(): Promise<void> {
+    const file = await realpath(join(this.setup.directory, ENVIRONMENT_FILE));
+    const { mode } = await stat(file);
+    await replacePrivateFile(file, this.text, systemRandom);
+    giveToFolderOwner(file);
+    await chmod(file, mode);
+  }
+
+  /** What the user does next. */
+  advice(): string[] {
+    const { dataDir } = this.setup;
+    const kept = Object.values(this.paths).filter((path) => path !== dataDir);
+    const old = this.shown(dataDir);
+    return [
+      'Start Halos again, and back up the database.',
+      kept.some((path) => isBelow(path, dataDir))
+        ? `Keep ${old}: ${ENVIRONMENT_FILE} still names files in it.`
+        : `After that, you can delete ${old}.`,
+      ...(this.hasSso ? [] : ['Sign-in links no longer work: the console needs single sign-on.']),
+    ];
+  }
+
+  /** Relative if it is in the setup, so that the setup can be copied to other machines. */
+  private shown(path: string): string {
+    const { directory } = this.setup;
+    return isBelow(path, directory) ? relative(directory, path) : path;
+  }
+}
+
+/** The issuer of the agent tokens so far. */
+function listenUrl({ server: { listen } }: Setup): string {
+  const host = listen.host.includes(':') ? `[${listen.host}]` : listen.host;
+  return reachableUrl(`http://${host}:${listen.port}`);
+}

@@ -1,0 +1,123 @@
+/** `halo move-to-postgres` with a real `halo up`, and after each failure that it can meet. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t, { type Test } from 'tap';
+import { WITHIN_MS } from '../../fixtures/gateway/site.js';
+import { containing, matches } from '../../fixtures/match.js';
+import { openDatabases, type TestDatabase } from '../../fixtures/postgres/database.js';
+import { eventually } from '../../fixtures/programs/halo-server.js';
+import { NewSetup, programPath } from '../../fixtures/programs/new-setup.js';
+
+const databases = await openDatabases();
+t.teardown(() => databases.stop());
+
+function saveUrls(setup: NewSetup, { url, ownerUrl }: Pick<TestDatabase, 'url' | 'ownerUrl'>) {
+  writeFileSync(join(setup.home, 'halos/secrets/database-url'), url);
+  writeFileSync(join(setup.home, 'halos/secrets/owner-url'), ownerUrl);
+}
+
+async function usedSetup(t: Test, edit = (text: string) => text) {
+  const setup = await NewSetup.init(t, ['anthropic']);
+  setup.edit('halos/server.env', edit);
+  await setup.up();
+  await setup.must('halo', 'kill', 'agent', 'runaway', '--reason', 'loops');
+  const database = await databases.emptyDatabase();
+  saveUrls(setup, database);
+  return { setup, database, move: () => setup.run('halo', 'move-to-postgres') };
+}
+
+const namesIn = (setup: NewSetup, folder: string): string[] =>
+  existsSync(join(setup.home, folder)) ? readdirSync(join(setup.home, folder)).sort() : [];
+
+/** Leaves what a crash between the import's commit and the directory's retirement would. */
+function removeMarker(setup: NewSetup): void {
+  const logs = namesIn(setup, 'halos/data/server').filter((name) => name.startsWith('log-'));
+  rmSync(join(setup.home, 'halos/data/server', logs.at(-1)!));
+}
+
+t.test('a move keeps kills, archives and checkpoints, and the files can then go', async (t) => {
+  const { setup, database, move } = await usedSetup(t, (text) =>
+    text.replace('ARCHIVE_AFTER=7d', 'ARCHIVE_AFTER=1s').replaceAll('\n', '\r\n'),
+  );
+  const isArchived = () => namesIn(setup, 'halos/data/server/archive').some((n) => /gz$/.test(n));
+  await eventually(isArchived, WITHIN_MS, 'an archive');
+  await setup.admin('GET', '/audit/checkpoint');
+
+  saveUrls(setup, { ...database, url: (await databases.database()).url });
+  matches(t, await move(), { code: 3, out: /Created the tables/, err: /different databases/ });
+  saveUrls(setup, database);
+  await database.sql('REVOKE UPDATE ON halo_store FROM halo_serving');
+  matches(t, await move(), { code: 3, err: /cannot use the table halo_store/ });
+  await database.sql('GRANT UPDATE ON halo_store TO halo_serving');
+  matches(t, await move(), { code: 3, err: /The database is ready. Stop Halos/ });
+  await setup.must('halo', 'kill', 'agent', 'later', '--reason', 'the server still runs');
+
+  await setup.stop();
+  matches(t, await move(), { code: 0, out: /Imported .*can delete data\/server.*Sign-in links/s });
+  t.equal(
+    setup.read('halos/secrets/signing-key.pem.published-checkpoints.json'),
+    setup.read('halos/data/server/published-checkpoints.json'),
+  );
+  matches(t, await move(), { code: 0, out: /already uses PostgreSQL/ });
+  rmSync(join(setup.home, 'halos/data/server'), { recursive: true });
+  const verified = await setup.run(
+    'halo-verify',
+    ...['--database-url-file', 'halos/secrets/database-url'],
+    ...['--audit-archive-dir', 'halos/data/archive'],
+  );
+  matches(t, verified, { code: 0, out: /^verified/ });
+  await setup.up();
+  matches(t, await setup.must('halo', 'status'), /backend +postgres/);
+  const kills = await setup.must('halo', 'kill', 'list');
+  for (const name of ['runaway', 'later']) matches(t, kills, containing(name));
+});
+
+t.test('a move continues after a failure, but never from an outdated copy', async (t) => {
+  const { setup, move } = await usedSetup(t);
+  await setup.stop();
+  const obstacle = join(setup.home, 'halos/data/archive');
+  writeFileSync(obstacle, '');
+  matches(t, await move(), { code: 1, out: /Imported/ });
+  await t.rejects(setup.up(), /imported into a database/);
+  removeMarker(setup);
+  matches(t, await move(), { code: 1, out: /already imported/ });
+
+  removeMarker(setup);
+  await setup.up();
+  await setup.must('halo', 'kill', 'agent', 'later', '--reason', 'only in the files');
+  await setup.stop();
+  matches(t, await move(), { code: 3, err: /copy in the database is outdated/ });
+
+  saveUrls(setup, await databases.emptyDatabase());
+  matches(t, await move(), { code: 1, out: /Imported/ });
+  rmSync(obstacle);
+  matches(t, await move(), { code: 0, out: /already imported/ });
+  await setup.up();
+  matches(t, await setup.must('halo', 'kill', 'list'), containing('later'));
+});
+
+t.test('a move survives kill -9, and rejects the database of another setup', async (t) => {
+  const { setup, database, move } = await usedSetup(t, (text) =>
+    text.replace(/^HALO_(ADMIN_TOKEN|TOKEN_KEY)_FILE=.*$/gm, ''),
+  );
+  await setup.stop();
+  for (const sign of ['Created the tables', 'Imported']) {
+    const args = [programPath('halo'), 'move-to-postgres'];
+    const child = spawn(process.execPath, args, { cwd: setup.home, env: setup.environment });
+    child.stdout.on('data', (text) => String(text).includes(sign) && child.kill('SIGKILL'));
+    await once(child, 'close');
+  }
+  t.equal((await move()).code, 0);
+  await setup.up();
+  matches(t, await setup.must('halo', 'kill', 'list'), containing('runaway'));
+  matches(t, setup.read('halos/server.env'), /^HALO_TOKEN_KEY_FILE=data\/server\/token-key.pem$/m);
+
+  const other = await usedSetup(t);
+  await other.setup.stop();
+  saveUrls(other.setup, database);
+  matches(t, await other.move(), { code: 3, err: /database_not_empty/ });
+  await other.setup.up();
+  matches(t, await other.setup.must('halo', 'status'), /backend +file/);
+});
