@@ -1,6 +1,6 @@
 /**
- * The entry point of `halo chaos`; see docs/operations/chaos.md. Progress goes to stderr, and the
- * verdicts go to stdout as one line of JSON.
+ * The entry point of `halo chaos`; see docs/operations/high-availability.md. Progress goes to
+ * stderr, and the verdicts go to stdout as one line of JSON.
  */
 import { parseArgs } from 'node:util';
 import { playChaos } from './chaos.js';

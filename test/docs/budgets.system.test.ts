@@ -25,7 +25,7 @@ keepAlive(t);
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 const LINES_MAX = 30;
-const PAGE = ['guides/budgets.md', 'reference/budget-api.md']
+const PAGE = ['guides/budgets.md', 'reference/gateway-api.md']
   .map((page) => readFileSync(join(ROOT, 'docs', page), 'utf8'))
   .join('\n');
 const [PROGRAM = '', COST_OF_THREE = ''] = [...PAGE.matchAll(/```js\n([\s\S]*?)```/g)].map(

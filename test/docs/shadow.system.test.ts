@@ -64,9 +64,8 @@ t.test('the documented commands lead from an empty folder to a comparison', asyn
   );
 });
 
-t.test('the reference lists exactly the existing reasons', async (t) => {
-  const reference = readFileSync(join(ROOT, 'docs/reference/shadow-traffic.md'), 'utf8');
-  const table = reference.split('| `reason` |')[1]?.split('\n\n')[0] ?? '';
+t.test('the page lists exactly the existing reasons', async (t) => {
+  const table = PAGE.split('| `reason` |')[1]?.split('\n\n')[0] ?? '';
   t.strictSame(
     [...table.matchAll(/^\| `(\w+)`/gm)].map(([, name]) => name).sort(),
     [...NOT_TAKEN].sort(),
