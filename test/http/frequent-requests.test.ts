@@ -4,6 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { digestOf } from '#identity/secrets.js';
 import { failure } from '#runtime/failure.js';
+import { systemClock } from '#runtime/time/clock.js';
 import { call, rawRequest, type Sent } from '../fixtures/http/http-client.js';
 import {
   ADMIN_TOKEN,
@@ -14,6 +15,7 @@ import {
   GATEWAY_TOKEN,
   type LogLine,
   type Respond,
+  respondAsGateways,
   startFront,
   until,
 } from '../fixtures/http/http-front.js';
@@ -185,4 +187,23 @@ t.test('a response during a drain closes its connection', async (t) => {
   front.budgets.last('check')?.sink.answered(CHECKED, 0);
   matches(t, await response, { status: 200, headers: { connection: 'close' } });
   await drained;
+});
+
+t.test('call records that were stored slowly are still reported as stored', async (t) => {
+  let lateMs = 0;
+  const clock = { ...systemClock, monotonicMs: () => systemClock.monotonicMs() + lateMs };
+  const calls = new FakeActor(() => {
+    lateMs += 2_000;
+    return { answer: true };
+  });
+  const gateways: Respond = (asked) =>
+    asked.kind === 'authenticate'
+      ? { answer: GATEWAY_ID, freshSinceMs: clock.monotonicMs() }
+      : respondAsGateways(asked);
+  const front = await startFront({ clock, gateways, actors: { calls } });
+  t.teardown(() => front.close());
+  const record = { requestId: 'req_1', at: new Date().toISOString(), kind: 'model', outcome: 'ok' };
+  const body = { batchId: 'one', records: [record] };
+  const response = await call(front.url, 'POST', '/api/v1/calls', { bearer: GATEWAY_TOKEN, body });
+  matches(t, response, { status: 200, json: { applied: true } });
 });

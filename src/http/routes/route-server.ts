@@ -165,7 +165,11 @@ export class RouteServer {
         context,
       );
       if (exchange.hasEnded) return;
-      if (freshSinceMs !== 0 && isStale(freshSinceMs, host.clock.monotonicMs())) {
+      if (
+        !route.isReceipt &&
+        freshSinceMs !== 0 &&
+        isStale(freshSinceMs, host.clock.monotonicMs())
+      ) {
         throw new HttpProblem(httpProblems.stale);
       }
       if (answer.stream === undefined) call.respond(answer);

@@ -136,6 +136,8 @@ export interface Route {
    * `token_unknown`. A cached gateway then needs no separate lookup.
    */
   readonly verifiesGatewayToken?: boolean;
+  /** The response grants nothing, so it is sent however long ago the token was verified. */
+  readonly isReceipt?: true;
   /** For routes called once per agent action. Successes are logged only with `logAllowed`. */
   readonly isFrequent?: boolean;
   readonly pathParameters?: Struct<unknown, unknown>;
