@@ -11,6 +11,8 @@ export interface Target {
   readonly halod: (...words: string[]) => string[];
   /** Whether commands name the paths in `home` through `$HOME`, to work on other machines. */
   readonly isPortable?: boolean;
+  /** Whether commands are written for the shells of Windows. */
+  readonly isWindows?: boolean;
   readonly agent: string;
   /** For a workload, the options of `halod token` that replace `--agent`. */
   readonly workload?: readonly string[];

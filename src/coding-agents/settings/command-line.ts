@@ -1,5 +1,6 @@
 /** Writes the shell commands in a coding agent's settings, and reads them back. */
 import { shellWord } from '#cli/program/shell-word.js';
+import { cmdWord, windowsLine } from '#cli/program/windows-word.js';
 import type { Target } from '../parts/setup.js';
 
 /** What a client shows on a machine to which only its settings have traveled. */
@@ -7,7 +8,10 @@ export const NOT_SET_UP = 'Halos is not set up here.';
 
 /** Never `PATH`, which a project's tools routinely change. */
 const HOME = '"$HOME"';
-const STATE_DIRECTORY = /halod\S* (?:hook|prompt|token) .*--state-dir ((?:'[^']*'|\\'|[^\s'\\])+)/s;
+const STATE_DIRECTORY =
+  /halod\S* (?:hook|prompt|token) .*--state-dir ((?:'[^']*'|"[^"]*"|\\'|[^\s'"\\])+)/s;
+
+type Machine = Pick<Target, 'isPortable' | 'isWindows' | 'home' | 'agent'>;
 
 export interface NamedDirectory {
   /** If `isInHome`, the part after the home directory, with its leading slash. */
@@ -24,12 +28,14 @@ const REPORTS = {
 /**
  * `words` begin with the program. A portable command is the same on every machine, and reports a
  * missing launcher as `ifMissing`. It is still one simple command, so arguments can be appended.
+ * On Windows, it runs in whichever shell the client chooses.
  */
 export function commandLine(
   words: readonly string[],
-  { isPortable, home, agent }: Pick<Target, 'isPortable' | 'home' | 'agent'>,
+  { isPortable, isWindows, home, agent }: Machine,
   ifMissing?: keyof typeof REPORTS,
 ): string {
+  if (isWindows) return windowsLine(words);
   const prefix = home.replace(/\/*$/, '/');
   if (!isPortable || !words[0]?.startsWith(prefix)) return words.map(shellWord).join(' ');
   const portable = words.map((word) =>
@@ -41,11 +47,22 @@ export function commandLine(
   return ['/bin/sh', '-c', shellWord(check), ...portable].join(' ');
 }
 
+/** As `commandLine`, for a helper that prints a token. On Windows, clients run those in `cmd`. */
+export function helperLine(
+  words: readonly string[],
+  machine: Machine,
+  ifMissing?: keyof typeof REPORTS,
+): string {
+  return machine.isWindows ? words.map(cmdWord).join(' ') : commandLine(words, machine, ifMissing);
+}
+
 /** Undefined unless the command runs `halod` as some version of `halod setup` has written it. */
 export function stateDirectoryOf(command: string): NamedDirectory | undefined {
   const word = STATE_DIRECTORY.exec(command)?.[1];
   if (word === undefined) return undefined;
   const isInHome = word.startsWith(HOME);
-  const path = word.slice(isInHome ? HOME.length : 0).replace(/'([^']*)'|\\(')/g, '$1$2');
+  const path = word
+    .slice(isInHome ? HOME.length : 0)
+    .replace(/'([^']*)'|"([^"]*)"|\\(')/g, '$1$2$3');
   return { path, isInHome };
 }

@@ -17,7 +17,8 @@ export function hookSettings(target: Target, file: string): Setting[] {
   if (workload !== undefined) return [];
   const servers = mcp.map(({ name }) => clientName(name)).join();
   const words = halod('hook', agent, ...(servers === '' ? [] : ['--gateway-mcp', servers]));
-  const prompt = promptHookSetting(file, commandLine(halod('prompt', agent), target, 'notice'));
+  const promptLine = commandLine(halod('prompt', agent), target, 'notice');
+  const prompt = promptHookSetting(file, promptLine, target.isWindows);
   if (hookMode === undefined) return [prompt];
   // A client quotes this command whenever it blocks a call, so it must not contain a message.
   return [hookSetting(file, commandLine(words, target), serverUrl), prompt];

@@ -5,6 +5,7 @@ import { isSame, isTable, type Setting, type Table, valueAt } from './table.js';
 
 export const HOOKS = ['hooks', 'PreToolUse'];
 export const PROMPT_HOOKS = ['hooks', 'UserPromptSubmit'];
+export const IGNORE_FAILURE = ' || exit 0';
 /** Longer than a hook waits for an approver. */
 const TIMEOUT_SECONDS = 600;
 /** Only a backstop: `halod prompt` waits for less than a second. */
@@ -30,9 +31,12 @@ export function hookSetting(file: string, command: string, serverUrl?: string): 
   return { file, path: HOOKS, value: { hooks: [handler] }, isItem: true };
 }
 
-/** Exit code 2, as from a missing Node or an older `halod`, would block every prompt. */
-export function promptHookSetting(file: string, line: string): Setting {
-  const command = `${line} || exit 0`;
+/**
+ * Exit code 2, as from a missing Node or an older `halod`, would block every prompt. Windows has no
+ * launcher that exits with it, and PowerShell 5.1 cannot parse `||`.
+ */
+export function promptHookSetting(file: string, line: string, isWindows = false): Setting {
+  const command = isWindows ? line : line + IGNORE_FAILURE;
   const handler = { command, timeout: PROMPT_TIMEOUT_SECONDS, type: 'command' };
   return { file, path: PROMPT_HOOKS, value: { hooks: [handler] }, isItem: true };
 }

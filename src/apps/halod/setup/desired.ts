@@ -16,7 +16,8 @@ import { homeOf } from './machine.js';
 import { homeIn } from './own-settings.js';
 
 /** What the user chose in `halod setup`, and what the server offered then. */
-export interface Choices extends Omit<Target, 'agent' | 'halod' | 'canExplain' | 'isPortable'> {
+export interface Choices
+  extends Omit<Target, 'agent' | 'halod' | 'canExplain' | 'isPortable' | 'isWindows'> {
   readonly agent: CodingAgent;
 }
 
@@ -26,11 +27,13 @@ export function desiredSettings(
 ): Setting[] {
   const part = SETUP_PARTS[choices.agent];
   const launcher = launcherCommand(state, host);
+  const isWindows = host.platform === 'win32';
   return part.settings({
     ...choices,
     halod: (...words) => [...launcher, ...words, '--state-dir', state.path],
     canExplain: true,
-    isPortable: part.canTravel && host.platform !== 'win32' && choices.workload === undefined,
+    isWindows,
+    isPortable: part.canTravel && !isWindows && choices.workload === undefined,
   });
 }
 

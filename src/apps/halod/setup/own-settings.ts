@@ -5,7 +5,7 @@
  */
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { join } from 'node:path';
+import { isAbsolute, join, relative } from 'node:path';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import { type NamedDirectory, stateDirectoryOf } from '#coding-agents/settings/command-line.js';
 import { handlersOf } from '#coding-agents/settings/hook-settings.js';
@@ -39,7 +39,9 @@ export function homeIn(settings: readonly Setting[], statePath: string): string 
 }
 
 function isHere({ path, isInHome }: NamedDirectory, statePath: string): boolean {
-  return isInHome ? statePath.endsWith(path) : path === statePath;
+  if (isInHome) return statePath.endsWith(path);
+  // On Windows, the slashes and the letter case can differ.
+  return isAbsolute(path) && relative(path, statePath) === '';
 }
 
 function hasDevice({ path, isInHome }: NamedDirectory): boolean {

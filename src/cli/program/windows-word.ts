@@ -1,0 +1,31 @@
+/** Writes commands for the shells of Windows: `cmd`, Git Bash and PowerShell. */
+
+const PLAIN = /^[A-Za-z0-9_.:/-]+$/;
+const ABSOLUTE_PATH = /^([A-Za-z]:|\\)\\/;
+/** Git Bash or PowerShell interprets these inside double quotes. */
+const EXPANDED = /[$`\u201c-\u201e]/;
+
+/** Git Bash reads a backslash as an escape, and Windows accepts either slash. */
+function withSlashes(text: string): string {
+  return ABSOLUTE_PATH.test(text) ? text.replaceAll('\\', '/') : text;
+}
+
+export function cmdWord(text: string): string {
+  const word = withSlashes(text);
+  return PLAIN.test(word) ? word : `"${word}"`;
+}
+
+/** For all three shells, except that a word with `$` or the like does not work in `cmd`. */
+export function windowsWord(text: string): string {
+  return EXPANDED.test(text) ? `'${withSlashes(text)}'` : cmdWord(text);
+}
+
+/**
+ * PowerShell runs a quoted program only after `&`, which the other shells reject. So the quotes
+ * begin inside the path, as in `C:/"Program Files"/nodejs/node.exe`.
+ */
+export function windowsLine([program = '', ...args]: readonly string[]): string {
+  const parts = withSlashes(program).split('/');
+  const path = parts.map((part) => part && windowsWord(part)).join('/');
+  return [path, ...args.map(windowsWord)].join(' ');
+}
