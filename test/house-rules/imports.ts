@@ -135,6 +135,7 @@ const importDirection: UnitRule = {
 /** The console runs in a browser, so it may import only response types and these modules. */
 function isSharedWithBrowser(target: string, isTypeOnly = false): boolean {
   const shared = [
+    'src/actors/devices/windows-enrollment.ts',
     'src/coding-agents/names.ts',
     'src/coding-agents/registry/product.ts',
     'src/identity/roles.ts',

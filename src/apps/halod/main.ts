@@ -1,11 +1,15 @@
 /** The entry of the `halod` bundle. */
+import { resolve } from 'node:path';
 import { printable, processConsole } from '#cli/program/console.js';
-import { EXIT_USAGE } from '#cli/program/exit-codes.js';
+import { EXIT_DONE, EXIT_USAGE } from '#cli/program/exit-codes.js';
+import { isCodingAgent } from '#coding-agents/names.js';
 import { keepProcessAlive } from '#runtime/time/keep-alive.js';
 import { startDetached } from './detach.js';
 import { stateOf } from './device-options.js';
+import { block } from './hook/block.js';
 import { hookCommand, plainHookOptions } from './hook/command.js';
 import { type Host, systemHost } from './host.js';
+import { TRIAL_OPTIONS, trialOutput } from './setup/trial-output.js';
 
 /** Set by the bundler, because the bundle runs without its package. */
 declare const HALOD_VERSION: string;
@@ -20,6 +24,10 @@ export async function run(args: readonly string[]): Promise<number> {
   const version = HALOD_VERSION;
   if (args.join(' ') === 'policy-helper')
     return runManagedOutput({ ...systemHost, version, startDetached });
+  if (args.slice(-2).join(' ') === TRIAL_OPTIONS) {
+    process.stdout.write(`${trialOutput(resolve(args[args.indexOf('--state-dir') + 1] ?? ''))}\n`);
+    return EXIT_DONE;
+  }
   const given = plainHookOptions(args, process.env);
   if (given === undefined) {
     const { runHalod } = await import('./program.js');
@@ -40,7 +48,12 @@ export async function run(args: readonly string[]): Promise<number> {
   process.once('beforeExit', keepAlive);
   // Exit code 2 blocks the call. Any other would let the tool run.
   process.once('uncaughtException', ({ message }) => {
-    console.err(`halod: ${printable(message)}\n`);
+    const [, client = ''] = args;
+    const reason = `halod: ${printable(message)}`;
+    if (isCodingAgent(client) && !hasPrinted) {
+      process.exit(block(client, reason, console, process.platform));
+    }
+    console.err(`${reason}\n`);
     process.exit(EXIT_USAGE);
   });
   try {

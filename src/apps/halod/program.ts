@@ -13,7 +13,8 @@ Options can also be set in the environment, such as HALO_STATE_DIR for
 HTTPS_PROXY and NO_PROXY select a proxy.
 Exit codes: 0 success, 1 failure or diagnosed problem, 2 usage error or not
 enrolled, 3 device revoked.
-\`hook\` exits with 2 on any failure, which blocks the tool call.`;
+\`hook\` exits with 2 on any failure, which blocks the tool call. On Windows,
+it prints a denial instead.`;
 
 export async function runHalod(
   args: readonly string[],

@@ -24,7 +24,7 @@ export function runCommand(
   return new Promise((resolve) => {
     const child = execFile(file, args, options, (error, out, err) => {
       if (error === null) return resolve({ out });
-      const lines = err.trim().split('\n');
+      const lines = err.trim().split(/\r?\n/);
       const noModule = lines.find((line) => line.includes('Cannot find module'));
       const fallback = error.killed ? 'it did not end in time' : `${file}: ${error.code}`;
       const isMissing = noModule !== undefined || ['ENOENT', 126, 127].includes(error.code ?? '');

@@ -10,6 +10,11 @@ function withSlashes(text: string): string {
   return ABSOLUTE_PATH.test(text) ? text.replaceAll('\\', '/') : text;
 }
 
+/** PowerShell also ends a string at typographic single quotes. */
+export function powerShellWord(text: string): string {
+  return `'${text.replace(/['\u2018-\u201b]/g, '$&$&')}'`;
+}
+
 export function cmdWord(text: string): string {
   const word = withSlashes(text);
   return PLAIN.test(word) ? word : `"${word}"`;

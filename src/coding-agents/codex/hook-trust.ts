@@ -3,11 +3,12 @@
  * list position, so a moved hook needs a new key.
  */
 
-import { spawn } from 'node:child_process';
+import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { hash } from 'node:crypto';
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
+import type { Readable, Writable } from 'node:stream';
 import type { Clock } from '#runtime/time/clock.js';
 import type { HookTrust } from '../parts/setup.js';
 import { type Handler, HOOKS, halodHooks, handlersOf } from '../settings/hook-settings.js';
@@ -180,11 +181,19 @@ export async function trustHooks(
   return { settings, warning: `${why}: check that /hooks in Codex shows it as active` };
 }
 
+function startAppServer(env: NodeJS.ProcessEnv): ChildProcessByStdio<Writable, Readable, null> {
+  const stdio: ['pipe', 'pipe', 'ignore'] = ['pipe', 'pipe', 'ignore'];
+  if (process.platform !== 'win32') return spawn('codex', ['app-server'], { env, stdio });
+  // npm installs `codex.cmd`, which needs a shell. That must not prefer a project's own `codex`.
+  const withoutProject = { ...env, NoDefaultCurrentDirectoryInExePath: '1' };
+  return spawn('codex app-server', { env: withoutProject, stdio, shell: true, windowsHide: true });
+}
+
 /** Undefined if Codex is not installed, too old to list its hooks, or too slow. */
 async function listHooks(env: NodeJS.ProcessEnv, clock: Clock): Promise<Listed[] | undefined> {
   // Without a PATH in `env`, Node would search a default one.
   if (env['PATH'] === undefined) return undefined;
-  const child = spawn('codex', ['app-server'], { env, stdio: ['pipe', 'pipe', 'ignore'] });
+  const child = startAppServer(env);
   const lines = createInterface(child.stdout);
   const timer = clock.schedule(() => lines.close(), CODEX_MS_MAX);
   child.on('error', () => lines.close());

@@ -1,6 +1,6 @@
 /**
  * `halod hook`. Both clients run the tool if their hook crashes or times out, so every step here
- * has a deadline, and a failure is exit code 2, which blocks the call. The exceptions are an outage
+ * has a deadline, and a failure blocks the call. The exceptions are an outage
  * after the server has sent `onOutage: allow`, and an unreadable event in observe mode.
  */
 import { homedir } from 'node:os';
@@ -22,6 +22,7 @@ import { decideOnce } from '../shared-decision.js';
 import type { StateDirectory } from '../state.js';
 import { startUpkeep } from '../upkeep.js';
 import { ApprovalWait } from './approval-wait.js';
+import { block, EXIT_BLOCKED } from './block.js';
 import { bodyOf, type HookBody, readEvent, unreadableCall } from './event.js';
 import type { EventSource } from './gateway-route.js';
 import { withFallback } from './older-servers.js';
@@ -29,7 +30,6 @@ import { HookRequests, InterceptedCall } from './outage.js';
 import { type HookResult, reasonOf, responseOf } from './responses.js';
 import { SeenKills } from './seen-kills.js';
 
-const EXIT_BLOCKED = 2;
 /** Clients write the whole event immediately. */
 const INPUT_MS_MAX = 10_000;
 /** If an outage allows the call anyway, each tool call waits for one quick retry at most. */
@@ -63,8 +63,7 @@ export async function runHook(options: HookOptions, console: Console, host: Host
     console.err(`${reasonOf(result)}\n`);
     return EXIT_BLOCKED;
   } catch (error) {
-    console.err(`${printable(explanationOf(error as Error))}\n`);
-    return EXIT_BLOCKED;
+    return block(options.client, printable(explanationOf(error as Error)), console, host.platform);
   }
 }
 

@@ -7,8 +7,9 @@ import type { Environment, UserFiles } from '#coding-agents/parts/files.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 
+/** On Windows, clients ignore `HOME`, which can name a network drive. */
 export function homeOf(environment: Environment): string {
-  return environment['HOME'] || homedir();
+  return environment[process.platform === 'win32' ? 'USERPROFILE' : 'HOME'] || homedir();
 }
 
 /** An editor's extension or a desktop app puts nothing on the `PATH`, but has settings. */

@@ -12,13 +12,24 @@ import type { Device } from '../device.js';
 import type { Host } from '../host.js';
 import { installLauncher } from '../launcher.js';
 import { overridesOf } from '../status/overrides.js';
+import { programCommand } from '../update/installation.js';
 import type { Workload } from '../workload.js';
-import { desiredSettings } from './desired.js';
-import { copyFileOf, recordFileOf } from './installations.js';
+import { choicesOf, desiredSettings } from './desired.js';
+import { copyFileOf, recordedInstallations, recordFileOf } from './installations.js';
 import { filesOf, homeOf } from './machine.js';
-import { type Choice, INITIALIZE, type Offer, offerOf, verify, verifyAgent } from './offer.js';
+import {
+  type Choice,
+  INITIALIZE,
+  isUnavailable,
+  type Offer,
+  offerOf,
+  verify,
+  verifyAgent,
+  verifyWorkload,
+} from './offer.js';
 import { originalTable, type Replacement, replaceSettings } from './settings.js';
 import { settingsAlone } from './settings-file.js';
+import { trySettings } from './trial.js';
 
 /** Only a string is printed. */
 type Line = string | false | undefined;
@@ -32,7 +43,8 @@ export interface Setup extends Choice {
 export async function setUp(setup: Setup, device: Device): Promise<void> {
   const { name, console } = setup;
   const { title, program } = PRODUCTS[name];
-  const offer = await offerOf(setup, device);
+  const offer = await offerOf(setup, device).catch((error) => repeatOffline(setup, error));
+  if (offer === undefined) return;
   const { gatewayUrl, hookMode } = offer;
   if (gatewayUrl === undefined) await verifyAgent(device, name);
   else await verify(device, name, { audience: MODEL_AUDIENCE, url: `${gatewayUrl}/v1/models` });
@@ -57,7 +69,28 @@ export async function setUp(setup: Setup, device: Device): Promise<void> {
     gatewayUrl === undefined ? leavingNotice : sessions?.joiningNotice(file, isSignedIn),
     ...files.map((one) => `Updated ${one}`),
     `Run \`${program}\` as usual. To revert, run \`halod setup ${name} --undo\`.`,
+    setup.host.platform === 'win32' &&
+      `Where a message names \`halod\`, type \`${programCommand(console.environment, setup.host)}\`.`,
   ]);
+}
+
+/**
+ * During an outage, writes the settings of an earlier setup again. Otherwise it throws `error`,
+ * because only the server knows the gateway and whether the policy covers tool calls.
+ */
+async function repeatOffline(setup: Setup, error: Error): Promise<undefined> {
+  const { name, state, console, host, isHooksOnly, gateway } = setup;
+  if (!isUnavailable(error) || gateway !== undefined) throw error;
+  const all = await recordedInstallations(name, state);
+  const earlier = all.find((one) => one.recordFile === recordFile(setup));
+  const choices = earlier && choicesOf(earlier, { state, environment: console.environment, host });
+  if (choices === undefined || isHooksOnly !== (choices.gatewayUrl === undefined)) throw error;
+  const files = await writeSettings(setup, choices);
+  warn(console, `repeated the previous setup without verifying it: ${error.message}`);
+  print(
+    console,
+    files.map((file) => `Updated ${file}`),
+  );
 }
 
 /** A workload has no device, and therefore no hook and no list of MCP servers. */
@@ -66,8 +99,8 @@ export async function setUpWorkload(
   workload: Workload,
   gatewayUrl: string,
 ): Promise<void> {
-  const credential = await workload.token([MODEL_AUDIENCE]);
-  await workload.client.callGateway(`${gatewayUrl}/v1/models`, { credential });
+  const warning = await verifyWorkload(workload, gatewayUrl);
+  if (warning !== undefined) warn(setup.console, warning);
   const offer = { gatewayUrl, hookMode: undefined, allowsWebSearch: false, mcp: [] };
   const files = await writeSettings(setup, { ...offer, workload: workload.options });
   print(setup.console, [
@@ -118,6 +151,9 @@ async function writeSettings(
   await installLauncher(state, environment, host);
   const choices = { ...offer, agent: name, home: homeOf(environment), environment };
   const settings = desiredSettings(choices, setup);
+  for (const text of await trySettings(name, settings, { state, environment, host })) {
+    warn(console, text);
+  }
   const { computeTrust, trustHooks } = SETUP_PARTS[name];
   const replacement = await replacementOf(setup);
   const files = await replaceSettings(recordFile(setup), settings, host.random, {

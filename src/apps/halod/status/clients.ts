@@ -1,6 +1,7 @@
 /** Checks each client that `halod setup` or an administrator has configured. */
 import { dirname } from 'node:path';
 import { shellWord } from '#cli/program/shell-word.js';
+import { powerShellWord } from '#cli/program/windows-word.js';
 import { type Finding, problem } from '#coding-agents/finding.js';
 import { CODING_AGENTS, type CodingAgent } from '#coding-agents/names.js';
 import { DIAGNOSIS_PARTS } from '#coding-agents/registry/diagnosis.js';
@@ -10,6 +11,7 @@ import { MODEL_AUDIENCE } from '#coding-agents/settings/commands.js';
 import { halodHooks } from '#coding-agents/settings/hook-settings.js';
 import { tableOrEmpty } from '#coding-agents/settings/read-settings.js';
 import type { Device } from '../device.js';
+import type { Host } from '../host.js';
 import { isRejected } from '../server-client.js';
 import { type Installation, installationsOf } from '../setup/installations.js';
 import { filesOf } from '../setup/machine.js';
@@ -57,7 +59,7 @@ async function inspectPersonal(
   const part = DIAGNOSIS_PARTS[name];
   const { gatewayUrl } = SETUP_PARTS[name].choicesIn(applied);
   const active = filesOf(name, environment).file;
-  const variable = file === active ? '' : `${directoryVariable}=${shellWord(dirname(file))} `;
+  const variable = file === active ? '' : assignment(directoryVariable, dirname(file), host);
   const command = `halod setup ${name}${gatewayUrl === undefined ? ' --hooks-only' : ''}`;
   const fix = `Run \`${variable}${command}\` again.`;
   const mode = gatewayUrl ? 'gateway' : 'hooks-only';
@@ -71,7 +73,7 @@ async function inspectPersonal(
   // Everything else would only repeat that.
   if (settings.isForeign) return [{ client: name, file, mode, findings }];
   const commands = settings.tables.flatMap((table) => commandsIn(name, table));
-  const trials = commands.map((one) => tryCommand(one, { environment, device, fix }));
+  const trials = commands.map((one) => tryCommand(one, { environment, host, device, fix }));
   findings.push(...(await Promise.all(trials)).flat());
   if (gatewayUrl === undefined && commands.some((one) => one.isKeyHelper && !one.gatewayUrl)) {
     const text = `${file} has the key helper of Halos, but not the gateway’s URL.`;
@@ -84,6 +86,8 @@ async function inspectPersonal(
   if (hasHook) {
     const variables = {
       ...environment,
+      // A copy of the environment is case-sensitive, and Windows names this `Path`.
+      PATH: environment['PATH'],
       ...(file !== active && { [directoryVariable]: dirname(file) }),
     };
     findings.push(...((await part.hookFindings?.(file, variables, host.clock, fix)) ?? []));
@@ -92,6 +96,13 @@ async function inspectPersonal(
   findings.push(...(await guardFindings(guarded, inspection)));
   if (gatewayUrl !== undefined) findings.push(...((await part.sessionFindings?.(file)) ?? []));
   return [{ client: name, file, mode, findings }];
+}
+
+/** What precedes a command to set a variable for it. */
+function assignment(name: string, value: string, { platform }: Host): string {
+  return platform === 'win32'
+    ? `$env:${name} = ${powerShellWord(value)}; `
+    : `${name}=${shellWord(value)} `;
 }
 
 /** Without a token helper, nothing else shows that the hook will deny every call. */
@@ -110,11 +121,11 @@ async function inspectManaged(
   file: string,
   inspection: Inspection,
 ): Promise<ClientStatus[]> {
-  const { environment, device } = inspection;
+  const { environment, host, device } = inspection;
   const commands = commandsIn(name, await tableOrEmpty(file));
   if (commands.length === 0) return [];
   const fix = `Put \`halod\` and \`node\` on your PATH, or have an administrator fix ${file}.`;
-  const trials = commands.map((one) => tryCommand(one, { environment, device, fix }));
+  const trials = commands.map((one) => tryCommand(one, { environment, host, device, fix }));
   const gatewayUrl = commands.find((one) => one.gatewayUrl)?.gatewayUrl;
   const hasHook = commands.some(({ isHook }) => isHook);
   const userFile = filesOf(name, environment).file;

@@ -9,7 +9,9 @@ import { NOT_SET_UP } from '#coding-agents/settings/command-line.js';
 import { halodHooks } from '#coding-agents/settings/hook-settings.js';
 import { isTable, type Table, valueAt } from '#coding-agents/settings/table.js';
 import type { Device } from '../device.js';
-import { runCommand } from '../run-command.js';
+import type { Host } from '../host.js';
+import { type Ran, runCommand } from '../run-command.js';
+import { hookShells, isUsable } from '../shells.js';
 
 export interface InstalledCommand {
   readonly title: string;
@@ -22,6 +24,7 @@ export interface InstalledCommand {
 
 export interface Trial {
   readonly environment: Environment;
+  readonly host: Host;
   /** Undefined unless the server accepts the device. Commands are then only started. */
   readonly device: Device | undefined;
   /** How to restore these settings. */
@@ -51,14 +54,32 @@ export function commandsIn(name: CodingAgent, table: Table): InstalledCommand[] 
   ];
 }
 
+/** Returns the first failure in a shell that a client may choose. */
+async function runAsHook(line: string, environment: Environment, host: Host): Promise<Ran> {
+  const shells = hookShells(environment, host);
+  for (const shell of shells) {
+    const ran = await shell.run(line);
+    if (ran.failure !== undefined && (shells.length === 1 || (await isUsable(shell)))) return ran;
+  }
+  return { out: '' };
+}
+
 /** A hook gets `--help`, because a real call would be recorded as the agent's. */
 export async function tryCommand(
   { title, command, isHook, gatewayUrl }: InstalledCommand,
-  { environment, device, fix }: Trial,
+  { environment, host, device, fix }: Trial,
 ): Promise<Finding[]> {
+  if (host.platform === 'win32' && typeof command === 'string' && command.startsWith("'")) {
+    return [problem(`${title} has quotes that cmd and PowerShell cannot run.`, fix)];
+  }
   const isOnlyStarted = isHook || device === undefined;
   const help = typeof command === 'string' ? `${command} --help` : [...command, '--help'];
-  const { out, failure, isMissing } = await runCommand(isOnlyStarted ? help : command, environment);
+  const { out, failure, isMissing } = await (isHook && typeof help === 'string'
+    ? runAsHook(help, environment, host)
+    : runCommand(isOnlyStarted ? help : command, environment));
+  // The shells of Windows have no exit code for a missing program.
+  const isUnstarted = host.platform === 'win32' && failure?.startsWith('halod: ') === false;
+  if (isUnstarted && !isMissing) return [problem(`${title} cannot start: ${failure}`, fix)];
   if (isMissing) return [problem(`${title} cannot start, as a program has moved: ${failure}`, fix)];
   if (failure?.startsWith(NOT_SET_UP)) {
     return [problem(`${title} cannot start, as halod’s launcher is missing.`, fix)];

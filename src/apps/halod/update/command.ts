@@ -59,6 +59,12 @@ export async function updateCommand(given: Given, console: Console, host: Host):
   }
   // Clients can run another installation, or the launcher's copy of this one.
   if (existsSync(launcherPath(state))) await installLauncher(state, console.environment, host);
+  if (host.platform === 'win32') {
+    // The commands that 1.1 wrote there cannot run, so no client would start this upkeep.
+    const caFile = given.text('ca-file');
+    const options = ['--state-dir', state.path, ...(caFile ? ['--ca-file', caFile] : [])];
+    await runCommand([...host.program(), 'run', '--once', ...options], console.environment);
+  }
   return EXIT_DONE;
 }
 

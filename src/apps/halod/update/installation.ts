@@ -2,6 +2,7 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { delimiter, dirname, join, sep } from 'node:path';
 import { shellWord } from '#cli/program/shell-word.js';
+import { windowsWord } from '#cli/program/windows-word.js';
 import type { Environment } from '#coding-agents/parts/files.js';
 import { MANAGED_HOME } from '#coding-agents/parts/setup.js';
 import type { Host } from '../host.js';
@@ -24,11 +25,13 @@ export function otherWayToUpdate(host: Host): string | undefined {
 
 /** Names a command that exists, also if `halod` is not on the `PATH`. */
 export function updateAdvice(environment: Environment, host: Host): string {
-  return otherWayToUpdate(host) ?? `Run \`${commandOf(environment, host)} update\`.`;
+  return otherWayToUpdate(host) ?? `Run \`${programCommand(environment, host)} update\`.`;
 }
 
-function commandOf(environment: Environment, host: Host): string {
+/** What a user types to run this `halod`. */
+export function programCommand(environment: Environment, host: Host): string {
   const file = programFileOf(host);
+  if (host.platform === 'win32') return `node ${windowsWord(file)}`;
   const found = (environment['PATH'] ?? '')
     .split(delimiter)
     .map((directory) => join(directory, 'halod'))

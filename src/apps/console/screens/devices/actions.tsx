@@ -1,5 +1,6 @@
 /** Enrolling, rotating and revoking, for administrators and for a device's owner. */
 import type { VNode } from 'preact';
+import { windowsEnrollment } from '#actors/devices/windows-enrollment.js';
 import { CODING_AGENTS } from '#coding-agents/names.js';
 import { agentsCalling, PRODUCTS } from '#coding-agents/registry/product.js';
 import { path } from '../../api/client.js';
@@ -48,11 +49,8 @@ function clientsOf({ client = 'none' }: Values, catalogs: readonly Catalog[]): s
   return [...dialects].flatMap(agentsCalling);
 }
 
-/**
- * Quote a name as one shell argument. PowerShell also ends a string at typographic single quotes.
- */
+/** Quotes a name as one shell argument. */
 const shellWord = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`;
-const powerShellWord = (text: string): string => `'${text.replace(/['\u2018-\u201b]/g, '$&$&')}'`;
 
 /** The token goes through a pipe from a shell builtin, so no process list shows it. */
 function command(
@@ -63,13 +61,7 @@ function command(
   const download = `${location.origin}/api/v1/halod`;
   const enroll = `enroll --url ${location.origin}`;
   if (platform === 'windows') {
-    return (
-      `Invoke-WebRequest ${download} -OutFile $HOME\\halod.js -ErrorAction Stop; ` +
-      `'${token}' | node $HOME\\halod.js ${enroll} --name ${powerShellWord(name)}` +
-      clients
-        .map((client) => `; if ($?) { node $HOME\\halod.js setup ${client} --if-installed }`)
-        .join('')
-    );
+    return windowsEnrollment({ url: location.origin, token, name, clients });
   }
   const halod = '~/.local/bin/halod';
   return (

@@ -1,0 +1,24 @@
+/** Blocks a tool call that the hook could not decide. */
+import type { Console } from '#cli/program/console.js';
+import type { CodingAgent } from '#coding-agents/names.js';
+import { HOOK_PARTS } from '#coding-agents/registry/hook.js';
+
+export const EXIT_BLOCKED = 2;
+
+/**
+ * Returns the exit code. PowerShell turns 2 into 1, after which a client may run the tool, so on
+ * Windows the failure is printed as a denial.
+ */
+export function block(
+  client: CodingAgent,
+  reason: string,
+  console: Console,
+  platform: NodeJS.Platform,
+): number {
+  if (platform !== 'win32') {
+    console.err(`${reason}\n`);
+    return EXIT_BLOCKED;
+  }
+  console.out(HOOK_PARTS[client].decisionOutput('deny', reason));
+  return 0;
+}

@@ -1,0 +1,69 @@
+/** Runs `journey.ts` under Wine, with the Windows builds of Node and PowerShell 7. */
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { closeSync, copyFileSync, mkdirSync, mkdtempSync, openSync, rmSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import t, { type Test } from 'tap';
+import { requireInstalled, requirePrograms } from '#test/fixtures/installed.js';
+import { NewSetup } from '#test/fixtures/programs/new-setup.js';
+import { RELEASE_1_1, testWithRelease } from '../../server/fixtures/released-build.js';
+
+const { WINDOWS_NODE_PROGRAM, WINDOWS_PWSH_PROGRAM } = process.env;
+const JOURNEY = fileURLToPath(new URL('journey.js', import.meta.url));
+
+const inWine = (path: string): string => `Z:${path.replaceAll('/', '\\')}`;
+
+/** Returns a function that runs the journey in a new Wine prefix. */
+async function startWine(t: Test): Promise<(t: Test, ...args: string[]) => Promise<void>> {
+  const home = mkdtempSync(join(tmpdir(), 'halos-wine-'));
+  const drive = join(home, 'prefix/drive_c');
+  const env = {
+    PATH: process.env['PATH'],
+    HOME: home,
+    LANG: 'C.UTF-8',
+    TAP_TIMEOUT: '0',
+    WINEDEBUG: '-all',
+    WINEPATH: inWine(dirname(WINDOWS_PWSH_PROGRAM!)),
+    WINEPREFIX: dirname(drive),
+  };
+  t.teardown(() => {
+    for (const option of ['--kill', '--wait']) spawnSync('wineserver', [option], { env });
+    rmSync(home, { recursive: true });
+  });
+  const wine = async (t: Test, args: string[], variables = {}): Promise<void> => {
+    // Windows Node cannot write to a Unix pipe.
+    const log = openSync(join(home, 'log'), 'w');
+    const options = { env: { ...env, ...variables }, cwd: home };
+    const [code] = await once(
+      spawn('wine', args, { ...options, stdio: ['ignore', log, log] }),
+      'exit',
+    );
+    closeSync(log);
+    t.comment(await readFile(join(home, 'log'), 'utf8'));
+    t.equal(code, 0);
+  };
+  // Wine would offer to download its own .NET and browser.
+  await wine(t, ['winecfg', '-v', 'win10'], { WINEDLLOVERRIDES: 'mscoree,mshtml=' });
+  // Wine's `powershell.exe` is a stub.
+  rmSync(join(drive, 'windows/system32/WindowsPowerShell'), { recursive: true });
+  const node = join(drive, 'Program Files/nodejs/node.exe');
+  mkdirSync(dirname(node));
+  copyFileSync(WINDOWS_NODE_PROGRAM!, node);
+  return (t, ...args) => wine(t, [node, inWine(JOURNEY), ...args]);
+}
+
+const isInstalled = !!WINDOWS_NODE_PROGRAM && !!WINDOWS_PWSH_PROGRAM;
+if (requirePrograms(t, 'wine') && requireInstalled(t, 'Node and pwsh for Windows', isInstalled)) {
+  const journey = await startWine(t);
+  t.test('the journey passes as the hosted workflow runs it', (t) => journey(t));
+  testWithRelease(t, RELEASE_1_1, 'it passes with a real server', async (t, server) => {
+    const site = await NewSetup.init(t, ['anthropic', 'openai']);
+    site.edit('halos/policy/halos.yaml', (text) => text.replace('mode: observe', 'mode: enforce'));
+    await site.up(['--listen', '127.0.0.1:0', '--gateway-listen', '127.0.0.1:0']);
+    const { token } = await site.admin('POST', '/enrollment-tokens', { user: 'ann' });
+    await journey(t, site.ready.url, token, inWine(join(dirname(server), 'halod.js')));
+  });
+}
