@@ -64,6 +64,49 @@ jobs:
       - run: npm ci
       - run: bash -c 'source .ci/steps.sh; install_system_test_programs; npm run test:system' .ci/run
 
+  # The build does not run on Windows.
+  build-for-windows:
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 22
+      - run: npm ci
+      - uses: actions/upload-artifact@v4
+        with:
+          name: dist-for-windows
+          path: dist
+          retention-days: 1
+
+  halod-on-windows:
+    needs: build-for-windows
+    runs-on: windows-latest
+    timeout-minutes: 20
+    env:
+      TAP_TIMEOUT: 600
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 22
+      # Some versions of npm run `prepare`, which needs a POSIX shell, despite --ignore-scripts.
+      - run: npm pkg delete scripts.prepare && npm ci --ignore-scripts
+      - uses: actions/download-artifact@v4
+        with:
+          name: dist-for-windows
+          path: dist
+      # These need neither a server nor a POSIX system. The test runner needs both.
+      - run: |
+          $failed = @()
+          foreach ($name in 'windows/journey', 'windows/commands.test', 'parts.test', 'prompt.test',
+              'hook-remote.test', 'hook-gateway-route.test') {
+            node "dist/test/apps/halod/$name.js"
+            if ($LASTEXITCODE -ne 0) { $failed += $name }
+          }
+          if ($failed) { throw "Failed: $failed" }
+
   image:
     runs-on: ubuntu-latest
     timeout-minutes: 20
