@@ -4,6 +4,7 @@ import { printable, processConsole } from '#cli/program/console.js';
 import { EXIT_DONE, EXIT_USAGE } from '#cli/program/exit-codes.js';
 import { isCodingAgent } from '#coding-agents/names.js';
 import { keepProcessAlive } from '#runtime/time/keep-alive.js';
+import { withAsciiOutput } from './ascii-output.js';
 import { startDetached } from './detach.js';
 import { stateOf } from './device-options.js';
 import { block } from './hook/block.js';
@@ -51,7 +52,8 @@ export async function run(args: readonly string[]): Promise<number> {
     const [, client = ''] = args;
     const reason = `halod: ${printable(message)}`;
     if (isCodingAgent(client) && !hasPrinted) {
-      process.exit(block(client, reason, console, process.platform));
+      const { platform } = process;
+      process.exit(block(client, reason, withAsciiOutput(console, platform), platform));
     }
     console.err(`${reason}\n`);
     process.exit(EXIT_USAGE);

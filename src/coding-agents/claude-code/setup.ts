@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { SetupPart, Target } from '../parts/setup.js';
-import { helperLine } from '../settings/command-line.js';
+import { tokenLine } from '../settings/command-line.js';
 import { clientName, hookSettings, MODEL_AUDIENCE, tokenCommand } from '../settings/commands.js';
 import { tableOrEmpty } from '../settings/read-settings.js';
 import { type Setting, settingAt, settingsUnder } from '../settings/table.js';
@@ -55,7 +55,7 @@ function settings(target: Target): Setting[] {
     {
       file,
       path: ['apiKeyHelper'],
-      value: helperLine(tokenCommand(target, MODEL_AUDIENCE), target, 'error'),
+      value: tokenLine(tokenCommand(target, MODEL_AUDIENCE), target, 'error'),
     },
     { file, path: ['env', BASE_URL], value: target.gatewayUrl },
     // Adds the prompt's ID to each call, for the cap per prompt.
@@ -63,7 +63,7 @@ function settings(target: Target): Setting[] {
     ...OVERRIDING_VARIABLES.map((name) => ({ file, path: ['env', name], value: undefined })),
     ...hookSettings(target, file),
     ...target.mcp.map(({ name, url }) => {
-      const headersHelper = helperLine(tokenCommand(target, url, '--header'), target, 'error');
+      const headersHelper = tokenLine(tokenCommand(target, url, '--header'), target, 'error');
       const value = { type: 'http', url, headersHelper };
       return { file: mcpFile, path: [FILES.mcpKey, clientName(name)], value };
     }),

@@ -1,7 +1,7 @@
 /** The settings that connect Codex to Halos. */
 
 import type { SetupPart, Target } from '../parts/setup.js';
-import { helperLine } from '../settings/command-line.js';
+import { tokenLine } from '../settings/command-line.js';
 import { clientName, hookSettings, MODEL_AUDIENCE, tokenCommand } from '../settings/commands.js';
 import { isTable, type Setting, settingsUnder, valueAt } from '../settings/table.js';
 import { FILES, managedFiles } from './files.js';
@@ -86,7 +86,7 @@ function settings(target: Target): Setting[] {
     ),
     ...hookSettings(target, file),
     ...target.mcp.map(({ name, url }) => {
-      const helper = helperLine(tokenCommand(target, url, '--header'), target);
+      const helper = tokenLine(tokenCommand(target, url, '--header'), target);
       const value = { url, http_headers_helper: helper };
       return { file, path: [FILES.mcpKey, clientName(name)], value };
     }),

@@ -48,7 +48,7 @@ export function commandLine(
 }
 
 /** As `commandLine`, for a helper that prints a token. On Windows, clients run those in `cmd`. */
-export function helperLine(
+export function tokenLine(
   words: readonly string[],
   machine: Machine,
   ifMissing?: keyof typeof REPORTS,

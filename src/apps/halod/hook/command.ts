@@ -3,6 +3,7 @@
 import { parseChoice, parseDurationMs } from '#cli/options/option-values.js';
 import type { Console } from '#cli/program/console.js';
 import { CODING_AGENTS } from '#coding-agents/names.js';
+import { withAsciiOutput } from '../ascii-output.js';
 import { deviceOf, type Given, SHARED, stateOf } from '../device-options.js';
 import type { Host } from '../host.js';
 
@@ -36,7 +37,7 @@ export async function hookCommand(
   };
   // Loaded lazily, so that the daemon does not keep the shell parser in memory.
   const { runHook } = await import('./hook.js');
-  return runHook(options, console, host);
+  return runHook(options, withAsciiOutput(console, host.platform), host);
 }
 
 /**

@@ -15,6 +15,7 @@ import { CODING_AGENTS, type CodingAgent } from '#coding-agents/names.js';
 import { HOOK_PARTS } from '#coding-agents/registry/hook.js';
 import { parseObject } from '#runtime/json.js';
 import { delay } from '#runtime/time/clock.js';
+import { withAsciiOutput } from '../ascii-output.js';
 import { deviceOf, type Given, SHARED, stateOf } from '../device-options.js';
 import { repositoryName } from '../hook/remote.js';
 import type { Host } from '../host.js';
@@ -96,7 +97,8 @@ async function showNotices(
   }
   if (fetched === undefined || Math.abs(startedAtMs - fetched.startedAtMs) > USABLE_MS) return;
   const lines = claimed(files, fetched.notices, startedAtMs).map(({ text }) => `Halos: ${text}`);
-  if (lines.length > 0) console.out(HOOK_PARTS[client].noticeOutput(lines.join('\n')));
+  const { out } = withAsciiOutput(console, host.platform);
+  if (lines.length > 0) out(HOOK_PARTS[client].noticeOutput(lines.join('\n')));
 }
 
 function claimed(files: NoticeFiles, notices: readonly Notice[], nowMs: number): Notice[] {

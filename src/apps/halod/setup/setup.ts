@@ -41,7 +41,7 @@ export interface Setup extends Choice {
 
 /** Changes nothing unless the gateway accepts the agent. */
 export async function setUp(setup: Setup, device: Device): Promise<void> {
-  const { name, console } = setup;
+  const { name, console, host } = setup;
   const { title, program } = PRODUCTS[name];
   const offer = await offerOf(setup, device).catch((error) => repeatOffline(setup, error));
   if (offer === undefined) return;
@@ -69,8 +69,8 @@ export async function setUp(setup: Setup, device: Device): Promise<void> {
     gatewayUrl === undefined ? leavingNotice : sessions?.joiningNotice(file, isSignedIn),
     ...files.map((one) => `Updated ${one}`),
     `Run \`${program}\` as usual. To revert, run \`halod setup ${name} --undo\`.`,
-    setup.host.platform === 'win32' &&
-      `Where a message names \`halod\`, type \`${programCommand(console.environment, setup.host)}\`.`,
+    host.platform === 'win32' &&
+      `Where a message names \`halod\`, type \`${programCommand(console.environment, host)}\`.`,
   ]);
 }
 

@@ -2,7 +2,7 @@
 import { Readable } from 'node:stream';
 import t from 'tap';
 import type { Target } from '#coding-agents/parts/setup.js';
-import { commandLine, helperLine, stateDirectoryOf } from '#coding-agents/settings/command-line.js';
+import { commandLine, stateDirectoryOf, tokenLine } from '#coding-agents/settings/command-line.js';
 import { matches } from '#test/fixtures/match.js';
 import { enrolledAt, serve } from '../fixtures/scripted-server.js';
 
@@ -25,13 +25,13 @@ t.test('a hook begins without a quote, and a helper quotes whole words', async (
   const words = wordsOf('C:\\Users\\Zoë B');
   const rest = '"C:/Users/Zoë B/halod.js" hook "a,b" --state-dir "C:/Users/Zoë B/.halod"';
   t.equal(commandLine(words, TARGET), `C:/"Program Files"/nodejs/node.exe ${rest}`);
-  t.equal(helperLine(words, TARGET), `"C:/Program Files/nodejs/node.exe" ${rest}`);
+  t.equal(tokenLine(words, TARGET), `"C:/Program Files/nodejs/node.exe" ${rest}`);
 });
 
 t.test('the state directory is read back from both forms', async (t) => {
   for (const home of ['C:\\ann', "C:\\O'Neil 李", 'C:\\$ann', '\\\\server\\homes\\a b']) {
     const path = `${home.replaceAll('\\', '/')}/.halod`;
-    for (const line of [commandLine, helperLine]) {
+    for (const line of [commandLine, tokenLine]) {
       t.strictSame(stateDirectoryOf(line(wordsOf(home), TARGET)), { path, isInHome: false });
     }
   }

@@ -1,6 +1,6 @@
 /**
  * Takes `halod` from enrollment to `--undo`. It runs only on Windows: in the hosted workflow, and
- * under Wine in `wine.long.test.ts`, which passes a real server and the `halod` of release 1.1.
+ * under Wine in `wine.long.test.ts`, which passes a real server or the `halod` of release 1.1.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -17,6 +17,7 @@ import {
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { parseArgs } from 'node:util';
 import t, { type Test } from 'tap';
 import { windowsEnrollment } from '#actors/devices/windows-enrollment.js';
 import { readTable } from '#coding-agents/settings/read-settings.js';
@@ -30,7 +31,9 @@ const FILES = { 'claude-code': '.claude/settings.json', codex: '.codex/config.to
 const CLIENTS = ['claude-code', 'codex'] as const;
 const ORIGINAL = { 'claude-code': '{\r\n  "theme": "dark"\r\n}\r\n', codex: '# Zoë’s\r\n' };
 
-const [url = await acceptingServer(t), token = ENROLLMENT_TOKEN, older] = process.argv.slice(2);
+const TEXT = { type: 'string' } as const;
+const { values } = parseArgs({ options: { url: TEXT, token: TEXT, older: TEXT } });
+const { url = await acceptingServer(t), token = ENROLLMENT_TOKEN, older } = values;
 const home = realpathSync.native(mkdtempSync(join(tmpdir(), 'Zoë O’Neil 李 (a&b) ')));
 t.teardown(() => rmSync(home, { recursive: true, force: true, maxRetries: 20 }));
 const program = join(home, 'halod.js');
@@ -113,6 +116,13 @@ await t.test('the token helpers run in cmd', async (t) => {
   const { command, args } = (await settingsOf('codex')).model_providers.halos.auth;
   for (const helper of [[apiKeyHelper], [command, ...args]]) {
     matches(t, await run(helper), { code: 0, out: /^[\w-]+\.[\w-]+\.[\w-]+\n$/ });
+  }
+  // Only the stand-in offers an MCP server.
+  if (values.url !== undefined) return;
+  const { mcpServers }: any = await readTable(join(home, '.claude.json'));
+  const { http_headers_helper } = (await settingsOf('codex')).mcp_servers.docs;
+  for (const helper of [mcpServers.docs.headersHelper, http_headers_helper]) {
+    matches(t, await run([helper]), { code: 0, out: '{"Authorization":"Bearer a.b.c"}\n' });
   }
 });
 

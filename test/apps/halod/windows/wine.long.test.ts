@@ -58,12 +58,14 @@ async function startWine(t: Test): Promise<(t: Test, ...args: string[]) => Promi
 const isInstalled = !!WINDOWS_NODE_PROGRAM && !!WINDOWS_PWSH_PROGRAM;
 if (requirePrograms(t, 'wine') && requireInstalled(t, 'Node and pwsh for Windows', isInstalled)) {
   const journey = await startWine(t);
-  t.test('the journey passes as the hosted workflow runs it', (t) => journey(t));
-  testWithRelease(t, RELEASE_1_1, 'it passes with a real server', async (t, server) => {
+  testWithRelease(t, RELEASE_1_1, 'the journey passes, and repairs an older setup', (t, server) =>
+    journey(t, '--older', inWine(join(dirname(server), 'halod.js'))),
+  );
+  t.test('it passes with a real server', async (t) => {
     const site = await NewSetup.init(t, ['anthropic', 'openai']);
     site.edit('halos/policy/halos.yaml', (text) => text.replace('mode: observe', 'mode: enforce'));
     await site.up(['--listen', '127.0.0.1:0', '--gateway-listen', '127.0.0.1:0']);
     const { token } = await site.admin('POST', '/enrollment-tokens', { user: 'ann' });
-    await journey(t, site.ready.url, token, inWine(join(dirname(server), 'halod.js')));
+    await journey(t, '--url', site.ready.url, '--token', token);
   });
 }

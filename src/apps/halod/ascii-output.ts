@@ -1,0 +1,9 @@
+/** The output of hooks on Windows, where PowerShell can convert it to the console's code page. */
+import type { Console } from '#cli/program/console.js';
+
+/** Escapes what is not ASCII, so it is only for JSON. */
+export function withAsciiOutput(console: Console, platform: NodeJS.Platform): Console {
+  if (platform !== 'win32') return console;
+  const escaped = (unit: string) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  return { ...console, out: (json) => console.out(json.replace(/[\u0080-\uffff]/g, escaped)) };
+}
