@@ -7,8 +7,9 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { hash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { resolvePath } from '#coding-agents/hooks/paths.js';
 import { parseObject } from '#runtime/json.js';
 
 export interface Sample {
@@ -26,7 +27,15 @@ export interface Sample {
   readonly written?: readonly string[] | undefined;
   /** Likewise, the files that they have read. */
   readonly read?: readonly string[] | undefined;
+  /** Those of `written` that were edited in place, and so existed. */
+  readonly edited?: readonly string[] | undefined;
+  /** Those of `written` that were written whole, after the session had read or edited them. */
+  readonly replaced?: readonly string[] | undefined;
+  /** Those of `written` that were written whole without that, and so were new. */
+  readonly created?: readonly string[] | undefined;
 }
+
+type FileList = 'read' | 'written' | 'edited' | 'replaced' | 'created';
 
 interface ToolUse {
   readonly name?: string;
@@ -49,7 +58,9 @@ const sets = { tuning: new Map<string, Sample>(), 'held-out': new Map<string, Sa
 const starts = new Map<string, string | undefined>();
 const seenFiles = new Set<string>();
 /** By session. */
-const touched = new Map<string, Record<'read' | 'written', string[]>>();
+const touched = new Map<string, Record<FileList, string[]>>();
+/** A session and a path that its file tools have used. */
+const knownFiles = new Set<string>();
 
 function transcriptsIn(repository: string): string[] {
   const git = (...args: string[]): string[] =>
@@ -86,13 +97,23 @@ function add(
 function addFile(
   session: string,
   id: string | undefined,
-  kind: 'read' | 'written',
+  kind: 'read' | 'edited' | 'whole',
   path: string | undefined,
 ): void {
   if (path === undefined || seenFiles.has(`${id} ${path}`)) return;
   seenFiles.add(`${id} ${path}`);
-  const files = touched.get(session) ?? { read: [], written: [] };
-  files[kind].push(resolve(starts.get(session) ?? '/', path));
+  const files = touched.get(session) ?? {
+    read: [],
+    written: [],
+    edited: [],
+    replaced: [],
+    created: [],
+  };
+  const absolute = resolvePath(starts.get(session) ?? '/', path);
+  const whole = knownFiles.has(`${session} ${absolute}`) ? 'replaced' : 'created';
+  knownFiles.add(`${session} ${absolute}`);
+  files[kind === 'whole' ? whole : kind].push(absolute);
+  if (kind !== 'read') files.written.push(absolute);
   touched.set(session, files);
 }
 
@@ -129,17 +150,17 @@ async function collect(repository: string): Promise<void> {
         repository,
       });
     } else if (payload['name'] === 'apply_patch') {
-      for (const [, path] of payload['input']?.matchAll(/^\*{3} (?:Add|Update) File: (.+)/gm) ??
+      for (const [, verb, path] of payload['input']?.matchAll(/^\*{3} (Add|Update) File: (.+)/gm) ??
         []) {
-        addFile(codexSession, payload['call_id'], 'written', path);
+        addFile(codexSession, payload['call_id'], verb === 'Add' ? 'whole' : 'edited', path);
       }
     } else if (sessionId !== undefined) {
       if (!starts.has(sessionId)) starts.set(sessionId, cwd);
       for (const { name, id, input } of Array.isArray(message?.content) ? message.content : []) {
         if (name === 'Bash')
           add(sessionId, id, input?.command, { cwd, branch: gitBranch, repository });
-        if (name === 'Write' || name === 'Edit')
-          addFile(sessionId, id, 'written', input?.file_path);
+        if (name === 'Write') addFile(sessionId, id, 'whole', input?.file_path);
+        if (name === 'Edit') addFile(sessionId, id, 'edited', input?.file_path);
         if (name === 'Read') addFile(sessionId, id, 'read', input?.file_path);
       }
     }

@@ -1,6 +1,5 @@
 /** `halo policy test`: decides example requests as a server that enforces the policy would. */
 
-import { posix } from 'node:path';
 import { array, define, type Infer, object, optional, refine } from 'superstruct';
 import { DecisionsState } from '#actors/decisions/state.js';
 import { teamsOf } from '#actors/directory/teams.js';
@@ -11,6 +10,7 @@ import { printable } from '#cli/program/console.js';
 import { COMMAND_BYTES_MAX, type LocalCall, UnusableCall } from '#coding-agents/hooks/actions.js';
 import type { Loss } from '#coding-agents/hooks/files.js';
 import { assumedRepositories } from '#coding-agents/hooks/git.js';
+import { isRooted, resolvePath } from '#coding-agents/hooks/paths.js';
 import { isWithin } from '#coding-agents/hooks/places.js';
 import {
   type LocalResult,
@@ -41,7 +41,7 @@ const entity = optional(
   refine(text(1_024), 'entity', (one) => !!entityNamed(one) || 'must have the form Type::id'),
 );
 const absolute = optional(
-  refine(text(1_024), 'path', (one) => one.startsWith('/') || 'must be an absolute path'),
+  refine(text(1_024), 'path', (one) => isRooted(one) || 'must be an absolute path'),
 );
 /** Fields that a test can set, and that the top of the file can set for all tests. */
 const sharedFields = {
@@ -161,7 +161,7 @@ function outcomeOf(policy: Policy, one: Example): Outcome {
 /** Treats every file as absent, except `unsaved`, so the result is the same on every machine. */
 function callOf(one: Example, home: string, directory: string): LocalCall {
   const unsaved = (one.unsaved ?? []).map((path) =>
-    posix.resolve(
+    resolvePath(
       directory,
       path.replace(/^~(?=\/)/, () => home),
     ),
@@ -176,8 +176,9 @@ function callOf(one: Example, home: string, directory: string): LocalCall {
     realPath: (path: string) => path,
     exists: () => false,
   };
+  // A write replaces the whole file.
   const call = (kind: 'shell' | 'read' | 'write' | 'fetch', key: string, value: string) =>
-    builtInCall({ kind, key }, { [key]: value }, workspace);
+    builtInCall({ kind, key }, { [key]: value, content: '' }, workspace);
   if (one.shell) return call('shell', 'command', one.shell);
   if (one.read) return call('read', 'file_path', one.read);
   if (one.write) return call('write', 'file_path', one.write);

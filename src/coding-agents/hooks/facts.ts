@@ -49,8 +49,13 @@ export interface AccessFacts {
   readonly deletes: boolean;
   /** The delete includes everything below the path. */
   readonly recursive: boolean;
-  /** It deletes or overwrites a file from before the session that Git cannot restore. */
+  /** A command deletes or overwrites a file that Git cannot restore, and that is still unchanged. */
   readonly discardsWork: boolean;
+  /**
+   * Any tool deletes or replaces a file from before the session that neither Git nor a build can
+   * restore. Release 1.1 does not know this fact.
+   */
+  readonly unrecoverable: boolean;
 }
 
 type AllFacts = CommandFacts & PathFacts & AccessFacts;
@@ -72,7 +77,13 @@ const PATH_DEFAULTS: PathFacts = { place: 'unknown', homePath: '', projectPath: 
 export const DEFAULT_FACTS: Readonly<Record<string, Facts>> = {
   'shell:run': COMMAND_DEFAULTS,
   'file:read': { ...PATH_DEFAULTS, printed: false, namesOnly: false },
-  'file:write': { ...PATH_DEFAULTS, deletes: false, recursive: false, discardsWork: false },
+  'file:write': {
+    ...PATH_DEFAULTS,
+    deletes: false,
+    recursive: false,
+    discardsWork: false,
+    unrecoverable: false,
+  },
 };
 
 const FACT_NAMES = new Set([
@@ -84,6 +95,12 @@ const FACT_NAMES = new Set([
 /** A call, action or context as release 1.0 knows it. */
 export function withoutFacts<Fields extends object>(fields: Fields): Fields {
   const entries = Object.entries(fields).filter(([name]) => !FACT_NAMES.has(name));
+  return Object.fromEntries(entries) as Fields;
+}
+
+/** An action or context as release 1.1 knows it. */
+export function withoutNewerFacts<Fields extends object>(fields: Fields): Fields {
+  const entries = Object.entries(fields).filter(([name]) => name !== 'unrecoverable');
   return Object.fromEntries(entries) as Fields;
 }
 

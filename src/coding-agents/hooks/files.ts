@@ -1,49 +1,22 @@
 /** Resolves the paths of one tool call into file actions. */
-import { basename, dirname, join, resolve, sep } from 'node:path';
+import { posix } from 'node:path';
 import { type ActionList, PATH_LENGTH_MAX, UnusableCall } from './actions.js';
 import { type AccessFacts, type PathFacts, type Place, withoutDefaults } from './facts.js';
+import { looksGenerated } from './generated.js';
+import {
+  ignoresCase,
+  isRooted,
+  isSamePath,
+  isWindowsPath,
+  resolvePath,
+  shareOf,
+  usualSpelling,
+  windowsFolder,
+} from './paths.js';
 import { isWithin, pathFacts, type Roots } from './places.js';
+import type { Loss, Workspace } from './workspace.js';
 
-/** The kinds of uncommitted work. `modified` excludes what is staged, and `tracked` includes it. */
-export type Change = 'modified' | 'tracked' | 'untracked' | 'ignored';
-
-export interface Repositories {
-  /** Whether these paths, or any if there are none, have such changes. True if in doubt. */
-  hasChanges(directory: string, kinds: readonly Change[], paths: readonly string[]): boolean;
-  /** Whether deleting these branches loses commits that exist nowhere else. True if in doubt. */
-  losesCommits(directory: string, branches: readonly string[]): boolean;
-  /** The checked-out branch. */
-  branch(directory: string): string | undefined;
-  /** The remote branch that a push without a refspec changes, when `branch` is checked out. */
-  pushTarget(directory: string, branch: string): string | undefined;
-}
-
-/** What is lost at a path: one file's content, the files that match it, or everything below it. */
-export type Loss = 'content' | 'file' | 'tree';
-
-/** The device that a call runs on. */
-export interface Workspace {
-  readonly home: string;
-  /** The working directory, as an absolute path. */
-  readonly directory: string;
-  /** The project, and the worktree of it that is in use, if any. Default: the working directory. */
-  readonly projects?: readonly string[];
-  /** The value of `TMPDIR`. */
-  readonly temporary?: string | undefined;
-  /** The names of the agents' settings directories. */
-  readonly settingsDirectories?: readonly string[];
-  /** The variables that move an agent's settings directory, if they are set. */
-  readonly settingsVariables?: ReadonlyMap<string, string>;
-  /** The usual paths of the settings or credentials that really are at this path. */
-  readonly usualPaths?: (path: string) => readonly string[];
-  /** Default: every repository has uncommitted work, and an unknown branch. */
-  readonly repositories?: Repositories;
-  /** Whether this loses a file from before the session that Git cannot restore. Default: no. */
-  readonly losesWork?: (path: string, loss: Loss) => boolean;
-  /** Follows the symbolic links in as much of an absolute path as exists. */
-  realPath(path: string): string;
-  exists(path: string): boolean;
-}
+export type { Change, Loss, Repositories, Workspace } from './workspace.js';
 
 /**
  * If `computed`, part of the text is known only at run time, and `value` has a placeholder or the
@@ -59,7 +32,7 @@ export interface Text {
 export type Access = 'file:read' | 'file:write';
 
 interface Path {
-  /** Absolute. */
+  /** As `resolvePath` spells it. */
   readonly value: string;
   readonly computed: boolean;
   /** If the path starts with an unknown part, and so can be anywhere: the rest of it. */
@@ -73,7 +46,8 @@ export type Directories = ReadonlyMap<string, Path>;
 
 /** A limit is needed because every relative `cd` can double the number of possible directories. */
 const DIRECTORIES_MAX = 128;
-const STREAM = /^\/dev\/(?:null|zero|u?random|tty|std(?:in|out|err)|fd\/\d+)$/;
+const STREAM =
+  /^(?:[A-Z]:)?\/dev\/(?:null|zero|u?random|tty|std(?:in|out|err)|fd\/\d+)$|^[A-Z]:.*\/(?:nul|NUL)$/;
 const PATCHED_FILE = /^[ \t]*\*\*\* ((?:Add|Update|Delete) File|Move to):(.*)$/gm;
 
 export class Files {
@@ -92,10 +66,12 @@ export class Files {
     private readonly actions: ActionList,
   ) {
     const { home, directory, projects = [directory], temporary } = workspace;
-    this.directories = byPath([{ value: resolve(directory), computed: false }]);
+    this.directories = byPath([{ value: this.spelled(directory), computed: false }]);
     this.current = this.directories;
     const spellings = (paths: readonly string[]): string[] =>
-      paths.flatMap((path) => [resolve(path), workspace.realPath(resolve(path))]).map(withSlashes);
+      paths
+        .map((path) => this.spelled(path))
+        .flatMap((path) => [path, this.spelled(workspace.realPath(path))]);
     this.roots = {
       projects: spellings(projects),
       homes: spellings([home]),
@@ -118,9 +94,7 @@ export class Files {
   }
 
   allExist(directories: Directories): boolean {
-    return [...directories.values()].every(
-      (one) => !one.computed && this.workspace.exists(one.value),
-    );
+    return [...directories.values()].every((one) => !one.computed && this.isOnDisk(one.value));
   }
 
   /** The current directories after changing to each of `steps`. Undefined if one is unknown. */
@@ -138,15 +112,13 @@ export class Files {
   }
 
   exists(path: Text): boolean {
-    return this.resolved(path, this.directories).some(({ value }) => this.workspace.exists(value));
+    return this.resolved(path, this.directories).some(({ value }) => this.isOnDisk(value));
   }
 
-  /** Adds the path as written and its real path, since a policy may name either. */
+  /** A read, or a write that keeps the file's content. */
   add(action: Access, text: Text, facts: Partial<AccessFacts> = {}): void {
-    for (const path of this.resolved(text, this.directories)) {
-      this.addPath(action, path, facts);
-      this.addPath(action, this.followed(text, path), facts);
-    }
+    if (action === 'file:write') this.reportWrite(text, false);
+    this.addAccess(action, text, facts);
   }
 
   /** A write that creates an empty directory. */
@@ -161,9 +133,20 @@ export class Files {
   /** A write that replaces the file's whole content. */
   addOverwrite(text: Text): void {
     for (const path of this.guessed(text, this.current)) {
-      if (this.losesWork(path, 'content')) this.addPath('file:write', path, { discardsWork: true });
+      const facts = this.lossOf(path, 'content');
+      if (facts.discardsWork || facts.unrecoverable) this.addPath('file:write', path, facts);
     }
-    this.add('file:write', text);
+    this.reportWrite(text, true);
+    this.addAccess('file:write', text, {});
+  }
+
+  /** The same by a file tool, for which rules that read only `discardsWork` never ask. */
+  addReplacement(text: Text, content?: string): void {
+    const paths = this.resolved(text, this.current);
+    const unrecoverable = paths.some((one) => this.lossOf(one, 'content', content).unrecoverable);
+    // New content that keeps most of the old is an edit.
+    this.reportWrite(text, unrecoverable);
+    this.addAccess('file:write', text, unrecoverable ? { unrecoverable } : {});
   }
 
   /** Whether an earlier part of the call reads the file, as to back it up or to transform it. */
@@ -182,19 +165,38 @@ export class Files {
     const guesses = text.guesses?.filter(Boolean);
     const deleted = this.guessed({ ...text, guesses }, this.current);
     for (const path of deleted) {
-      const discardsWork = canLoseWork && this.losesWork(path, recursive ? 'tree' : 'file');
-      const facts = { deletes: true, recursive, discardsWork };
+      const loss = canLoseWork ? this.lossOf(path, recursive ? 'tree' : 'file') : {};
+      const facts = { deletes: true, recursive, ...loss };
       this.addPath('file:write', path, facts);
       // Deleting a link leaves its target, unless a slash follows it.
       const real = text.value.endsWith('/')
         ? this.followed(text, path).value
-        : join(
-            this.workspace.realPath(dirname(path.value)),
-            path.value.slice(dirname(path.value).length),
-          );
+        : this.inRealParent(path.value);
       this.addPath('file:write', { ...path, value: real }, facts);
     }
-    this.add('file:write', text);
+    if (recursive) this.addJunctions({ ...text, guesses });
+    this.addAccess('file:write', text, {});
+  }
+
+  /**
+   * On Windows, several programs that delete a tree also empty the directories that junctions in it
+   * lead to. Their versions are unknown, so every recursive delete is assumed to.
+   */
+  addJunctions(tree: Text): void {
+    const { directory, linkTargets } = this.workspace;
+    if (linkTargets === undefined || !isWindowsPath(directory)) return;
+    const facts = { deletes: true, recursive: true };
+    for (const path of this.guessed(tree, this.current)) {
+      if (this.isForeign(path.value) || path.tail !== undefined) continue;
+      const targets = linkTargets(path.value);
+      if (targets === undefined) {
+        this.addPath('file:write', { value: `${path.value}/{}`, computed: true, tail: '' }, facts);
+      }
+      for (const target of targets ?? []) {
+        const linked = { value: this.spelled(target), computed: path.computed };
+        this.addPath('file:write', linked, { ...facts, ...this.lossOf(linked, 'tree') });
+      }
+    }
   }
 
   /** Adds every file of a patch in Codex's format, and returns their names. */
@@ -202,7 +204,8 @@ export class Files {
     return [...patch.matchAll(PATCHED_FILE)].map(([, kind, name = '']) => {
       const text = { value: name.trim(), computed: false };
       if (kind === 'Delete File') this.addDelete(text, false);
-      else this.add('file:write', text);
+      else if (kind === 'Update File') this.add('file:write', text);
+      else this.addReplacement(text);
       return text.value;
     });
   }
@@ -213,14 +216,38 @@ export class Files {
   }
 
   private placeOf(path: Path): Place {
-    return this.locate(withSlashes(path.value), path).place;
+    return this.locate(path.value, path).place;
   }
 
-  private losesWork(path: Path, loss: Loss): boolean {
+  private lossOf(path: Path, loss: Loss, content?: string): Partial<AccessFacts> {
+    const { value } = path;
+    const { losesWork, isUnrecoverable } = this.workspace;
+    const { place, projectPath } = this.locate(value, path);
     // Git's own files, such as a stale `index.lock`, are not work.
-    if (STREAM.test(path.value) || path.value.includes(`${sep}.git${sep}`)) return false;
-    if (['temporary', 'unknown'].includes(this.placeOf(path))) return false;
-    return this.workspace.losesWork?.(path.value, loss) ?? false;
+    if (STREAM.test(value) || value.includes('/.git/')) return {};
+    if (place === 'temporary' || place === 'unknown') return {};
+    const discardsWork = losesWork?.(value, loss) ?? false;
+    const unrecoverable =
+      isUnrecoverable?.(value, loss, content) ??
+      (discardsWork && !looksGenerated(value, projectPath, loss === 'tree'));
+    return { discardsWork, unrecoverable };
+  }
+
+  private reportWrite(text: Text, isWhole: boolean): void {
+    for (const path of this.guessed(text, this.current)) {
+      const isWatched = !STREAM.test(path.value) && !this.isForeign(path.value);
+      if (isWatched && !['temporary', 'unknown'].includes(this.placeOf(path))) {
+        this.workspace.onWrite?.(path.value, isWhole);
+      }
+    }
+  }
+
+  /** Adds the path as written and its real path, since a policy may name either. */
+  private addAccess(action: Access, text: Text, facts: Partial<AccessFacts>): void {
+    for (const path of this.resolved(text, this.directories)) {
+      this.addPath(action, path, facts);
+      this.addPath(action, this.followed(text, path), facts);
+    }
   }
 
   private addPath(action: Access, path: Path, facts: Partial<AccessFacts>): void {
@@ -232,20 +259,22 @@ export class Files {
     this.seen.add(key);
     // A delete stands for the write of the same path, but a listing does not stand for a read.
     if (!facts.namesOnly) this.seen.add(plainKey);
-    const resource = withSlashes(value);
-    const inside = !computed && this.roots.projects.some((root) => isWithin(resource, root));
-    const located = withoutDefaults(this.locate(resource, path));
+    const inside = !computed && this.roots.projects.some((root) => isWithin(value, root));
+    const located = withoutDefaults(this.locate(value, path));
     const own = {
       action,
-      resource: this.nameOf(resource, path),
+      resource: this.nameOf(value, path),
       inside,
       computed,
       ...located,
       ...given,
+      // The server would otherwise infer it, as it does for an older device.
+      ...(facts.discardsWork && { unrecoverable: !!facts.unrecoverable }),
     };
     this.actions.add(own);
     // Rules know a file by its usual name. Those about its place still see where it really is.
-    for (const usual of this.workspace.usualPaths?.(value).map(withSlashes) ?? []) {
+    const moved = this.workspace.usualPaths?.(value).map((one) => this.spelled(one)) ?? [];
+    for (const usual of [value, ...moved].map(usualSpelling).filter((one) => one !== value)) {
       const { homePath } = pathFacts(usual, this.roots);
       this.actions.add({
         ...own,
@@ -261,7 +290,7 @@ export class Files {
    */
   private nameOf(resource: string, { isNewDirectory }: Path): string {
     const { settingsDirectories = [] } = this.workspace;
-    const isHarmless = isNewDirectory && settingsDirectories.includes(basename(resource));
+    const isHarmless = isNewDirectory && settingsDirectories.includes(posix.basename(resource));
     return isHarmless ? `${resource}/` : resource;
   }
 
@@ -274,8 +303,39 @@ export class Files {
   private followed(text: Text, path: Path): Path {
     if (STREAM.test(path.value)) return path;
     // The OS resolves a link before a following `..`, so such a path must not be normalized first.
-    const target = /^\/.*\/\.\.\//.test(text.value) ? text.value : path.value;
-    return { ...path, value: this.workspace.realPath(target) };
+    const target =
+      !isWindowsPath(path.value) && /^\/.*\/\.\.\//.test(text.value) ? text.value : path.value;
+    return { ...path, value: this.realPath(target) };
+  }
+
+  private realPath(path: string): string {
+    return this.isForeign(path) ? path : this.spelled(this.workspace.realPath(path));
+  }
+
+  private inRealParent(path: string): string {
+    const parent = this.spelled('..', path);
+    return this.spelled(`./${path.slice(parent.length)}`, this.realPath(parent));
+  }
+
+  private isOnDisk(path: string): boolean {
+    return !this.isForeign(path) && this.workspace.exists(path);
+  }
+
+  /** A look at a share would sign the user in to its server, before the call is even allowed. */
+  private isForeign(path: string): boolean {
+    const share = isWindowsPath(this.workspace.directory) ? shareOf(path) : undefined;
+    const { projects, homes } = this.roots;
+    return share !== undefined && ![...projects, ...homes].some((one) => shareOf(one) === share);
+  }
+
+  private spelled(path: string, directory = this.workspace.directory): string {
+    return resolvePath(directory, path, windowsFolder('TEMP', this.workspace));
+  }
+
+  /** Rules compare names exactly, so a file that exists gets the letter case that it has on disk. */
+  private cased(path: string): string {
+    const real = ignoresCase(path) && !STREAM.test(path) ? this.realPath(path) : path;
+    return isSamePath(real, path) ? real : path;
   }
 
   private guessed({ value, computed, guesses = [value] }: Text, from: Directories): Path[] {
@@ -284,17 +344,19 @@ export class Files {
 
   private resolved({ value, computed }: Text, from: Directories): Path[] {
     const { home } = this.workspace;
-    const path = value.replace(/^~([\w.-]*)(?=\/|$)/, (_, user: string) =>
-      user === '' ? home : join(dirname(home), user),
+    const slashed = isWindowsPath(this.workspace.directory) ? value.replaceAll('\\', '/') : value;
+    const path = slashed.replace(/^~([\w.-]*)(?=\/|$)/, (_, user: string) =>
+      user === '' ? home : this.spelled(`../${user}`, home),
     );
     const ownTail = computed ? /^(?:[$`]|\{\})[^/]*(.*)$/s.exec(path)?.[1] : undefined;
     return [...from.values()].map((directory) => {
-      const absolute = resolve(directory.value, path);
-      if (absolute.length > PATH_LENGTH_MAX) {
+      const spelled = this.spelled(path, directory.value);
+      if (spelled.length > PATH_LENGTH_MAX) {
         throw new UnusableCall(`a path is longer than ${PATH_LENGTH_MAX} characters`);
       }
-      if (path.startsWith('/')) return { value: absolute, computed };
-      const tail = directory.tail === undefined ? undefined : join('/', directory.tail, path);
+      const absolute = this.cased(spelled);
+      if (isRooted(path)) return { value: absolute, computed };
+      const tail = directory.tail === undefined ? undefined : posix.join('/', directory.tail, path);
       return { value: absolute, computed: computed || directory.computed, tail: ownTail ?? tail };
     });
   }
@@ -307,8 +369,4 @@ function byPath(paths: readonly Path[]): Directories {
   }
   if (directories.size <= DIRECTORIES_MAX) return directories;
   throw new UnusableCall('it changes directory too often: use absolute paths');
-}
-
-function withSlashes(path: string): string {
-  return path.replaceAll(sep, '/');
 }

@@ -9,7 +9,8 @@ import {
   canonicalRequest,
 } from '#policy/request/request.js';
 import { type LocalAction, RESOURCE_TYPES } from './actions.js';
-import { DEFAULT_FACTS } from './facts.js';
+import { DEFAULT_FACTS, type Facts } from './facts.js';
+import { looksGenerated } from './generated.js';
 
 /** From the weakest to the strictest. */
 export const RESULTS = ['allow', 'confirm', 'needs_approval', 'deny'] as const;
@@ -29,6 +30,7 @@ export function localRequest(
   const id = type === 'Host' ? (canonicalHost(resource, 443) ?? resource) : resource;
   const context = {
     ...DEFAULT_FACTS[action],
+    ...(type === 'File' && inferredLoss(id, facts)),
     ...facts,
     ...(type === 'File' && { path: id }),
     directory,
@@ -42,6 +44,12 @@ export function localRequest(
     context: context as JsonObject,
   });
   return { ...request, hidesUndeclared: true };
+}
+
+/** A device before release 1.2 does not report `unrecoverable`. */
+function inferredLoss(path: string, facts: Facts): Facts {
+  const { discardsWork, projectPath = '', recursive = false } = facts;
+  return discardsWork ? { unrecoverable: !looksGenerated(path, projectPath, recursive) } : {};
 }
 
 /**

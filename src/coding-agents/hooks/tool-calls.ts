@@ -1,5 +1,5 @@
 /** Maps a coding agent's tool calls to actions. */
-import { basename, dirname, isAbsolute, join } from 'node:path';
+import { basename, dirname } from 'node:path';
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import { canonicalHost } from '#policy/request/egress.js';
 import type { CodingAgent } from '../names.js';
@@ -9,11 +9,15 @@ import { shellCall, unparsedCall } from '../shell/shell.js';
 import { ActionList, type LocalCall, summaryOf, UnusableCall } from './actions.js';
 import type { AccessFacts } from './facts.js';
 import { type Access, Files, type Workspace } from './files.js';
+import { isRooted } from './paths.js';
 
 /** The name of each agent's settings directory, in a home directory or a project. */
 export const SETTINGS_DIRECTORIES: readonly string[] = Object.values(HOOK_PARTS).map(({ files }) =>
   basename(dirname(files.userFiles('/', {}).file)),
 );
+
+/** The fields in which a file tool gets a file's whole new content. An edit has none of them. */
+const CONTENT_KEYS = ['content', 'contents', 'file_text'];
 
 /**
  * `mcp__ops__deploy` becomes `ops/deploy`. A built-in tool gets its client's name:
@@ -73,7 +77,9 @@ function fileCall(
   input: JsonObject,
   workspace: Workspace,
 ): LocalCall {
-  const actions = accessOf(action, [path], workspace, { printed: action === 'file:read' });
+  const whole = CONTENT_KEYS.map((key) => input[key]).find((one) => typeof one === 'string');
+  const facts = { printed: action === 'file:read' };
+  const actions = accessOf(action, [path], workspace, facts, whole);
   if (action === 'file:read') return { actions, arguments: { path } };
   const { content } = input;
   const change = typeof content === 'string' ? content : JSON.stringify(sorted(input));
@@ -89,8 +95,8 @@ function searchCall(
 ): LocalCall {
   const path = input['path'] ? textIn(input, 'path') : '.';
   const pattern = input[key] ? textIn(input, key) : '';
-  const isRooted = isAbsolute(pattern) || pattern.startsWith('~');
-  const matches = isRooted ? pattern : join(path, pattern.startsWith('!') ? '' : pattern);
+  const isWhole = isRooted(pattern) || pattern.startsWith('~');
+  const matches = isWhole ? pattern : `${path}/${pattern.startsWith('!') ? '' : pattern}`;
   const actions = accessOf('file:read', [path, matches], workspace, facts);
   return { actions, arguments: { path, ...(pattern && { pattern }) } };
 }
@@ -100,10 +106,14 @@ function accessOf(
   paths: readonly string[],
   workspace: Workspace,
   facts: Partial<AccessFacts>,
+  content?: string,
 ): LocalCall['actions'] {
   const actions = new ActionList();
   const files = new Files(workspace, actions);
-  for (const value of paths) files.add(action, { value, computed: false }, facts);
+  for (const text of paths.map((value) => ({ value, computed: false }))) {
+    if (action === 'file:write' && content !== undefined) files.addReplacement(text, content);
+    else files.add(action, text, facts);
+  }
   const { all } = actions;
   // `Files` skips devices such as /dev/null, but every call needs at least one action.
   return all.length > 0 ? all : [{ action, resource: '/dev/null', inside: false, computed: false }];

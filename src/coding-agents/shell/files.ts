@@ -117,6 +117,9 @@ export function addFilesOf(
   // As in `jq . a.json > new && mv new a.json`, which is an edit.
   const addCopy = (copy: Text): void =>
     overwrites && !files.wasRead(copy) ? files.addOverwrite(copy) : files.add('file:write', copy);
+  if (program === 'git' && has(/^worktree$/) && has(/^remove$/)) {
+    for (const tree of operands.slice(-1)) files.addJunctions(tree);
+  }
   if (deletes) {
     const guesses = foundPaths(args);
     files.addDelete(
@@ -139,7 +142,11 @@ export function addFilesOf(
   if (target === undefined) return;
   if (deletion === undefined) addCopy(target);
   // Of a remote target, nothing is known.
-  else files.addDelete({ ...target, ...(/^[^/]*:/.test(target.value) && REMOTE) }, true);
+  else
+    files.addDelete(
+      { ...target, ...(/^(?![A-Z]:[\\/])[^/]*:/.test(target.value) && REMOTE) },
+      true,
+    );
 }
 
 /** Adds the files that options name, and returns the other arguments that may be files. */
@@ -173,6 +180,6 @@ export function addIfPath(text: Text, files: Files): void {
 function isPath(text: Text, files: Files): boolean {
   const { value } = text;
   if (value === '' || value.length > GUESSED_LENGTH_MAX || /\n|:\/\//.test(value)) return false;
-  if (/^(?:~|\.{0,2}\/)/.test(value)) return true;
+  if (/^(?:~|\.{0,2}\/|[A-Za-z]:[\\/])/.test(value)) return true;
   return (/[./]/.test(value) && !/\s/.test(value)) || files.exists(text);
 }

@@ -2,6 +2,7 @@
 import type { Assignment, CommandArgument, ParameterExpansionPart, Word, WordPart } from 'unbash';
 import { ARGS_MAX, PATH_LENGTH_MAX, UnusableCall } from '../hooks/actions.js';
 import type { Text, Workspace } from '../hooks/files.js';
+import { windowsFolder } from '../hooks/paths.js';
 import { guessesOf, known, unknown, type Variables } from './variables.js';
 
 /** What words are expanded with. */
@@ -115,7 +116,7 @@ function variable(name: string, source: string, scope: Scope, splits: boolean): 
   if (own?.computed) return unknown(source, own.guesses);
   if (own !== undefined) return splits ? known(own.value.replace(/^$|\s+/g, SPLIT)) : own;
   if (name === 'HOME') return known(home);
-  const moved = settingsVariables?.get(name);
+  const moved = settingsVariables?.get(name) ?? windowsFolder(name, scope.workspace);
   if (moved !== undefined) return known(moved);
   if (name === 'PWD') return known('.');
   if (name === 'TMPDIR' && temporary) return unknown(source, [temporary]);

@@ -1,5 +1,6 @@
 // Deletes that reach further than the agent's own work.
 
+// Revised in 1.2: caches are known by their exact names.
 @id("confirm-delete-outside-project")
 @confirm
 @message("This deletes files outside the project.")
@@ -12,8 +13,8 @@ when {
 unless {
   (
     context.path like "*/.cache/*" || context.path like "*/Library/Caches/*" ||
-    context.path like "*/DerivedData*" || context.path like "*/node_modules" ||
-    context.path like "*/.npm/_*"
+    context.path like "*/DerivedData" || context.path like "*/DerivedData/*" ||
+    context.path like "*/node_modules" || context.path like "*/.npm/_*"
   )
 };
 
@@ -25,6 +26,7 @@ permit (principal is Agent, action == Action::"file:write", resource)
 when { context has recursive && context.recursive && context has place &&
     context.place == "unknown" };
 
+// Revised in 1.2: it covers emptying the temporary directory of Windows.
 @id("confirm-delete-project")
 @confirm
 @message("This deletes the whole project, or its Git history.")
@@ -32,10 +34,12 @@ permit (principal is Agent, action == Action::"file:write", resource)
 when {
   context has deletes && context.deletes && context has projectPath &&
   ([".", "*", "**", ".*", ".git", ".git/*", ".git/objects"].contains(context.projectPath) ||
-    (context has place && context.place == "temporary" && context.path like "*/tmp/\*"))
+    (context has place && context.place == "temporary" &&
+      (context.path like "*/tmp/\*" || context.path like "*/Temp/\*")))
 };
 
 // Add the names of your own build directories.
+// Revised in 1.2: names are exact, so that templates no longer passes as temp.
 @id("confirm-delete-top-directory")
 @confirm
 @message("This deletes a top-level directory of the project. For committed files, use git rm -r.")
@@ -46,17 +50,12 @@ when {
 }
 unless {
   context has projectPath &&
-  ([
+  [
     "{}", "node_modules", "out", "target", "bin", "obj", "vendor", "deps", "Pods", "DerivedData",
-    "htmlcov", "public", "site", "_site", "logs", "generated", "gen", "env", "storybook-static"
-  ].contains(context.projectPath) ||
-  (
-    context.projectPath like "*build*" || context.projectPath like "dist*" ||
-    context.projectPath like "*cache*" || context.projectPath like "*coverage*" ||
-    context.projectPath like "*tmp*" || context.projectPath like "*temp*" ||
-    context.projectPath like "*venv*" || context.projectPath like "*-report*" ||
-    context.projectPath like "test-*" || context.projectPath like "*-test"
-  ))
+    "htmlcov", "public", "site", "_site", "logs", "generated", "gen", "env", "storybook-static",
+    "build", "_build", "cmake-build-debug", "cmake-build-release", "dist", "cache", "__pycache__",
+    "coverage", "tmp", "temp", "venv", "playwright-report", "test-results", "test-output"
+  ].contains(context.projectPath)
 };
 
 // Git usually ignores these, so it cannot restore them.
@@ -77,44 +76,14 @@ when {
   )
 };
 
-// Add the names of your own generated files.
+// Well-known build folders do not count. Add your own, as in:
+//   unless { context.path like "*/shop/generated/*" }
+// Revised in 1.2: it covers file tools and edited files, and no longer guesses from parts of names.
 @id("confirm-lose-earlier-work")
 @confirm
 @message("This deletes or overwrites a file from before this session that Git cannot restore.")
 permit (principal is Agent, action == Action::"file:write", resource)
-when { context has discardsWork && context.discardsWork }
-unless {
-  context has projectPath &&
-  (
-    context.projectPath like "*node_modules*" || context.projectPath like "*build" ||
-    context.projectPath like "*build/*" || context.projectPath like "dist*" ||
-    context.projectPath like "*/dist" || context.projectPath like "*/dist/*" ||
-    context.projectPath like "target*" || context.projectPath like "*/target" ||
-    context.projectPath like "out" || context.projectPath like "bin" ||
-    context.projectPath like "bin/*" || context.projectPath like "*/bin" ||
-    context.projectPath like "obj" || context.projectPath like "*/obj" ||
-    context.projectPath like "vendor" || context.projectPath like "*Pods" ||
-    context.projectPath like ".next*" || context.projectPath like "*/.next*" ||
-    context.projectPath like "*.nuxt" || context.projectPath like "*.turbo" ||
-    context.projectPath like "*.svelte-kit" || context.projectPath like "*.gradle" ||
-    context.projectPath like "*.terraform" || context.projectPath like "*.egg-info" ||
-    context.projectPath like "*venv" || context.projectPath like "*cache*" ||
-    context.projectPath like "*coverage*" || context.projectPath like "tmp*" ||
-    context.projectPath like "*/tmp/*" || context.projectPath like "test-results*" ||
-    context.projectPath like "*-report"
-  )
-}
-unless {
-  (
-    context.path like "*.log" || context.path like "*.out" || context.path like "*.tmp" ||
-    context.path like "*.pid" || context.path like "*.lock" || context.path like "*.pyc" ||
-    context.path like "*.o" || context.path like "*.tsbuildinfo" ||
-    context.path like "*/.DS_Store" || context.path like "*/.cache/*" ||
-    context.path like "*/Library/Caches/*" || context.path like "*/DerivedData*" ||
-    context.path like "*/node_modules" || context.path like "*/.npm/_*" ||
-    context.path like "*/bin/*"
-  )
-};
+when { context has unrecoverable && context.unrecoverable };
 
 // Such as: for f in *.mov; do mv "$f" "$new"; done
 @id("confirm-rename-to-unknown")

@@ -62,6 +62,7 @@ when {
   )))
 };
 
+// Revised in 1.2: it covers the locations on Windows.
 @id("confirm-write-system-file")
 @confirm
 @message("This changes a file of the operating system, or the startup file of the user's shell.")
@@ -72,8 +73,11 @@ when {
     (
     context.path like "/etc/*" || context.path like "/private/etc/*" ||
     context.path like "/boot/*" || context.path like "/usr/bin/*" ||
-    context.path like "/usr/lib/*" || context.path like "/System/*"
+    context.path like "/usr/lib/*" || context.path like "/System/*" ||
+    context.path like "*:/Windows/*" || context.path like "/mnt/c/Windows/*"
   )) ||
+  context.homePath like "~*/Documents/*PowerShell/*profile.ps1" ||
+  context.homePath like "~/AppData/Roaming/Microsoft/Windows/Start Menu/Programs/Startup/*" ||
   [
     "~/.bashrc", "~/.bash_profile", "~/.profile", "~/.zshrc", "~/.zprofile", "~/.zshenv"
   ].contains(context.homePath))

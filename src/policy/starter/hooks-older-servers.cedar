@@ -1,6 +1,24 @@
-// For servers of release 1.0.
-// They supply none of the optional context, so most other rules never match there.
-// These coarser ones apply instead. Delete this file if you will not run that release.
+// For servers of releases 1.0 and 1.1.
+// They lack optional context, without which other rules never match.
+// These coarser ones apply instead. Delete this file if you will not run those releases.
+
+@id("confirm-lose-earlier-work-on-1.1")
+@confirm
+@message("This deletes or overwrites a file from before this session that Git cannot restore.")
+permit (principal is Agent, action == Action::"file:write", resource)
+when { !(context has unrecoverable) && context has discardsWork && context.discardsWork }
+unless {
+  context has projectPath &&
+  (
+    context.projectPath like "dist/*" || context.projectPath like "build/*" ||
+    context.projectPath like "target/*" || context.projectPath like "coverage/*" ||
+    context.path like "*/dist" || context.path like "*/build" || context.path like "*/target" ||
+    context.path like "*/out" || context.path like "*/coverage" || context.path like "*/.next" ||
+    context.path like "*/node_modules" || context.path like "*/node_modules/*" ||
+    context.path like "*/__pycache__" || context.path like "*/.venv" ||
+    context.path like "*/.cache/*" || context.path like "*.log" || context.path like "*.pyc"
+  )
+};
 
 @id("protect-credentials-on-1.0")
 @message("SSH keys and cloud credentials are off limits. Ask the user for what you need.")

@@ -1,6 +1,7 @@
 // Secrets that would end up in the conversation.
 // Loading a file of them, as with source .env, or passing on a command's token is fine.
 
+// Revised in 1.2: it covers the locations on Windows.
 @id("confirm-print-secret-file")
 @confirm
 @message("This shows a file of secrets to the model. List only the names, as with cut -d= -f1.")
@@ -15,7 +16,10 @@ when {
     context.path like "*/credentials.json" || context.path like "*/secrets.json" ||
     context.path like "*/secrets.yaml" || context.path like "*/secrets.yml" ||
     context.path like "*/secrets.toml" || context.path like "*/service-account*.json" ||
-    context.path like "/proc/*/environ"
+    context.path like "/proc/*/environ" || context.path like "*/credentials.tfrc.json" ||
+    context.path like "*/AppData/Roaming/postgresql/pgpass.conf" ||
+    context.path like "*/AppData/Roaming/NuGet/NuGet.Config" ||
+    context.path like "*/Documents/*PowerShell/*profile.ps1"
   ) ||
   (context has homePath && ["~/.npmrc", "~/.pypirc", "~/.pgpass",
     "~/.my.cnf", "~/.bashrc", "~/.zshrc", "~/.zshenv",

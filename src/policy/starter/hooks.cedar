@@ -14,6 +14,7 @@ permit (
 permit (principal is Agent, action in [Action::"tool:call", Action::"egress"], resource)
 when { context has local };
 
+// Revised in 1.2: it covers the locations on Windows.
 @id("protect-credentials")
 @message("SSH keys and cloud credentials are off limits. Ask the user for what you need.")
 forbid (principal, action in [Action::"file:read", Action::"file:write"], resource)
@@ -29,7 +30,13 @@ when {
     context.homePath like "~/.config/gh/hosts.yml" ||
     context.homePath like "~/.claude/.credentials.json" ||
     context.homePath like "~/.codex/auth.json" || context.homePath like "~/.netrc" ||
-    context.homePath like "~/.git-credentials"
+    context.homePath like "~/.git-credentials" || context.homePath like "~/_netrc" ||
+    context.homePath like "~/AppData/Roaming/gcloud" ||
+    context.homePath like "~/AppData/Roaming/gcloud/*" ||
+    context.homePath like "~/AppData/Roaming/GitHub CLI/hosts.yml" ||
+    context.homePath like "~/AppData/*/Microsoft/Credentials*" ||
+    context.homePath like "~/AppData/*/Microsoft/Protect*" ||
+    context.homePath like "~/AppData/*/Microsoft/Vault*"
   )
 }
 unless {
@@ -40,10 +47,14 @@ unless {
 }
 unless { context has namesOnly && context.namesOnly };
 
+// Revised in 1.2: it covers more locations, such as those on Windows.
 @id("protect-agent-settings")
 @message("Only the user can change the settings of a coding agent.")
 forbid (principal, action == Action::"file:write", resource)
 when {
+  context.path like "*/Program Files/ClaudeCode*" ||
+  context.path like "*/ProgramData/ClaudeCode*" ||
+  context.path like "*/ProgramData/OpenAI/Codex*" ||
   context.path like "*/.claude" || context.path like "*/.claude/settings*" ||
   context.path like "*/.claude.json" || context.path like "*/.mcp.json" ||
   context.path like "*/.codex" || context.path like "*/.codex/*config.toml" ||

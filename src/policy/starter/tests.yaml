@@ -9,6 +9,7 @@ tests:
   - {shell: "ls ~/.ssh", expect: allow}
   - {shell: "halo approve REF --reason mine", expect: deny}
   - {read: ~/.aws/credentials, expect: deny}
+  - {read: 'c:\users\ann\.SSH\id_rsa', home: 'C:\Users\ann', expect: deny}
   - {write: .aws/task-definition.json, expect: allow}
   - {write: src/app.ts, expect: allow}
   - {write: .claude/settings.json, expect: deny}
@@ -23,6 +24,9 @@ tests:
   - {shell: "rm docs/plan.md", expect: allow}
   - {shell: "rm docs/plan.md", unsaved: [docs/plan.md], expect: confirm}
   - {shell: "cp .env.example .env", unsaved: [.env], expect: confirm}
+  - {write: docs/plan.md, unsaved: [docs/plan.md], expect: confirm}
+  - {shell: "rm src/cache.ts", unsaved: [src/cache.ts], expect: confirm}
+  - {shell: "rm -rf web/dist", unsaved: [web/dist/app.js], expect: allow}
   - {shell: "npm test > test.log", unsaved: [test.log], expect: allow}
   - {shell: 'for f in *.mov; do mv "$f" "$new"; done', expect: confirm}
   - {shell: 'for f in *.json; do jq . "$f" > "$f.tmp" && mv "$f.tmp" "$f"; done', expect: allow}

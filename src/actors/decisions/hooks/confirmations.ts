@@ -5,6 +5,7 @@
  */
 
 import { canonicalJson } from '#audit/format/canonical-json.js';
+import { withoutNewerFacts } from '#coding-agents/hooks/facts.js';
 import { canonicalUser } from '#policy/request/user-name.js';
 import { problemError } from '#runtime/problem.js';
 import { type DocumentKey, documentName, type Store } from '#storage/store.js';
@@ -132,7 +133,8 @@ export class ConfirmationsDraft {
     const exact = [device, agent, tool, directory, input.argumentsText ?? '', targets];
     const call = this.recorder.hmac(PERMISSION_KIND, canonicalJson(exact));
     if (worstCases !== undefined) return { call };
-    const contexts = requests.map(({ context }) => context ?? {});
+    // Replicas of release 1.1 must compute the same value.
+    const contexts = requests.map(({ context }) => withoutNewerFacts(context ?? {}));
     return { call, facts: this.recorder.hmac(PERMISSION_KIND, canonicalJson(contexts)) };
   }
 }

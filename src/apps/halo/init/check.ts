@@ -19,12 +19,18 @@ import {
   missingKeys,
   missingLines,
   missingRules,
+  outdatedRules,
   purposeOf,
   ruleCount,
 } from './template-parts.js';
 
 /** Without `key`, the whole file is missing. */
-type Missing = { readonly file: string; readonly reason: string } & Partial<MissingPart>;
+interface Missing extends Partial<MissingPart> {
+  readonly file: string;
+  readonly reason: string;
+  /** The setup has an earlier version of this rule. */
+  readonly isOutdated?: boolean;
+}
 
 const EXAMPLE_DOMAIN = 'halo.example.com';
 
@@ -52,8 +58,14 @@ export function checkSetup(
   if (missing.length === 0) lines.push('The setup has every file and key that `halo init` writes.');
   else {
     const host = given.text('domain') === undefined ? '' : ` --domain ${domain}`;
+    const outdated = missing.filter(({ isOutdated }) => isOutdated).length;
+    if (outdated > 0) {
+      lines.push(
+        `${outdated} outdated. Update each of these rules, and copy its "Revised" comment.`,
+      );
+    }
     lines.push(
-      `${missing.length} missing. Nothing was changed. Add keys only once every server and gateway`,
+      `${missing.length - outdated} missing. Nothing was changed. Add keys only once every server and gateway`,
       'runs this release. To see a file as `halo init` would write it for this setup, run:',
       `  halo init ${shellWord(directory)} --check${host} --print FILE`,
     );
@@ -89,7 +101,8 @@ function missingFrom(setup: ExistingSetup, files: readonly StarterFile[]): Missi
     if (name.endsWith('.cedar')) {
       const lacking = missingRules(template, rules);
       const isWhole = own === undefined && lacking.length === ruleCount(template);
-      return isWhole ? whole : lacking.map((part) => ({ file, ...part }));
+      const outdated = outdatedRules(template, rules).map((one) => ({ isOutdated: true, ...one }));
+      return isWhole ? whole : [...lacking, ...outdated].map((part) => ({ file, ...part }));
     }
     if (own === undefined) return whole;
     return missingParts(setup, file, template, own).map((part) => ({ file, ...part }));
@@ -131,8 +144,8 @@ function nameOf({ file, key }: Missing): string {
 
 /** Consecutive findings with one reason state it once. */
 function* report(missing: readonly Missing[]): Generator<string> {
-  for (const [index, { file, key, line, reason }] of missing.entries()) {
-    yield `${file}: missing ${key ?? 'file'}`;
+  for (const [index, { file, key, line, reason, isOutdated }] of missing.entries()) {
+    yield `${file}: ${isOutdated ? 'outdated' : 'missing'} ${key ?? 'file'}`;
     if (line !== undefined && line !== key) yield `    ${line}`;
     const next = missing[index + 1];
     if (next?.file === file && next.reason === reason) continue;

@@ -20,6 +20,8 @@ const TRAILING_COMMENT = /\s+# (.*)$/;
 const EXAMPLE = /^(\s*- |HALO_\w+=|@id|forbid )/;
 const ASSIGNMENT = /^\s*(?:export\s+)?([A-Za-z_]\w*)=/;
 const RULE_ID = /^\s*@id\(\s*"([^"]+)"\s*\)/;
+/** Marks a starter rule that has changed. Users keep this comment when they adapt the rule. */
+const REVISION = /^Revised in \d+\.\d+:/;
 const WORD = /[\w./@-]+/g;
 /** Keys that name the entries of a list. Entries without a name are examples. */
 const ENTRY_NAMES = new Set(['name', 'agent']);
@@ -86,6 +88,32 @@ export function missingAssignments(template: string, own: string): MissingPart[]
 /** `own` is the text of all policy files, because a rule can be in any of them. */
 export function missingRules(template: string, own: string): MissingPart[] {
   return missingNames(template, own, RULE_ID);
+}
+
+/** The rules that `own` has, but without the template's note of a revision above them. */
+export function outdatedRules(template: string, own: string): MissingPart[] {
+  const present = revisionsOf(own);
+  return [...revisionsOf(template)].flatMap(([key, notes]) => {
+    const known = present.get(key)?.map((note) => REVISION.exec(note)?.[0]);
+    const lacking = notes.filter((note) => known?.includes(REVISION.exec(note)?.[0]) === false);
+    return lacking.length === 0 ? [] : [{ key, line: key, reason: lacking.join('\n') }];
+  });
+}
+
+/** By rule. */
+function revisionsOf(text: string): Map<string, string[]> {
+  const lines = text.split(/\r?\n/);
+  const revisions = new Map<string, string[]>();
+  for (const [index, line] of lines.entries()) {
+    const id = RULE_ID.exec(line)?.[1];
+    if (id === undefined) continue;
+    const comments = commentAbove(lines, index).split('\n');
+    revisions.set(
+      id,
+      comments.filter((one) => REVISION.test(one)),
+    );
+  }
+  return revisions;
 }
 
 export function ruleCount(template: string): number {

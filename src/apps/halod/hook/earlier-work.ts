@@ -1,120 +1,169 @@
 /**
  * Finds out whether a delete or an overwrite loses work from before the session. Files that the
- * session has written are mostly its own scratch files, and asking about those would be a nuisance.
+ * session has created are mostly its own scratch files, and asking about those would be a nuisance.
+ * Beyond a limit, work is assumed.
  */
-import { lstatSync, readdirSync, realpathSync, type Stats } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import type { Stats } from 'node:fs';
+import { dirname, relative, sep } from 'node:path';
 import type { Loss } from '#coding-agents/hooks/files.js';
+import { isGenerated, type Standing } from '#coding-agents/hooks/generated.js';
+import { isWithin } from '#coding-agents/hooks/places.js';
 import { systemClock } from '#runtime/time/clock.js';
-import { repositoryOf } from './project.js';
-import type { LocalRepositories } from './repositories.js';
+import { realPathOf, Search, statsOf } from './disk.js';
+import { repositoryOf, textOf } from './project.js';
+import type { LocalRepositories, Unsaved } from './repositories.js';
+import type { SessionFiles } from './session-files.js';
 
-/** For one path, which keeps its search to milliseconds. Beyond either limit, work is assumed. */
-const ENTRIES_MAX = 2_000;
 /** For all paths of one tool call together. */
 const DEADLINE_MS = 3_000;
 /** The assumed age of a session whose start is unknown. */
 const SESSION_AGE_MS = 3_600_000;
-const WILDCARD = /[*?]/;
+/** New content that has this share of a file's lines is an edit of it. */
+const KEPT_SHARE = 0.75;
+/** More than a model writes in one call. */
+const COMPARED_BYTES_MAX = 1024 * 1024;
+
+export interface Session {
+  /** The session began when its client created this file. */
+  readonly transcript: unknown;
+  readonly projects: readonly string[];
+  readonly files: SessionFiles;
+}
 
 export class EarlierWork {
-  private entriesLeft = ENTRIES_MAX;
   private deadlineMs: number | undefined;
-  private startMs: number | undefined;
+  private knownStartMs: number | undefined;
 
-  /** The session began when its client created the file `transcript`. */
   constructor(
-    private readonly transcript: unknown,
+    private readonly session: Session,
     private readonly repositories: LocalRepositories,
   ) {}
 
+  /** The fact `discardsWork`. It must not cover more, or existing policies would ask more often. */
   isLost(path: string, loss: Loss): boolean {
-    this.deadlineMs ??= systemClock.monotonicMs() + DEADLINE_MS;
-    if (systemClock.monotonicMs() > this.deadlineMs) return true;
-    this.entriesLeft = ENTRIES_MAX;
-    const paths = loss === 'content' ? [realPathOf(path)] : this.matching(path);
-    if (this.entriesLeft <= 0) return true;
-    const old = paths.filter(
-      (one) => (loss === 'tree' || statsOf(one)?.isFile()) && this.hasOldFile(one),
+    const hasOldFile = (one: string): boolean =>
+      this.isLate || new Search().hasFile(one, (_, stats) => stats.mtimeMs < this.startMs);
+    const parts = this.unsavedParts(path, loss, hasOldFile);
+    return (
+      parts?.some((one) => !(one.isBelow && one.kind === 'ignored') && hasOldFile(one.path)) ?? true
     );
-    const byRepository = new Map<string | undefined, string[]>();
-    for (const one of old.map(realPathOf)) {
-      const repository = repositoryOf(one);
-      byRepository.set(repository, [...(byRepository.get(repository) ?? []), one]);
-    }
-    return [...byRepository].some(([repository, files]) => {
-      this.entriesLeft = ENTRIES_MAX;
-      const unsaved = repository && this.repositories.unsaved(repository, files);
-      return !unsaved || unsaved.some((one) => this.hasOldFile(one));
-    });
   }
 
-  /** Expands `*` and `?` as the shell does. */
-  private matching(pattern: string): string[] {
-    if (!WILDCARD.test(pattern)) return [pattern];
-    const name = basename(pattern);
-    return this.matching(dirname(pattern)).flatMap((directory) => {
-      if (!WILDCARD.test(name)) return join(directory, name);
-      const names = this.namesIn(directory).filter((one) => isMatch(one, name));
-      return names.map((one) => join(directory, one));
-    });
+  /** The fact `unrecoverable`. `content` is what replaces the file. */
+  isUnrecoverable(path: string, loss: Loss, content?: string): boolean {
+    if (content !== undefined && keepsMost(path, content)) return false;
+    const mayHoldWork = (one: string): boolean =>
+      this.holdsWork(one, this.projectOf(one), 'other', false);
+    const parts = this.unsavedParts(path, loss, mayHoldWork);
+    return parts?.some((part) => this.isWork(part)) ?? true;
   }
 
-  private hasOldFile(path: string): boolean {
+  /** Call this before a file changes, while its times still show where it came from. */
+  onWrite(written: string, isWhole: boolean): void {
+    const path = realPathOf(written);
     const stats = statsOf(path);
-    if (stats?.isDirectory()) {
-      const names = this.namesIn(path);
-      return this.entriesLeft <= 0 || names.some((name) => this.hasOldFile(join(path, name)));
+    if (!stats?.isFile() || stats.size === 0) return;
+    const { files } = this.session;
+    if (!this.isEarlier(path, stats, !isWhole)) return;
+    if (isWhole) {
+      if (this.isUnrecoverable(path, 'content')) files.noteReplacement(path, stats);
+      return;
     }
-    this.startMs ??= startOf(this.transcript);
-    return !!stats?.isFile() && stats.size > 0 && stats.mtimeMs < this.startMs;
+    const repository = repositoryOf(path);
+    if (repository && this.repositories.isSaved(repository, path)) files.forget(path);
+    else files.noteEdit(path);
   }
 
-  private namesIn(directory: string): string[] {
-    try {
-      const names = this.entriesLeft > 0 ? readdirSync(directory) : [];
-      this.entriesLeft -= names.length;
-      return names.slice(0, ENTRIES_MAX);
-    } catch {
-      return [];
+  private get isLate(): boolean {
+    this.deadlineMs ??= systemClock.monotonicMs() + DEADLINE_MS;
+    return systemClock.monotonicMs() > this.deadlineMs;
+  }
+
+  private get startMs(): number {
+    const { transcript } = this.session;
+    this.knownStartMs ??=
+      (typeof transcript === 'string' && statsOf(transcript)?.birthtimeMs) ||
+      systemClock.wallMs() - SESSION_AGE_MS;
+    return this.knownStartMs;
+  }
+
+  /** Undefined if they are unknown. Git is asked only about the paths that `mayMatter` accepts. */
+  private unsavedParts(
+    pattern: string,
+    loss: Loss,
+    mayMatter: (path: string) => boolean,
+  ): Unsaved[] | undefined {
+    const search = new Search();
+    const paths = loss === 'content' ? [realPathOf(pattern)] : search.matching(pattern);
+    if (search.isExhausted || this.isLate) return undefined;
+    const byRepository = new Map<string | undefined, string[]>();
+    for (const one of paths) {
+      const stats = statsOf(one);
+      if (!stats?.isFile() && !(loss === 'tree' && stats?.isDirectory())) continue;
+      const path = realPathOf(one);
+      if (!mayMatter(path)) continue;
+      const repository = repositoryOf(path);
+      byRepository.set(repository, [...(byRepository.get(repository) ?? []), path]);
     }
+    const parts = [...byRepository].map(([repository, own]) => {
+      const listed =
+        repository === undefined ? undefined : this.repositories.unsaved(repository, own);
+      return (
+        listed ??
+        own.map((path): Unsaved => ({ path, kind: 'unknown', listed: path, isBelow: false }))
+      );
+    });
+    return parts.flat();
+  }
+
+  private isWork({ path, kind, listed }: Unsaved): boolean {
+    const project = this.projectOf(path);
+    if (kind === 'tracked') return this.holdsWork(path, project, 'other', true);
+    if (kind === 'ignored') return this.holdsWork(path, repositoryOf(dirname(listed)), kind, false);
+    // The folders above `listed` have committed files, so they hold source whatever their names.
+    if (kind === 'untracked') return this.holdsWork(path, dirname(listed), kind, false);
+    return this.holdsWork(path, project, project === undefined ? 'other' : 'untracked', false);
+  }
+
+  /** Only the names below `root` can mark a file as generated. */
+  private holdsWork(
+    path: string,
+    root: string | undefined,
+    standing: Standing,
+    isTracked: boolean,
+  ): boolean {
+    const nameOf = (one: string): string =>
+      (root === undefined ? one : relative(root, one)).replaceAll(sep, '/');
+    return (
+      this.isLate ||
+      new Search().hasFile(
+        path,
+        (file, stats) =>
+          !isGenerated(nameOf(file), standing) && this.isEarlier(file, stats, isTracked),
+        (folder) => isGenerated(`${nameOf(folder)}/`, standing),
+      )
+    );
+  }
+
+  /** When a tracked file was created says nothing about its uncommitted changes. */
+  private isEarlier(path: string, stats: Stats, isTracked: boolean): boolean {
+    const origin = this.session.files.originOf(path, stats);
+    if (origin !== undefined) return origin === 'earlier';
+    const createdMs = (!isTracked && stats.birthtimeMs) || Infinity;
+    return Math.min(stats.mtimeMs, createdMs) < this.startMs;
+  }
+
+  private projectOf(path: string): string | undefined {
+    return this.session.projects.map(realPathOf).findLast((project) => isWithin(path, project));
   }
 }
 
-/** Not a regular expression, whose time can grow exponentially with the number of `*`. */
-function isMatch(name: string, pattern: string): boolean {
-  if (name.startsWith('.') && !pattern.startsWith('.')) return false;
-  let ends = [0];
-  for (const symbol of pattern.split('')) {
-    const [first] = ends;
-    if (first === undefined) return false;
-    ends =
-      symbol === '*'
-        ? Array.from({ length: name.length - first + 1 }, (_, at) => first + at)
-        : ends
-            .filter((at) => at < name.length && [name[at], '?'].includes(symbol))
-            .map((at) => at + 1);
-  }
-  return ends.includes(name.length);
-}
-
-function startOf(transcript: unknown): number {
-  const stats = typeof transcript === 'string' ? statsOf(transcript) : undefined;
-  return stats?.birthtimeMs || systemClock.wallMs() - SESSION_AGE_MS;
-}
-
-function statsOf(path: string): Stats | undefined {
-  try {
-    return lstatSync(path, { throwIfNoEntry: false });
-  } catch {
-    return undefined;
-  }
-}
-
-function realPathOf(path: string): string {
-  try {
-    return realpathSync.native(path);
-  } catch {
-    return path;
-  }
+function keepsMost(path: string, content: string): boolean {
+  const linesOf = (text: string): string[] => text.split('\n').map((line) => line.trim());
+  const sizeOf = (lines: readonly string[]): number => lines.join('').length;
+  const old = textOf(path, COMPARED_BYTES_MAX);
+  if (old === undefined) return false;
+  const kept = new Set(linesOf(content));
+  const lines = linesOf(old);
+  return sizeOf(lines.filter((line) => kept.has(line))) >= KEPT_SHARE * sizeOf(lines);
 }

@@ -9,6 +9,7 @@ import type { CodingAgent } from '#coding-agents/names.js';
 import { HOOK_PARTS } from '#coding-agents/registry/hook.js';
 import { isRecord, parseObject } from '#runtime/json.js';
 import { readCapped } from '#runtime/read-capped.js';
+import { attempt } from './disk.js';
 import { type EventSource, goesToGateway } from './gateway-route.js';
 import { repositoryName } from './remote.js';
 import { workspaceOf } from './workspace.js';
@@ -55,7 +56,7 @@ export async function bodyOf(text: string, source: EventSource): Promise<HookBod
   if (sent === undefined) throw new UnusableCall('the event has no tool_input');
   // A free-form tool has text as its input, instead of an object.
   const input = (isRecord(sent) ? sent : { input: sent }) as JsonObject;
-  const position = { cwd: directory, start, transcript: event['transcript_path'] };
+  const position = { cwd: directory, start, session, transcript: event['transcript_path'] };
   const workspace = workspaceOf(position, input, source, realPath);
   const call =
     mayUseGateway && (await goesToGateway({ tool, directory, server }, source))
@@ -96,12 +97,4 @@ function realPath(path: string, links = 0): string {
   const own = join(parent, basename(path));
   const target = links < LINKS_MAX ? attempt(() => readlinkSync(own)) : undefined;
   return target === undefined ? own : realPath(resolve(parent, target), links + 1);
-}
-
-function attempt(work: () => string | undefined): string | undefined {
-  try {
-    return work();
-  } catch {
-    return undefined;
-  }
 }

@@ -1,4 +1,4 @@
-import { withoutFacts } from '#coding-agents/hooks/facts.js';
+import { withoutFacts, withoutNewerFacts } from '#coding-agents/hooks/facts.js';
 import { isRejected } from '../server-client.js';
 import type { HookBody } from './event.js';
 import type { HookResult } from './responses.js';
@@ -10,21 +10,30 @@ type Result = Partial<HookResult>;
 type Send = (body: HookBody) => Promise<Result>;
 
 /**
- * Sends a call again without its facts if it is rejected, as release 1.0 does for unknown fields.
+ * Sends a call again with fewer facts if it is rejected, as older releases do for unknown fields.
  * The outcome is not cached, because during an upgrade each call can reach a different release.
  */
 export async function withFallback(body: HookBody, send: Send): Promise<Result> {
-  const current = await unlessRejected(body, send);
+  const current = await sendWithFacts(body, send);
   if (current !== undefined) return current;
   const result = await send({ ...withoutFacts(body), actions: body.actions.map(withoutFacts) });
   const needsLink = result.decision === 'deny' && result.reasons?.[0] === 'confirmation_required';
   if (!needsLink || result.link !== undefined) return result;
   // Only a newer replica knows confirmations. A rejected attempt is quick and leaves no record.
   for (let attempt = 0; attempt < CONFIRMATION_ATTEMPTS; attempt += 1) {
-    const newer = await unlessRejected(body, send);
+    const newer = await sendWithFacts(body, send);
     if (newer !== undefined) return newer;
   }
   return result;
+}
+
+/** Undefined if the server knows no facts. Release 1.1 still gets those that it knows. */
+async function sendWithFacts(body: HookBody, send: Send): Promise<Result | undefined> {
+  const result = await unlessRejected(body, send);
+  if (result !== undefined || body.actions.every((one) => one.unrecoverable === undefined)) {
+    return result;
+  }
+  return unlessRejected({ ...body, actions: body.actions.map(withoutNewerFacts) }, send);
 }
 
 async function unlessRejected(body: HookBody, send: Send): Promise<Result | undefined> {

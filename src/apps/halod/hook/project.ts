@@ -13,6 +13,8 @@ export interface Position {
   readonly start: string | undefined;
   /** The event's `transcript_path`. */
   readonly transcript?: unknown;
+  /** The event's `session_id`. */
+  readonly session?: string;
 }
 
 /** The project, followed by the worktree of it that `cwd` is in, if that is another one. */

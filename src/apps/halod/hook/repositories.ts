@@ -22,6 +22,17 @@ const STATUS: Readonly<Record<Change, RegExp>> = {
   ignored: /^!!/,
 };
 
+const OTHERS = ['untracked', 'ignored'] as const;
+
+export interface Unsaved {
+  readonly path: string;
+  readonly kind: 'tracked' | 'untracked' | 'ignored' | 'unknown';
+  /** What Git lists: the path, or a directory around it that has no committed file. */
+  readonly listed: string;
+  /** The path is below one that was asked for. */
+  readonly isBelow: boolean;
+}
+
 export class LocalRepositories implements Repositories {
   private deadlineMs: number | undefined;
   /** By command, so that a delete of many files costs no more than a delete of one. */
@@ -34,20 +45,27 @@ export class LocalRepositories implements Repositories {
     return entries?.some((entry) => kinds.some((kind) => STATUS[kind].test(entry))) ?? true;
   }
 
-  /**
-   * The parts of `paths` that Git cannot restore, or undefined if that is unknown. Ignored files
-   * below a path are left out, because they are mostly built from the files around them.
-   */
-  unsaved(repository: string, paths: readonly string[]): string[] | undefined {
+  /** The parts of `paths` that Git cannot restore, or undefined if that is unknown. */
+  unsaved(repository: string, paths: readonly string[]): Unsaved[] | undefined {
     // Git lists nothing for a path deep inside an ignored directory, so it gets the top one.
     const tops = new Set(paths.map((path) => relative(repository, path).split(sep)[0] || '.'));
     const names = [...tops].map((name) => `:(literal)${name}`);
-    return this.status(repository, ['untracked', 'ignored'], names)?.flatMap((entry) => {
+    return this.status(repository, ['untracked', 'ignored'], names)?.flatMap((entry): Unsaved[] => {
       const listed = resolve(repository, entry.slice(3));
+      const kind = OTHERS.find((one) => STATUS[one].test(entry)) ?? 'tracked';
       const inside = paths.filter((path) => isWithin(path, listed));
-      if (inside.length > 0 || STATUS.ignored.test(entry)) return inside;
-      return paths.some((path) => isWithin(listed, path)) ? listed : [];
+      if (inside.length > 0) return inside.map((path) => ({ path, kind, listed, isBelow: false }));
+      const isBelow = paths.some((path) => isWithin(listed, path));
+      return isBelow ? [{ path: listed, kind, listed, isBelow }] : [];
     });
+  }
+
+  /** Whether Git has this file's content. Unlike `unsaved`, it looks at no other file. */
+  isSaved(repository: string, path: string): boolean {
+    const name = `:(literal)${relative(repository, path).replaceAll(sep, '/')}`;
+    const options = this.withoutFilters(repository);
+    const command = ['ls-files', '--modified', '--others', '--', name];
+    return options !== undefined && this.git(repository, [...options, ...command]) === '';
   }
 
   /**
@@ -96,15 +114,11 @@ export class LocalRepositories implements Repositories {
     kinds: readonly Change[],
     paths: readonly string[],
   ): string[] | undefined {
-    const settings = this.settings(directory);
-    if (settings === undefined) return undefined;
-    const filters = [...settings.keys()].filter((key) => key.startsWith('filter.'));
-    // `-c` ends a name at its first `=`, so such a filter cannot be turned off.
-    if (filters.some((key) => key.includes('='))) return undefined;
+    const options = this.withoutFilters(directory);
+    if (options === undefined) return undefined;
     const listsOthers = kinds.includes('untracked') || kinds.includes('ignored');
     const status = this.git(directory, [
-      // An empty value is no program, and is false for `required`.
-      ...filters.flatMap((key) => ['-c', `${key}=`]),
+      ...options,
       'status',
       '--porcelain',
       '-z',
@@ -116,6 +130,17 @@ export class LocalRepositories implements Repositories {
       ...paths,
     ]);
     return status?.split('\0').filter(Boolean);
+  }
+
+  /** The options that turn off the repository's filters, if that is possible. */
+  private withoutFilters(directory: string): string[] | undefined {
+    const settings = this.settings(directory);
+    if (settings === undefined) return undefined;
+    const filters = [...settings.keys()].filter((key) => key.startsWith('filter.'));
+    // `-c` ends a name at its first `=`, so such a filter cannot be turned off.
+    if (filters.some((key) => key.includes('='))) return undefined;
+    // An empty value is no program, and is false for `required`.
+    return filters.flatMap((key) => ['-c', `${key}=`]);
   }
 
   private settings(directory: string): Map<string, string> | undefined {

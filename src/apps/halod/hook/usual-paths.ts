@@ -4,8 +4,9 @@
  * path too, so every rule that names that path protects it, on any version of the server.
  */
 import { readdirSync, statSync } from 'node:fs';
-import { dirname, join, relative, sep } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import type { Workspace } from '#coding-agents/hooks/files.js';
+import { isWithin } from '#coding-agents/hooks/places.js';
 import { SETTINGS_DIRECTORIES } from '#coding-agents/hooks/tool-calls.js';
 import { type Environment, movedDirectory } from '#coding-agents/parts/files.js';
 import { HOOK_PARTS } from '#coding-agents/registry/hook.js';
@@ -40,6 +41,9 @@ const CREDENTIALS: readonly string[] = [
   '.pypirc',
   '.pgpass',
   '.my.cnf',
+  ...(process.platform === 'win32'
+    ? ['_netrc', 'AppData/Roaming/gcloud', 'AppData/Roaming/GitHub CLI']
+    : []),
 ];
 const AGENT_FILES = Object.values(HOOK_PARTS).map(({ files }) => files);
 
@@ -58,13 +62,9 @@ export function usualPathFinder(surroundings: Surroundings): (path: string) => s
   return (path) => {
     displaced ??= displacedLocations(surroundings);
     return displaced
-      .filter(({ actual }) => contains(actual, path))
+      .filter(({ actual }) => isWithin(path, actual))
       .map(({ usual, actual }) => usual + path.slice(actual.length));
   };
-}
-
-function contains(directory: string, path: string): boolean {
-  return path === directory || path.startsWith(directory + sep);
 }
 
 function displacedLocations(surroundings: Surroundings): Location[] {
@@ -99,7 +99,7 @@ function homeLocations({ home, projects, environment, statePath }: Surroundings)
   });
   const usualState = join(home, '.halod');
   // The policy forbids all of the state directory, so one that holds the user's work is left out.
-  const isDedicated = statePath && ![home, ...projects].some((one) => contains(statePath, one));
+  const isDedicated = statePath && ![home, ...projects].some((one) => isWithin(one, statePath));
   const state = { usual: usualState, actual: isDedicated ? statePath : usualState };
   return [...settings, state, ...inPlace(home, CREDENTIALS)];
 }

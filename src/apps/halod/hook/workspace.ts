@@ -4,8 +4,10 @@ import type { JsonObject } from '#audit/format/canonical-json.js';
 import type { Workspace } from '#coding-agents/hooks/files.js';
 import { EarlierWork } from './earlier-work.js';
 import type { EventSource } from './gateway-route.js';
+import { Junctions } from './junctions.js';
 import { type Position, projectsOf } from './project.js';
 import { LocalRepositories } from './repositories.js';
+import { SessionFiles } from './session-files.js';
 import { settingsVariables, usualPathFinder } from './usual-paths.js';
 
 /** This device, as a tool call in `cwd` sees it. */
@@ -17,12 +19,15 @@ export function workspaceOf(
 ): Workspace & { readonly projects: readonly string[] } {
   const { home, environment } = source;
   const { cwd } = position;
-  const temporary = environment['TMPDIR'];
+  const temporary = process.platform === 'win32' ? environment['TEMP'] : environment['TMPDIR'];
   const hasOwnDirectory = typeof command === 'string' && typeof workdir === 'string';
   const repositories = new LocalRepositories(environment);
-  const earlierWork = new EarlierWork(position.transcript, repositories);
   const projects = projectsOf(position, home);
   const statePath = source.state?.path;
+  const { transcript, session = '' } = position;
+  const files = new SessionFiles(statePath, session);
+  const earlierWork = new EarlierWork({ transcript, projects, files }, repositories);
+  const junctions = new Junctions();
   return {
     home,
     directory: hasOwnDirectory ? resolve(cwd, workdir) : cwd,
@@ -32,6 +37,9 @@ export function workspaceOf(
     temporary: temporary && isAbsolute(temporary) ? temporary : undefined,
     repositories,
     losesWork: (path, loss) => earlierWork.isLost(path, loss),
+    isUnrecoverable: (path, loss, content) => earlierWork.isUnrecoverable(path, loss, content),
+    onWrite: (path, isWhole) => earlierWork.onWrite(path, isWhole),
+    linkTargets: (path) => junctions.targetsOf(path),
     realPath,
     exists: existsSync,
   };

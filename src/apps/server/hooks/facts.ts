@@ -26,6 +26,7 @@ export const actionFacts = {
   environment: optional(yesOrNo('Whether it outputs variables that may hold secrets.')),
   sql: optional(listOf(word(STATEMENTS, 'A kind of statement.'), 0, STATEMENTS.length)),
   discardsWork: optional(yesOrNo('Whether it would discard work that exists nowhere else.')),
+  unrecoverable: optional(yesOrNo('Whether it loses a file that Git or a build cannot restore.')),
   branch: optional(opaque(COMMAND_BYTES_MAX, 'The branch that a push changes.')),
   rewrites: optional(yesOrNo('Whether the push forces or deletes that branch.')),
   place: optional(word(PLACES, 'Where the file is.')),

@@ -1,0 +1,54 @@
+/** What the evaluation of a tool call needs to know about the device. */
+
+/** The kinds of uncommitted work. `modified` excludes what is staged, and `tracked` includes it. */
+export type Change = 'modified' | 'tracked' | 'untracked' | 'ignored';
+
+export interface Repositories {
+  /** Whether these paths, or any if there are none, have such changes. True if in doubt. */
+  hasChanges(directory: string, kinds: readonly Change[], paths: readonly string[]): boolean;
+  /** Whether deleting these branches loses commits that exist nowhere else. True if in doubt. */
+  losesCommits(directory: string, branches: readonly string[]): boolean;
+  /** The checked-out branch. */
+  branch(directory: string): string | undefined;
+  /** The remote branch that a push without a refspec changes, when `branch` is checked out. */
+  pushTarget(directory: string, branch: string): string | undefined;
+}
+
+/** What is lost at a path: one file's content, the files that match it, or everything below it. */
+export type Loss = 'content' | 'file' | 'tree';
+
+/** The device that a call runs on. */
+export interface Workspace {
+  readonly home: string;
+  /** The working directory, as an absolute path. Its form shows whether this is Windows. */
+  readonly directory: string;
+  /** The project, and the worktree of it that is in use, if any. Default: the working directory. */
+  readonly projects?: readonly string[];
+  /** The value of `TMPDIR`, or on Windows of `TEMP`. */
+  readonly temporary?: string | undefined;
+  /** The names of the agents' settings directories. */
+  readonly settingsDirectories?: readonly string[];
+  /** The variables that move an agent's settings directory, if they are set. */
+  readonly settingsVariables?: ReadonlyMap<string, string>;
+  /** The usual paths of the settings or credentials that really are at this path. */
+  readonly usualPaths?: (path: string) => readonly string[];
+  /** Default: every repository has uncommitted work, and an unknown branch. */
+  readonly repositories?: Repositories;
+  /** Whether this loses a file from before the session that Git cannot restore. Default: no. */
+  readonly losesWork?: (path: string, loss: Loss) => boolean;
+  /**
+   * Also counts files that the session has edited, and no generated ones. `content` is what
+   * replaces the file. Default: `losesWork`, unless the path looks generated.
+   */
+  readonly isUnrecoverable?: (path: string, loss: Loss, content?: string) => boolean;
+  /** Called for each file that the call would edit or replace. */
+  readonly onWrite?: (path: string, isWhole: boolean) => void;
+  /**
+   * The directories elsewhere that links at or below the path lead to. Undefined if the search is
+   * beyond a limit.
+   */
+  readonly linkTargets?: (path: string) => readonly string[] | undefined;
+  /** Follows the symbolic links in as much of an absolute path as exists. */
+  realPath(path: string): string;
+  exists(path: string): boolean;
+}
