@@ -1,20 +1,12 @@
 /** Resolves the paths of one tool call into file actions. */
 import { posix } from 'node:path';
 import { type ActionList, PATH_LENGTH_MAX, UnusableCall } from './actions.js';
+import { DevicePaths } from './device-paths.js';
 import { type AccessFacts, type PathFacts, type Place, withoutDefaults } from './facts.js';
 import { looksGenerated } from './generated.js';
-import {
-  ignoresCase,
-  isRooted,
-  isSamePath,
-  isWindowsPath,
-  resolvePath,
-  shareOf,
-  usualSpelling,
-  windowsFolder,
-} from './paths.js';
+import { isRooted, usualSpelling } from './paths.js';
 import { isWithin, pathFacts, type Roots } from './places.js';
-import type { Loss, Workspace } from './workspace.js';
+import type { Loss, LossDetails, Workspace } from './workspace.js';
 
 export type { Change, Loss, Repositories, Workspace } from './workspace.js';
 
@@ -58,6 +50,7 @@ export class Files {
    * be skipped.
    */
   private directories: Directories;
+  private readonly paths: DevicePaths;
   private readonly roots: Roots;
   private readonly seen = new Set<string>();
 
@@ -66,12 +59,13 @@ export class Files {
     private readonly actions: ActionList,
   ) {
     const { home, directory, projects = [directory], temporary } = workspace;
-    this.directories = byPath([{ value: this.spelled(directory), computed: false }]);
+    this.paths = new DevicePaths(workspace);
+    this.directories = byPath([{ value: this.paths.spelled(directory), computed: false }]);
     this.current = this.directories;
     const spellings = (paths: readonly string[]): string[] =>
       paths
-        .map((path) => this.spelled(path))
-        .flatMap((path) => [path, this.spelled(workspace.realPath(path))]);
+        .map((path) => this.paths.spelled(path))
+        .flatMap((path) => [path, this.paths.real(path)]);
     this.roots = {
       projects: spellings(projects),
       homes: spellings([home]),
@@ -94,7 +88,7 @@ export class Files {
   }
 
   allExist(directories: Directories): boolean {
-    return [...directories.values()].every((one) => !one.computed && this.isOnDisk(one.value));
+    return [...directories.values()].every((one) => !one.computed && this.paths.exists(one.value));
   }
 
   /** The current directories after changing to each of `steps`. Undefined if one is unknown. */
@@ -112,7 +106,7 @@ export class Files {
   }
 
   exists(path: Text): boolean {
-    return this.resolved(path, this.directories).some(({ value }) => this.isOnDisk(value));
+    return this.resolved(path, this.directories).some(({ value }) => this.paths.exists(value));
   }
 
   /** A read, or a write that keeps the file's content. */
@@ -143,7 +137,9 @@ export class Files {
   /** The same by a file tool, for which rules that read only `discardsWork` never ask. */
   addReplacement(text: Text, content?: string): void {
     const paths = this.resolved(text, this.current);
-    const unrecoverable = paths.some((one) => this.lossOf(one, 'content', content).unrecoverable);
+    const unrecoverable = paths.some(
+      (one) => this.lossOf(one, 'content', { content }).unrecoverable,
+    );
     // New content that keeps most of the old is an edit.
     this.reportWrite(text, unrecoverable);
     this.addAccess('file:write', text, unrecoverable ? { unrecoverable } : {});
@@ -165,13 +161,12 @@ export class Files {
     const guesses = text.guesses?.filter(Boolean);
     const deleted = this.guessed({ ...text, guesses }, this.current);
     for (const path of deleted) {
-      const loss = canLoseWork ? this.lossOf(path, recursive ? 'tree' : 'file') : {};
+      // Deleting a link leaves its target, unless a slash follows it.
+      const follows = text.value.endsWith('/');
+      const loss = canLoseWork && this.lossOf(path, recursive ? 'tree' : 'file', { follows });
       const facts = { deletes: true, recursive, ...loss };
       this.addPath('file:write', path, facts);
-      // Deleting a link leaves its target, unless a slash follows it.
-      const real = text.value.endsWith('/')
-        ? this.followed(text, path).value
-        : this.inRealParent(path.value);
+      const real = follows ? this.followed(text, path).value : this.paths.inRealParent(path.value);
       this.addPath('file:write', { ...path, value: real }, facts);
     }
     if (recursive) this.addJunctions({ ...text, guesses });
@@ -183,17 +178,17 @@ export class Files {
    * lead to. Their versions are unknown, so every recursive delete is assumed to.
    */
   addJunctions(tree: Text): void {
-    const { directory, linkTargets } = this.workspace;
-    if (linkTargets === undefined || !isWindowsPath(directory)) return;
+    const { linkTargets } = this.workspace;
+    if (linkTargets === undefined || !this.paths.isWindows) return;
     const facts = { deletes: true, recursive: true };
     for (const path of this.guessed(tree, this.current)) {
-      if (this.isForeign(path.value) || path.tail !== undefined) continue;
+      if (this.paths.isForeign(path.value) || path.tail !== undefined) continue;
       const targets = linkTargets(path.value);
       if (targets === undefined) {
         this.addPath('file:write', { value: `${path.value}/{}`, computed: true, tail: '' }, facts);
       }
       for (const target of targets ?? []) {
-        const linked = { value: this.spelled(target), computed: path.computed };
+        const linked = { value: this.paths.spelled(target), computed: path.computed };
         this.addPath('file:write', linked, { ...facts, ...this.lossOf(linked, 'tree') });
       }
     }
@@ -219,23 +214,25 @@ export class Files {
     return this.locate(path.value, path).place;
   }
 
-  private lossOf(path: Path, loss: Loss, content?: string): Partial<AccessFacts> {
+  private lossOf(path: Path, loss: Loss, details: LossDetails = {}): Partial<AccessFacts> {
     const { value } = path;
     const { losesWork, isUnrecoverable } = this.workspace;
     const { place, projectPath } = this.locate(value, path);
     // Git's own files, such as a stale `index.lock`, are not work.
     if (STREAM.test(value) || value.includes('/.git/')) return {};
     if (place === 'temporary' || place === 'unknown') return {};
+    // What an overwrite would replace on another share is unknown.
+    if (this.paths.isForeign(value)) return { unrecoverable: true };
     const discardsWork = losesWork?.(value, loss) ?? false;
     const unrecoverable =
-      isUnrecoverable?.(value, loss, content) ??
+      isUnrecoverable?.(value, loss, details) ??
       (discardsWork && !looksGenerated(value, projectPath, loss === 'tree'));
     return { discardsWork, unrecoverable };
   }
 
   private reportWrite(text: Text, isWhole: boolean): void {
     for (const path of this.guessed(text, this.current)) {
-      const isWatched = !STREAM.test(path.value) && !this.isForeign(path.value);
+      const isWatched = !STREAM.test(path.value) && !this.paths.isForeign(path.value);
       if (isWatched && !['temporary', 'unknown'].includes(this.placeOf(path))) {
         this.workspace.onWrite?.(path.value, isWhole);
       }
@@ -273,7 +270,7 @@ export class Files {
     };
     this.actions.add(own);
     // Rules know a file by its usual name. Those about its place still see where it really is.
-    const moved = this.workspace.usualPaths?.(value).map((one) => this.spelled(one)) ?? [];
+    const moved = this.workspace.usualPaths?.(value).map((one) => this.paths.spelled(one)) ?? [];
     for (const usual of [value, ...moved].map(usualSpelling).filter((one) => one !== value)) {
       const { homePath } = pathFacts(usual, this.roots);
       this.actions.add({
@@ -304,38 +301,8 @@ export class Files {
     if (STREAM.test(path.value)) return path;
     // The OS resolves a link before a following `..`, so such a path must not be normalized first.
     const target =
-      !isWindowsPath(path.value) && /^\/.*\/\.\.\//.test(text.value) ? text.value : path.value;
-    return { ...path, value: this.realPath(target) };
-  }
-
-  private realPath(path: string): string {
-    return this.isForeign(path) ? path : this.spelled(this.workspace.realPath(path));
-  }
-
-  private inRealParent(path: string): string {
-    const parent = this.spelled('..', path);
-    return this.spelled(`./${path.slice(parent.length)}`, this.realPath(parent));
-  }
-
-  private isOnDisk(path: string): boolean {
-    return !this.isForeign(path) && this.workspace.exists(path);
-  }
-
-  /** A look at a share would sign the user in to its server, before the call is even allowed. */
-  private isForeign(path: string): boolean {
-    const share = isWindowsPath(this.workspace.directory) ? shareOf(path) : undefined;
-    const { projects, homes } = this.roots;
-    return share !== undefined && ![...projects, ...homes].some((one) => shareOf(one) === share);
-  }
-
-  private spelled(path: string, directory = this.workspace.directory): string {
-    return resolvePath(directory, path, windowsFolder('TEMP', this.workspace));
-  }
-
-  /** Rules compare names exactly, so a file that exists gets the letter case that it has on disk. */
-  private cased(path: string): string {
-    const real = ignoresCase(path) && !STREAM.test(path) ? this.realPath(path) : path;
-    return isSamePath(real, path) ? real : path;
+      !this.paths.isWindows && /^\/.*\/\.\.\//.test(text.value) ? text.value : path.value;
+    return { ...path, value: this.paths.real(target) };
   }
 
   private guessed({ value, computed, guesses = [value] }: Text, from: Directories): Path[] {
@@ -344,17 +311,17 @@ export class Files {
 
   private resolved({ value, computed }: Text, from: Directories): Path[] {
     const { home } = this.workspace;
-    const slashed = isWindowsPath(this.workspace.directory) ? value.replaceAll('\\', '/') : value;
+    const slashed = this.paths.isWindows ? value.replaceAll('\\', '/') : value;
     const path = slashed.replace(/^~([\w.-]*)(?=\/|$)/, (_, user: string) =>
-      user === '' ? home : this.spelled(`../${user}`, home),
+      user === '' ? home : this.paths.spelled(`../${user}`, home),
     );
     const ownTail = computed ? /^(?:[$`]|\{\})[^/]*(.*)$/s.exec(path)?.[1] : undefined;
     return [...from.values()].map((directory) => {
-      const spelled = this.spelled(path, directory.value);
+      const spelled = this.paths.spelled(value.startsWith('\\') ? value : path, directory.value);
       if (spelled.length > PATH_LENGTH_MAX) {
         throw new UnusableCall(`a path is longer than ${PATH_LENGTH_MAX} characters`);
       }
-      const absolute = this.cased(spelled);
+      const absolute = STREAM.test(spelled) ? spelled : this.paths.cased(spelled);
       if (isRooted(path)) return { value: absolute, computed };
       const tail = directory.tail === undefined ? undefined : posix.join('/', directory.tail, path);
       return { value: absolute, computed: computed || directory.computed, tail: ownTail ?? tail };

@@ -45,8 +45,10 @@ export function resolvePath(directory: string, path: string, temporary?: string)
   if (!isWindowsPath(directory)) return posix.resolve(directory, asMounted(path));
   const slashed = path.replaceAll('\\', '/').replace(/^\/\/[?.]\/UNC\//i, '//');
   const moved = temporary ? slashed.replace(/^\/tmp(?=\/|$)/, () => temporary) : slashed;
+  // Only Git Bash and WSL give `/c` and `/tmp` another meaning, and they write no backslash.
+  const isNative = /^\\(?![\\/])/.test(path);
   return win32
-    .resolve(directory, withDrive(moved, directory))
+    .resolve(directory, isNative ? path : withDrive(moved, directory))
     .split('\\')
     .map(withoutIgnoredEnd)
     .join('/')

@@ -17,6 +17,13 @@ export interface Repositories {
 /** What is lost at a path: one file's content, the files that match it, or everything below it. */
 export type Loss = 'content' | 'file' | 'tree';
 
+export interface LossDetails {
+  /** What replaces the file. */
+  readonly content?: string | undefined;
+  /** If the path is a link, its target is deleted. */
+  readonly follows?: boolean;
+}
+
 /** The device that a call runs on. */
 export interface Workspace {
   readonly home: string;
@@ -37,10 +44,10 @@ export interface Workspace {
   /** Whether this loses a file from before the session that Git cannot restore. Default: no. */
   readonly losesWork?: (path: string, loss: Loss) => boolean;
   /**
-   * Also counts files that the session has edited, and no generated ones. `content` is what
-   * replaces the file. Default: `losesWork`, unless the path looks generated.
+   * Also counts files that the session has edited, and no generated ones. Default: `losesWork`,
+   * unless the path looks generated.
    */
-  readonly isUnrecoverable?: (path: string, loss: Loss, content?: string) => boolean;
+  readonly isUnrecoverable?: (path: string, loss: Loss, details: LossDetails) => boolean;
   /** Called for each file that the call would edit or replace. */
   readonly onWrite?: (path: string, isWhole: boolean) => void;
   /**

@@ -83,7 +83,9 @@ when {
 @confirm
 @message("This deletes or overwrites a file from before this session that Git cannot restore.")
 permit (principal is Agent, action == Action::"file:write", resource)
-when { context has unrecoverable && context.unrecoverable };
+when { context has unrecoverable && context.unrecoverable }
+// Claude Code rewrites its plan whenever it plans.
+unless { context has homePath && context.homePath like "~/.claude/plans/*" };
 
 // Such as: for f in *.mov; do mv "$f" "$new"; done
 @id("confirm-rename-to-unknown")

@@ -1,4 +1,5 @@
 /** `profiles.yaml`: what it rejects, and how its layers merge. */
+import { readFileSync } from 'node:fs';
 import t from 'tap';
 import { assignVersion, profileOf } from '#actors/fleet/profiles/assignment.js';
 import { type Profiles, profilesFile } from '#actors/fleet/profiles/settings.js';
@@ -90,6 +91,11 @@ t.test('a key that runs code or permits something gets a warning', async (t) => 
     /^warning.*excludedCommands.*consent/,
     /^warning.*sandbox_mode/,
   ]);
+});
+
+t.test('the shipped sandbox profile is valid, and needs no consent', async (t) => {
+  const file = new URL('../../../../deploy/profiles/sandbox.yaml', import.meta.url);
+  t.strictSame(read(readFileSync(file, 'utf8')).issues, []);
 });
 
 t.test('a merge that leaves no model or no version is rejected', async (t) => {

@@ -3,9 +3,10 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t from 'tap';
+import { starterFiles } from '#apps/halo/init/policy-files.js';
 import { runHalo } from '#apps/halo/program.js';
 import { runInProcess } from '../../fixtures/programs/run-in-process.js';
-import { RELEASE_1_0, testWithRelease } from '../server/fixtures/released-build.js';
+import { RELEASE_1_0, RELEASE_1_1, testWithRelease } from '../server/fixtures/released-build.js';
 import { DOMAIN, Setup } from './fixtures/checked-setup.js';
 
 testWithRelease(t, RELEASE_1_0, 'a setup from 1.0 learns what it lacks', async (t, program) => {
@@ -32,3 +33,31 @@ testWithRelease(t, RELEASE_1_0, 'a setup from 1.0 learns what it lacks', async (
   t.strictSame(await setup.missing(), [], 'with the printed files');
   t.equal((await runInProcess(runHalo, ['policy', 'test', setup.path('policy')])).exitCode, 0);
 });
+
+testWithRelease(t, RELEASE_1_1, 'every rule that has changed is outdated', async (t, program) => {
+  const setup = new Setup(t);
+  const halo = join(dirname(program), 'halo.js');
+  const init = [halo, 'init', setup.directory, '--provider', 'anthropic'];
+  t.equal(spawnSync(process.execPath, init).status, 0);
+  const released = rulesIn([...setup.files()]);
+  const changed = [...rulesIn(starterFiles())]
+    .filter(([id, text]) => (released.get(id) ?? text) !== text)
+    .map(([id]) => id);
+  const { out } = await setup.run('--check');
+  const reported = [...out.matchAll(/: outdated (.*)/g)].map(([, id]) => id);
+  t.ok(changed.includes('confirm-lose-earlier-work'));
+  t.strictSame(reported.sort(), changed.sort(), 'each needs a "Revised in" comment');
+  t.match(out, /schema.cedarschema: missing .*unrecoverable/);
+});
+
+/** By ID, without comments and white space. */
+function rulesIn(files: readonly (readonly [string, string])[]): Map<string, string> {
+  const texts = files.flatMap(([name, text]) => (name.endsWith('.cedar') ? text : []));
+  const rules = texts
+    .join('\n')
+    .replace(/^ *\/\/.*/gm, '')
+    .replace(/\s/g, '')
+    .split('@id("')
+    .slice(1);
+  return new Map(rules.map((rule) => [rule.slice(0, rule.indexOf('"')), rule]));
+}

@@ -57,6 +57,20 @@ t.test('a missing key, entry, rule or line is named with its own comment', async
   t.match(out, /name: prompt.*\n {4}Reason: Stops a runaway loop/);
 });
 
+t.test('a rule from before its last revision is outdated, and an adapted one is not', async (t) => {
+  const setup = await new Setup(t).init();
+  setup.edit('policy/hooks-deletes.cedar', (text) =>
+    text
+      .replace(/^.. Revised in 1.2: it covers file tools.*\n/m, '')
+      .replace('"dist", ', '"ours", '),
+  );
+  t.strictSame(await setup.missing(), ['policy/hooks-deletes.cedar: confirm-lose-earlier-work']);
+  matches(t, await setup.run('--check'), {
+    exitCode: 1,
+    out: /outdated confirm-lose-earlier-work\n {4}Reason: Revised in 1.2: it covers file tools/,
+  });
+});
+
 t.test('the user’s own choices are not missed', async (t) => {
   const setup = await new Setup(t).init();
   const replace = (name: string, old: string | RegExp, text: string) =>

@@ -4,7 +4,7 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { appendFileSync, readdirSync, writeFileSync } from 'node:fs';
+import { appendFileSync, readdirSync, utimesSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
@@ -17,7 +17,7 @@ import { allChained, startReplicas } from '../../fixtures/programs/halo-cluster.
 import { eventually, HaloServer, newInstallation } from '../../fixtures/programs/halo-server.js';
 import { programPath } from '../../fixtures/programs/new-setup.js';
 import { storeSession, userWith } from '../server/fixtures/portal.js';
-import { RELEASE_1_0, testWithRelease } from '../server/fixtures/released-build.js';
+import { RELEASE_1_0, RELEASE_1_1, testWithRelease } from '../server/fixtures/released-build.js';
 import { enrollmentToken, Machine, Network } from './fixtures/machine.js';
 
 keepAlive(t);
@@ -283,4 +283,29 @@ testWithRelease(t, RELEASE_1_0, 'both releases work together', async (t, program
   matches(t, oldDenial, LINK);
   await confirm(oldDenial);
   t.equal(await bash(PUSH, oldHalod), 'silent');
+});
+
+testWithRelease(t, RELEASE_1_1, 'it works without the fact unrecoverable', async (t, program) => {
+  const old = await HaloServer.start(cluster.installation, cluster.storage(), options, program);
+  t.teardown(() => old.stop('SIGKILL'));
+  const { network, cwd, bash, confirm } = await laptop(t);
+  for (const folder of [cwd, join(cwd, 'dist')]) {
+    utimesSync(join(writeFiles(folder, { 'cache.ts': 'work' }), 'cache.ts'), 1e9, 1e9);
+  }
+  const write = {
+    event: { tool_name: 'Write', tool_input: { file_path: 'cache.ts', content: '' } },
+  };
+  matches(t, await bash('', write), LINK);
+  const oldHalod = { program: join(dirname(program), 'halod.js') };
+  matches(t, await bash('rm cache.ts', oldHalod), LINK);
+  t.equal(await bash('rm -r dist', oldHalod), 'silent');
+
+  network.target = () => old.url;
+  t.equal(await bash('', write), 'silent');
+  t.equal(await bash('rm -r dist'), 'silent', 'the other facts still arrive');
+  const denial = await bash('rm cache.ts');
+  matches(t, denial, LINK);
+  await confirm(denial);
+  network.target = () => one.url;
+  t.equal(await bash('rm cache.ts'), 'silent', 'both releases agree on what was confirmed');
 });

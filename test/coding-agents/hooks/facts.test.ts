@@ -58,6 +58,8 @@ t.test('a command is stopped, and its harmless neighbor is not', async (t) => {
     ['cat .env | grep KEY', 'export $(cat .env | xargs)'],
     ['echo $API_KEY', 'env | grep PATH'],
     ['rm docs/old.md', 'rm docs/old.log'],
+    ['rm src/cache/old.ts', 'rm web/dist/old.js'],
+    ['rm -rf templates', 'rm -rf temp'],
     ['rm -r docs/old', 'rmdir docs/old'],
     ['sort old.md > old.md', 'sort a.md >> old.md'],
     ['cp a/old.md docs', 'cp -n a/old.md docs'],
@@ -105,6 +107,16 @@ t.test('a command is stopped, and its harmless neighbor is not', async (t) => {
     t.not(reasonsFor(stopped).length, 0, stopped);
     t.strictSame(reasonsFor(allowed), [], allowed);
   }
+});
+
+t.test('for halod 1.1, the server infers whether a loss is unrecoverable', async (t) => {
+  const inferred = (projectPath: string): unknown => {
+    const resource = `${directory}/${projectPath}`;
+    const actions = [{ action: 'file:write', resource, projectPath, discardsWork: true }] as const;
+    const call = { actions, directory, project: directory };
+    return requestsOf({ type: 'Agent', id: 'a' }, call).requests[0]?.context?.['unrecoverable'];
+  };
+  t.strictSame(['src/cache.ts', 'dist/app.js'].map(inferred), [true, false]);
 });
 
 t.test('with an old halod, only a command that needs a missing fact asks', async (t) => {

@@ -5,9 +5,9 @@
  */
 import type { Stats } from 'node:fs';
 import { dirname, relative, sep } from 'node:path';
-import type { Loss } from '#coding-agents/hooks/files.js';
 import { isGenerated, type Standing } from '#coding-agents/hooks/generated.js';
 import { isWithin } from '#coding-agents/hooks/places.js';
+import type { Loss, LossDetails } from '#coding-agents/hooks/workspace.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { realPathOf, Search, statsOf } from './disk.js';
 import { repositoryOf, textOf } from './project.js';
@@ -49,12 +49,12 @@ export class EarlierWork {
     );
   }
 
-  /** The fact `unrecoverable`. `content` is what replaces the file. */
-  isUnrecoverable(path: string, loss: Loss, content?: string): boolean {
+  /** The fact `unrecoverable`. */
+  isUnrecoverable(path: string, loss: Loss, { content, follows }: LossDetails = {}): boolean {
     if (content !== undefined && keepsMost(path, content)) return false;
     const mayHoldWork = (one: string): boolean =>
       this.holdsWork(one, this.projectOf(one), 'other', false);
-    const parts = this.unsavedParts(path, loss, mayHoldWork);
+    const parts = this.unsavedParts(path, loss, mayHoldWork, follows);
     return parts?.some((part) => this.isWork(part)) ?? true;
   }
 
@@ -92,13 +92,14 @@ export class EarlierWork {
     pattern: string,
     loss: Loss,
     mayMatter: (path: string) => boolean,
+    follows = false,
   ): Unsaved[] | undefined {
     const search = new Search();
     const paths = loss === 'content' ? [realPathOf(pattern)] : search.matching(pattern);
     if (search.isExhausted || this.isLate) return undefined;
     const byRepository = new Map<string | undefined, string[]>();
     for (const one of paths) {
-      const stats = statsOf(one);
+      const stats = statsOf(follows ? realPathOf(one) : one);
       if (!stats?.isFile() && !(loss === 'tree' && stats?.isDirectory())) continue;
       const path = realPathOf(one);
       if (!mayMatter(path)) continue;
@@ -147,10 +148,11 @@ export class EarlierWork {
 
   /** When a tracked file was created says nothing about its uncommitted changes. */
   private isEarlier(path: string, stats: Stats, isTracked: boolean): boolean {
+    if (stats.mtimeMs < this.startMs) return true;
     const origin = this.session.files.originOf(path, stats);
     if (origin !== undefined) return origin === 'earlier';
-    const createdMs = (!isTracked && stats.birthtimeMs) || Infinity;
-    return Math.min(stats.mtimeMs, createdMs) < this.startMs;
+    // A file system that does not know the time of creation reports zero.
+    return !isTracked && stats.birthtimeMs > 0 && stats.birthtimeMs < this.startMs;
   }
 
   private projectOf(path: string): string | undefined {

@@ -43,9 +43,11 @@ function addEntries(folder: string, folders: string[], links: string[]): void {
   const isInstalled = isPackage(folder);
   for (const entry of attempt(() => readdirSync(folder, { withFileTypes: true })) ?? []) {
     const path = join(folder, entry.name);
-    if (entry.isSymbolicLink()) links.push(path);
+    // A listing reports every reparse point as a link, even a folder of OneDrive.
+    const kind = entry.isSymbolicLink() ? statsOf(path) : entry;
+    if (kind?.isSymbolicLink()) links.push(path);
     // Packages have most of a project's folders, and their managers link only whole packages.
-    else if (entry.isDirectory() && (!isInstalled || entry.name === 'node_modules'))
+    else if (kind?.isDirectory() && (!isInstalled || entry.name === 'node_modules'))
       folders.push(path);
   }
 }

@@ -41,7 +41,7 @@ export class SessionFiles {
   }
 
   forget(path: string): void {
-    if (this.names?.has(nameOf(path))) attempt(() => rmSync(join(this.folder, nameOf(path))));
+    attempt(() => rmSync(join(this.folder, nameOf(path)), { force: true }));
   }
 
   /** Throws without a state directory. */

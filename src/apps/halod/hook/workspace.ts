@@ -37,7 +37,7 @@ export function workspaceOf(
     temporary: temporary && isAbsolute(temporary) ? temporary : undefined,
     repositories,
     losesWork: (path, loss) => earlierWork.isLost(path, loss),
-    isUnrecoverable: (path, loss, content) => earlierWork.isUnrecoverable(path, loss, content),
+    isUnrecoverable: (path, loss, details) => earlierWork.isUnrecoverable(path, loss, details),
     onWrite: (path, isWhole) => earlierWork.onWrite(path, isWhole),
     linkTargets: (path) => junctions.targetsOf(path),
     realPath,
