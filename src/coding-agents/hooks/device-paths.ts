@@ -23,7 +23,7 @@ export class DevicePaths {
     return resolvePath(directory, path, windowsFolder('TEMP', this.workspace));
   }
 
-  /** Rules compare names exactly, so a file that exists gets the letter case that it has on disk. */
+  /** Rules compare names exactly, so a file that exists gets its letter case from the disk. */
   cased(path: string): string {
     const real = ignoresCase(path) ? this.real(path) : path;
     return isSamePath(real, path) ? real : path;

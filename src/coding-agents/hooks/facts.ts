@@ -49,7 +49,7 @@ export interface AccessFacts {
   readonly deletes: boolean;
   /** The delete includes everything below the path. */
   readonly recursive: boolean;
-  /** A command deletes or overwrites a file that Git cannot restore, and that is still unchanged. */
+  /** A command deletes or overwrites a file that Git cannot restore, and that is unchanged. */
   readonly discardsWork: boolean;
   /**
    * Any tool deletes or replaces a file from before the session that neither Git nor a build can

@@ -38,8 +38,9 @@ export type Directories = ReadonlyMap<string, Path>;
 
 /** A limit is needed because every relative `cd` can double the number of possible directories. */
 const DIRECTORIES_MAX = 128;
-const STREAM =
-  /^(?:[A-Z]:)?\/dev\/(?:null|zero|u?random|tty|std(?:in|out|err)|fd\/\d+)$|^[A-Z]:.*\/(?:nul|NUL)$/;
+const DEVICE = String.raw`/dev/(?:null|zero|u?random|tty|std(?:in|out|err)|fd/\d+)`;
+/** Windows has `nul` in every directory. */
+const STREAM = new RegExp(`^(?:(?:[A-Z]:)?${DEVICE}|[A-Z]:.*/(?:nul|NUL))$`);
 const PATCHED_FILE = /^[ \t]*\*\*\* ((?:Add|Update|Delete) File|Move to):(.*)$/gm;
 
 export class Files {

@@ -16,11 +16,11 @@ const DRIVE_PREFIXES = [
 ];
 /** The usual spelling of the folders of Windows that the starter policy names. */
 const USUAL_NAMES = new Map(
-  [
-    ...'Users AppData Roaming Local Microsoft Credentials Protect Vault gcloud _netrc'.split(' '),
-    ...'Windows ProgramData ClaudeCode OpenAI Codex Documents hosts.yml'.split(' '),
-    ...['PowerShell', 'WindowsPowerShell', 'Program Files', 'GitHub CLI'],
-  ].map((name) => [name.toLowerCase(), name]),
+  `Users, AppData, Roaming, Local, Microsoft, Credentials, Protect, Vault, gcloud, GitHub CLI,
+  hosts.yml, _netrc, Windows, Program Files, ProgramData, ClaudeCode, OpenAI, Codex, Documents,
+  PowerShell, WindowsPowerShell`
+    .split(/,\s+/)
+    .map((name) => [name.toLowerCase(), name]),
 );
 
 export function isWindowsPath(path: string): boolean {

@@ -164,6 +164,16 @@ t.test('file tools report a replacement only in the new fact, and only once', as
   t.strictSame(await write('draft', 'newer'), [], 'the user has agreed');
 });
 
+t.test('a command that edits many files leaves each as protected as it was', async (t) => {
+  if (!requirePrograms(t, 'git')) return;
+  const clean = ['src/a', 'src/b', 'src/c', 'src/d'];
+  const project = new Project(t, clean, ['src/e']);
+  t.equal(await project.loses('sed -i s/a/b/ src/*'), false);
+  for (const name of [...clean, 'src/e']) project.write(name, 'edited');
+  t.equal(await project.loses(`rm ${clean.join(' ')}`), false);
+  t.equal(await project.loses('rm src/e'), true);
+});
+
 t.test('the notes of old sessions are removed', async (t) => {
   if (!requirePrograms(t, 'git')) return;
   const project = new Project(t, [], ['draft']);

@@ -17,7 +17,7 @@ const WINDOWS: Workspace = {
   realPath: (path) => path,
   exists: () => false,
 };
-const WSL = { ...WINDOWS, home: '/home/ann', directory: '/mnt/c/Users/ann/shop' };
+const WSL = { ...WINDOWS, home: '/Users/ann', directory: '/mnt/c/Users/ann/shop' };
 
 async function decide(subject: string, workspace: Workspace, tool = 'Bash'): Promise<string> {
   const input = tool === 'Bash' ? { command: subject } : { file_path: subject };
@@ -50,8 +50,8 @@ t.test('every spelling of a path resolves to the same one', async (t) => {
   t.equal(resolvePath('C:\\shop', 'd:a'), 'D:/a');
   t.equal(resolvePath('C:\\shop', '\\\\?\\UNC\\nas\\team\\a'), '//nas/team/a');
   t.equal(resolvePath('\\\\nas\\team\\shop', '..\\..\\..'), '//nas/team');
-  t.equal(resolvePath('/home/ann', 'C:\\a\\b'), '/mnt/c/a/b');
-  t.equal(resolvePath('/home/ann', '/c/a\\b.'), '/c/a\\b.', 'other systems keep their names');
+  t.equal(resolvePath('/shop', 'C:\\a\\b'), '/mnt/c/a/b');
+  t.equal(resolvePath('/shop', '/c/a\\b.'), '/c/a\\b.', 'other systems keep their names');
 });
 
 t.test('commands in Git Bash get the decisions that they get elsewhere', async (t) => {
@@ -99,7 +99,7 @@ t.test('in WSL, the drives of Windows ignore letter case', async (t) => {
   t.equal(await decide('rm -rf /mnt/c/Users/ann/AppData/Local/Temp/a', WSL), 'allow');
   t.equal(await decide('cat /mnt/c/users/ann/.SSH/id_rsa', WSL), 'deny');
   t.equal(await decide("notepad.exe 'C:\\Users\\ann\\.ssh\\id_rsa'", WSL), 'deny');
-  t.equal(await decide('cat /home/ann/.AWS/config', WSL), 'allow', 'Linux does not');
+  t.equal(await decide('cat ~/.AWS/config', WSL), 'allow', 'Linux does not');
 });
 
 t.test('a path gets its letter case from the disk, but no other share is opened', async (t) => {

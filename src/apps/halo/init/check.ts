@@ -60,9 +60,7 @@ export function checkSetup(
     const host = given.text('domain') === undefined ? '' : ` --domain ${domain}`;
     const outdated = missing.filter(({ isOutdated }) => isOutdated).length;
     if (outdated > 0) {
-      lines.push(
-        `${outdated} outdated. Update each of these rules, and copy its "Revised" comment.`,
-      );
+      lines.push(`${outdated} outdated. Copy each new rule with its comments.`);
     }
     lines.push(
       `${missing.length - outdated} missing. Nothing was changed. Add keys only once every server and gateway`,

@@ -59,8 +59,11 @@ export class EarlierWork {
   }
 
   /** Call this before a file changes, while its times still show where it came from. */
-  onWrite(written: string, isWhole: boolean): void {
-    const path = realPathOf(written);
+  onWrite(pattern: string, isWhole: boolean): void {
+    for (const path of new Search().matching(pattern)) this.note(realPathOf(path), isWhole);
+  }
+
+  private note(path: string, isWhole: boolean): void {
     const stats = statsOf(path);
     if (!stats?.isFile() || stats.size === 0) return;
     const { files } = this.session;

@@ -11,6 +11,8 @@ import { gitDirectoryOf, repositoryOf, textOf } from './project.js';
 
 /** For all Git processes of one tool call together. */
 const DEADLINE_MS = 2_000;
+/** Beyond this, one status of a whole directory is faster than a process for each file. */
+const SINGLE_FILES_MAX = 3;
 const OUTPUT_BYTES_MAX = 1024 * 1024;
 const SETTINGS = String.raw`^filter\.|^push\.default$|^remote\..*\.(push|mirror)$|\.merge$`;
 const KEPT_VARIABLES = ['PATH', 'HOME', 'XDG_CONFIG_HOME', 'USERPROFILE', 'SystemRoot'];
@@ -35,6 +37,7 @@ export interface Unsaved {
 
 export class LocalRepositories implements Repositories {
   private deadlineMs: number | undefined;
+  private singleFiles = 0;
   /** By command, so that a delete of many files costs no more than a delete of one. */
   private readonly outputs = new Map<string, string | undefined>();
 
@@ -60,8 +63,10 @@ export class LocalRepositories implements Repositories {
     });
   }
 
-  /** Whether Git has this file's content. Unlike `unsaved`, it looks at no other file. */
+  /** Whether Git has this file's content. Faster than `unsaved` in a large repository. */
   isSaved(repository: string, path: string): boolean {
+    this.singleFiles += 1;
+    if (this.singleFiles > SINGLE_FILES_MAX) return this.unsaved(repository, [path])?.length === 0;
     const name = `:(literal)${relative(repository, path).replaceAll(sep, '/')}`;
     const options = this.withoutFilters(repository);
     const command = ['ls-files', '--modified', '--others', '--', name];

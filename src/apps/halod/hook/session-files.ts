@@ -1,7 +1,7 @@
 /**
  * Notes which files from before the session it has edited or replaced. Their times cannot tell,
- * because clients write a new file and rename it. Each note is a file, so that concurrent hooks need
- * no lock. A note that cannot be written is dropped.
+ * because clients write a new file and rename it. Each note is a file, so that concurrent hooks
+ * need no lock. A note that cannot be written is dropped.
  */
 import { hash } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, rmSync, type Stats, writeFileSync } from 'node:fs';

@@ -27,6 +27,11 @@ export function workspaceOf(
   const { transcript, session = '' } = position;
   const files = new SessionFiles(statePath, session);
   const earlierWork = new EarlierWork({ transcript, projects, files }, repositories);
+  // With deadlines of its own, so that many edits cannot turn the call's other facts into doubts.
+  const edits = new EarlierWork(
+    { transcript, projects, files },
+    new LocalRepositories(environment),
+  );
   const junctions = new Junctions();
   return {
     home,
@@ -38,7 +43,7 @@ export function workspaceOf(
     repositories,
     losesWork: (path, loss) => earlierWork.isLost(path, loss),
     isUnrecoverable: (path, loss, details) => earlierWork.isUnrecoverable(path, loss, details),
-    onWrite: (path, isWhole) => earlierWork.onWrite(path, isWhole),
+    onWrite: (path, isWhole) => edits.onWrite(path, isWhole),
     linkTargets: (path) => junctions.targetsOf(path),
     realPath,
     exists: existsSync,
