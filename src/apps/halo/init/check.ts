@@ -62,8 +62,9 @@ export function checkSetup(
     if (outdated > 0) {
       lines.push(`${outdated} outdated. Copy each new rule with its comments.`);
     }
+    const count = missing.length - outdated;
     lines.push(
-      `${missing.length - outdated} missing. Nothing was changed. Add keys only once every server and gateway`,
+      `${count} missing. Nothing was changed. Add keys only once every server and gateway`,
       'runs this release. To see a file as `halo init` would write it for this setup, run:',
       `  halo init ${shellWord(directory)} --check${host} --print FILE`,
     );
