@@ -10,7 +10,7 @@ import { FILES } from './files.js';
 const SHELL: Tool = { kind: 'shell', key: 'command' };
 const TOOLS = new Map<string, Tool>([
   ['Bash', SHELL],
-  ['PowerShell', { kind: 'unparsed-shell', key: 'command' }],
+  ['PowerShell', { kind: 'shell', key: 'command', language: 'powershell' }],
   ['Read', { kind: 'read', key: 'file_path' }],
   ['Grep', { kind: 'search', key: 'glob', facts: { printed: true } }],
   ['Glob', { kind: 'search', key: 'pattern', facts: { namesOnly: true } }],

@@ -6,7 +6,8 @@ import { product } from './product.js';
 import { isExecSession, turnStateOf } from './transcript.js';
 
 const TOOLS = new Map<string, Tool>([
-  ['Bash', { kind: 'shell', key: 'command' }],
+  // Codex reports every shell under this name.
+  ['Bash', { kind: 'shell', key: 'command', language: 'either' }],
   ['view_image', { kind: 'read', key: 'path' }],
   ['apply_patch', { kind: 'patch', key: 'command' }],
 ]);

@@ -5,7 +5,7 @@ import { canonicalHost } from '#policy/request/egress.js';
 import type { CodingAgent } from '../names.js';
 import type { Tool } from '../parts/hook.js';
 import { HOOK_PARTS } from '../registry/hook.js';
-import { shellCall, unparsedCall } from '../shell/shell.js';
+import { shellCall } from '../shell/shell.js';
 import { ActionList, type LocalCall, summaryOf, UnusableCall } from './actions.js';
 import type { AccessFacts } from './facts.js';
 import { type Access, Files, type Workspace } from './files.js';
@@ -52,12 +52,14 @@ export function builtInCall(tool: Tool, input: JsonObject, workspace: Workspace)
   const { key } = tool;
   switch (tool.kind) {
     case 'shell':
-      return shellCall(textIn(input, key), {
-        settingsDirectories: SETTINGS_DIRECTORIES,
-        ...workspace,
-      });
-    case 'unparsed-shell':
-      return unparsedCall(textIn(input, key));
+      return shellCall(
+        textIn(input, key),
+        {
+          settingsDirectories: SETTINGS_DIRECTORIES,
+          ...workspace,
+        },
+        tool.language,
+      );
     case 'read':
       return fileCall('file:read', textIn(input, key), input, workspace);
     case 'write':

@@ -5,6 +5,7 @@
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import type { AccessFacts } from '../hooks/facts.js';
 import type { Table } from '../settings/table.js';
+import type { ShellLanguage } from '../shell/shell.js';
 import type { SettingsFiles } from './files.js';
 
 /** The JSON object that an agent writes to its hook's standard input. */
@@ -39,8 +40,10 @@ export interface ReportedServer {
 /** What a built-in tool does. `key` names the field of its input that holds the subject. */
 export type Tool =
   | {
-      readonly kind: 'shell' | 'unparsed-shell' | 'read' | 'write' | 'patch' | 'fetch';
+      readonly kind: 'shell' | 'read' | 'write' | 'patch' | 'fetch';
       readonly key: string;
+      /** Of a shell: `either` if the event does not name it. Default: `posix`. */
+      readonly language?: ShellLanguage;
     }
   | { readonly kind: 'search'; readonly key: string; readonly facts: Partial<AccessFacts> };
 

@@ -24,14 +24,14 @@ const NAME = /^[A-Za-z_]\w*$/;
 
 export class Flow implements Scope {
   variables: Variables = new Map();
+  exitsOnError = false;
   /** Where each `cd` leads if it succeeds. */
-  private readonly targets = new Map<SyntaxNode, Directories>();
+  private readonly targets = new Map<object, Directories>();
   /** The variables that a function assigns. A call can change them at any later point. */
   private readonly unstable = new Set<string>();
   /** The commands without whose success the current one does not run. */
-  private readonly succeeded = new Set<SyntaxNode>();
+  private readonly succeeded = new Set<object>();
   private functionDepth = 0;
-  private exitsOnError = false;
 
   constructor(
     private readonly files: Files,
@@ -47,7 +47,7 @@ export class Flow implements Scope {
   ): void {
     switch (node.type) {
       case 'AndOr':
-        this.chain(node, visit);
+        this.andOr(node, visit);
         return;
       case 'Subshell':
         this.files.inSubshell(() => this.isolated(visitAll));
@@ -114,11 +114,11 @@ export class Flow implements Scope {
     }
   }
 
-  hasSucceeded(node: Command): boolean {
+  hasSucceeded(node: object): boolean {
     return this.succeeded.has(node);
   }
 
-  changeDirectory(node: Command, directory: Text): void {
+  changeDirectory(node: object, directory: Text): void {
     const targets = this.files.enter(directory);
     this.targets.set(node, targets);
     if (this.exitsOnError || this.files.allExist(targets)) this.files.current = targets;
@@ -130,9 +130,14 @@ export class Flow implements Scope {
     this.variables = withVariable(this.variables, name, oneOf(name, isUnstable ? [] : texts));
   }
 
-  private chain({ commands, operators }: AndOr, visit: (child: SyntaxNode) => void): void {
+  /** Visits commands that `&&`, `||` or a plain separator joins. */
+  chain<Node extends object>(
+    commands: readonly Node[],
+    operators: readonly string[],
+    visit: (child: Node) => void,
+  ): void {
     let possible: State | undefined;
-    const required: SyntaxNode[] = [];
+    const required: Node[] = [];
     for (const [at, command] of commands.entries()) {
       visit(command);
       possible = possible === undefined ? this.state : merged(possible, this.state);
@@ -147,6 +152,10 @@ export class Flow implements Scope {
         if (target !== undefined) this.files.current = target;
       }
     }
+  }
+
+  private andOr({ commands, operators }: AndOr, visit: (child: SyntaxNode) => void): void {
+    this.chain(commands, operators, visit);
     const [first, second] = commands;
     const exits = second?.type === 'Command' && /^(?:exit|return)$/.test(second.name?.value ?? '');
     const target = first && this.targets.get(first);
@@ -182,7 +191,8 @@ export class Flow implements Scope {
     });
   }
 
-  private branch(work: () => void): void {
+  /** For work that may not run. */
+  branch(work: () => void): void {
     const before = this.state;
     work();
     this.state = merged(before, this.state);

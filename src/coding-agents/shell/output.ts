@@ -47,6 +47,10 @@ export function selectsNoSecrets(node: CommandNode): boolean {
   const words = wordsOf(node.args).map(({ value }) => value);
   if (words.some((word) => /^-[a-zA-Z]*v/.test(word))) return false;
   const names = words.flatMap((word) => (word.startsWith('-') ? [] : (word.match(/\w+/g) ?? [])));
+  return areHarmlessNames(names);
+}
+
+export function areHarmlessNames(names: readonly string[]): boolean {
   return names.length > 0 && names.every((name) => HARMLESS_NAME.test(name));
 }
 

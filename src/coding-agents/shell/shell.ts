@@ -1,327 +1,86 @@
-/**
- * Finds the commands and files in shell source. It guards against mistakes: script files and
- * interpreters are not inspected.
- */
-import {
-  type Command,
-  forEachChild,
-  type HereDoc,
-  parse,
-  type Redirect,
-  type SyntaxNode,
-  type Word,
-} from 'unbash';
+/** Reads a shell call in its language, or in both if the client does not name its shell. */
+import { parse } from 'unbash';
 import {
   ActionList,
   COMMAND_BYTES_MAX,
+  type LocalAction,
   type LocalCall,
-  summaryOf,
-  UnusableCall,
 } from '../hooks/actions.js';
-import { commandFacts } from '../hooks/command-facts.js';
-import { type Facts, withoutDefaults } from '../hooks/facts.js';
-import { Files, type Text, type Workspace } from '../hooks/files.js';
+import { Files, type Workspace } from '../hooks/files.js';
 import { assumedRepositories, GitCommands } from '../hooks/git.js';
-import { addFilesOf, addIfPath, deletionOf } from './files.js';
 import { Flow } from './flow.js';
 import { Pipe } from './pipe.js';
-import { known } from './variables.js';
-import {
-  type Argument,
-  argumentSet,
-  ELIDED,
-  joined,
-  requireFewArguments,
-  valuesOf,
-} from './words.js';
-import { embeddedCommands, innerOf, isEnvironmentSetup } from './wrappers.js';
+import { parsePowerShell } from './powershell/parser.js';
+import { isCmdletCall, mayBePowerShell } from './powershell/signs.js';
+import { requireSize, runOf, UNKNOWN_PROGRAM } from './programs.js';
+import { type Found, Script } from './script.js';
 
-/** The program of a command that is unparsable, or whose name is computed. */
-const UNKNOWN_PROGRAM = '?';
 /** Large, because agents write whole files through here-documents. */
 const SOURCE_BYTES_MAX = 1024 * 1024;
-/**
- * The nesting limit for wrappers and shells combined. Each level repeats the text of the levels
- * inside it.
- */
-const DEPTH_MAX = 12;
+
+export type ShellLanguage = 'posix' | 'powershell' | 'either';
+
+interface Reading {
+  readonly actions: readonly LocalAction[];
+  /** The source, with the contents of files summarized. */
+  readonly command: string;
+}
 
 /** Throws `UnusableCall` beyond a limit. */
-export function shellCall(source: string, workspace: Workspace): LocalCall {
+export function shellCall(
+  source: string,
+  workspace: Workspace,
+  language: ShellLanguage = 'posix',
+): LocalCall {
   requireSize(source, SOURCE_BYTES_MAX);
+  const { actions, command } = readingOf(source, workspace, language);
+  requireSize(command, COMMAND_BYTES_MAX);
+  // The source may have no command, only comments or assignments. `:` is the shell's no-op.
+  return {
+    actions: actions.length > 0 ? actions : [runOf(':', [], false)],
+    arguments: { command },
+  };
+}
+
+function readingOf(source: string, workspace: Workspace, language: ShellLanguage): Reading {
+  if (language === 'powershell')
+    return read(source, workspace, (script) => script.scanAs(language));
+  const tree = parse(source);
+  const asPosix = (): Reading => read(source, workspace, (script) => script.scan(tree));
+  if (language === 'posix' || !mayBePowerShell(tree)) return asPosix();
+  const powerShell = read(source, workspace, (script) => script.scanAs('powershell', true));
+  if (parsePowerShell(source).hasErrors) {
+    const posix = asPosix();
+    return combined(posix, powerShell, posix.command);
+  }
+  // A POSIX shell would take the lines of a here-string for commands, so it gets the summary.
+  const posix = read(powerShell.command, workspace, (script) => script.scan(), isCmdletCall);
+  return combined(powerShell, posix, posix.command);
+}
+
+function read(
+  source: string,
+  workspace: Workspace,
+  scan: (script: Script) => string,
+  skips?: Found['skips'],
+): Reading {
   const actions = new ActionList();
   const files = new Files(workspace, actions);
   const git = new GitCommands(files, workspace.repositories ?? assumedRepositories(true));
-  const found = { actions, files, git, flow: new Flow(files, workspace), pipe: new Pipe() };
-  const command = new Script(source, found, 0, false).scan();
-  requireSize(command, COMMAND_BYTES_MAX);
-  // The source has no command, only comments or assignments. `:` is the shell's no-op.
-  if (actions.all.length === 0) actions.add(runOf(':', [], false));
-  return { actions: actions.all, arguments: { command } };
+  const flow = new Flow(files, workspace);
+  const found = { actions, files, git, flow, pipe: new Pipe(), skips, nestedLength: 0 };
+  const command = scan(new Script(source, found, 0, false));
+  return { actions: actions.all, command };
 }
 
-/** For the source of another shell, such as PowerShell. */
-export function unparsedCall(command: string): LocalCall {
-  requireSize(command, COMMAND_BYTES_MAX);
-  return { actions: [{ ...runOf(UNKNOWN_PROGRAM, [], true), command }], arguments: { command } };
-}
-
-interface Found {
-  readonly actions: ActionList;
-  readonly files: Files;
-  readonly git: GitCommands;
-  readonly flow: Flow;
-  readonly pipe: Pipe;
-}
-
-interface Edit {
-  readonly pos: number;
-  readonly end: number;
-  readonly text: string;
-}
-
-/** The state that a wrapper passes to the command inside it. */
-interface Outer {
-  readonly node: Command;
-  readonly depth: number;
-  readonly computed: boolean;
-  /** More arguments are added at run time, as by `xargs`. */
-  readonly isOpen?: boolean;
-}
-
-class Script {
-  private readonly edits: Edit[] = [];
-  /** The here-documents that a shell runs. They are commands, so an approver must see them. */
-  private readonly scripts = new Set<number>();
-
-  constructor(
-    private readonly source: string,
-    private readonly found: Found,
-    private readonly depth: number,
-    private readonly isComputed: boolean,
-  ) {}
-
-  /** Adds the actions. Returns the source with patches and here-document data summarized. */
-  scan(): string {
-    this.visit(parse(this.source));
-    let text = '';
-    let at = 0;
-    for (const { pos, end, text: replacement } of this.edits.sort((a, b) => a.pos - b.pos)) {
-      if (pos < at) continue;
-      text += this.source.slice(at, pos) + replacement;
-      at = end;
-    }
-    return text + this.source.slice(at);
+/** All that either reading finds counts. The unknown program stays only if both have it. */
+function combined(first: Reading, second: Reading, command: string): Reading {
+  const isUnknown = ({ action, resource }: LocalAction): boolean =>
+    action === 'shell:run' && resource === UNKNOWN_PROGRAM;
+  const isUnread = first.actions.some(isUnknown) && second.actions.some(isUnknown);
+  const all = new ActionList();
+  for (const action of [...first.actions, ...second.actions]) {
+    if (isUnread || !isUnknown(action)) all.add(action);
   }
-
-  private visit(node: SyntaxNode): void {
-    if (node.type === 'Script' && node.source !== undefined) {
-      // Its positions refer to the text between backticks, without the escapes.
-      this.nested({ value: node.source, computed: false }, this.depth);
-      return;
-    }
-    const { flow, pipe } = this.found;
-    if (node.type === 'Script' && 'errors' in node && node.errors?.length) this.unknown();
-    else if (node.type === 'Redirect') this.redirect(node);
-    else if (node.type === 'HereDoc') this.hide(node);
-    else if (node.type === 'For') for (const word of node.wordlist ?? []) this.mayBeRead(word);
-    const visit = (child: SyntaxNode): void => this.visit(child);
-    const visitAll = (): void => void forEachChild(node, visit);
-    if (node.type === 'Command') pipe.inCommand(node, () => this.command(node), visitAll);
-    else if (node.type === 'Word') pipe.inWord(visitAll);
-    else if (node.type === 'Redirected') pipe.inRedirected(node, visitAll);
-    else if (node.type === 'Pipeline' && node.commands.length > 1) {
-      pipe.inPipeline(node, this.source, (child) => flow.isolated(() => visit(child)));
-    } else flow.follow(node, this.source, visit, visitAll);
-  }
-
-  private command(node: Command): void {
-    const { flow } = this.found;
-    if (node.name?.text === ELIDED) return;
-    const words: Argument[] = [];
-    for (const word of node.name ? [node.name, ...node.args] : []) {
-      requireFewArguments(words.push(...valuesOf(word, flow)));
-    }
-    for (const one of node.name ? [] : node.prefix) {
-      if (one.type === 'Assignment' && one.value.type === 'Word') this.mayBeRead(one.value);
-    }
-    this.run(words, { node, depth: this.depth, computed: this.isComputed });
-    flow.apply(node, words);
-  }
-
-  private run([name, ...args]: readonly Argument[], outer: Outer): void {
-    if (name === undefined) return;
-    requireDepth(outer.depth);
-    const { actions, files, flow } = this.found;
-    const program = programOf(name);
-    const inner = this.isSetup(program, args) ? undefined : innerOf(program, args);
-    const computed = outer.computed || [name, ...args].some((word) => word.computed);
-    const within = { ...outer, depth: outer.depth + 1 };
-    // The inner command is added first, so that a call is reported under it when all actions have
-    // the same result.
-    if (inner === undefined || ('command' in inner && inner.command.length === 0)) {
-      const run = runOf(program, args, computed);
-      for (const facts of this.factsOf(program, args, outer)) actions.add({ ...run, ...facts });
-      if (inner === undefined) this.addEffects(program, args, outer);
-    } else {
-      if ('command' in inner) {
-        const at = inner.options.findIndex(({ value }) => /^(?:-C|-D|--chdir)$/.test(value));
-        const directory = at < 0 ? undefined : inner.options[at + 1];
-        if (directory !== undefined) files.enter(directory);
-        const isOpen = outer.isOpen || program === 'xargs';
-        this.run(inner.command, { ...within, computed: outer.computed || isOpen, isOpen });
-      } else if (program === 'eval') this.runArguments(args, within);
-      else if ('script' in inner) flow.inOtherShell(() => this.runArguments(inner.script, within));
-      else flow.inOtherShell(() => this.runInput(within));
-      // Here-documents inside it must not appear in the wrapper's text.
-      const shown = args.map((arg) => this.edited(arg));
-      actions.add({ ...runOf(program, shown, computed), subcommands: [program] });
-    }
-    for (const command of embeddedCommands(program, args)) this.run(command, within);
-  }
-
-  private isSetup(program: string, [only, ...others]: readonly Argument[]): boolean {
-    if (!['eval', 'source', '.'].includes(program) || !only || others.length > 0) return false;
-    return isEnvironmentSetup(this.source.slice(only.pos, only.end));
-  }
-
-  /** Several only for a push of several branches. */
-  private factsOf(program: string, args: readonly Argument[], outer: Outer): Facts[] {
-    const { flow, git, pipe } = this.found;
-    const input = (): string =>
-      [pipe.upstream, ...this.inputsOf(outer.node).map(({ value }) => value)].join(';');
-    const own = commandFacts(program, program === 'apply_patch' ? [] : args, input);
-    const hasSucceeded = (): boolean => flow.hasSucceeded(outer.node);
-    const isGit = program === 'git' && !own.dryRun;
-    const all = isGit ? git.factsOf(args, !!outer.isOpen, hasSucceeded) : [{}];
-    const environment = own.environment && (args.length > 0 || pipe.mayShowSecrets);
-    const printed = pipe.isPrinted;
-    return all.map((facts) => withoutDefaults({ ...own, environment, printed, ...facts }));
-  }
-
-  private addEffects(program: string, args: readonly Argument[], { node, isOpen }: Outer): void {
-    const { files, flow, pipe } = this.found;
-    addFilesOf(program, args, files, pipe);
-    const deletion = isOpen ? deletionOf(program, args) : undefined;
-    if (deletion !== undefined) files.addDelete(pipe.paths(flow), deletion === 'tree');
-    if (program === 'cd' || program === 'pushd') {
-      const operand = args.find(({ value }) => !/^-./.test(value)) ?? known(flow.workspace.home);
-      if (operand.value === '-') files.goBack();
-      else flow.changeDirectory(node, operand);
-    } else if (program === 'popd') files.goBack();
-    else if (program === 'apply_patch') {
-      for (const { value } of [...args, ...this.inputsOf(node)]) files.addPatch(value);
-      for (const arg of args) this.edits.push({ ...arg, text: summaryOf(arg.value) });
-    }
-  }
-
-  private runArguments(words: readonly Argument[], outer: Outer): void {
-    const first = words[0];
-    const last = words.at(-1);
-    if (first === undefined || last === undefined) return;
-    const value = words.map((word) => word.value).join(' ');
-    const computed = outer.computed || words.some((word) => word.computed);
-    const text = this.nested({ value, computed }, outer.depth);
-    if (text === value) return;
-    const whole = bound(text, { value, computed }, this.source.slice(first.pos, last.end));
-    this.edits.push({ pos: first.pos, end: last.end, text: `'${whole.replaceAll("'", "'\\''")}'` });
-  }
-
-  private runInput({ node, depth }: Outer): void {
-    const inputs = this.inputsOf(node);
-    if (inputs.length === 0) this.unknown();
-    for (const input of inputs) {
-      const text = this.nested(input, depth);
-      const document = node.redirects.find((one) => one.type === 'HereDoc');
-      if (document === undefined || inputs.length > 1) continue;
-      this.scripts.add(document.pos);
-      const { pos, end, text: written } = document.body;
-      if (text !== input.value) this.edits.push({ pos, end, text: bound(text, input, written) });
-    }
-  }
-
-  private inputsOf({ redirects }: Command): Text[] {
-    const { flow } = this.found;
-    return redirects.flatMap((one): Text[] => {
-      if (one.type === 'HereString') return one.target ? valuesOf(one.target, flow) : [];
-      if (one.type !== 'HereDoc') return [];
-      const { parts, text } = one.body;
-      return parts ? joined(parts, flow) : [{ value: text, computed: false }];
-    });
-  }
-
-  private nested({ value, computed }: Text, depth: number): string {
-    requireDepth(depth + 1);
-    return new Script(value, this.found, depth + 1, computed || this.isComputed).scan();
-  }
-
-  private edited(arg: Argument): Argument {
-    const isEdited = /<<|\*\*\* /.test(arg.value) && this.edits.some(({ pos }) => pos === arg.pos);
-    return isEdited ? { ...arg, value: ELIDED } : arg;
-  }
-
-  private redirect({ operator, target }: Redirect): void {
-    for (const path of target ? valuesOf(target, this.found.flow) : []) {
-      const isDescriptor = operator.endsWith('&') && /^\d*-?$/.test(path.value);
-      if (isDescriptor || /^[<>]\(/.test(path.value)) continue;
-      if (/^&?>[|&]?$/.test(operator)) this.found.files.addOverwrite(path);
-      else if (operator.includes('>')) this.found.files.add('file:write', path);
-      const printed = this.found.pipe.isPrinted;
-      if (operator.includes('<')) this.found.files.add('file:read', path, { printed });
-    }
-  }
-
-  private hide({ pos, body }: HereDoc): void {
-    if (this.scripts.has(pos) || body.text === '') return;
-    // Command substitutions in a here-document are executed, so they stay visible to an approver.
-    const commands = (body.parts ?? []).filter(({ text, type }) => {
-      return type !== 'Literal' && /\$\(|`/.test(text);
-    });
-    const text = [summaryOf(body.text), ...commands.map((part) => part.text), ''].join('\n');
-    this.edits.push({ pos: body.pos, end: body.end, text });
-  }
-
-  /** Not every use of a variable is resolved, so a path that is assigned to one counts as read. */
-  private mayBeRead(word: Word): void {
-    for (const text of valuesOf(word, this.found.flow)) addIfPath(text, this.found.files);
-  }
-
-  private unknown(): void {
-    this.found.actions.add(runOf(UNKNOWN_PROGRAM, [], true));
-  }
-}
-
-/**
- * `text` derives from `source`, in which substitutions are elided. Appending a digest of the
- * `written` original binds an approval to those substitutions too.
- */
-function bound(text: string, source: Text, written: string): string {
-  return source.computed ? `${text}\n# ${summaryOf(written)}\n` : text;
-}
-
-/** The file name, without `.exe` or the version that `npx` accepts. */
-function programOf({ value, computed }: Text): string {
-  const name = value.slice(value.lastIndexOf('/') + 1);
-  if (name === '' || (computed && /[$`{}(]/.test(name))) return UNKNOWN_PROGRAM;
-  return name.replace(/(?<=.)(?:\.exe|@[\w.^~-]{1,64})$/, '');
-}
-
-function runOf(
-  program: string,
-  all: readonly Text[],
-  computed: boolean,
-): LocalCall['actions'][number] {
-  const args = program === 'apply_patch' ? [] : all;
-  const command = [program, ...args.map(({ value }) => value)].join(' ');
-  requireSize(command, COMMAND_BYTES_MAX);
-  return { action: 'shell:run', resource: program, command, args: argumentSet(args), computed };
-}
-
-function requireSize(text: string, bytesMax: number): void {
-  if (Buffer.byteLength(text) <= bytesMax) return;
-  throw new UnusableCall(`the command is larger than ${bytesMax / 1024} KiB: use a script file`);
-}
-
-function requireDepth(depth: number): void {
-  if (depth > DEPTH_MAX) throw new UnusableCall('the command is nested too deeply: simplify it');
+  return { actions: all.all, command };
 }

@@ -66,7 +66,7 @@ export function joined(parts: readonly WordPart[], scope: Scope, splits = false)
   return texts;
 }
 
-function concatenated(start: Text, ending: Text): Text {
+export function concatenated(start: Text, ending: Text): Text {
   const value = start.value + ending.value;
   if (!start.computed && !ending.computed) return known(value);
   // A longer text is no path, and its guesses would be costly.

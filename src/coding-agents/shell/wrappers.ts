@@ -1,5 +1,6 @@
 /** The programs that run another command, and where that command starts in their arguments. */
 import { foundPaths } from './files.js';
+import { innerOfWindowsShell } from './windows.js';
 import type { Argument } from './words.js';
 
 interface Wrapper {
@@ -80,13 +81,20 @@ function afterDashes(name: string): [string, Wrapper] {
   return [name, { after: '--' }];
 }
 
+/** The language of a script that is not for a POSIX shell. */
+export type Language = 'powershell' | 'cmd';
+
 /** The command or script that a wrapper or shell runs. */
 export type Inner =
   | { readonly command: readonly Argument[]; readonly options: readonly Argument[] }
   /** Shell source, which is these arguments joined by spaces. */
-  | { readonly script: readonly Argument[] }
+  | {
+      readonly script: readonly Argument[];
+      readonly language?: Language;
+      readonly directory?: Argument | undefined;
+    }
   /** Shell source on standard input. */
-  | { readonly readsScript: true };
+  | { readonly readsScript: true; readonly language?: Language };
 
 export function innerOf(program: string, args: readonly Argument[]): Inner | undefined {
   if (SHELLS.has(program)) return ofShell(args);
@@ -102,7 +110,7 @@ export function innerOf(program: string, args: readonly Argument[]): Inner | und
   if (program === 'command' && /^-p?[vV]$/.test(args[0]?.value ?? '')) return undefined;
   const withSubcommand = WRAPPERS.get(`${program} ${args[0]?.value}`);
   const wrapper = withSubcommand ?? WRAPPERS.get(program);
-  if (wrapper === undefined) return undefined;
+  if (wrapper === undefined) return innerOfWindowsShell(program, args);
   const start = commandStart(wrapper, args, withSubcommand ? 1 : 0);
   const command = args.slice(start);
   return program === 'watch' ? { script: command } : { command, options: args.slice(0, start) };

@@ -122,6 +122,7 @@ when {
     context.command like "*/MIR*" || context.command like "*/PURGE*"
   )) ||
   (context.subcommands.containsAny(["cmd", "powershell", "pwsh"]) &&
+    !context.subcommands.containsAny(["cmd /c", "powershell -Command", "pwsh -Command"]) &&
     (
     context.command like "*Remove-Item*" || context.command like "*rmdir /*" ||
     context.command like "*rd /*" || context.command like "*del /*"

@@ -1,0 +1,37 @@
+/** The operators with which commands build their paths and arguments. */
+import { known } from '../variables.js';
+import { requireFewArguments } from '../words.js';
+import { concat, either, joinedBy, opaque, type Value } from './values.js';
+
+export function applied(
+  operator: string,
+  left: readonly Value[],
+  right: readonly Value[],
+): readonly Value[] {
+  const [first] = left;
+  switch (operator) {
+    case '+':
+      requireFewArguments(left.length + right.length);
+      // An array of one item looks like a string here, so an option counts as a further item.
+      if (left.length !== 1 || right.length !== 1 || /^-\w|^--/.test(right[0]?.value ?? '')) {
+        return [...left, ...right];
+      }
+      return [concat([...left, ...right])];
+    case '-join':
+      return [joinedBy(right[0]?.value ?? '', left)];
+    case '-f': {
+      if (first === undefined || first.computed) return [opaque()];
+      const parts = first.value.split(/\{(\d+)[^{}]{0,32}\}/);
+      return [
+        concat(parts.map((one, at) => (at % 2 ? (right[Number(one)] ?? opaque()) : known(one)))),
+      ];
+    }
+    case '?':
+      return right;
+    case ':':
+    case '??':
+      return [either([...left, ...right])];
+    default:
+      return [opaque()];
+  }
+}

@@ -1,0 +1,96 @@
+/** The values of PowerShell expressions, as far as they are known before the command runs. */
+import { UnusableCall } from '../../hooks/actions.js';
+import type { Text } from '../../hooks/files.js';
+import { guessesOf, known, unknown } from '../variables.js';
+import { concatenated, ELIDED } from '../words.js';
+import type { Span } from './syntax.js';
+
+/** More alternatives are unknown, which bounds the cost of `"$a$a$a"`. */
+const OPTIONS_MAX = 64;
+/** As long as a whole command may be. */
+const LENGTH_MAX = 1024 * 1024;
+
+/** A here-string. Its content stays on the device, unless a shell runs it. */
+export interface Document extends Span {
+  readonly content: Text;
+  isRun: boolean;
+}
+
+export interface Value extends Text {
+  /** It is one of these, as is the variable of a loop. */
+  readonly options?: readonly Value[];
+  readonly document?: Document;
+  /** The entries of a hash table, by lowercase key. */
+  readonly fields?: ReadonlyMap<string, readonly Value[]>;
+  /** The command whose output it is. */
+  readonly origin?: string;
+  /** It is the processes with this name. `{}` stands for a narrower selection. */
+  readonly process?: string;
+  /** It is the whole content of a directory, at any depth. */
+  readonly isTree?: boolean;
+}
+
+/** The result of something that Halos does not evaluate. */
+export function opaque(): Value {
+  return unknown(`$(${ELIDED})`);
+}
+
+/** Like `opaque`, but it is never empty, so a path that ends with it is not its parent. */
+export function generated(): Value {
+  return unknown(`$(${ELIDED})`, [`$(${ELIDED})`]);
+}
+
+/** One of `values`. `source` is how a command refers to it. */
+export function either(values: readonly Value[], source = `$(${ELIDED})`): Value {
+  const options = [...new Set(flat(values))];
+  const [first] = options;
+  if (first === undefined || options.length > OPTIONS_MAX) return unknown(source);
+  if (options.length === 1) return first;
+  return { ...unknown(source, options.flatMap(guessesOf)), options };
+}
+
+export function flat(values: readonly Value[]): Value[] {
+  return values.flatMap((value) => value.options ?? value);
+}
+
+export function concat(parts: readonly Value[]): Value {
+  if (parts.length === 1 && parts[0] !== undefined) return parts[0];
+  let whole: Text = known('');
+  let options: Text[] = [whole];
+  for (const part of parts) {
+    const endings = flat([part]);
+    whole = concatenated(whole, part);
+    if (whole.value.length > LENGTH_MAX) throw new UnusableCall('a string is larger than 1 MiB');
+    const isFew = options.length * endings.length <= OPTIONS_MAX;
+    options = isFew ? options.flatMap((one) => endings.map((end) => concatenated(one, end))) : [];
+  }
+  return options.length > 1 ? { ...whole, options } : whole;
+}
+
+export function joinedBy(separator: string, values: readonly Value[]): Value {
+  return concat(values.flatMap((value, at) => (at === 0 ? [value] : [known(separator), value])));
+}
+
+/** Applies `change` to the text and to each form that it can take. */
+export function mapped(text: Value, change: (value: string) => string): Value {
+  const { value, guesses, options } = text;
+  return {
+    ...text,
+    value: change(value),
+    guesses: guesses?.map((guess) => guess && change(guess)),
+    ...(options && { options: options.map((option) => mapped(option, change)) }),
+  };
+}
+
+/** The text to run as a script. Its here-string then stays visible to an approver. */
+export function asScript(value: Value): Value {
+  if (value.document === undefined) return value;
+  value.document.isRun = true;
+  return value.document.content;
+}
+
+/** Only some of the files or processes that a pipeline passes on. */
+export function narrowed(item: Value): Value {
+  if (item.process !== undefined) return { ...item, process: '{}' };
+  return { ...mapped(item, (path) => path.replace(/(?<=^|\/)\*$/, '{}')), isTree: false };
+}

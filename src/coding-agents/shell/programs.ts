@@ -1,0 +1,32 @@
+/** The action that runs a program. */
+import { COMMAND_BYTES_MAX, type LocalCall, UnusableCall } from '../hooks/actions.js';
+import type { Text } from '../hooks/files.js';
+import { windowsProgram } from './windows.js';
+import { argumentSet } from './words.js';
+
+/** The program of a command that is unparsable, or whose name is computed. */
+export const UNKNOWN_PROGRAM = '?';
+
+/** The file name, without `.exe` or the version that `npx` accepts. */
+export function programOf({ value, computed }: Text): string {
+  const path = /\.(?:exe|cmd)$/i.test(value) ? windowsProgram(value) : value;
+  const name = path.slice(path.lastIndexOf('/') + 1);
+  if (name === '' || (computed && /[$`{}(]/.test(name))) return UNKNOWN_PROGRAM;
+  return name.replace(/(?<=.)@[\w.^~-]{1,64}$/, '');
+}
+
+export function runOf(
+  program: string,
+  all: readonly Text[],
+  computed: boolean,
+): LocalCall['actions'][number] {
+  const args = program === 'apply_patch' ? [] : all;
+  const command = [program, ...args.map(({ value }) => value)].join(' ');
+  requireSize(command, COMMAND_BYTES_MAX);
+  return { action: 'shell:run', resource: program, command, args: argumentSet(args), computed };
+}
+
+export function requireSize(text: string, bytesMax: number): void {
+  if (Buffer.byteLength(text) <= bytesMax) return;
+  throw new UnusableCall(`the command is larger than ${bytesMax / 1024} KiB: use a script file`);
+}

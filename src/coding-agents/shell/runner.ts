@@ -1,0 +1,27 @@
+/** What the readers of other shells share with the POSIX reader, so that all yield the same facts. */
+import { UnusableCall } from '../hooks/actions.js';
+import type { Files, Text } from '../hooks/files.js';
+import type { Flow } from './flow.js';
+import type { Pipe } from './pipe.js';
+
+/**
+ * The nesting limit for wrappers and shells combined. Each level repeats the text of the levels
+ * inside it.
+ */
+const DEPTH_MAX = 12;
+
+export interface Runner {
+  readonly files: Files;
+  readonly flow: Flow;
+  readonly pipe: Pipe;
+  /** Adds a program with POSIX arguments. `key` identifies it in a chain. */
+  run(words: readonly Text[], key?: object, input?: readonly Text[]): void;
+  /** Adds the unknown program. */
+  unknown(): void;
+  /** Counts a nested script toward the call's limit. */
+  spend(script: string): void;
+}
+
+export function requireDepth(depth: number): void {
+  if (depth > DEPTH_MAX) throw new UnusableCall('the command is nested too deeply: simplify it');
+}

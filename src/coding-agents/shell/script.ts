@@ -1,0 +1,355 @@
+/**
+ * Finds the commands and files in POSIX source. It guards against mistakes: script files and
+ * interpreters are not inspected.
+ */
+import {
+  type Command,
+  forEachChild,
+  type HereDoc,
+  parse,
+  type Redirect,
+  type SyntaxNode,
+  type Word,
+} from 'unbash';
+import { type ActionList, summaryOf, UnusableCall } from '../hooks/actions.js';
+import { commandFacts } from '../hooks/command-facts.js';
+import { type Facts, withoutDefaults } from '../hooks/facts.js';
+import type { Files, Text } from '../hooks/files.js';
+import type { GitCommands } from '../hooks/git.js';
+import { subcommandsOf } from '../hooks/subcommands.js';
+import { readCmd } from './cmd.js';
+import { addFilesOf, addIfPath, deletionOf } from './files.js';
+import type { Flow } from './flow.js';
+import type { Pipe } from './pipe.js';
+import { readPowerShell } from './powershell/reader.js';
+import { programOf, runOf, UNKNOWN_PROGRAM } from './programs.js';
+import { type Runner, requireDepth } from './runner.js';
+import { known } from './variables.js';
+import { type Argument, ELIDED, joined, requireFewArguments, valuesOf } from './words.js';
+import {
+  embeddedCommands,
+  type Inner,
+  innerOf,
+  isEnvironmentSetup,
+  type Language,
+} from './wrappers.js';
+
+/** Bounds the work for scripts that run variables, each of which can run others in turn. */
+const NESTED_LENGTH_MAX = 16 * 1024 * 1024;
+/** What starting to read a nested script counts as. */
+const NESTED_LENGTH_MIN = 4 * 1024;
+
+/** The state of one reading of a call. */
+export interface Found {
+  readonly actions: ActionList;
+  readonly files: Files;
+  readonly git: GitCommands;
+  readonly flow: Flow;
+  readonly pipe: Pipe;
+  /** Selects the commands that only another reading can make sense of. */
+  readonly skips?: ((node: Command) => boolean) | undefined;
+  nestedLength: number;
+}
+
+interface Edit {
+  readonly pos: number;
+  readonly end: number;
+  readonly text: string;
+}
+
+/** The state that a wrapper passes to the command inside it. */
+interface Outer {
+  /** Identifies the command in a chain. */
+  readonly key: object;
+  readonly redirects: Command['redirects'];
+  /** The standard input of another shell's command. */
+  readonly input?: readonly Text[];
+  readonly depth: number;
+  readonly computed: boolean;
+  /** More arguments are added at run time, as by `xargs`. */
+  readonly isOpen?: boolean;
+}
+
+export class Script {
+  private readonly edits: Edit[] = [];
+  /** The here-documents that a shell runs. They are commands, so an approver must see them. */
+  private readonly scripts = new Set<number>();
+
+  constructor(
+    private readonly source: string,
+    private readonly found: Found,
+    private readonly depth: number,
+    private readonly isComputed: boolean,
+  ) {}
+
+  /** Adds the actions. Returns the source with patches and here-document data summarized. */
+  scan(tree: SyntaxNode = parse(this.source)): string {
+    this.visit(tree);
+    let text = '';
+    let at = 0;
+    for (const { pos, end, text: replacement } of this.edits.sort((a, b) => a.pos - b.pos)) {
+      if (pos < at) continue;
+      text += this.source.slice(at, pos) + replacement;
+      at = end;
+    }
+    return text + this.source.slice(at);
+  }
+
+  /** Like `scan`, for the source of another shell. */
+  scanAs(language: Language, mayRunVariables = this.isComputed): string {
+    const { files, flow, pipe } = this.found;
+    const runner: Runner = {
+      files,
+      flow,
+      pipe,
+      run: (words, key = {}, input = []) => {
+        requireFewArguments(words.length);
+        const outer = { key, redirects: [], input, depth: this.depth, computed: this.isComputed };
+        this.run(
+          words.map((word) => ({ ...word, pos: 0, end: 0 })),
+          outer,
+        );
+      },
+      unknown: () => this.unknown(),
+      spend: (script) => this.spend(script),
+    };
+    if (language === 'powershell') return readPowerShell(this.source, runner, mayRunVariables);
+    readCmd(this.source, runner, this.isComputed);
+    return this.source;
+  }
+
+  private visit(node: SyntaxNode): void {
+    if (node.type === 'Script' && node.source !== undefined) {
+      // Its positions refer to the text between backticks, without the escapes.
+      this.nested({ value: node.source, computed: false }, this.depth);
+      return;
+    }
+    const { flow, pipe } = this.found;
+    if (node.type === 'Script' && 'errors' in node && node.errors?.length) this.unknown();
+    else if (node.type === 'Redirect') this.redirect(node);
+    else if (node.type === 'HereDoc') this.hide(node);
+    else if (node.type === 'For') for (const word of node.wordlist ?? []) this.mayBeRead(word);
+    const visit = (child: SyntaxNode): void => this.visit(child);
+    const visitAll = (): void => void forEachChild(node, visit);
+    if (node.type === 'Command') pipe.inCommand(node, () => this.command(node), visitAll);
+    else if (node.type === 'Word') pipe.inWord(visitAll);
+    else if (node.type === 'Redirected') pipe.inRedirected(node, visitAll);
+    else if (node.type === 'Pipeline' && node.commands.length > 1) {
+      pipe.inPipeline(node, this.source, (child) => flow.isolated(() => visit(child)));
+    } else flow.follow(node, this.source, visit, visitAll);
+  }
+
+  private command(node: Command): void {
+    const { flow } = this.found;
+    if (node.name?.text === ELIDED || (this.depth === 0 && this.found.skips?.(node))) return;
+    const words: Argument[] = [];
+    for (const word of node.name ? [node.name, ...node.args] : []) {
+      requireFewArguments(words.push(...valuesOf(word, flow)));
+    }
+    for (const one of node.name ? [] : node.prefix) {
+      if (one.type === 'Assignment' && one.value.type === 'Word') this.mayBeRead(one.value);
+    }
+    this.run(words, {
+      key: node,
+      redirects: node.redirects,
+      depth: this.depth,
+      computed: this.isComputed,
+    });
+    flow.apply(node, words);
+  }
+
+  private run([name, ...args]: readonly Argument[], outer: Outer): void {
+    if (name === undefined) return;
+    requireDepth(outer.depth);
+    const { actions, files, flow } = this.found;
+    const program = programOf(name);
+    const inner = this.isSetup(program, args) ? undefined : innerOf(program, args);
+    const computed = outer.computed || [name, ...args].some((word) => word.computed);
+    const within = { ...outer, depth: outer.depth + 1 };
+    // The inner command is added first, so that a call is reported under it when all actions have
+    // the same result.
+    if (inner === undefined || ('command' in inner && inner.command.length === 0)) {
+      const run = runOf(program, args, computed);
+      for (const facts of this.factsOf(program, args, outer)) actions.add({ ...run, ...facts });
+      if (inner === undefined) this.addEffects(program, args, outer);
+    } else {
+      if ('command' in inner) {
+        const at = inner.options.findIndex(({ value }) => /^(?:-C|-D|--chdir)$/.test(value));
+        const directory = at < 0 ? undefined : inner.options[at + 1];
+        if (directory !== undefined) files.enter(directory);
+        const isOpen = outer.isOpen || program === 'xargs';
+        this.run(inner.command, { ...within, computed: outer.computed || isOpen, isOpen });
+      } else if (program === 'eval') this.runArguments(args, within);
+      else flow.inOtherShell(() => this.runShell(inner, within));
+      // Here-documents inside it must not appear in the wrapper's text.
+      const shown = args.map((arg) => this.edited(arg));
+      actions.add({
+        ...runOf(program, shown, computed),
+        subcommands: wrapperSubcommands(program, args, inner),
+      });
+    }
+    for (const command of embeddedCommands(program, args)) this.run(command, within);
+    if (program === UNKNOWN_PROGRAM) this.runGuesses(name, args, within);
+  }
+
+  /** As in `$SUDO terraform destroy`: an unknown program must not hide what may run instead. */
+  private runGuesses(name: Argument, args: readonly Argument[], outer: Outer): void {
+    for (const guess of name.guesses ?? []) {
+      if (/[$`{}(]/.test(guess)) continue;
+      const words = guess
+        .match(/\S+/g)
+        ?.map((value) => ({ ...name, ...known(value), guesses: undefined }));
+      const start = args.findIndex((arg) => !arg.computed);
+      const rest = words || start < 0 ? args : args.slice(start);
+      if (words || start >= 0) this.run([...(words ?? []), ...rest], { ...outer, computed: true });
+    }
+  }
+
+  private runShell(inner: Exclude<Inner, { command: unknown }>, outer: Outer): void {
+    const { files } = this.found;
+    if ('readsScript' in inner) this.runInput(outer, inner.language);
+    else {
+      if (inner.directory !== undefined) files.current = files.enter(inner.directory);
+      this.runArguments(inner.script, outer, inner.language);
+    }
+  }
+
+  private isSetup(program: string, [only, ...others]: readonly Argument[]): boolean {
+    if (!['eval', 'source', '.'].includes(program) || !only || others.length > 0) return false;
+    return isEnvironmentSetup(this.source.slice(only.pos, only.end));
+  }
+
+  /** Several only for a push of several branches. */
+  private factsOf(program: string, args: readonly Argument[], outer: Outer): Facts[] {
+    const { flow, git, pipe } = this.found;
+    const input = (): string =>
+      [pipe.upstream, ...this.inputsOf(outer).map(({ value }) => value)].join(';');
+    const own = commandFacts(program, program === 'apply_patch' ? [] : args, input);
+    const hasSucceeded = (): boolean => flow.hasSucceeded(outer.key);
+    const isGit = program === 'git' && !own.dryRun;
+    const all = isGit ? git.factsOf(args, !!outer.isOpen, hasSucceeded) : [{}];
+    const environment = own.environment && (args.length > 0 || pipe.mayShowSecrets);
+    const printed = pipe.isPrinted;
+    return all.map((facts) => withoutDefaults({ ...own, environment, printed, ...facts }));
+  }
+
+  private addEffects(program: string, args: readonly Argument[], outer: Outer): void {
+    const { key, isOpen } = outer;
+    const { files, flow, pipe } = this.found;
+    addFilesOf(program, args, files, pipe);
+    const deletion = isOpen ? deletionOf(program, args) : undefined;
+    if (deletion !== undefined) files.addDelete(pipe.paths(flow), deletion === 'tree');
+    if (program === 'cd' || program === 'pushd') {
+      const operand = args.find(({ value }) => !/^-./.test(value)) ?? known(flow.workspace.home);
+      if (operand.value === '-') files.goBack();
+      else flow.changeDirectory(key, operand);
+    } else if (program === 'popd') files.goBack();
+    else if (program === 'apply_patch') {
+      for (const { value } of [...args, ...this.inputsOf(outer)]) files.addPatch(value);
+      for (const arg of args) this.edits.push({ ...arg, text: summaryOf(arg.value) });
+    }
+  }
+
+  private runArguments(words: readonly Argument[], outer: Outer, language?: Language): void {
+    const first = words[0];
+    const last = words.at(-1);
+    if (first === undefined || last === undefined) return;
+    const value = words.map((word) => word.value).join(' ');
+    const computed = outer.computed || words.some((word) => word.computed);
+    const text = this.nested({ value, computed }, outer.depth, language);
+    if (text === value) return;
+    const whole = bound(text, { value, computed }, this.source.slice(first.pos, last.end));
+    this.edits.push({ pos: first.pos, end: last.end, text: `'${whole.replaceAll("'", "'\\''")}'` });
+  }
+
+  private runInput(outer: Outer, language?: Language): void {
+    const inputs = this.inputsOf(outer);
+    if (inputs.length === 0) this.unknown();
+    for (const input of inputs) {
+      const text = this.nested(input, outer.depth, language);
+      const document = outer.redirects.find((one) => one.type === 'HereDoc');
+      if (document === undefined || inputs.length > 1) continue;
+      this.scripts.add(document.pos);
+      const { pos, end, text: written } = document.body;
+      if (text !== input.value) this.edits.push({ pos, end, text: bound(text, input, written) });
+    }
+  }
+
+  private inputsOf({ redirects, input }: Outer): readonly Text[] {
+    const { flow } = this.found;
+    if (input !== undefined) return input;
+    return redirects.flatMap((one): Text[] => {
+      if (one.type === 'HereString') return one.target ? valuesOf(one.target, flow) : [];
+      if (one.type !== 'HereDoc') return [];
+      const { parts, text } = one.body;
+      return parts ? joined(parts, flow) : [{ value: text, computed: false }];
+    });
+  }
+
+  private nested({ value, computed }: Text, depth: number, language?: Language): string {
+    requireDepth(depth + 1);
+    if (language !== undefined) this.spend(value);
+    const script = new Script(value, this.found, depth + 1, computed || this.isComputed);
+    return language === undefined ? script.scan() : script.scanAs(language);
+  }
+
+  private spend(script: string): void {
+    this.found.nestedLength += Math.max(script.length, NESTED_LENGTH_MIN);
+    if (this.found.nestedLength <= NESTED_LENGTH_MAX) return;
+    throw new UnusableCall('it runs too many nested scripts: simplify it');
+  }
+
+  private edited(arg: Argument): Argument {
+    const isEdited =
+      /<<|\*\*\* |@['"]\r?\n/.test(arg.value) && this.edits.some(({ pos }) => pos === arg.pos);
+    return isEdited ? { ...arg, value: ELIDED } : arg;
+  }
+
+  private redirect({ operator, target }: Redirect): void {
+    for (const path of target ? valuesOf(target, this.found.flow) : []) {
+      const isDescriptor = operator.endsWith('&') && /^\d*-?$/.test(path.value);
+      if (isDescriptor || /^[<>]\(/.test(path.value)) continue;
+      if (/^&?>[|&]?$/.test(operator)) this.found.files.addOverwrite(path);
+      else if (operator.includes('>')) this.found.files.add('file:write', path);
+      const printed = this.found.pipe.isPrinted;
+      if (operator.includes('<')) this.found.files.add('file:read', path, { printed });
+    }
+  }
+
+  private hide({ pos, body }: HereDoc): void {
+    if (this.scripts.has(pos) || body.text === '') return;
+    // Command substitutions in a here-document are executed, so they stay visible to an approver.
+    const commands = (body.parts ?? []).filter(({ text, type }) => {
+      return type !== 'Literal' && /\$\(|`/.test(text);
+    });
+    const text = [summaryOf(body.text), ...commands.map((part) => part.text), ''].join('\n');
+    this.edits.push({ pos: body.pos, end: body.end, text });
+  }
+
+  /** Not every use of a variable is resolved, so a path that is assigned to one counts as read. */
+  private mayBeRead(word: Word): void {
+    for (const text of valuesOf(word, this.found.flow)) addIfPath(text, this.found.files);
+  }
+
+  private unknown(): void {
+    this.found.actions.add(runOf(UNKNOWN_PROGRAM, [], true));
+  }
+}
+
+/**
+ * `text` derives from `source`, in which substitutions are elided. Appending a digest of the
+ * `written` original binds an approval to those substitutions too.
+ */
+function bound(text: string, source: Text, written: string): string {
+  return source.computed ? `${text}\n# ${summaryOf(written)}\n` : text;
+}
+
+/** `cmd /c` or `pwsh -Command` tells a rule that the commands inside are decided too. */
+function wrapperSubcommands(program: string, args: readonly Text[], inner: Inner): string[] {
+  if (!('language' in inner)) return [program];
+  const own = subcommandsOf(
+    program,
+    args.map(({ value }) => value),
+  );
+  return [...own, `${program} ${inner.language === 'cmd' ? '/c' : '-Command'}`];
+}
