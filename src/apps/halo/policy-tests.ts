@@ -60,10 +60,11 @@ const sharedFields = {
     define<boolean>('flag', (one) => typeof one === 'boolean' || 'must be true or false'),
   ),
 };
-const KINDS = ['shell', 'read', 'write', 'fetch', 'tool', 'action'] as const;
+const KINDS = ['shell', 'powershell', 'read', 'write', 'fetch', 'tool', 'action'] as const;
 const example = object({
   ...sharedFields,
   shell: long,
+  powershell: long,
   read: long,
   write: long,
   fetch: long,
@@ -180,6 +181,10 @@ function callOf(one: Example, home: string, directory: string): LocalCall {
   const call = (kind: 'shell' | 'read' | 'write' | 'fetch', key: string, value: string) =>
     builtInCall({ kind, key }, { [key]: value, content: '' }, workspace);
   if (one.shell) return call('shell', 'command', one.shell);
+  if (one.powershell) {
+    const tool = { kind: 'shell', key: 'command', language: 'powershell' } as const;
+    return builtInCall(tool, { command: one.powershell }, workspace);
+  }
   if (one.read) return call('read', 'file_path', one.read);
   if (one.write) return call('write', 'file_path', one.write);
   if (one.fetch) return call('fetch', 'url', one.fetch);

@@ -48,6 +48,8 @@ function toolOf(event: Event, input: Event): Event {
     return { tool_name: `mcp__${server}__${name.slice(MCP_PREFIX.length)}`, tool_input: input };
   }
   const tool = TOOL_NAMES.get(name) ?? name;
+  // Cursor runs PowerShell under the same name.
+  if (name === 'Shell') return { tool_name: tool, tool_input: { ...input, isAnyShell: true } };
   const translated = FILE_TOOLS.includes(tool) ? { ...input, file_path: path } : input;
   return { tool_name: tool, tool_input: translated };
 }

@@ -39,8 +39,11 @@ export const hook: HookPart = {
       server: reportedServerOf(event['mcp_server']),
     };
   },
-  // Monitor can run a command in the background.
-  toolOf: (name, input) => (name === 'Monitor' && 'command' in input ? SHELL : TOOLS.get(name)),
+  toolOf(name, input) {
+    // Monitor can run a command in the background, and does not name its shell.
+    const isAnyShell = name === 'Monitor' || (name === 'Bash' && input['isAnyShell'] === true);
+    return isAnyShell && 'command' in input ? { ...SHELL, language: 'either' } : TOOLS.get(name);
+  },
   serverSpelling: (name) => name,
   localTablesIn: ({ projects }, directories) =>
     isRecord(projects) ? directories.map((directory) => projects[directory]) : [],

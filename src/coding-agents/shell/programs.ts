@@ -27,6 +27,9 @@ export function runOf(
 }
 
 export function requireSize(text: string, bytesMax: number): void {
-  if (Buffer.byteLength(text) <= bytesMax) return;
-  throw new UnusableCall(`the command is larger than ${bytesMax / 1024} KiB: use a script file`);
+  if (Buffer.byteLength(text) > bytesMax) throw tooLarge(bytesMax);
+}
+
+export function tooLarge(bytesMax: number): UnusableCall {
+  return new UnusableCall(`the command is larger than ${bytesMax / 1024} KiB: use a script file`);
 }

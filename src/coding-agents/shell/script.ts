@@ -22,6 +22,7 @@ import { addFilesOf, addIfPath, deletionOf } from './files.js';
 import type { Flow } from './flow.js';
 import type { Pipe } from './pipe.js';
 import { readPowerShell } from './powershell/reader.js';
+import { argumentsInBlock, isCmdletCall } from './powershell/signs.js';
 import { programOf, runOf, UNKNOWN_PROGRAM } from './programs.js';
 import { type Runner, requireDepth } from './runner.js';
 import { known } from './variables.js';
@@ -46,8 +47,8 @@ export interface Found {
   readonly git: GitCommands;
   readonly flow: Flow;
   readonly pipe: Pipe;
-  /** Selects the commands that only another reading can make sense of. */
-  readonly skips?: ((node: Command) => boolean) | undefined;
+  /** PowerShell parses the whole call, so its own syntax must not be taken for paths. */
+  readonly isPowerShell: boolean;
   nestedLength: number;
 }
 
@@ -68,6 +69,8 @@ interface Outer {
   readonly computed: boolean;
   /** More arguments are added at run time, as by `xargs`. */
   readonly isOpen?: boolean;
+  /** Only the PowerShell reading knows its files. */
+  readonly isCmdlet?: boolean;
 }
 
 export class Script {
@@ -141,9 +144,11 @@ export class Script {
 
   private command(node: Command): void {
     const { flow } = this.found;
-    if (node.name?.text === ELIDED || (this.depth === 0 && this.found.skips?.(node))) return;
+    if (node.name?.text === ELIDED) return;
+    const isPowerShell = this.depth === 0 && this.found.isPowerShell;
+    const args = isPowerShell ? argumentsInBlock(node) : node.args;
     const words: Argument[] = [];
-    for (const word of node.name ? [node.name, ...node.args] : []) {
+    for (const word of node.name ? [node.name, ...args] : []) {
       requireFewArguments(words.push(...valuesOf(word, flow)));
     }
     for (const one of node.name ? [] : node.prefix) {
@@ -151,6 +156,7 @@ export class Script {
     }
     this.run(words, {
       key: node,
+      isCmdlet: isPowerShell && isCmdletCall(node),
       redirects: node.redirects,
       depth: this.depth,
       computed: this.isComputed,
@@ -171,7 +177,7 @@ export class Script {
     if (inner === undefined || ('command' in inner && inner.command.length === 0)) {
       const run = runOf(program, args, computed);
       for (const facts of this.factsOf(program, args, outer)) actions.add({ ...run, ...facts });
-      if (inner === undefined) this.addEffects(program, args, outer);
+      if (inner === undefined && !outer.isCmdlet) this.addEffects(program, args, outer);
     } else {
       if ('command' in inner) {
         const at = inner.options.findIndex(({ value }) => /^(?:-C|-D|--chdir)$/.test(value));
@@ -189,7 +195,7 @@ export class Script {
       });
     }
     for (const command of embeddedCommands(program, args)) this.run(command, within);
-    if (program === UNKNOWN_PROGRAM) this.runGuesses(name, args, within);
+    if (program === UNKNOWN_PROGRAM && !outer.isCmdlet) this.runGuesses(name, args, within);
   }
 
   /** As in `$SUDO terraform destroy`: an unknown program must not hide what may run instead. */

@@ -11,9 +11,9 @@ import { assumedRepositories, GitCommands } from '../hooks/git.js';
 import { Flow } from './flow.js';
 import { Pipe } from './pipe.js';
 import { parsePowerShell } from './powershell/parser.js';
-import { isCmdletCall, mayBePowerShell } from './powershell/signs.js';
+import { mayBePowerShell } from './powershell/signs.js';
 import { requireSize, runOf, UNKNOWN_PROGRAM } from './programs.js';
-import { type Found, Script } from './script.js';
+import { Script } from './script.js';
 
 /** Large, because agents write whole files through here-documents. */
 const SOURCE_BYTES_MAX = 1024 * 1024;
@@ -51,36 +51,32 @@ function readingOf(source: string, workspace: Workspace, language: ShellLanguage
   const powerShell = read(source, workspace, (script) => script.scanAs('powershell', true));
   if (parsePowerShell(source).hasErrors) {
     const posix = asPosix();
-    return combined(posix, powerShell, posix.command);
+    return { actions: combined(posix, powerShell), command: posix.command };
   }
   // A POSIX shell would take the lines of a here-string for commands, so it gets the summary.
-  const posix = read(powerShell.command, workspace, (script) => script.scan(), isCmdletCall);
-  return combined(powerShell, posix, posix.command);
+  const posix = read(powerShell.command, workspace, (script) => script.scan(), true);
+  return { actions: combined(powerShell, posix), command: posix.command };
 }
 
 function read(
   source: string,
   workspace: Workspace,
   scan: (script: Script) => string,
-  skips?: Found['skips'],
+  isPowerShell = false,
 ): Reading {
   const actions = new ActionList();
   const files = new Files(workspace, actions);
   const git = new GitCommands(files, workspace.repositories ?? assumedRepositories(true));
   const flow = new Flow(files, workspace);
-  const found = { actions, files, git, flow, pipe: new Pipe(), skips, nestedLength: 0 };
+  const found = { actions, files, git, flow, pipe: new Pipe(), isPowerShell, nestedLength: 0 };
   const command = scan(new Script(source, found, 0, false));
   return { actions: actions.all, command };
 }
 
-/** All that either reading finds counts. The unknown program stays only if both have it. */
-function combined(first: Reading, second: Reading, command: string): Reading {
-  const isUnknown = ({ action, resource }: LocalAction): boolean =>
-    action === 'shell:run' && resource === UNKNOWN_PROGRAM;
-  const isUnread = first.actions.some(isUnknown) && second.actions.some(isUnknown);
+/** All that either reading finds counts, except for the unknown program of the less likely one. */
+function combined(likely: Reading, other: Reading): LocalAction[] {
   const all = new ActionList();
-  for (const action of [...first.actions, ...second.actions]) {
-    if (isUnread || !isUnknown(action)) all.add(action);
-  }
-  return { actions: all.all, command };
+  for (const action of likely.actions) all.add(action);
+  for (const action of other.actions) if (action.resource !== UNKNOWN_PROGRAM) all.add(action);
+  return all.all;
 }

@@ -1,5 +1,6 @@
 /** What PowerShell and `cmd` have in common: variables, paths, and how they are started. */
 import type { Text, Workspace } from '../hooks/files.js';
+import { windowsFolder } from '../hooks/paths.js';
 import { known, unknown } from './variables.js';
 import type { Argument } from './words.js';
 import type { Inner } from './wrappers.js';
@@ -39,7 +40,8 @@ export function environmentVariable(written: string, workspace: Workspace): Text
   const path =
     inHome === undefined ? (ON_SYSTEM[name] ?? settingsVariables?.get(name)) : home + inHome;
   if (path !== undefined) return known(path);
-  if (temporary && /^(?:TE?MP|TMPDIR)$/.test(name)) return known(temporary);
+  const folder = /^(?:TE?MP|TMPDIR)$/.test(name) && (temporary ?? windowsFolder(name, workspace));
+  if (folder) return known(folder);
   return unknown(`$${name}`, /^(?:USERNAME|RANDOM)$/.test(name) ? [`$${name}`] : undefined);
 }
 

@@ -38,6 +38,11 @@ tests:
   t.equal(out, '7 passed, 0 failed\n');
 });
 
+t.test('an example can be in PowerShell', async (t) => {
+  const { out } = await run('tests: [{powershell: "ri -Recurse ~", expect: confirm}]');
+  t.equal(out, '1 passed, 0 failed\n');
+});
+
 t.test('a failure names the action and policy that decided, and exits with code 1', async (t) => {
   const tests = `tests:
   - {shell: "ls; cat ~/.netrc", expect: allow}

@@ -78,6 +78,21 @@ const PARAMETERS: Readonly<Record<string, string>> = {
   'set-variable': 'name value; scope option description; force passthru',
 };
 
+/** Cmdlets whose arguments need no translation. */
+export const RENAMED: Readonly<Record<string, string>> = {
+  'stop-computer': 'shutdown',
+  'restart-computer': 'reboot',
+  'format-volume': 'mkfs',
+  'clear-disk': 'wipefs',
+  'remove-partition': 'wipefs',
+  'remove-localuser': 'userdel',
+  'invoke-sqlcmd': 'sqlcmd',
+  'start-sleep': 'sleep',
+  'get-command': 'which',
+  'write-error': 'echo',
+  'write-warning': 'echo',
+};
+
 /** Each cmdlet is followed by its aliases. They include those of Windows PowerShell 5.1. */
 const ALIASES = `
 remove-item rm ri del erase rd rmdir
@@ -135,6 +150,11 @@ export function cmdletOf(name: string): string {
   if (at < 0) return plain;
   const start = ALIASES.lastIndexOf('\n', at) + 1;
   return ALIASES.slice(start, ALIASES.indexOf(' ', start));
+}
+
+/** Whether a name in lowercase is a cmdlet with a POSIX equivalent, or an alias. */
+export function isKnownName(name: string): boolean {
+  return cmdletOf(name) !== name || Object.hasOwn(PARAMETERS, name) || Object.hasOwn(RENAMED, name);
 }
 
 /**

@@ -5,8 +5,8 @@ import type { Runner } from '../runner.js';
 import { known } from '../variables.js';
 import { nativeArgument, windowsProgram, wordsIn } from '../windows.js';
 import { innerOf, isEnvironmentSetup } from '../wrappers.js';
-import { type Argument, type Bound, bind, cmdletOf } from './cmdlets.js';
-import { type Equivalent, equivalentOf, pathsOf, RENAMED } from './equivalents.js';
+import { type Argument, type Bound, bind, cmdletOf, RENAMED } from './cmdlets.js';
+import { type Equivalent, equivalentOf, pathsOf } from './equivalents.js';
 import { temporaryFile } from './methods.js';
 import {
   asScript,
@@ -79,7 +79,6 @@ export class Commands {
 
   /** For `Invoke-Expression` and the like. */
   runScripts(scripts: readonly Value[]): void {
-    if (scripts.length === 0) this.runner.unknown();
     for (const script of flat(scripts)) {
       if (!isEnvironmentSetup(`$(${script.origin})`)) this.evaluate(asScript(script));
     }

@@ -25,21 +25,6 @@ const OTHER_DRIVE = /^(?:variable|function|alias|cert|wsman):/i;
 const PIPED_PATH =
   /^(?:(?:remove|get|copy|move|rename)-item|get-c\w+|clear-content|\w+-path|comp.*)$/;
 
-/** Cmdlets whose arguments need no translation. */
-export const RENAMED: Readonly<Record<string, string>> = {
-  'stop-computer': 'shutdown',
-  'restart-computer': 'reboot',
-  'format-volume': 'mkfs',
-  'clear-disk': 'wipefs',
-  'remove-partition': 'wipefs',
-  'remove-localuser': 'userdel',
-  'invoke-sqlcmd': 'sqlcmd',
-  'start-sleep': 'sleep',
-  'get-command': 'which',
-  'write-error': 'echo',
-  'write-warning': 'echo',
-};
-
 export function equivalentOf(cmdlet: string, call: Call): Equivalent {
   const { bound, input } = call;
   const given = bound.get('path') ?? (PIPED_PATH.test(cmdlet) ? input : undefined);

@@ -3,6 +3,7 @@ import { ExpressionParser, NUMBER, PREFIX } from './expressions.js';
 import {
   type Command,
   literal,
+  literalOf,
   type Node,
   type Parameter,
   type Redirect,
@@ -16,7 +17,7 @@ const PARAMETER = /[-–—―][\p{L}_?][\p{L}\d_-]*(?::|(?=[\s{}();,|&]|$))/uy;
 const SPLAT = /@\w+(?=[\s;|&)}]|$)/y;
 const MERGE = /[1-6*]>&[12]/y;
 const REDIRECT = /[1-6*]?>>?/y;
-const HEREDOC = /<<-?\s*['"]?\w+['"]?/y;
+const HEREDOC = /<<-?\s*['"\\]?\w[\w.-]*['"]?/y;
 
 export abstract class PipelineParser extends ExpressionParser {
   /** The closing word of a POSIX here-document that starts on this line. */
@@ -59,7 +60,7 @@ export abstract class PipelineParser extends ExpressionParser {
     const isInvoked = this.take(/&(?!&)|\.(?=[\s$({'"])/y) !== undefined;
     this.skipBlanks();
     while (this.redirect(redirects)) this.skipBlanks();
-    const name = isInvoked ? this.argument() : this.requiredWord();
+    const name = isInvoked ? this.argument() : this.name();
     const args: (Node | Parameter)[] = [];
     for (this.skipBlanks(); !this.sees(COMMAND_END); this.skipBlanks()) {
       if (this.redirect(redirects)) continue;
@@ -67,6 +68,14 @@ export abstract class PipelineParser extends ExpressionParser {
       else args.push(this.parameter() ?? this.list(() => this.argument()));
     }
     return { type: 'command', name, args };
+  }
+
+  /** Without `&`, a name expands no variable. */
+  private name(): Node {
+    const start = this.at;
+    this.hasErrors ||= this.sees(/--/y);
+    const word = this.requiredWord();
+    return literalOf(word) === undefined ? literal(this.source.slice(start, this.at)) : word;
   }
 
   private parameter(): Parameter | undefined {
@@ -117,7 +126,7 @@ export abstract class PipelineParser extends ExpressionParser {
     if (operator === undefined) return false;
     // PowerShell has no input redirection.
     this.hasErrors ||= operator.startsWith('<');
-    if (heredoc !== undefined) this.heredoc = /\w+/.exec(heredoc)?.[0];
+    if (heredoc !== undefined) this.heredoc = /\w[\w.-]*/.exec(heredoc)?.[0];
     this.skipBlanks();
     redirects.push({ operator, target: heredoc ? literal('') : this.argument() });
     return true;

@@ -107,7 +107,10 @@ class Reader {
     if (node === undefined || typeof node === 'string') return false;
     if (node.type === 'chain') return node.pipelines.some((one) => this.isForeign(one));
     if (node.type === 'pipeline') return this.isForeign(node.stages[0]?.node);
-    if (node.type === 'text') return node.parts.length === 1 && this.isForeign(node.parts[0]);
+    if (node.type === 'text') {
+      const isPath = node.parts.every((part) => typeof part !== 'string' || part === '/');
+      return isPath && this.isForeign(node.parts.at(-1));
+    }
     if (node.type === 'group') return this.isForeign(node.statements[0]);
     if (node.type === 'command') return literalOf(node.name) === ELIDED;
     return node.type === 'variable' && !this.variables.isOwn(node.name);

@@ -1,5 +1,6 @@
 /** A position in PowerShell source. An error is only noted, so that the rest is still read. */
-import { UnusableCall } from '../../hooks/actions.js';
+import { COMMAND_BYTES_MAX, UnusableCall } from '../../hooks/actions.js';
+import { tooLarge } from '../programs.js';
 
 /** Far beyond real commands, and well within the stack. */
 const NESTING_MAX = 100;
@@ -10,6 +11,7 @@ export class Scanner {
   at = 0;
   hasErrors = false;
   private nesting = 0;
+  private nodeCount = 0;
 
   constructor(readonly source: string) {}
 
@@ -74,6 +76,9 @@ export class Scanner {
 
   nested<Result>(work: () => Result): Result {
     this.nesting += 1;
+    this.nodeCount += 1;
+    // Only here-strings may exceed a command's size, so the rest need not be read to the end.
+    if (this.nodeCount > COMMAND_BYTES_MAX) throw tooLarge(COMMAND_BYTES_MAX);
     this.requireShallow(0);
     const result = work();
     this.nesting -= 1;

@@ -1,29 +1,26 @@
 /**
- * Tells from the POSIX reading whether a command may be PowerShell. Only then is it read again, so
- * POSIX commands cost no more, and text that only mentions PowerShell changes nothing.
+ * Tells from the POSIX syntax tree whether a command may be PowerShell. Only then is it read again,
+ * so POSIX commands cost no more, and text that only mentions PowerShell changes nothing.
  */
 import { type Command, forEachChild, type SyntaxNode } from 'unbash';
-import { cmdletOf } from './cmdlets.js';
+import { isKnownName } from './cmdlets.js';
 
-const VERBS =
-  'add|clear|compress|convert(?:to|from)?|copy|expand|export|foreach|format|get|import|invoke|join|' +
-  'measure|move|new|out|pop|push|remove|rename|resolve|restart|select|set|sort|split|start|stop|' +
-  'tee|test|where|write';
-/** Such as `Remove-Item`, `$a.b`, `$a=1`, `[IO.File]::…`, `@'…'@` and `.\build.ps1`. */
-const NAME = new RegExp(
-  String.raw`^(?:(?:${VERBS})-[a-z]+$|\$[\w:]+(?:=|\.[a-z]+(?:$|\())|\[[a-z][\w.]*\]|@['"]\s|` +
-    String.raw`\$(?:ps\w+|lastexitcode|home|pwd|profile|is(?:windows|linux))$|[\w.:]+\\|cd\.\.)`,
-  'i',
-);
-/** The aliases that are also POSIX commands. */
-const SHARED =
-  /^(?:rm|rmdir|ls|cat|type|tee|mkdir|cp|mv|cd|pushd|popd|pwd|echo|ps|kill|curl|wget|set|sort)$/;
+const CMDLET = /^[A-Z][A-Za-z]+-[A-Z]\w+$/;
+/** Such as `$a=1`, `$a.b`, `[IO.File]::…` and `.\build.ps1`. */
+const NAME = /^(?:\$[\w:]+(?:=|\.\w+$)|\[[A-Za-z][\w.]*\]|[\w.:]+\\)/;
+const AUTOMATIC = /^\$(?:ps\w+|lastexitcode|home|pwd|profile|is(?:windows|linux))$/i;
+/** The aliases that are also POSIX commands, and take paths. */
+const FILE_COMMAND = /^(?:rm|rmdir|ls|cat|type|tee|mkdir|cp|mv|cd|pushd)$/;
+const OTHER_COMMAND = /^(?:popd|pwd|echo|ps|kill|curl|wget|set|sort)$/;
 const PARAMETER =
-  /^-(?:recurse|force|(?:literal)?path|destination|erroraction|ea|whatif|filter|include|exclude|name|raw|outfile)(?::|$)/i;
+  /^-(?:recurse|force|(?:literal)?path|destination|erroraction|ea|whatif|name|outfile)(?::|$)/i;
 const ENVIRONMENT = /^[^']*\$\{?env:\w|^['"]?env:(?:$|[\w\\*'"])/i;
+const HERE_STRING = /^@['"]\r?\n/;
 const WINDOWS_PATH = /^['"]?(?:~|\.\.?|[a-z]:|\$\w+)\\[^\s"$\\]/i;
-/** For a command that takes paths: a backslash, a list, a typographic dash or `$home`. */
+/** Among the arguments of a file command: a backslash, a list, a typographic dash or `$home`. */
 const PATHS = /^[^\s\\]*\\[\w.*]|^[^{]*,|^[–—]|\$(?!HOME)[hH][oO][mM][eE]\b/;
+/** Windows ignores the case of a name. A string is printed or piped, and `cd..` needs no space. */
+const WINDOWS_NAME = /^(?:[A-Z]\w+$|['"][^$\s]*\s|cd\.\.|try\b)/;
 
 export function mayBePowerShell(tree: SyntaxNode): boolean {
   let isLikely = false;
@@ -32,7 +29,7 @@ export function mayBePowerShell(tree: SyntaxNode): boolean {
   const visit = (node: SyntaxNode): void => {
     if (node.type === 'Script' && 'errors' in node && node.errors?.length) isLikely = true;
     else if (node.type === 'Assignment' || node.type === 'HereDoc') isPosix = true;
-    else if (node.type === 'Redirect') isPossible ||= isWindowsPath(node.target?.text ?? '');
+    else if (node.type === 'Redirect') isPossible ||= PATHS.test(node.target?.text ?? '');
     else if (node.type === 'Command') {
       isLikely ||= isPowerShellCommand(node);
       isPossible ||= hasWindowsSpelling(node);
@@ -43,30 +40,37 @@ export function mayBePowerShell(tree: SyntaxNode): boolean {
   return isLikely || (isPossible && !isPosix);
 }
 
-/** Whether it is an alias with arguments that the POSIX program of its name would misread. */
-export function isCmdletCall({ name, args }: Command): boolean {
-  const isOwn = ({ text }: { text: string }): boolean =>
-    PARAMETER.test(text) || ENVIRONMENT.test(text);
-  return SHARED.test(name?.text ?? '') && name?.text !== 'echo' && args.some(isOwn);
+/** Whether it is a cmdlet or an assignment, for which a POSIX shell would touch no file. */
+export function isCmdletCall({ name: word, args }: Command): boolean {
+  const name = word?.text ?? '';
+  if (CMDLET.test(name) || (name.startsWith('$') && /^[-+?]*=/.test(args[0]?.text ?? '')))
+    return true;
+  const isAlias = FILE_COMMAND.test(name) || /^(?:kill|curl|wget)$/.test(name);
+  return isAlias && args.some(({ text }) => PARAMETER.test(text) || ENVIRONMENT.test(text));
+}
+
+/** A POSIX shell takes the brace that ends a script block for one more argument. */
+export function argumentsInBlock({ args }: Command): Command['args'] {
+  const end = args.findIndex(({ text }) => text.endsWith('}') && !text.includes('{'));
+  return end < 0 ? args : args.slice(0, end);
 }
 
 function isPowerShellCommand(node: Command): boolean {
   const name = node.name?.text ?? '';
   const words = [name, ...node.args.map(({ text }) => text)];
-  if (NAME.test(name) || isCmdletCall(node)) return true;
-  if (name.startsWith('$') && /^[-+?]*=$/.test(words[1] ?? '')) return true;
-  if (words.some((word) => word.length < 1_024 && ENVIRONMENT.test(word))) return true;
-  return name !== '' && !SHARED.test(name) && cmdletOf(name.toLowerCase()) !== name.toLowerCase();
+  if (NAME.test(name) || AUTOMATIC.test(name) || isCmdletCall(node)) return true;
+  return words.some((word) => HERE_STRING.test(word) || ENVIRONMENT.test(word));
 }
 
-function hasWindowsSpelling({ name: word, args }: Command): boolean {
-  const name = word?.text ?? '';
-  // Windows ignores the case of a program's name, and a string alone is printed or piped.
-  if (/^[A-Z]\w+$|^['"].*\s/s.test(name)) return true;
-  const takesPaths = SHARED.test(name) && !/^(?:echo|curl|wget|set|sort|ps)$/.test(name);
-  return args.some(({ text }) => WINDOWS_PATH.test(text) || (takesPaths && PATHS.test(text)));
-}
-
-function isWindowsPath(text: string): boolean {
-  return WINDOWS_PATH.test(text) || /^[\w.]+\\[\w.]/.test(text);
+/** Such a command is valid in both languages, but is unusual in POSIX. */
+function hasWindowsSpelling(node: Command): boolean {
+  const name = node.name?.text ?? '';
+  const args = node.args.map(({ text }) => text);
+  const has = (pattern: RegExp): boolean => args.some((arg) => pattern.test(arg));
+  if (WINDOWS_NAME.test(name) || has(WINDOWS_PATH) || args.includes('{')) return true;
+  // Without an operand, these take their input from the pipeline.
+  if (/^(?:rm|kill)$/.test(name) && args.every((arg) => arg.startsWith('-'))) return true;
+  if (FILE_COMMAND.test(name)) return has(PATHS) || (name === 'type' && has(/[./]/));
+  if (/^(?:cmd|powershell|pwsh)(?:\.exe)?$/.test(name)) return has(/\\/);
+  return !OTHER_COMMAND.test(name) && isKnownName(name.toLowerCase());
 }

@@ -34,7 +34,11 @@ export abstract class TextParser extends Scanner {
     const start = this.take(DOCUMENT_START);
     if (start !== undefined) return /["“-„]/.test(start) ? this.document() : this.plainDocument();
     const parts: Parts = [];
-    return this.addQuoted(parts) ? { type: 'text', parts } : undefined;
+    const pos = this.at + 1;
+    if (!this.addQuoted(parts)) return undefined;
+    // A patch holds the contents of files, as a here-string does.
+    const isPatch = this.source.startsWith('*** Begin Patch', pos);
+    return { type: 'text', parts, ...(isPatch && { document: { pos, end: this.at - 1 } }) };
   }
 
   /** A bare word, which can contain quotes and variables. */
@@ -67,8 +71,8 @@ export abstract class TextParser extends Scanner {
     if (!this.take('`')) return this.variable() ?? this.take('$') ?? '';
     const code = this.take(CODE_POINT);
     if (code) return String.fromCodePoint(Number.parseInt(code.slice(2), 16));
-    const escaped = this.take(/./suy) ?? '';
-    return (escaped && ESCAPES.to[ESCAPES.from.indexOf(escaped)]) ?? escaped;
+    const escaped = this.take(/./suy) ?? '`';
+    return ESCAPES.to[ESCAPES.from.indexOf(escaped)] ?? escaped;
   }
 
   private plainDocument(): TextNode {
