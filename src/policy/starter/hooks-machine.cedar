@@ -49,7 +49,7 @@ when {
     "apt-get autoremove", "dnf remove", "yum remove", "brew uninstall", "brew remove",
     "conda env remove", "ollama rm", "defaults delete", "tccutil reset",
     "security delete-keychain", "security delete-generic-password", "adb uninstall", "pm clear",
-    "xcrun simctl erase"
+    "xcrun simctl erase", "reg delete"
   ]) ||
   context.args.contains("--break-system-packages") ||
   (context.subcommands.contains("iptables") && context.args.containsAny(["-F", "-P", "--flush"])) ||

@@ -62,8 +62,7 @@ async function testClient(t: Test, client: (typeof CLIENTS)[number]): Promise<vo
     writeFileSync(at(path), text, { mode: 0o700 });
   }
   symlinkSync(process.env['CODEX_PROGRAM']!, at('bin/codex'));
-  symlinkSync(PWSH!, at('bin/pwsh'));
-  setup.environment['PATH'] = `${at('bin')}:${setup.environment['PATH']}`;
+  setup.environment['PATH'] = `${at('bin')}:${dirname(PWSH!)}:${setup.environment['PATH']}`;
   setup.edit('halos/policy/halos.yaml', (text) => text.replace('mode: observe', 'mode: enforce'));
   await setup.up();
   await setup.must('halod', 'setup', client.name);

@@ -62,6 +62,7 @@ export class Commands {
     const words = args.flatMap(wordsOf);
     const output = this.runProgram({ ...program, value: renamed ?? own }, words, position);
     if (FILTERS.test(cmdlet)) return position.input ?? output;
+    if (cmdlet === 'get-command') return words.slice(0, 1);
     if (cmdlet === 'new-temporaryfile') return [temporaryFile()];
     return /^(?:get-(?:date|random)|new-guid)$/.test(cmdlet) ? [generated()] : output;
   }

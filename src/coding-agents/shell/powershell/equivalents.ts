@@ -1,5 +1,6 @@
 /** The POSIX command that does what a cmdlet does, so that one policy covers both. */
 import type { Files, Text } from '../../hooks/files.js';
+import { areHarmlessNames } from '../output.js';
 import { known, unknown } from '../variables.js';
 import { withSlashes } from '../windows.js';
 import type { Bound } from './cmdlets.js';
@@ -63,7 +64,8 @@ function onDrive(cmdlet: string, paths: readonly Value[]): Equivalent | undefine
   if (cmdlet === 'remove-item') return { words: ['unset', ...names] };
   if (!cmdlet.startsWith('get-')) return { words: [cmdlet] };
   const isOpen = names.some((name) => name === '' || /[*?]/.test(name));
-  return { words: isOpen ? ['printenv'] : ['printenv', ...names] };
+  const isHarmless = areHarmlessNames(names.map((name) => name.replaceAll('*', '')));
+  return { words: isOpen && !isHarmless ? ['printenv'] : ['printenv', ...names] };
 }
 
 function ofChange(cmdlet: string, paths: Value[], call: Call): Equivalent | undefined {

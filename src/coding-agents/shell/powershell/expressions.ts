@@ -63,7 +63,9 @@ export abstract class ExpressionParser extends TextParser {
 
   /** The values that are written in the same way as a command's argument. */
   protected primary(): Node | undefined {
-    if (this.take(/[$@]\(/y)) return this.group(')');
+    if (this.take('$(')) return this.group(')');
+    if (this.take('@('))
+      return { type: 'operation', operators: [','], operands: [this.group(')')] };
     if (this.take('(')) return this.parenthesized();
     if (this.take('@{')) return this.table();
     if (this.take('{')) return { type: 'block', body: this.group('}') };

@@ -6,7 +6,7 @@ import { type Equivalent, killOf, overwriteOf, parentOf, pathsOf } from './equiv
 import { either, flat, generated, joinedBy, narrowed, type Value } from './values.js';
 
 /** The members whose result names the same file or process as their object. */
-const SAME = /^(?:fullname|(?:provider|ps)?path|id|tostring|trim(?:end)?)$/;
+const SAME = /^(?:fullname|(?:provider|ps)?path|source|id|tostring|trim(?:end)?)$/;
 const FOLDERS: Readonly<Record<string, string>> = {
   userprofile: '',
   desktop: '/Desktop',
@@ -91,7 +91,7 @@ export function memberEffect(
   if (SAME.test(name)) return { output: targets };
   if (name === '[]') {
     const item = /^\d+$/.test(key) && targets.length > 1 ? targets[Number(key)] : undefined;
-    return { output: [item ?? either(flat(targets).map(narrowed))] };
+    return { output: [either(item ? [item] : flat(targets).map(narrowed))] };
   }
   if (/^(?:parent|directory(?:name)?)$/.test(name))
     return { output: pathsOf(targets).map(parentOf) };

@@ -1,7 +1,7 @@
 /** The operators with which commands build their paths and arguments. */
 import { known } from '../variables.js';
 import { requireFewArguments } from '../words.js';
-import { concat, either, joinedBy, opaque, type Value } from './values.js';
+import { asItems, concat, either, joinedBy, opaque, type Value } from './values.js';
 
 export function applied(
   operator: string,
@@ -12,11 +12,10 @@ export function applied(
   switch (operator) {
     case '+':
       requireFewArguments(left.length + right.length);
-      // An array of one item looks like a string here, so an option counts as a further item.
-      if (left.length !== 1 || right.length !== 1 || /^-\w|^--/.test(right[0]?.value ?? '')) {
-        return [...left, ...right];
-      }
-      return [concat([...left, ...right])];
+      if (first === undefined) return asItems(right);
+      return left.length > 1 || first.isItem
+        ? [...left, ...right]
+        : [concat([first, joinedBy(' ', right)])];
     case '-join':
       return [joinedBy(right[0]?.value ?? '', left)];
     case '-f': {

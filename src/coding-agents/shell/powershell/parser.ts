@@ -29,13 +29,13 @@ class Parser extends PipelineParser {
     const statements: Node[] = [];
     for (this.skipSeparators(); this.next !== closer && this.next !== ''; this.skipSeparators()) {
       const start = this.at;
-      const isDeclaration = this.sees(/\[(?:CmdletBinding|OutputType)\(|param\s*\(/iy);
+      const isAttribute = this.sees(/\[\w+\(/y);
       const node = this.statement();
       if (this.at === start) this.at += 1;
       else statements.push(node);
       this.skipBlanks();
       // A statement that ends with a block needs no separator.
-      const isClosed = isDeclaration || node.type === 'control' || node.type === 'block';
+      const isClosed = isAttribute || ['control', 'block', 'group'].includes(node.type);
       this.hasErrors ||= !isClosed && !this.take(/&(?!&)/y) && !this.sees(STATEMENT_END);
     }
     this.expect(closer);
@@ -90,7 +90,7 @@ class Parser extends PipelineParser {
       case 'switch':
         return control(this.cases());
       case 'try':
-        return control(this.attempt());
+        return { type: 'group', statements: [this.body(), control(this.handlers())] };
       case 'trap':
         this.takeAhead(/\[[\w.]+\]/y);
         return control({ bodies: [this.body()] });
@@ -178,15 +178,14 @@ class Parser extends PipelineParser {
     return { type: 'member', target, name: 'readlines', args: [this.argument()] };
   }
 
-  private attempt(): Partial<Control> {
-    const first = this.body();
+  private handlers(): Partial<Control> {
     const bodies: Node[] = [];
     while (this.takeAhead(/(?:catch|finally)\b/iy)) {
       while (this.takeAhead(/\[[\w.]+\]|,/y));
       bodies.push(this.body());
     }
     this.hasErrors ||= bodies.length === 0;
-    return { bodies: [first, ...bodies] };
+    return { bodies };
   }
 
   private definition(): Node {

@@ -32,6 +32,7 @@ import {
   type TextNode,
 } from './syntax.js';
 import {
+  asItems,
   concat,
   type Document,
   either,
@@ -48,7 +49,7 @@ type Values = readonly Value[];
 /** The value of a script block. Its commands are evaluated where it is written. */
 const BLOCK = known(`{${ELIDED}}`);
 /** The members whose result does not show the text of their object. */
-const HIDING_MEMBER = /^(?:count|length|keys|contains\w*|(?:starts|ends)with|name)$/;
+const HIDING_MEMBER = /^(?:count|length|contains\w*|(?:starts|ends)with)$/;
 
 /**
  * Returns the source with its here-strings summarized. If `mayRunVariables`, a variable that stands
@@ -192,8 +193,11 @@ class Reader {
   }
 
   private member({ target, name, args: nodes }: Member): Values {
-    const { files, flow } = this.runner;
+    const { files, flow, pipe } = this.runner;
+    const { mayShowSecrets } = pipe;
+    pipe.mayShowSecrets &&= name !== 'name' && name !== 'keys';
     const targets = this.shown(!HIDING_MEMBER.test(name), () => this.values(target));
+    pipe.mayShowSecrets = mayShowSecrets;
     let args: Value[] | undefined;
     this.variables.with('_', targets, () => {
       args = nodes?.map((arg) => either(this.shown(arg.type === 'block', () => this.values(arg))));
@@ -218,7 +222,7 @@ class Reader {
     const [first = [], ...rest] = operands.map((one) =>
       this.shown(isShown, () => this.values(one)),
     );
-    if (rest.length === 0) return operators[0] === ',' ? first : [opaque()];
+    if (rest.length === 0) return operators[0] === ',' ? asItems(first) : [opaque()];
     return rest.reduce((left, right, at) => applied(operators[at] ?? '', left, right), first);
   }
 

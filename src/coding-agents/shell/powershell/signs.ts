@@ -49,10 +49,10 @@ export function isCmdletCall({ name: word, args }: Command): boolean {
   return isAlias && args.some(({ text }) => PARAMETER.test(text) || ENVIRONMENT.test(text));
 }
 
-/** A POSIX shell takes the brace that ends a script block for one more argument. */
+/** A POSIX shell takes the brace that ends a script block for one more operand. */
 export function argumentsInBlock({ args }: Command): Command['args'] {
   const end = args.findIndex(({ text }) => text.endsWith('}') && !text.includes('{'));
-  return end < 0 ? args : args.slice(0, end);
+  return end <= 0 ? args : args.slice(0, end);
 }
 
 function isPowerShellCommand(node: Command): boolean {

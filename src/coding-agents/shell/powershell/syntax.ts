@@ -52,7 +52,7 @@ export interface Member {
   readonly args?: readonly Node[];
 }
 
-/** Operators are in lowercase, and in the order written. A prefix operator has one operand. */
+/** Operators are in lowercase, as written. A prefix has one operand. `@(…)` is `,`. */
 export interface Operation {
   readonly type: 'operation';
   readonly operators: readonly string[];
@@ -87,7 +87,7 @@ export type Node =
   | { readonly type: 'variable'; readonly name: string; readonly isSplat?: boolean }
   /** Items that commas separate. */
   | { readonly type: 'list'; readonly items: readonly Node[] }
-  /** Statements that run in place, as in `(…)`, `$(…)` and `@(…)`. In a string, it has `source`. */
+  /** Statements that run in place, as in `(…)` and `$(…)`. In a string, it has `source`. */
   | { readonly type: 'group'; readonly statements: readonly Node[]; readonly source?: string }
   /** A script block or a function, which runs later, if at all. */
   | { readonly type: 'block'; readonly body: Node }

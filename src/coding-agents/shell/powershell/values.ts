@@ -28,6 +28,8 @@ export interface Value extends Text {
   readonly process?: string;
   /** It is the whole content of a directory, at any depth. */
   readonly isTree?: boolean;
+  /** It is in an array, even if it is the only item. */
+  readonly isItem?: boolean;
 }
 
 /** The result of something that Halos does not evaluate. */
@@ -45,8 +47,16 @@ export function either(values: readonly Value[], source = `$(${ELIDED})`): Value
   const options = [...new Set(flat(values))];
   const [first] = options;
   if (first === undefined || options.length > OPTIONS_MAX) return unknown(source);
-  if (options.length === 1) return first;
+  if (options.length === 1) return single(first);
   return { ...unknown(source, options.flatMap(guessesOf)), options };
+}
+
+export function asItems(values: readonly Value[]): Value[] {
+  return values.map((value) => ({ ...value, isItem: true }));
+}
+
+function single(value: Value): Value {
+  return value.isItem ? { ...value, isItem: false } : value;
 }
 
 export function flat(values: readonly Value[]): Value[] {
@@ -54,7 +64,7 @@ export function flat(values: readonly Value[]): Value[] {
 }
 
 export function concat(parts: readonly Value[]): Value {
-  if (parts.length === 1 && parts[0] !== undefined) return parts[0];
+  if (parts.length === 1 && parts[0] !== undefined) return single(parts[0]);
   let whole: Text = known('');
   let options: Text[] = [whole];
   for (const part of parts) {

@@ -8,6 +8,7 @@ import { either, type Value } from './values.js';
 const VARIABLES_MAX = 128;
 const ITEMS_MAX = 128;
 const VALUE_LENGTH_MAX = 4_096;
+const READ_ONLY = /^(?:home|null|true|false|pid)$/;
 const AUTOMATIC = /^(?:[?^$_]|ps\w+|is(?:windows|linux|macos)|lastexitcode|error|host|matches)$/;
 
 export class Variables {
@@ -27,7 +28,8 @@ export class Variables {
   }
 
   set(name: string, values: readonly Value[]): void {
-    if (name === 'null' || (this.all.size >= VARIABLES_MAX && !this.all.has(name))) return;
+    // After `$home = 'dist'` fails, the script continues with the real home directory.
+    if (READ_ONLY.test(name) || (this.all.size >= VARIABLES_MAX && !this.all.has(name))) return;
     const isLarge =
       values.length > ITEMS_MAX || values.some(({ value }) => value.length > VALUE_LENGTH_MAX);
     this.all = new Map(this.all).set(name, isLarge ? [unknown(`$${name}`)] : values);
