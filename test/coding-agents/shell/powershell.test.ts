@@ -92,6 +92,7 @@ cat > a.ps1 <<'EOF'⏎Remove-Item -Recurse $HOME⏎EOF
 D=dist; rm -rf $D/a; cat a\.b
 $COMMAND
 X=1; iex -S mix
+pwsh -c "\$a = 1; if (\$a) { 'yes' }"
 `);
   const all = [
     ...Object.values(COMMANDS).flat(),

@@ -15,6 +15,7 @@ const OTHER_COMMAND = /^(?:popd|pwd|echo|ps|kill|curl|wget|set|sort)$/;
 const PARAMETER =
   /^-(?:recurse|force|(?:literal)?path|destination|erroraction|ea|whatif|name|outfile)(?::|$)/i;
 const ENVIRONMENT = /^[^']*\$\{?env:\w|^['"]?env:(?:$|[\w\\*'"])/i;
+const ESCAPED_DOLLAR = /[\s"(]\\\$/;
 const HERE_STRING = /^@['"]\r?\n/;
 const WINDOWS_PATH = /^['"]?(?:~|\.\.?|[a-z]:|\$\w+)\\[^\s"$\\]/i;
 /** Among the arguments of a file command: a backslash, a list, a typographic dash or `$home`. */
@@ -33,6 +34,7 @@ export function mayBePowerShell(tree: SyntaxNode): boolean {
     else if (node.type === 'Command') {
       isLikely ||= isPowerShellCommand(node);
       isPossible ||= hasWindowsSpelling(node);
+      isPosix ||= node.args.some(({ text }) => ESCAPED_DOLLAR.test(text));
     }
     if (!isLikely) forEachChild(node, visit);
   };
