@@ -192,7 +192,7 @@ class Reader {
     }
   }
 
-  /** `cmd` expands a whole line before it runs, so the variable may still have its earlier value. */
+  /** `cmd` expands a whole line before it runs, so the variable may have its earlier value. */
   private set(words: readonly string[]): Text[] {
     const [, name, value] = /^"?(\w+)=(.*)$/s.exec(words.join(' ')) ?? [];
     if (name === undefined)

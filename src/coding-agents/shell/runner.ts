@@ -1,4 +1,4 @@
-/** What the readers of other shells share with the POSIX reader, so that all yield the same facts. */
+/** What the readers of other shells share with the POSIX reader, to yield the same facts. */
 import { UnusableCall } from '../hooks/actions.js';
 import type { Files, Text } from '../hooks/files.js';
 import type { Flow } from './flow.js';

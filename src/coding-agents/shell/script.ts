@@ -20,6 +20,7 @@ import { subcommandsOf } from '../hooks/subcommands.js';
 import { readCmd } from './cmd.js';
 import { addFilesOf, addIfPath, deletionOf } from './files.js';
 import type { Flow } from './flow.js';
+import type { Inner, Language } from './inner.js';
 import type { Pipe } from './pipe.js';
 import { readPowerShell } from './powershell/reader.js';
 import { argumentsInBlock, isCmdletCall } from './powershell/signs.js';
@@ -27,13 +28,7 @@ import { programOf, runOf, UNKNOWN_PROGRAM } from './programs.js';
 import { type Runner, requireDepth } from './runner.js';
 import { known } from './variables.js';
 import { type Argument, ELIDED, joined, requireFewArguments, valuesOf } from './words.js';
-import {
-  embeddedCommands,
-  type Inner,
-  innerOf,
-  isEnvironmentSetup,
-  type Language,
-} from './wrappers.js';
+import { embeddedCommands, innerOf, isEnvironmentSetup } from './wrappers.js';
 
 /** Bounds the work for scripts that run variables, each of which can run others in turn. */
 const NESTED_LENGTH_MAX = 16 * 1024 * 1024;

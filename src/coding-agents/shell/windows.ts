@@ -1,9 +1,9 @@
 /** What PowerShell and `cmd` have in common: variables, paths, and how they are started. */
 import type { Text, Workspace } from '../hooks/files.js';
 import { windowsFolder } from '../hooks/paths.js';
+import type { Inner } from './inner.js';
 import { known, unknown } from './variables.js';
 import type { Argument } from './words.js';
-import type { Inner } from './wrappers.js';
 
 const IN_HOME: Readonly<Record<string, string>> = {
   HOME: '',
@@ -30,7 +30,8 @@ const TAKES_PATTERNS = /^(?:rg|grep|findstr|sed|awk|printf|echo)$/;
 /** The options of `pwsh` and `powershell` that take a value. */
 const VALUED =
   'executionpolicy ep workingdirectory wd windowstyle inputformat if outputformat of version ' +
-  'configurationname configurationfile settingsfile custompipename psconsolefile encodedarguments ea';
+  'configurationname configurationfile settingsfile custompipename psconsolefile ' +
+  'encodedarguments ea';
 
 /** An unknown variable is written as in POSIX, in uppercase. */
 export function environmentVariable(written: string, workspace: Workspace): Text {

@@ -1,5 +1,6 @@
 /** The programs that run another command, and where that command starts in their arguments. */
 import { foundPaths } from './files.js';
+import type { Inner } from './inner.js';
 import { innerOfWindowsShell } from './windows.js';
 import type { Argument } from './words.js';
 
@@ -80,21 +81,6 @@ function plain(name: string): [string, Wrapper] {
 function afterDashes(name: string): [string, Wrapper] {
   return [name, { after: '--' }];
 }
-
-/** The language of a script that is not for a POSIX shell. */
-export type Language = 'powershell' | 'cmd';
-
-/** The command or script that a wrapper or shell runs. */
-export type Inner =
-  | { readonly command: readonly Argument[]; readonly options: readonly Argument[] }
-  /** Shell source, which is these arguments joined by spaces. */
-  | {
-      readonly script: readonly Argument[];
-      readonly language?: Language;
-      readonly directory?: Argument | undefined;
-    }
-  /** Shell source on standard input. */
-  | { readonly readsScript: true; readonly language?: Language };
 
 export function innerOf(program: string, args: readonly Argument[]): Inner | undefined {
   if (SHELLS.has(program)) return ofShell(args);

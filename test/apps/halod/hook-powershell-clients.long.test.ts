@@ -1,7 +1,7 @@
 /**
- * The real Claude Code and Codex run PowerShell, with the hook that `halod setup` installs. The file
- * runs itself in a network namespace that has only loopback. Every command names only files that
- * the test has created in a scratch directory.
+ * The real Claude Code and Codex run PowerShell, with the hook that `halod setup` installs. The
+ * file runs itself in a network namespace that has only loopback. Every command names only files
+ * that the test has created in a scratch directory.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';

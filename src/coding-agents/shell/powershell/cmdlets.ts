@@ -17,7 +17,7 @@ const WEB =
   'uri; method outfile infile body headers contenttype timeoutsec useragent credential proxy ' +
   'websession sessionvariable maximumredirection form token authentication; ' +
   'usebasicparsing skipcertificatecheck skiphttperrorcheck passthru usedefaultcredentials';
-const CONTENT = `${PATH} value; encoding stream ${SELECTION}; force nonewline passthru asbytestream`;
+const CONTENT = `${PATH} value; encoding ${SELECTION}; force nonewline passthru asbytestream`;
 const COMMON_VALUED =
   'erroraction/ea warningaction/wa informationaction/infa errorvariable/ev outvariable/ov ' +
   'warningvariable/wv pipelinevariable/pv progressaction/proga outbuffer/ob';
