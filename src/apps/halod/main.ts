@@ -75,5 +75,6 @@ async function runManagedOutput(host: Host): Promise<number> {
  */
 export async function compileHook(): Promise<void> {
   const { shellCall } = await import('#coding-agents/shell/shell.js');
-  shellCall(SAMPLE, { home: '/', directory: '/', realPath: (path) => path, exists: () => false });
+  const workspace = { home: '/', directory: '/', realPath: String, exists: () => false };
+  shellCall(SAMPLE, workspace, 'either');
 }

@@ -198,7 +198,7 @@ t.test('any mixture of fragments is read, or rejected for a limit', async (t) =>
   });
   const { counterexample } = fc.check(property, {
     seed,
-    numRuns: Number(process.env['ROUNDS'] ?? 300),
+    numRuns: 300,
   });
   t.equal(counterexample, null);
 });

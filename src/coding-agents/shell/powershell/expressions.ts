@@ -12,8 +12,8 @@ const BINARY = new RegExp(
     String.raw`|\.\.|(?:\?\?|[+*/%?]|-(?![a-z])|:(?!:))(?![=>?])`,
   'iy',
 );
-const NAME = /[\p{L}_][\p{L}\d_]*/uy;
-const ACCESS = /(?:\??\.|::)(?=[\p{L}_$'"(])|\.\s*\n\s*(?=\p{L})/uy;
+const NAME = /[A-Za-z_\xc0-\u1fff][\w\xc0-\u1fff]*/y;
+const ACCESS = /(?:\??\.|::)(?=[A-Za-z_\xc0-\u1fff$'"(])|\.\s*\n\s*(?=[A-Za-z])/y;
 const CAST_OPERAND = /[^\S\r\n]*(?:[$(['"@{\d]|-\d)/y;
 
 export abstract class ExpressionParser extends TextParser {
@@ -108,7 +108,7 @@ export abstract class ExpressionParser extends TextParser {
 
   /** A type, a cast, or an attribute such as `[Parameter(Mandatory)]`. */
   private type(): Node | undefined {
-    if (!this.take(/\[(?=\s*\p{L})/uy)) return undefined;
+    if (!this.take(/\[(?=\s*[A-Za-z])/y)) return undefined;
     const start = this.at;
     for (let depth = 1; depth > 0 && this.next !== ''; ) {
       if (this.take('[')) depth += 1;

@@ -13,7 +13,7 @@ import { WORD_END } from './texts.js';
 
 const EXPRESSION_START = /[$([{'‘-‛"“-„]|@[({'‘-‛"“-„]/y;
 const COMMAND_END = /[\r\n;|&)}]|$/y;
-const PARAMETER = /[-–—―][\p{L}_?][\p{L}\d_-]*(?::|(?=[\s{}();,|&]|$))/uy;
+const PARAMETER = /[-–—―][A-Za-z_\xc0-\u1fff?][\w\xc0-\u1fff-]*(?::|(?=[\s{}();,|&]|$))/y;
 const SPLAT = /@\w+(?=[\s;|&)}]|$)/y;
 const MERGE = /[1-6*]>&[12]/y;
 const REDIRECT = /[1-6*]?>>?/y;

@@ -13,7 +13,9 @@ const IN_WORD = /[^\s{}();,|&'‘-‛"“-„`$]+/y;
 const DOCUMENT_START = /@['‘-‛"“-„][^\S\r\n]*\r?\n/y;
 const SINGLE_DOCUMENT_END = /\r?\n['‘-‛]@/g;
 const DOUBLE_DOCUMENT_END = /(?<=\n)["“-„]@|\r?\n["“-„]@/y;
-const VARIABLE = /\$(?:\{[^}\n]{1,256}\}|[$^?]|[\p{L}\d_][\p{L}\d_?]*(?::[\p{L}\d_?]+)?)/uy;
+/** The range has most alphabets. Unicode's class of letters would slow every hook's start. */
+const VARIABLE =
+  /\$(?:\{[^}\n]{1,256}\}|[$^?]|[\w\xc0-\u1fff][\w\xc0-\u1fff?]*(?::[\w\xc0-\u1fff?]+)?)/y;
 const CODE_POINT = /u\{(?:10|0?[\da-f])?[\da-f]{1,4}\}/iy;
 const ESCAPES = { from: '0abefnrtv', to: '\0\x07\b\x1b\f\n\r\t\v' };
 
