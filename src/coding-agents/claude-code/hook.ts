@@ -11,7 +11,7 @@ import { FILES } from './files.js';
 const SHELL: Tool = { kind: 'shell', key: 'command' };
 const TOOLS = new Map<string, Tool>([
   ['Bash', SHELL],
-  ['PowerShell', { kind: 'unparsed-shell', key: 'command' }],
+  ['PowerShell', { kind: 'shell', key: 'command', language: 'powershell' }],
   ['Read', { kind: 'read', key: 'file_path' }],
   ['Grep', { kind: 'search', key: 'glob', facts: { printed: true } }],
   ['Glob', { kind: 'search', key: 'pattern', facts: { namesOnly: true } }],
@@ -46,8 +46,11 @@ export const hook: HookPart = {
       server: reportedServerOf(event['mcp_server']),
     };
   },
-  // Monitor can run a command in the background.
-  toolOf: (name, input) => (name === 'Monitor' && 'command' in input ? SHELL : TOOLS.get(name)),
+  toolOf(name, input) {
+    // Monitor can run a command in the background, and does not name its shell.
+    const isAnyShell = name === 'Monitor' || (name === 'Bash' && input['isAnyShell'] === true);
+    return isAnyShell && 'command' in input ? { ...SHELL, language: 'either' } : TOOLS.get(name);
+  },
   serverSpelling: (name) => name,
   localTablesIn: ({ projects }, directories) =>
     isRecord(projects) ? directories.map((directory) => projects[directory]) : [],
