@@ -101,6 +101,7 @@ unless { (
   ) };
 
 // Halos does not see the paths of these.
+// Revised in 1.2: it leaves out the scripts of cmd and PowerShell that the hook has read.
 @id("confirm-delete-elsewhere")
 @confirm
 @message("This deletes a directory tree whose path Halos cannot check.")

@@ -38,6 +38,7 @@ when {
   ])
 };
 
+// Revised in 1.2: it covers the registry of Windows.
 @id("confirm-change-system")
 @confirm
 @message("This changes or removes software, settings or data that other programs depend on.")

@@ -3,7 +3,6 @@
  * has a deadline, and a failure blocks the call. The exceptions are an outage
  * after the server has sent `onOutage: allow`, and an unreadable event in observe mode.
  */
-import { homedir } from 'node:os';
 import { type Console, printable } from '#cli/program/console.js';
 import { UnusableCall } from '#coding-agents/hooks/actions.js';
 import { SENDER_HEADER } from '#coding-agents/hooks/sender.js';
@@ -11,6 +10,7 @@ import type { CodingAgent } from '#coding-agents/names.js';
 import { HOOK_PARTS } from '#coding-agents/registry/hook.js';
 import { parseObject } from '#runtime/json.js';
 import type { Device } from '../device.js';
+import { homeOf } from '../home.js';
 import type { Host } from '../host.js';
 import {
   CallError,
@@ -50,7 +50,7 @@ export interface HookOptions {
 export async function runHook(options: HookOptions, console: Console, host: Host): Promise<number> {
   try {
     const { environment } = console;
-    const home = environment['HOME'] ?? homedir();
+    const home = homeOf(environment);
     const source = { ...options, home, environment, directory: host.directory };
     const event = eventText(host);
     const result = await decideEvent(event, source, host).catch((error: unknown) => {

@@ -5,8 +5,8 @@ import type { CodingAgent } from '#coding-agents/names.js';
 import type { Environment } from '#coding-agents/parts/files.js';
 import { DELIVERY_PARTS } from '#coding-agents/registry/delivery.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
+import { homeOf } from '../home.js';
 import { runCommand } from '../run-command.js';
-import { homeOf } from '../setup/machine.js';
 
 export interface Installed {
   readonly version: string | undefined;

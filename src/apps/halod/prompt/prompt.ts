@@ -5,7 +5,6 @@
  * It never blocks a prompt. A background process calls the server, so that not even a hanging name
  * lookup can hold up the client. A response that comes too late is shown with the next prompt.
  */
-import { homedir } from 'node:os';
 import { isAbsolute } from 'node:path';
 import { parseChoice } from '#cli/options/option-values.js';
 import { type Console, printable } from '#cli/program/console.js';
@@ -17,6 +16,7 @@ import { parseObject } from '#runtime/json.js';
 import { delay } from '#runtime/time/clock.js';
 import { withAsciiOutput } from '../ascii-output.js';
 import { deviceOf, type Given, SHARED, stateOf } from '../device-options.js';
+import { homeOf } from '../home.js';
 import { repositoryName } from '../hook/remote.js';
 import type { Host } from '../host.js';
 import { updateAdvice } from '../update/installation.js';
@@ -77,7 +77,7 @@ async function showNotices(
   if (state.identity() === undefined) return;
   const startedAtMs = clock.wallMs();
   const { session_id: session, cwd } = event;
-  const home = console.environment['HOME'] ?? homedir();
+  const home = homeOf(console.environment);
   const isPath = typeof cwd === 'string' && isAbsolute(cwd);
   const repository = isPath ? repositoryName(cwd, home) : undefined;
   const isSession = typeof session === 'string' && SESSION_ID.test(session);

@@ -10,9 +10,9 @@ import { compareVersions } from '#coding-agents/profiles/client-version.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import { isToolHook } from '#coding-agents/settings/hook-settings.js';
 import { isTable, type Setting } from '#coding-agents/settings/table.js';
+import { homeOf } from '../home.js';
 import { launcherCommand } from '../launcher.js';
 import type { Installation, Surroundings } from './installations.js';
-import { homeOf } from './machine.js';
 import { homeIn } from './own-settings.js';
 
 /** What the user chose in `halod setup`, and what the server offered then. */

@@ -6,9 +6,10 @@ import { type Environment, movedDirectory } from '#coding-agents/parts/files.js'
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import { namesIn, tableOrEmpty } from '#coding-agents/settings/read-settings.js';
 import { isSame, valueAt } from '#coding-agents/settings/table.js';
+import { homeOf } from '../home.js';
 import type { Host } from '../host.js';
 import type { StateDirectory } from '../state.js';
-import { filesOf, homeOf } from './machine.js';
+import { filesOf } from './machine.js';
 import { ownSettings } from './own-settings.js';
 import { readRecord, type SetupRecord } from './record.js';
 

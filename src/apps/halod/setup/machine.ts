@@ -1,16 +1,11 @@
 /** What a client already has on this machine: its program and its settings files. */
 import { existsSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import type { CodingAgent } from '#coding-agents/names.js';
 import type { Environment, UserFiles } from '#coding-agents/parts/files.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
-
-/** On Windows, clients ignore `HOME`, which can name a network drive. */
-export function homeOf(environment: Environment): string {
-  return environment[process.platform === 'win32' ? 'USERPROFILE' : 'HOME'] || homedir();
-}
+import { homeOf } from '../home.js';
 
 /** An editor's extension or a desktop app puts nothing on the `PATH`, but has settings. */
 export function isInstalled(name: CodingAgent, environment: Environment): boolean {

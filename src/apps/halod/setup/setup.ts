@@ -9,6 +9,7 @@ import { isToolHook } from '#coding-agents/settings/hook-settings.js';
 import { readTable } from '#coding-agents/settings/read-settings.js';
 import { valueAt } from '#coding-agents/settings/table.js';
 import type { Device } from '../device.js';
+import { homeOf } from '../home.js';
 import type { Host } from '../host.js';
 import { installLauncher } from '../launcher.js';
 import { overridesOf } from '../status/overrides.js';
@@ -16,7 +17,7 @@ import { programCommand } from '../update/installation.js';
 import type { Workload } from '../workload.js';
 import { choicesOf, desiredSettings } from './desired.js';
 import { copyFileOf, recordedInstallations, recordFileOf } from './installations.js';
-import { filesOf, homeOf } from './machine.js';
+import { filesOf } from './machine.js';
 import {
   type Choice,
   INITIALIZE,

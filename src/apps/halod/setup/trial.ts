@@ -5,11 +5,11 @@
 import type { CodingAgent } from '#coding-agents/names.js';
 import { handlersOf, IGNORE_FAILURE, PROMPT_HOOKS } from '#coding-agents/settings/hook-settings.js';
 import { isTable, type Setting, type Table, valueAt } from '#coding-agents/settings/table.js';
+import { homeOf } from '../home.js';
 import { runCommand } from '../run-command.js';
 import { hookShells, isUsable, type Shell, systemShell } from '../shells.js';
 import { commandsIn, type InstalledCommand } from '../status/installed-commands.js';
 import type { Surroundings } from './installations.js';
-import { homeOf } from './machine.js';
 import { apply } from './table-edits.js';
 import { TRIAL_OPTIONS, trialOutput } from './trial-output.js';
 
