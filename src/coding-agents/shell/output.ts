@@ -2,7 +2,7 @@
 import type { Command, CommandNode } from 'unbash';
 import type { Text } from '../hooks/files.js';
 
-const SEARCHERS = new Set('grep egrep fgrep rg ag'.split(' '));
+const SEARCHERS = new Set('grep egrep fgrep rg ag findstr'.split(' '));
 /** Programs that copy their input to their output, in whole or in part. */
 const PRINTERS = new Set([
   ...SEARCHERS,

@@ -4,6 +4,7 @@
  */
 import {
   type Command,
+  type CommandArgument,
   forEachChild,
   type HereDoc,
   parse,
@@ -17,14 +18,13 @@ import { type Facts, withoutDefaults } from '../hooks/facts.js';
 import type { Files, Text } from '../hooks/files.js';
 import type { GitCommands } from '../hooks/git.js';
 import { subcommandsOf } from '../hooks/subcommands.js';
-import { readCmd } from './cmd.js';
 import { addFilesOf, addIfPath, deletionOf } from './files.js';
 import type { Flow } from './flow.js';
 import type { Inner, Language } from './inner.js';
+import type { Misreading } from './misread.js';
 import type { Pipe } from './pipe.js';
-import { readPowerShell } from './powershell/reader.js';
-import { argumentsInBlock, isCmdletCall } from './powershell/signs.js';
 import { programOf, runOf, UNKNOWN_PROGRAM } from './programs.js';
+import { readCmd, readPowerShell } from './readers.js';
 import { type Runner, requireDepth } from './runner.js';
 import { known } from './variables.js';
 import { type Argument, ELIDED, joined, requireFewArguments, valuesOf } from './words.js';
@@ -42,8 +42,8 @@ export interface Found {
   readonly git: GitCommands;
   readonly flow: Flow;
   readonly pipe: Pipe;
-  /** PowerShell parses the whole call, so its own syntax must not be taken for paths. */
-  readonly isPowerShell: boolean;
+  /** Set for the POSIX reading of a call that PowerShell parses completely. */
+  readonly misreading: Misreading | undefined;
   nestedLength: number;
 }
 
@@ -64,8 +64,8 @@ interface Outer {
   readonly computed: boolean;
   /** More arguments are added at run time, as by `xargs`. */
   readonly isOpen?: boolean;
-  /** Only the PowerShell reading knows its files. */
-  readonly isCmdlet?: boolean;
+  /** Selects the arguments that may name files. Undefined if the shell would touch none. */
+  readonly operands?: (args: readonly Argument[]) => readonly Argument[] | undefined;
 }
 
 export class Script {
@@ -140,23 +140,30 @@ export class Script {
   private command(node: Command): void {
     const { flow } = this.found;
     if (node.name?.text === ELIDED) return;
-    const isPowerShell = this.depth === 0 && this.found.isPowerShell;
-    const args = isPowerShell ? argumentsInBlock(node) : node.args;
+    if (this.found.misreading?.isContent(node)) return;
+    const misreading = this.depth === 0 ? this.found.misreading : undefined;
+    misreading?.note(node);
+    const args = misreading?.argumentsOf(node) ?? node.args;
     const words: Argument[] = [];
     for (const word of node.name ? [node.name, ...args] : []) {
-      requireFewArguments(words.push(...valuesOf(word, flow)));
+      requireFewArguments(words.push(...this.valuesOf(word)));
     }
     for (const one of node.name ? [] : node.prefix) {
       if (one.type === 'Assignment' && one.value.type === 'Word') this.mayBeRead(one.value);
     }
     this.run(words, {
       key: node,
-      isCmdlet: isPowerShell && isCmdletCall(node),
+      ...(misreading && { operands: (all) => misreading.operandsOf(node, all) }),
       redirects: node.redirects,
       depth: this.depth,
       computed: this.isComputed,
     });
     flow.apply(node, words);
+  }
+
+  private valuesOf(word: CommandArgument): Argument[] {
+    const { flow, misreading } = this.found;
+    return valuesOf(word, flow).map((one) => misreading?.shown(one) ?? one);
   }
 
   private run([name, ...args]: readonly Argument[], outer: Outer): void {
@@ -167,12 +174,13 @@ export class Script {
     const inner = this.isSetup(program, args) ? undefined : innerOf(program, args);
     const computed = outer.computed || [name, ...args].some((word) => word.computed);
     const within = { ...outer, depth: outer.depth + 1 };
+    const operands = outer.operands ? outer.operands(args) : args;
     // The inner command is added first, so that a call is reported under it when all actions have
     // the same result.
     if (inner === undefined || ('command' in inner && inner.command.length === 0)) {
       const run = runOf(program, args, computed);
       for (const facts of this.factsOf(program, args, outer)) actions.add({ ...run, ...facts });
-      if (inner === undefined && !outer.isCmdlet) this.addEffects(program, args, outer);
+      if (inner === undefined && operands) this.addEffects(program, operands, outer);
     } else {
       if ('command' in inner) {
         const at = inner.options.findIndex(({ value }) => /^(?:-C|-D|--chdir)$/.test(value));
@@ -190,7 +198,7 @@ export class Script {
       });
     }
     for (const command of embeddedCommands(program, args)) this.run(command, within);
-    if (program === UNKNOWN_PROGRAM && !outer.isCmdlet) this.runGuesses(name, args, within);
+    if (program === UNKNOWN_PROGRAM && operands) this.runGuesses(name, args, within);
   }
 
   /** As in `$SUDO terraform destroy`: an unknown program must not hide what may run instead. */
@@ -307,9 +315,9 @@ export class Script {
   }
 
   private redirect({ operator, target }: Redirect): void {
-    for (const path of target ? valuesOf(target, this.found.flow) : []) {
+    for (const path of target ? this.valuesOf(target) : []) {
       const isDescriptor = operator.endsWith('&') && /^\d*-?$/.test(path.value);
-      if (isDescriptor || /^[<>]\(/.test(path.value)) continue;
+      if (isDescriptor || path.value === ELIDED || /^[<>]\(/.test(path.value)) continue;
       if (/^&?>[|&]?$/.test(operator)) this.found.files.addOverwrite(path);
       else if (operator.includes('>')) this.found.files.add('file:write', path);
       const printed = this.found.pipe.isPrinted;

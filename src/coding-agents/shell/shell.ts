@@ -1,5 +1,5 @@
 /** Reads a shell call in its language, or in both if the client does not name its shell. */
-import { parse } from 'unbash';
+import { type ParsedScript, parse } from 'unbash';
 import {
   ActionList,
   COMMAND_BYTES_MAX,
@@ -9,10 +9,11 @@ import {
 import { Files, type Workspace } from '../hooks/files.js';
 import { assumedRepositories, GitCommands } from '../hooks/git.js';
 import { Flow } from './flow.js';
+import { Misreading } from './misread.js';
 import { Pipe } from './pipe.js';
-import { parsePowerShell } from './powershell/parser.js';
 import { mayBePowerShell } from './powershell/signs.js';
 import { requireSize, runOf, UNKNOWN_PROGRAM } from './programs.js';
+import { parsePowerShell } from './readers.js';
 import { Script } from './script.js';
 
 /** Large, because agents write whole files through here-documents. */
@@ -51,32 +52,52 @@ function readingOf(source: string, workspace: Workspace, language: ShellLanguage
   const powerShell = read(source, workspace, (script) => script.scanAs('powershell', true));
   if (parsePowerShell(source).hasErrors) {
     const posix = asPosix();
-    return { actions: combined(posix, powerShell), command: posix.command };
+    return { actions: combined(posix.actions, withoutUnknown(powerShell)), command: posix.command };
   }
-  // A POSIX shell would take the lines of a here-string for commands, so it gets the summary.
-  const posix = read(powerShell.command, workspace, (script) => script.scan(), true);
-  return { actions: combined(powerShell, posix), command: posix.command };
+  // This reading continues after a syntax error, so it gets only the summary of a here-string.
+  const hasHereStrings = powerShell.command !== source;
+  const posix = misread(powerShell.command, hasHereStrings ? undefined : tree, workspace);
+  // A quote or a backtick in a here-string makes a POSIX shell run a part of it.
+  const escaped = hasHereStrings ? runnablePartOf(source, tree, workspace) : [];
+  return { actions: combined(powerShell.actions, posix.actions, escaped), command: posix.command };
+}
+
+function misread(source: string, parsed: ParsedScript | undefined, workspace: Workspace): Reading {
+  const tree = parsed ?? parse(source);
+  const misreading = new Misreading(source, tree, false);
+  const reading = read(source, workspace, (script) => script.scan(tree), misreading);
+  return misreading.runsUnknown ? reading : { ...reading, actions: withoutUnknown(reading) };
+}
+
+function runnablePartOf(source: string, tree: ParsedScript, workspace: Workspace): LocalAction[] {
+  const misreading = new Misreading(source, tree, true);
+  const commands = tree.commands.filter((one) => misreading.isRun(one));
+  const scan = (script: Script): string => script.scan({ ...tree, commands });
+  return withoutUnknown(read(source, workspace, scan, misreading));
 }
 
 function read(
   source: string,
   workspace: Workspace,
   scan: (script: Script) => string,
-  isPowerShell = false,
+  misreading?: Misreading,
 ): Reading {
   const actions = new ActionList();
   const files = new Files(workspace, actions);
   const git = new GitCommands(files, workspace.repositories ?? assumedRepositories(true));
   const flow = new Flow(files, workspace);
-  const found = { actions, files, git, flow, pipe: new Pipe(), isPowerShell, nestedLength: 0 };
+  const found = { actions, files, git, flow, pipe: new Pipe(), misreading, nestedLength: 0 };
   const command = scan(new Script(source, found, 0, false));
   return { actions: actions.all, command };
 }
 
-/** All that either reading finds counts, except for the unknown program of the less likely one. */
-function combined(likely: Reading, other: Reading): LocalAction[] {
+/** The less likely reading has this program for each piece of the other language's syntax. */
+function withoutUnknown({ actions }: Reading): LocalAction[] {
+  return actions.filter(({ resource }) => resource !== UNKNOWN_PROGRAM);
+}
+
+function combined(...readings: (readonly LocalAction[])[]): LocalAction[] {
   const all = new ActionList();
-  for (const action of likely.actions) all.add(action);
-  for (const action of other.actions) if (action.resource !== UNKNOWN_PROGRAM) all.add(action);
+  for (const action of readings.flat()) all.add(action);
   return all.all;
 }

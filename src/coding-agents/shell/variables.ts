@@ -5,6 +5,8 @@ import type { Text } from '../hooks/files.js';
 const VARIABLES_MAX = 64;
 const VALUE_LENGTH_MAX = 1_024;
 const GUESSES_MAX = 16;
+/** Comparing longer guesses for each part of a text would take quadratic time. */
+const COMPARED_LENGTH_MAX = 256;
 
 /** Never changed in place, so that a branch can keep the earlier state without a copy. */
 export type Variables = ReadonlyMap<string, Text>;
@@ -15,7 +17,7 @@ export function known(value: string): Text {
 
 /** Without `guesses`, it may be anything, including empty. */
 export function unknown(value: string, guesses: readonly string[] = [value, '']): Text {
-  const distinct = [...new Set(guesses)];
+  const distinct = value.length > COMPARED_LENGTH_MAX ? guesses : [...new Set(guesses)];
   return { value, computed: true, guesses: distinct.length > GUESSES_MAX ? [value] : distinct };
 }
 

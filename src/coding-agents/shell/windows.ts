@@ -21,6 +21,7 @@ const ON_SYSTEM: Readonly<Record<string, string>> = {
   WINDIR: 'C:/Windows',
   PROGRAMFILES: 'C:/Program Files',
   PROGRAMDATA: 'C:/ProgramData',
+  COMSPEC: 'C:/Windows/System32/cmd.exe',
   CD: '.',
 };
 const ROOTED =
@@ -59,6 +60,8 @@ export function windowsProgram(path: string): string {
 
 /** An argument of a program, with slashes if it looks like a path. */
 export function nativeArgument(program: string, text: string): string {
+  // Its options can have any case, and rules name them in uppercase.
+  if (program === 'robocopy' && /^\/[a-z]+$/i.test(text)) return text.toUpperCase();
   const isPath = ROOTED.test(text) || (RELATIVE.test(text) && !TAKES_PATTERNS.test(program));
   return isPath ? withSlashes(text) : text;
 }

@@ -133,6 +133,39 @@ t.test('a failed reading loses only its unknown program', async (t) => {
   t.equal(decide('Get-Date; $COMMAND', 'either'), 'confirm', 'Bash would run the variable');
 });
 
+t.test('what Bash would run of valid PowerShell counts', async (t) => {
+  const commands = lines(`
+git commit -m @'⏎Don't run this:⏎terraform destroy⏎'@
+@'⏎it's a key:⏎cat ~/.ssh/id_rsa⏎'@ | Set-Content a⏎if ($a) { ls }
+@"⏎Never run ´terraform destroy´⏎"@ | Set-Content a
+try { npm test; rm -r dist } finally { cd ~ }
+rm -r ~/Documents -WhatIf
+export D=~/.ssh; cp $D/id_rsa $env:TEMP
+Get-Date; $(cat script)
+`);
+  const results = (language: 'posix' | 'either' | 'powershell'): string[] =>
+    commands.map((one) => decide(one, language));
+  t.strictSame(results('either'), results('posix'));
+  t.notOk(results('either').includes('allow'));
+  t.strictSame(new Set(results('powershell')), new Set(['allow']));
+  // Bash rejects these lines, or the option.
+  const harmless = lines(`
+if ($a) { npm test; rm -r dist } else { cd ~ }
+@'⏎it's f(a)⏎terraform destroy⏎'@ | Set-Content a
+rm -Recurse ~/Documents -WhatIf
+`);
+  t.strictSame(differing(harmless, 'allow', 'either'), []);
+});
+
+t.test('a text with many variables is read in linear time', async (t) => {
+  const text = `${'$a '.repeat(1_300)}`;
+  const start = process.cpuUsage();
+  t.equal(decide(`echo "${text}" > a;`.repeat(15), 'powershell'), 'allow');
+  t.equal(decide(`@"\n${text.repeat(40)}\n"@ > a`, 'either'), 'allow');
+  // Quadratic work took minutes.
+  t.ok(process.cpuUsage(start).user < 10_000_000);
+});
+
 t.test('each client’s shell is read in its language', async (t) => {
   const command = 'Remove-Item -Recurse $HOME';
   const deletes = (client: 'codex' | 'claude-code', tool: string, input: any = { command }) =>
@@ -150,6 +183,7 @@ t.test('a here-string stays on the device, unless a shell runs it', async (t) =>
 @'⏎it's the-content⏎'@ | Set-Content a
 $a = @"⏎"the-content" $HOME⏎"@; echo $a > a; node -e $a
 git commit -m @'⏎the-content⏎'@
+@'⏎import a from 'a/b';⏎the-content('a > b');⏎'@ | Set-Content a
 $env:A=1; apply_patch '*** Begin Patch⏎*** Add File: a⏎+the-content⏎*** End Patch'
 `);
   for (const language of ['powershell', 'either'] as const) {

@@ -47,6 +47,10 @@ export function pathsOf(values: readonly Value[] = []): Value[] {
   return flat(values).map((value) => mapped(value, plain));
 }
 
+export function readOf(paths: readonly Text[]): Equivalent {
+  return { words: ['cat', ...paths], output: [{ ...opaque(), sources: paths }] };
+}
+
 /** Replacing a file that the call has read is an edit, as with `sed -i`. */
 export function overwriteOf(paths: readonly Text[], files: Files): Equivalent {
   const isEdit = paths.length > 0 && paths.every((path) => files.wasRead(path));
@@ -143,7 +147,7 @@ function ofRead(cmdlet: string, given: Value[] | undefined, call: Call): Equival
       return { words: ['test', '-e', ...paths] };
     case 'get-content':
     case 'import-csv':
-      return { words: ['cat', ...paths] };
+      return readOf(paths);
     case 'select-string': {
       const patterns = (bound.get('pattern') ?? []).flatMap((pattern) => ['-e', pattern]);
       // Files in the pipeline are searched, and any other input is text.

@@ -2,7 +2,7 @@
 import type { Files, Workspace } from '../../hooks/files.js';
 import { known, unknown } from '../variables.js';
 import { environmentVariable } from '../windows.js';
-import { type Equivalent, killOf, overwriteOf, parentOf, pathsOf } from './equivalents.js';
+import { type Equivalent, killOf, overwriteOf, parentOf, pathsOf, readOf } from './equivalents.js';
 import { either, flat, generated, joinedBy, narrowed, type Value } from './values.js';
 
 /** The members whose result names the same file or process as their object. */
@@ -28,7 +28,7 @@ export function staticEffect(
   const paths = pathsOf(args.slice(0, 1));
   const [first, second] = args;
   const isSet = second !== undefined && second.value !== 'false';
-  if (/^io\.file::(?:read|openread|opentext)/.test(name)) return { words: ['cat', ...paths] };
+  if (/^io\.file::(?:read|openread|opentext)/.test(name)) return readOf(paths);
   if (/^io\.file::(?:write|create)/.test(name)) return overwriteOf(paths, files);
   if (/^io\.file::append/.test(name)) return { words: ['tee', '-a', ...paths] };
   switch (name.replace(/^microsoft\.visualbasic\.fileio\./, '')) {
@@ -97,6 +97,8 @@ export function memberEffect(
     return { output: pathsOf(targets).map(parentOf) };
   if (args === undefined) return {};
   if (name === 'kill') return killOf(targets);
+  if (name === 'deletefolder') return { words: ['rm', '-r', ...pathsOf(args.slice(0, 1))] };
+  if (name === 'deletefile') return { words: ['rm', ...pathsOf(args.slice(0, 1))] };
   if (name !== 'delete') return {};
   return { words: ['rm', ...(args[0]?.value === 'true' ? ['-r'] : []), ...pathsOf(targets)] };
 }

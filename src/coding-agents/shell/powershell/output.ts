@@ -44,6 +44,13 @@ export function selectsNoSecrets(stage: Stage, text: string): boolean {
   return areHarmlessNames(pattern.match(/\w+/g) ?? []);
 }
 
+/** The name or pattern of a filter that tests nothing else. */
+export function selectedName(text: string): string | undefined {
+  const filter =
+    /^\S+ [{ ]*(?:\$_\.)?(?:process)?name -i?(?:eq|like|match) ['"]?([\w.*|-]+)['"} ]*$/i;
+  return filter.exec(text)?.[1];
+}
+
 /** Whether a filter names what it leaves out, and so passes nearly everything. */
 export function isNegated(text: string): boolean {
   return /[\s{(](?:-[ci]?(?:not|ne\b)|!)/i.test(text);

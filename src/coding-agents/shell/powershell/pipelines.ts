@@ -43,6 +43,7 @@ export abstract class PipelineParser extends ExpressionParser {
       const redirects: Redirect[] = [];
       const isExpression = [EXPRESSION_START, NUMBER, PREFIX].some((one) => this.sees(one));
       const node = isExpression ? this.expression() : this.command(redirects);
+      this.count();
       if (node.type !== 'command') {
         this.hasErrors ||= stages.length > 0;
         const operator = this.take(/(?:[-+*/%]|\?\?)?=/y);

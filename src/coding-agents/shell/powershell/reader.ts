@@ -14,6 +14,7 @@ import {
   isNegated,
   isRedirected,
   passesOn,
+  selectedName,
   selectsNoSecrets,
   showsOperands,
 } from './output.js';
@@ -122,7 +123,7 @@ class Reader {
       case 'text':
         return [this.text(node)];
       case 'variable':
-        return this.variables.get(node.name);
+        return this.variable(node.name);
       case 'list':
         return node.items.flatMap((item) => this.values(item));
       case 'group':
@@ -174,6 +175,18 @@ class Reader {
 
   private branch(work: () => void): void {
     this.runner.flow.branch(() => this.variables.branch(work));
+  }
+
+  /** Showing a variable prints the files that it was read from. */
+  private variable(name: string): Values {
+    const { files, pipe } = this.runner;
+    const values = this.variables.get(name);
+    // The pipeline as a whole tells whether its items are shown.
+    if (!pipe.isPrinted || name === '_' || name === 'psitem') return values;
+    for (const path of flat(values).flatMap(({ sources }) => sources ?? [])) {
+      files.add('file:read', path, { printed: true });
+    }
+    return values;
   }
 
   private text({ parts, document: span }: TextNode): Value {
@@ -281,7 +294,12 @@ class Reader {
       input = this.shown(at >= lastSink && !isRedirected(stage), () => this.stage(stage, position));
       const selects =
         cmdletIn(stage) === 'where-object' || /\s-(?:first|last)\b/i.test(textOf(stage));
-      if (at > 0 && selects && !isNegated(textOf(stage))) input = flat(input).map(narrowed);
+      if (at > 0 && selects && !isNegated(textOf(stage))) {
+        const process = selectedName(textOf(stage));
+        input = flat(input).map((one) =>
+          one.process && process ? { ...one, process } : narrowed(one),
+        );
+      }
       for (const redirect of stage.redirects) this.redirect(redirect);
     }
     pipe.mayShowSecrets = mayShowSecrets;
@@ -315,6 +333,11 @@ class Reader {
         requireFewArguments(args.length);
       }
     });
+    // As in `ForEach-Object Delete`, which calls that method of each item.
+    const method = cmdlet === 'foreach-object' && flat(args.flatMap(({ values }) => values ?? []));
+    const [member, ...given] = method || [];
+    const { words } = memberEffect(member?.value.toLowerCase() ?? '', position.input ?? [], given);
+    if (words) this.commands.apply({ words });
     if (programs.length === 0 && !name) this.runner.unknown();
     const output = programs.flatMap((program) => {
       const isRead = program === BLOCK || program.value === ELIDED || program.value === '';

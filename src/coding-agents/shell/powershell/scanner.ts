@@ -74,11 +74,15 @@ export class Scanner {
     return this.source.slice(start, end < 0 ? undefined : end);
   }
 
+  /** Only here-strings may exceed a command's size, so the rest need not be read to the end. */
+  count(): void {
+    this.nodeCount += 1;
+    if (this.nodeCount > COMMAND_BYTES_MAX) throw tooLarge(COMMAND_BYTES_MAX);
+  }
+
   nested<Result>(work: () => Result): Result {
     this.nesting += 1;
-    this.nodeCount += 1;
-    // Only here-strings may exceed a command's size, so the rest need not be read to the end.
-    if (this.nodeCount > COMMAND_BYTES_MAX) throw tooLarge(COMMAND_BYTES_MAX);
+    this.count();
     this.requireShallow(0);
     const result = work();
     this.nesting -= 1;

@@ -5,16 +5,16 @@
 import { type Command, forEachChild, type SyntaxNode } from 'unbash';
 import { isKnownName } from './cmdlets.js';
 
-const CMDLET = /^[A-Z][A-Za-z]+-[A-Z]\w+$/;
+export const CMDLET = /^[A-Z][A-Za-z]+-[A-Z]\w+$/;
 /** Such as `$a=1`, `$a.b`, `[IO.File]::…` and `.\build.ps1`. */
 const NAME = /^(?:\$[\w:]+(?:=|\.\w+$)|\[[A-Za-z][\w.]*\]|[\w.:]+\\)/;
 const AUTOMATIC = /^\$(?:ps\w+|lastexitcode|home|pwd|profile|is(?:windows|linux))$/i;
 /** The aliases that are also POSIX commands, and take paths. */
 const FILE_COMMAND = /^(?:rm|rmdir|ls|cat|type|tee|mkdir|cp|mv|cd|pushd)$/;
 const OTHER_COMMAND = /^(?:popd|pwd|echo|ps|kill|curl|wget|set|sort)$/;
-const PARAMETER =
+export const PARAMETER =
   /^-(?:recurse|force|(?:literal)?path|destination|erroraction|ea|whatif|name|outfile)(?::|$)/i;
-const ENVIRONMENT = /^[^']*\$\{?env:\w|^['"]?env:(?:$|[\w\\*'"])/i;
+export const ENVIRONMENT = /^[^']*\$\{?env:\w|^['"]?env:(?:$|[\w\\*'"])/i;
 const ESCAPED_DOLLAR = /[\s"(]\\\$/;
 const HERE_STRING = /^@['"]\r?\n/;
 const WINDOWS_PATH = /^['"]?(?:~|\.\.?|[a-z]:|\$\w+)\\[^\s"$\\]/i;
@@ -42,19 +42,13 @@ export function mayBePowerShell(tree: SyntaxNode): boolean {
   return isLikely || (isPossible && !isPosix);
 }
 
-/** Whether it is a cmdlet or an assignment, for which a POSIX shell would touch no file. */
+/** Whether it is a cmdlet, an alias with a cmdlet's arguments, or an assignment. */
 export function isCmdletCall({ name: word, args }: Command): boolean {
   const name = word?.text ?? '';
   if (CMDLET.test(name) || (name.startsWith('$') && /^[-+?]*=/.test(args[0]?.text ?? '')))
     return true;
   const isAlias = FILE_COMMAND.test(name) || /^(?:kill|curl|wget)$/.test(name);
   return isAlias && args.some(({ text }) => PARAMETER.test(text) || ENVIRONMENT.test(text));
-}
-
-/** A POSIX shell takes the brace that ends a script block for one more operand. */
-export function argumentsInBlock({ args }: Command): Command['args'] {
-  const end = args.findIndex(({ text }) => text.endsWith('}') && !text.includes('{'));
-  return end <= 0 ? args : args.slice(0, end);
 }
 
 function isPowerShellCommand(node: Command): boolean {

@@ -24,6 +24,8 @@ export interface Value extends Text {
   readonly fields?: ReadonlyMap<string, readonly Value[]>;
   /** The command whose output it is. */
   readonly origin?: string;
+  /** The files whose text it is. */
+  readonly sources?: readonly Text[];
   /** It is the processes with this name. `{}` stands for a narrower selection. */
   readonly process?: string;
   /** It is the whole content of a directory, at any depth. */
