@@ -8,6 +8,7 @@ import {
 } from '../hooks/actions.js';
 import { Files, type Workspace } from '../hooks/files.js';
 import { assumedRepositories, GitCommands } from '../hooks/git.js';
+import { isWindowsPath } from '../hooks/paths.js';
 import { Flow } from './flow.js';
 import { Misreading } from './misread.js';
 import { Pipe } from './pipe.js';
@@ -57,8 +58,10 @@ function readingOf(source: string, workspace: Workspace, language: ShellLanguage
   // This reading continues after a syntax error, so it gets only the summary of a here-string.
   const hasHereStrings = powerShell.command !== source;
   const posix = misread(powerShell.command, hasHereStrings ? undefined : tree, workspace);
-  // A quote or a backtick in a here-string makes a POSIX shell run a part of it.
-  const escaped = hasHereStrings ? runnablePartOf(source, tree, workspace) : [];
+  // A quote or a backtick in a here-string makes a POSIX shell run a part of it. On Windows,
+  // the shell is nearly always PowerShell, and this would send parts of most files that it writes.
+  const mayEscape = hasHereStrings && !isWindowsPath(workspace.home);
+  const escaped = mayEscape ? runnablePartOf(source, tree, workspace) : [];
   return { actions: combined(powerShell.actions, posix.actions, escaped), command: posix.command };
 }
 

@@ -155,6 +155,10 @@ if ($a) { npm test; rm -r dist } else { cd ~ }
 rm -Recurse ~/Documents -WhatIf
 `);
   t.strictSame(differing(harmless, 'allow', 'either'), []);
+  for (const command of commands.slice(0, 3)) {
+    const sent = JSON.stringify(shellCall(command, WINDOWS, 'either'));
+    t.notMatch(sent, /terraform|id_rsa/, 'on Windows, a here-string is only content');
+  }
 });
 
 t.test('a text with many variables is read in linear time', async (t) => {
