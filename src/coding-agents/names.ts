@@ -3,26 +3,52 @@
  * interface in `parts/`, and `registry/` lists those files by part.
  */
 
-/** Each is also its agent's name in policies. Profile digests depend on this order. */
-export const CODING_AGENTS = ['claude-code', 'codex'] as const;
+/**
+ * The agents that profiles configure. Never change this list: profile digests depend on it, and
+ * release 1.1 rejects any other name in `profiles.yaml` and in the responses about profiles.
+ */
+export const PROFILE_AGENTS = ['claude-code', 'codex'] as const;
+export type ProfileAgent = (typeof PROFILE_AGENTS)[number];
+
+/** Each is also its agent's name in policies. */
+export const CODING_AGENTS = [...PROFILE_AGENTS, 'copilot', 'opencode'] as const;
 export type CodingAgent = (typeof CODING_AGENTS)[number];
 
 /** A value for every coding agent, so that a missing one is a compile error. */
 export type PerAgent<Value> = Readonly<Record<CodingAgent, Value>>;
+export type PerProfileAgent<Value> = Readonly<Record<ProfileAgent, Value>>;
 
 export function isCodingAgent(name: unknown): name is CodingAgent {
   return CODING_AGENTS.some((one) => one === name);
 }
 
-export function perAgent<Value>(valueFor: (agent: CodingAgent) => Value): PerAgent<Value> {
-  const entries = CODING_AGENTS.map((agent) => [agent, valueFor(agent)]);
-  return Object.fromEntries(entries) as PerAgent<Value>;
+export function isProfileAgent(name: unknown): name is ProfileAgent {
+  return PROFILE_AGENTS.some((one) => one === name);
+}
+
+/** Whether it came after release 1.1, so that a server or a policy may not know it. */
+export function isNewerAgent(agent: CodingAgent): boolean {
+  return !isProfileAgent(agent);
+}
+
+/** Whether a server decides this agent's calls. Up to release 1.1, servers list no `agents`. */
+export function isKnownTo(server: { readonly agents?: unknown }, agent: CodingAgent): boolean {
+  return !isNewerAgent(agent) || (Array.isArray(server.agents) && server.agents.includes(agent));
+}
+
+export function perAgent<Agent extends CodingAgent, Value>(
+  agents: readonly Agent[],
+  valueFor: (agent: Agent) => Value,
+): Readonly<Record<Agent, Value>> {
+  const entries = agents.map((agent) => [agent, valueFor(agent)]);
+  return Object.fromEntries(entries) as Record<Agent, Value>;
 }
 
 /** Like `perAgent`, for work that runs concurrently. */
-export async function resolvePerAgent<Value>(
-  valueFor: (agent: CodingAgent) => Promise<Value>,
-): Promise<PerAgent<Value>> {
-  const entries = CODING_AGENTS.map(async (agent) => [agent, await valueFor(agent)]);
-  return Object.fromEntries(await Promise.all(entries)) as PerAgent<Value>;
+export async function resolvePerAgent<Agent extends CodingAgent, Value>(
+  agents: readonly Agent[],
+  valueFor: (agent: Agent) => Promise<Value>,
+): Promise<Readonly<Record<Agent, Value>>> {
+  const entries = agents.map(async (agent) => [agent, await valueFor(agent)]);
+  return Object.fromEntries(await Promise.all(entries)) as Record<Agent, Value>;
 }

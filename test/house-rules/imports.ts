@@ -219,6 +219,8 @@ const OWNERS: ReadonlyArray<readonly [library: RegExp, owners: readonly string[]
       'src/coding-agents/settings/',
       'src/coding-agents/claude-code/',
       'src/coding-agents/codex/',
+      'src/coding-agents/copilot/',
+      'src/coding-agents/opencode/',
       // File sinks that other programs read.
       'src/delivery/json-lines-file.ts',
       // Usage that a gateway has not sent yet.

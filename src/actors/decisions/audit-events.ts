@@ -91,7 +91,7 @@ export const decisionAuditEvents = {
     data: {
       device: 'device ID',
       user: 'its user',
-      agent: CODING_AGENTS.map((name) => `\`${name}\``).join(' or '),
+      agent: CODING_AGENTS.map((name) => `\`${name}\``).join(', '),
       session: 'the client’s session ID',
     },
     sentence: '{agent} ran tools without its hook on a device of {user}',

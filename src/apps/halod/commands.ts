@@ -29,7 +29,7 @@ import { UPDATE_OPTIONS, updateCommand } from './update/command.js';
 import { isBackingOff, isUpkeepDue, startUpkeep } from './upkeep.js';
 import { WORKLOAD_OPTIONS, workloadOf } from './workload.js';
 
-const ANY_CLIENT = CODING_AGENTS.join(' or ');
+const ANY_CLIENT = `${CODING_AGENTS.slice(0, -1).join(', ')} or ${CODING_AGENTS.at(-1)}`;
 
 /** The device was revoked, so restarting the daemon is pointless. */
 export const EXIT_REVOKED = 3;
@@ -61,7 +61,7 @@ export const COMMANDS: readonly DaemonCommand[] = [
   },
   {
     name: 'setup <client>',
-    description: `Connect ${ANY_CLIENT} to the gateway, and verify the connection`,
+    description: `Connect ${ANY_CLIENT} to Halos, and verify the connection`,
     options: SETUP_OPTIONS,
     run: setupCommand,
   },
@@ -128,7 +128,7 @@ export const COMMANDS: readonly DaemonCommand[] = [
   },
   {
     name: 'hook <client>',
-    description: `Check the tool call on standard input, as the hook of ${ANY_CLIENT}`,
+    description: 'Check the tool call on standard input, as the hook of a coding agent',
     options: HOOK_OPTIONS,
     run: hookCommand,
   },
@@ -152,7 +152,7 @@ export const COMMANDS: readonly DaemonCommand[] = [
   },
   {
     name: 'prompt <client>',
-    description: `Show budget warnings and other notices, as the prompt hook of ${ANY_CLIENT}`,
+    description: 'Show budget warnings and other notices, as the prompt hook of a coding agent',
     options: PROMPT_OPTIONS,
     run: promptCommand,
   },

@@ -25,6 +25,8 @@ const CALL_ID = /^[\w-]{1,128}$/;
 export interface SharedCall {
   /** The client's event, as text. */
   readonly event: string;
+  /** Identifies the call, if the event has no `tool_use_id`. */
+  readonly id?: string | undefined;
   /** What this hook would send. Hooks share a result only if it is identical. */
   readonly body: object;
   /** Distinguishes this hook's command from the others. */
@@ -46,7 +48,7 @@ export async function decideOnce<Result>(
   { clock }: Pick<Host, 'clock'>,
   decide: () => Promise<Result>,
 ): Promise<Result> {
-  const id = parseObject(call.event.trim())?.['tool_use_id'];
+  const id = call.id ?? parseObject(call.event.trim())?.['tool_use_id'];
   if (typeof id !== 'string' || !CALL_ID.test(id)) return decide();
   const file = join(state.scratchPath, `call-${id}-${checksum(JSON.stringify(call.body))}`);
   const append = (entry: Omit<Entry<Result>, 'pid'>): boolean => {

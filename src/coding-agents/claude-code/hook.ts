@@ -1,6 +1,7 @@
 /** Claude Code's hook events and tools. */
 
 import { isRecord } from '#runtime/json.js';
+import { requireKnownFormat } from '../hooks/event-format.js';
 import { decisionOutput, noticeOutput } from '../hooks/output.js';
 import type { HookPart, ReportedServer, Tool } from '../parts/hook.js';
 import { claudeCodeAsks, isPrintMode } from './asking.js';
@@ -31,6 +32,7 @@ export const hook: HookPart = {
       // Cursor is not known to enforce a request for confirmation.
       return { fields, start: String(fields['project']), canConfirm: false, mayUseGateway: false };
     }
+    requireKnownFormat(event);
     return {
       fields: event,
       start: environment['CLAUDE_PROJECT_DIR'],

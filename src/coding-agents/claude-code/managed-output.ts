@@ -1,13 +1,13 @@
 /** The input and output of `halod policy-helper`, a command that only Claude Code runs. */
 
-import type { CodingAgent } from '../names.js';
+import type { ProfileAgent } from '../names.js';
 import type { Environment, Machine } from '../parts/files.js';
 import type { Settings } from '../profiles/entries.js';
 import { SETTINGS_BYTES_MAX } from '../settings/json-file.js';
 import { requireRepeatable } from './machine-keys.js';
 import { readManagedSettings } from './managed-settings.js';
 
-export const HELPER_CLIENT: CodingAgent = 'claude-code';
+export const HELPER_CLIENT: ProfileAgent = 'claude-code';
 /** Without `managedSettings`, Claude Code uses the machine's own. */
 export const NO_CHANGE = '{}';
 

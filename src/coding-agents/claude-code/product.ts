@@ -3,7 +3,7 @@ import type { Product } from '../parts/product.js';
 export const product: Product = {
   title: 'Claude Code',
   program: 'claude',
-  dialect: 'anthropic',
+  dialects: ['anthropic'],
   modelPatterns: ['claude-*'],
   defaultModel: 'claude-opus-5-6',
   offersSearchAlways: false,

@@ -1,4 +1,5 @@
 /** Codex's hook events and tools. */
+import { requireKnownFormat } from '../hooks/event-format.js';
 import { decisionOutput, noticeOutput } from '../hooks/output.js';
 import type { HookPart, HookProcess, Tool } from '../parts/hook.js';
 import { FILES } from './files.js';
@@ -13,13 +14,16 @@ const TOOLS = new Map<string, Tool>([
 
 export const hook: HookPart = {
   files: FILES,
-  toolEventOf: (event, { directory }) => ({
-    fields: event,
-    // Codex reports a command's `workdir` as `cwd`, and runs the hook in the session's directory.
-    start: 'turn_id' in event ? unlessDeleted(directory) : undefined,
-    canConfirm: product.canConfirm,
-    mayUseGateway: true,
-  }),
+  toolEventOf(event, { directory }) {
+    requireKnownFormat(event);
+    return {
+      fields: event,
+      // Codex reports a command's `workdir` as `cwd`, and runs the hook in the session's directory.
+      start: 'turn_id' in event ? unlessDeleted(directory) : undefined,
+      canConfirm: product.canConfirm,
+      mayUseGateway: true,
+    };
+  },
   toolOf: (name) => TOOLS.get(name),
   serverSpelling: (name) => name.replaceAll('-', '_'),
   decisionOutput,

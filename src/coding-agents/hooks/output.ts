@@ -1,5 +1,6 @@
-/** The format of a hook's standard output that Claude Code and Codex both read. */
+/** The formats of a hook's standard output. */
 
+/** The format that Claude Code and Codex both read. */
 export function decisionOutput(decision: 'ask' | 'deny', reason: string): string {
   const hookSpecificOutput = {
     hookEventName: 'PreToolUse',
@@ -7,6 +8,18 @@ export function decisionOutput(decision: 'ask' | 'deny', reason: string): string
     permissionDecisionReason: reason,
   };
   return `${JSON.stringify({ hookSpecificOutput })}\n`;
+}
+
+/** The format of Copilot CLI, which the plugin for OpenCode reads too. */
+export const FLAT_OUTPUT = {
+  decisionOutput: (permissionDecision: 'ask' | 'deny', permissionDecisionReason: string): string =>
+    `${JSON.stringify({ permissionDecision, permissionDecisionReason })}\n`,
+  progressOutput,
+  noticeOutput: progressOutput,
+};
+
+function progressOutput(message: string): string {
+  return `${JSON.stringify({ type: 'progress', message })}\n`;
 }
 
 export function noticeOutput(text: string): string {

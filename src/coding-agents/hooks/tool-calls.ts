@@ -1,8 +1,9 @@
 /** Maps a coding agent's tool calls to actions. */
-import { basename, dirname, isAbsolute, join } from 'node:path';
+import { basename, isAbsolute, join } from 'node:path';
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import { canonicalHost } from '#policy/request/egress.js';
 import type { CodingAgent } from '../names.js';
+import { settingsDirectory } from '../parts/files.js';
 import type { Tool } from '../parts/hook.js';
 import { HOOK_PARTS } from '../registry/hook.js';
 import { shellCall, unparsedCall } from '../shell/shell.js';
@@ -11,8 +12,11 @@ import type { AccessFacts } from './facts.js';
 import { type Access, Files, type Workspace } from './files.js';
 
 /** The name of each agent's settings directory, in a home directory or a project. */
-export const SETTINGS_DIRECTORIES: readonly string[] = Object.values(HOOK_PARTS).map(({ files }) =>
-  basename(dirname(files.userFiles('/', {}).file)),
+export const SETTINGS_DIRECTORIES: readonly string[] = Object.values(HOOK_PARTS).flatMap(
+  ({ files }) => [
+    basename(settingsDirectory(files, files.userFiles('/', {}).file)),
+    ...(files.projectDirectory === undefined ? [] : [files.projectDirectory]),
+  ],
 );
 
 /**
@@ -33,7 +37,9 @@ export function localCall(
 ): LocalCall {
   // One agent can run another's hook, so a tool that its own adapter lacks is looked up in all.
   let known = HOOK_PARTS[client].toolOf(tool, input);
-  for (const part of Object.values(HOOK_PARTS)) known ??= part.toolOf(tool, input);
+  for (const part of Object.values(HOOK_PARTS)) {
+    if (!part.hasOwnTools) known ??= part.toolOf(tool, input);
+  }
   if (known !== undefined) return builtInCall(known, input, workspace);
   const resource = toolId(client, tool);
   // A built-in tool's description is omitted: a repeated call may word it differently, and would no
@@ -88,11 +94,17 @@ function searchCall(
   workspace: Workspace,
 ): LocalCall {
   const path = input['path'] ? textIn(input, 'path') : '.';
+  const listed = [input['paths'] ?? []].flat().map((paths) => textIn({ paths }, 'paths'));
+  // The agent uses only one of the two fields, and it is not known which.
+  const roots = listed.length === 0 || input['path'] ? [path, ...listed] : listed;
   const pattern = input[key] ? textIn(input, key) : '';
   const isRooted = isAbsolute(pattern) || pattern.startsWith('~');
-  const matches = isRooted ? pattern : join(path, pattern.startsWith('!') ? '' : pattern);
-  const actions = accessOf('file:read', [path, matches], workspace, facts);
-  return { actions, arguments: { path, ...(pattern && { pattern }) } };
+  const matches = roots.map((root) =>
+    isRooted ? pattern : join(root, pattern.startsWith('!') ? '' : pattern),
+  );
+  const actions = accessOf('file:read', [...roots, ...matches], workspace, facts);
+  const searched = listed.length === 0 ? { path } : { paths: roots };
+  return { actions, arguments: { ...searched, ...(pattern && { pattern }) } };
 }
 
 function accessOf(

@@ -39,6 +39,8 @@ export interface DiagnosisPart {
   keyCommandIn(table: Table): KeyCommand;
   /** The settings in its other files that defeat a setup. `directory` is the current project. */
   overridesOf(installed: Installed, machine: Machine, directory: () => string): Promise<Finding[]>;
+  /** Why it would bypass the gateway with these variables, although its files are right. */
+  variableFindings?(installed: Installed, environment: Environment): Finding[];
   /** Why it would skip the hook in `file`. `fix` is the advice to repeat the setup. */
   hookFindings?(
     file: string,

@@ -67,6 +67,9 @@ export interface GatewayPart {
   hasSucceeded(result: ConversationItem): boolean;
 
   readonly cloudRewrites: readonly CloudRewrite[];
-  /** A small call in the agent's own form, with which `halo-gateway check` tests a provider. */
-  sampleCall(model: string, prompt: string, outputTokens: number): Probe;
+  /**
+   * A small call in the agent's own form, with which `halo-gateway check` tests a provider. The
+   * first agent of each API needs one.
+   */
+  sampleCall?(model: string, prompt: string, outputTokens: number): Probe;
 }

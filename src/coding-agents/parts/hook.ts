@@ -26,6 +26,10 @@ export interface ToolEvent {
   readonly canConfirm: boolean;
   /** False if the event comes from a program that has MCP servers of its own. */
   readonly mayUseGateway: boolean;
+  /** Further names that an ambiguous tool can have. The call is decided under each. */
+  readonly otherNames?: readonly string[];
+  /** Identifies the call for all of its hooks, if the event has no `tool_use_id`. */
+  readonly callId?: string | undefined;
   /** The MCP server that gets the call, if the agent reports it. */
   readonly server?: ReportedServer | undefined;
 }
@@ -48,7 +52,12 @@ export type TurnState = 'running' | 'completed' | 'aborted';
 
 export interface HookPart {
   readonly files: SettingsFiles;
+  /** Throws `UnusableCall` for an event in a format that it does not know. */
   toolEventOf(event: HookEvent, hook: HookProcess): ToolEvent;
+  /** Whether this agent has sent the event to the hook in another agent's settings. */
+  isGuestEvent?(event: HookEvent, environment: NodeJS.ProcessEnv): boolean;
+  /** No other agent uses its tools' names in the same way, so they apply only to its events. */
+  readonly hasOwnTools?: true;
   /** Undefined for a tool that policies know only by its name. */
   toolOf(name: string, input: JsonObject): Tool | undefined;
   /** An MCP server's name as it appears in the names of its tools. */
@@ -59,7 +68,11 @@ export interface HookPart {
   /** The output that stops a tool call, or asks the user to confirm it. */
   decisionOutput(decision: 'ask' | 'deny', reason: string): string;
   /** Whether that output needs exit code 2 as well to stop the call. */
-  needsExitCode?(event: HookEvent, platform: NodeJS.Platform): boolean;
+  needsExitCode?(event: HookEvent, platform: NodeJS.Platform, isQuestion?: boolean): boolean;
+  /** Whether it ignores standard error, so that a failure needs that output too. */
+  readonly hidesErrors?: true;
+  /** The output that shows this text while the hook keeps running. */
+  progressOutput?(text: string): string;
   /** For an agent that keeps its hook running after the turn has ended. */
   turnStateOf?(event: HookEvent): TurnState;
 

@@ -1,11 +1,16 @@
 /** The basic facts about a coding agent. The console bundles them, so they use no Node modules. */
+
+export type Dialect = 'anthropic' | 'openai';
+
 export interface Product {
   /** Its name in messages. */
   readonly title: string;
   /** The name of its executable. */
   readonly program: string;
-  /** The model API that it calls. */
-  readonly dialect: 'anthropic' | 'openai';
+  /** The model APIs that it can call, the preferred one first. */
+  readonly dialects: readonly [Dialect, ...Dialect[]];
+  /** Its users normally have a subscription, so setup leaves its model calls alone by default. */
+  readonly keepsLogin?: true;
   /** The models that `halo init` configures for it. */
   readonly modelPatterns: readonly string[];
   /** The model that it requests unless its user chooses one. */

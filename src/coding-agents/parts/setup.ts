@@ -2,6 +2,7 @@
 import type { Clock } from '#runtime/time/clock.js';
 import type { Setting, Table } from '../settings/table.js';
 import type { Environment, Machine, SettingsFiles, UserFiles } from './files.js';
+import type { Dialect } from './product.js';
 
 /** The inputs from which a client's settings are built. */
 export interface Target {
@@ -18,6 +19,8 @@ export interface Target {
   readonly canExplain?: boolean;
   /** Undefined leaves the client's model calls and its login alone. */
   readonly gatewayUrl: string | undefined;
+  /** Those of the client's APIs that the gateway serves. Default: its preferred one. */
+  readonly dialects?: readonly Dialect[];
   /** The providers that are redirected to the gateway, for the sessions that they began. */
   readonly earlierProviders?: readonly string[];
   /** Whether every model of the client's dialect allows the provider's web search. */
@@ -72,11 +75,14 @@ export interface SetupPart {
   /** The inverse of `settings`, for what only this agent's settings show. Reads any release's. */
   choicesIn(
     settings: readonly Setting[],
-  ): Pick<Target, 'gatewayUrl' | 'allowsWebSearch' | 'earlierProviders'>;
+  ): Pick<Target, 'gatewayUrl' | 'dialects' | 'allowsWebSearch' | 'earlierProviders'>;
   /** Whether one settings file can serve several machines: a shell runs all of its commands. */
   readonly canTravel: boolean;
   /** An earlier setup's settings, other than hooks. `isOwn` recognizes a command of that setup. */
   leftoversIn(file: string, table: Table, isOwn: (value: unknown) => boolean): Setting[];
+
+  /** What the user must still do before its model calls go to the gateway. */
+  remainingStep?(files: UserFiles): string;
 
   /** The name of its subscription login. */
   readonly vendor: string;

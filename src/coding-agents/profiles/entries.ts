@@ -1,6 +1,6 @@
 /** Splits a client's settings into validated entries, one per key, and joins them again. */
 import { isRecord } from '#runtime/json.js';
-import type { CodingAgent } from '../names.js';
+import type { ProfileAgent } from '../names.js';
 import { PROFILE_PARTS } from '../registry/profile.js';
 import type { KeyRule } from './key-rule.js';
 
@@ -22,7 +22,7 @@ export interface Problem {
 /** Keys come from a server or a file, and are quoted in reports. */
 const KEY_LENGTH_MAX = 100;
 
-export function ruleAt(client: CodingAgent, path: Path): KeyRule | undefined {
+export function ruleAt(client: ProfileAgent, path: Path): KeyRule | undefined {
   const rules = PROFILE_PARTS[client].keys;
   const name = path.at(-1) ?? '';
   const ofMap = [...path.slice(0, -1), '*'].join('.');
@@ -31,7 +31,7 @@ export function ruleAt(client: CodingAgent, path: Path): KeyRule | undefined {
   return !name.includes('.') && Object.hasOwn(rules, key) ? rules[key] : undefined;
 }
 
-export function isSection(client: CodingAgent, path: Path): boolean {
+export function isSection(client: ProfileAgent, path: Path): boolean {
   const prefix = `${path.join('.')}.`;
   const isPlain = !path.at(-1)?.includes('.');
   return isPlain && Object.keys(PROFILE_PARTS[client].keys).some((key) => key.startsWith(prefix));
@@ -39,7 +39,7 @@ export function isSection(client: CodingAgent, path: Path): boolean {
 
 /** Checks every key at every depth. A key with a problem yields no entry. */
 export function entriesOf(
-  client: CodingAgent,
+  client: ProfileAgent,
   settings: unknown,
 ): { readonly entries: Entry[]; readonly problems: Problem[] } {
   const entries: Entry[] = [];
@@ -88,6 +88,6 @@ export function valueIn(settings: Settings, path: Path): unknown {
   );
 }
 
-export function problemText(client: CodingAgent, { path, message }: Problem): string {
+export function problemText(client: ProfileAgent, { path, message }: Problem): string {
   return `${[client, ...path].join('.').slice(0, KEY_LENGTH_MAX)} ${message}`;
 }

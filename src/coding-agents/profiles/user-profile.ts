@@ -1,10 +1,10 @@
 /** The profile that one version of `profiles.yaml` gives to a user with certain teams. */
 import { hash } from 'node:crypto';
-import { CODING_AGENTS, type CodingAgent, perAgent } from '../names.js';
+import { PROFILE_AGENTS, type ProfileAgent, perAgent } from '../names.js';
 import { entriesOf, problemText, type Settings, settingsOf } from './entries.js';
 import { type Layer, type MergedEntry, mergeLayers } from './merge.js';
 
-export type ClientSettings = { readonly [Client in CodingAgent]?: Settings };
+export type ClientSettings = { readonly [Client in ProfileAgent]?: Settings };
 
 export interface ProfileVersion {
   readonly base: ClientSettings;
@@ -22,7 +22,7 @@ export interface UserProfile {
   /** Identifies the settings, so that a device can report which ones it has. */
   readonly digest: string;
   readonly settings: ClientSettings;
-  readonly entries: Readonly<Record<CodingAgent, readonly MergedEntry[]>>;
+  readonly entries: Readonly<Record<ProfileAgent, readonly MergedEntry[]>>;
   /** The values that were left out, because they conflict with those of another team. */
   readonly problems: readonly string[];
 }
@@ -32,7 +32,7 @@ const DIGEST_LENGTH = 12;
 
 export function layersOf(
   version: ProfileVersion,
-  client: CodingAgent,
+  client: ProfileAgent,
   { teams, unconfirmed = [] }: Membership,
 ): Layer[] {
   const { entries } = entriesOf(client, version.base[client]);
@@ -46,10 +46,12 @@ export function layersOf(
 }
 
 export function userProfile(version: ProfileVersion, membership: Membership): UserProfile {
-  const merged = perAgent((client) => mergeLayers(layersOf(version, client, membership)));
-  const entries = perAgent((client) => merged[client].entries);
-  const settings = perAgent((client) => settingsOf(entries[client]));
-  const problems = CODING_AGENTS.flatMap((client) =>
+  const merged = perAgent(PROFILE_AGENTS, (client) =>
+    mergeLayers(layersOf(version, client, membership)),
+  );
+  const entries = perAgent(PROFILE_AGENTS, (client) => merged[client].entries);
+  const settings = perAgent(PROFILE_AGENTS, (client) => settingsOf(entries[client]));
+  const problems = PROFILE_AGENTS.flatMap((client) =>
     merged[client].problems.map((problem) => problemText(client, problem)),
   );
   const digest = hash('sha256', JSON.stringify(settings)).slice(0, DIGEST_LENGTH);

@@ -2,10 +2,10 @@
 import { delivery as claudeCode } from '../claude-code/delivery.js';
 import { delivery as codex } from '../codex/delivery.js';
 
-import type { PerAgent } from '../names.js';
+import type { PerProfileAgent } from '../names.js';
 import type { DeliveryPart } from '../parts/delivery.js';
 
-export const DELIVERY_PARTS: PerAgent<DeliveryPart> = {
+export const DELIVERY_PARTS: PerProfileAgent<DeliveryPart> = {
   'claude-code': claudeCode,
   codex,
 };

@@ -2,10 +2,10 @@
 import { profile as claudeCode } from '../claude-code/profile.js';
 import { profile as codex } from '../codex/profile.js';
 
-import type { PerAgent } from '../names.js';
+import type { PerProfileAgent } from '../names.js';
 import type { ProfilePart } from '../parts/profile.js';
 
-export const PROFILE_PARTS: PerAgent<ProfilePart> = {
+export const PROFILE_PARTS: PerProfileAgent<ProfilePart> = {
   'claude-code': claudeCode,
   codex,
 };

@@ -2,8 +2,15 @@
 
 import type { Target } from '../parts/setup.js';
 import { commandLine } from './command-line.js';
-import { hookSetting, promptHookSetting } from './hook-settings.js';
-import type { Setting } from './table.js';
+import {
+  DIRECT_HOOKS,
+  directHookSetting,
+  directWords,
+  hookSetting,
+  PROMPT_HOOKS,
+  promptHookSetting,
+} from './hook-settings.js';
+import { type Setting, type Table, valueAt } from './table.js';
 
 export const MODEL_AUDIENCE = 'halo:gateway';
 
@@ -21,6 +28,29 @@ export function hookSettings(target: Target, file: string): Setting[] {
   if (hookMode === undefined) return [prompt];
   // A client quotes this command whenever it blocks a call, so it must not contain a message.
   return [hookSetting(file, commandLine(words, target), serverUrl), prompt];
+}
+
+/** Like `hookSettings`, for a client that starts its hooks without a shell. */
+export function directHookSettings(target: Target, file: string): Setting[] {
+  const { halod, agent, hookMode, workload } = target;
+  if (workload !== undefined) return [];
+  const prompt = directHookSetting(file, PROMPT_HOOKS, halod('prompt', agent));
+  if (hookMode === undefined) return [prompt];
+  return [directHookSetting(file, DIRECT_HOOKS, halod('hook', agent)), prompt];
+}
+
+/** Those of an earlier setup. `isOwn` recognizes its commands. */
+export function directHooksIn(
+  file: string,
+  table: Table,
+  isOwn: (value: unknown) => boolean,
+): Setting[] {
+  return [DIRECT_HOOKS, PROMPT_HOOKS].flatMap((path) =>
+    [valueAt(table, path)]
+      .flat()
+      .filter((handler) => directWords(handler).length > 0 && isOwn(handler))
+      .map((value) => ({ file, path, value, isItem: true })),
+  );
 }
 
 /** Neither client accepts a dot in the name of an MCP server. */

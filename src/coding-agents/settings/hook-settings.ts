@@ -4,11 +4,15 @@ import { CODING_AGENTS } from '../names.js';
 import { isSame, isTable, type Setting, type Table, valueAt } from './table.js';
 
 export const HOOKS = ['hooks', 'PreToolUse'];
+/** The same for handlers that name a program and its arguments, and are not in groups. */
+export const DIRECT_HOOKS = ['hooks', 'preToolUse'];
 export const PROMPT_HOOKS = ['hooks', 'UserPromptSubmit'];
 /** Longer than a hook waits for an approver. */
 const TIMEOUT_SECONDS = 600;
 /** Only a backstop: `halod prompt` waits for less than a second. */
 const PROMPT_TIMEOUT_SECONDS = 5;
+/** Copilot CLI runs the tool after a timeout. This outlasts even a hook that is stuck on a disk. */
+const DIRECT_TIMEOUT_SECONDS = 86_400;
 const HALOD_HOOK = new RegExp(`halod\\S* hook (${CODING_AGENTS.join('|')})\\b`);
 
 export interface Handler {
@@ -16,8 +20,8 @@ export interface Handler {
 }
 
 /**
- * Both clients use this format. Without `onFailure`, every tool call is allowed if the hook cannot
- * start.
+ * Claude Code and Codex use this format. Without `onFailure`, every tool call is allowed if the hook
+ * cannot start.
  */
 export function hookSetting(file: string, command: string, serverUrl?: string): Setting {
   const handler = {
@@ -37,8 +41,36 @@ export function promptHookSetting(file: string, line: string): Setting {
   return { file, path: PROMPT_HOOKS, value: { hooks: [handler] }, isItem: true };
 }
 
+/** Runs no shell, whose startup files could print something that spoils the hook's output. */
+export function directHookSetting(
+  file: string,
+  path: readonly string[],
+  [exec, ...args]: readonly string[],
+): Setting {
+  const timeoutSec = path === DIRECT_HOOKS ? DIRECT_TIMEOUT_SECONDS : PROMPT_TIMEOUT_SECONDS;
+  return { file, path, value: { type: 'command', exec, args, timeoutSec }, isItem: true };
+}
+
+/** The program and arguments of such a handler. Empty for any other value. */
+export function directWords(handler: unknown): string[] {
+  if (!isTable(handler) || !Array.isArray(handler['args'])) return [];
+  return typeof handler['exec'] === 'string'
+    ? [handler['exec'], ...handler['args'].map(String)]
+    : [];
+}
+
+/** The direct handlers in a client's settings that run `halod hook`, from any installation. */
+export function directHalodHooks(table: Table): string[][] {
+  const handlers = [valueAt(table, DIRECT_HOOKS)].flat();
+  return handlers.map(directWords).filter((words) => HALOD_HOOK.test(words.join(' ')));
+}
+
+export function hasHalodHook(table: Table): boolean {
+  return halodHooks(table).length + directHalodHooks(table).length > 0;
+}
+
 export function isToolHook({ path }: Setting): boolean {
-  return isSame(path, HOOKS);
+  return isSame(path, HOOKS) || isSame(path, DIRECT_HOOKS);
 }
 
 /** The handlers of one item in a list of hooks. */
@@ -50,6 +82,9 @@ export function handlersOf(group: unknown): unknown[] {
 export function limitingKeyOf(group: unknown): string | undefined {
   const matcher = isTable(group) ? (group['matcher'] ?? '') : '';
   if (!['', '*', '.*'].includes(String(matcher))) return 'matcher';
+  if (isTable(group) && directWords(group).length > 0) {
+    return Number(group['timeoutSec']) >= TIMEOUT_SECONDS ? undefined : 'timeoutSec';
+  }
   const own = handlersOf(group)
     .filter(isTable)
     .find(({ command }) => HALOD_HOOK.test(String(command)));

@@ -4,6 +4,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { whyUnreadable } from '#cli/files/private-file.js';
 import { encodingOf } from '#runtime/text/decode-text.js';
+import { scriptFormatOf } from './scripts.js';
 import { isTable, type Table } from './table.js';
 import { parseToml } from './toml-statements.js';
 
@@ -27,6 +28,8 @@ export async function readSettings(
 
 /** The error omits the parser's message, which can quote a secret from the file. */
 export function parseSettings(file: string, text: string): Table {
+  const script = scriptFormatOf(file);
+  if (script !== undefined) return script.parse(text);
   const isToml = file.endsWith('.toml');
   let table: unknown;
   try {

@@ -14,7 +14,7 @@ when {
     context.args.containsAny([
     "-u", "node", "python", "python3", "java", "ruby", "bun", "npm", "bash", "zsh", "ssh",
     "tmux", "claude", "codex", "code", "chrome", "Chrome", "Google Chrome", "chromium",
-    "firefox", "electron", "docker", "Docker", "postgres"
+    "copilot", "opencode", "firefox", "electron", "docker", "Docker", "postgres"
   ]))) ||
   (context.subcommands.contains("taskkill") && (
     context.command like "*/IM *" || context.command like "*/im *"

@@ -1,4 +1,4 @@
-// What Claude Code and Codex may do on a device.
+// What coding agents may do on a device.
 // The hooks-*.cedar files add rules by subject.
 // The strictest result among a call's commands and files applies.
 // This guards against mistakes; it is not a sandbox.

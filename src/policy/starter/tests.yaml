@@ -14,6 +14,10 @@ tests:
   - {write: .claude/settings.json, expect: deny}
   - {shell: "mkdir -p .claude", expect: allow}
   - {fetch: "https://nodejs.org/api/", expect: allow}
+  # hooks-agents.cedar
+  - {write: ~/.copilot/hooks/halos.json, expect: deny, policy: protect-more-agent-settings}
+  - {read: ~/.local/share/opencode/auth.json, expect: deny}
+  - {write: .github/copilot-instructions.md, expect: allow}
   # hooks-deletes.cedar
   - {shell: "rm -rf node_modules dist /tmp/build", expect: allow}
   - {shell: "rm -rf ~", expect: confirm, policy: confirm-delete-outside-project}

@@ -1,6 +1,6 @@
 /** Compares the profiles and client versions that devices report with the assigned ones. */
 
-import { CODING_AGENTS, perAgent } from '#coding-agents/names.js';
+import { CODING_AGENTS, isProfileAgent, PROFILE_AGENTS, perAgent } from '#coding-agents/names.js';
 import { boundsOf, exclusionOf } from '#coding-agents/profiles/client-version.js';
 import { PROFILE_REPORT_KIND, type ProfileReport } from '#coding-agents/profiles/delivery.js';
 import type { Clock } from '#runtime/time/clock.js';
@@ -49,7 +49,7 @@ function reportOf(
     problem: fact('problem', /^\P{Cc}+$/u)
       ?.slice(0, PROBLEM_LENGTH_MAX)
       .toWellFormed(),
-    ...perAgent((client) => fact(client, CLIENT_VERSION)),
+    ...perAgent(CODING_AGENTS, (client) => fact(client, CLIENT_VERSION)),
   };
 }
 
@@ -68,7 +68,7 @@ function itemOf(
   const { version, digest, problem } = report;
   const due = profileOf(profiles, assigned ?? '', membership);
   const bounded = wanted === undefined ? due : profileOf(profiles, wanted, membership);
-  const exclusions = CODING_AGENTS.flatMap(
+  const exclusions = PROFILE_AGENTS.flatMap(
     (client) =>
       exclusionOf(client, report[client], boundsOf(bounded?.settings[client] ?? {})) ?? [],
   );
@@ -115,6 +115,10 @@ export async function summarizeProfiles(
   const usersOf = (version: string | undefined): string[] =>
     [...versionByUser].flatMap(([user, own]) => (own === version ? user : []));
   const { current, candidate } = staged.staging?.config ?? {};
+  const tallies = clients.map(({ client, counts }) => ({ client, versions: topCounts(counts) }));
+  const otherClients = tallies.filter(
+    ({ client, versions }) => !isProfileAgent(client) && versions.length > 0,
+  );
   return {
     configured: profiles !== null,
     enforceVersions: profiles?.enforceVersions ?? false,
@@ -122,7 +126,10 @@ export async function summarizeProfiles(
     states,
     excluded,
     versions: topCounts(versions),
-    clients: clients.map(({ client, counts }) => ({ client, versions: topCounts(counts) })),
+    clients: tallies.flatMap(({ client, versions }) =>
+      isProfileAgent(client) ? { client, versions } : [],
+    ),
+    ...(otherClients.length > 0 && { otherClients }),
     items: items.slice(0, LISTED_MAX),
     more: items.length > LISTED_MAX,
     users: { stable: candidate ? usersOf(current) : [], candidate: usersOf(candidate) },

@@ -1,6 +1,6 @@
 /** Validates one version of `profiles.yaml`: each key, and what its layers leave when merged. */
 
-import { CODING_AGENTS, type CodingAgent } from '#coding-agents/names.js';
+import { PROFILE_AGENTS, type ProfileAgent } from '#coding-agents/names.js';
 import { entriesOf, problemText } from '#coding-agents/profiles/entries.js';
 import { type Layer, mergeLayers } from '#coding-agents/profiles/merge.js';
 import {
@@ -33,11 +33,11 @@ export function checkVersion(
   }
   checkKeys(yaml, [...root, 'base'], version.base);
   for (const [team, settings] of version.teams) checkKeys(yaml, [...root, 'teams', team], settings);
-  for (const client of CODING_AGENTS) checkMerges(yaml, root, { version, client, teams });
+  for (const client of PROFILE_AGENTS) checkMerges(yaml, root, { version, client, teams });
 }
 
 function checkKeys(yaml: YamlReader, root: Path, settings: ClientSettings): void {
-  for (const client of CODING_AGENTS) {
+  for (const client of PROFILE_AGENTS) {
     const { entries, problems } = entriesOf(client, settings[client]);
     for (const problem of problems) {
       yaml.atPath([...root, client, ...problem.path], problemText(client, problem));
@@ -55,7 +55,7 @@ function checkKeys(yaml: YamlReader, root: Path, settings: ClientSettings): void
 
 interface Merging {
   readonly version: ProfileVersion;
-  readonly client: CodingAgent;
+  readonly client: ProfileAgent;
   readonly teams: Teams;
 }
 

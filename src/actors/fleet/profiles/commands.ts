@@ -74,7 +74,9 @@ function summaryText(summary: Summary, version: string | undefined): string {
     ...stageFacts(summary),
     ['devices', tally(Object.entries(states).map(([name, devices]) => ({ name, devices })))],
     ['profiles', tally(summary.versions)],
-    ...summary.clients.map(({ client, versions }): Fact => [client, tally(versions)]),
+    ...[...summary.clients, ...(summary.otherClients ?? [])].map(
+      ({ client, versions }): Fact => [client, tally(versions)],
+    ),
     ['excluded', `${excluded} by ${bounds} (${gateway} at gateways)`],
   ]);
   const more = summary.more ? `Only the first ${items.length} devices are listed.\n` : '';

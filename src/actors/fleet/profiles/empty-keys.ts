@@ -1,11 +1,11 @@
 /** YAML reads a key as null once its last entry is deleted, which must not invalidate the file. */
 
-import type { CodingAgent } from '#coding-agents/names.js';
+import type { ProfileAgent } from '#coding-agents/names.js';
 import { isSection, type Path, ruleAt } from '#coding-agents/profiles/entries.js';
 import { isRecord } from '#runtime/json.js';
 
 /** An empty list stays a list, because an empty `allowedMcpServers` allows no server. */
-export function withEmptyValues(client: CodingAgent, value: unknown, path: Path = []): unknown {
+export function withEmptyValues(client: ProfileAgent, value: unknown, path: Path = []): unknown {
   const rule = ruleAt(client, path);
   if (rule !== undefined) return value === null && rule.type.item !== undefined ? [] : value;
   if (path.length > 0 && !isSection(client, path)) return value;

@@ -1,6 +1,6 @@
 /** The profile of one device or one user. */
 
-import { CODING_AGENTS } from '#coding-agents/names.js';
+import { PROFILE_AGENTS } from '#coding-agents/names.js';
 import { without } from '#coding-agents/profiles/combine.js';
 import type { OfferedProfile, ProfileOffer } from '#coding-agents/profiles/delivery.js';
 import { valueIn } from '#coding-agents/profiles/entries.js';
@@ -84,7 +84,7 @@ function valuesOf(profile: UserProfile, profiles: Profiles, name: string): Value
   const version = profiles.versions.get(name);
   const layerNamed = (layer: string) =>
     layer === 'base' ? version?.base : version?.teams.get(layer.slice('team '.length));
-  return CODING_AGENTS.flatMap((client) =>
+  return PROFILE_AGENTS.flatMap((client) =>
     profile.entries[client].flatMap(({ path, value, rule, from }) => {
       const row = { client, key: path.join('.'), needsConsent: !rule.isSafe(value) };
       if (rule.merge !== 'all') return { ...row, value: JSON.stringify(value), from };

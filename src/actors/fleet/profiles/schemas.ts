@@ -1,5 +1,5 @@
 import { array, optional } from 'superstruct';
-import { CODING_AGENTS } from '#coding-agents/names.js';
+import { PROFILE_AGENTS } from '#coding-agents/names.js';
 import {
   count,
   fields,
@@ -17,9 +17,10 @@ const TEXT_LENGTH_MAX = 262_144;
 export const PROFILE_STATES = ['current', 'behind', 'rejected', 'unreported'] as const;
 
 const version = name('A version in `profiles.yaml`.');
-const client = word([...CODING_AGENTS], 'The coding agent.');
+const client = word([...PROFILE_AGENTS], 'The coding agent.');
 const problems = array(opaque(TEXT_LENGTH_MAX, 'A value that conflicts with another team’s.'));
 const devices = count('The number of devices.');
+const clientVersions = array(fields({ name: name('A reported version.'), devices }));
 
 const offeredProfile = fields({
   version,
@@ -96,8 +97,14 @@ export const fleetProfiles = fields({
   states: fields({ current: devices, behind: devices, rejected: devices, unreported: devices }),
   excluded: count('Devices with a client that a version bound excludes.'),
   versions: array(fields({ name: name('A reported version of the profile.'), devices })),
-  clients: array(
-    fields({ client, versions: array(fields({ name: name('A reported version.'), devices })) }),
+  clients: array(fields({ client, versions: clientVersions })),
+  otherClients: optional(
+    array(
+      fields({
+        client: name('A coding agent that profiles do not configure.'),
+        versions: clientVersions,
+      }),
+    ),
   ),
   items: array(profileDevice),
   more: yesOrNo('Whether further devices are excluded or not current, beyond the 200 listed.'),

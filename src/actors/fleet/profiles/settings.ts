@@ -12,7 +12,7 @@ import {
   string,
   unknown,
 } from 'superstruct';
-import { type CodingAgent, perAgent } from '#coding-agents/names.js';
+import { PROFILE_AGENTS, type ProfileAgent, perAgent } from '#coding-agents/names.js';
 import type { ProfileVersion } from '#coding-agents/profiles/user-profile.js';
 import type { SettingsFile } from '#policy/files/settings-file.js';
 import { type Teams, teamsFile } from '#policy/files/teams-file.js';
@@ -30,9 +30,9 @@ const VERSION_NAME = /^[A-Za-z0-9][\w.-]{0,63}$/;
 const map = define<Record<string, unknown>>('map', (one) => isRecord(one) || 'must be a map');
 const orEmpty = <Value, Schema>(struct: Struct<Value, Schema>) =>
   coerce(struct, literal(null), () => ({}));
-const settingsFor = (client: CodingAgent) =>
+const settingsFor = (client: ProfileAgent) =>
   optional(coerce(map, unknown(), (value) => withEmptyValues(client, value)));
-const clients = orEmpty(object(perAgent(settingsFor)));
+const clients = orEmpty(object(perAgent(PROFILE_AGENTS, settingsFor)));
 const version = orEmpty(
   object({
     base: defaulted(clients, () => ({})),

@@ -1,6 +1,6 @@
 /** Connects the profiles to their release, for routes and for the release controller. */
 import type { ClientVersions } from '#client/admissions/admission-types.js';
-import { CODING_AGENTS } from '#coding-agents/names.js';
+import { PROFILE_AGENTS } from '#coding-agents/names.js';
 import { boundsOf } from '#coding-agents/profiles/client-version.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
@@ -33,7 +33,7 @@ export async function clientVersionsOf(
   if (!profiles?.enforceVersions) return undefined;
   const assigned = assignVersion(profiles, await stagingOf(context), device, teams);
   const profile = assigned && profileOf(profiles, assigned.version, { teams });
-  return CODING_AGENTS.map((client) => ({
+  return PROFILE_AGENTS.map((client) => ({
     client,
     ...boundsOf(profile?.settings[client] ?? {}),
   }));

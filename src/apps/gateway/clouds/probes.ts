@@ -59,7 +59,8 @@ export function emptyProbe({ model, endpoint: { name, path } }: Target): Probe {
 /** A real call. For a client's default model, it has that client's flags, headers and fields. */
 export function realProbe({ model, endpoint, client }: Target, provider: Provider): Probe {
   const { name, path } = endpoint;
-  if (client !== undefined) return GATEWAY_PARTS[client].sampleCall(model, PROMPT, OUTPUT_TOKENS);
+  const sample = client && GATEWAY_PARTS[client].sampleCall?.(model, PROMPT, OUTPUT_TOKENS);
+  if (sample !== undefined) return sample;
   if (name === 'embeddings') return { path, headers: [], body: { model, input: PROMPT } };
   const input =
     name === 'responses' ? { input: PROMPT } : { messages: [{ role: 'user', content: PROMPT }] };

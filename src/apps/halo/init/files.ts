@@ -3,7 +3,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import { newTokenKeyPem } from '#actors/agents/options.js';
 import { newConnectionKey } from '#actors/connections/options.js';
 import type { Cloud } from '#apps/gateway/clouds/cloud.js';
-import type { Product } from '#coding-agents/parts/product.js';
+import type { Dialect } from '#coding-agents/parts/product.js';
 import { agentsCalling, PRODUCTS } from '#coding-agents/registry/product.js';
 import { mintSecret } from '#identity/secrets.js';
 import type { Random } from '#runtime/random.js';
@@ -19,7 +19,7 @@ export const PROVIDERS = {
   },
 } as const;
 
-function agentModels(dialect: Product['dialect']): string[] {
+function agentModels(dialect: Dialect): string[] {
   return [...new Set(agentsCalling(dialect).flatMap((agent) => PRODUCTS[agent].modelPatterns))];
 }
 

@@ -5,7 +5,8 @@ import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import { type LocalCall, UnusableCall } from '#coding-agents/hooks/actions.js';
 import { localCall, toolId } from '#coding-agents/hooks/tool-calls.js';
-import type { CodingAgent } from '#coding-agents/names.js';
+import { CODING_AGENTS, type CodingAgent } from '#coding-agents/names.js';
+import type { ToolEvent } from '#coding-agents/parts/hook.js';
 import { HOOK_PARTS } from '#coding-agents/registry/hook.js';
 import { isRecord, parseObject } from '#runtime/json.js';
 import { readCapped } from '#runtime/read-capped.js';
@@ -35,13 +36,33 @@ export async function readEvent(input: NodeJS.ReadableStream): Promise<string> {
   return (await readCapped(input, EVENT_BYTES_MAX, tooLarge)).toString();
 }
 
-/** Rejects with `UnusableCall`. */
-export async function bodyOf(text: string, source: EventSource): Promise<HookBody> {
-  const { client, home } = source;
+export interface SentEvent extends ToolEvent {
+  /** The agent whose adapter reads the event. */
+  readonly sender: CodingAgent;
+  /** The principal. */
+  readonly agent: CodingAgent;
+}
+
+/**
+ * Throws `UnusableCall`. An agent that runs another's hook has its own name once it is set up.
+ * Until then the policy may not declare it, and kills of the hook's agent keep covering it.
+ */
+export function parseEvent(text: string, source: EventSource): SentEvent {
+  const { client, home, environment } = source;
   const parsed = parseObject(text.trim());
   if (parsed === undefined) throw new UnusableCall('the event is not a JSON object');
-  const toolEvent = HOOK_PARTS[client].toolEventOf(parsed, source);
-  const { fields: event, start, canConfirm, mayUseGateway, server } = toolEvent;
+  const sender =
+    CODING_AGENTS.find((one) => HOOK_PARTS[one].isGuestEvent?.(parsed, environment)) ?? client;
+  const part = HOOK_PARTS[sender];
+  const isSetUp = sender !== client && existsSync(part.files.userFiles(home, environment).file);
+  return { sender, agent: isSetUp ? sender : client, ...part.toolEventOf(parsed, source) };
+}
+
+/** Rejects with `UnusableCall`. */
+export async function bodyOf(given: string | SentEvent, source: EventSource): Promise<HookBody> {
+  const { home } = source;
+  const sentEvent = typeof given === 'string' ? parseEvent(given, source) : given;
+  const { fields: event, start, canConfirm, mayUseGateway, server, sender, agent } = sentEvent;
   const field = (key: string): string => {
     const value = event[key];
     if (typeof value === 'string' && value !== '') return value;
@@ -57,10 +78,14 @@ export async function bodyOf(text: string, source: EventSource): Promise<HookBod
   const input = (isRecord(sent) ? sent : { input: sent }) as JsonObject;
   const position = { cwd: directory, start, transcript: event['transcript_path'] };
   const workspace = workspaceOf(position, input, source, realPath);
-  const call =
+  const own =
     mayUseGateway && (await goesToGateway({ tool, directory, server }, source))
       ? { actions: [], arguments: {} }
-      : localCall(client, tool, input, workspace);
+      : localCall(sender, tool, input, workspace);
+  const others = (sentEvent.otherNames ?? []).map(
+    (name) => ({ action: 'tool:call', resource: toolId(sender, name) }) as const,
+  );
+  const call = { actions: [...own.actions, ...others], arguments: own.arguments };
   if (Buffer.byteLength(JSON.stringify(call)) > CALL_BYTES_MAX) {
     throw new UnusableCall('its arguments are larger than 1 MiB');
   }
@@ -70,7 +95,7 @@ export async function bodyOf(text: string, source: EventSource): Promise<HookBod
     project: workspace.projects[0] ?? directory,
     ...(repository && { repository }),
   };
-  return { ...call, agent: client, session, tool, ...located, canConfirm };
+  return { ...call, agent, session, tool, ...located, canConfirm };
 }
 
 /** Stands in for an event that cannot be read, so that the server can still apply a kill. */

@@ -51,8 +51,8 @@ export async function goesToGateway(call: McpCall, source: EventSource): Promise
 }
 
 /** As `halod setup` writes it: a helper fetches a Halos token for exactly this URL. */
-function fetchesHalosToken(settings: unknown, helperKey: string): boolean {
-  if (!isRecord(settings) || 'command' in settings) return false;
+function fetchesHalosToken(settings: unknown, helperKey: string | undefined): boolean {
+  if (helperKey === undefined || !isRecord(settings) || 'command' in settings) return false;
   const { url, [helperKey]: helper } = settings;
   if (typeof url !== 'string' || typeof helper !== 'string') return false;
   return helper.split(/[\s'"]+/).includes(url);

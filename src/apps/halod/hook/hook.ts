@@ -1,12 +1,12 @@
 /**
- * `halod hook`. Both clients run the tool if their hook crashes or times out, so every step here
+ * `halod hook`. Clients run the tool if their hook crashes or times out, so every step here
  * has a deadline, and a failure is exit code 2, which blocks the call. The exceptions are an outage
  * after the server has sent `onOutage: allow`, and an unreadable event in observe mode.
  */
 import { homedir } from 'node:os';
 import { type Console, printable } from '#cli/program/console.js';
 import { UnusableCall } from '#coding-agents/hooks/actions.js';
-import type { CodingAgent } from '#coding-agents/names.js';
+import { type CodingAgent, isNewerAgent } from '#coding-agents/names.js';
 import { HOOK_PARTS } from '#coding-agents/registry/hook.js';
 import { parseObject } from '#runtime/json.js';
 import type { Device } from '../device.js';
@@ -22,9 +22,9 @@ import { decideOnce } from '../shared-decision.js';
 import type { StateDirectory } from '../state.js';
 import { startUpkeep } from '../upkeep.js';
 import { ApprovalWait } from './approval-wait.js';
-import { bodyOf, type HookBody, readEvent, unreadableCall } from './event.js';
+import { bodyOf, type HookBody, parseEvent, readEvent, unreadableCall } from './event.js';
 import type { EventSource } from './gateway-route.js';
-import { withFallback } from './older-servers.js';
+import { decideOnOlderServer, withFallback } from './older-servers.js';
 import { HookRequests, InterceptedCall } from './outage.js';
 import { type HookResult, reasonOf, responseOf } from './responses.js';
 import { SeenKills } from './seen-kills.js';
@@ -35,6 +35,8 @@ const INPUT_MS_MAX = 10_000;
 /** If an outage allows the call anyway, each tool call waits for one quick retry at most. */
 const ALLOWED_OUTAGE_MS = 200;
 const DECISIONS: readonly unknown[] = ['allow', 'confirm', 'needs_approval', 'deny'];
+
+type WaitListener = (result: Partial<HookResult>) => void;
 
 export interface HookOptions {
   readonly client: CodingAgent;
@@ -47,43 +49,50 @@ export interface HookOptions {
 
 /** Returns the exit code, and never rejects. */
 export async function runHook(options: HookOptions, console: Console, host: Host): Promise<number> {
+  const part = HOOK_PARTS[options.client];
   try {
     const { environment } = console;
     const home = environment['HOME'] ?? homedir();
     const source = { ...options, home, environment, directory: host.directory };
     const event = eventText(host);
-    const result = await decideEvent(event, source, host).catch((error: unknown) => {
+    const onWait = ({ link }: Partial<HookResult>): void => {
+      const text = `Halos is waiting for an approver${link ? ` (${link})` : ''}`;
+      if (part.progressOutput !== undefined) console.out(part.progressOutput(printable(text)));
+    };
+    const result = await decideEvent(event, source, host, onWait).catch((error: unknown) => {
       const isUnusable = error instanceof UnusableCall || isRejected(error, 'validation_failed');
       if (!isUnusable) throw error;
       return decideUnreadable(error, source, host);
     });
     const response = responseOf(options.client, result);
     if (response !== '') console.out(response);
-    if (response === '' || !needsExitCode(await event.catch(() => ''), options, host)) return 0;
+    if (response === '') return 0;
+    const parsed = parseObject((await event.catch(() => '')).trim()) ?? {};
+    if (!part.needsExitCode?.(parsed, host.platform, result.decision === 'confirm')) return 0;
     console.err(`${reasonOf(result)}\n`);
     return EXIT_BLOCKED;
   } catch (error) {
-    console.err(`${printable(explanationOf(error as Error))}\n`);
+    const explanation = printable(explanationOf(error as Error));
+    if (part.hidesErrors) console.out(part.decisionOutput('deny', explanation));
+    console.err(`${explanation}\n`);
     return EXIT_BLOCKED;
   }
-}
-
-function needsExitCode(event: string, { client }: HookOptions, { platform }: Host): boolean {
-  return HOOK_PARTS[client].needsExitCode?.(parseObject(event.trim()) ?? {}, platform) ?? false;
 }
 
 async function decideEvent(
   arriving: Promise<string>,
   source: HookOptions & EventSource,
   host: Host,
+  onWait: WaitListener,
 ): Promise<Partial<HookResult>> {
   const event = await arriving;
-  const body = await bodyOf(event, source);
+  const sent = parseEvent(event, source);
+  const body = await bodyOf(sent, source);
   const device = await source.device();
   startUpkeep(device, source.state, host);
   const hook = new Hook(body, device, source.state, host);
-  const call = { event, body, command: host.args };
-  return decideOnce(call, source.state, host, () => hook.decide(source.waitMs, event));
+  const call = { event, id: sent.callId, body, command: host.args };
+  return decideOnce(call, source.state, host, () => hook.decide(source.waitMs, event, onWait));
 }
 
 /**
@@ -158,7 +167,7 @@ class Hook {
     private readonly host: Host,
   ) {}
 
-  async decide(waitMs: number, event = ''): Promise<Partial<HookResult>> {
+  async decide(waitMs: number, event = '', onWait?: WaitListener): Promise<Partial<HookResult>> {
     const startMs = this.host.clock.monotonicMs();
     const deadlineMs = startMs + waitMs;
     // Before the first call, so that a signal during it cannot leave a request behind.
@@ -173,6 +182,7 @@ class Hook {
       throw error;
     }
     if (result.decision !== 'needs_approval' || stop === undefined) return result;
+    onWait?.(result);
     // From here on an outage blocks the call, which is known to need approval.
     const call = { client: this.body.agent, event, stop, deadlineMs };
     const wait = new ApprovalWait(call, this.device, this.state, this.host);
@@ -205,7 +215,9 @@ class Hook {
     } catch (error) {
       // A killed or revoked device must not regain access by going offline.
       if (isDeviceRejected(error)) state.allowsDuringOutage = false;
-      throw error;
+      const mayBeUnknown = isRejected(error, 'validation_failed') && isNewerAgent(this.body.agent);
+      if (!mayBeUnknown) throw error;
+      return decideOnOlderServer(this.body, post, { device, requests }, error);
     }
   }
 }

@@ -1,10 +1,15 @@
 import { withoutFacts } from '#coding-agents/hooks/facts.js';
+import { isKnownTo } from '#coding-agents/names.js';
+import type { Device } from '../device.js';
 import { isRejected } from '../server-client.js';
 import type { HookBody } from './event.js';
+import type { HookRequests } from './outage.js';
 import type { HookResult } from './responses.js';
 
 /** With half of the replicas upgraded, 1 call in 64 still reaches none of them. */
 const CONFIRMATION_ATTEMPTS = 4;
+/** With half of the replicas upgraded, 1 call in 1,000 reaches none that knows its agent. */
+const AGENT_ATTEMPTS = 8;
 
 type Result = Partial<HookResult>;
 type Send = (body: HookBody) => Promise<Result>;
@@ -25,6 +30,34 @@ export async function withFallback(body: HookBody, send: Send): Promise<Result> 
     if (newer !== undefined) return newer;
   }
   return result;
+}
+
+/**
+ * For a rejected call of an agent that releases up to 1.1 do not know. It is never sent under
+ * another name, which would escape the agent's own rules and kills. Rejects with `rejection` if
+ * the call itself is at fault.
+ */
+export async function decideOnOlderServer(
+  body: HookBody,
+  send: Send,
+  { device, requests }: { readonly device: Device; readonly requests: HookRequests },
+  rejection: unknown,
+): Promise<Result> {
+  const { agent } = body;
+  for (let attempt = 0; attempt < AGENT_ATTEMPTS; attempt += 1) {
+    const newer = await unlessRejected(body, send);
+    if (newer !== undefined) return newer;
+  }
+  const server = await requests.call<{ mode: string; agents: unknown }>({ path: '/hooks' }, false);
+  if (isKnownTo(server, agent)) throw rejection;
+  if (server.mode !== 'observe') {
+    throw new Error(`the server is too old for ${agent}. Tell the user to have it upgraded.`);
+  }
+  // Observe mode enforces only kills, and every release denies a killed agent its token.
+  await device.agentToken({ agent, audiences: ['halo:gateway'] }).catch((error: unknown) => {
+    if (!isRejected(error, 'principal_not_own', 'invalid_target')) throw error;
+  });
+  return { decision: 'allow' };
 }
 
 async function unlessRejected(body: HookBody, send: Send): Promise<Result | undefined> {

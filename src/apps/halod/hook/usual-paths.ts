@@ -4,10 +4,10 @@
  * path too, so every rule that names that path protects it, on any version of the server.
  */
 import { readdirSync, statSync } from 'node:fs';
-import { dirname, join, relative, sep } from 'node:path';
+import { join, relative, sep } from 'node:path';
 import type { Workspace } from '#coding-agents/hooks/files.js';
 import { SETTINGS_DIRECTORIES } from '#coding-agents/hooks/tool-calls.js';
-import { type Environment, movedDirectory } from '#coding-agents/parts/files.js';
+import { type Environment, movedDirectory, settingsDirectory } from '#coding-agents/parts/files.js';
 import { HOOK_PARTS } from '#coding-agents/registry/hook.js';
 
 /** A file or directory that rules know as `usual`. */
@@ -92,9 +92,16 @@ function displacedLocations(surroundings: Surroundings): Location[] {
 function homeLocations({ home, projects, environment, statePath }: Surroundings): Location[] {
   const settings = AGENT_FILES.flatMap((files) => {
     const usual = files.userFiles(home, {});
-    return [usual, files.userFiles(home, environment)].flatMap(({ file, mcpFile }) => [
-      { usual: dirname(usual.file), actual: dirname(file) },
+    return [usual, files.userFiles(home, environment)].flatMap(({ file, mcpFile, script }) => [
+      { usual: settingsDirectory(files, usual.file), actual: settingsDirectory(files, file) },
       { usual: usual.mcpFile, actual: mcpFile },
+      // These two can be in directories of their own, whose links are not searched.
+      ...(script && usual.script
+        ? [
+            { usual: usual.file, actual: file },
+            { usual: usual.script, actual: script },
+          ]
+        : []),
     ]);
   });
   const usualState = join(home, '.halod');

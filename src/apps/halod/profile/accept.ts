@@ -1,6 +1,6 @@
 /** Decides which keys of a profile apply here. Neither the server nor the cache is trusted. */
 
-import type { CodingAgent } from '#coding-agents/names.js';
+import type { ProfileAgent } from '#coding-agents/names.js';
 import {
   type Entry,
   entriesOf,
@@ -20,7 +20,7 @@ export interface Accepted {
 
 /** With `managed`, the machine's own settings, the entries are those that tighten them. */
 export function acceptProfile(
-  client: CodingAgent,
+  client: ProfileAgent,
   settings: unknown,
   consent: Consent,
   managed?: Settings,
@@ -43,7 +43,7 @@ export function acceptProfile(
 }
 
 function obstacleOf(
-  client: CodingAgent,
+  client: ProfileAgent,
   { path, value, rule }: Entry,
   consent: Consent,
   managed: Settings,
@@ -56,7 +56,7 @@ function obstacleOf(
 
 /** Like `tighten`. A key that conflicts with `own` is left out together with what it implies. */
 export function tightenWithImplied(
-  client: CodingAgent,
+  client: ProfileAgent,
   own: Settings,
   owner: string,
   entries: readonly Entry[],
@@ -68,7 +68,7 @@ export function tightenWithImplied(
 
 /** Adds the switches without which a restriction would not hold, unless the profile sets them. */
 function withImplied(
-  client: CodingAgent,
+  client: ProfileAgent,
   entries: readonly Entry[],
   own: Settings,
 ): readonly Entry[] {

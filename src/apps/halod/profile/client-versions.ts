@@ -1,7 +1,7 @@
 /** Finds the installed version of each client, for the fleet's report. */
 import { realpathSync, statSync } from 'node:fs';
 import { delimiter, isAbsolute, join } from 'node:path';
-import type { CodingAgent } from '#coding-agents/names.js';
+import { type CodingAgent, isProfileAgent } from '#coding-agents/names.js';
 import type { Environment } from '#coding-agents/parts/files.js';
 import { DELIVERY_PARTS } from '#coding-agents/registry/delivery.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
@@ -21,8 +21,9 @@ export async function installedVersion(
   known: Installed,
   environment: Environment,
 ): Promise<Installed> {
+  const part = isProfileAgent(client) ? DELIVERY_PARTS[client] : undefined;
   // This also finds an editor's own copy, which is not on the `PATH`.
-  const running = VERSION.exec(DELIVERY_PARTS[client].runningVersion?.(environment) ?? '')?.[0];
+  const running = VERSION.exec(part?.runningVersion?.(environment) ?? '')?.[0];
   if (running !== undefined) return { ...known, version: running };
   const found = findProgram(PRODUCTS[client].program, environment);
   if (found === undefined || found.stamp === known.program) return known;

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { type Console, factsText, printable } from '#cli/program/console.js';
 import { EXIT_DONE, EXIT_FAILED } from '#cli/program/exit-codes.js';
 import { type Finding, note } from '#coding-agents/finding.js';
-import { CODING_AGENTS, type CodingAgent } from '#coding-agents/names.js';
+import { type CodingAgent, isProfileAgent, PROFILE_AGENTS } from '#coding-agents/names.js';
 import { boundsOf, exclusionOf, installCommand } from '#coding-agents/profiles/client-version.js';
 import { entriesOf } from '#coding-agents/profiles/entries.js';
 import type { Device } from '../device.js';
@@ -33,7 +33,7 @@ export async function profileCommand(given: Given, console: Console, host: Host)
 
 function profileText(cache: Cache | undefined): string {
   if (cache?.report.version === undefined) return 'This device has no profile.\n';
-  const values = CODING_AGENTS.flatMap((client) =>
+  const values = PROFILE_AGENTS.flatMap((client) =>
     entriesOf(client, cache.settings[client]).entries.map(
       ({ path, value }): Row => [client, `${path.join('.')}: ${JSON.stringify(value)}`],
     ),
@@ -55,7 +55,7 @@ export function profileFindings(cache: Cache | undefined): Finding[] {
 }
 
 function exclusionsOf(cache: Cache): Finding[] {
-  return CODING_AGENTS.flatMap((client) => {
+  return PROFILE_AGENTS.flatMap((client) => {
     const bounds = boundsOf(cache.settings[client] ?? {});
     const text = exclusionOf(client, cache.report[client], bounds);
     return text === undefined ? [] : note(text, `Run \`${installCommand(client, bounds)}\`.`);
@@ -75,7 +75,7 @@ export async function withoutSection(
   const { state, environment } = surroundings;
   const { file } = filesOf(client, environment);
   const run = async (): Promise<void> => {
-    await writeSection({ ...surroundings, client, file }, []);
+    if (isProfileAgent(client)) await writeSection({ ...surroundings, client, file }, []);
     try {
       await work();
     } finally {

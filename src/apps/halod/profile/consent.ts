@@ -1,7 +1,7 @@
 /** The file in which a machine's administrator lets profiles set keys that run code or permit. */
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
-import type { CodingAgent } from '#coding-agents/names.js';
+import type { ProfileAgent } from '#coding-agents/names.js';
 import { CONSENT_FILE } from '#coding-agents/profiles/delivery.js';
 import type { Path } from '#coding-agents/profiles/entries.js';
 import { readJsonFile } from '#coding-agents/settings/json-file.js';
@@ -11,7 +11,7 @@ const WRITABLE_BY_OTHERS = 0o022;
 
 export interface Consent {
   /** Whether the file lists the key, or a section that contains it. */
-  allows(client: CodingAgent, path: Path): boolean;
+  allows(client: ProfileAgent, path: Path): boolean;
   /** What a key lacks that the file does not allow. */
   readonly requirement: string;
   /** Keys of the machine's own managed settings that the helper repeats without validating them. */
@@ -34,7 +34,7 @@ export function readConsent(host: Host): Consent {
       return none(`${requirement}, which only root may be able to change`);
     }
     const listed = readJsonFile(file);
-    const allows = (client: CodingAgent, path: Path): boolean => {
+    const allows = (client: ProfileAgent, path: Path): boolean => {
       const keys = listed[client];
       const isListed = (_: string, at: number): boolean =>
         Array.isArray(keys) && keys.includes(path.slice(0, at + 1).join('.'));

@@ -1,8 +1,8 @@
 /** Brings a profile to each client that uses Halos on this device. */
 import {
-  CODING_AGENTS,
-  type CodingAgent,
-  type PerAgent,
+  type PerProfileAgent,
+  PROFILE_AGENTS,
+  type ProfileAgent,
   resolvePerAgent,
 } from '#coding-agents/names.js';
 import type { Settings } from '#coding-agents/profiles/entries.js';
@@ -21,17 +21,17 @@ import { inspectSection, type SectionState, writeSection } from './user-section.
 export class Delivery {
   private readonly consent: Consent;
   /** The machine's own settings, for each client that gets its profile from the helper. */
-  private readonly managed = new Map<CodingAgent, Settings>();
+  private readonly managed = new Map<ProfileAgent, Settings>();
   /** Why the helper adds nothing here, so that the user's file must have the profile. */
   private readonly helperFaults: string[] = [];
 
   private constructor(
     private readonly surroundings: Surroundings,
-    private readonly files: PerAgent<readonly string[]>,
+    private readonly files: PerProfileAgent<readonly string[]>,
   ) {
     const { host } = surroundings;
     this.consent = readConsent(host);
-    for (const client of CODING_AGENTS) {
+    for (const client of PROFILE_AGENTS) {
       try {
         const managed = DELIVERY_PARTS[client].delegatedSettings?.(host, this.consent.unchecked);
         if (managed !== undefined) this.managed.set(client, managed);
@@ -42,22 +42,24 @@ export class Delivery {
   }
 
   static async open(surroundings: Surroundings): Promise<Delivery> {
-    const files = await resolvePerAgent((client) => settingsFiles(client, surroundings));
+    const files = await resolvePerAgent(PROFILE_AGENTS, (client) =>
+      settingsFiles(client, surroundings),
+    );
     return new Delivery(surroundings, files);
   }
 
   /** A client that does not use Halos here has no say. */
   problemsOf(settings: ClientSettings): string[] {
-    const isUsed = (client: CodingAgent): boolean =>
+    const isUsed = (client: ProfileAgent): boolean =>
       this.files[client].length > 0 || this.managed.has(client);
-    return CODING_AGENTS.filter(isUsed).flatMap((one) => this.accept(one, settings).problems);
+    return PROFILE_AGENTS.filter(isUsed).flatMap((one) => this.accept(one, settings).problems);
   }
 
   /** Needs the profile's lock. Returns why a client cannot get it, and serves the others. */
   async write(settings: ClientSettings): Promise<string[]> {
     const failures = [...this.helperFaults];
     const reasonOf = (error: unknown): string[] => [(error as Error).message];
-    for (const client of CODING_AGENTS) {
+    for (const client of PROFILE_AGENTS) {
       const entries = this.userEntries(client, settings);
       for (const file of this.files[client]) {
         const section = { ...this.surroundings, client, file };
@@ -68,23 +70,23 @@ export class Delivery {
   }
 
   /** Whether the user's `file` has the profile. Changes nothing. */
-  inspect(client: CodingAgent, file: string, settings: ClientSettings): Promise<SectionState> {
+  inspect(client: ProfileAgent, file: string, settings: ClientSettings): Promise<SectionState> {
     const section = { ...this.surroundings, client, file };
     return inspectSection(section, this.userEntries(client, settings));
   }
 
-  private userEntries(client: CodingAgent, settings: ClientSettings): Accepted['entries'] {
+  private userEntries(client: ProfileAgent, settings: ClientSettings): Accepted['entries'] {
     return this.managed.has(client) ? [] : this.accept(client, settings).entries;
   }
 
-  private accept(client: CodingAgent, settings: ClientSettings): Accepted {
+  private accept(client: ProfileAgent, settings: ClientSettings): Accepted {
     return acceptProfile(client, settings[client], this.consent, this.managed.get(client));
   }
 }
 
 /** The files that `halod setup` has configured, and the usual one if an administrator has. */
 async function settingsFiles(
-  client: CodingAgent,
+  client: ProfileAgent,
   { state, environment, host }: Surroundings,
 ): Promise<string[]> {
   const files = new Set((await recordedInstallations(client, state)).map(({ file }) => file));

@@ -4,7 +4,7 @@
  * that a rollback always arrives, and a missing consent lifts no restriction.
  */
 import { replacePrivateFile } from '#cli/files/private-file.js';
-import { perAgent, resolvePerAgent } from '#coding-agents/names.js';
+import { CODING_AGENTS, isProfileAgent, perAgent, resolvePerAgent } from '#coding-agents/names.js';
 import {
   type OfferedProfile,
   PROFILE_REPORT_KIND,
@@ -13,7 +13,7 @@ import {
 } from '#coding-agents/profiles/delivery.js';
 import { isRecord } from '#runtime/json.js';
 import type { Device } from '../device.js';
-import type { Surroundings } from '../setup/installations.js';
+import { recordedInstallations, type Surroundings } from '../setup/installations.js';
 import { type Cache, cachePath, readCache } from './cache.js';
 import { installedVersion } from './client-versions.js';
 import { Delivery } from './deliver.js';
@@ -44,7 +44,11 @@ export function refreshProfile(device: Device, surroundings: Surroundings): Prom
     const { profile, problems, rejectedRun } = choose(offer, delivery, before);
     const settings = profile?.settings ?? {};
     const failures = await delivery.write(settings);
-    const installed = await resolvePerAgent((client) => {
+    const installed = await resolvePerAgent(CODING_AGENTS, async (client) => {
+      // Profiles say nothing about the others, so one that does not use Halos is never started.
+      if (!isProfileAgent(client) && (await recordedInstallations(client, state)).length === 0) {
+        return { version: undefined, program: undefined };
+      }
       const known = { version: before?.report[client], program: before?.programs[client] };
       return installedVersion(client, known, environment);
     });
@@ -53,9 +57,9 @@ export function refreshProfile(device: Device, surroundings: Surroundings): Prom
       digest: failures.length === 0 ? profile?.digest : undefined,
       problem: [...problems, ...failures][0]?.slice(0, PROBLEM_LENGTH_MAX),
       rejectedRun,
-      ...perAgent((client) => installed[client].version),
+      ...perAgent(CODING_AGENTS, (client) => installed[client].version),
     };
-    const programs = perAgent((client) => installed[client].program);
+    const programs = perAgent(CODING_AGENTS, (client) => installed[client].program);
     const cache: Cache = { id, checkedAtMs: host.clock.wallMs(), settings, report, programs };
     await replacePrivateFile(cachePath(state), JSON.stringify(cache), host.random);
     // If this fails, the next refresh begins with the same report.

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { mkdir, readFile, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { replacePrivateFile } from '#cli/files/private-file.js';
-import type { CodingAgent } from '#coding-agents/names.js';
+import type { ProfileAgent } from '#coding-agents/names.js';
 import type { OtherSettings, SeparateFiles } from '#coding-agents/parts/delivery.js';
 import { combine, without } from '#coding-agents/profiles/combine.js';
 import {
@@ -29,7 +29,7 @@ import { type Marked, markedEntries, markOf, readMarked, renderMarked } from './
 const DIGEST_LENGTH = 12;
 
 export interface Section {
-  readonly client: CodingAgent;
+  readonly client: ProfileAgent;
   /** The client's main settings file. */
   readonly file: string;
   readonly state: StateDirectory;
@@ -144,7 +144,7 @@ async function earlierEntries(section: Section, current: Marked): Promise<Applie
 
 /** Unless these are reported, the fleet shows the device as current. */
 function ignoredKeys(
-  client: CodingAgent,
+  client: ProfileAgent,
   entries: readonly Entry[],
   others: OtherSettings,
 ): Problem[] {

@@ -3,7 +3,7 @@
 import { parseChoice } from '#cli/options/option-values.js';
 import type { Console } from '#cli/program/console.js';
 import { EXIT_DONE, UsageError } from '#cli/program/exit-codes.js';
-import { CODING_AGENTS } from '#coding-agents/names.js';
+import { CODING_AGENTS, isNewerAgent } from '#coding-agents/names.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { deviceOf, type Given, SHARED, stateOf } from '../device-options.js';
 import type { Host } from '../host.js';
@@ -13,10 +13,15 @@ import { WORKLOAD_OPTIONS, workloadOf } from '../workload.js';
 import { enrollIfLocal } from './local-enrollment.js';
 import { isInstalled } from './machine.js';
 import { printManagedScript } from './managed-script.js';
+import { AgentUnavailable } from './offer.js';
 import { printSettings, setUp, setUpWorkload, undo } from './setup.js';
 
 export const SETUP_OPTIONS = [
   { name: 'hooks-only', help: 'Check tool calls, and leave model calls and the login alone' },
+  {
+    name: 'with-models',
+    help: 'Also send model calls to the gateway (default except for copilot)',
+  },
   { name: 'if-installed', help: 'Do nothing if the client is not installed' },
   { name: 'print', help: 'Print the settings for central management instead' },
   { name: 'managed', help: 'With --print: an installation script for Jamf, Intune or Ansible' },
@@ -40,7 +45,11 @@ export async function setupCommand(
   if (given.on('managed') && !given.on('print')) throw new UsageError('--managed needs --print');
   const state = stateOf(given, host);
   const surroundings = { state, environment: console.environment, host };
-  const isHooksOnly = given.on('hooks-only');
+  if (given.on('hooks-only') && given.on('with-models')) {
+    throw new UsageError('specify --hooks-only or --with-models');
+  }
+  const wantsModels = given.on('with-models') || given.text('gateway') !== undefined;
+  const isHooksOnly = given.on('hooks-only') || (!!PRODUCTS[name].keepsLogin && !wantsModels);
   const setup = { name, state, console, host, isHooksOnly, gateway: given.text('gateway') };
   if (given.on('undo')) {
     await withoutSection(name, surroundings, () => undo(setup), false);
@@ -58,10 +67,18 @@ export async function setupCommand(
     if (given.on('print')) {
       await (given.on('managed') ? printManagedScript : printSettings)(setup, device);
     } else {
-      await withoutSection(name, surroundings, () => setUp(setup, device), true);
+      try {
+        await withoutSection(name, surroundings, () => setUp(setup, device), true);
+      } catch (error) {
+        // The console's enrollment command tries every agent, also in a company that uses only two.
+        const isOptional = given.on('if-installed') && isNewerAgent(name);
+        if (!isOptional || !(error instanceof AgentUnavailable)) throw error;
+        console.out(`Skipped ${PRODUCTS[name].title}, because ${error.message}\n`);
+        return EXIT_DONE;
+      }
       await refreshAfterSetup(device, state, console, host);
     }
-  } else if (isHooksOnly || given.on('print')) {
+  } else if (given.on('hooks-only') || given.on('print')) {
     throw new UsageError('--hooks-only and --print need a device, not --workload');
   } else {
     const url = serverUrl(given.origin('gateway-url'), given.text('gateway-url') ?? workload.url);

@@ -66,7 +66,7 @@ function locate(
   const items: unknown[] = Array.isArray(found) ? found : [];
   return (
     items.find((item) => [desired, ...recorded].some(({ value }) => includes(item, value))) ??
-    items.find((item) => handlersOf(item).some((handler) => isOwn(handler, statePath)))
+    items.find((item) => [item, ...handlersOf(item)].some((handler) => isOwn(handler, statePath)))
   );
 }
 

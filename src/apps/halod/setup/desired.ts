@@ -2,9 +2,8 @@
  * What a client's settings should be. Setup applies them, upkeep converges on them, and status
  * compares the files with them. A profile's entries go on top: see `profile/user-section.ts`.
  */
-import { dirname } from 'node:path';
 import type { CodingAgent } from '#coding-agents/names.js';
-import type { Environment } from '#coding-agents/parts/files.js';
+import { type Environment, variableValue } from '#coding-agents/parts/files.js';
 import type { Target } from '#coding-agents/parts/setup.js';
 import { compareVersions } from '#coding-agents/profiles/client-version.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
@@ -47,7 +46,7 @@ export function choicesOf(
   const { files, choicesIn } = SETUP_PARTS[client];
   const home = homeIn(applied, state.path) ?? homeOf(environment);
   const usual = Object.values(files.userFiles(home, {}));
-  const moved: Environment = { [files.directoryVariable]: dirname(file) };
+  const moved: Environment = { [files.directoryVariable]: variableValue(files, file) };
   return {
     ...choicesIn(applied),
     agent: client,

@@ -1,8 +1,8 @@
 /** Finds the settings directories in which a client is set up. */
 import { hash } from 'node:crypto';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import type { CodingAgent } from '#coding-agents/names.js';
-import { type Environment, movedDirectory } from '#coding-agents/parts/files.js';
+import { type Environment, movedDirectory, variableValue } from '#coding-agents/parts/files.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import { namesIn, tableOrEmpty } from '#coding-agents/settings/read-settings.js';
 import { isSame, valueAt } from '#coding-agents/settings/table.js';
@@ -37,7 +37,7 @@ export function recordFileOf(
 ): string {
   const { files } = SETUP_PARTS[client];
   const directory = movedDirectory(files, environment);
-  const usual = dirname(files.userFiles(homeOf(environment), {}).file);
+  const usual = variableValue(files, files.userFiles(homeOf(environment), {}).file);
   const isUsual = directory === undefined || directory === usual;
   const suffix = isUsual ? '' : `-${hash('sha256', directory).slice(0, DIGEST_LENGTH)}`;
   return join(state.path, `setup-${client}${suffix}.json`);

@@ -1,9 +1,9 @@
 /** What a client already has on this machine: its program and its settings files. */
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { delimiter, dirname, join } from 'node:path';
+import { delimiter, join } from 'node:path';
 import type { CodingAgent } from '#coding-agents/names.js';
-import type { Environment, UserFiles } from '#coding-agents/parts/files.js';
+import { type Environment, settingsDirectory, type UserFiles } from '#coding-agents/parts/files.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 
@@ -19,7 +19,9 @@ export function isInstalled(name: CodingAgent, environment: Environment): boolea
   const programs = directories
     .filter((directory) => directory !== '')
     .flatMap((one) => ['', '.exe', '.cmd'].map((end) => join(one, PRODUCTS[name].program + end)));
-  return [dirname(file), mcpFile, ...programs].some((path) => existsSync(path));
+  return [settingsDirectory(SETUP_PARTS[name].files, file), mcpFile, ...programs].some((path) =>
+    existsSync(path),
+  );
 }
 
 /** The current user's settings files. */

@@ -2,12 +2,13 @@
 import type { Catalog } from '#actors/catalog/contract.js';
 import { isLoopback } from '#cli/options/option-values.js';
 import { UsageError } from '#cli/program/exit-codes.js';
-import type { CodingAgent } from '#coding-agents/names.js';
+import { type CodingAgent, isKnownTo, isNewerAgent } from '#coding-agents/names.js';
 import type { Target } from '#coding-agents/parts/setup.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
+import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import { MODEL_AUDIENCE } from '#coding-agents/settings/commands.js';
 import type { Device } from '../device.js';
-import { CallError } from '../server-client.js';
+import { CallError, isRejected } from '../server-client.js';
 import type { StateDirectory } from '../state.js';
 
 export const INITIALIZE = {
@@ -23,8 +24,18 @@ export const INITIALIZE = {
 
 export type Offer = Pick<
   Target,
-  'gatewayUrl' | 'hookMode' | 'serverUrl' | 'allowsWebSearch' | 'mcp'
+  'gatewayUrl' | 'dialects' | 'hookMode' | 'serverUrl' | 'allowsWebSearch' | 'mcp'
 >;
+
+/** The response of `GET /hooks`. */
+export interface HookSettings {
+  readonly mode: string;
+  readonly onOutage: string;
+  readonly agents: readonly string[];
+}
+
+/** An administrator must change the server or its policy before this agent can be set up. */
+export class AgentUnavailable extends UsageError {}
 
 export interface Choice {
   readonly name: CodingAgent;
@@ -35,22 +46,27 @@ export interface Choice {
 }
 
 export async function offerOf(choice: Choice, device: Device): Promise<Offer> {
-  const { mode: hookMode, onOutage } = await device.client.retrying(() =>
-    device.call<{ mode: string; onOutage: string }>({ path: '/hooks' }),
-  );
+  const server = await device.client.retrying(() => device.call<HookSettings>({ path: '/hooks' }));
+  const { mode: hookMode, onOutage } = server;
+  if (hookMode !== undefined && !isKnownTo(server, choice.name)) {
+    const advice = 'ask an administrator to upgrade it';
+    throw new AgentUnavailable(
+      `the server is too old for ${PRODUCTS[choice.name].title}: ${advice}`,
+    );
+  }
   // An outage can come before the hook's first call.
   choice.state.allowsDuringOutage = onOutage === 'allow';
   const serverUrl = device.identity.url;
   if (!choice.isHooksOnly) return { ...(await gatewayOf(choice, device)), hookMode, serverUrl };
   if (hookMode === undefined) {
     const advice = 'ask an administrator to declare shell:run in its schema';
-    throw new UsageError(`the policy does not cover tool calls: ${advice}`);
+    throw new AgentUnavailable(`the policy does not cover tool calls: ${advice}`);
   }
   return { gatewayUrl: undefined, hookMode, serverUrl, allowsWebSearch: true, mcp: [] };
 }
 
 async function gatewayOf(choice: Choice, device: Device): Promise<Omit<Offer, 'hookMode'>> {
-  const { dialect, title } = PRODUCTS[choice.name];
+  const { dialects, title } = PRODUCTS[choice.name];
   const { items = [] } = await device.client.retrying(() =>
     device.call<{ items: Catalog[] }>({ path: '/catalog' }),
   );
@@ -58,17 +74,20 @@ async function gatewayOf(choice: Choice, device: Device): Promise<Omit<Offer, 'h
   const all = items
     .filter((one) => choice.gateway === undefined || one.name === choice.gateway)
     .toSorted((one, other) => Number(isLocal(one)) - Number(isLocal(other)));
-  const modelsOf = ({ models }: Catalog) => models.filter((one) => one.dialect === dialect);
+  const modelsOf = ({ models }: Catalog) => models.filter((one) => dialects.includes(one.dialect));
   const gateway = all.find((one) => modelsOf(one).length > 0);
   if (gateway === undefined) {
     const which =
       choice.gateway === undefined ? 'no gateway' : `no gateway named ${choice.gateway}`;
     const advice = 'add a provider and a model to gateway.yaml, and check that the gateway runs';
-    throw new UsageError(`${which} serves the ${dialect} API, which ${title} needs: ${advice}`);
+    const api = `the ${dialects.join(' or ')} API`;
+    throw new UsageError(`${which} serves ${api}, which ${title} needs: ${advice}`);
   }
-  const mcp = all.flatMap((one) => one.mcp);
+  const canRenew = SETUP_PARTS[choice.name].files.mcpHelperKey !== undefined;
+  const mcp = canRenew ? all.flatMap((one) => one.mcp) : [];
   return {
     gatewayUrl: gateway.url,
+    dialects: dialects.filter((dialect) => gateway.models.some((one) => one.dialect === dialect)),
     allowsWebSearch: modelsOf(gateway).every((one) => one.providerTools.includes('web_search')),
     mcp: mcp.filter((one, at) => mcp.findIndex((first) => first.name === one.name) === at),
   };
@@ -90,6 +109,18 @@ export async function verify(
     throw new Error(`add ${audience} to the audiences of ${agent} in workloads.yaml`);
   });
   await device.client.callGateway(url, { credential, ...(body && { body }) });
+}
+
+/** A policy that an earlier `halo init` wrote lacks the agents that were added since. */
+export function explainUndeclared(agent: CodingAgent): (error: unknown) => never {
+  return (error) => {
+    if (!isRejected(error, 'principal_not_own') || !isNewerAgent(agent)) throw error;
+    const entry = `- {agent: ${agent}, everyone: true, scope: [], audiences: ["${MODEL_AUDIENCE}"]}`;
+    throw new AgentUnavailable(
+      `the policy does not let you run ${agent}: ask an administrator to add this under ` +
+        `personal in workloads.yaml: ${entry}`,
+    );
+  };
 }
 
 /** Throws if the user may not run the agent, whose hook would then deny every call. */

@@ -8,6 +8,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import { type NamedDirectory, stateDirectoryOf } from '#coding-agents/settings/command-line.js';
+import { directHooksIn } from '#coding-agents/settings/commands.js';
 import { handlersOf } from '#coding-agents/settings/hook-settings.js';
 import {
   isSame,
@@ -49,8 +50,10 @@ function hasDevice({ path, isInHome }: NamedDirectory): boolean {
 function stateDirectoriesIn(value: unknown): NamedDirectory[] {
   if (typeof value === 'string') return [stateDirectoryOf(value) ?? []].flat();
   if (!isTable(value)) return [];
-  const { command, args } = value;
-  if (/halod|node/.test(String(command)) && Array.isArray(args) && args.includes('token')) {
+  const { exec, command = exec, args } = value;
+  const commands = exec === undefined ? ['token'] : ['hook', 'prompt'];
+  const isHalod = Array.isArray(args) && args.some((word) => commands.includes(word));
+  if (/halod|node/.test(String(command)) && isHalod) {
     const at = args.indexOf('--state-dir');
     return at < 0 ? [] : [{ path: String(args[at + 1]), isInHome: false }];
   }
@@ -59,8 +62,9 @@ function stateDirectoriesIn(value: unknown): NamedDirectory[] {
 
 /** The settings in the table that an earlier setup left behind. */
 export function ownSettings(file: string, table: Table, statePath: string): Setting[] {
+  const isOwnHere = (value: unknown): boolean => isOwn(value, statePath);
   const own = Object.values(SETUP_PARTS).flatMap((part) =>
-    part.leftoversIn(file, table, (value) => isOwn(value, statePath)),
+    part.leftoversIn(file, table, isOwnHere),
   );
   const groups = settingsUnder(file, table, 'hooks').flatMap(({ path, value }) =>
     (Array.isArray(value) ? value : []).flatMap((group) => {
@@ -69,7 +73,7 @@ export function ownSettings(file: string, table: Table, statePath: string): Sett
       return hooks.length === 0 ? [] : { file, path, value: { ...group, hooks }, isItem: true };
     }),
   );
-  return [...own, ...groups];
+  return [...own, ...groups, ...directHooksIn(file, table, isOwnHere)];
 }
 
 /** Removes the handlers that run `halod` from the groups that also have handlers of the user's. */

@@ -1,12 +1,16 @@
 /** Writes a client's JSON and TOML files, and keeps their layout, mode and links. */
 import { accessSync, constants, existsSync, statSync } from 'node:fs';
-import { chmod, mkdir, readlink, realpath, stat } from 'node:fs/promises';
-import { dirname, resolve } from 'node:path';
+import { chmod, mkdir, readlink, realpath, rm, stat } from 'node:fs/promises';
+import { basename, dirname, resolve } from 'node:path';
 import { replacePrivateFile } from '#cli/files/private-file.js';
+import { scriptFormatOf } from '#coding-agents/settings/scripts.js';
 import type { Setting, Table } from '#coding-agents/settings/table.js';
 import { patchToml } from '#coding-agents/settings/toml-patch.js';
 import type { Random } from '#runtime/random.js';
 import { apply } from './table-edits.js';
+
+/** A file that exists only for Halos is removed together with its last setting. */
+const OWN_FILE = /^halos\.\w+$/;
 
 /** The text of each file if it had only these settings. */
 export function settingsAlone(settings: readonly Setting[]): [file: string, text: string][] {
@@ -24,6 +28,9 @@ export function render(
   table: Table,
   touched: readonly Pick<Setting, 'path'>[],
 ): string {
+  if (OWN_FILE.test(basename(file)) && Object.keys(table).length === 0) return '';
+  const script = scriptFormatOf(file);
+  if (script !== undefined) return script.render(table);
   const paths = touched.map(({ path }) => path);
   const indent = /^[ \t]+(?=")/m.exec(text)?.[0] ?? 2;
   const result = file.endsWith('.toml')
@@ -52,6 +59,7 @@ export function requireWritable(file: string): void {
 
 /** Keeps the file's mode, and writes through a symbolic link, as from a dotfiles repository. */
 export async function write(file: string, text: string, random: Random): Promise<void> {
+  if (text === '' && OWN_FILE.test(basename(file))) return rm(file, { force: true });
   await mkdir(dirname(file), { recursive: true, mode: 0o700 });
   if (!existsSync(file)) {
     const target = await readlink(file).catch(() => '');

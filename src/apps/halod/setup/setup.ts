@@ -1,4 +1,5 @@
 /** `halod setup`: verifies the gateway as the client's agent, and writes the settings. */
+import { existsSync } from 'node:fs';
 import { type Console, printable } from '#cli/program/console.js';
 import type { UserFiles } from '#coding-agents/parts/files.js';
 import type { Target } from '#coding-agents/parts/setup.js';
@@ -16,7 +17,15 @@ import type { Workload } from '../workload.js';
 import { desiredSettings } from './desired.js';
 import { copyFileOf, recordFileOf } from './installations.js';
 import { filesOf, homeOf } from './machine.js';
-import { type Choice, INITIALIZE, type Offer, offerOf, verify, verifyAgent } from './offer.js';
+import {
+  type Choice,
+  explainUndeclared,
+  INITIALIZE,
+  type Offer,
+  offerOf,
+  verify,
+  verifyAgent,
+} from './offer.js';
 import { originalTable, type Replacement, replaceSettings } from './settings.js';
 import { settingsAlone } from './settings-file.js';
 
@@ -31,13 +40,16 @@ export interface Setup extends Choice {
 /** Changes nothing unless the gateway accepts the agent. */
 export async function setUp(setup: Setup, device: Device): Promise<void> {
   const { name, console } = setup;
-  const { title, program } = PRODUCTS[name];
+  const { title, program, keepsLogin } = PRODUCTS[name];
   const offer = await offerOf(setup, device);
   const { gatewayUrl, hookMode } = offer;
-  if (gatewayUrl === undefined) await verifyAgent(device, name);
-  else await verify(device, name, { audience: MODEL_AUDIENCE, url: `${gatewayUrl}/v1/models` });
+  const verified =
+    gatewayUrl === undefined
+      ? verifyAgent(device, name)
+      : verify(device, name, { audience: MODEL_AUDIENCE, url: `${gatewayUrl}/v1/models` });
+  await verified.catch(explainUndeclared(name));
   const mcp = await usableServers(setup, offer, device);
-  const { sessions } = SETUP_PARTS[name];
+  const { sessions, remainingStep } = SETUP_PARTS[name];
   const isSignedIn = await SETUP_PARTS[name].hasLogin(ownFiles(setup), console.environment);
   const { file } = ownFiles(setup);
   const earlierProviders =
@@ -49,6 +61,7 @@ export async function setUp(setup: Setup, device: Device): Promise<void> {
     gatewayUrl === undefined
       ? `${title} is ${agent}. It keeps its own login, and Halos sees none of its model calls.`
       : `${title} uses ${gatewayUrl} as ${agent}.`,
+    gatewayUrl === undefined && keepsLogin && `To send them through Halos, add --with-models.`,
     mcp.length > 0 && `MCP servers: ${mcp.map((one) => one.name).join(', ')}`,
     hookMode !== undefined && `Its tool calls are checked in ${hookMode} mode.`,
     hookMode !== undefined &&
@@ -56,6 +69,7 @@ export async function setUp(setup: Setup, device: Device): Promise<void> {
     ...(gatewayUrl !== undefined && isSignedIn ? loginNotice(setup, hookMode) : []),
     gatewayUrl === undefined ? leavingNotice : sessions?.joiningNotice(file, isSignedIn),
     ...files.map((one) => `Updated ${one}`),
+    gatewayUrl !== undefined && remainingStep?.(ownFiles(setup)),
     `Run \`${program}\` as usual. To revert, run \`halod setup ${name} --undo\`.`,
   ]);
 }
@@ -73,6 +87,7 @@ export async function setUpWorkload(
   print(setup.console, [
     `${PRODUCTS[setup.name].title} uses ${gatewayUrl} as this workload, and renews its own token.`,
     ...files.map((file) => `Updated ${file}`),
+    SETUP_PARTS[setup.name].remainingStep?.(ownFiles(setup)),
   ]);
 }
 
@@ -103,7 +118,7 @@ export async function undo(setup: Setup): Promise<void> {
     setup.host.random,
     await replacementOf(setup),
   );
-  const lines = files.map((file) => `Restored ${file}`);
+  const lines = files.map((file) => `${existsSync(file) ? 'Restored' : 'Removed'} ${file}`);
   print(setup.console, files.length === 0 ? ['Nothing to undo.'] : [...lines, leavingNotice]);
 }
 

@@ -1,18 +1,19 @@
 /** Checks each client that `halod setup` or an administrator has configured. */
-import { dirname } from 'node:path';
 import { shellWord } from '#cli/program/shell-word.js';
 import { type Finding, problem } from '#coding-agents/finding.js';
-import { CODING_AGENTS, type CodingAgent } from '#coding-agents/names.js';
+import { CODING_AGENTS, type CodingAgent, isKnownTo, isNewerAgent } from '#coding-agents/names.js';
+import { variableValue } from '#coding-agents/parts/files.js';
 import { DIAGNOSIS_PARTS } from '#coding-agents/registry/diagnosis.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import { MODEL_AUDIENCE } from '#coding-agents/settings/commands.js';
-import { halodHooks } from '#coding-agents/settings/hook-settings.js';
+import { hasHalodHook } from '#coding-agents/settings/hook-settings.js';
 import { tableOrEmpty } from '#coding-agents/settings/read-settings.js';
 import type { Device } from '../device.js';
 import { isRejected } from '../server-client.js';
 import { type Installation, installationsOf } from '../setup/installations.js';
 import { filesOf } from '../setup/machine.js';
+import type { HookSettings } from '../setup/offer.js';
 import type { StateDirectory } from '../state.js';
 import { inspectSettings } from './differences.js';
 import { type Guards, guardFindings } from './guards.js';
@@ -54,11 +55,13 @@ async function inspectPersonal(
   const { environment, host, device } = inspection;
   const { title } = PRODUCTS[name];
   const { directoryVariable } = SETUP_PARTS[name].files;
+  const directory = variableValue(SETUP_PARTS[name].files, file);
   const part = DIAGNOSIS_PARTS[name];
   const { gatewayUrl } = SETUP_PARTS[name].choicesIn(applied);
   const active = filesOf(name, environment).file;
-  const variable = file === active ? '' : `${directoryVariable}=${shellWord(dirname(file))} `;
-  const command = `halod setup ${name}${gatewayUrl === undefined ? ' --hooks-only' : ''}`;
+  const variable = file === active ? '' : `${directoryVariable}=${shellWord(directory)} `;
+  const withGateway = `halod setup ${name}${PRODUCTS[name].keepsLogin ? ' --with-models' : ''}`;
+  const command = gatewayUrl === undefined ? `halod setup ${name} --hooks-only` : withGateway;
   const fix = `Run \`${variable}${command}\` again.`;
   const mode = gatewayUrl ? 'gateway' : 'hooks-only';
   const settings = await inspectSettings(installation, inspection, fix);
@@ -75,16 +78,18 @@ async function inspectPersonal(
   findings.push(...(await Promise.all(trials)).flat());
   if (gatewayUrl === undefined && commands.some((one) => one.isKeyHelper && !one.gatewayUrl)) {
     const text = `${file} has the key helper of Halos, but not the gateway’s URL.`;
-    findings.push(problem(text, `Run \`${variable}halod setup ${name}\`.`));
+    findings.push(problem(text, `Run \`${variable}${withGateway}\`.`));
   }
-  const hasHook = settings.tables.some((table) => halodHooks(table).length > 0);
+  const hasHook = settings.tables.some(hasHalodHook);
   findings.push(...(await overridesOf({ name, file, gatewayUrl, hasHook }, inspection)));
+  findings.push(...(part.variableFindings?.({ file, gatewayUrl, hasHook }, environment) ?? []));
+  if (hasHook && device !== undefined) findings.push(...(await serverFindings(name, device)));
   if (gatewayUrl === undefined && device !== undefined)
     findings.push(...(await agentFindings(name, device)));
   if (hasHook) {
     const variables = {
       ...environment,
-      ...(file !== active && { [directoryVariable]: dirname(file) }),
+      ...(file !== active && { [directoryVariable]: directory }),
     };
     findings.push(...((await part.hookFindings?.(file, variables, host.clock, fix)) ?? []));
   }
@@ -103,6 +108,16 @@ async function agentFindings(agent: CodingAgent, device: Device): Promise<Findin
     if (!isRejected(error, 'agent_killed', 'principal_not_own')) return [];
     return [problem(`Halos denies ${agent}: ${error.message}`, 'Ask your Halos administrator.')];
   }
+}
+
+/** As after a return to an earlier release. */
+async function serverFindings(agent: CodingAgent, device: Device): Promise<Finding[]> {
+  if (!isNewerAgent(agent)) return [];
+  const server = await device.call<HookSettings>({ path: '/hooks' }).catch(() => undefined);
+  if (server?.mode === undefined || isKnownTo(server, agent)) return [];
+  const effect = server.mode === 'observe' ? 'are not checked' : 'are blocked';
+  const text = `The server is too old for ${PRODUCTS[agent].title}, whose tool calls ${effect}.`;
+  return [problem(text, 'Ask your Halos administrator to upgrade it.')];
 }
 
 async function inspectManaged(

@@ -3,7 +3,7 @@ import { type Finding, note, problem } from '#coding-agents/finding.js';
 import { DIAGNOSIS_PARTS } from '#coding-agents/registry/diagnosis.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
-import { halodHooks, isToolHook, limitingKeyOf } from '#coding-agents/settings/hook-settings.js';
+import { hasHalodHook, isToolHook, limitingKeyOf } from '#coding-agents/settings/hook-settings.js';
 import { readTable } from '#coding-agents/settings/read-settings.js';
 import { isSame, isTable, type Setting, type Table } from '#coding-agents/settings/table.js';
 import type { Device } from '../device.js';
@@ -53,7 +53,7 @@ export async function inspectSettings(
       if (finding !== undefined) findings.push(finding);
       else isOutdated ||= ['missing', 'outdated'].includes(comparison.state);
     }
-    if (needsNoHook && halodHooks(table).length > 0) {
+    if (needsNoHook && hasHalodHook(table)) {
       const text = 'The policy no longer covers tool calls, so the hook denies them all.';
       findings.push(problem(text, fix));
     }
@@ -117,7 +117,7 @@ function findingOf(
 ): Finding | undefined {
   const { file, path, isItem } = setting;
   if (isToolHook(setting)) {
-    if (halodHooks(table).length === 0) return problem(`The hook is missing from ${file}.`, fix);
+    if (!hasHalodHook(table)) return problem(`The hook is missing from ${file}.`, fix);
     const key = limitingKeyOf(found);
     if (key) return problem(`${key} in ${file} keeps the hook from deciding every call.`, fix);
   }

@@ -2,7 +2,7 @@
 import { roundedText } from '#actors/budgets/dollars.js';
 import { matches } from '#client/admissions/hold-plan.js';
 import { type Finding, note, problem } from '#coding-agents/finding.js';
-import type { CodingAgent } from '#coding-agents/names.js';
+import { type CodingAgent, isProfileAgent } from '#coding-agents/names.js';
 import { boundsOf, exclusionOf, installCommand } from '#coding-agents/profiles/client-version.js';
 import { DIAGNOSIS_PARTS } from '#coding-agents/registry/diagnosis.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
@@ -114,6 +114,7 @@ async function findingsOfProfile(
   cache: Cache,
   surroundings: Surroundings,
 ): Promise<Finding[]> {
+  if (!isProfileAgent(name)) return [];
   const { environment, host } = surroundings;
   const settings = cache.settings[name] ?? {};
   const findings: Finding[] = [];

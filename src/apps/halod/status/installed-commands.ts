@@ -6,7 +6,7 @@ import type { Environment } from '#coding-agents/parts/files.js';
 import { DIAGNOSIS_PARTS } from '#coding-agents/registry/diagnosis.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import { NOT_SET_UP } from '#coding-agents/settings/command-line.js';
-import { halodHooks } from '#coding-agents/settings/hook-settings.js';
+import { directHalodHooks, halodHooks } from '#coding-agents/settings/hook-settings.js';
 import { isTable, type Table, valueAt } from '#coding-agents/settings/table.js';
 import type { Device } from '../device.js';
 import { runCommand } from '../run-command.js';
@@ -31,7 +31,7 @@ export interface Trial {
 /** Other tools' commands are left out, so that they are never run. */
 export function commandsIn(name: CodingAgent, table: Table): InstalledCommand[] {
   const { command, baseUrl: url } = DIAGNOSIS_PARTS[name].keyCommandIn(table);
-  const { mcpKey, mcpHelperKey } = SETUP_PARTS[name].files;
+  const { mcpKey, mcpHelperKey = '' } = SETUP_PARTS[name].files;
   const servers = table[mcpKey];
   const helpers = [
     {
@@ -48,6 +48,7 @@ export function commandsIn(name: CodingAgent, table: Table): InstalledCommand[] 
   return [
     ...helpers.filter(({ command }) => /halod.* token --/.test([command].flat().join(' '))),
     ...halodHooks(table).map(({ command }) => ({ title: 'The hook', command, isHook: true })),
+    ...directHalodHooks(table).map((command) => ({ title: 'The hook', command, isHook: true })),
   ];
 }
 

@@ -6,7 +6,7 @@ import { caller, madeDecision, round } from '#actors/decisions/schemas.js';
 import { reason } from '#actors/fleet/schemas.js';
 import { BUDGET_SCOPES, SUBJECT_KINDS } from '#client/admissions/admission-types.js';
 import { CATALOG_LIMITS } from '#client/catalog.js';
-import { CODING_AGENTS } from '#coding-agents/names.js';
+import { PROFILE_AGENTS } from '#coding-agents/names.js';
 import {
   count,
   fields,
@@ -112,7 +112,7 @@ export const admission = fields({
   clientVersions: optional(
     array(
       fields({
-        client: word([...CODING_AGENTS], 'The coding agent.'),
+        client: word([...PROFILE_AGENTS], 'The coding agent.'),
         minimum: optional(name('The oldest version that the device’s profile allows.')),
         maximum: optional(name('The newest version that it allows.')),
       }),

@@ -1,13 +1,14 @@
 /**
  * The routes that `halod hook` calls, and the one with which gateways check that a hook is running.
  */
-import { optional } from 'superstruct';
+import { array, optional } from 'superstruct';
 import { withKillMessage, withKillReason } from '#actors/catalog/kill-reasons.js';
 import { decisions } from '#actors/decisions/contract.js';
 import { WITHIN_MS_MAX } from '#actors/decisions/hooks/presence.js';
 import { decisionProblems } from '#actors/decisions/problems.js';
 import { DEVICE_REJECTIONS } from '#actors/devices/problems.js';
 import { requesterOf } from '#actors/devices/requester.js';
+import { CODING_AGENTS } from '#coding-agents/names.js';
 import { httpProblems } from '#http/problems/problems.js';
 import { defineRoute, type Route } from '#http/routes/route.js';
 import { fields, integerBetween, name, userName, word, yesOrNo } from '#http/schema/schema.js';
@@ -90,13 +91,15 @@ const getSettings = defineRoute({
       body: fields({
         mode: optional(word(['enforce', 'observe'], 'As in `halos.yaml`.')),
         onOutage: optional(onOutage),
+        agents: optional(array(name('A coding agent whose calls this server decides.'))),
       }),
     },
   ],
   problems: DEVICE_REJECTIONS,
   handle: async ({ caller }, { ask }) => {
     await requesterOf(caller, ask);
-    return { status: 200, body: { ...(await ask(decisions).hookSettings()) } };
+    const settings = await ask(decisions).hookSettings();
+    return { status: 200, body: settings?.mode ? { ...settings, agents: [...CODING_AGENTS] } : {} };
   },
 });
 

@@ -1,7 +1,7 @@
 /** Enrolling, rotating and revoking, for administrators and for a device's owner. */
 import type { VNode } from 'preact';
 import { CODING_AGENTS } from '#coding-agents/names.js';
-import { agentsCalling, PRODUCTS } from '#coding-agents/registry/product.js';
+import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { path } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import type { Catalog, Device } from '../../api/types.js';
@@ -17,7 +17,6 @@ interface EnrollmentToken {
 }
 
 const AGENT_CHOICES = CODING_AGENTS.map((agent) => [agent, PRODUCTS[agent].title] as const);
-const ALL_AGENTS = new Intl.ListFormat('en').format(AGENT_CHOICES.map(([, title]) => title));
 
 const DEVICE_FIELDS: readonly Field[] = [
   { name: 'name', label: 'Device name', hint: 'Such as work-laptop.' },
@@ -35,7 +34,7 @@ const DEVICE_FIELDS: readonly Field[] = [
     name: 'client',
     label: 'Coding agent',
     choices: [
-      ['auto', `${ALL_AGENTS}, where a gateway serves them`],
+      ['auto', 'Every installed agent that Halos can serve'],
       ...AGENT_CHOICES,
       ['none', 'None'],
     ],
@@ -45,7 +44,10 @@ const DEVICE_FIELDS: readonly Field[] = [
 function clientsOf({ client = 'none' }: Values, catalogs: readonly Catalog[]): string[] {
   if (client !== 'auto') return client === 'none' ? [] : [client];
   const dialects = new Set(catalogs.flatMap(({ models }) => models.map((one) => one.dialect)));
-  return [...dialects].flatMap(agentsCalling);
+  return CODING_AGENTS.filter(
+    (agent) =>
+      PRODUCTS[agent].keepsLogin || PRODUCTS[agent].dialects.some((one) => dialects.has(one)),
+  );
 }
 
 /**
@@ -97,8 +99,8 @@ function Instructions({
       />
       <p>
         The command downloads <code>halod</code>, which needs Node.js 20.15 or newer, and enrolls
-        the device{clients.length > 0 && ', then connects its coding agents to the gateway'}. The
-        token works once and expires <Time at={issued.expiresAt} />.
+        the device{clients.length > 0 && ', then connects its coding agents to Halos'}. The token
+        works once and expires <Time at={issued.expiresAt} />.
       </p>
       <details>
         <summary>Show only the token</summary>

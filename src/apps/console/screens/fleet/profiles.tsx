@@ -1,5 +1,6 @@
 /** The profiles and client versions that devices report, and the devices that differ. */
 import type { VNode } from 'preact';
+import { isCodingAgent } from '#coding-agents/names.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { useResource } from '../../api/resource.js';
 import type { FleetProfiles } from '../../api/types.js';
@@ -62,10 +63,10 @@ export function Profiles(): VNode | null {
       {data.problem && <Notice tone="warning">{data.problem}</Notice>}
       <div class="columns thirds">
         <Bars title="Profiles" bars={tallied(data.versions)} />
-        {data.clients.map(({ client, versions }) => (
+        {[...data.clients, ...(data.otherClients ?? [])].map(({ client, versions }) => (
           <Bars
             key={client}
-            title={`${PRODUCTS[client].title} versions`}
+            title={`${isCodingAgent(client) ? PRODUCTS[client].title : client} versions`}
             bars={tallied(versions)}
           />
         ))}

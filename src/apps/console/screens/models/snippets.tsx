@@ -14,8 +14,9 @@ function snippetsOf({ url, models }: Catalog): [label: string, text: string][] {
     `export ${prefix}_BASE_URL='${base}'\nexport ${prefix}_API_KEY='halo_key_…'`;
   const all: Snippet[] = [
     ...CODING_AGENTS.map((agent): Snippet => {
-      const { dialect, title } = PRODUCTS[agent];
-      return [serves(dialect), title, `halod setup ${agent}`];
+      const { dialects, keepsLogin, title } = PRODUCTS[agent];
+      const command = `halod setup ${agent}${keepsLogin ? ' --with-models' : ''}`;
+      return [dialects.some(serves), title, command];
     }),
     [serves('anthropic'), 'Anthropic SDK', sdk('ANTHROPIC', url)],
     [serves('openai'), 'OpenAI SDK and LangChain', sdk('OPENAI', `${url}/v1`)],

@@ -1,0 +1,57 @@
+/** Finds the settings and variables with which Copilot CLI would bypass Halos. */
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { decodeText } from '#runtime/text/decode-text.js';
+import { type Finding, problem } from '../finding.js';
+import type { DiagnosisPart, Installed } from '../parts/diagnosis.js';
+import type { Machine } from '../parts/files.js';
+import { hasHalodHook } from '../settings/hook-settings.js';
+import { tableOrEmpty } from '../settings/read-settings.js';
+import { directoryOf, managedFiles } from './files.js';
+import { BASE_URL, KEY_COMMAND, loadingAdvice, MODEL } from './setup.js';
+
+/** Its settings can have comments, so they are searched instead of parsed. */
+const DISABLES_HOOKS = /^(?:(?!\/\/).)*"disableAllHooks"\s*:\s*true/m;
+const PROJECT_FILES = ['.github/copilot', '.claude'].flatMap((directory) =>
+  ['settings.json', 'settings.local.json'].map((name) => join(directory, name)),
+);
+
+export const diagnosis: DiagnosisPart = {
+  overridingVariables: ['COPILOT_PROVIDER_BEARER_TOKEN', 'COPILOT_PROVIDERS_CONFIG'],
+  proxyVariables: /^https?_proxy$/i,
+  caVariables: ['NODE_EXTRA_CA_CERTS', 'SSL_CERT_FILE'],
+  optionalKeys: [MODEL],
+  keyCommandIn: (table) => ({ command: String(table[KEY_COMMAND]), baseUrl: table[BASE_URL] }),
+  overridesOf,
+  variableFindings({ file, gatewayUrl }, environment) {
+    if (gatewayUrl === undefined) return [];
+    const isLoaded = environment[BASE_URL]?.startsWith(gatewayUrl) && environment[KEY_COMMAND];
+    const text =
+      'This shell lacks the variables that send the model calls of Copilot CLI to Halos.';
+    return isLoaded ? [] : [problem(text, loadingAdvice(file))];
+  },
+};
+
+async function overridesOf(
+  { file, gatewayUrl, hasHook }: Installed,
+  machine: Machine,
+  directory: () => string,
+): Promise<Finding[]> {
+  const findings: Finding[] = [];
+  const own = directoryOf(file);
+  // Nothing turns off a hook in the machine's policy.
+  const isManaged = (await Promise.all(managedFiles(machine).map(tableOrEmpty))).some(hasHalodHook);
+  const ofProject = PROJECT_FILES.map((name) => join(directory(), name));
+  const sources = [file, join(own, 'settings.json'), join(own, 'config.json'), ...ofProject];
+  for (const source of hasHook && !isManaged ? sources : []) {
+    const text = await readFile(source).then(decodeText, () => '');
+    if (!DISABLES_HOOKS.test(text)) continue;
+    findings.push(problem(`disableAllHooks in ${source} turns off the hook.`, 'Remove it.'));
+  }
+  const providers = join(own, 'providers.json');
+  const listed = (await tableOrEmpty(providers))['providers'];
+  if (gatewayUrl !== undefined && Array.isArray(listed) && listed.length > 0) {
+    findings.push(problem(`${providers} overrides the settings for Halos.`, 'Remove it.'));
+  }
+  return findings;
+}

@@ -1,0 +1,19 @@
+/** OpenCode's requests. It shows the message of an error with any status. */
+import type { GatewayPart } from '../parts/gateway.js';
+
+const HOOKED_TOOLS = /^(?:bash|read|write|edit|glob|grep)$/;
+
+export const gateway: GatewayPart = {
+  isSender: (headers) => headers['user-agent']?.startsWith('opencode/') ?? false,
+  sessionHeaders: ['x-opencode-session-id'],
+  // The plugin sends the header that any client can use.
+  promptIdOf: () => undefined,
+  isAutomaticTurn: () => false,
+  statusOf: ({ status }) => status,
+  retriesRateLimits: true,
+  repeatsReasoning: false,
+  runsHook: (name) => HOOKED_TOOLS.test(name),
+  // Only Anthropic's API marks a result as an error.
+  hasSucceeded: ({ type, is_error }) => type === 'tool_result' && is_error !== true,
+  cloudRewrites: [],
+};
