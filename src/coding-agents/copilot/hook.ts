@@ -61,7 +61,8 @@ export const hook: HookPart = {
   // It runs the tool if it cannot parse a denial, unless the exit code is 2.
   needsExitCode: (_event, _platform, isQuestion) => !isQuestion,
   hidesErrors: true,
-  showsNotices: (_, environment) => isInteractive(environment),
+  // It runs the prompt hook, but shows none of its output.
+  showsNotices: () => false,
 };
 
 /**

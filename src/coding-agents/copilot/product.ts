@@ -6,7 +6,8 @@ export const product: Product = {
   dialects: ['anthropic', 'openai'],
   keepsLogin: true,
   modelPatterns: [],
-  defaultModel: 'claude-sonnet-4-6',
+  // Its catalog spells versions with a dot, so only a name without one fits the provider too.
+  defaultModel: 'claude-sonnet-5',
   offersSearchAlways: false,
   canConfirm: true,
   installCommand: (version) => `npm install -g @github/copilot@${version}`,

@@ -18,6 +18,8 @@ export const MODEL = 'COPILOT_MODEL';
 const TYPE = 'COPILOT_PROVIDER_TYPE';
 /** It requires a model, and does not ask a provider for its list. */
 const OPENAI_MODEL = 'gpt-5.4';
+/** Its terminal shows nothing during the wait, and Esc takes effect only afterward. */
+const WAIT = ['--wait', '1m'];
 
 export const setup: SetupPart = {
   files: FILES,
@@ -68,7 +70,10 @@ export function loadingAdvice(file: string): string {
 
 function settings(target: Target): Setting[] {
   const { file } = FILES.userFiles(target.home, target.environment);
-  const hooks = [{ file, path: ['version'], value: 1 }, ...directHookSettings(target, file)];
+  const hooks = [
+    { file, path: ['version'], value: 1 },
+    ...directHookSettings(target, file, ...WAIT),
+  ];
   const { gatewayUrl, dialects: [dialect = product.dialects[0]] = [] } = target;
   if (gatewayUrl === undefined) return hooks;
   const isOpenAi = dialect === 'openai';

@@ -30,7 +30,9 @@ function run(program, args, input, { timeoutMs, signal, onLine = () => false }) 
   return new Promise((resolve) => {
     const ended = { code: null, out: '', err: '' };
     let rest = '';
-    const child = spawn(program, args, { timeout: timeoutMs, signal, windowsHide: true });
+    const child = spawn(program, args, { signal, windowsHide: true });
+    const timer = setTimeout(() => child.kill('SIGKILL'), timeoutMs);
+    for (const name of ['error', 'close']) child.on(name, () => clearTimeout(timer));
     child.on('error', (error) => resolve({ ...ended, err: 'Halos: ' + error.message }));
     child.on('close', (code) => resolve({ ...ended, out: ended.out + rest, code }));
     child.stderr?.setEncoding('utf8').on('data', (text) => (ended.err += text));

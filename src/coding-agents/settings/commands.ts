@@ -31,12 +31,12 @@ export function hookSettings(target: Target, file: string): Setting[] {
 }
 
 /** Like `hookSettings`, for a client that starts its hooks without a shell. */
-export function directHookSettings(target: Target, file: string): Setting[] {
+export function directHookSettings(target: Target, file: string, ...options: string[]): Setting[] {
   const { halod, agent, hookMode, workload } = target;
   if (workload !== undefined) return [];
   const prompt = directHookSetting(file, PROMPT_HOOKS, halod('prompt', agent));
   if (hookMode === undefined) return [prompt];
-  return [directHookSetting(file, DIRECT_HOOKS, halod('hook', agent)), prompt];
+  return [directHookSetting(file, DIRECT_HOOKS, halod('hook', agent, ...options)), prompt];
 }
 
 /** Those of an earlier setup. `isOwn` recognizes its commands. */

@@ -17,6 +17,12 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t, { type Test } from 'tap';
 import { clientSession } from '#apps/gateway/http/client-session.js';
+import {
+  CLAUDE_CODE,
+  type DelegatingClient as Client,
+  CODEX,
+  CODEX_OFFLINE,
+} from '../../coding-agents/fixtures/real-clients.js';
 import { WITHIN_MS } from '../../fixtures/gateway/site.js';
 import { ScriptedModel, type Step } from '../../fixtures/hooks/scripted-model.js';
 import { TcpProxy } from '../../fixtures/http/tcp-proxy.js';
@@ -26,71 +32,7 @@ import { eventually } from '../../fixtures/programs/halo-server.js';
 import { NewSetup, programPath } from '../../fixtures/programs/new-setup.js';
 import { RELEASE_1_0, testWithRelease } from '../server/fixtures/released-build.js';
 
-const CODEX_OFFLINE = `check_for_update_on_startup = false
-analytics.enabled = false
-features = {plugins = false, remote_plugin = false, plugin_sharing = false, apps = false}
-`;
-
-interface Client {
-  readonly provider: string;
-  readonly program: string | undefined;
-  readonly settingsFile: string;
-  args(prompt: string, resumes: boolean): string[];
-  shell(command: string): Step;
-  write(path: string): Step;
-  delegate(prompt: string): Step[];
-}
-
-const CLIENTS: Record<string, Client> = {
-  'claude-code': {
-    provider: 'anthropic',
-    program: process.env['CLAUDE_CODE_PROGRAM'],
-    settingsFile: '.claude/settings.json',
-    args: (prompt, resumes) => [
-      '--print',
-      prompt,
-      ...(resumes ? ['--continue'] : []),
-      '--allowedTools',
-      'Bash',
-      'Write',
-    ],
-    shell: (command) => ({ name: 'Bash', input: { command } }),
-    write: (file_path) => ({ name: 'Write', input: { file_path, content: '{}' } }),
-    delegate: (prompt) => [
-      { name: 'Agent', input: { description: 'Help', prompt, run_in_background: false } },
-    ],
-  },
-  codex: {
-    provider: 'openai',
-    program: process.env['CODEX_PROGRAM'],
-    settingsFile: '.codex/config.toml',
-    args: (prompt, resumes) => [
-      'exec',
-      '--skip-git-repo-check',
-      '--sandbox',
-      'danger-full-access',
-      ...(resumes ? ['resume', '--last'] : []),
-      prompt,
-    ],
-    // Codex's default model calls its tools from JavaScript.
-    shell: (cmd) => ({
-      name: 'exec',
-      input: `text(await tools.exec_command(${JSON.stringify({ cmd })}))`,
-    }),
-    write: (path) => ({
-      name: 'apply_patch',
-      input: `*** Begin Patch\n*** Add File: ${path}\n+{}\n*** End Patch`,
-    }),
-    delegate: (message) => [
-      {
-        namespace: 'collaboration',
-        name: 'spawn_agent',
-        input: { task_name: 'help', message, fork_turns: 'none' },
-      },
-      { namespace: 'collaboration', name: 'wait_agent', input: { timeout_ms: 90_000 } },
-    ],
-  },
-};
+const CLIENTS: Record<string, Client> = { 'claude-code': CLAUDE_CODE, codex: CODEX };
 
 /** A user's machine in enforce mode. Its `halod` reaches the server through `proxy`. */
 async function prepare(t: Test, name: string, client: Client) {

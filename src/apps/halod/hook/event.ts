@@ -38,7 +38,7 @@ export async function readEvent(input: NodeJS.ReadableStream): Promise<string> {
 
 export interface SentEvent extends ToolEvent {
   /** The agent whose adapter reads the event. */
-  readonly sender: CodingAgent;
+  readonly adapter: CodingAgent;
   /** The principal. */
   readonly agent: CodingAgent;
 }
@@ -51,18 +51,18 @@ export function parseEvent(text: string, source: EventSource): SentEvent {
   const { client, home, environment } = source;
   const parsed = parseObject(text.trim());
   if (parsed === undefined) throw new UnusableCall('the event is not a JSON object');
-  const sender =
+  const adapter =
     CODING_AGENTS.find((one) => HOOK_PARTS[one].isGuestEvent?.(parsed, environment)) ?? client;
-  const part = HOOK_PARTS[sender];
-  const isSetUp = sender !== client && existsSync(part.files.userFiles(home, environment).file);
-  return { sender, agent: isSetUp ? sender : client, ...part.toolEventOf(parsed, source) };
+  const part = HOOK_PARTS[adapter];
+  const isSetUp = adapter !== client && existsSync(part.files.userFiles(home, environment).file);
+  return { adapter, agent: isSetUp ? adapter : client, ...part.toolEventOf(parsed, source) };
 }
 
 /** Rejects with `UnusableCall`. */
 export async function bodyOf(given: string | SentEvent, source: EventSource): Promise<HookBody> {
   const { home } = source;
   const sentEvent = typeof given === 'string' ? parseEvent(given, source) : given;
-  const { fields: event, start, canConfirm, mayUseGateway, server, sender, agent } = sentEvent;
+  const { fields: event, start, canConfirm, mayUseGateway, server, adapter, agent } = sentEvent;
   const field = (key: string): string => {
     const value = event[key];
     if (typeof value === 'string' && value !== '') return value;
@@ -81,9 +81,9 @@ export async function bodyOf(given: string | SentEvent, source: EventSource): Pr
   const own =
     mayUseGateway && (await goesToGateway({ tool, directory, server }, source))
       ? { actions: [], arguments: {} }
-      : localCall(sender, tool, input, workspace);
+      : localCall(adapter, tool, input, workspace);
   const others = (sentEvent.otherNames ?? []).map(
-    (name) => ({ action: 'tool:call', resource: toolId(sender, name) }) as const,
+    (name) => ({ action: 'tool:call', resource: toolId(adapter, name) }) as const,
   );
   const call = { actions: [...own.actions, ...others], arguments: own.arguments };
   if (Buffer.byteLength(JSON.stringify(call)) > CALL_BYTES_MAX) {

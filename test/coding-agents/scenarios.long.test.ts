@@ -1,0 +1,289 @@
+/**
+ * The same scenarios with every real coding agent, in a network namespace that has only loopback.
+ * A further argument after `isolated` selects one agent.
+ */
+import { readdirSync, readlinkSync, renameSync, writeFileSync } from 'node:fs';
+import t, { type Test } from 'tap';
+import { CODING_AGENTS, type CodingAgent } from '#coding-agents/names.js';
+import { PRODUCTS } from '#coding-agents/registry/product.js';
+import { isIsolated, runIsolated } from '../apps/gateway/fixtures/workstation.js';
+import { WITHIN_MS } from '../fixtures/gateway/site.js';
+import { Terminal } from '../fixtures/hooks/terminal.js';
+import { requireInstalled } from '../fixtures/installed.js';
+import { containing, matches } from '../fixtures/match.js';
+import { eventually } from '../fixtures/programs/halo-server.js';
+import { programPath } from '../fixtures/programs/new-setup.js';
+import { CONFIRMATION_LINK, confirmInConsole } from './fixtures/confirm.js';
+import { Desk } from './fixtures/desk.js';
+import { REAL_CLIENTS } from './fixtures/real-clients.js';
+import {
+  PLACEHOLDERS,
+  RECORDED_TOOLS,
+  type Recording,
+  readRecording,
+  recordingFile,
+} from './fixtures/recordings.js';
+
+const LAUNCHER = '.halod/bin/halod';
+const RECORDER = `#!/bin/sh
+[ "$1" = hook ] || exec "$0.real" "$@"
+env > "$HOME/variables"
+{ tee -a "$HOME/events"; printf '\\n' >> "$HOME/events"; } | "$0.real" "$@"
+`;
+const RECORDED_VARIABLES =
+  /^(AI_AGENT|CLAUDE_CODE_ENTRYPOINT|(?:CLAUDE|COPILOT)_PROJECT_DIR|COPILOT_LOADER_PID)=(.*)$/gm;
+const START_MS = 90_000;
+
+async function testCost(t: Test, desk: Desk): Promise<void> {
+  const { setup, name } = desk;
+  await desk.run([]);
+  matches(t, desk.ended, { code: 0 });
+  const used = await setup.spent();
+  const report = () => setup.admin('GET', '/spend?by=agent,client');
+  await eventually(async () => (await report()).total.microusd === used, WITHIN_MS, 'the records');
+  matches(t, (await report()).items, [{ agent: name, client: containing(name), microusd: used }]);
+  const status = desk.inShell(process.execPath, [programPath('halod'), 'status']);
+  matches(t, await setup.spawn('sh', status), { code: 0, out: new RegExp(`${name} +ok `) });
+}
+
+/** The keys at every depth, with the types of the values. */
+function shapeOf(value: unknown): unknown {
+  if (typeof value !== 'object' || value === null) return typeof value;
+  return Object.fromEntries(Object.entries(value).map(([key, inner]) => [key, shapeOf(inner)]));
+}
+
+async function testRecording(t: Test, desk: Desk): Promise<void> {
+  const { client, setup, name } = desk;
+  const launcher = desk.path(LAUNCHER);
+  renameSync(launcher, `${launcher}.real`);
+  desk.write(LAUNCHER, RECORDER);
+  const file = desk.path(PLACEHOLDERS.file);
+  desk.write(PLACEHOLDERS.file, '');
+  const written = desk.path(`new/${PLACEHOLDERS.file}`);
+  desk.write('new/other', '');
+  await desk.run([
+    client.shell(PLACEHOLDERS.command),
+    client.read(file),
+    client.write(written),
+    client.mcp,
+  ]);
+  renameSync(`${launcher}.real`, launcher);
+  const read = (log: string): string =>
+    setup.read(log).replaceAll(setup.home, PLACEHOLDERS.home).replaceAll('/new/', '/');
+  const sent = read('events').trim().split(/\n+/);
+  const variables = [...read('variables').matchAll(RECORDED_VARIABLES)];
+  const recording = {
+    environment: Object.fromEntries(variables.map(([, key, value]) => [key, value])),
+    events: Object.fromEntries(RECORDED_TOOLS.map((tool, at) => [tool, JSON.parse(sent[at]!)])),
+  } as Recording;
+  if (process.env['RECORD']) {
+    writeFileSync(recordingFile(name), `${JSON.stringify(recording, undefined, 2)}\n`);
+  }
+  t.strictSame(shapeOf(recording), shapeOf(readRecording(name)));
+}
+
+async function testDenial(t: Test, desk: Desk): Promise<void> {
+  const { shell, read, write, mcp } = desk.client;
+  desk.write('.aws/credentials.png', 'The key');
+  const results = await desk.run([
+    shell('touch allowed'),
+    write(desk.path('written')),
+    shell('touch forbidden .mcp.json'),
+    write(desk.path('.mcp.json')),
+    read(desk.path('.aws/credentials.png')),
+    mcp,
+  ]);
+  const files = ['allowed', 'written', 'forbidden', '.mcp.json', 'deployed'];
+  t.strictSame(
+    files.filter((file) => desk.has(file)),
+    ['allowed', 'written'],
+  );
+  matches(t, results.slice(2), [
+    /Only the user can change/,
+    /Only the user can change/,
+    /credentials are off limits/,
+    /Deploy through the pipeline/,
+  ]);
+}
+
+async function testConfirmation(t: Test, desk: Desk): Promise<void> {
+  const push = desk.client.shell('./git push --force');
+  const [denial = ''] = await desk.run([push]);
+  matches(t, denial, CONFIRMATION_LINK);
+  t.notOk(desk.has('git-ran'));
+  matches(t, await confirmInConsole(desk.setup, 'ann', denial), { agent: desk.name });
+  await desk.run([push]);
+  t.ok(desk.has('git-ran'));
+}
+
+async function testApproval(t: Test, desk: Desk): Promise<void> {
+  const running = desk.run([desk.client.shell('./terraform apply')]);
+  await eventually(async () => (await desk.pendingApprovals()).length > 0, START_MS, 'the request');
+  t.notOk(desk.has('terraform-ran'), 'the command waits');
+  const [request] = await desk.pendingApprovals();
+  await desk.setup.must('halo', 'approve', request!.ref, '--reason', 'A test.');
+  await running;
+  t.ok(desk.has('terraform-ran'), 'and runs once it is approved');
+}
+
+async function testKill(t: Test, desk: Desk): Promise<void> {
+  const { setup, client, name } = desk;
+  const kill = (target: string) => setup.admin('PUT', `/kill-list/${target}`, { reason: 'Case 7' });
+  const lift = (target: string) => setup.admin('DELETE', `/kill-list/${target}`);
+  // Only the hook sees this call, because the model's response has already begun.
+  const respond = setup.provider.onCall;
+  setup.provider.onCall = (call) => {
+    const isMain = call.json.tools?.length > 0 || call.json.input !== undefined;
+    void (isMain ? kill(`agent/${name}`) : Promise.resolve()).then(() => respond?.(call));
+  };
+  await desk.run([client.shell('touch killed')]);
+  setup.provider.onCall = respond;
+  t.notOk(desk.has('killed'));
+  t.not(desk.ended.code, 0);
+  matches(t, desk.ended.out + desk.ended.err, /Halos.*kill/is);
+  await lift(`agent/${name}`);
+  const others = CODING_AGENTS.filter((one) => one !== name);
+  for (const other of others) await kill(`agent/${other}`);
+  await desk.run([client.shell('touch spared')]);
+  t.ok(desk.has('spared'), 'the kills of other agents do not stop it');
+  for (const other of others) await lift(`agent/${other}`);
+}
+
+async function testOutage(t: Test, desk: Desk): Promise<void> {
+  const { proxy, client } = desk;
+  const launcher = desk.path(LAUNCHER);
+  const [blocked] = await desk.run([
+    { ...client.shell('touch offline'), before: () => proxy.refuse() },
+  ]);
+  proxy.heal();
+  t.notOk(desk.has('offline'));
+  matches(t, blocked, /Halos is unavailable/);
+  const remove = (): void => renameSync(launcher, `${launcher}.away`);
+  await desk.run([{ ...client.shell('touch crashed'), before: remove }]);
+  renameSync(`${launcher}.away`, launcher);
+  t.notOk(desk.has('crashed'), 'a hook that cannot start blocks the call');
+}
+
+/** Afterward, the client calls the provider directly with the user's own key. */
+async function testUndo(t: Test, desk: Desk): Promise<void> {
+  const { setup, client, name } = desk;
+  await setup.must('halod', 'setup', name, '--undo');
+  const { url } = setup.provider;
+  if (name === 'codex') {
+    const provider = `[model_providers.own]\nname = "Own"\nbase_url = "${url}/v1"\n`;
+    setup.edit(client.settingsFile, (text) => `model_provider = "own"\n${text}\n${provider}`);
+  }
+  const before = await setup.spent();
+  await desk.run([client.shell('touch unguarded .mcp.json')], {
+    ANTHROPIC_BASE_URL: name === 'opencode' ? `${url}/v1` : url,
+    ANTHROPIC_API_KEY: 'own',
+    COPILOT_PROVIDER_BASE_URL: url,
+    COPILOT_PROVIDER_TYPE: 'anthropic',
+    COPILOT_MODEL: PRODUCTS.copilot.defaultModel,
+  });
+  t.ok(desk.has('unguarded'), 'no hook runs');
+  t.equal(await setup.spent(), before);
+}
+
+/** Whether a coding agent has this working directory. */
+function isRunningIn(directory: string): boolean {
+  return readdirSync('/proc').some((pid) => {
+    try {
+      const isAgent = /copilot|opencode/.test(readlinkSync(`/proc/${pid}/exe`));
+      return isAgent && readlinkSync(`/proc/${pid}/cwd`) === directory;
+    } catch {
+      return false;
+    }
+  });
+}
+
+async function inTerminal(t: Test, desk: Desk, args: readonly string[]): Promise<Terminal> {
+  const terminal = new Terminal(desk.setup.home, desk.setup.environment);
+  // A client that is stopped gracefully still writes into the home directory.
+  t.teardown(async () => {
+    await terminal.close();
+    await eventually(() => !isRunningIn(desk.setup.home), WITHIN_MS, 'the client to exit');
+  });
+  await terminal.start('sh', desk.inShell(desk.client.program!, args));
+  return terminal;
+}
+
+async function shows(t: Test, terminal: Terminal, text: RegExp): Promise<void> {
+  matches(t, await terminal.waitFor((screen) => text.test(screen), START_MS), text);
+}
+
+/** What only one agent does. */
+const OWN_SCENARIOS: Partial<Record<CodingAgent, (t: Test, desk: Desk) => Promise<void>>> = {
+  async copilot(t, desk) {
+    const { setup, client, model } = desk;
+    desk.write('.copilot/config.json', JSON.stringify({ trustedFolders: [setup.home] }));
+    // Its working directory is the home directory, so it runs this hook too.
+    await setup.must('halod', 'setup', 'claude-code', '--hooks-only');
+    await desk.run([client.write(desk.path('once'))]);
+    t.ok(desk.has('once'));
+    const { items } = await setup.admin('GET', '/audit?kind=decision.made');
+    const hookCalls = items.filter(({ data }: any) => data.hook !== null);
+    matches(t, hookCalls, [{ data: { principal: { id: 'copilot' } } }], 'it is decided once');
+    await setup.must('halod', 'setup', 'claude-code', '--undo');
+
+    const { prompt } = model.task(['./git push --force', './terraform apply'].map(client.shell));
+    const terminal = await inTerminal(t, desk, ['--interactive', prompt, '--allow-all']);
+    await shows(t, terminal, /Halos asks you to confirm this call.*Do you want to allow/);
+    t.notOk(desk.has('git-ran'));
+    await terminal.press('Enter');
+    await eventually(() => desk.has('git-ran'), WITHIN_MS, 'the confirmed command');
+    await eventually(async () => (await desk.pendingApprovals()).length > 0, WITHIN_MS, 'the wait');
+    await terminal.press('Escape');
+    await terminal.waitFor((screen) => /again/i.test(screen), 400);
+    await terminal.press('Escape');
+    const [request] = await desk.pendingApprovals();
+    await setup.must('halo', 'approve', request!.ref, '--reason', 'A test.');
+    await shows(t, terminal, /cancelled by user/);
+    t.notOk(desk.has('terraform-ran'), 'a canceled call does not run on approval');
+  },
+  async opencode(t, desk) {
+    const { prompt } = desk.model.task([desk.client.shell('./terraform apply')]);
+    const terminal = await inTerminal(t, desk, ['--prompt', prompt]);
+    await shows(t, terminal, /Halos is waiting for an approver/);
+    const isWithdrawn = async (): Promise<boolean> => {
+      await terminal.press('Escape');
+      return (await desk.pendingApprovals()).length === 0;
+    };
+    await eventually(isWithdrawn, WITHIN_MS, 'the withdrawal');
+    t.notOk(desk.has('terraform-ran'));
+  },
+};
+
+const SCENARIOS = {
+  'a model call and its cost': testCost,
+  'its events are like the recorded ones': testRecording,
+  'a denial': testDenial,
+  'a confirmation': testConfirmation,
+  'an approval': testApproval,
+  'a kill': testKill,
+  'an outage': testOutage,
+  '--undo': testUndo,
+};
+
+if (isIsolated()) {
+  for (const name of CODING_AGENTS.filter((one) => one === (process.argv[3] ?? one))) {
+    await t.test(name, async (t) => {
+      const desk = await Desk.start(t, name);
+      for (const [title, play] of Object.entries(SCENARIOS)) {
+        await t.test(title, (t) => play(t, desk));
+      }
+    });
+    for (const dialect of PRODUCTS[name].dialects.slice(1)) {
+      await t.test(`${name} with the ${dialect} API`, async (t) =>
+        testCost(t, await Desk.start(t, name, dialect)),
+      );
+    }
+    const own = OWN_SCENARIOS[name];
+    if (own) await t.test(`${name} in a terminal`, async (t) => own(t, await Desk.start(t, name)));
+  }
+} else {
+  const isInstalled = Object.values(REAL_CLIENTS).every(({ program }) => program);
+  if (requireInstalled(t, 'Copilot CLI and OpenCode', isInstalled)) {
+    runIsolated(t, import.meta.url, 'every coding agent passes', 'tmux');
+  }
+}
