@@ -2,7 +2,7 @@
  * What every adapter must do, on the events that its real program sent. Commands are only decided,
  * never run.
  */
-import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { CODING_AGENTS, type CodingAgent } from '#coding-agents/names.js';
@@ -190,7 +190,7 @@ await t.test('Copilot CLI keeps its login unless its user asks', async (t) => {
   t.strictSame(readdirSync(laptop.path('.copilot')), ['hooks']);
   matches(t, await laptop.must('setup copilot --with-models'), /Add this line.*halos\.sh/);
   matches(t, await laptop.halod('status'), { code: 1, out: /This shell lacks the variables/ });
-  const { out } = await laptop.shell('. ~/.copilot/halos.sh; env');
+  const { out } = await laptop.shell('. ~/.copilot/halos.sh; /usr/bin/env');
   laptop.variables = Object.fromEntries(
     [...out.matchAll(/^(COPILOT\w+)=(.*)$/gm)].map((one) => one.slice(1)),
   );
@@ -225,7 +225,12 @@ await t.test('an edited plugin is reported, and --undo needs no record', async (
   laptop.write(plugin, laptop.text(plugin).replace('throw new Error(reason', 'void (reason'));
   matches(t, await laptop.halod('status'), { code: 1, out: /halos\.js\s+has\s+changed/ });
   await laptop.must('setup copilot --with-models');
-  await laptop.shell('rm -r .halod .local/state');
+  const written = (): string[] =>
+    readdirSync(laptop.home, { recursive: true, encoding: 'utf8' }).filter((path) =>
+      /\/halos\.\w+$/.test(path),
+    );
+  t.equal(written().length, 4);
+  for (const name of ['.halod', '.local/state']) rmSync(laptop.path(name), { recursive: true });
   for (const agent of ['copilot', 'opencode']) await laptop.must(`setup ${agent} --undo`);
-  t.equal((await laptop.shell('find . -name "halos.*"')).out, '');
+  t.strictSame(written(), []);
 });

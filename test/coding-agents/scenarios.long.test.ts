@@ -174,7 +174,7 @@ async function testUndo(t: Test, desk: Desk): Promise<void> {
     setup.edit(client.settingsFile, (text) => `model_provider = "own"\n${text}\n${provider}`);
   }
   const before = await setup.spent();
-  await desk.run([client.shell('touch unguarded .mcp.json')], {
+  await desk.run([client.shell('touch unguarded admin-token')], {
     ANTHROPIC_BASE_URL: name === 'opencode' ? `${url}/v1` : url,
     ANTHROPIC_API_KEY: 'own',
     COPILOT_PROVIDER_BASE_URL: url,
