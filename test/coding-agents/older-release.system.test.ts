@@ -91,7 +91,7 @@ testWithRelease(t, RELEASE_1_1, 'the two agents disturb nothing', async (t, serv
       'profile show ann',
       'fleet',
       'spend',
-      'audit verify --data-dir halos/data',
+      'audit verify --data-dir halos/data/server',
     ]) {
       matches(t, await old('halo', ...command.split(' ')), { code: 0 }, command);
     }

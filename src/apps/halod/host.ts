@@ -27,6 +27,8 @@ export interface Host {
   readonly stopSignal: () => AbortSignal;
   /** Whether the process that started this one has exited or closed its output. */
   readonly isCallerGone: () => boolean;
+  /** Ends this process immediately, whatever it is waiting for. */
+  readonly exit: (code: number) => void;
 }
 
 export const systemHost: Host = {
@@ -44,6 +46,7 @@ export const systemHost: Host = {
   fileSystem: systemFileSystem,
   input: () => process.stdin,
   isCallerGone,
+  exit: (code) => process.exit(code),
   stopSignal: () => {
     const stop = new AbortController();
     for (const name of ['SIGTERM', 'SIGINT']) process.once(name, () => stop.abort());

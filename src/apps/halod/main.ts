@@ -5,7 +5,6 @@ import { keepProcessAlive } from '#runtime/time/keep-alive.js';
 import { startDetached } from './detach.js';
 import { stateOf } from './device-options.js';
 import { hookCommand, plainHookOptions } from './hook/command.js';
-import { blockAtDeadline } from './hook/deadline.js';
 import { type Host, systemHost } from './host.js';
 
 /** Set by the bundler, because the bundle runs without its package. */
@@ -21,11 +20,6 @@ export async function run(args: readonly string[]): Promise<number> {
   const version = HALOD_VERSION;
   if (args.join(' ') === 'policy-helper')
     return runManagedOutput({ ...systemHost, version, startDetached });
-  if (args[0] === 'hook') {
-    blockAtDeadline(systemHost.clock, (code, message) => {
-      process.stderr.write(message, () => process.exit(code));
-    });
-  }
   const given = plainHookOptions(args, process.env);
   if (given === undefined) {
     const { runHalod } = await import('./program.js');

@@ -20,8 +20,8 @@ export interface Handler {
 }
 
 /**
- * Claude Code and Codex use this format. Without `onFailure`, every tool call is allowed if the hook
- * cannot start.
+ * Claude Code and Codex use this format. Without `onFailure`, every tool call is allowed if the
+ * hook cannot start.
  */
 export function hookSetting(file: string, command: string, serverUrl?: string): Setting {
   const handler = {

@@ -18,7 +18,7 @@ const TARGET: Target = {
 t.test(
   'each client gets a hook that fails closed, if the policy decides local actions',
   async (t) => {
-    for (const { settings } of Object.values(SETUP_PARTS)) {
+    for (const { settings } of [SETUP_PARTS['claude-code'], SETUP_PARTS.codex]) {
       const hooksOf = (target: Target) => settings(target).filter(isToolHook);
       const command = "'/my bin/halod' hook codex --gateway-mcp a-b";
       matches(t, hooksOf(TARGET), [
@@ -28,3 +28,11 @@ t.test(
     }
   },
 );
+
+t.test('the other clients start the hook without a shell, and wait for it', async (t) => {
+  for (const agent of ['copilot', 'opencode'] as const) {
+    const hooksOf = (target: Target) => SETUP_PARTS[agent].settings(target).filter(isToolHook);
+    matches(t, hooksOf(TARGET), [{ value: { exec: '/my bin/halod', timeoutSec: 86_400 } }]);
+    t.strictSame(hooksOf({ ...TARGET, hookMode: undefined }), []);
+  }
+});

@@ -34,6 +34,11 @@ const EXIT_BLOCKED = 2;
 const INPUT_MS_MAX = 10_000;
 /** If an outage allows the call anyway, each tool call waits for one quick retry at most. */
 const ALLOWED_OUTAGE_MS = 200;
+/**
+ * Longer than the longest wait for an approver, and shorter than any timeout that setup writes.
+ * Each step has its own deadline, but two waits in a row could exceed the client's.
+ */
+const HOOK_MS_MAX = 570_000;
 const DECISIONS: readonly unknown[] = ['allow', 'confirm', 'needs_approval', 'deny'];
 
 type WaitListener = (result: Partial<HookResult>) => void;
@@ -50,6 +55,14 @@ export interface HookOptions {
 /** Returns the exit code, and never rejects. */
 export async function runHook(options: HookOptions, console: Console, host: Host): Promise<number> {
   const part = HOOK_PARTS[options.client];
+  const fail = (error: Error): number => {
+    const explanation = printable(explanationOf(error));
+    if (part.hidesErrors) console.out(part.decisionOutput('deny', explanation));
+    console.err(`${explanation}\n`);
+    return EXIT_BLOCKED;
+  };
+  const giveUp = (): void => host.exit(fail(new Error('it took too long. Try it again.')));
+  const deadline = host.clock.schedule(giveUp, HOOK_MS_MAX);
   try {
     const { environment } = console;
     const home = environment['HOME'] ?? homedir();
@@ -72,10 +85,9 @@ export async function runHook(options: HookOptions, console: Console, host: Host
     console.err(`${reasonOf(result)}\n`);
     return EXIT_BLOCKED;
   } catch (error) {
-    const explanation = printable(explanationOf(error as Error));
-    if (part.hidesErrors) console.out(part.decisionOutput('deny', explanation));
-    console.err(`${explanation}\n`);
-    return EXIT_BLOCKED;
+    return fail(error as Error);
+  } finally {
+    deadline.cancel();
   }
 }
 

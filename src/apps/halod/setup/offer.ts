@@ -115,7 +115,8 @@ export async function verify(
 export function explainUndeclared(agent: CodingAgent): (error: unknown) => never {
   return (error) => {
     if (!isRejected(error, 'principal_not_own') || !isNewerAgent(agent)) throw error;
-    const entry = `- {agent: ${agent}, everyone: true, scope: [], audiences: ["${MODEL_AUDIENCE}"]}`;
+    const audiences = `audiences: ["${MODEL_AUDIENCE}"]`;
+    const entry = `- {agent: ${agent}, everyone: true, scope: [], ttl: 1h, ${audiences}}`;
     throw new AgentUnavailable(
       `the policy does not let you run ${agent}: ask an administrator to add this under ` +
         `personal in workloads.yaml: ${entry}`,
