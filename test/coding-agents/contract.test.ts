@@ -2,7 +2,7 @@
  * What every adapter must do, on the events that its real program sent. Commands are only decided,
  * never run.
  */
-import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { CODING_AGENTS, type CodingAgent } from '#coding-agents/names.js';
@@ -131,6 +131,12 @@ const CONTRACT: Record<string, (t: Test, scene: Scene) => Promise<void>> = {
     matches(t, await confirmInConsole(site, agent, denial), { agent, status: 'confirmed' });
     t.equal(await call('shell', push), 'allow');
     matches(t, await call('shell', push), CONFIRMATION_LINK, 'only once');
+  },
+
+  async 'replacing the only copy of a file needs a confirmation'(t, { laptop, call }) {
+    laptop.write('thesis.md', 'Years of work.\n');
+    utimesSync(laptop.path('thesis.md'), 1, 1);
+    matches(t, await call('write', 'thesis.md'), CONFIRMATION_LINK);
   },
 
   async 'a call is allowed once it is approved'(t, { call }) {

@@ -3,6 +3,7 @@
 import { isRecord } from '#runtime/json.js';
 import { requireKnownFormat } from '../hooks/event-format.js';
 import { decisionOutput, noticeOutput } from '../hooks/output.js';
+import { senderText } from '../hooks/sender.js';
 import type { HookPart, ReportedServer, Tool } from '../parts/hook.js';
 import { claudeCodeAsks, isPrintMode } from './asking.js';
 import { isCursorEvent, translateCursorEvent } from './cursor.js';
@@ -11,7 +12,7 @@ import { FILES } from './files.js';
 const SHELL: Tool = { kind: 'shell', key: 'command' };
 const TOOLS = new Map<string, Tool>([
   ['Bash', SHELL],
-  ['PowerShell', { kind: 'unparsed-shell', key: 'command' }],
+  ['PowerShell', { kind: 'shell', key: 'command', language: 'powershell' }],
   ['Read', { kind: 'read', key: 'file_path' }],
   ['Grep', { kind: 'search', key: 'glob', facts: { printed: true } }],
   ['Glob', { kind: 'search', key: 'pattern', facts: { namesOnly: true } }],
@@ -29,8 +30,14 @@ export const hook: HookPart = {
   toolEventOf(event, { home, environment }) {
     if (isCursorEvent(event)) {
       const fields = translateCursorEvent(event, home);
-      // Cursor is not known to enforce a request for confirmation.
-      return { fields, start: String(fields['project']), canConfirm: false, mayUseGateway: false };
+      return {
+        fields,
+        start: String(fields['project']),
+        // Cursor is not known to enforce a request for confirmation.
+        canConfirm: false,
+        mayUseGateway: false,
+        sender: senderText('cursor', event['cursor_version']),
+      };
     }
     requireKnownFormat(event);
     return {
@@ -41,8 +48,11 @@ export const hook: HookPart = {
       server: reportedServerOf(event['mcp_server']),
     };
   },
-  // Monitor can run a command in the background.
-  toolOf: (name, input) => (name === 'Monitor' && 'command' in input ? SHELL : TOOLS.get(name)),
+  toolOf(name, input) {
+    // Monitor can run a command in the background, and does not name its shell.
+    const isAnyShell = name === 'Monitor' || (name === 'Bash' && input['isAnyShell'] === true);
+    return isAnyShell && 'command' in input ? { ...SHELL, language: 'either' } : TOOLS.get(name);
+  },
   serverSpelling: (name) => name,
   localTablesIn: ({ projects }, directories) =>
     isRecord(projects) ? directories.map((directory) => projects[directory]) : [],

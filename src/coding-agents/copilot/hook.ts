@@ -6,14 +6,14 @@ import { FLAT_OUTPUT } from '../hooks/output.js';
 import type { HookPart, HookProcess, Tool } from '../parts/hook.js';
 import { readJsonFile } from '../settings/json-file.js';
 import { callOf, isTranslated } from './events.js';
-import { FILES } from './files.js';
+import { directoryOf, FILES } from './files.js';
 
 const READ: Tool = { kind: 'read', key: 'path' };
 const WRITE: Tool = { kind: 'write', key: 'path' };
 const GREP: Tool = { kind: 'search', key: 'glob', facts: { printed: true } };
 const TOOLS = new Map<string, Tool>([
   ['bash', { kind: 'shell', key: 'command' }],
-  ['powershell', { kind: 'unparsed-shell', key: 'command' }],
+  ['powershell', { kind: 'shell', key: 'command', language: 'powershell' }],
   ['view', READ],
   ['create', WRITE],
   ['edit', WRITE],
@@ -38,8 +38,16 @@ export const hook: HookPart = {
     // An MCP tool is `SERVER-TOOL`, and no built-in tool has a hyphen.
     const names = tool.includes('-') ? mcpNames(tool, '-', serversOf(process, start)) : [];
     const [name = tool, ...otherNames] = names;
+    const directory = directoryOf(FILES.userFiles(process.home, process.environment).file);
     return {
-      fields: { tool_name: name, tool_input: input, session_id: session, cwd: event['cwd'] },
+      fields: {
+        tool_name: name,
+        tool_input: input,
+        session_id: session,
+        cwd: event['cwd'],
+        // It is created when the session begins, which tells earlier work from the session's own.
+        transcript_path: join(directory, 'session-state', String(session)),
+      },
       start,
       canConfirm: isInteractive(process.environment),
       mayUseGateway: false,

@@ -1,7 +1,8 @@
 /** The settings that connect Copilot CLI to Halos. */
 import { shellWord } from '#cli/program/shell-word.js';
+import { powerShellWord } from '#cli/program/windows-word.js';
 import type { SetupPart, Target } from '../parts/setup.js';
-import { commandLine } from '../settings/command-line.js';
+import { tokenLine } from '../settings/command-line.js';
 import {
   directHookSettings,
   directHooksIn,
@@ -61,7 +62,7 @@ export const setup: SetupPart = {
 /** `file` is the main file. The line is harmless after `--undo` has removed the script. */
 export function loadingAdvice(file: string): string {
   const script = scriptOf(file);
-  const literal = `'${script.replaceAll("'", "''")}'`;
+  const literal = powerShellWord(script);
   const line = script.endsWith('.ps1')
     ? `if (Test-Path ${literal}) { . ${literal} }`
     : `[ ! -f ${shellWord(script)} ] || . ${shellWord(script)}`;
@@ -81,7 +82,7 @@ function settings(target: Target): Setting[] {
     [BASE_URL]: isOpenAi ? `${gatewayUrl}/v1` : gatewayUrl,
     [TYPE]: dialect,
     ...(isOpenAi && { COPILOT_PROVIDER_WIRE_API: 'responses' }),
-    [KEY_COMMAND]: commandLine(tokenCommand(target, MODEL_AUDIENCE), target),
+    [KEY_COMMAND]: tokenLine(tokenCommand(target, MODEL_AUDIENCE), target),
     // Its own is that of the provider's SDK, which the gateway cannot tell from other programs.
     COPILOT_PROVIDER_HEADERS: 'User-Agent: copilot-cli',
     [MODEL]: isOpenAi ? OPENAI_MODEL : product.defaultModel,

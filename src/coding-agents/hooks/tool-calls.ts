@@ -1,15 +1,16 @@
 /** Maps a coding agent's tool calls to actions. */
-import { basename, isAbsolute, join } from 'node:path';
+import { basename } from 'node:path';
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import { canonicalHost } from '#policy/request/egress.js';
 import type { CodingAgent } from '../names.js';
 import { settingsDirectory } from '../parts/files.js';
 import type { Tool } from '../parts/hook.js';
 import { HOOK_PARTS } from '../registry/hook.js';
-import { shellCall, unparsedCall } from '../shell/shell.js';
+import { shellCall } from '../shell/shell.js';
 import { ActionList, type LocalCall, summaryOf, UnusableCall } from './actions.js';
 import type { AccessFacts } from './facts.js';
 import { type Access, Files, type Workspace } from './files.js';
+import { isRooted } from './paths.js';
 
 /** The name of each agent's settings directory, in a home directory or a project. */
 export const SETTINGS_DIRECTORIES: readonly string[] = Object.values(HOOK_PARTS).flatMap(
@@ -18,6 +19,9 @@ export const SETTINGS_DIRECTORIES: readonly string[] = Object.values(HOOK_PARTS)
     ...(files.projectDirectory === undefined ? [] : [files.projectDirectory]),
   ],
 );
+
+/** The fields in which a file tool gets a file's whole new content. An edit has none of them. */
+const CONTENT_KEYS = ['content', 'contents', 'file_text'];
 
 /**
  * `mcp__ops__deploy` becomes `ops/deploy`. A built-in tool gets its client's name:
@@ -54,12 +58,14 @@ export function builtInCall(tool: Tool, input: JsonObject, workspace: Workspace)
   const { key } = tool;
   switch (tool.kind) {
     case 'shell':
-      return shellCall(textIn(input, key), {
-        settingsDirectories: SETTINGS_DIRECTORIES,
-        ...workspace,
-      });
-    case 'unparsed-shell':
-      return unparsedCall(textIn(input, key));
+      return shellCall(
+        textIn(input, key),
+        {
+          settingsDirectories: SETTINGS_DIRECTORIES,
+          ...workspace,
+        },
+        tool.language,
+      );
     case 'read':
       return fileCall('file:read', textIn(input, key), input, workspace);
     case 'write':
@@ -79,7 +85,9 @@ function fileCall(
   input: JsonObject,
   workspace: Workspace,
 ): LocalCall {
-  const actions = accessOf(action, [path], workspace, { printed: action === 'file:read' });
+  const whole = CONTENT_KEYS.map((key) => input[key]).find((one) => typeof one === 'string');
+  const facts = { printed: action === 'file:read' };
+  const actions = accessOf(action, [path], workspace, facts, whole);
   if (action === 'file:read') return { actions, arguments: { path } };
   const { content } = input;
   const change = typeof content === 'string' ? content : JSON.stringify(sorted(input));
@@ -98,9 +106,9 @@ function searchCall(
   // The agent uses only one of the two fields, and it is not known which.
   const roots = listed.length === 0 || input['path'] ? [path, ...listed] : listed;
   const pattern = input[key] ? textIn(input, key) : '';
-  const isRooted = isAbsolute(pattern) || pattern.startsWith('~');
+  const isWhole = isRooted(pattern) || pattern.startsWith('~');
   const matches = roots.map((root) =>
-    isRooted ? pattern : join(root, pattern.startsWith('!') ? '' : pattern),
+    isWhole ? pattern : `${root}/${pattern.startsWith('!') ? '' : pattern}`,
   );
   const actions = accessOf('file:read', [...roots, ...matches], workspace, facts);
   const searched = listed.length === 0 ? { path } : { paths: roots };
@@ -112,10 +120,14 @@ function accessOf(
   paths: readonly string[],
   workspace: Workspace,
   facts: Partial<AccessFacts>,
+  content?: string,
 ): LocalCall['actions'] {
   const actions = new ActionList();
   const files = new Files(workspace, actions);
-  for (const value of paths) files.add(action, { value, computed: false }, facts);
+  for (const text of paths.map((value) => ({ value, computed: false }))) {
+    if (action === 'file:write' && content !== undefined) files.addReplacement(text, content);
+    else files.add(action, text, facts);
+  }
   const { all } = actions;
   // `Files` skips devices such as /dev/null, but every call needs at least one action.
   return all.length > 0 ? all : [{ action, resource: '/dev/null', inside: false, computed: false }];

@@ -10,7 +10,8 @@ const WRITE: Tool = { kind: 'write', key: 'filePath' };
 const PATCH: Tool = { kind: 'patch', key: 'patchText' };
 const NAMES: Tool = { kind: 'search', key: 'pattern', facts: { namesOnly: true } };
 const TOOLS = new Map<string, Tool>([
-  ['bash', { kind: 'shell', key: 'command' }],
+  // It has this name in every shell.
+  ['bash', { kind: 'shell', key: 'command', language: 'either' }],
   ['read', { kind: 'read', key: 'filePath' }],
   ['write', WRITE],
   ['edit', WRITE],

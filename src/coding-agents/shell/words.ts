@@ -2,6 +2,7 @@
 import type { Assignment, CommandArgument, ParameterExpansionPart, Word, WordPart } from 'unbash';
 import { ARGS_MAX, PATH_LENGTH_MAX, UnusableCall } from '../hooks/actions.js';
 import type { Text, Workspace } from '../hooks/files.js';
+import { windowsFolder } from '../hooks/paths.js';
 import { guessesOf, known, unknown, type Variables } from './variables.js';
 
 /** What words are expanded with. */
@@ -65,7 +66,7 @@ export function joined(parts: readonly WordPart[], scope: Scope, splits = false)
   return texts;
 }
 
-function concatenated(start: Text, ending: Text): Text {
+export function concatenated(start: Text, ending: Text): Text {
   const value = start.value + ending.value;
   if (!start.computed && !ending.computed) return known(value);
   // A longer text is no path, and its guesses would be costly.
@@ -115,7 +116,7 @@ function variable(name: string, source: string, scope: Scope, splits: boolean): 
   if (own?.computed) return unknown(source, own.guesses);
   if (own !== undefined) return splits ? known(own.value.replace(/^$|\s+/g, SPLIT)) : own;
   if (name === 'HOME') return known(home);
-  const moved = settingsVariables?.get(name);
+  const moved = settingsVariables?.get(name) ?? windowsFolder(name, scope.workspace);
   if (moved !== undefined) return known(moved);
   if (name === 'PWD') return known('.');
   if (name === 'TMPDIR' && temporary) return unknown(source, [temporary]);

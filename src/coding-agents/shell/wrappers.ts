@@ -1,5 +1,7 @@
 /** The programs that run another command, and where that command starts in their arguments. */
 import { foundPaths } from './files.js';
+import type { Inner } from './inner.js';
+import { innerOfWindowsShell } from './windows.js';
 import type { Argument } from './words.js';
 
 interface Wrapper {
@@ -80,14 +82,6 @@ function afterDashes(name: string): [string, Wrapper] {
   return [name, { after: '--' }];
 }
 
-/** The command or script that a wrapper or shell runs. */
-export type Inner =
-  | { readonly command: readonly Argument[]; readonly options: readonly Argument[] }
-  /** Shell source, which is these arguments joined by spaces. */
-  | { readonly script: readonly Argument[] }
-  /** Shell source on standard input. */
-  | { readonly readsScript: true };
-
 export function innerOf(program: string, args: readonly Argument[]): Inner | undefined {
   if (SHELLS.has(program)) return ofShell(args);
   if (program === 'eval') return { script: args };
@@ -102,7 +96,7 @@ export function innerOf(program: string, args: readonly Argument[]): Inner | und
   if (program === 'command' && /^-p?[vV]$/.test(args[0]?.value ?? '')) return undefined;
   const withSubcommand = WRAPPERS.get(`${program} ${args[0]?.value}`);
   const wrapper = withSubcommand ?? WRAPPERS.get(program);
-  if (wrapper === undefined) return undefined;
+  if (wrapper === undefined) return innerOfWindowsShell(program, args);
   const start = commandStart(wrapper, args, withSubcommand ? 1 : 0);
   const command = args.slice(start);
   return program === 'watch' ? { script: command } : { command, options: args.slice(0, start) };

@@ -21,7 +21,7 @@ function run(tests: string, ...more: string[]) {
 
 t.test('the examples of halo init pass, also as Windows saves them', async (t) => {
   const saved = `\ufeff${readStarterFile('tests.yaml').replaceAll('\n', '\r\n')}`;
-  t.strictSame(await run(saved), { exitCode: 0, out: '62 passed, 0 failed\n', err: '' });
+  t.strictSame(await run(saved), { exitCode: 0, out: '66 passed, 0 failed\n', err: '' });
 });
 
 t.test('an example can name its user, teams, directory and arguments', async (t) => {
@@ -36,6 +36,11 @@ tests:
   - {action: "model:call", principal: "User::bob", resource: "Model::a", expect: deny}
 `);
   t.equal(out, '7 passed, 0 failed\n');
+});
+
+t.test('an example can be in PowerShell', async (t) => {
+  const { out } = await run('tests: [{powershell: "ri -Recurse ~", expect: confirm}]');
+  t.equal(out, '1 passed, 0 failed\n');
 });
 
 t.test('a failure names the action and policy that decided, and exits with code 1', async (t) => {

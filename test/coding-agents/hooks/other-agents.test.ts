@@ -15,6 +15,7 @@ async function actionsOf(client: CodingAgent, event: object): Promise<string[]> 
 t.test('Copilot CLI’s tools become actions', async (t) => {
   const cases: [string, unknown, string[]][] = [
     ['bash', '{"command":"make"}', ['shell:run make']],
+    ['powershell', { command: 'Get-Content a' }, ['shell:run cat', 'file:read /shop/a']],
     ['write_bash', { shellId: '1', input: 'make' }, ['shell:run make']],
     ['edit', { path: 'a', old_str: '', new_str: '' }, ['file:write /shop/a']],
     ['str_replace_editor', { command: 'view', path: 'a' }, ['file:read /shop/a']],

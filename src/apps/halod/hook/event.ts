@@ -10,6 +10,7 @@ import type { ToolEvent } from '#coding-agents/parts/hook.js';
 import { HOOK_PARTS } from '#coding-agents/registry/hook.js';
 import { isRecord, parseObject } from '#runtime/json.js';
 import { readCapped } from '#runtime/read-capped.js';
+import { attempt } from './disk.js';
 import { type EventSource, goesToGateway } from './gateway-route.js';
 import { repositoryName } from './remote.js';
 import { workspaceOf } from './workspace.js';
@@ -29,6 +30,8 @@ export interface HookBody extends LocalCall {
   readonly project: string;
   readonly repository?: string;
   readonly canConfirm: boolean;
+  /** Sent as a header. */
+  readonly sender?: string;
 }
 
 export async function readEvent(input: NodeJS.ReadableStream): Promise<string> {
@@ -63,6 +66,7 @@ export async function bodyOf(given: string | SentEvent, source: EventSource): Pr
   const { home } = source;
   const sentEvent = typeof given === 'string' ? parseEvent(given, source) : given;
   const { fields: event, start, canConfirm, mayUseGateway, server, adapter, agent } = sentEvent;
+  const sender = sentEvent.sender ?? (adapter === agent ? undefined : adapter);
   const field = (key: string): string => {
     const value = event[key];
     if (typeof value === 'string' && value !== '') return value;
@@ -76,7 +80,7 @@ export async function bodyOf(given: string | SentEvent, source: EventSource): Pr
   if (sent === undefined) throw new UnusableCall('the event has no tool_input');
   // A free-form tool has text as its input, instead of an object.
   const input = (isRecord(sent) ? sent : { input: sent }) as JsonObject;
-  const position = { cwd: directory, start, transcript: event['transcript_path'] };
+  const position = { cwd: directory, start, session, transcript: event['transcript_path'] };
   const workspace = workspaceOf(position, input, source, realPath);
   const own =
     mayUseGateway && (await goesToGateway({ tool, directory, server }, source))
@@ -94,6 +98,7 @@ export async function bodyOf(given: string | SentEvent, source: EventSource): Pr
     directory: workspace.directory,
     project: workspace.projects[0] ?? directory,
     ...(repository && { repository }),
+    ...(sender && { sender }),
   };
   return { ...call, agent, session, tool, ...located, canConfirm };
 }
@@ -121,12 +126,4 @@ function realPath(path: string, links = 0): string {
   const own = join(parent, basename(path));
   const target = links < LINKS_MAX ? attempt(() => readlinkSync(own)) : undefined;
   return target === undefined ? own : realPath(resolve(parent, target), links + 1);
-}
-
-function attempt(work: () => string | undefined): string | undefined {
-  try {
-    return work();
-  } catch {
-    return undefined;
-  }
 }

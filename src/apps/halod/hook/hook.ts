@@ -1,11 +1,12 @@
 /**
  * `halod hook`. Clients run the tool if their hook crashes or times out, so every step here
- * has a deadline, and a failure is exit code 2, which blocks the call. The exceptions are an outage
+ * has a deadline, and a failure blocks the call. The exceptions are an outage
  * after the server has sent `onOutage: allow`, and an unreadable event in observe mode.
  */
 import { homedir } from 'node:os';
 import { type Console, printable } from '#cli/program/console.js';
 import { UnusableCall } from '#coding-agents/hooks/actions.js';
+import { SENDER_HEADER } from '#coding-agents/hooks/sender.js';
 import { type CodingAgent, isNewerAgent } from '#coding-agents/names.js';
 import { HOOK_PARTS } from '#coding-agents/registry/hook.js';
 import { parseObject } from '#runtime/json.js';
@@ -22,6 +23,7 @@ import { decideOnce } from '../shared-decision.js';
 import type { StateDirectory } from '../state.js';
 import { startUpkeep } from '../upkeep.js';
 import { ApprovalWait } from './approval-wait.js';
+import { block, EXIT_BLOCKED } from './block.js';
 import { bodyOf, type HookBody, parseEvent, readEvent, unreadableCall } from './event.js';
 import type { EventSource } from './gateway-route.js';
 import { decideOnOlderServer, withFallback } from './older-servers.js';
@@ -29,7 +31,6 @@ import { HookRequests, InterceptedCall } from './outage.js';
 import { type HookResult, reasonOf, responseOf } from './responses.js';
 import { SeenKills } from './seen-kills.js';
 
-const EXIT_BLOCKED = 2;
 /** Clients write the whole event immediately. */
 const INPUT_MS_MAX = 10_000;
 /** If an outage allows the call anyway, each tool call waits for one quick retry at most. */
@@ -55,12 +56,8 @@ export interface HookOptions {
 /** Returns the exit code, and never rejects. */
 export async function runHook(options: HookOptions, console: Console, host: Host): Promise<number> {
   const part = HOOK_PARTS[options.client];
-  const fail = (error: Error): number => {
-    const explanation = printable(explanationOf(error));
-    if (part.hidesErrors) console.out(part.decisionOutput('deny', explanation));
-    console.err(`${explanation}\n`);
-    return EXIT_BLOCKED;
-  };
+  const fail = (error: Error): number =>
+    block(options.client, printable(explanationOf(error)), console, host.platform);
   const giveUp = (): void => host.exit(fail(new Error('it took too long. Try it again.')));
   const deadline = host.clock.schedule(giveUp, HOOK_MS_MAX);
   try {
@@ -205,8 +202,9 @@ class Hook {
   private async send(retryUntilMs = Infinity): Promise<Partial<HookResult>> {
     const { device, state } = this;
     const requests = new HookRequests(device, state, this.host);
-    const post = async (body: HookBody) => {
-      const call = { path: '/hooks/calls', body };
+    const post = async ({ sender, ...body }: HookBody) => {
+      const headers = sender === undefined ? {} : { [SENDER_HEADER]: sender };
+      const call = { path: '/hooks/calls', body, headers };
       const result = await requests.call<HookResult>(call, retryUntilMs !== Infinity);
       if (DECISIONS.includes(result.decision)) return result;
       throw new ForeignResponse('the server returned no decision', 200);
