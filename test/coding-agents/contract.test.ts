@@ -167,6 +167,12 @@ const CONTRACT: Record<string, (t: Test, scene: Scene) => Promise<void>> = {
     }
   },
 
+  async 'its managed installation is a valid script with the hook'(t, { agent, laptop }) {
+    const script = await laptop.must(`setup ${agent} --print --managed`);
+    matches(t, script, new RegExp(`/opt/halod/halod\\W+(?:args\\W+)?hook\\W+${agent}`));
+    matches(t, await laptop.shell('/bin/sh -n', script), { code: 0, err: '' });
+  },
+
   async 'a repeated setup changes nothing, and --undo restores all'(t, { agent, laptop, own }) {
     laptop.variables = {};
     t.notMatch(await laptop.must(`setup ${agent} --with-models`), /Updated/);
