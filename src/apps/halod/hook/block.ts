@@ -15,10 +15,9 @@ export function block(
   console: Console,
   platform: NodeJS.Platform,
 ): number {
-  if (platform !== 'win32') {
-    console.err(`${reason}\n`);
-    return EXIT_BLOCKED;
-  }
-  console.out(HOOK_PARTS[client].decisionOutput('deny', reason));
-  return 0;
+  const { decisionOutput, hidesErrors } = HOOK_PARTS[client];
+  if (platform === 'win32' || hidesErrors) console.out(decisionOutput('deny', reason));
+  if (platform === 'win32' && !hidesErrors) return 0;
+  console.err(`${reason}\n`);
+  return EXIT_BLOCKED;
 }

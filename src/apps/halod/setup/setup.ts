@@ -1,4 +1,5 @@
 /** `halod setup`: verifies the gateway as the client's agent, and writes the settings. */
+import { existsSync } from 'node:fs';
 import { type Console, printable } from '#cli/program/console.js';
 import type { UserFiles } from '#coding-agents/parts/files.js';
 import type { Target } from '#coding-agents/parts/setup.js';
@@ -20,6 +21,7 @@ import { copyFileOf, recordedInstallations, recordFileOf } from './installations
 import { filesOf } from './machine.js';
 import {
   type Choice,
+  explainUndeclared,
   INITIALIZE,
   isUnavailable,
   type Offer,
@@ -43,14 +45,17 @@ export interface Setup extends Choice {
 /** Changes nothing unless the gateway accepts the agent. */
 export async function setUp(setup: Setup, device: Device): Promise<void> {
   const { name, console, host } = setup;
-  const { title, program } = PRODUCTS[name];
+  const { title, program, keepsLogin } = PRODUCTS[name];
   const offer = await offerOf(setup, device).catch((error) => repeatOffline(setup, error));
   if (offer === undefined) return;
   const { gatewayUrl, hookMode } = offer;
-  if (gatewayUrl === undefined) await verifyAgent(device, name);
-  else await verify(device, name, { audience: MODEL_AUDIENCE, url: `${gatewayUrl}/v1/models` });
+  const verified =
+    gatewayUrl === undefined
+      ? verifyAgent(device, name)
+      : verify(device, name, { audience: MODEL_AUDIENCE, url: `${gatewayUrl}/v1/models` });
+  await verified.catch(explainUndeclared(name));
   const mcp = await usableServers(setup, offer, device);
-  const { sessions } = SETUP_PARTS[name];
+  const { sessions, remainingStep } = SETUP_PARTS[name];
   const isSignedIn = await SETUP_PARTS[name].hasLogin(ownFiles(setup), console.environment);
   const { file } = ownFiles(setup);
   const earlierProviders =
@@ -62,6 +67,7 @@ export async function setUp(setup: Setup, device: Device): Promise<void> {
     gatewayUrl === undefined
       ? `${title} is ${agent}. It keeps its own login, and Halos sees none of its model calls.`
       : `${title} uses ${gatewayUrl} as ${agent}.`,
+    gatewayUrl === undefined && keepsLogin && `To send them through Halos, add --with-models.`,
     mcp.length > 0 && `MCP servers: ${mcp.map((one) => one.name).join(', ')}`,
     hookMode !== undefined && `Its tool calls are checked in ${hookMode} mode.`,
     hookMode !== undefined &&
@@ -69,6 +75,7 @@ export async function setUp(setup: Setup, device: Device): Promise<void> {
     ...(gatewayUrl !== undefined && isSignedIn ? loginNotice(setup, hookMode) : []),
     gatewayUrl === undefined ? leavingNotice : sessions?.joiningNotice(file, isSignedIn),
     ...files.map((one) => `Updated ${one}`),
+    gatewayUrl !== undefined && remainingStep?.(ownFiles(setup)),
     `Run \`${program}\` as usual. To revert, run \`halod setup ${name} --undo\`.`,
     host.platform === 'win32' &&
       `Where a message names \`halod\`, type \`${programCommand(console.environment, host)}\`.`,
@@ -107,6 +114,7 @@ export async function setUpWorkload(
   print(setup.console, [
     `${PRODUCTS[setup.name].title} uses ${gatewayUrl} as this workload, and renews its own token.`,
     ...files.map((file) => `Updated ${file}`),
+    SETUP_PARTS[setup.name].remainingStep?.(ownFiles(setup)),
   ]);
 }
 
@@ -137,7 +145,7 @@ export async function undo(setup: Setup): Promise<void> {
     setup.host.random,
     await replacementOf(setup),
   );
-  const lines = files.map((file) => `Restored ${file}`);
+  const lines = files.map((file) => `${existsSync(file) ? 'Restored' : 'Removed'} ${file}`);
   print(setup.console, files.length === 0 ? ['Nothing to undo.'] : [...lines, leavingNotice]);
 }
 

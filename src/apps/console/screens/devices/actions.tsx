@@ -2,7 +2,7 @@
 import type { VNode } from 'preact';
 import { windowsEnrollment } from '#actors/devices/windows-enrollment.js';
 import { CODING_AGENTS } from '#coding-agents/names.js';
-import { agentsCalling, PRODUCTS } from '#coding-agents/registry/product.js';
+import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { path } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import type { Catalog, Device } from '../../api/types.js';
@@ -18,7 +18,6 @@ interface EnrollmentToken {
 }
 
 const AGENT_CHOICES = CODING_AGENTS.map((agent) => [agent, PRODUCTS[agent].title] as const);
-const ALL_AGENTS = new Intl.ListFormat('en').format(AGENT_CHOICES.map(([, title]) => title));
 
 const DEVICE_FIELDS: readonly Field[] = [
   { name: 'name', label: 'Device name', hint: 'Such as work-laptop.' },
@@ -36,7 +35,7 @@ const DEVICE_FIELDS: readonly Field[] = [
     name: 'client',
     label: 'Coding agent',
     choices: [
-      ['auto', `${ALL_AGENTS}, where a gateway serves them`],
+      ['auto', 'Every installed agent that Halos can serve'],
       ...AGENT_CHOICES,
       ['none', 'None'],
     ],
@@ -46,7 +45,10 @@ const DEVICE_FIELDS: readonly Field[] = [
 function clientsOf({ client = 'none' }: Values, catalogs: readonly Catalog[]): string[] {
   if (client !== 'auto') return client === 'none' ? [] : [client];
   const dialects = new Set(catalogs.flatMap(({ models }) => models.map((one) => one.dialect)));
-  return [...dialects].flatMap(agentsCalling);
+  return CODING_AGENTS.filter(
+    (agent) =>
+      PRODUCTS[agent].keepsLogin || PRODUCTS[agent].dialects.some((one) => dialects.has(one)),
+  );
 }
 
 /** Quotes a name as one shell argument. */
@@ -89,8 +91,8 @@ function Instructions({
       />
       <p>
         The command downloads <code>halod</code>, which needs Node.js 20.15 or newer, and enrolls
-        the device{clients.length > 0 && ', then connects its coding agents to the gateway'}. The
-        token works once and expires <Time at={issued.expiresAt} />.
+        the device{clients.length > 0 && ', then connects its coding agents to Halos'}. The token
+        works once and expires <Time at={issued.expiresAt} />.
       </p>
       <details>
         <summary>Show only the token</summary>
