@@ -62,11 +62,9 @@ t.test('a move keeps kills, archives and checkpoints, and the files can then go'
   );
   matches(t, await move(), { code: 0, out: /already uses PostgreSQL/ });
   rmSync(join(setup.home, 'halos/data/server'), { recursive: true });
-  const verified = await setup.run(
-    'halo-verify',
-    ...['--database-url-file', 'halos/secrets/database-url'],
-    ...['--audit-archive-dir', 'halos/data/archive'],
-  );
+  const live = ['--database-url-file', 'halos/secrets/database-url'];
+  const archives = ['--audit-archive-dir', 'halos/data/archive'];
+  const verified = await setup.run('halo-verify', ...live, ...archives);
   matches(t, verified, { code: 0, out: /^verified/ });
   await setup.up();
   matches(t, await setup.must('halo', 'status'), /backend +postgres/);

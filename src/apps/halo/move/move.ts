@@ -26,6 +26,8 @@ export interface MoveRequest {
   readonly insecureTls: boolean;
 }
 
+/** Another volume, or a file system without hard links. */
+const CANNOT_LINK = ['EXDEV', 'EPERM', 'ENOTSUP'];
 const STOP_ADVICE =
   'The database is ready. Stop Halos, which interrupts running agents, and repeat this command.';
 
@@ -86,7 +88,7 @@ async function carryArchives(from: string, to: string): Promise<void> {
     makeFolder(dirname(target));
     await rm(target, { force: true });
     await link(source, target).catch(async (error: unknown) => {
-      if (!['EXDEV', 'EPERM', 'ENOTSUP'].some((code) => hasCode(error, code))) throw error;
+      if (!CANNOT_LINK.some((code) => hasCode(error, code))) throw error;
       await copyOne(source, target);
     });
   }
