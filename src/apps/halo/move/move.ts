@@ -84,7 +84,8 @@ async function carryArchives(from: string, to: string): Promise<void> {
   if (from === to) return;
   makeFolder(to);
   for (const name of existsSync(from) ? await filesBelow(from) : []) {
-    const [source, target] = [join(from, name), join(to, name)];
+    const source = join(from, name);
+    const target = join(to, name);
     makeFolder(dirname(target));
     await rm(target, { force: true });
     await link(source, target).catch(async (error: unknown) => {
