@@ -1,6 +1,7 @@
 /** Claude Code's hook events and tools. */
 
 import { isRecord } from '#runtime/json.js';
+import { requireKnownFormat } from '../hooks/event-format.js';
 import { decisionOutput, noticeOutput } from '../hooks/output.js';
 import { senderText } from '../hooks/sender.js';
 import type { HookPart, ReportedServer, Tool } from '../parts/hook.js';
@@ -38,6 +39,7 @@ export const hook: HookPart = {
         sender: senderText('cursor', event['cursor_version']),
       };
     }
+    requireKnownFormat(event);
     return {
       fields: event,
       start: environment['CLAUDE_PROJECT_DIR'],

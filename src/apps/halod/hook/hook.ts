@@ -1,12 +1,12 @@
 /**
- * `halod hook`. Both clients run the tool if their hook crashes or times out, so every step here
+ * `halod hook`. Clients run the tool if their hook crashes or times out, so every step here
  * has a deadline, and a failure blocks the call. The exceptions are an outage
  * after the server has sent `onOutage: allow`, and an unreadable event in observe mode.
  */
 import { type Console, printable } from '#cli/program/console.js';
 import { UnusableCall } from '#coding-agents/hooks/actions.js';
 import { SENDER_HEADER } from '#coding-agents/hooks/sender.js';
-import type { CodingAgent } from '#coding-agents/names.js';
+import { type CodingAgent, isNewerAgent } from '#coding-agents/names.js';
 import { HOOK_PARTS } from '#coding-agents/registry/hook.js';
 import { parseObject } from '#runtime/json.js';
 import type { Device } from '../device.js';
@@ -24,9 +24,9 @@ import type { StateDirectory } from '../state.js';
 import { startUpkeep } from '../upkeep.js';
 import { ApprovalWait } from './approval-wait.js';
 import { block, EXIT_BLOCKED } from './block.js';
-import { bodyOf, type HookBody, readEvent, unreadableCall } from './event.js';
+import { bodyOf, type HookBody, parseEvent, readEvent, unreadableCall } from './event.js';
 import type { EventSource } from './gateway-route.js';
-import { withFallback } from './older-servers.js';
+import { decideOnOlderServer, withFallback } from './older-servers.js';
 import { HookRequests, InterceptedCall } from './outage.js';
 import { type HookResult, reasonOf, responseOf } from './responses.js';
 import { SeenKills } from './seen-kills.js';
@@ -35,7 +35,14 @@ import { SeenKills } from './seen-kills.js';
 const INPUT_MS_MAX = 10_000;
 /** If an outage allows the call anyway, each tool call waits for one quick retry at most. */
 const ALLOWED_OUTAGE_MS = 200;
+/**
+ * Longer than the longest wait for an approver, and shorter than any timeout that setup writes.
+ * Each step has its own deadline, but two waits in a row could exceed the client's.
+ */
+const HOOK_MS_MAX = 570_000;
 const DECISIONS: readonly unknown[] = ['allow', 'confirm', 'needs_approval', 'deny'];
+
+type WaitListener = (result: Partial<HookResult>) => void;
 
 export interface HookOptions {
   readonly client: CodingAgent;
@@ -48,42 +55,53 @@ export interface HookOptions {
 
 /** Returns the exit code, and never rejects. */
 export async function runHook(options: HookOptions, console: Console, host: Host): Promise<number> {
+  const part = HOOK_PARTS[options.client];
+  const fail = (error: Error): number =>
+    block(options.client, printable(explanationOf(error)), console, host.platform);
+  const giveUp = (): void => host.exit(fail(new Error('it took too long. Try it again.')));
+  const deadline = host.clock.schedule(giveUp, HOOK_MS_MAX);
   try {
     const { environment } = console;
     const home = homeOf(environment);
     const source = { ...options, home, environment, directory: host.directory };
     const event = eventText(host);
-    const result = await decideEvent(event, source, host).catch((error: unknown) => {
+    const onWait = ({ link }: Partial<HookResult>): void => {
+      const text = `Halos is waiting for an approver${link ? ` (${link})` : ''}`;
+      if (part.progressOutput !== undefined) console.out(part.progressOutput(printable(text)));
+    };
+    const result = await decideEvent(event, source, host, onWait).catch((error: unknown) => {
       const isUnusable = error instanceof UnusableCall || isRejected(error, 'validation_failed');
       if (!isUnusable) throw error;
       return decideUnreadable(error, source, host);
     });
     const response = responseOf(options.client, result);
     if (response !== '') console.out(response);
-    if (response === '' || !needsExitCode(await event.catch(() => ''), options, host)) return 0;
+    if (response === '') return 0;
+    const parsed = parseObject((await event.catch(() => '')).trim()) ?? {};
+    if (!part.needsExitCode?.(parsed, host.platform, result.decision === 'confirm')) return 0;
     console.err(`${reasonOf(result)}\n`);
     return EXIT_BLOCKED;
   } catch (error) {
-    return block(options.client, printable(explanationOf(error as Error)), console, host.platform);
+    return fail(error as Error);
+  } finally {
+    deadline.cancel();
   }
-}
-
-function needsExitCode(event: string, { client }: HookOptions, { platform }: Host): boolean {
-  return HOOK_PARTS[client].needsExitCode?.(parseObject(event.trim()) ?? {}, platform) ?? false;
 }
 
 async function decideEvent(
   arriving: Promise<string>,
   source: HookOptions & EventSource,
   host: Host,
+  onWait: WaitListener,
 ): Promise<Partial<HookResult>> {
   const event = await arriving;
-  const body = await bodyOf(event, source);
+  const sent = parseEvent(event, source);
+  const body = await bodyOf(sent, source);
   const device = await source.device();
   startUpkeep(device, source.state, host);
   const hook = new Hook(body, device, source.state, host);
-  const call = { event, body, command: host.args };
-  return decideOnce(call, source.state, host, () => hook.decide(source.waitMs, event));
+  const call = { event, id: sent.callId, body, command: host.args };
+  return decideOnce(call, source.state, host, () => hook.decide(source.waitMs, event, onWait));
 }
 
 /**
@@ -158,7 +176,7 @@ class Hook {
     private readonly host: Host,
   ) {}
 
-  async decide(waitMs: number, event = ''): Promise<Partial<HookResult>> {
+  async decide(waitMs: number, event = '', onWait?: WaitListener): Promise<Partial<HookResult>> {
     const startMs = this.host.clock.monotonicMs();
     const deadlineMs = startMs + waitMs;
     // Before the first call, so that a signal during it cannot leave a request behind.
@@ -173,6 +191,7 @@ class Hook {
       throw error;
     }
     if (result.decision !== 'needs_approval' || stop === undefined) return result;
+    onWait?.(result);
     // From here on an outage blocks the call, which is known to need approval.
     const call = { client: this.body.agent, event, stop, deadlineMs };
     const wait = new ApprovalWait(call, this.device, this.state, this.host);
@@ -206,7 +225,9 @@ class Hook {
     } catch (error) {
       // A killed or revoked device must not regain access by going offline.
       if (isDeviceRejected(error)) state.allowsDuringOutage = false;
-      throw error;
+      const mayBeUnknown = isRejected(error, 'validation_failed') && isNewerAgent(this.body.agent);
+      if (!mayBeUnknown) throw error;
+      return decideOnOlderServer(this.body, post, { device, requests }, error);
     }
   }
 }
