@@ -142,7 +142,7 @@ export class Files {
       (one) => this.lossOf(one, 'content', { content }).unrecoverable,
     );
     // New content that keeps most of the old is an edit.
-    this.reportWrite(text, unrecoverable);
+    this.reportWrite(text, unrecoverable, content);
     this.addAccess('file:write', text, unrecoverable ? { unrecoverable } : {});
   }
 
@@ -157,14 +157,15 @@ export class Files {
     return this.reached(steps).every((path) => this.placeOf(path) === 'temporary');
   }
 
-  /** A delete is also a write. An empty path deletes nothing. */
-  addDelete(text: Text, recursive: boolean, canLoseWork = true): void {
+  /** A delete is also a write. An empty path deletes nothing. `content` is written there next. */
+  addDelete(text: Text, recursive: boolean, canLoseWork = true, content?: string): void {
     const guesses = text.guesses?.filter(Boolean);
     const deleted = this.guessed({ ...text, guesses }, this.current);
     for (const path of deleted) {
       // Deleting a link leaves its target, unless a slash follows it.
       const follows = text.value.endsWith('/');
-      const loss = canLoseWork && this.lossOf(path, recursive ? 'tree' : 'file', { follows });
+      const loss =
+        canLoseWork && this.lossOf(path, recursive ? 'tree' : 'file', { follows, content });
       const facts = { deletes: true, recursive, ...loss };
       this.addPath('file:write', path, facts);
       const real = follows ? this.followed(text, path).value : this.paths.inRealParent(path.value);
@@ -197,11 +198,18 @@ export class Files {
 
   /** Adds every file of a patch in Codex's format, and returns their names. */
   addPatch(patch: string): string[] {
-    return [...patch.matchAll(PATCHED_FILE)].map(([, kind, name = '']) => {
+    const headers = [...patch.matchAll(PATCHED_FILE)];
+    return headers.map(({ 1: kind, 2: name = '', index }, position) => {
       const text = { value: name.trim(), computed: false };
-      if (kind === 'Delete File') this.addDelete(text, false);
-      else if (kind === 'Update File') this.add('file:write', text);
-      else this.addReplacement(text);
+      const [next, afterNext] = [headers[position + 1], headers[position + 2]];
+      if (kind === 'Delete File') {
+        // Models rewrite a file by deleting it and adding it again.
+        const isReplaced = next?.[1] === 'Add File' && next[2] === name;
+        const content = isReplaced ? addedText(patch.slice(index, afterNext?.index)) : undefined;
+        this.addDelete(text, false, true, content);
+      } else if (kind === 'Update File') this.add('file:write', text);
+      else if (kind === 'Move to') this.addReplacement(text);
+      else this.addReplacement(text, addedText(patch.slice(index, next?.index)));
       return text.value;
     });
   }
@@ -224,18 +232,21 @@ export class Files {
     if (place === 'temporary' || place === 'unknown') return {};
     // What an overwrite would replace on another share is unknown.
     if (this.paths.isForeign(value)) return { unrecoverable: true };
-    const discardsWork = losesWork?.(value, loss) ?? false;
+    // File tools never report `discardsWork`, which takes a status of the repository.
+    const isNeeded =
+      loss !== 'content' || details.content === undefined || isUnrecoverable === undefined;
+    const discardsWork = isNeeded && (losesWork?.(value, loss) ?? false);
     const unrecoverable =
       isUnrecoverable?.(value, loss, details) ??
       (discardsWork && !looksGenerated(value, projectPath, loss === 'tree'));
     return { discardsWork, unrecoverable };
   }
 
-  private reportWrite(text: Text, isWhole: boolean): void {
+  private reportWrite(text: Text, isWhole: boolean, content?: string): void {
     for (const path of this.guessed(text, this.current)) {
       const isWatched = !STREAM.test(path.value) && !this.paths.isForeign(path.value);
       if (isWatched && !['temporary', 'unknown'].includes(this.placeOf(path))) {
-        this.workspace.onWrite?.(path.value, isWhole);
+        this.workspace.onWrite?.(path.value, isWhole, content);
       }
     }
   }
@@ -328,6 +339,11 @@ export class Files {
       return { value: absolute, computed: computed || directory.computed, tail: ownTail ?? tail };
     });
   }
+}
+
+function addedText(section: string): string {
+  const lines = section.split('\n').filter((line) => line.startsWith('+'));
+  return lines.map((line) => line.slice(1)).join('\n');
 }
 
 function byPath(paths: readonly Path[]): Directories {

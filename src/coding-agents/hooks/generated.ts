@@ -6,15 +6,19 @@ const names = (text: string): ReadonlySet<string> => new Set(text.trim().split(/
 const TOOL_FOLDERS = names(`
   node_modules __pycache__ .cache .pytest_cache .mypy_cache .ruff_cache .tox .venv .next .nuxt
   .turbo .svelte-kit .astro .angular .vite .parcel-cache .docusaurus .nyc_output .gradle .terraform
-  .build .dart_tool DerivedData Pods htmlcov storybook-static playwright-report`);
+  .build .dart_tool DerivedData Pods htmlcov storybook-static playwright-report
+  .output .expo .swc .rollup.cache .sass-cache .vscode-test .nox .eggs .stack-work .zig-cache
+  dist-newstyle elm-stuff bower_components CMakeFiles`);
 /** A folder of source code can have one of these names too, but then Git tracks files in it. */
 const BUILD_FOLDERS = names(`
   build _build cmake-build-debug cmake-build-release dist out target obj coverage venv _site
   test-results`);
 /** These hold scripts or notes just as often, so only Git's ignore rules can tell. */
 const IGNORED_FOLDERS = names('bin vendor deps tmp');
-const FILES = names('.DS_Store Thumbs.db .eslintcache .coverage a.out nohup.out coverage.out');
-const FILE_EXTENSION = /\.(?:log|tmp|pid|lock|pyc|o|class|tsbuildinfo)$/;
+const FILES = names(`
+  .DS_Store Thumbs.db .eslintcache .coverage a.out nohup.out coverage.out coverage.xml lcov.info
+  package-lock.json pnpm-lock.yaml go.sum CMakeCache.txt`);
+const FILE_EXTENSION = /\.(?:log|tmp|pid|lock|pyc|o|so|class|tsbuildinfo)$/;
 const TOOL_PATH = /(?:^|\/)(?:Library\/Caches|\.npm\/_\w+|[^/]+\.egg-info)\//;
 
 /**

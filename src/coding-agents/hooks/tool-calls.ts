@@ -19,6 +19,10 @@ export const SETTINGS_DIRECTORIES: readonly string[] = Object.values(HOOK_PARTS)
 /** The fields in which a file tool gets a file's whole new content. An edit has none of them. */
 const CONTENT_KEYS = ['content', 'contents', 'file_text'];
 
+/** Signs of a command that rewrites files without naming them. A false match only costs time. */
+const REWRITES =
+  /--(?:write|fix|autostash)\b|fmt\b|\b(?:format|fix|black|isort|rubocop|pre-commit|stash)\b/;
+
 /**
  * `mcp__ops__deploy` becomes `ops/deploy`. A built-in tool gets its client's name:
  * `codex/update_plan`.
@@ -52,6 +56,7 @@ export function builtInCall(tool: Tool, input: JsonObject, workspace: Workspace)
   const { key } = tool;
   switch (tool.kind) {
     case 'shell':
+      if (REWRITES.test(textIn(input, key))) workspace.onRewrite?.(workspace.directory);
       return shellCall(
         textIn(input, key),
         {

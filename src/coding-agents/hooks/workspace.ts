@@ -49,7 +49,9 @@ export interface Workspace {
    */
   readonly isUnrecoverable?: (path: string, loss: Loss, details: LossDetails) => boolean;
   /** Called for each file that the call would edit or replace. */
-  readonly onWrite?: (path: string, isWhole: boolean) => void;
+  readonly onWrite?: (path: string, isWhole: boolean, content?: string) => void;
+  /** Called if the call may rewrite any file of the repository, as a formatter does. */
+  readonly onRewrite?: (directory: string) => void;
   /**
    * The directories elsewhere that links at or below the path lead to. Undefined if the search is
    * beyond a limit.

@@ -89,7 +89,7 @@ class Project {
     return facts;
   }
 
-  private git(...args: string[]): void {
+  git(...args: string[]): void {
     execFileSync('git', args, { cwd: this.cwd, env: this.environment });
   }
 }
@@ -104,6 +104,9 @@ t.test('build folders are known by exact names, and by what Git says of them', a
     ['rm -r tools/bin', 'rm -r bin'],
     ['rm -r api', 'rm -r web'],
     ['rm out', 'rm test.log'],
+    ['rm -r lib', 'rm -r .output package-lock.json coverage.xml a.so'],
+    ['rm src/[a-d]ache.ts', 'rm src/[!c]ache.ts'],
+    ['rm app/[id]/*', 'rm src/[ab]'],
     ['rm -r links/*/', 'rm -r links/*'],
   ] as const;
   const project = new Project(t, committed, [
@@ -118,6 +121,8 @@ t.test('build folders are known by exact names, and by what Git says of them', a
     'web/obj/a',
     'out',
     'test.log',
+    ...['lib/a', '.output/a', 'package-lock.json', 'coverage.xml', 'a.so'],
+    'app/[id]/a',
     '../photos/a',
   ]);
   mkdirSync(project.path('links'));
@@ -126,6 +131,8 @@ t.test('build folders are known by exact names, and by what Git says of them', a
     t.equal(await project.loses(lost), true, lost);
     t.equal(await project.loses(kept), false, kept);
   }
+  const command = 'rm src/[a-d]ache.ts';
+  t.strictSame(await project.facts('Bash', { command }), ['unrecoverable'], 'not the older fact');
 });
 
 t.test('an edit never asks, and leaves a file as protected as it was', async (t) => {
@@ -162,6 +169,76 @@ t.test('file tools report a replacement only in the new fact, and only once', as
   project.write('draft', 'new');
   utimesSync(project.path('draft'), 4e9, 4e9);
   t.strictSame(await write('draft', 'newer'), [], 'the user has agreed');
+});
+
+t.test('a declined replacement leaves a file protected when it changes later', async (t) => {
+  if (!requirePrograms(t, 'git')) return;
+  const project = new Project(t, ['clean'], ['tool', 'patch', 'shell', 'report']);
+  let time = 4e9;
+  const save = (name: string, text: string): void => {
+    project.write(name, text);
+    time += 1;
+    utimesSync(project.path(name), time, time);
+  };
+  const calls = {
+    tool: () => project.facts('Write', { file_path: 'tool', content: 'say("new")' }),
+    patch: () => project.facts('apply_patch', { command: '*** Add File: patch\n+say("new")\n' }),
+    shell: () => project.facts('Bash', { command: 'echo new > shell' }),
+  };
+  for (const [name, call] of Object.entries(calls)) {
+    const asks = async () => (await call()).includes('unrecoverable');
+    t.ok(await asks(), name);
+    save(name, `${TEXT}the user's line\n`);
+    t.ok(await project.loses(`rm ${name}`), 'the user has declined, and edited the file');
+    t.ok(await asks());
+    if (name !== 'shell') {
+      save(name, 'nothing in common');
+      t.ok(await asks(), 'or rewritten it');
+    }
+    save(name, "say('new');\n");
+    t.notOk(await asks(), 'the user has agreed, and a formatter has run');
+    save(name, 'later');
+    t.notOk(await asks());
+  }
+  const runs = [];
+  for (const run of [1, 2, 3, 4]) {
+    runs.push(await project.loses('./test.sh > report'));
+    save('report', `${TEXT}${run}`);
+  }
+  t.strictSame(runs, [true, true, false, false], 'similar output is asked about only twice');
+});
+
+t.test('a file stays protected after a rename, a formatter or a stash', async (t) => {
+  if (!requirePrograms(t, 'git')) return;
+  const project = new Project(t, ['clean', 'dirty', 'stashed'], ['draft', 'dirty', 'stashed']);
+  await project.edit('draft');
+  t.notOk(await project.loses('mv draft final'));
+  renameSync(project.path('draft'), project.path('final'));
+  t.ok(await project.loses('rm final'));
+  t.notOk(await project.loses('npx prettier --write .'));
+  for (const name of ['clean', 'dirty']) project.write(name, 'formatted');
+  t.ok(await project.loses('rm dirty'));
+  t.notOk(await project.loses('rm clean'));
+  rmSync(join(project.home, '.halod'), { recursive: true });
+  t.notOk(await project.loses('git stash && npm test; git stash pop'));
+  project.write('stashed', TEXT);
+  t.ok(await project.loses('rm stashed'));
+});
+
+t.test('ordinary rewrites and cleanups do not ask', async (t) => {
+  if (!requirePrograms(t, 'git')) return;
+  const project = new Project(t, ['old'], ['draft', 'dist/a', 'notes/a']);
+  project.git('mv', 'old', 'new');
+  t.strictSame(await project.facts('Write', { file_path: 'new', content: 'a' }), []);
+  const added = `*** Add File: draft\n${TEXT.replace(/^(?=.)/gm, '+')}+six\n`;
+  const patch = (command: string) => project.facts('apply_patch', { command });
+  t.strictSame(await patch(added), []);
+  t.strictSame(await patch(`*** Delete File: draft\n${added}`), ['discardsWork']);
+  for (let index = 0; index < 2_000; index += 1) {
+    for (const folder of ['dist', 'notes']) writeFileSync(project.path(`${folder}/${index}`), '');
+  }
+  t.notOk(await project.loses('rm -r dist/* notes/*.pyc'), 'beyond the limit of a search');
+  t.ok(await project.loses('rm notes/*'));
 });
 
 t.test('a command that edits many files leaves each as protected as it was', async (t) => {

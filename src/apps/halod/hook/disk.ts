@@ -5,25 +5,39 @@ import { basename, dirname, join } from 'node:path';
 /** For one path, which keeps its search to milliseconds. */
 const ENTRIES_MAX = 2_000;
 const WILDCARD = /[*?]/;
+/** Such as `[0-9]`. */
+const CLASS = /\[[^/\\[\]]+\]/;
+const SYMBOL = new RegExp(`${CLASS.source}|.`, 'gs');
 
 /** One search. Once it is exhausted, directories look empty. */
 export class Search {
   private entriesLeft = ENTRIES_MAX;
 
+  /** Unless `expandsClasses`, brackets are ordinary characters. */
+  constructor(private readonly expandsClasses = true) {}
+
   get isExhausted(): boolean {
     return this.entriesLeft <= 0;
   }
 
-  /** Expands `*` and `?` as the shell does. Windows also matches hidden names, in any case. */
+  /** Expands wildcards as the shell does. Windows also matches hidden names, in any case. */
   matching(pattern: string): string[] {
-    if (!WILDCARD.test(pattern)) return [pattern];
+    const isPattern = (text: string): boolean =>
+      WILDCARD.test(text) || (this.expandsClasses && CLASS.test(text));
+    if (!isPattern(pattern)) return [pattern];
     const name = basename(pattern);
+    const fold = (text: string): string =>
+      process.platform === 'win32' ? text.toLowerCase() : text;
+    const readings = [fold(name).split('')];
+    if (this.expandsClasses && CLASS.test(name)) readings.push(fold(name).match(SYMBOL) ?? []);
+    const listsHidden = process.platform === 'win32' || name.startsWith('.');
     const matches = (one: string): boolean =>
-      process.platform === 'win32'
-        ? isMatch(one.toLowerCase(), name.toLowerCase())
-        : (!one.startsWith('.') || name.startsWith('.')) && isMatch(one, name);
+      (listsHidden || !one.startsWith('.')) &&
+      readings.some((symbols) => isMatch(fold(one), symbols));
     return this.matching(dirname(pattern)).flatMap((directory) => {
-      if (!WILDCARD.test(name)) return join(directory, name);
+      // Brackets are also common in names, as in `app/[id]`.
+      const isLiteral = !WILDCARD.test(name) && statsOf(join(directory, name)) !== undefined;
+      if (isLiteral || !isPattern(name)) return join(directory, name);
       return this.namesIn(directory)
         .filter(matches)
         .map((one) => join(directory, one));
@@ -53,19 +67,26 @@ export class Search {
 }
 
 /** Not a regular expression, whose time can grow exponentially with the number of `*`. */
-function isMatch(name: string, pattern: string): boolean {
+function isMatch(name: string, symbols: readonly string[]): boolean {
   let ends = [0];
-  for (const symbol of pattern.split('')) {
+  for (const symbol of symbols) {
     const [first] = ends;
     if (first === undefined) return false;
     ends =
       symbol === '*'
         ? Array.from({ length: name.length - first + 1 }, (_, at) => first + at)
         : ends
-            .filter((at) => at < name.length && [name[at], '?'].includes(symbol))
+            .filter((at) => at < name.length && accepts(symbol, name.charAt(at)))
             .map((at) => at + 1);
   }
   return ends.includes(name.length);
+}
+
+function accepts(symbol: string, letter: string): boolean {
+  if (symbol.length === 1) return symbol === '?' || symbol === letter;
+  const isNegated = '!^'.includes(symbol.charAt(1));
+  const ranges = [...symbol.slice(isNegated ? 2 : 1, -1).matchAll(/(.)(?:-(.))?/gs)];
+  return ranges.some(([, from = '', to = from]) => from <= letter && letter <= to) !== isNegated;
 }
 
 export function statsOf(path: string): Stats | undefined {

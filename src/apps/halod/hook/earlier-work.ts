@@ -4,13 +4,14 @@
  * Beyond a limit, work is assumed.
  */
 import type { Stats } from 'node:fs';
-import { dirname, relative, sep } from 'node:path';
+import { basename, dirname, relative, sep } from 'node:path';
 import { isGenerated, type Standing } from '#coding-agents/hooks/generated.js';
 import { isWithin } from '#coding-agents/hooks/places.js';
 import type { Loss, LossDetails } from '#coding-agents/hooks/workspace.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { realPathOf, Search, statsOf } from './disk.js';
-import { repositoryOf, textOf } from './project.js';
+import { repositoryOf } from './project.js';
+import { keepsMost } from './replacement.js';
 import type { LocalRepositories, Unsaved } from './repositories.js';
 import type { SessionFiles } from './session-files.js';
 
@@ -18,10 +19,6 @@ import type { SessionFiles } from './session-files.js';
 const DEADLINE_MS = 3_000;
 /** The assumed age of a session whose start is unknown. */
 const SESSION_AGE_MS = 3_600_000;
-/** New content that has this share of a file's lines is an edit of it. */
-const KEPT_SHARE = 0.75;
-/** More than a model writes in one call. */
-const COMPARED_BYTES_MAX = 1024 * 1024;
 
 export interface Session {
   /** The session began when its client created this file. */
@@ -43,7 +40,7 @@ export class EarlierWork {
   isLost(path: string, loss: Loss): boolean {
     const hasOldFile = (one: string): boolean =>
       this.isLate || new Search().hasFile(one, (_, stats) => stats.mtimeMs < this.startMs);
-    const parts = this.unsavedParts(path, loss, hasOldFile);
+    const parts = this.unsavedParts(new Search(false), path, loss, hasOldFile);
     return (
       parts?.some((one) => !(one.isBelow && one.kind === 'ignored') && hasOldFile(one.path)) ?? true
     );
@@ -53,28 +50,43 @@ export class EarlierWork {
   isUnrecoverable(path: string, loss: Loss, { content, follows }: LossDetails = {}): boolean {
     if (content !== undefined && keepsMost(path, content)) return false;
     const mayHoldWork = (one: string): boolean =>
-      this.holdsWork(one, this.projectOf(one), 'other', false);
-    const parts = this.unsavedParts(path, loss, mayHoldWork, follows);
-    return parts?.some((part) => this.isWork(part)) ?? true;
+      this.holdsWork(one, this.projectOf(one), 'other', false) &&
+      !(loss === 'content' && this.isSaved(one));
+    const parts = this.unsavedParts(new Search(), path, loss, mayHoldWork, follows);
+    if (parts !== undefined) return parts.some((part) => this.isWork(part));
+    // Too many files match. Their extension, or the folder around them, can still rule out a loss.
+    if (!basename(path).includes('*') || follows) return true;
+    return !isGenerated(basename(path), 'other') && this.isUnrecoverable(dirname(path), 'tree');
   }
 
   /** Call this before a file changes, while its times still show where it came from. */
-  onWrite(pattern: string, isWhole: boolean): void {
-    for (const path of new Search().matching(pattern)) this.note(realPathOf(path), isWhole);
+  onWrite(pattern: string, isWhole: boolean, content?: string): void {
+    const { files } = this.session;
+    for (const path of new Search().matching(pattern).map(realPathOf)) {
+      const stats = statsOf(path);
+      if (!stats?.isFile() || stats.size === 0 || !this.isEarlier(path, stats, !isWhole)) continue;
+      if (isWhole) {
+        if (this.isUnrecoverable(path, 'content')) files.noteReplacement(path, stats, content);
+      } else if (this.isSaved(path)) files.forget(path, stats);
+      else files.noteEdit(path, stats);
+    }
   }
 
-  private note(path: string, isWhole: boolean): void {
-    const stats = statsOf(path);
-    if (!stats?.isFile() || stats.size === 0) return;
-    const { files } = this.session;
-    if (!this.isEarlier(path, stats, !isWhole)) return;
-    if (isWhole) {
-      if (this.isUnrecoverable(path, 'content')) files.noteReplacement(path, stats);
-      return;
+  /** Call this before a program rewrites files that its command does not name. */
+  onRewrite(directory: string): void {
+    const repository = repositoryOf(realPathOf(directory));
+    for (const path of repository === undefined ? [] : this.repositories.modified(repository)) {
+      if (this.isLate) return;
+      const stats = statsOf(path);
+      if (stats?.isFile() && this.isEarlier(path, stats, true)) {
+        this.session.files.noteEdit(path, stats);
+      }
     }
+  }
+
+  private isSaved(path: string): boolean {
     const repository = repositoryOf(path);
-    if (repository && this.repositories.isSaved(repository, path)) files.forget(path);
-    else files.noteEdit(path);
+    return repository !== undefined && this.repositories.isSaved(repository, path);
   }
 
   private get isLate(): boolean {
@@ -92,12 +104,12 @@ export class EarlierWork {
 
   /** Undefined if they are unknown. Git is asked only about the paths that `mayMatter` accepts. */
   private unsavedParts(
+    search: Search,
     pattern: string,
     loss: Loss,
     mayMatter: (path: string) => boolean,
     follows = false,
   ): Unsaved[] | undefined {
-    const search = new Search();
     const paths = loss === 'content' ? [realPathOf(pattern)] : search.matching(pattern);
     if (search.isExhausted || this.isLate) return undefined;
     const byRepository = new Map<string | undefined, string[]>();
@@ -161,14 +173,4 @@ export class EarlierWork {
   private projectOf(path: string): string | undefined {
     return this.session.projects.map(realPathOf).findLast((project) => isWithin(path, project));
   }
-}
-
-function keepsMost(path: string, content: string): boolean {
-  const linesOf = (text: string): string[] => text.split('\n').map((line) => line.trim());
-  const sizeOf = (lines: readonly string[]): number => lines.join('').length;
-  const old = textOf(path, COMPARED_BYTES_MAX);
-  if (old === undefined) return false;
-  const kept = new Set(linesOf(content));
-  const lines = linesOf(old);
-  return sizeOf(lines.filter((line) => kept.has(line))) >= KEPT_SHARE * sizeOf(lines);
 }

@@ -73,6 +73,13 @@ export class LocalRepositories implements Repositories {
     return options !== undefined && this.git(repository, [...options, ...command]) === '';
   }
 
+  /** The tracked files whose content Git lacks. Empty if that is unknown. */
+  modified(repository: string): string[] {
+    const options = this.withoutFilters(repository);
+    const listed = options && this.git(repository, [...options, 'ls-files', '--modified', '-z']);
+    return (listed ?? '').split('\0').flatMap((name) => (name ? resolve(repository, name) : []));
+  }
+
   /**
    * A squash merge leaves a branch's commits in no other branch. So a branch that was pushed and
    * then deleted on the remote counts as merged.

@@ -8,6 +8,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, type Stats, writeFileSync
 import { dirname, join } from 'node:path';
 import { systemClock } from '#runtime/time/clock.js';
 import { attempt, statsOf } from './disk.js';
+import { hasHappened, type Replacement, replacementOf } from './replacement.js';
 
 const FOLDER = 'hook-edits';
 /** As long as clients keep a session that can be resumed. */
@@ -15,6 +16,8 @@ const KEPT_MS = 30 * 86_400_000;
 
 /** `earlier`: it has content from before the session. `own`: the session has replaced that. */
 export type Origin = 'earlier' | 'own';
+
+type Note = Origin | Replacement;
 
 export class SessionFiles {
   private names: Set<string> | undefined;
@@ -25,23 +28,28 @@ export class SessionFiles {
   ) {}
 
   originOf(path: string, stats: Stats): Origin | undefined {
-    this.names ??= new Set(attempt(() => readdirSync(this.folder)));
-    if (this.names.size === 0 || !this.names.has(nameOf(path))) return undefined;
-    const replacedMs = attempt(() => readFileSync(join(this.folder, nameOf(path)), 'utf8'));
-    // The hook runs before a replacement, which has only happened if the file has changed since.
-    return replacedMs && Number(replacedMs) !== stats.mtimeMs ? 'own' : 'earlier';
+    const note = this.read(path) ?? this.read(identityOf(path, stats));
+    if (typeof note !== 'object') return note;
+    if (!attempt(() => hasHappened(note, path, stats))) return 'earlier';
+    // Later edits can remove the lines that show it.
+    this.write(path, 'own');
+    return 'own';
   }
 
-  noteEdit(path: string): void {
-    this.write(path, '');
+  noteEdit(path: string, stats: Stats): void {
+    for (const key of [path, identityOf(path, stats)]) this.write(key, 'earlier');
   }
 
-  noteReplacement(path: string, { mtimeMs }: Stats): void {
-    this.write(path, String(mtimeMs));
+  noteReplacement(path: string, stats: Stats, content: string | undefined): void {
+    const note = this.read(path);
+    const earlier = typeof note === 'object' ? note : undefined;
+    this.write(path, replacementOf(path, stats, content, earlier));
   }
 
-  forget(path: string): void {
-    attempt(() => rmSync(join(this.folder, nameOf(path)), { force: true }));
+  forget(path: string, stats: Stats): void {
+    for (const key of [path, identityOf(path, stats)]) {
+      attempt(() => rmSync(join(this.folder, nameOf(key)), { force: true }));
+    }
   }
 
   /** Throws without a state directory. */
@@ -50,16 +58,29 @@ export class SessionFiles {
     return join(this.statePath, FOLDER, nameOf(this.session));
   }
 
-  private write(path: string, text: string): void {
+  private read(key: string): Note | undefined {
+    this.names ??= new Set(attempt(() => readdirSync(this.folder)));
+    if (this.names.size === 0 || !this.names.has(nameOf(key))) return undefined;
+    const file = join(this.folder, nameOf(key));
+    // A concurrent hook may be writing it.
+    return attempt(() => JSON.parse(readFileSync(file, 'utf8')) as Note) ?? 'earlier';
+  }
+
+  private write(key: string, note: Note): void {
     attempt(() => {
       const { folder } = this;
       if (statsOf(folder) === undefined) {
         removeOldSessions(dirname(folder));
         mkdirSync(folder, { recursive: true, mode: 0o700 });
       }
-      writeFileSync(join(folder, nameOf(path)), text, { mode: 0o600 });
+      writeFileSync(join(folder, nameOf(key)), JSON.stringify(note), { mode: 0o600 });
     });
   }
+}
+
+/** Follows a file through a rename. Inode numbers are reused, so it needs the time of creation. */
+function identityOf(path: string, { ino, birthtimeMs }: Stats): string {
+  return birthtimeMs > 0 ? `${ino} ${birthtimeMs}` : path;
 }
 
 function nameOf(text: string): string {
