@@ -3,6 +3,7 @@ import { mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { bodyOf } from '#apps/halod/hook/event.js';
+import { usualPathFinder } from '#apps/halod/hook/usual-paths.js';
 import { requestsOf } from '#apps/server/hooks/facts.js';
 import { acceptPolicy } from '#policy/policy.js';
 import { STARTER } from '../../fixtures/hooks/starter.js';
@@ -109,3 +110,16 @@ t.test('creating a settings directory is harmless, and replacing it is not', (t)
     ['mkdir ~/.ssh', CREDENTIALS],
   ]),
 );
+
+t.test('credentials are also protected in a HOME that is not the home directory', async (t) => {
+  const [home, other] = [join(t.testdir(), 'ann'), join(t.testdirName, 'network')];
+  const find = usualPathFinder({
+    home,
+    projects: [],
+    environment: { HOME: other },
+    statePath: undefined,
+    realPath: (path) => path,
+  });
+  t.strictSame(find(join(other, '.ssh/id_rsa')), [join(home, '.ssh/id_rsa')]);
+  t.strictSame(find(join(other, 'notes')), []);
+});

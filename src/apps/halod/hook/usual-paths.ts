@@ -4,7 +4,7 @@
  * path too, so every rule that names that path protects it, on any version of the server.
  */
 import { readdirSync, statSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { dirname, isAbsolute, join, relative } from 'node:path';
 import type { Workspace } from '#coding-agents/hooks/files.js';
 import { isWithin } from '#coding-agents/hooks/places.js';
 import { SETTINGS_DIRECTORIES } from '#coding-agents/hooks/tool-calls.js';
@@ -84,6 +84,7 @@ function displacedLocations(surroundings: Surroundings): Location[] {
   const projectNames = [...SETTINGS_DIRECTORIES, ...AGENT_FILES.map((one) => one.projectMcpFile)];
   return [
     ...below(home, homeLocations(surroundings)),
+    ...otherHomeLocations(surroundings),
     ...projects.flatMap((project) => below(project, inPlace(project, projectNames))),
   ];
 }
@@ -102,6 +103,16 @@ function homeLocations({ home, projects, environment, statePath }: Surroundings)
   const isDedicated = statePath && ![home, ...projects].some((one) => isWithin(one, statePath));
   const state = { usual: usualState, actual: isDedicated ? statePath : usualState };
   return [...settings, state, ...inPlace(home, CREDENTIALS)];
+}
+
+/**
+ * On Windows, Git and its SSH keep their credentials in `HOME`. It is often a network drive, which
+ * can hang, so this does not look at the disk.
+ */
+function otherHomeLocations({ home, environment }: Surroundings): Location[] {
+  const other = environment['HOME'];
+  if (!other || !isAbsolute(other) || relative(home, other) === '') return [];
+  return CREDENTIALS.map((name) => ({ usual: join(home, name), actual: join(other, name) }));
 }
 
 function inPlace(root: string, names: readonly string[]): Location[] {
