@@ -201,7 +201,8 @@ export class Files {
     const headers = [...patch.matchAll(PATCHED_FILE)];
     return headers.map(({ 1: kind, 2: name = '', index }, position) => {
       const text = { value: name.trim(), computed: false };
-      const [next, afterNext] = [headers[position + 1], headers[position + 2]];
+      const next = headers[position + 1];
+      const afterNext = headers[position + 2];
       if (kind === 'Delete File') {
         // Models rewrite a file by deleting it and adding it again.
         const isReplaced = next?.[1] === 'Add File' && next[2] === name;

@@ -112,7 +112,8 @@ t.test('creating a settings directory is harmless, and replacing it is not', (t)
 );
 
 t.test('credentials are also protected in a HOME that is not the home directory', async (t) => {
-  const [home, other] = [join(t.testdir(), 'ann'), join(t.testdirName, 'network')];
+  const home = join(t.testdir(), 'ann');
+  const other = join(dirname(home), 'network');
   const find = usualPathFinder({
     home,
     projects: [],

@@ -121,7 +121,11 @@ t.test('build folders are known by exact names, and by what Git says of them', a
     'web/obj/a',
     'out',
     'test.log',
-    ...['lib/a', '.output/a', 'package-lock.json', 'coverage.xml', 'a.so'],
+    'lib/a',
+    '.output/a',
+    'package-lock.json',
+    'coverage.xml',
+    'a.so',
     'app/[id]/a',
     '../photos/a',
   ]);
