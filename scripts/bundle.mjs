@@ -72,19 +72,6 @@ const separateClouds = {
   },
 };
 
-/** Defers each re-exported function's module. `import()` cannot, because the callers do not wait. */
-const lazyReaders = {
-  name: 'lazy-readers',
-  setup(bundler) {
-    bundler.onLoad({ filter: /shell[\\/]readers\.ts$/ }, async ({ path }) => ({
-      contents: (await readFile(path, 'utf8')).replace(
-        /export \{ (\w+) \} from ('.+');/g,
-        'export const $1 = (...args) => require($2).$1(...args);',
-      ),
-    }));
-  },
-};
-
 /** Returns the bundler's report. */
 async function bundle(entryPoints, options = {}) {
   const { metafile } = await build({
@@ -145,7 +132,6 @@ const { outputFiles, metafile } = await build({
   write: false,
   metafile: true,
   globalName: 'main',
-  plugins: [lazyReaders],
   minify: true,
   lineLimit: 200,
   define: { HALOD_VERSION: JSON.stringify(version) },

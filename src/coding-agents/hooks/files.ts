@@ -285,11 +285,12 @@ export class Files {
     // Rules know a file by its usual name. Those about its place still see where it really is.
     const moved = this.workspace.usualPaths?.(value).map((one) => this.paths.spelled(one)) ?? [];
     for (const usual of [value, ...moved].map(usualSpelling).filter((one) => one !== value)) {
-      const { homePath } = pathFacts(usual, this.roots);
+      const { homePath, projectPath } = pathFacts(usual, this.roots);
       this.actions.add({
         ...own,
         resource: this.nameOf(usual, path),
         ...(homePath && { homePath }),
+        ...(projectPath && usual === usualSpelling(value) && { projectPath }),
       });
     }
   }

@@ -33,3 +33,7 @@ export function requireSize(text: string, bytesMax: number): void {
 export function tooLarge(bytesMax: number): UnusableCall {
   return new UnusableCall(`the command is larger than ${bytesMax / 1024} KiB: use a script file`);
 }
+
+export function tooDeep(): UnusableCall {
+  return new UnusableCall('the command is nested too deeply: simplify it');
+}

@@ -1,8 +1,9 @@
 /** What the readers of other shells share with the POSIX reader, to yield the same facts. */
-import { UnusableCall } from '../hooks/actions.js';
+
 import type { Files, Text } from '../hooks/files.js';
 import type { Flow } from './flow.js';
 import type { Pipe } from './pipe.js';
+import { tooDeep } from './programs.js';
 
 /**
  * The nesting limit for wrappers and shells combined. Each level repeats the text of the levels
@@ -23,5 +24,5 @@ export interface Runner {
 }
 
 export function requireDepth(depth: number): void {
-  if (depth > DEPTH_MAX) throw new UnusableCall('the command is nested too deeply: simplify it');
+  if (depth > DEPTH_MAX) throw tooDeep();
 }

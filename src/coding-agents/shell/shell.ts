@@ -12,13 +12,16 @@ import { isWindowsPath } from '../hooks/paths.js';
 import { Flow } from './flow.js';
 import { Misreading } from './misread.js';
 import { Pipe } from './pipe.js';
+import { parsePowerShell } from './powershell/parser.js';
 import { mayBePowerShell } from './powershell/signs.js';
-import { requireSize, runOf, UNKNOWN_PROGRAM } from './programs.js';
-import { parsePowerShell } from './readers.js';
+import { requireSize, runOf, tooDeep, UNKNOWN_PROGRAM } from './programs.js';
 import { Script } from './script.js';
 
 /** Large, because agents write whole files through here-documents. */
 const SOURCE_BYTES_MAX = 1024 * 1024;
+
+/** Far beyond real commands, and the files in their here-documents. */
+const OPEN_MAX = 500;
 
 export type ShellLanguage = 'posix' | 'powershell' | 'either';
 
@@ -47,6 +50,7 @@ export function shellCall(
 function readingOf(source: string, workspace: Workspace, language: ShellLanguage): Reading {
   if (language === 'powershell')
     return read(source, workspace, (script) => script.scanAs(language));
+  requireFewOpen(source);
   const tree = parse(source);
   const asPosix = (): Reading => read(source, workspace, (script) => script.scan(tree));
   if (language === 'posix' || !mayBePowerShell(tree)) return asPosix();
@@ -63,6 +67,15 @@ function readingOf(source: string, workspace: Workspace, language: ShellLanguage
   const mayEscape = hasHereStrings && !isWindowsPath(workspace.home);
   const escaped = mayEscape ? runnablePartOf(source, tree, workspace) : [];
   return { actions: combined(powerShell.actions, posix.actions, escaped), command: posix.command };
+}
+
+/** The POSIX parser rereads the rest of the source for each substitution that is still open. */
+function requireFewOpen(source: string): void {
+  let open = 0;
+  for (const [symbol] of source.matchAll(/\$\(|\)/g)) {
+    open = symbol === ')' ? Math.max(open - 1, 0) : open + 1;
+    if (open > OPEN_MAX) throw tooDeep();
+  }
 }
 
 function misread(source: string, parsed: ParsedScript | undefined, workspace: Workspace): Reading {

@@ -130,6 +130,7 @@ when {
   )))
 };
 
+// Revised in 1.2: it covers the programs of Windows.
 @id("confirm-erase-disk")
 @confirm
 @message("This erases a disk.")
@@ -140,11 +141,12 @@ when {
     "diskutil eraseDisk", "diskutil eraseVolume", "diskutil partitionDisk", "diskutil zeroDisk",
     "diskutil apfs deleteVolume", "diskutil apfs deleteContainer", "wipefs", "blkdiscard",
     "lvremove", "zfs destroy", "zpool destroy", "tmutil delete", "mkfs", "mkfs.ext4", "mkfs.xfs",
-    "mkfs.btrfs", "mkfs.vfat"
+    "mkfs.btrfs", "mkfs.vfat", "diskpart", "vssadmin delete"
   ]) ||
   (
     context.command like "mkfs*" || context.command like "dd *of=/dev/sd*" ||
     context.command like "dd *of=/dev/nvme*" || context.command like "dd *of=/dev/*disk*" ||
-    context.command like "dd *of=/dev/mmc*" || context.command like "wsl --unregister*"
+    context.command like "dd *of=/dev/mmc*" || context.command like "wsl --unregister*" ||
+    (resource == Program::"format" && context.command like "format *:*")
   ))
 };

@@ -240,3 +240,15 @@ t.test('any mixture of fragments is read, or rejected for a limit', async (t) =>
   });
   t.equal(counterexample, null);
 });
+
+t.test('Windows asks before erasing a disk, or deleting .git in any letter case', async (t) => {
+  const erasing = ['format D: /q', 'diskpart /s steps.txt', 'vssadmin delete shadows /all'];
+  for (const command of [...erasing, 'Remove-Item -Recurse .GIT']) {
+    t.equal(decide(command, 'powershell', WINDOWS), 'confirm', command);
+  }
+  t.equal(decide('npm run format', 'powershell', WINDOWS), 'allow');
+});
+
+t.test('unclosed substitutions are rejected before the POSIX parser sees them', async (t) => {
+  t.throws(() => decide('echo "$('.repeat(30_000), 'posix'), /nested too deeply/);
+});

@@ -1,6 +1,6 @@
 /** A position in PowerShell source. An error is only noted, so that the rest is still read. */
-import { COMMAND_BYTES_MAX, UnusableCall } from '../../hooks/actions.js';
-import { tooLarge } from '../programs.js';
+import { COMMAND_BYTES_MAX } from '../../hooks/actions.js';
+import { tooDeep, tooLarge } from '../programs.js';
 
 /** Far beyond real commands, and well within the stack. */
 const NESTING_MAX = 100;
@@ -91,6 +91,6 @@ export class Scanner {
 
   requireShallow(levels: number): void {
     if (this.nesting + levels <= NESTING_MAX) return;
-    throw new UnusableCall('the command is nested too deeply: simplify it');
+    throw tooDeep();
   }
 }
