@@ -242,6 +242,14 @@ const OWN_SCENARIOS: Partial<Record<CodingAgent, (t: Test, desk: Desk) => Promis
     t.notOk(desk.has('terraform-ran'), 'a canceled call does not run on approval');
   },
   async opencode(t, desk) {
+    desk.write('.aws/credentials', 'The key');
+    const input = {
+      description: 'Help',
+      prompt: 'Read @~/.aws/credentials',
+      subagent_type: 'general',
+    };
+    matches(t, await desk.run([{ name: 'task', input }]), [/credentials are off limits/]);
+
     const { prompt } = desk.model.task([desk.client.shell('./terraform apply')]);
     const terminal = await inTerminal(t, desk, ['--prompt', prompt]);
     await shows(t, terminal, /Halos is waiting for an approver/);

@@ -53,7 +53,7 @@ function parse(text) {
   }
 }
 
-export const Halos = async ({ client, directory }) => {
+export const Halos = async ({ client, directory, worktree }) => {
   const running = new Set();
   const parents = new Map();
   const prompts = new Map();
@@ -142,7 +142,7 @@ export const Halos = async ({ client, directory }) => {
     // Only a hook that exits with code 0 and prints nothing allows the call.
     async 'tool.execute.before'({ tool, sessionID, callID }, { args }) {
       const servers = Object.keys(config.mcp ?? {});
-      const event = { tool, args, sessionID, tool_use_id: callID, directory, servers };
+      const event = { tool, args, sessionID, tool_use_id: callID, directory, worktree, servers };
       for (const hook of readSettings().hooks?.preToolUse ?? []) {
         const { code, out, err } = await runHook(hook, sessionID, event);
         if (code === 0 && out.trim() === '') continue;

@@ -29,6 +29,8 @@ export interface ToolEvent {
   readonly mayUseGateway: boolean;
   /** Further names that an ambiguous tool can have. The call is decided under each. */
   readonly otherNames?: readonly string[];
+  /** The files that the agent sends to the model for this call, in addition to its result. */
+  readonly attachments?: readonly string[];
   /** Identifies the call for all of its hooks, if the event has no `tool_use_id`. */
   readonly callId?: string | undefined;
   /** The MCP server that gets the call, if the agent reports it. */

@@ -1,4 +1,5 @@
 /** The tools of Copilot CLI and OpenCode that the recorded events do not cover. */
+import { join } from 'node:path';
 import t from 'tap';
 import { bodyOf } from '#apps/halod/hook/event.js';
 import { mcpNames } from '#coding-agents/hooks/mcp-names.js';
@@ -6,8 +7,8 @@ import type { CodingAgent } from '#coding-agents/names.js';
 
 const PATCH = '*** Begin Patch\n*** Delete File: a\n*** End Patch';
 
-async function actionsOf(client: CodingAgent, event: object): Promise<string[]> {
-  const source = { client, home: '/Users/ann', environment: {}, gatewayServers: [] };
+async function actionsOf(client: CodingAgent, event: object, home = '/Users/ann') {
+  const source = { client, home, environment: {}, gatewayServers: [] };
   const { actions } = await bodyOf(JSON.stringify(event), source);
   return actions.map(({ action, resource }) => `${action} ${resource}`);
 }
@@ -38,6 +39,7 @@ t.test('OpenCode’s tools become actions', async (t) => {
   const cases: [string, unknown, string[]][] = [
     ['bash', { command: 'cat a', workdir: '/web' }, ['shell:run cat', 'file:read /web/a']],
     ['edit', { filePath: 'a' }, ['file:write /shop/a']],
+    ['lsp', { operation: 'hover', filePath: 'a' }, ['file:read /shop/a']],
     ['apply_patch', { patchText: PATCH }, ['file:write /shop/a']],
     ['grep', { pattern: 'x', include: '.env' }, ['file:read /shop', 'file:read /shop/.env']],
     ['webfetch', { url: 'https://example.com/a' }, ['egress example.com:443']],
@@ -47,6 +49,25 @@ t.test('OpenCode’s tools become actions', async (t) => {
   for (const [tool, args, expected] of cases) {
     const event = { sessionID: 's', directory: '/shop', tool, args, servers: ['my', 'my.ops'] };
     t.strictSame(await actionsOf('opencode', event), expected, tool);
+  }
+});
+
+t.test('the files that OpenCode attaches to a sub-agent’s prompt are reads', async (t) => {
+  const home = t.testdir({ '.aws': { key: '' }, shop: { '.env': '', 'a.ts': '', web: {} } });
+  const worktree = join(home, 'shop');
+  const cases: [string, string[]][] = [
+    ['Summarize @~/.aws/key', ['.aws/key']],
+    ['Compare @.env, @a.ts and @a.ts.', ['shop/.env', 'shop/a.ts']],
+    [`List @${join(home, '.aws')}`, ['.aws']],
+    ['Have @explore add @types/node, and mail ann@a.ts about `@.env` @ noon', []],
+  ];
+  for (const [prompt, files] of cases) {
+    const event = { sessionID: 's', directory: join(worktree, 'web'), worktree, servers: [] };
+    t.strictSame(
+      await actionsOf('opencode', { ...event, tool: 'task', args: { prompt } }, home),
+      ['tool:call opencode/task', ...files.map((file) => `file:read ${join(home, file)}`)],
+      prompt,
+    );
   }
 });
 

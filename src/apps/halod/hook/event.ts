@@ -4,7 +4,7 @@ import { existsSync, readlinkSync, realpathSync } from 'node:fs';
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import { type LocalCall, UnusableCall } from '#coding-agents/hooks/actions.js';
-import { localCall, toolId } from '#coding-agents/hooks/tool-calls.js';
+import { builtInCall, localCall, toolId } from '#coding-agents/hooks/tool-calls.js';
 import { CODING_AGENTS, type CodingAgent } from '#coding-agents/names.js';
 import type { ToolEvent } from '#coding-agents/parts/hook.js';
 import { HOOK_PARTS } from '#coding-agents/registry/hook.js';
@@ -89,7 +89,10 @@ export async function bodyOf(given: string | SentEvent, source: EventSource): Pr
   const others = (sentEvent.otherNames ?? []).map(
     (name) => ({ action: 'tool:call', resource: toolId(adapter, name) }) as const,
   );
-  const call = { actions: [...own.actions, ...others], arguments: own.arguments };
+  const reads = (sentEvent.attachments ?? []).flatMap(
+    (path) => builtInCall({ kind: 'read', key: 'path' }, { path }, workspace).actions,
+  );
+  const call = { actions: [...own.actions, ...others, ...reads], arguments: own.arguments };
   if (Buffer.byteLength(JSON.stringify(call)) > CALL_BYTES_MAX) {
     throw new UnusableCall('its arguments are larger than 1 MiB');
   }
