@@ -209,7 +209,10 @@ await t.test('Copilot CLI keeps its login unless its user asks', async (t) => {
   matches(t, await laptop.halod('status'), { code: 0 });
 
   const hooks = '.copilot/hooks/halos.json';
-  laptop.write(hooks, laptop.text(hooks).replace('86400', '30'));
+  const written = laptop.text(hooks);
+  laptop.write(hooks, `\uFEFF${written}`);
+  matches(t, await laptop.halod('status'), { code: 1, out: /halos\.json.*byte order mark/ });
+  laptop.write(hooks, written.replace('86400', '30'));
   laptop.write('project/.claude/settings.json', '// Ours\n{ "disableAllHooks": true }');
   const status = await laptop.halod('status');
   matches(t, status, { code: 1, out: /timeoutSec in .*disableAllHooks in/s });

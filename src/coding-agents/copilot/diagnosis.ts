@@ -12,6 +12,8 @@ import { BASE_URL, KEY_COMMAND, loadingAdvice, MODEL } from './setup.js';
 
 /** Its settings can have comments, so they are searched instead of parsed. */
 const DISABLES_HOOKS = /^(?:(?!\/\/).)*"disableAllHooks"\s*:\s*true/m;
+/** The first bytes of the byte order marks of UTF-8 and UTF-16. */
+const MARK_BYTES: readonly unknown[] = [0xef, 0xfe, 0xff];
 const PROJECT_FILES = ['.github/copilot', '.claude'].flatMap((directory) =>
   ['settings.json', 'settings.local.json'].map((name) => join(directory, name)),
 );
@@ -39,6 +41,12 @@ async function overridesOf(
 ): Promise<Finding[]> {
   const findings: Finding[] = [];
   const own = directoryOf(file);
+  for (const source of hasHook ? [file, ...managedFiles(machine)] : []) {
+    const bytes = await readFile(source).catch(() => undefined);
+    if (!MARK_BYTES.includes(bytes?.[0])) continue;
+    const text = `Copilot CLI skips the hooks in ${source}, which begins with a byte order mark.`;
+    findings.push(problem(text, 'Save it as UTF-8 without one.'));
+  }
   // Nothing turns off a hook in the machine's policy.
   const isManaged = (await Promise.all(managedFiles(machine).map(tableOrEmpty))).some(hasHalodHook);
   const ofProject = PROJECT_FILES.map((name) => join(directory(), name));
