@@ -17,6 +17,7 @@ when {
   context.path like "*/.config/opencode" || context.path like "*/.config/opencode/*.json" ||
   context.path like "*/.config/opencode/plugin*" || context.path like "*/.config/opencode/tool*" ||
   context.path like "*/.opencode" || context.path like "*/.opencode/plugin*" ||
+  context.path like "*/.opencode/tui.json*" || context.path like "*/.copilot/lsp-config.json" ||
   context.path like "*/.opencode/tool*" || context.path like "*/opencode.json" ||
   context.path like "*/opencode.jsonc" || context.path like "*/etc/opencode*" ||
   context.path like "/Library/Application Support/opencode*"

@@ -1,5 +1,6 @@
 // The processes, services and software of a laptop or a server.
 
+// Revised in 1.2: it covers more coding agents.
 @id("confirm-kill-by-name")
 @confirm
 @message("This also stops processes that the agent did not start. Stop yours by its process ID.")
