@@ -58,7 +58,7 @@ t.test('the files that OpenCode attaches to a sub-agent’s prompt are reads', a
   const cases: [string, string[]][] = [
     ['Summarize @~/.aws/key', ['.aws/key']],
     ['Compare @.env, @a.ts and @a.ts.', ['shop/.env', 'shop/a.ts']],
-    [`List @${join(home, '.aws')}`, ['.aws']],
+    ['List @../.aws', ['.aws']],
     ['Have @explore add @types/node, and mail ann@a.ts about `@.env` @ noon', []],
   ];
   for (const [prompt, files] of cases) {
