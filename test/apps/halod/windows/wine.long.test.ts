@@ -26,6 +26,8 @@ async function startWine(t: Test): Promise<(t: Test, ...args: string[]) => Promi
     LANG: 'C.UTF-8',
     TAP_TIMEOUT: '0',
     WINEDEBUG: '-all',
+    // Wine starts its desktop on demand, which then keeps the pipes of that program open.
+    WINEDLLOVERRIDES: 'explorer.exe=d',
     WINEPATH: inWine(dirname(WINDOWS_PWSH_PROGRAM!)),
     WINEPREFIX: dirname(drive),
   };

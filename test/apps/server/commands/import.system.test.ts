@@ -65,6 +65,10 @@ t.test('all data from files reads the same after an import into a database', asy
   const before = await HaloServer.start(installation, ['--data-dir', dataDir, '--dev'], options);
   t.teardown(() => before.stop());
   const made = await seedEverything(before);
+  // Rule counts are stored once a second. The data has one denial and one request for approval.
+  const areCounted = async (): Promise<boolean> =>
+    (await before.admin('GET', '/api/v1/policy/rules')).json.total.length === 2;
+  await eventually(areCounted, 20_000, 'the rule counts');
   const lastSeq = (await before.admin('GET', '/api/v1/audit?tail=1')).json.items[0].seq;
   const answers = await readEverything(before, made);
   const database = await databases.database();
