@@ -27,7 +27,7 @@ async function startWine(t: Test): Promise<(t: Test, ...args: string[]) => Promi
     TAP_TIMEOUT: '0',
     WINEDEBUG: '-all',
     // Wine starts its desktop on demand, which then keeps the pipes of that program open.
-    WINEDLLOVERRIDES: 'explorer.exe=d',
+    WINEDLLOVERRIDES: 'explorer.exe=',
     WINEPATH: inWine(dirname(WINDOWS_PWSH_PROGRAM!)),
     WINEPREFIX: dirname(drive),
   };
@@ -48,7 +48,7 @@ async function startWine(t: Test): Promise<(t: Test, ...args: string[]) => Promi
     t.equal(code, 0);
   };
   // Wine would offer to download its own .NET and browser.
-  await wine(t, ['winecfg', '-v', 'win10'], { WINEDLLOVERRIDES: 'mscoree,mshtml=' });
+  await wine(t, ['winecfg', '-v', 'win10'], { WINEDLLOVERRIDES: 'mscoree,mshtml,explorer.exe=' });
   // Wine's `powershell.exe` is a stub.
   rmSync(join(drive, 'windows/system32/WindowsPowerShell'), { recursive: true });
   const node = join(drive, 'Program Files/nodejs/node.exe');
