@@ -68,8 +68,10 @@ t.test('an edit changes one field of any body and nothing else', async (t) => {
       const text = JSON.stringify(given, null, indent);
       const body = new JsonObject(Buffer.from(text));
       body.set('a', 'é');
-      const expected = JSON.stringify({ ...JSON.parse(text), a: 'é' });
-      return JSON.stringify(JSON.parse(body.edited().toString())) === expected;
+      // Compared as text, because the JSON.parse of Node 26 can misread a key that has an escape.
+      const edited = body.edited().toString();
+      const compact = edited.replace(/("(?:[^"\\]|\\.)*")|\s+/gs, '$1');
+      return compact === JSON.stringify({ ...given, a: 'é' });
     }),
   );
   const { body } = prepared('chat', '{ "seed": 12345678901234567890, "stream":true }\n');
