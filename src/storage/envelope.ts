@@ -7,6 +7,8 @@
  * `[2,"device",…fields]`: a third shorter and twice as fast to parse, because names are not
  * repeated. The package that owns a type defines its data in each format.
  */
+
+import { fromJson } from '#runtime/json.js';
 import { StoreError } from './store-error.js';
 
 export const FORMAT_NEWEST = 2;
@@ -63,7 +65,7 @@ export function decodedFields({ format, data }: Envelope, names: readonly string
 export function decodeEnvelope(body: string): Envelope {
   let value: unknown;
   try {
-    value = JSON.parse(body);
+    value = fromJson(body);
   } catch (cause) {
     throw new StoreError('incompatible', 'A stored record is not valid JSON.', { cause });
   }

@@ -103,6 +103,11 @@ const comments: RuleExamples[] = [
 
 const language: RuleExamples[] = [
   {
+    rule: 'one-json-parser',
+    bad: [src('const value = JSON.parse(text);'), src('lines.map(JSON.parse);')],
+    good: [src('fromJson(text);'), src('JSON.parse(text);', 'src/runtime/json.ts')],
+  },
+  {
     rule: 'plain-literals',
     bad: [
       src('const x = { a, ...{ b, c } };'),

@@ -151,6 +151,8 @@ function wrongWay(from: string, path: string, target: string): string | undefine
   if (target === 'package.json') return undefined;
   if (!target.startsWith('src/')) return `src imports nothing of ${target}`;
   const to = layerOf(target);
+  // It stands in for `JSON.parse`.
+  if (from === 'audit/verifier' && target === 'src/runtime/json.ts') return undefined;
   if (from === 'audit/verifier' && to !== from && target !== 'src/audit/format/format.ts') {
     return 'the verifier shares nothing with the writer but the constants of the format';
   }

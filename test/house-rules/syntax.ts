@@ -57,6 +57,16 @@ const plainLiterals = nodeRule(
   },
 );
 
+/** The console only displays what the server has parsed. */
+const oneJsonParser = nodeRule(
+  'one-json-parser',
+  (unit) => isSource(unit) && !/^src\/(runtime\/json\.ts|apps\/console\/)/.test(unit.path),
+  (node) => {
+    const isParser = ts.isPropertyAccessExpression(node) && node.getText() === 'JSON.parse';
+    return isParser ? 'use fromJson, because JSON.parse can misread keys' : undefined;
+  },
+);
+
 /** The only modules that may touch the real clock and the system's randomness. */
 const PROVIDERS = new Set([
   'src/runtime/time/clock.ts',
@@ -162,6 +172,7 @@ const exportedReturnTypes: UnitRule = {
 export const syntaxRules: readonly UnitRule[] = [
   noDefiniteAssignment,
   plainLiterals,
+  oneJsonParser,
   injectedTime,
   exportedReturnTypes,
 ];

@@ -3,6 +3,7 @@
  * again only with the holder key of its first use.
  */
 import type { CodedError } from '#runtime/failure.js';
+import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
 import { newRow, type RowKey } from '#storage/store.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
@@ -77,7 +78,7 @@ function earlierUse(unit: OpenUnitOfWork, { replayId, issuanceId }: WorkloadToke
   const read = (id: string): { row: RowKey; used: Used | undefined } => {
     const row = { kind: REPLAY_KIND, id };
     const body = unit.document(row);
-    return { row, used: body === undefined ? undefined : (JSON.parse(body) as Used) };
+    return { row, used: body === undefined ? undefined : (fromJson(body) as Used) };
   };
   const first = read(replayId);
   const isSame = (first.used?.issuance ?? issuanceId) === issuanceId;

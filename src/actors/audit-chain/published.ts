@@ -1,5 +1,6 @@
 /** Checks that the audit log still contains every published checkpoint. */
 import type { LostRange } from '#audit/format/statements.js';
+import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
 import type { ChainedRecord, EvidenceStore } from '#storage/evidence-store.js';
 import type { PublishedCheckpoint, PublishedCheckpoints } from '#storage/published-checkpoints.js';
@@ -61,7 +62,7 @@ export async function isAnotherChain(
 }
 
 export function publishedAs({ seq, hash, text }: ChainedRecord): Required<PublishedCheckpoint> {
-  const { data } = JSON.parse(text) as { data: { chain: string } };
+  const { data } = fromJson(text) as { data: { chain: string } };
   return { chain: data.chain, seq, hash };
 }
 

@@ -19,6 +19,7 @@ import { bodyOf } from '#http/schema/view.js';
 import { ENTITY_NAME, entityNamed } from '#policy/request/entity-name.js';
 import { canonicalEntity } from '#policy/request/user-name.js';
 import type { Client } from '#runtime/actors/contract.js';
+import { fromJson } from '#runtime/json.js';
 import type { Problem } from '#runtime/problem.js';
 import type { ChainedRecord } from '#storage/evidence-store.js';
 import { brokenLogNextStep } from './broken-log.js';
@@ -286,7 +287,7 @@ function statementProblems(): readonly Problem[] {
 }
 
 function statementResponse({ seq, ref, hash, text }: ChainedRecord): Answer {
-  const record = JSON.parse(text) as { readonly at: string };
+  const record = fromJson(text) as { readonly at: string };
   return { status: 200, body: { seq, hash, at: record.at, record }, ref };
 }
 

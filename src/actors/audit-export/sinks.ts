@@ -2,6 +2,7 @@ import { readWebhookSecret } from '#cli/files/webhook-secret.js';
 import { JsonLinesFile } from '#delivery/json-lines-file.js';
 import { postWebhook } from '#delivery/webhook.js';
 import type { OutboundClient } from '#http/outbound/client.js';
+import { fromJson } from '#runtime/json.js';
 import type { Clock } from '#runtime/time/clock.js';
 import type { ChainedRecord } from '#storage/evidence-store.js';
 import type { Sink, SinkBatch } from './sink.js';
@@ -31,7 +32,7 @@ function keyOf({ seq, hash }: Pick<ChainedRecord, 'seq' | 'hash'>): string {
 
 function keyOfLine(text: string): string | undefined {
   try {
-    const { seq, hash } = JSON.parse(text) as { seq: number; hash: string };
+    const { seq, hash } = fromJson(text) as { seq: number; hash: string };
     return keyOf({ seq, hash });
   } catch {
     return undefined;

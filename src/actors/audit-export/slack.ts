@@ -3,6 +3,8 @@
  * Text from a record appears only as `plain_text` or URL-encoded in a console link, so it can
  * neither mention a channel nor add a link.
  */
+
+import { fromJson } from '#runtime/json.js';
 import { visibleJson } from '#runtime/text/invisible.js';
 
 /** Older records are skipped, because a new sink starts at the beginning of the audit log. */
@@ -65,7 +67,7 @@ export function slackMessage(
   nowMs: number,
 ): string | undefined {
   const notices = records.flatMap(({ text }) => {
-    const { kind, at, data } = JSON.parse(text) as { kind: string; at: string; data: Data };
+    const { kind, at, data } = fromJson(text) as { kind: string; at: string; data: Data };
     return nowMs - Date.parse(at) > AGE_MS_MAX ? [] : (NOTICES.get(kind)?.(data, nowMs) ?? []);
   });
   if (notices.length === 0) return undefined;

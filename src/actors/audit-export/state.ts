@@ -1,4 +1,6 @@
 /** A sink's cursor: a document that only the current term of its lease may write. Pure. */
+
+import { fromJson } from '#runtime/json.js';
 import type { ChainedRecord } from '#storage/evidence-store.js';
 import type { DocumentKey, StoredDocument } from '#storage/store.js';
 import type { SinkFailure, SinkRestored } from './contract.js';
@@ -42,7 +44,7 @@ export function cursorKey(sink: string): DocumentKey {
 
 export function cursorOf(document: StoredDocument | undefined): SinkCursor {
   if (document === undefined) return CURSOR_AT_BEGINNING;
-  return { ...CURSOR_AT_BEGINNING, ...(JSON.parse(document.body) as Partial<SinkCursor>) };
+  return { ...CURSOR_AT_BEGINNING, ...(fromJson(document.body) as Partial<SinkCursor>) };
 }
 
 export function advanced(

@@ -1,4 +1,6 @@
 /** Sink progress, read from storage so that every replica reports the same. */
+
+import { fromJson } from '#runtime/json.js';
 import type { Clock } from '#runtime/time/clock.js';
 import type { EvidenceStore } from '#storage/evidence-store.js';
 import type { Store } from '#storage/store.js';
@@ -75,6 +77,6 @@ async function oldestAgeMs(
 ): Promise<number | null> {
   const [record] = await evidence.page(seq, 1);
   if (record === undefined) return null;
-  const { chained_at: at } = JSON.parse(record.text) as { chained_at: string };
+  const { chained_at: at } = fromJson(record.text) as { chained_at: string };
   return Math.max(0, nowMs - Date.parse(at));
 }

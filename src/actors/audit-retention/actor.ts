@@ -15,6 +15,7 @@ import {
 } from '#runtime/actors/actor.js';
 import { isWriteOf, type KindsOf } from '#runtime/actors/contract.js';
 import { CodedError, toFailure } from '#runtime/failure.js';
+import { fromJson } from '#runtime/json.js';
 import { untilAborted } from '#runtime/leases/term-waiting.js';
 import { type ActiveTerm, FENCED, type ThreadTerms } from '#runtime/leases/thread-terms.js';
 import type { Log } from '#runtime/log/log.js';
@@ -232,7 +233,7 @@ class Retention implements ActorHandlers {
     const found = await this.missing?.find().catch(() => undefined);
     const missing = new Set(found?.map(({ from }) => from));
     return documents.map(({ body }) => {
-      const stored = JSON.parse(body) as StoredArchive;
+      const stored = fromJson(body) as StoredArchive;
       const { from, to, lastAtMs, bytes, sha256, isDeleted, isMoved } = stored;
       const moved = isMoved && !isDeleted ? 'moved' : undefined;
       const absence = missing.has(from) ? 'missing' : moved;

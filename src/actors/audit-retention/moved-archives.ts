@@ -1,5 +1,6 @@
 /** Records that an operator has moved archives away, so that retention stops expecting them. */
 import { KIND_ARCHIVES_MOVED } from '#audit/format/format.js';
+import { fromJson } from '#runtime/json.js';
 import { documentName, type Store } from '#storage/store.js';
 import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
 import type { AcceptMoved } from './contract.js';
@@ -26,7 +27,7 @@ export async function acceptMoved(
       // Another replica may have accepted or deleted some of them meanwhile.
       changed = rows
         .flatMap((key) => documents.get(documentName(key)) ?? [])
-        .map(({ body }) => JSON.parse(body) as StoredArchive)
+        .map(({ body }) => fromJson(body) as StoredArchive)
         .filter(({ isDeleted, isMoved }) => !isDeleted && !isMoved);
       const [first] = changed;
       const last = changed.at(-1);

@@ -1,4 +1,6 @@
 /** What storage knows about archives: one document for each, with its file name as the ID. */
+
+import { fromJson } from '#runtime/json.js';
 import type { RecordRange } from '#storage/evidence-store.js';
 import type { DocumentChange, DocumentKey, Store } from '#storage/store.js';
 
@@ -42,7 +44,7 @@ export async function readDocument<Value>(
   key: DocumentKey,
 ): Promise<Value | undefined> {
   const [document] = await store.documents([key]);
-  return document && (JSON.parse(document.body) as Value);
+  return document && (fromJson(document.body) as Value);
 }
 
 export function archiveKey(from: number): DocumentKey {
@@ -57,7 +59,7 @@ export async function* storedArchives(
 ): AsyncGenerator<StoredArchive> {
   for (let after: string | undefined = afterName; after !== undefined; ) {
     const page = await store.listDocuments(ARCHIVE_KIND, after, pageSize);
-    for (const { body } of page) yield JSON.parse(body) as StoredArchive;
+    for (const { body } of page) yield fromJson(body) as StoredArchive;
     after = page.at(-1)?.id;
   }
 }

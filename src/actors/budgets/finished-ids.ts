@@ -2,6 +2,8 @@
  * The numbered IDs of finished holds and acknowledged batches, as one bitmap per series. They stand
  * in for the rows, which can then expire early. See docs/internals/adr/0013-numbered-ids.md.
  */
+
+import { fromJson } from '#runtime/json.js';
 import { parseNumberedId } from '#runtime/numbered-id.js';
 import { type DocumentKey, documentName } from '#storage/store.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
@@ -66,7 +68,7 @@ export class FinishedIds {
     const name = documentName(key);
     let bitmap = this.bitmaps.get(name);
     if (bitmap === undefined) {
-      const hex = JSON.parse(this.unit.document(key) ?? '"0"') as string;
+      const hex = fromJson(this.unit.document(key) ?? '"0"') as string;
       bitmap = { key, bits: BigInt(`0x${hex}`), isChanged: false };
       this.bitmaps.set(name, bitmap);
     }

@@ -1,4 +1,6 @@
 /** Stored holds. A batch reads and writes each hold once, regardless of its items. */
+
+import { fromJson } from '#runtime/json.js';
 import { type DocumentKey, documentName } from '#storage/store.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import type { BudgetAmount, BudgetSubject, HoldKey } from './contract.js';
@@ -39,7 +41,7 @@ export function holderRows(gateway: string): DocumentKey[] {
 }
 
 export function itemsOf(body: string): readonly BudgetSubject[] {
-  const { items } = JSON.parse(body) as StoredHold;
+  const { items } = fromJson(body) as StoredHold;
   return items.map(({ budget, subject }) => ({ budget, subject }));
 }
 
@@ -77,7 +79,7 @@ export class HoldRows {
     let row = this.rows.get(name);
     if (row === undefined) {
       const body = this.unit.document(key);
-      const hold = body === undefined ? undefined : (JSON.parse(body) as StoredHold);
+      const hold = body === undefined ? undefined : (fromJson(body) as StoredHold);
       row = { key, before: hold, hold };
       this.rows.set(name, row);
     }

@@ -1,3 +1,4 @@
+import { fromJson } from '#runtime/json.js';
 import type { DocumentKey } from '#storage/store.js';
 import { BudgetUsage } from './budget-usage.js';
 import type { LimitOverride } from './contract.js';
@@ -62,7 +63,7 @@ export class UsageRow implements CountedRow {
     stored: string | undefined,
     private readonly nowMs: number,
   ) {
-    const known = stored === undefined ? undefined : (JSON.parse(stored) as StoredUse);
+    const known = stored === undefined ? undefined : (fromJson(stored) as StoredUse);
     this.counts = [...(known?.counts ?? [])];
     this.overrides = liveOverrides(known?.own, nowMs);
     this.usedOn = known?.usedOn;

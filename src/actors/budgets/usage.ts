@@ -1,6 +1,7 @@
 /** Usage reported after the fact. It is counted exactly once, even beyond the limit. */
 
 import { digestOf } from '#identity/secrets.js';
+import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
 import type { DocumentKey } from '#storage/store.js';
 import { requireRoom } from './capacity.js';
@@ -60,7 +61,7 @@ export function addUsage(draft: BudgetsDraft, usage: AddUsage): AddedUsage {
   const { digest, ordered } = digestsOf(usage.records);
   const before = unit.document(key);
   if (before !== undefined) {
-    const counted = JSON.parse(before) as CountedBatch;
+    const counted = fromJson(before) as CountedBatch;
     const isSame =
       counted.digest === digest || (counted.ordered ?? counted.digest) === (ordered ?? digest);
     if (!isSame) throw problemError(budgetProblems.usage_mismatch);
@@ -92,7 +93,7 @@ export function acknowledgeUsage(draft: BudgetsDraft, request: AcknowledgeUsage)
     // Without a row, as after a restore, the batch was not counted. Do not mark it as finished.
     if (body === undefined || finished.has(key)) continue;
     // Keep the row if records were rejected, because a retry must report them again.
-    if ((JSON.parse(body) as CountedBatch).refused.length > 0 || !finished.add(key)) continue;
+    if ((fromJson(body) as CountedBatch).refused.length > 0 || !finished.add(key)) continue;
     unit.putDocument(key, body, unit.nowMs + FINISHED_ROW_KEPT_MS);
     compacted += 1;
   }

@@ -6,6 +6,7 @@
 import { type FileHandle, open } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { crc32, gunzip, gunzipSync, gzip } from 'node:zlib';
+import { fromJson } from '#runtime/json.js';
 import { CALL_FILTERS, type StoredCall } from './call-store.js';
 
 const AMOUNTS = ['atMs', 'microusd', 'estimated'] as const;
@@ -112,7 +113,7 @@ export class BlockFile {
       if (number !== page.number) {
         const start = ends[number - 1] ?? 0;
         const packed = await this.read(layout.pages + start, (ends[number] ?? 0) - start);
-        page = { number, calls: JSON.parse((await unpack(packed)).toString()) };
+        page = { number, calls: fromJson((await unpack(packed)).toString()) };
       }
       yield page.calls[position % PAGE_RECORDS] as StoredCall;
     }

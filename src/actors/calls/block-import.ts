@@ -2,6 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CodedError } from '#runtime/failure.js';
+import { fromJson } from '#runtime/json.js';
 import type { CopiedRow } from '#storage/copied-rows.js';
 import { blockJson } from './block-file.js';
 import { activityFolder, BLOCK_KIND, type BlockSummary } from './block-summary.js';
@@ -11,7 +12,7 @@ export function withBlockRecords(row: CopiedRow, dataDir: string): CopiedRow {
   const [kind, id = '', version = 1, body] = row.values;
   if (row.table !== 'documents' || kind !== BLOCK_KIND || row.isDeleted === true) return row;
   const path = join(activityFolder(dataDir), String(id));
-  const { count } = JSON.parse(String(body)) as BlockSummary;
+  const { count } = fromJson(String(body)) as BlockSummary;
   // A later row deletes a block that was replaced, whose file is gone.
   const records = existsSync(path) ? recordsIn(path, count) : '[]';
   return { ...row, values: [kind, id, version, records, null] };

@@ -5,6 +5,7 @@
  */
 
 import { CodedError } from '#runtime/failure.js';
+import { fromJson } from '#runtime/json.js';
 import { silentLog } from '#runtime/log/log.js';
 import { problemError } from '#runtime/problem.js';
 import type { Clock } from '#runtime/time/clock.js';
@@ -101,7 +102,7 @@ export class CallDocuments implements CallStore {
     let isNew = true;
     const work = { streams: [], position: await this.store.position(), rows: bit ? [row] : [] };
     const committed = this.store.commit(work, ({ documents: found, storeTimeMs, fill = 0 }) => {
-      const counted = BigInt(`0x${JSON.parse(found.get(documentName(row))?.body ?? '"0"')}`);
+      const counted = BigInt(`0x${fromJson(found.get(documentName(row))?.body ?? '"0"')}`);
       isNew = (counted & bit) === 0n;
       if (!isNew) return {};
       if (isFull || fill >= 1)
@@ -124,7 +125,7 @@ export class CallDocuments implements CallStore {
     const stored = await this.store.documents(ids.map((id) => ({ kind: KINDS.records, id })));
     let count = 0;
     const documents = stored.map(({ id, body }) => {
-      const before = JSON.parse(body) as StoredCall[];
+      const before = fromJson(body) as StoredCall[];
       const after = before.map((call) => withoutCommand(call, filter));
       count += after.filter((call, at) => call !== before[at]).length;
       return put(KINDS.records, id, after, null);
@@ -224,15 +225,14 @@ export class CallDocuments implements CallStore {
     if (this.index !== undefined) return this.index;
     const index = new CallIndex();
     for await (const { body } of this.all(KINDS.total)) {
-      index.setTotal({ ...TOTAL_DEFAULTS, ...JSON.parse(body) });
+      index.setTotal({ ...TOTAL_DEFAULTS, ...fromJson(body) });
     }
     for await (const { id, body } of this.all(KINDS.records)) {
-      index.addRecords(id, JSON.parse(body));
+      index.addRecords(id, fromJson(body));
       this.lastChunk = Number(id);
     }
     this.counts.clear();
-    for await (const { id, body } of this.all(RULE_COUNT_KIND))
-      this.counts.set(id, JSON.parse(body));
+    for await (const { id, body } of this.all(RULE_COUNT_KIND)) this.counts.set(id, fromJson(body));
     this.blocks = await this.openBlocks();
     this.index = index;
     return index;
@@ -242,7 +242,7 @@ export class CallDocuments implements CallStore {
     const { dataDir } = this.store;
     if (dataDir === undefined) return undefined;
     const summaries: BlockSummary[] = [];
-    for await (const { body } of this.all(BLOCK_KIND)) summaries.push(JSON.parse(body));
+    for await (const { body } of this.all(BLOCK_KIND)) summaries.push(fromJson(body));
     return CallBlocks.open(
       activityFolder(dataDir),
       summaries,

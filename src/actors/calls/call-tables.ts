@@ -3,6 +3,7 @@
  * from user input.
  */
 
+import { fromJson } from '#runtime/json.js';
 import { integer, integerOrNull, type Row, type Sql, type Statement, text } from '#storage/sql.js';
 import {
   BATCH_KEPT_MS,
@@ -233,7 +234,7 @@ export class CallTables implements CallStore {
   async calls(query: CallQuery): Promise<StoredCall[]> {
     const values = new Values();
     const rows = await this.read(newest('record', query, values), values);
-    return rows.map((row) => JSON.parse(text(row, 0)) as StoredCall);
+    return rows.map((row) => fromJson(text(row, 0)) as StoredCall);
   }
 
   sessions(query: CallQuery): Promise<SessionRow[]> {

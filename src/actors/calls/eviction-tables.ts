@@ -1,4 +1,6 @@
 /** Applies `eviction.ts` to the call records in PostgreSQL. */
+
+import { fromJson } from '#runtime/json.js';
 import { integer, type Sql, type Statement, text } from '#storage/sql.js';
 import { excessOf } from './eviction.js';
 
@@ -85,7 +87,7 @@ export class TableEviction {
     this.isPartial = false;
     await this.addCutoff(OK, excess.ok, []);
     for (const [caller, count] of excess.failed) {
-      await this.addCutoff(FAILED, count, JSON.parse(caller));
+      await this.addCutoff(FAILED, count, fromJson(caller));
     }
   }
 

@@ -2,6 +2,8 @@
  * The repositories of each user's latest sessions, for clients whose model calls name none. One
  * document per user bounds what a client can store by inventing session IDs.
  */
+
+import { fromJson } from '#runtime/json.js';
 import { documentName, type Store } from '#storage/store.js';
 import { DAY_MS } from './call-store.js';
 import type { SessionRepository } from './contract.js';
@@ -24,7 +26,7 @@ export class SessionRepositories {
     await this.store.commit(work, ({ documents, storeTimeMs, fill = 0 }) => {
       const stored = documents.get(documentName(row))?.body;
       if (stored === undefined && (repository === undefined || fill >= 1)) return {};
-      const sessions = (JSON.parse(stored ?? '[]') as Sessions).filter(([id]) => id !== session);
+      const sessions = (fromJson(stored ?? '[]') as Sessions).filter(([id]) => id !== session);
       if (repository !== undefined) sessions.push([session, repository]);
       const body = JSON.stringify(sessions.slice(-SESSIONS_MAX));
       return { documents: [{ op: 'put', ...row, body, expiresAtMs: storeTimeMs + KEPT_MS }] };
@@ -36,6 +38,6 @@ export class SessionRepositories {
   async of(users: ReadonlySet<string>): Promise<Map<string, Map<string, string>>> {
     if (users.size === 0) return new Map();
     const found = await this.store.documents([...users].map((id) => ({ kind: SESSIONS_KIND, id })));
-    return new Map(found.map(({ id, body }) => [id, new Map(JSON.parse(body) as Sessions)]));
+    return new Map(found.map(({ id, body }) => [id, new Map(fromJson(body) as Sessions)]));
   }
 }

@@ -5,6 +5,7 @@
  * that no client is sent to a removed one. Keeps nothing else in memory.
  */
 import type { ActorDefinition } from '#runtime/actors/actor.js';
+import { fromJson } from '#runtime/json.js';
 import { type StreamEnvironment, streamActor } from '#storage/writes/stream.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { followGateways, GATEWAYS_STREAM, GatewaysState } from '../gateways/state.js';
@@ -27,7 +28,7 @@ export function catalogActor(environment: StreamEnvironment): ActorDefinition {
         for (const { id: gateway, body } of documents) {
           const name = state.byId.get(gateway)?.name;
           if (name === undefined) continue;
-          const stored = JSON.parse(body) as Stored;
+          const stored = fromJson(body) as Stored;
           const key = `${stored.url} ${stored.revision}`;
           const same = distinct.get(key);
           distinct.set(key, { gateway, name, ...stored, ...same, models: merged(stored, same) });

@@ -1,5 +1,6 @@
 /** The stored catalogs: one expiring document per gateway. */
 import { CATALOG_LIMITS } from '#client/catalog.js';
+import { fromJson } from '#runtime/json.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import type { Catalog, Publish } from './contract.js';
 
@@ -12,7 +13,7 @@ export type Stored = Omit<Catalog, 'gateway' | 'name'>;
 export function publish(unit: OpenUnitOfWork, { gateway, publication }: Publish): null {
   const key = { kind: KIND, id: gateway };
   const body = unit.document(key);
-  const models = merged(publication, body === undefined ? undefined : JSON.parse(body));
+  const models = merged(publication, body === undefined ? undefined : fromJson(body));
   const stored: Stored = { ...publication, models, publishedAtMs: unit.nowMs };
   unit.putDocument(key, JSON.stringify(stored), unit.nowMs + KEPT_MS);
   return null;

@@ -6,6 +6,7 @@
  * and one attempt for each user and declared name.
  */
 import type { ActorDefinition } from '#runtime/actors/actor.js';
+import { fromJson } from '#runtime/json.js';
 import { streamActor } from '#storage/writes/stream.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { directoryView } from '../directory/shared-view.js';
@@ -31,7 +32,7 @@ export function connectionsActor(environment: UpkeepEnvironment): ActorDefinitio
         },
         registration: async (_state, id) => {
           const [found] = await store.documents([clientKey(id)]);
-          return JSON.parse(found?.body ?? 'null') as string | null;
+          return fromJson(found?.body ?? 'null') as string | null;
         },
         hasOpenAttempt: async (_state, key) => {
           const [found] = await store.documents([attemptKey(key)]);

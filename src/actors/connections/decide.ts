@@ -1,5 +1,6 @@
 /** The writes of the connections actor. Each runs under the lock of the documents that it uses. */
 import type { Party } from '#audit/format/event.js';
+import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
 import { SERVER, userParty } from '#storage/writes/audit-event-kinds.js';
 import type { Writes } from '#storage/writes/stream.js';
@@ -122,7 +123,7 @@ function begin({ state, unit }: Draft, { binding, sealed, ...key }: Attempt): nu
 }
 
 function resume({ unit }: Draft, { binding, ...key }: Omit<Attempt, 'sealed'>) {
-  const stored = JSON.parse(unit.document(attemptKey(key)) ?? 'null') as StoredAttempt | null;
+  const stored = fromJson(unit.document(attemptKey(key)) ?? 'null') as StoredAttempt | null;
   if (stored?.binding !== binding) return null;
   unit.deleteDocument(attemptKey(key));
   return { sealed: stored.sealed, generation: stored.generation };

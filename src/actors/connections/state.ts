@@ -3,6 +3,7 @@
  * database at once, and no replica keeps all users' tokens in memory.
  */
 import { hash } from 'node:crypto';
+import { fromJson } from '#runtime/json.js';
 import type { DocumentKey } from '#storage/store.js';
 import type { Views } from '#storage/writes/storage-types.js';
 import { directoryView } from '../directory/shared-view.js';
@@ -49,5 +50,5 @@ export function clientKey(id: string): DocumentKey {
 }
 
 export function connectionsIn(body: string | undefined): readonly StoredConnection[] {
-  return body === undefined ? [] : (JSON.parse(body) as { items: StoredConnection[] }).items;
+  return body === undefined ? [] : (fromJson(body) as { items: StoredConnection[] }).items;
 }

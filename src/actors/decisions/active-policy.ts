@@ -2,6 +2,7 @@
 
 import type { HookSettings } from '#policy/files/halos-file.js';
 import type { Policy } from '#policy/policy.js';
+import { fromJson } from '#runtime/json.js';
 import type { Store } from '#storage/store.js';
 import type { ActivePolicy } from './contract.js';
 import { type ArchivedPolicy, POLICY_INDEX } from './policy-history.js';
@@ -14,7 +15,7 @@ export async function activePolicy(
   if (policy === undefined) return null;
   const { digest } = policy;
   const [index] = await store.documents([POLICY_INDEX]);
-  const archived = JSON.parse(index?.body ?? '[]') as readonly ArchivedPolicy[];
+  const archived = fromJson(index?.body ?? '[]') as readonly ArchivedPolicy[];
   const entry = archived.find((one) => one.digest === digest);
   const acceptedAtMs = entry?.sinceMs ?? entry?.atMs;
   return { digest, acceptedAtMs, hooks, rules: policy.rules };

@@ -4,6 +4,7 @@ import { canonicalJson } from '#audit/format/canonical-json.js';
 import type { Party } from '#audit/format/event.js';
 import { httpProblems } from '#http/problems/problems.js';
 import { canonicalUser } from '#policy/request/user-name.js';
+import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
 import type { DocumentKey } from '#storage/store.js';
 import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
@@ -217,7 +218,7 @@ export class ApprovalsDraft {
 
   private indexedRef(input: NormalizedDecide): string | undefined {
     const body = this.unit.document(this.indexKey(input));
-    return body === undefined ? undefined : (JSON.parse(body) as { readonly ref: string }).ref;
+    return body === undefined ? undefined : (fromJson(body) as { readonly ref: string }).ref;
   }
 
   private read(key: DocumentKey): Approval | undefined {

@@ -5,6 +5,8 @@
  * An allowed round is stored under its decision's ref. When the gateway reports that the tool asked
  * for input, the document moves to a key derived from the call and its next `round` value.
  */
+
+import { fromJson } from '#runtime/json.js';
 import type { DocumentKey } from '#storage/store.js';
 import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
@@ -42,7 +44,7 @@ export class CallRounds {
   /** The key must be locked. */
   find(key: DocumentKey): CallRound | undefined {
     const body = this.unit.document(key);
-    return body === undefined ? undefined : (JSON.parse(body) as CallRound);
+    return body === undefined ? undefined : (fromJson(body) as CallRound);
   }
 
   /**

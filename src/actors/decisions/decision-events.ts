@@ -1,4 +1,5 @@
 import type { Party } from '#audit/format/event.js';
+import { fromJson } from '#runtime/json.js';
 import type { DecisionOutcome, RequestedDecision } from './contract.js';
 
 export interface DecodedDecision extends RequestedDecision {
@@ -24,7 +25,7 @@ interface DecisionText {
 
 /** Accepts a pending event or a chained record. Undefined for kinds other than `decision.made`. */
 export function decodedDecision(text: string): DecodedDecision | undefined {
-  const { kind, by, at, data } = JSON.parse(text) as DecisionText;
+  const { kind, by, at, data } = fromJson(text) as DecisionText;
   if (kind !== 'decision.made') return undefined;
   const { principal, action, resource, reasons, decision, expiresAt, hook } = data;
   // Release 1.0 records the directory only in the context.

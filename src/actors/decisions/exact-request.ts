@@ -4,6 +4,7 @@
  */
 import { canonicalJson, type JsonObject } from '#audit/format/canonical-json.js';
 import { EVENT_BYTES_MAX } from '#audit/format/format.js';
+import { fromJson } from '#runtime/json.js';
 import type { DocumentKey } from '#storage/store.js';
 import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
 import type { ExactRequest, NormalizedDecide } from './contract.js';
@@ -126,5 +127,5 @@ export function decryptRequest(
   recorder: EvidenceRecorder,
 ): ExactRequest | undefined {
   const text = recorder.decrypt(`${EXACT_KIND} ${ref}`, body);
-  return text === undefined ? undefined : (JSON.parse(text) as ExactRequest);
+  return text === undefined ? undefined : (fromJson(text) as ExactRequest);
 }

@@ -6,6 +6,7 @@
 import { unpackPolicy } from '#policy/files/policy-archive.js';
 import type { PolicyOutcome } from '#policy/policy.js';
 import type { PolicyFile } from '#policy/validation/issue.js';
+import { fromJson } from '#runtime/json.js';
 import type { DocumentKey, Store } from '#storage/store.js';
 import { SERVER } from '#storage/writes/audit-event-kinds.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
@@ -67,7 +68,7 @@ export function recordPolicy(
 /** For a policy that is already stored, updates only its index entry. */
 export function archivePolicy(unit: OpenUnitOfWork, digest: string, packed: string): void {
   const body = unit.document(POLICY_INDEX);
-  const before = body === undefined ? [] : (JSON.parse(body) as readonly ArchivedPolicy[]);
+  const before = body === undefined ? [] : (fromJson(body) as readonly ArchivedPolicy[]);
   const [last] = before;
   const sinceMs = last?.digest === digest ? (last.sinceMs ?? last.atMs) : unit.nowMs;
   const newest = { digest, characters: packed.length, atMs: unit.nowMs, sinceMs };

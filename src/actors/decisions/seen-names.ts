@@ -4,6 +4,7 @@
  */
 import type { EntityUid } from '#policy/entity-uid.js';
 import { namedBy } from '#policy/names/policy-names.js';
+import { fromJson } from '#runtime/json.js';
 import type { DocumentKey, Store } from '#storage/store.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import type { Decide, ListDenied, SeenName } from './contract.js';
@@ -106,5 +107,5 @@ export function storeSeenNames(unit: OpenUnitOfWork, names: readonly SeenName[])
 }
 
 function parse(body = '[]'): readonly StoredName[] {
-  return JSON.parse(body) as readonly StoredName[];
+  return fromJson(body) as readonly StoredName[];
 }

@@ -9,6 +9,7 @@ import type { Policy, PolicyOutcome } from '#policy/policy.js';
 import type { Granted } from '#policy/request/grants.js';
 import { canonicalUser } from '#policy/request/user-name.js';
 import type { PolicyIssue } from '#policy/validation/issue.js';
+import { fromJson } from '#runtime/json.js';
 import { EMPTY_VIEWS } from '#runtime/streams/shared-view.js';
 import type { DocumentKey } from '#storage/store.js';
 import { isAdministrator } from '#storage/writes/audit-event-kinds.js';
@@ -72,7 +73,7 @@ export function keptUntilMs({ status, expiresAtMs }: Approval): number {
 }
 
 export function approvalOf(body: string): Approval {
-  return JSON.parse(body) as Approval;
+  return fromJson(body) as Approval;
 }
 
 export function approvalView(approval: Approval): ApprovalView {

@@ -6,6 +6,7 @@
 
 import { overlapOf } from '#identity/rotation.js';
 import { digestOf, mintSecret } from '#identity/secrets.js';
+import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
 import { uuidV7 } from '#runtime/random.js';
 import { deviceParty, eventTime, tokenParty } from '#storage/writes/audit-event-kinds.js';
@@ -237,7 +238,7 @@ function enrollAgain(
 function tokenRow(draft: DevicesDraft, tokenDigest: string): TokenRow {
   const entry = draft.values.get(enrollmentTokenKvKey(tokenDigest));
   if (!entry) throw problemError(deviceProblems.enrollment_token_invalid);
-  const row = JSON.parse(entry.value) as TokenRow;
+  const row = fromJson(entry.value) as TokenRow;
   if (!isTokenLive(draft, row)) throw problemError(deviceProblems.enrollment_token_invalid);
   return row;
 }

@@ -4,6 +4,7 @@
  */
 import { isLiveSecret } from '#identity/rotation.js';
 import type { Failure } from '#runtime/failure.js';
+import { fromJson } from '#runtime/json.js';
 import { problemFailure } from '#runtime/problem.js';
 import type { KeyValue } from '#storage/store.js';
 import { RowReader } from '#storage/writes/row-reader.js';
@@ -41,7 +42,7 @@ export class TokenRows {
   async mayEnroll(state: DevicesState, input: Enroll, nowMs: number): Promise<true | Failure> {
     const entry = await this.rows.get(enrollmentTokenKvKey(input.tokenDigest));
     if (entry === undefined) return TOKEN_INVALID;
-    const row = JSON.parse(entry.value) as TokenRow;
+    const row = fromJson(entry.value) as TokenRow;
     const validator = {
       nowMs,
       voidedUpToMs: (user: string) => state.voids.get(user) ?? 0,

@@ -3,6 +3,8 @@
  * expires within seconds. Its presence lasts a day, unless it shuts down, and so reveals a crash.
  * Release 1.1 writes no presence.
  */
+
+import { fromJson } from '#runtime/json.js';
 import type { DocumentKey, Store } from '#storage/store.js';
 import type { PublishStatus, ReplicaStatus, Replicas, VanishedReplica } from './contract.js';
 
@@ -36,7 +38,7 @@ export async function readReplicas(store: Store): Promise<Replicas> {
 
 async function readAll<Body>(store: Store, kind: string): Promise<Body[]> {
   const documents = await store.listDocuments(kind, '', REPLICAS_MAX);
-  return documents.map(({ body }) => JSON.parse(body) as Body);
+  return documents.map(({ body }) => fromJson(body) as Body);
 }
 
 /** Newest first, so that after a long crash loop the page that is read has the latest replicas. */

@@ -1,4 +1,6 @@
 /** A lease's term history: a document that only the current term may write. Pure. */
+
+import { fromJson } from '#runtime/json.js';
 import type { Fence } from '#runtime/leases/lease.js';
 import type { DocumentKey, StoredDocument } from '#storage/store.js';
 import type { TermFacts } from './contract.js';
@@ -15,7 +17,7 @@ export function termsKey(lease: string): DocumentKey {
 /** Newest first. */
 export function termsOf(document: StoredDocument | undefined): readonly TermFacts[] {
   if (document === undefined) return [];
-  return (JSON.parse(document.body) as { readonly terms: readonly TermFacts[] }).terms;
+  return (fromJson(document.body) as { readonly terms: readonly TermFacts[] }).terms;
 }
 
 /** Prepends a term. Idempotent, because a commit with an unknown outcome is retried. */

@@ -1,5 +1,6 @@
 import type { Party } from '#audit/format/event.js';
 import type { OverlaidMap } from '#runtime/collections/overlaid-map.js';
+import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
 import { type Random, uuidV7 } from '#runtime/random.js';
 import type { DocumentKey } from '#storage/store.js';
@@ -76,7 +77,7 @@ export class ReleasesDraft {
     unit.evidence.record({ kind: 'release.changed', by, data });
     const key = historyKey(kind, release);
     const entry = { atMs: unit.nowMs, ...facts, share, by: by.id, ...(reason && { reason }) };
-    const history = appended(JSON.parse(unit.document(key) ?? '[]') as HistoryEntry[], entry);
+    const history = appended(fromJson(unit.document(key) ?? '[]') as HistoryEntry[], entry);
     unit.putDocument(key, JSON.stringify(history), null);
     return history.at(-1)?.hash ?? '';
   }

@@ -10,6 +10,7 @@ import { type WebhookDeliveryEnvironment, webhookDestination } from '#delivery/o
 import type { Queued } from '#delivery/pull-requests/proposal.js';
 import { type ForgeEnvironment, forgeDestination } from '#delivery/pull-requests/pull-requests.js';
 import type { Ask } from '#runtime/actors/contract.js';
+import { fromJson } from '#runtime/json.js';
 import type { ActiveTerm } from '#runtime/leases/thread-terms.js';
 import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
 import { SERVER } from '#storage/writes/audit-event-kinds.js';
@@ -31,7 +32,7 @@ export interface EffectsEnvironment extends WebhookDeliveryEnvironment, ForgeEnv
   readonly settings: AcceptedSettings;
 }
 
-const jobOf: Destination<ReleaseJob>['jobOf'] = ({ body }) => JSON.parse(body) as ReleaseJob;
+const jobOf: Destination<ReleaseJob>['jobOf'] = ({ body }) => fromJson(body) as ReleaseJob;
 
 /** One per thread; it outlives a crash of the actor. */
 export class ReleaseEffects {
@@ -91,7 +92,7 @@ function killDestination({ ask, store }: EffectsEnvironment): Destination<Releas
   const kill: Effect = {
     kind: 'kill',
     lookUp: async () => 'unknown',
-    perform: (_key, payload) => killRuns(ask, JSON.parse(payload) as RunsToKill, SERVER),
+    perform: (_key, payload) => killRuns(ask, fromJson(payload) as RunsToKill, SERVER),
   };
   const effects = new EffectRegistry([kill]);
   return {

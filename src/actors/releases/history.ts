@@ -1,5 +1,6 @@
 /** A release's hash-linked histories: one document for rollouts, one for experiments. */
 import { hash } from 'node:crypto';
+import { fromJson } from '#runtime/json.js';
 import type { CopyStep } from '#storage/copied-rows.js';
 import type { DocumentKey } from '#storage/store.js';
 import type { HistoryEntry, TrialKind } from './contract.js';
@@ -47,7 +48,7 @@ function hashOf(entry: Omit<HistoryEntry, 'hash'>): string {
 /** Whether the body is an unbroken chain that ends at `head` and has lost no entries. */
 export function isIntact(body: string | undefined, head: string | undefined): boolean {
   try {
-    const history = JSON.parse(body ?? '[]') as readonly HistoryEntry[];
+    const history = fromJson(body ?? '[]') as readonly HistoryEntry[];
     const last = history.at(-1);
     const isLinked = history.every(
       (entry, at) =>

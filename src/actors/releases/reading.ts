@@ -1,5 +1,6 @@
 import { assign, type Variant } from '#client/releases/assignment.js';
 import type { PullRequestView } from '#delivery/pull-requests/proposal.js';
+import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
 import { documentName, type Store } from '#storage/store.js';
 import { requireLiveGateway } from '../gateways/state.js';
@@ -74,7 +75,7 @@ async function viewsOf(
   ]);
   const documents = keys.length === 0 ? [] : await store.documents(keys);
   const bodies = new Map(
-    documents.map((one) => [documentName(one), JSON.parse(one.body) as unknown]),
+    documents.map((one) => [documentName(one), fromJson(one.body) as unknown]),
   );
   const views = found.map(({ spec, trial }): TrialDetails => {
     const { name, run, state, current, candidate, share, step, sinceMs, reason } = trial;

@@ -3,6 +3,7 @@
  * date, so a tick reads 64 totals per run however many gateways report.
  */
 import { REPORTERS } from '#client/releases/assignment.js';
+import { fromJson } from '#runtime/json.js';
 import type { Fence } from '#runtime/leases/lease.js';
 import type { DocumentKey, Store } from '#storage/store.js';
 import { NOTHING_OBSERVED, type Observed } from './observed.js';
@@ -55,12 +56,12 @@ export async function readTotals(store: Store, run: string): Promise<Totals[]> {
   const documents = await store.documents(keys);
   // A fixed order makes the floating-point sums, and so the verdict, repeatable.
   documents.sort((one, other) => (one.id < other.id ? -1 : 1));
-  return documents.map(({ body }) => JSON.parse(body) as Totals);
+  return documents.map(({ body }) => fromJson(body) as Totals);
 }
 
 export async function readObserved(store: Store, run: string): Promise<Observed> {
   const [document] = await store.documents([observedKey(run)]);
-  return document === undefined ? NOTHING_OBSERVED : (JSON.parse(document.body) as Observed);
+  return document === undefined ? NOTHING_OBSERVED : (fromJson(document.body) as Observed);
 }
 
 /** Deletes one page of expired reports. Returns false if no run's reports have expired. */

@@ -2,6 +2,8 @@
  * A batch of reports. Each replaces its row and adds the difference to its reporter's totals, so a
  * lost, repeated or reordered report changes nothing in the end.
  */
+
+import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
 import type { DocumentKey } from '#storage/store.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
@@ -106,7 +108,7 @@ export class ReportsDraft {
     const changed = this.changed.get(key.id);
     if (changed !== undefined) return changed[1] as Value;
     const body = this.unit.document(key);
-    return body === undefined ? undefined : (JSON.parse(body) as Value);
+    return body === undefined ? undefined : (fromJson(body) as Value);
   }
 
   private set(key: DocumentKey, value: unknown): void {

@@ -6,6 +6,7 @@ import {
   type WebhookJob,
   webhookDestination,
 } from '#delivery/outbox/webhook.js';
+import { fromJson } from '#runtime/json.js';
 import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
 import { NOTICE_KIND } from './notifications.js';
 import { requestsFile } from './settings.js';
@@ -22,7 +23,7 @@ export function notificationOutbox(environment: DeliveryEnvironment): Outbox<Web
 }
 
 function jobOf({ id, body }: JobDocument): WebhookJob {
-  const { at } = JSON.parse(body) as { readonly at: string };
+  const { at } = fromJson(body) as { readonly at: string };
   const subject = id.slice(0, id.lastIndexOf('.'));
   return { key: id, subject, atMs: Date.parse(at), payload: body };
 }

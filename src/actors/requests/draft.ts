@@ -1,4 +1,5 @@
 import type { PullRequestView } from '#delivery/pull-requests/proposal.js';
+import { fromJson } from '#runtime/json.js';
 import type { Random } from '#runtime/random.js';
 import { Slots } from '#storage/writes/slots.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
@@ -100,7 +101,7 @@ export class RequestsDraft {
     if (!proposes(this.settings?.offers ?? [], request)) return undefined;
     const documents = accessProposals.open(proposalOf(request, this.nowMs), this.hasForge);
     for (const one of documents) this.unit.putDocument(one, one.body, one.expiresAtMs);
-    return JSON.parse(documents[0]?.body ?? '') as PullRequestView;
+    return fromJson(documents[0]?.body ?? '') as PullRequestView;
   }
 
   /** Closes the pull request of a grant that ended early, if it has an open one. */

@@ -6,6 +6,7 @@ import {
   ProposalQueue,
   type PullRequestView,
 } from '#delivery/pull-requests/proposal.js';
+import { fromJson } from '#runtime/json.js';
 import type { Store } from '#storage/store.js';
 import type { RequestView } from './contract.js';
 import { type AccessRequest, ROLE_KIND } from './record.js';
@@ -68,7 +69,7 @@ export async function withProposals(
   const bodies = new Map(documents.map(({ id, body }) => [id, body]));
   return views.map((view) => {
     const body = bodies.get(proposalKeyOf(view.id));
-    if (body !== undefined) return { ...view, pullRequest: JSON.parse(body) as PullRequestView };
+    if (body !== undefined) return { ...view, pullRequest: fromJson(body) as PullRequestView };
     return view.status === 'pending' && proposes(offers, view)
       ? { ...view, proposesPermanentAccess: true }
       : view;

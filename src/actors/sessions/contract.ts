@@ -8,6 +8,7 @@ import {
 import type { Role, TemporaryRoles } from '#identity/roles.js';
 import { actor, broadcast, read, write } from '#runtime/actors/contract.js';
 import type { PrefixPage } from '#runtime/collections/key-index.js';
+import { fromJson } from '#runtime/json.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';
 import type { session } from './schemas.js';
 
@@ -136,7 +137,7 @@ export function packPerson(person: SignedInPerson, validity: 'once' | 'lasting' 
 }
 
 export function unpackPerson(text: string): SignedInPerson {
-  return JSON.parse(unpackAuthentication(text)) as SignedInPerson;
+  return fromJson(unpackAuthentication(text)) as SignedInPerson;
 }
 
 /** Last-use times by session ID, on the storage clock. */

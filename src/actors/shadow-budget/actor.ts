@@ -10,6 +10,7 @@
  * Bounds: `ROWS_MAX` rows per commit.
  */
 import { ACTOR_BOUNDS, type ActorDefinition, type WriteAsk } from '#runtime/actors/actor.js';
+import { fromJson } from '#runtime/json.js';
 import type { Log } from '#runtime/log/log.js';
 import { newRow, type Store } from '#storage/store.js';
 import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
@@ -117,7 +118,7 @@ function reserve(
 ): readonly JobPair[] {
   const key = jobKey(scope, job);
   const before = unit.document(key);
-  if (before !== undefined) return (JSON.parse(before) as StoredJob).pairs;
+  if (before !== undefined) return (fromJson(before) as StoredJob).pairs;
   requireRoom(unit, 'hold');
   const reserveCall = (call: WantedCall): JobPair => {
     if (!('pair' in call)) return call;

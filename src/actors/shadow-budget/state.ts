@@ -1,6 +1,8 @@
 /**
  * Storage layout of jobs, reservations and pairs. Each is a document; nothing is kept in memory.
  */
+
+import { fromJson } from '#runtime/json.js';
 import type { DocumentKey, Store } from '#storage/store.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { holdKey } from '../budgets/hold-rows.js';
@@ -83,7 +85,7 @@ export async function listPairs(
 ): Promise<ListedPair[]> {
   const places = await store.listDocuments(POSITION_KIND, after, limit);
   return places.map(({ id: place, body }) => {
-    return { place, ...(JSON.parse(body) as Omit<ListedPair, 'place'>) };
+    return { place, ...(fromJson(body) as Omit<ListedPair, 'place'>) };
   });
 }
 
@@ -93,5 +95,5 @@ export async function pairsOf(
   ids: readonly string[],
 ): Promise<ReadonlyMap<string, PlacedText>> {
   const found = await store.documents(ids.map((id) => ({ kind: PAIR_KIND, id })));
-  return new Map(found.map(({ id, body }) => [id, JSON.parse(body) as PlacedText]));
+  return new Map(found.map(({ id, body }) => [id, fromJson(body) as PlacedText]));
 }

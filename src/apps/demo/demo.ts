@@ -2,6 +2,7 @@
  * The context in which samples create data and traffic: the public API, timers and shared results.
  */
 import type { KillList } from '#client/gateway.js';
+import { fromJson } from '#runtime/json.js';
 import { systemRandom, uuidV7 } from '#runtime/random.js';
 import { delay, repeat, systemClock } from '#runtime/time/clock.js';
 
@@ -63,7 +64,7 @@ export class Demo {
     for (let attempt = 1; ; attempt += 1) {
       const response = await fetch(this.url + path, sent);
       const text = await response.text();
-      if (response.ok) return JSON.parse(text || '{}') as Body;
+      if (response.ok) return fromJson(text || '{}') as Body;
       if (response.status !== 503 || attempt === ATTEMPTS_MAX || this.isStopped)
         throw new Error(`${method} ${path} returned ${response.status}: ${text}`);
       await delay(systemClock, RETRY_PAUSE_MS);

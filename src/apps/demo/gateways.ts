@@ -4,6 +4,7 @@ import { WebSocket } from 'ws';
 import { SUBPROTOCOL } from '#actors/gateways/push/frames.js';
 import { STREAM_PATH } from '#actors/gateways/push/routes.js';
 import { openMockProvider } from '#apps/gateway/mock-provider.js';
+import { fromJson } from '#runtime/json.js';
 import { systemClock } from '#runtime/time/clock.js';
 import type { Demo, Sample } from './demo.js';
 import { startDemoGateway } from './demo-gateway.js';
@@ -33,7 +34,7 @@ async function connectSlowGateway(demo: Demo, token: string): Promise<void> {
   socket.on('error', () => socket.terminate());
   let changes = 0;
   socket.on('message', (data) => {
-    const { type, version } = JSON.parse(String(data)) as { type: string; version: number };
+    const { type, version } = fromJson(String(data)) as { type: string; version: number };
     const acknowledge = (): void => socket.send(JSON.stringify({ type: 'ack', version }));
     if (type === 'snapshot') acknowledge();
     if (type !== 'delta') return;

@@ -7,6 +7,7 @@ import type { ServeOptions } from '#apps/server/options.js';
 import { Server } from '#apps/server/server.js';
 import { pathCommands } from '#cli/program/checkout-path.js';
 import { removeReplaced, replaceFile } from '#runtime/files/atomic-file.js';
+import { fromJson } from '#runtime/json.js';
 import type { Log } from '#runtime/log/log.js';
 import { delay, systemClock } from '#runtime/time/clock.js';
 import type { ReadyFacts } from '#startup/ready-file.js';
@@ -77,7 +78,7 @@ class DemoServer extends Server {
     process.stdout.write('Creating sample data…\n');
     while (!this.isStopping && !existsSync(readyFile ?? ''))
       await delay(systemClock, READY_POLL_MS);
-    const facts = JSON.parse(readFileSync(readyFile ?? '', 'utf8')) as ReadyFacts;
+    const facts = fromJson(readFileSync(readyFile ?? '', 'utf8')) as ReadyFacts;
     const demo = new Demo(
       facts.url,
       {

@@ -8,6 +8,7 @@ import type { GivenOptions } from '#cli/options/option-table.js';
 import { type CommandOutput, type CommandSpec, Offline } from '#cli/program/command.js';
 import { UsageError } from '#cli/program/exit-codes.js';
 import { CodedError } from '#runtime/failure.js';
+import { fromJson } from '#runtime/json.js';
 import { programFile } from '#runtime/program-file.js';
 
 /** Part of the tests, because it uses their PostgreSQL, network and client fixtures. */
@@ -68,6 +69,6 @@ async function runChaos(args: readonly string[]): Promise<CommandOutput> {
       `The chaos run exited with ${how} before reaching a verdict.`,
     );
   }
-  const { text, ...value } = JSON.parse(stdout) as { readonly text: string };
+  const { text, ...value } = fromJson(stdout) as { readonly text: string };
   return { value, text, hasFailed: exitCode !== 0 };
 }

@@ -13,6 +13,7 @@ import { parseCatalogData } from '#pricing/catalog-data.js';
 import { catalogPath, catalogText, readCatalogFile } from '#pricing/catalog-file.js';
 import { type Prices, readPrices } from '#pricing/price-file.js';
 import { replaceFile } from '#runtime/files/atomic-file.js';
+import { fromJson } from '#runtime/json.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { readPriceSource } from './prices-source.js';
 
@@ -69,7 +70,7 @@ function findPriceFile(given: string | undefined): string {
 
 function parseJson(text: string): unknown {
   try {
-    return JSON.parse(text);
+    return fromJson(text);
   } catch {
     throw new Error('it is not valid JSON');
   }

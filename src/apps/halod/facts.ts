@@ -4,7 +4,7 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { release } from 'node:os';
 import { join } from 'node:path';
 import { hasCode, whyUnreadable } from '#cli/files/private-file.js';
-import { isRecord } from '#runtime/json.js';
+import { fromJson, isRecord } from '#runtime/json.js';
 import { decodeText } from '#runtime/text/decode-text.js';
 
 export type Facts = Readonly<Record<string, string | number | boolean | null>>;
@@ -50,7 +50,7 @@ function withoutNamedIn(bytes: Buffer, facts: Facts): Facts {
   let text = bytes.toString();
   try {
     text = decodeText(bytes);
-    text = JSON.stringify(JSON.parse(text));
+    text = JSON.stringify(fromJson(text));
   } catch {
     // Falls back to searching the raw text for the names.
   }
@@ -100,7 +100,7 @@ function parseObject(text: string): object {
   if (text.trim() === '') throw new Error('it is empty');
   let value: unknown;
   try {
-    value = JSON.parse(text);
+    value = fromJson(text);
   } catch (error) {
     // The parser's message can quote the file, so only its position is passed on.
     const [, position] = /position (\d+)/.exec((error as Error).message) ?? [];

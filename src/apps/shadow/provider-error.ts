@@ -1,5 +1,5 @@
 /** Parses a provider's error response: the reason, and when to retry. */
-import { isRecord } from '#runtime/json.js';
+import { fromJson, isRecord } from '#runtime/json.js';
 
 const MESSAGE_CHARACTERS_MAX = 1_000;
 /** A longer pause is more likely a mistake than a rate limit. */
@@ -17,7 +17,7 @@ export interface ProviderError {
 /** Reads an error response, which need not be JSON. */
 export function errorInBody(body: string, key: string | null): ProviderError {
   try {
-    const [value] = [JSON.parse(body) as unknown].flat();
+    const [value] = [fromJson(body) as unknown].flat();
     return providerError(isRecord(value) ? (value['error'] ?? value) : value, key);
   } catch {
     return providerError(body, key);

@@ -3,7 +3,7 @@
 import type { ListedPair } from '#actors/shadow-budget/contract.js';
 import { listPairs, pairsOf } from '#actors/shadow-budget/state.js';
 import { CodedError } from '#runtime/failure.js';
-import { isRecord, parseJson } from '#runtime/json.js';
+import { fromJson, isRecord, parseJson } from '#runtime/json.js';
 import type { Store } from '#storage/store.js';
 import type { PairSummary } from './pair.js';
 import { type PairKey, type Sealed, unseal } from './pair-keys.js';
@@ -45,7 +45,7 @@ export async function* storedPairs(
     const page = await list(last, SUMMARIES_PER_PAGE);
     for (const { id, place, summary: text } of page) {
       last = place;
-      const summary = JSON.parse(text) as PairSummary;
+      const summary = fromJson(text) as PairSummary;
       if (candidate === undefined || summary.candidate === candidate) yield { id, summary };
     }
     if (page.length < SUMMARIES_PER_PAGE) return;
@@ -58,7 +58,7 @@ export async function* exportedLines(store: Store, wanted?: PairFilter): AsyncGe
     const pairs = await pairsOf(store, ids);
     return ids.flatMap((id) => {
       const text = pairs.get(id)?.text;
-      return text === undefined ? [] : lineOf(id, JSON.parse(text) as Sealed);
+      return text === undefined ? [] : lineOf(id, fromJson(text) as Sealed);
     });
   };
   let ids: string[] = [];

@@ -18,6 +18,7 @@ import { httpProblems } from '#http/problems/problems.js';
 import { Price } from '#pricing/price.js';
 import type { Client } from '#runtime/actors/contract.js';
 import { describe, toFailure } from '#runtime/failure.js';
+import { fromJson } from '#runtime/json.js';
 import type { Log } from '#runtime/log/log.js';
 import { type Random, uuidV7 } from '#runtime/random.js';
 import { WRITE_REFUSED } from '#runtime/streams/stream-store.js';
@@ -210,7 +211,7 @@ export class Worker {
     state.learn(request, called);
     const charged = chargeOf(state.price, called, reserved);
     this.counts.called(candidate.name, called, charged);
-    const job = JSON.parse(call.job.toString()) as Job;
+    const job = fromJson(call.job.toString()) as Job;
     const kept = keptPair(
       { id, job, candidate, called, charged },
       this.productionPrice(job),

@@ -5,7 +5,7 @@
 
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { CodedError } from '#runtime/failure.js';
-import { isRecord } from '#runtime/json.js';
+import { fromJson, isRecord } from '#runtime/json.js';
 import type { Masking } from '../masking/masking.js';
 import { canonicalJson, type Json, type JsonObject } from './canonical-json.js';
 import {
@@ -144,7 +144,7 @@ function piecesOf({ at, by, data, kind, masked, ref }: EventFields): EventParts[
 function parse(text: string): Readonly<Record<string, Json | undefined>> {
   if (Buffer.byteLength(text) > EVENT_BYTES_MAX) throw unreadable('it is too long');
   try {
-    const value = JSON.parse(text) as Json;
+    const value = fromJson(text) as Json;
     if (isRecord(value)) return value;
   } catch {
     // The parser's message quotes the text, so it is not kept as the cause.

@@ -4,6 +4,7 @@
  * the record itself is authoritative.
  */
 import { crc32 } from 'node:zlib';
+import { fromJson } from '#runtime/json.js';
 import { canonicalJson, type Json } from './canonical-json.js';
 
 /** A record must match every criterion that is set. */
@@ -30,7 +31,7 @@ export interface RecordMarks {
 /** Returns undefined for a damaged record. */
 export function marksOf(text: string): RecordMarks | undefined {
   try {
-    const { at, ref, kind, data } = JSON.parse(text) as {
+    const { at, ref, kind, data } = fromJson(text) as {
       readonly at: string;
       readonly ref: string;
       readonly kind: string;

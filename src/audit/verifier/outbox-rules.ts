@@ -3,6 +3,8 @@
  * row's ref matches its event and is not in the log yet. A row's authenticity is checked when it is
  * appended (`docs/reference/audit-format.md`).
  */
+
+import { fromJson } from '#runtime/json.js';
 import { REF_PATTERN } from '../format/format.js';
 import { displayValue, type Finding } from './findings.js';
 
@@ -58,7 +60,7 @@ export class OutboxVerifier {
 
 function refIn(record: string): unknown {
   try {
-    return (JSON.parse(record) as { ref?: unknown } | null)?.ref;
+    return (fromJson(record) as { ref?: unknown } | null)?.ref;
   } catch {
     return undefined;
   }

@@ -1,5 +1,6 @@
 /** Strictly parses one audit log line as a record and computes its hash. */
 import { hash } from 'node:crypto';
+import { fromJson } from '#runtime/json.js';
 import {
   DEPTH_MAX,
   EVIDENCE_VERSION,
@@ -88,7 +89,7 @@ function fault(check: Check, expected: string, found: unknown): LineFault {
 
 function parse(line: string): JsonMembers | undefined {
   try {
-    const value = JSON.parse(line) as JsonValue;
+    const value = fromJson(line) as JsonValue;
     return isMembers(value) ? value : undefined;
   } catch {
     return undefined;

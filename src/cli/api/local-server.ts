@@ -1,6 +1,7 @@
 /** Finds the `halo up` that runs on this machine, so that commands need no URL or token file. */
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { fromJson } from '#runtime/json.js';
 import { isLoopback } from '../options/option-values.js';
 
 export const DEFAULT_SETUP_DIR = 'halos';
@@ -58,7 +59,7 @@ function running(path: string): LocalServer | undefined {
   try {
     const { mode, uid } = statSync(path);
     if ((mode & 0o077) !== 0 || uid !== process.getuid?.()) return undefined;
-    const found = JSON.parse(readFileSync(path, 'utf8')) as LocalServer;
+    const found = fromJson(readFileSync(path, 'utf8')) as LocalServer;
     process.kill(found.pid, 0);
     return isLoopback(new URL(found.url).hostname) ? found : undefined;
   } catch {

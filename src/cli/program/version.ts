@@ -1,5 +1,6 @@
 /** The versions of this binary and its dependencies, read from its installed package. */
 import { readFileSync } from 'node:fs';
+import { fromJson } from '#runtime/json.js';
 import { programFile } from '#runtime/program-file.js';
 
 interface Manifest {
@@ -20,5 +21,5 @@ export function dependencyVersion(name: string): string | undefined {
 }
 
 function manifest(): Manifest {
-  return JSON.parse(readFileSync(programFile('../../package.json'), 'utf8')) as Manifest;
+  return fromJson(readFileSync(programFile('../../package.json'), 'utf8')) as Manifest;
 }

@@ -1,4 +1,6 @@
 /** Batches the holds that a gateway requests in one event-loop iteration into one request. */
+
+import { fromJson } from '../../runtime/json.js';
 import type { Clock } from '../../runtime/time/clock.js';
 import type {
   CallOptions,
@@ -53,7 +55,7 @@ export class HoldRequests {
     const endMs = this.clock.monotonicMs() + options.withinMs;
     const outcome = await this.calls.post(path, options);
     if (outcome.isAway || !isFieldUnknown(outcome)) return outcome;
-    const body = JSON.stringify(JSON.parse(options.body), (key, value: unknown) =>
+    const body = JSON.stringify(fromJson(options.body), (key, value: unknown) =>
       key === 'unit' || key === 'metered' ? undefined : value,
     );
     return this.calls.post(path, { ...options, body, withinMs: endMs - this.clock.monotonicMs() });

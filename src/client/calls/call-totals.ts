@@ -1,4 +1,6 @@
 /** Replaces call records with their sums, when a gateway has no capacity left for them. */
+
+import { fromJson } from '../../runtime/json.js';
 import { type CallRecord, isBilled } from './call-record.js';
 
 /** Midnight in every time zone is a multiple of this, so a total never spans two days. */
@@ -13,7 +15,7 @@ type Amount = (typeof SUMMED | typeof OPTIONAL)[number];
 export function totalsOf(records: Iterable<string>): string[] {
   const totals = new Map<string, CallRecord>();
   for (const text of records) {
-    const call = JSON.parse(text) as CallRecord;
+    const call = fromJson(text) as CallRecord;
     if (!isBilled(call)) continue;
     const { requestId, at, user, team, agent, model, provider, estimated, fallback } = call;
     const { repository, client, key, tier } = call;

@@ -8,6 +8,7 @@
  */
 import type { Socket } from 'node:net';
 import { type ClientOptions, type RawData, WebSocket } from 'ws';
+import { fromJson } from '../../runtime/json.js';
 import type { Random } from '../../runtime/random.js';
 import { type Clock, repeat, type Timer } from '../../runtime/time/clock.js';
 import { retryAfterMs } from '../../runtime/time/retry-after.js';
@@ -385,7 +386,7 @@ function disconnectFromClose(code: number, reason: string): Disconnect {
     byToken: code === CLOSE_TOKEN_REVOKED,
   };
   try {
-    const { retryAfterMs } = JSON.parse(reason) as { retryAfterMs?: unknown };
+    const { retryAfterMs } = fromJson(reason) as { retryAfterMs?: unknown };
     return typeof retryAfterMs === 'number'
       ? { ...disconnect, serverDelayMs: retryAfterMs }
       : disconnect;

@@ -1,4 +1,6 @@
 /** Finds settlements in buffered batches. Indexes are built lazily, because few holds need them. */
+
+import { fromJson } from '../../runtime/json.js';
 import type { BudgetAmount, UsageBatch, UsageRecord } from './usage-batch.js';
 
 type Subject = Pick<BudgetAmount, 'budget' | 'subject'>;
@@ -26,7 +28,7 @@ function indexOf(batch: UsageBatch): Index {
   const index = indexes.get(batch) ?? { records: 0, holds: new Set(), subjects: new Set() };
   indexes.set(batch, index);
   for (; index.records < batch.records.length; index.records += 1) {
-    const record = JSON.parse(batch.records[index.records] ?? '{}') as UsageRecord;
+    const record = fromJson(batch.records[index.records] ?? '{}') as UsageRecord;
     if (record.hold === undefined) continue;
     index.holds.add(String(record.hold).trim());
     index.subjects.add(keyOf(record));

@@ -1,3 +1,4 @@
+import { fromJson } from '../../runtime/json.js';
 import type { ServerResult } from '../transport/server-calls.js';
 import { RECORD_BYTES_MAX, type UsageBatch, type UsageRecord } from './usage-batch.js';
 
@@ -6,7 +7,7 @@ export function serializeRecord(record: UsageRecord): string | undefined {
   try {
     const text = JSON.stringify(record);
     // A nested object may have keys for which the server rejects the whole body.
-    if (hasObject(record) && hasObject(JSON.parse(text))) return undefined;
+    if (hasObject(record) && hasObject(fromJson(text))) return undefined;
     return Buffer.byteLength(text) <= RECORD_BYTES_MAX ? text : undefined;
   } catch {
     return undefined;

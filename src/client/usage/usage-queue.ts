@@ -6,6 +6,7 @@
  * it is requeued behind the others after a delay, so a permanently failing batch blocks none.
  */
 
+import { fromJson } from '../../runtime/json.js';
 import { NumberedIds } from '../../runtime/numbered-id.js';
 import type { Random } from '../../runtime/random.js';
 import { backoffMs } from '../../runtime/time/backoff.js';
@@ -343,7 +344,7 @@ export class UsageQueue {
         toRetry.push(record);
       } else {
         this.count.refused += 1;
-        this.emit({ type: 'refused', code, record: JSON.parse(record) as UsageRecord });
+        this.emit({ type: 'refused', code, record: fromJson(record) as UsageRecord });
       }
     }
     this.count.counted += counted;
@@ -384,7 +385,7 @@ export class UsageQueue {
   private lose(records: readonly string[], reason: 'full' | 'too old' | 'closed'): void {
     this.count.lost += records.length;
     for (const record of records) {
-      this.emit({ type: 'lost', reason, record: JSON.parse(record) as UsageRecord });
+      this.emit({ type: 'lost', reason, record: fromJson(record) as UsageRecord });
     }
   }
 

@@ -9,6 +9,7 @@ import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
+import { fromJson } from '#runtime/json.js';
 import type { Clock } from '#runtime/time/clock.js';
 import type { HookTrust } from '../parts/setup.js';
 import { type Handler, HOOKS, halodHooks, handlersOf } from '../settings/hook-settings.js';
@@ -206,8 +207,10 @@ async function listHooks(env: NodeJS.ProcessEnv, clock: Clock): Promise<Listed[]
   child.stdin.write(messages.map((message) => `${JSON.stringify(message)}\n`).join(''));
   try {
     for await (const line of lines) {
-      const { id, result } = JSON.parse(line);
-      if (id === 2) return result.data.flatMap(({ hooks }: { hooks: Listed[] }) => hooks);
+      const { id, result } = fromJson<{ id: unknown; result: { data: { hooks: Listed[] }[] } }>(
+        line,
+      );
+      if (id === 2) return result.data.flatMap(({ hooks }) => hooks);
     }
     return undefined;
   } catch {

@@ -3,6 +3,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { whyUnreadable } from '#cli/files/private-file.js';
+import { fromJson } from '#runtime/json.js';
 import { encodingOf } from '#runtime/text/decode-text.js';
 import { scriptFormatOf } from './scripts.js';
 import { isTable, type Table } from './table.js';
@@ -33,7 +34,7 @@ export function parseSettings(file: string, text: string): Table {
   const isToml = file.endsWith('.toml');
   let table: unknown;
   try {
-    table = isToml ? parseToml(text) : JSON.parse(text.trim() || '{}');
+    table = isToml ? parseToml(text) : fromJson(text.trim() || '{}');
   } catch {
     table = undefined;
   }

@@ -6,6 +6,7 @@ import type { OutboundClient } from '#http/outbound/client.js';
 import { fetchWith } from '#http/outbound/fetch.js';
 import { isStalled, reasonOf } from '#http/outbound/outbound-error.js';
 import { CodedError } from '#runtime/failure.js';
+import { fromJson } from '#runtime/json.js';
 import type { Clock } from '#runtime/time/clock.js';
 import { retryAfterMs } from '#runtime/time/retry-after.js';
 
@@ -163,7 +164,7 @@ export class Forge {
       throw new CodedError('forge_refused', message, { retryAfterSeconds });
     }
     try {
-      return { status, body: (JSON.parse(text) ?? {}) as Reply['body'] };
+      return { status, body: (fromJson(text) ?? {}) as Reply['body'] };
     } catch {
       throw unexpected();
     }

@@ -1,5 +1,6 @@
 /** The backlog of each outbox. It is read from storage, so every replica reports the same. */
 import type { MetricFamily, Sample } from '#http/metrics/families.js';
+import { fromJson } from '#runtime/json.js';
 import type { DocumentKey, Store, StoredDocument } from '#storage/store.js';
 
 /** One entry of an actor's `deliveries` fact. */
@@ -40,7 +41,7 @@ export async function readStatus(
     backlog: jobs.length,
     oldestSeconds: Math.floor((nowMs - oldestMs) / 1_000),
     errors: 0,
-    ...(failure && { lastError: (JSON.parse(failure.body) as { detail: string }).detail }),
+    ...(failure && { lastError: (fromJson(failure.body) as { detail: string }).detail }),
   };
 }
 

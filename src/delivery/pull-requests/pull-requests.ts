@@ -2,6 +2,7 @@
 
 import type { OutboundClient } from '#http/outbound/client.js';
 import { CodedError } from '#runtime/failure.js';
+import { fromJson } from '#runtime/json.js';
 import type { ActiveTerm } from '#runtime/leases/thread-terms.js';
 import type { DocumentChange } from '#storage/store.js';
 import { type Effect, EffectRegistry } from '#storage/writes/effect.js';
@@ -32,7 +33,7 @@ export function forgeDestination<Change>(
     name: `${queue.owner}-forge`,
     kind: queue.jobKind,
     isConfigured: () => environment.forge !== undefined,
-    jobOf: ({ body }) => JSON.parse(body) as ProposalJob<Change>,
+    jobOf: ({ body }) => fromJson(body) as ProposalJob<Change>,
     deliver: (job, term) => requests.deliver(job, term),
     failed: (job, error) => requests.failed(job, error),
     maintain: (term) => requests.refresh(term),
@@ -107,7 +108,7 @@ class PullRequests<Change> {
     this.refreshAtMs = clock.monotonicMs() + REFRESH_EVERY_MS;
     const page = await store.listDocuments(this.queue.statusKind, this.refreshedUpTo, 1_000);
     const open = page
-      .map(({ id, body }) => ({ id, status: JSON.parse(body) as PullRequestView }))
+      .map(({ id, body }) => ({ id, status: fromJson(body) as PullRequestView }))
       .filter(({ status }) => status.state === 'open');
     const due = open.slice(0, REFRESH_BATCH_MAX);
     const last = open.length > due.length ? due.at(-1) : page[999];
@@ -137,7 +138,7 @@ class PullRequests<Change> {
 
   private async statusOf(key: string): Promise<PullRequestView | undefined> {
     const [document] = await this.environment.store.documents([this.queue.keyOf(key)]);
-    return document && (JSON.parse(document.body) as PullRequestView);
+    return document && (fromJson(document.body) as PullRequestView);
   }
 
   private put(key: string, view: PullRequestView): DocumentChange[] {

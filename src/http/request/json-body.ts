@@ -1,7 +1,7 @@
 /** Strict JSON parsing: UTF-8 only, no duplicate keys, no `__proto__`. */
 
 import { isUtf8 } from 'node:buffer';
-import { parseJson } from '#runtime/json.js';
+import { fromJson, isBeforeColon, parseJson } from '#runtime/json.js';
 import { HttpProblem } from '../problems/problem-details.js';
 import { httpProblems } from '../problems/problems.js';
 
@@ -70,7 +70,7 @@ function rejectAmbiguousKeys(text: string): void {
     else if (character === '"') {
       const end = endOfString(text, at);
       if (isBeforeColon(text, end)) {
-        const key = JSON.parse(text.slice(at, end)) as string;
+        const key = fromJson(text.slice(at, end)) as string;
         const keys = objects.at(-1);
         if (key === '__proto__') throw invalid('The body contains a forbidden key.');
         if (keys?.has(key) === true) throw invalid('The body contains a duplicate key.');
@@ -87,12 +87,6 @@ function endOfString(text: string, start: number): number {
     at += code === BACKSLASH ? 2 : 1;
   }
   return at + 1;
-}
-
-function isBeforeColon(text: string, end: number): boolean {
-  let at = end;
-  while (text[at] === ' ' || text[at] === '\n' || text[at] === '\r' || text[at] === '\t') at += 1;
-  return text[at] === ':';
 }
 
 function invalid(detail: string): HttpProblem {

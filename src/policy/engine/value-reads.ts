@@ -1,5 +1,6 @@
 /** What policies can tell about one value of a request. */
 import type { Json, JsonObject } from '#audit/format/canonical-json.js';
+import { fromJson } from '#runtime/json.js';
 import type { Observation } from '../analysis/observations.js';
 
 /** How policies read one request value. */
@@ -22,7 +23,7 @@ export function mergeObservations(observations: readonly Observation[]): ValueRe
     const literals = [...new Set(all.flatMap(({ literal }) => literal ?? []))];
     const patterns = all.flatMap(({ pattern }) => (pattern === undefined ? [] : [pattern]));
     return {
-      path: JSON.parse(path),
+      path: fromJson(path),
       isWhole: all.some(({ literal, pattern }) => literal === undefined && pattern === undefined),
       texts: new Set(literals.filter((literal) => typeof literal === 'string')),
       numbers: literals

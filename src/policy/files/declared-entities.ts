@@ -2,6 +2,7 @@
  * The entities declared in `halos.yaml`: validated against the schema and looked up by decisions.
  */
 import type { SchemaJson } from '@cedar-policy/cedar-wasm/nodejs';
+import { fromJson } from '#runtime/json.js';
 import { type Cedar, callCedar } from '../engine/cedar.js';
 import { type EntityUid, entityKey } from '../entity-uid.js';
 import type { PolicyIssue } from '../validation/issue.js';
@@ -96,7 +97,7 @@ export class DeclaredTexts {
     if (known !== undefined) return known;
     const text = this.texts.get(key);
     if (text === undefined) return undefined;
-    const { parents, ...others } = JSON.parse(text) as DeclaredText;
+    const { parents, ...others } = fromJson(text) as DeclaredText;
     const ancestors = new Map<string, EntityUid>();
     for (const parent of parents) {
       const parentKey = entityKey(parent);

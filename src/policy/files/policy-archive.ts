@@ -1,6 +1,7 @@
 /** Stores the files of an accepted policy as one compressed string. */
 import { promisify } from 'node:util';
 import { gunzip, gzipSync } from 'node:zlib';
+import { fromJson } from '#runtime/json.js';
 import type { PolicyFile } from '../validation/issue.js';
 
 const unpacked = promisify(gunzip);
@@ -12,5 +13,5 @@ export function packPolicy(files: readonly PolicyFile[]): string {
 
 export async function unpackPolicy(packed: string): Promise<readonly PolicyFile[]> {
   const text = await unpacked(Buffer.from(packed, 'base64'));
-  return JSON.parse(text.toString('utf8')) as PolicyFile[];
+  return fromJson(text.toString('utf8')) as PolicyFile[];
 }

@@ -1,5 +1,6 @@
 /** The other names under which a policy's files mention a requested model or tool. */
 
+import { fromJson } from '#runtime/json.js';
 import type { EntityUid } from '../entity-uid.js';
 import { AliasIndex, mostSpecific, toolSplits } from '../names/aliases.js';
 import type { PolicyRequest } from './request.js';
@@ -69,5 +70,5 @@ function parseKey(key: string): (EntityUid & { readonly kind: string })[] {
   const at = key.indexOf('::"');
   const type = key.slice(0, at);
   const kind = kindOf(type);
-  return kind === undefined ? [] : [{ kind, type, id: JSON.parse(key.slice(at + 2)) }];
+  return kind === undefined ? [] : [{ kind, type, id: fromJson(key.slice(at + 2)) }];
 }

@@ -3,6 +3,7 @@
  * so that a policy that an earlier release accepted still loads.
  */
 import type { PolicyJson } from '@cedar-policy/cedar-wasm/nodejs';
+import { fromJson } from '#runtime/json.js';
 import type { ActionFacts } from '../analysis/action-facts.js';
 import { observationsOf } from '../analysis/observations.js';
 import { type EntityUid, entitiesIn, entityKey } from '../entity-uid.js';
@@ -88,7 +89,7 @@ function* groupsIn(part: unknown): Generator<EntityUid> {
 function* valueMistakes(actions: ActionFacts, policy: PolicyJson): Generator<string> {
   for (const { path, literal } of observationsOf(policy)) {
     if (typeof literal !== 'string') continue;
-    const name = (JSON.parse(path) as string[]).join('.');
+    const name = (fromJson(path) as string[]).join('.');
     const never = `${name} is never ${JSON.stringify(literal)}`;
     if (name === 'context.agent.user' && actions.agentContexts.size > 0) {
       if (canonicalUser(literal) !== literal) yield `${never}: user names are lowercase and NFC`;

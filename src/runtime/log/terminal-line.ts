@@ -1,3 +1,5 @@
+import { fromJson } from '../json.js';
+
 /** Text that is unambiguous without quotes. */
 const BARE_VALUE = /^[\w.:/@{}+-]+$/;
 /**
@@ -12,7 +14,7 @@ const LEVEL_WIDTH = 'error'.length;
  * pid=7`.
  */
 export function terminalLine(jsonLine: string): string {
-  const { time, level, msg, ...fields } = JSON.parse(jsonLine) as Record<string, unknown>;
+  const { time, level, msg, ...fields } = fromJson(jsonLine) as Record<string, unknown>;
   const text = [
     String(time).replace(/^.*T/, ''),
     String(level).toUpperCase().padEnd(LEVEL_WIDTH),

@@ -1,4 +1,6 @@
 /** The KV rows that a write batch read under the lock, including changes within the batch. */
+
+import { fromJson } from '#runtime/json.js';
 import type { KvChange, KvEntry, Locked } from '../store.js';
 import {
   type Idempotency,
@@ -52,6 +54,6 @@ export class BatchValues {
   /** The audit ref that was stored with the first response. */
   auditRefOf(idempotency: Idempotency | undefined): string | undefined {
     const entry = idempotency && this.get(idempotencyKvKey(idempotency));
-    return entry && (JSON.parse(entry.value) as IdempotencyRow<unknown>).ref;
+    return entry && (fromJson(entry.value) as IdempotencyRow<unknown>).ref;
   }
 }

@@ -6,6 +6,7 @@ import { hash } from 'node:crypto';
 import type { Party } from '#audit/format/event.js';
 import type { WriteAsk } from '#runtime/actors/actor.js';
 import type { CodedError, Failure } from '#runtime/failure.js';
+import { fromJson } from '#runtime/json.js';
 import { problemError, problemFailure } from '#runtime/problem.js';
 import type { KvChange, KvEntry } from '../store.js';
 import { idempotencyProblems } from './idempotency-problems.js';
@@ -83,7 +84,7 @@ export function storedResponse<Answer>(
   entry: KvEntry | undefined,
 ): Answer | undefined {
   if (!entry) return undefined;
-  const row = JSON.parse(entry.value) as IdempotencyRow<Answer>;
+  const row = fromJson(entry.value) as IdempotencyRow<Answer>;
   if (row.bodyHmac !== idempotency.bodyHmac) {
     throw problemError(idempotencyProblems.idempotency_mismatch);
   }

@@ -11,6 +11,7 @@
  */
 
 import { CodedError } from '#runtime/failure.js';
+import { fromJson } from '#runtime/json.js';
 import { type ActiveTerm, FENCED } from '#runtime/leases/thread-terms.js';
 import { type DocumentKey, documentName, type Store } from '../store.js';
 import type { EffectRegistry } from './effect.js';
@@ -99,7 +100,7 @@ async function write(
   let before: IntentRecord | undefined;
   await store.commit({ streams: [], position, documents: [at], fence }, (locked) => {
     const document = locked.documents.get(documentName(at));
-    before = document === undefined ? undefined : (JSON.parse(document.body) as IntentRecord);
+    before = document === undefined ? undefined : (fromJson(document.body) as IntentRecord);
     if (before?.status === 'done') return {};
     const atMs = locked.storeTimeMs;
     const body = JSON.stringify({ kind, status, token: fence.token, atMs } satisfies IntentRecord);

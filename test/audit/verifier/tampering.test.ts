@@ -210,3 +210,9 @@ t.test('the verifier emits one claim for each record that it accepts', async (t)
   }
   t.equal(verifier.finish({ isTorn: false, endsAtHead: false }).status, 'verified');
 });
+
+t.test('a log whose data has keys with escapes verifies', async (t) => {
+  const chain = new ChainBuilder();
+  for (const key of ['\\', '\n', '"']) chain.add('device.enrolled', { arguments: { [key]: 1 } });
+  t.equal((await verify(chain.checkpoint().lines)).status, 'verified');
+});

@@ -15,6 +15,7 @@ import { headerEncoded } from '#http/response/header-encoding.js';
 import { unpackAuthentication } from '#identity/auth-cache.js';
 import type { Client } from '#runtime/actors/contract.js';
 import { isFailure, toFailure } from '#runtime/failure.js';
+import { fromJson } from '#runtime/json.js';
 import { type Problem, problemFailure } from '#runtime/problem.js';
 import { type Claims, isFor, TOKEN_BYTES_MAX, userOf, words } from '../claims.js';
 import type { agents } from '../contract.js';
@@ -99,7 +100,7 @@ export class AgentCredentials implements Credentials<AllowedAgent, Required> {
   }
 
   allowed(packed: string): AllowedAgent {
-    const claims = JSON.parse(unpackAuthentication(packed)) as Claims;
+    const claims = fromJson(unpackAuthentication(packed)) as Claims;
     const { client_id: name, aud } = claims;
     const user = userOf(claims);
     const root = claims.halo.chain[0]?.jti ?? '';

@@ -1,4 +1,6 @@
 /** Lists and releases open holds for administrators. */
+
+import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
 import type { Store } from '#storage/store.js';
 import type { GatewaysState } from '../../gateways/state.js';
@@ -33,7 +35,7 @@ export async function listHolds(sources: HoldSources, request: ListHolds): Promi
     for (let isFull = true; isFull; ) {
       const rows = await store.listDocuments(kind, id, ROWS_PER_READ);
       for (const row of rows) {
-        const { items: all, expiresAtMs } = JSON.parse(row.body) as StoredHold;
+        const { items: all, expiresAtMs } = fromJson(row.body) as StoredHold;
         const open = all.filter(({ isSettled }) => !isSettled);
         if (isWanted({ items: open, expiresAtMs })) {
           if (items.length === request.limit) return { items, next: { gateway, id } };

@@ -7,6 +7,7 @@
 import { canonicalJson } from '#audit/format/canonical-json.js';
 import { withoutNewerFacts } from '#coding-agents/hooks/facts.js';
 import { canonicalUser } from '#policy/request/user-name.js';
+import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
 import { type DocumentKey, documentName, type Store } from '#storage/store.js';
 import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
@@ -169,5 +170,5 @@ function labelOf(ref: string): string {
 }
 
 function parsed<Document>(body: string | undefined): Document | undefined {
-  return body === undefined ? undefined : (JSON.parse(body) as Document);
+  return body === undefined ? undefined : (fromJson(body) as Document);
 }

@@ -1,4 +1,6 @@
 /** Tracks when each session last ran its hook, and flags devices that ran tools without it. */
+
+import { fromJson } from '#runtime/json.js';
 import type { DocumentKey, Store } from '#storage/store.js';
 import { SERVER } from '#storage/writes/audit-event-kinds.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
@@ -57,11 +59,11 @@ export function checkHook(unit: OpenUnitOfWork, { withinMs, ...of }: ToolResults
 
 export async function missingHooks(store: Store): Promise<MissingHook[]> {
   const documents = await store.listDocuments(MISSING_KIND, '', MISSING_LISTED_MAX);
-  return documents.map(({ body }) => JSON.parse(body) as MissingHook);
+  return documents.map(({ body }) => fromJson(body) as MissingHook);
 }
 
 function stateOf(unit: OpenUnitOfWork, key: DocumentKey): SessionState {
-  return JSON.parse(unit.document(key) ?? '{"hookAtMs":0}') as SessionState;
+  return fromJson(unit.document(key) ?? '{"hookAtMs":0}') as SessionState;
 }
 
 function put(unit: OpenUnitOfWork, key: DocumentKey, state: SessionState): void {

@@ -1,5 +1,6 @@
 import { KIND_CHECKPOINT } from '#audit/format/format.js';
 import { httpProblems } from '#http/problems/problems.js';
+import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
 import type { EvidenceStore } from '#storage/evidence-store.js';
 import type { Store } from '#storage/store.js';
@@ -69,7 +70,7 @@ export async function chainIdOf(evidence: EvidenceStore): Promise<string> {
   const filter = { kind: KIND_CHECKPOINT };
   const [checkpoint] = (await evidence.search({ filter, from, isBack: true, limit: 1 })).records;
   if (checkpoint !== undefined) {
-    return (JSON.parse(checkpoint.text) as { data: { chain: string } }).data.chain;
+    return (fromJson(checkpoint.text) as { data: { chain: string } }).data.chain;
   }
   const detail = 'The audit log’s chain ID is not known yet. Retry, or run halo audit checkpoint.';
   throw problemError(httpProblems.store_unavailable, detail);

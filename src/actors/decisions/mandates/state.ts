@@ -2,6 +2,7 @@
 
 import { mayActAs } from '#identity/roles.js';
 import type { Policy } from '#policy/policy.js';
+import { fromJson } from '#runtime/json.js';
 import type { DocumentKey } from '#storage/store.js';
 import { isDeprovisioned } from '../../directory/user-block.js';
 import { rolesFile, rolesOf } from '../../sessions/settings.js';
@@ -37,7 +38,7 @@ export function mandateKey(id: string): DocumentKey {
 }
 
 export function mandateOf(body: string): Mandate {
-  const { actionsForUser, ...mandate } = JSON.parse(body) as Mandate & {
+  const { actionsForUser, ...mandate } = fromJson(body) as Mandate & {
     actionsForUser?: string[];
   };
   return actionsForUser === undefined ? mandate : { ...mandate, actions: actionsForUser };

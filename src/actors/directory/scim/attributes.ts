@@ -4,6 +4,8 @@
  * else that a SCIM client sends is ignored, in particular passwords.
  */
 
+import { fromJson } from '#runtime/json.js';
+
 export const CORE_USER = 'urn:ietf:params:scim:schemas:core:2.0:User';
 export const ENTERPRISE_USER = 'urn:ietf:params:scim:schemas:extension:enterprise:2.0:User';
 export const CORE_GROUP = 'urn:ietf:params:scim:schemas:core:2.0:Group';
@@ -103,6 +105,6 @@ export type StoredAttributes = Record<string, unknown>;
 
 export function addressesIn(attributes: string): readonly string[] {
   if (!attributes.includes('"emails"')) return [];
-  const { emails } = JSON.parse(attributes) as { emails?: readonly { value?: string }[] };
+  const { emails } = fromJson(attributes) as { emails?: readonly { value?: string }[] };
   return (emails ?? []).flatMap(({ value }) => (value === undefined ? [] : value.toLowerCase()));
 }

@@ -1,4 +1,6 @@
 /** Applies a PATCH to a user's stored attributes. Runs in the actor, which has the latest ones. */
+
+import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
 import { ENTERPRISE_USER, type StoredAttributes } from './attributes.js';
 import { requireShortList } from './http/values.js';
@@ -25,7 +27,7 @@ type Member = Record<string, unknown>;
 
 export function edited(attributes: string, edits: readonly Edit[]): string {
   if (edits.length === 0) return attributes;
-  const kept = JSON.parse(attributes) as StoredAttributes;
+  const kept = fromJson(attributes) as StoredAttributes;
   for (const edit of edits) {
     if (!edit.isEnterprise) apply(kept, edit);
     else {

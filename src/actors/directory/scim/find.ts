@@ -1,5 +1,6 @@
 /** Finds users and groups, through an index if a condition has one and by a scan otherwise. */
 import { canonicalUser } from '#policy/request/user-name.js';
+import { fromJson } from '#runtime/json.js';
 import type { DirectoryView } from '../combined-draft.js';
 import { userIn } from '../state.js';
 import { attributeOf, PERSON_ATTRIBUTES } from './attributes.js';
@@ -69,13 +70,15 @@ function byEmail({ scim }: DirectoryView, condition: Condition): Matcher<KnownPe
     return type !== undefined && !where && (equals === undefined || typeof equals === type);
   };
   if (!conditions.every(isSupported)) return undefined;
-  const isMatch = (email: Readonly<Record<string, unknown>>): boolean =>
+  type Email = Readonly<Record<string, unknown>>;
+  const isMatch = (email: Email): boolean =>
     conditions.every(({ attribute, equals }) =>
       equals === undefined ? email[attribute] !== undefined : isSame(email[attribute], equals),
     );
   const address = conditions.find((one) => one.attribute === 'value' && 'equals' in one)?.equals;
   return {
-    matches: ({ attributes }) => (JSON.parse(attributes).emails ?? []).some(isMatch),
+    matches: ({ attributes }) =>
+      (fromJson<{ emails?: Email[] }>(attributes).emails ?? []).some(isMatch),
     candidates:
       typeof address === 'string' ? () => scim.byAddress.of(address.toLowerCase()) : undefined,
     isCostly: true,

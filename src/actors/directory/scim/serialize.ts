@@ -1,4 +1,6 @@
 /** Serializes users and groups in SCIM format (RFC 7643 §4, RFC 7644 §3.4.2). */
+
+import { fromJson } from '#runtime/json.js';
 import { CORE_GROUP, CORE_USER, ENTERPRISE_USER, type StoredAttributes } from './attributes.js';
 import type { EntryView, Found, GroupView, PersonView } from './calls.js';
 
@@ -39,7 +41,7 @@ export function locationOf(base: Base, kind: 'User' | 'Group', id: string): stri
 }
 
 export function serializeUser(base: Base, person: PersonView): ScimDocument {
-  const kept = JSON.parse(person.attributes) as StoredAttributes;
+  const kept = fromJson(person.attributes) as StoredAttributes;
   const extensions = Object.hasOwn(kept, ENTERPRISE_USER) ? [ENTERPRISE_USER] : [];
   return serializeResource(base, 'User', person, [CORE_USER, ...extensions], {
     userName: person.writtenName,

@@ -3,6 +3,7 @@
  * AES-256-GCM with a key that every replica derives from the signing key.
  */
 import { decrypt, encrypt, NONCE_BYTES, TAG_BYTES } from '#runtime/aes-gcm.js';
+import { fromJson } from '#runtime/json.js';
 import type { Random } from '#runtime/random.js';
 
 /** The HKDF label from which the key is derived. */
@@ -34,7 +35,7 @@ export class Seal {
     if (!isWhole || bytes.toString('base64url') !== text) return undefined;
     for (const key of this.keys) {
       const opened = openWith(key, purpose, bytes);
-      if (opened !== undefined) return JSON.parse(opened);
+      if (opened !== undefined) return fromJson(opened);
     }
     return undefined;
   }

@@ -1,5 +1,5 @@
 /** Adapts a request's path, headers and body to one provider. It never changes the dialect. */
-import { isRecord } from '#runtime/json.js';
+import { fromJson, isRecord } from '#runtime/json.js';
 import { JsonObject } from '../http/json-object.js';
 import { type Cloud, type CloudOf, cloudModel } from './cloud.js';
 import { type Adaptation, type AllRewrites, isListed, rewritesFor } from './rewrites.js';
@@ -96,7 +96,7 @@ class Fields {
 
   get(key: string): unknown {
     const value = this.values.get(key);
-    return value && JSON.parse(value.toString());
+    return value && fromJson(value.toString());
   }
 
   set(key: string, value: unknown): void {

@@ -12,6 +12,7 @@ import { enroll } from '#apps/demo/people.js';
 import { prepareServer, tokenIn } from '#apps/demo/server-files.js';
 import { Server } from '#apps/server/server.js';
 import type { Console } from '#cli/program/console.js';
+import { fromJson } from '#runtime/json.js';
 import { silentLog } from '#runtime/log/log.js';
 import { delay, systemClock } from '#runtime/time/clock.js';
 import { keepProcessAlive } from '#runtime/time/keep-alive.js';
@@ -46,7 +47,7 @@ export async function runDemo(console: Console): Promise<void> {
   try {
     await server.start();
     await until(() => existsSync(options.readyFile ?? ''));
-    const { url } = JSON.parse(readFileSync(options.readyFile ?? '', 'utf8')) as ReadyFacts;
+    const { url } = fromJson(readFileSync(options.readyFile ?? '', 'utf8')) as ReadyFacts;
     demo = new Demo(url, { admin: tokenIn(options.adminTokenFile), scim: '' }, directory);
     const provider = await openMockProvider(WORD_MS);
     demo.onStop(provider.close);
@@ -97,7 +98,7 @@ async function showKill(demo: Demo, gateway: DemoGateway, { out }: Console): Pro
   let killing: Promise<unknown> | undefined;
   const parser = createParser({
     onEvent: ({ data }) => {
-      const { choices, error } = JSON.parse(data) as Chunk;
+      const { choices, error } = fromJson(data) as Chunk;
       out(error ? `\n   ${error.code}: ${error.message}\n` : (choices?.[0]?.delta?.content ?? ''));
       words += 1;
     },

@@ -3,6 +3,7 @@
  * are. It rejects what an upstream server might read differently than the gateway does.
  */
 import { isUtf8 } from 'node:buffer';
+import { closingQuote, fromJson } from '#runtime/json.js';
 import { quoted, Rejection } from '../errors.js';
 
 /** Parsing costs about a hundred bytes and 100 ns per value; no real request comes close. */
@@ -12,7 +13,6 @@ const KEYS_MAX = 1_000;
 const QUOTE = 0x22;
 const COMMA = 0x2c;
 const COLON = 0x3a;
-const BACKSLASH = 0x5c;
 const OPEN_OBJECT = 0x7b;
 const CLOSE_OBJECT = 0x7d;
 const OPEN_ARRAY = 0x5b;
@@ -42,7 +42,7 @@ export class JsonObject {
     if (!/^\s*\{/.test(text)) throw invalid('The body must be a JSON object.');
     try {
       this.scan(text);
-      this.parsed = JSON.parse(text) as Record<string, unknown>;
+      this.parsed = fromJson(text) as Record<string, unknown>;
     } catch (error) {
       throw error instanceof SyntaxError ? invalid('The body is not valid JSON.') : error;
     }
@@ -64,7 +64,7 @@ export class JsonObject {
     const value = this.get(key);
     if (value === undefined || (typeof value === 'string' && !NOT_PLAIN.test(value))) return value;
     const { start, end } = this.fields.get(key.toLowerCase()) as Field;
-    return JSON.parse(this.bytes.toString('utf8', start, end));
+    return fromJson(this.bytes.toString('utf8', start, end));
   }
 
   /** The bytes of a value that `get` has found. */
@@ -140,7 +140,7 @@ export class JsonObject {
 
   private addField(written: string, start: number): Field {
     const key = NOT_PLAIN.test(written)
-      ? (JSON.parse(`"${Buffer.from(written, 'latin1').toString()}"`) as string)
+      ? (fromJson(`"${Buffer.from(written, 'latin1').toString()}"`) as string)
       : written;
     // Uppercased first, so that the long s (U+017F) folds to s, as it does in Go.
     const folded = key.toUpperCase().toLowerCase();
@@ -150,16 +150,6 @@ export class JsonObject {
     this.fields.set(folded, field);
     return field;
   }
-}
-
-/** The position of the quote that ends the JSON string whose content starts at `from`. */
-export function closingQuote(text: string, from: number): number {
-  for (let at = text.indexOf('"', from); at >= 0; at = text.indexOf('"', at + 1)) {
-    let before = at - 1;
-    while (text.charCodeAt(before) === BACKSLASH) before -= 1;
-    if ((at - before) % 2 === 1) return at;
-  }
-  return text.length;
 }
 
 export function invalid(message: string): Rejection {

@@ -3,7 +3,7 @@
 import { hash } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 import { ARGUMENTS_BYTES_MAX } from '#policy/request/arguments.js';
-import { isRecord } from '#runtime/json.js';
+import { isRecord, parseObject } from '#runtime/json.js';
 import { type ErrorCode, quoted, Rejection } from '../errors.js';
 import { invalid, JsonObject } from '../http/json-object.js';
 
@@ -108,7 +108,7 @@ function objectAt(parent: JsonObject, key: string): JsonObject | undefined {
 
 function nameOf(method: string, params: JsonObject | undefined): unknown {
   if (params === undefined) return undefined;
-  if (method.startsWith('tasks/')) return JSON.parse(params.bytes.toString()).taskId;
+  if (method.startsWith('tasks/')) return parseObject(params.bytes.toString())?.['taskId'];
   return params.decoded(method.startsWith('resources/') ? 'uri' : 'name');
 }
 

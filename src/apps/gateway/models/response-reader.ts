@@ -5,10 +5,9 @@
  */
 
 import { UsageReader } from '#pricing/usage.js';
-import { isRecord, parseJson } from '#runtime/json.js';
+import { closingQuote, isRecord, parseJson } from '#runtime/json.js';
 import { eventData } from '../http/event-data.js';
 import { eventAround } from '../http/event-splitter.js';
-import { closingQuote } from '../http/json-object.js';
 import { type ErrorFields, errorBody } from '../http/respond.js';
 import type { Endpoint } from './endpoints.js';
 import { errorIn, type ProviderError } from './provider-errors.js';

@@ -1,7 +1,7 @@
 /** Sends sampled chat completions to `halo-shadow` after they end. It never delays a call. */
 
 import { Pool } from 'undici';
-import { isRecord } from '#runtime/json.js';
+import { fromJson, isRecord } from '#runtime/json.js';
 import { type Random, uuidV7 } from '#runtime/random.js';
 import type { Clock } from '#runtime/time/clock.js';
 import type { GatewayConfig } from '../config/config.js';
@@ -70,7 +70,7 @@ export class ShadowQueue {
     this.queuedBytes += bytes;
     try {
       const text = Buffer.from(latin1, 'latin1').toString();
-      const response = isStream ? assembled(text) : (JSON.parse(text) as { usage?: unknown });
+      const response = isStream ? assembled(text) : (fromJson(text) as { usage?: unknown });
       const usage = isRecord(response.usage) ? response.usage : undefined;
       const production = JSON.stringify({ response, usage, latencyMs: Math.round(latencyMs) });
       const id = uuidV7(this.random, this.clock.wallMs());

@@ -10,6 +10,7 @@ import { parseKeyring } from '#audit/format/keyring.js';
 import { CHECKPOINTS_NAME } from '#cli/options/data-location.js';
 import { CodedError } from '#runtime/failure.js';
 import { systemFileSystem } from '#runtime/files/file-system.js';
+import { fromJson } from '#runtime/json.js';
 import type { ChainTail } from '#storage/evidence-store.js';
 import { listSegments } from '#storage/file/chain/chain-files.js';
 import { StoppedStore } from '#storage/file/directory/stopped-store.js';
@@ -75,7 +76,7 @@ function storedFiles(store: StoppedStore) {
       if (table !== 'documents' || (kind !== ARCHIVE_KIND && kind !== BLOCK_KIND)) continue;
       const documents = kind === ARCHIVE_KIND ? archives : blocks;
       if (isDeleted) documents.delete(name);
-      else documents.set(name, JSON.parse(String(body)));
+      else documents.set(name, fromJson(String(body)));
     }
   }
   return { archives: archives.values(), blocks: blocks.values() };

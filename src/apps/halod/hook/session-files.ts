@@ -6,6 +6,7 @@
 import { hash } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, rmSync, type Stats, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { fromJson } from '#runtime/json.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { attempt, statsOf } from './disk.js';
 import { hasHappened, type Replacement, replacementOf } from './replacement.js';
@@ -63,7 +64,7 @@ export class SessionFiles {
     if (this.names.size === 0 || !this.names.has(nameOf(key))) return undefined;
     const file = join(this.folder, nameOf(key));
     // A concurrent hook may be writing it.
-    return attempt(() => JSON.parse(readFileSync(file, 'utf8')) as Note) ?? 'earlier';
+    return attempt(() => fromJson(readFileSync(file, 'utf8')) as Note) ?? 'earlier';
   }
 
   private write(key: string, note: Note): void {

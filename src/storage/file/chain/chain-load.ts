@@ -3,7 +3,7 @@
  * records that a crash kept out of the segments are appended again.
  */
 
-import { parseObject } from '#runtime/json.js';
+import { fromJson, parseObject } from '#runtime/json.js';
 import type { ChainedRecord, ChainTail } from '../../evidence-store.js';
 import type { StoreError } from '../../store-error.js';
 import {
@@ -39,7 +39,7 @@ export class ChainLoad {
 
   /** Call for each audit record in the commit logs, in order. */
   accept([, seq, ref, hash, text]: EvidenceOperation): void {
-    const { prev_hash: prevHash } = JSON.parse(text) as { prev_hash: string };
+    const { prev_hash: prevHash } = fromJson(text) as { prev_hash: string };
     if (this.nextSeq === undefined) this.begin(seq, prevHash);
     else if (seq !== this.nextSeq || prevHash !== this.lastHash) {
       throw this.mismatchError(seq, 'the commit logs do not continue with this record');
@@ -134,7 +134,7 @@ export class ChainLoad {
     const record = this.line(seq);
     if (record === undefined) return NO_TAIL;
     try {
-      const { hash, seq: found } = JSON.parse(record) as { hash: string; seq: number };
+      const { hash, seq: found } = fromJson(record) as { hash: string; seq: number };
       if (found === seq) return { seq, hash, record, chainId: '' };
     } catch {
       // Reported below.
@@ -150,7 +150,7 @@ export class ChainLoad {
 
   private hashIn(record: string, seq: number): string {
     try {
-      return (JSON.parse(record) as { hash: string }).hash;
+      return (fromJson(record) as { hash: string }).hash;
     } catch {
       throw this.mismatchError(seq, 'it is not a valid record');
     }

@@ -8,6 +8,7 @@ import { crc32 } from 'node:zlib';
 import { RECORD_BYTES_MAX } from '#audit/format/format.js';
 import { replaceContent } from '#runtime/files/draft.js';
 import type { FileSystem } from '#runtime/files/file-system.js';
+import { fromJson } from '#runtime/json.js';
 import type { ChainedRecord } from '../../evidence-store.js';
 import type { SerialReader } from '../client/serial-reader.js';
 import { indexPath, segmentPath } from './chain-files.js';
@@ -193,7 +194,7 @@ interface Step {
 /** A damaged record has only its text and the `seq` implied by its position. */
 function recordOf(seq: number, text: string): ChainedRecord {
   try {
-    const { ref, prev_hash, hash } = JSON.parse(text) as {
+    const { ref, prev_hash, hash } = fromJson(text) as {
       readonly ref: string;
       readonly prev_hash: string;
       readonly hash: string;

@@ -1,6 +1,7 @@
 /** Exports the file backend's data as rows to copy, in the order it was stored. */
 
 import type { FileSystem } from '#runtime/files/file-system.js';
+import { fromJson } from '#runtime/json.js';
 import type { CopiedRow, CopyStep } from '../../copied-rows.js';
 import { Segment } from '../chain/chain-files.js';
 import { type JournalSource, scan } from '../client/journal-reader.js';
@@ -104,7 +105,7 @@ export function* chainSteps(parts: Iterable<ChainPart>): Generator<CopyStep> {
   let bytesRead = 0;
   for (const { texts, firstSeq } of parts) {
     const rows = texts.map((text, at): CopiedRow => {
-      const { ref, prev_hash, hash } = JSON.parse(text) as Record<string, string>;
+      const { ref, prev_hash, hash } = fromJson(text) as Record<string, string>;
       const seq = firstSeq + at;
       bytesRead += text.length + 1;
       const values = [seq, ref ?? '', prev_hash ?? '', hash ?? '', text];

@@ -7,6 +7,7 @@
  */
 import { isAscii } from 'node:buffer';
 import { crc32 } from 'node:zlib';
+import { fromJson } from '#runtime/json.js';
 import { StoreError } from '../../store-error.js';
 
 export type JournalOperation = readonly [
@@ -100,7 +101,7 @@ function hexDigit(byte: number): number {
 export function lineJson(bytes: Buffer, start: number, end: number): unknown {
   const json = bytes.subarray(start + LINE_PREFIX_BYTES, end);
   // Most lines are ASCII, which V8 copies as Latin-1 ten times as fast as it decodes UTF-8.
-  return JSON.parse(isAscii(json) ? json.toString('latin1') : json.toString());
+  return fromJson(isAscii(json) ? json.toString('latin1') : json.toString());
 }
 
 /** Disks write whole sectors, and one that was never written reads as zeros. */

@@ -1,5 +1,6 @@
 /** SCIM filters (RFC 7644 §3.4.2.2), limited to `eq`, `pr` and `and`. */
 import { type Filter, parse } from 'scim2-parse-filter';
+import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
 import { CORE_GROUP, CORE_USER } from '../attributes.js';
 import { scimProblems } from '../problems.js';
@@ -46,7 +47,7 @@ export function conditionsOf(filter: string): readonly Condition[] {
 
 function decoded(literal: string): string {
   try {
-    return JSON.parse(literal) as string;
+    return fromJson(literal) as string;
   } catch {
     throw filterInvalid('Strings in a filter are JSON strings: write a backslash as two.');
   }

@@ -8,7 +8,7 @@ import { canonicalForm, type JsonValue } from '#audit/verifier/canonical-form.js
 import { isFault, type ReadRecord, readRecordLine } from '#audit/verifier/record-line.js';
 import { CLAIM_BYTES, firstBadSignature } from '#audit/verifier/signatures.js';
 import { readRotation } from '#audit/verifier/statement-rules.js';
-import { parseObject } from '#runtime/json.js';
+import { fromJson, parseObject } from '#runtime/json.js';
 import { isRelevant, textAt } from './changes.js';
 import type { LogSource } from './sources.js';
 
@@ -97,7 +97,7 @@ function intactRecord(line: string): ReadRecord | undefined {
   let read = readRecordLine(line);
   // The receiver of a webhook can have reformatted it.
   if (isFault(read) && read.check === 'canonical') {
-    read = readRecordLine(canonicalForm(JSON.parse(line) as JsonValue, DEPTH_MAX));
+    read = readRecordLine(canonicalForm(fromJson(line) as JsonValue, DEPTH_MAX));
   }
   return isFault(read) || read.hash !== read.computedHash ? undefined : read;
 }

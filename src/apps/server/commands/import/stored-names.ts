@@ -3,6 +3,7 @@
  * fails for any name that no module declares, so that new data is reviewed for import.
  */
 
+import { fromJson } from '#runtime/json.js';
 import type { CopiedRow, CopiedTable } from '#storage/copied-rows.js';
 import type { StoredNames } from '#storage/writes/module.js';
 import { MODULES } from '../../modules.js';
@@ -45,7 +46,7 @@ export function adaptRow(row: CopiedRow, before: string, epoch: string): CopiedR
   if (row.table !== 'documents' || row.isDeleted === true) return row;
   if (!WITH_EPOCH.includes(storedName(row) ?? '')) return row;
   const [kind = '', id = '', version = 1, body = '', expiresAtMs = null] = row.values;
-  const fields = JSON.parse(String(body)) as { readonly epoch?: string };
+  const fields = fromJson(String(body)) as { readonly epoch?: string };
   // A different epoch marks an undetected restore, which must still be reported after the import.
   if (fields.epoch !== before) return row;
   const moved = JSON.stringify({ ...fields, epoch });
