@@ -213,6 +213,6 @@ t.test('the verifier emits one claim for each record that it accepts', async (t)
 
 t.test('a log whose data has keys with escapes verifies', async (t) => {
   const chain = new ChainBuilder();
-  for (const key of ['\\', '\n', '"']) chain.add('device.enrolled', { arguments: { [key]: 1 } });
+  for (const key of ['x\\', 'x\n', 'x"']) chain.add('device.enrolled', { escapes: 1, [key]: 1 });
   t.equal((await verify(chain.checkpoint().lines)).status, 'verified');
 });
