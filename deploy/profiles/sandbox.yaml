@@ -1,5 +1,5 @@
 # An optional profile that turns on each client's own sandbox. It confines scripts and tests, into
-# which no rule can see. Read what it breaks first: docs/guides/sandbox.md.
+# which no rule can see. Read what it breaks first: docs/guides/profiles.md.
 # Copy this file to profiles.yaml in the policy directory, or merge it into yours.
 versions:
   v1:

@@ -19,12 +19,11 @@ import { ReleaseRegistry } from '../fixtures/release-registry.js';
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 const read = (page: string): string => readFileSync(join(ROOT, 'docs', page), 'utf8');
 const METRICS = read('reference/metrics.md');
-const MONITORING = read('operations/monitoring.md') + read('reference/status-and-logs.md');
+const MONITORING = read('operations/monitoring.md');
 /** Every page for operators, as one text. */
 const PAGE = readdirSync(join(ROOT, 'docs/operations'))
   .map((name) => `operations/${name}`)
-  .concat('reference/metrics.md', 'reference/status-and-logs.md')
-  .concat('getting-started/installation.md', 'guides/audit-log.md')
+  .concat('reference/metrics.md', 'getting-started/installation.md', 'guides/audit-log.md')
   .map(read)
   .join('\n');
 const ALERTS = readFileSync(join(ROOT, 'deploy/prometheus/halos-alerts.yaml'), 'utf8');
@@ -35,7 +34,7 @@ function blocks(language: string): string[] {
   return [...PAGE.matchAll(pattern)].map(([, text = '']) => text);
 }
 
-/** The text under a second-level heading of the monitoring pages. */
+/** The text under a second-level heading of the monitoring page. */
 function section(heading: string): string {
   return MONITORING.split(`\n## ${heading}\n`)[1]?.split('\n## ')[0] ?? '';
 }
@@ -157,6 +156,7 @@ t.test('every documented option, file and example address exists', async (t) => 
     'git-config',
     'key',
     'checkpoint',
+    'skip-removed',
     'pair-key-file',
     'ca-file',
     ...helmFlags,

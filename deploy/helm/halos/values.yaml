@@ -106,7 +106,7 @@ server:
     size: 1Gi
     storageClass: ""
 
-  # Moves old audit records to archives, and deletes old archives. See docs/guides/audit-retention.md.
+  # Moves old audit records to archives, and deletes old archives. See docs/guides/audit-log.md.
   auditRetention:
     archiveAfter: "" # such as 7d; empty keeps all records in the live log
     deleteAfter: "" # such as 400d; empty keeps archives permanently
@@ -114,7 +114,7 @@ server:
     # the file backend keeps them in its data directory.
     existingClaim: ""
 
-  # For the server's own requests, such as sign-in and audit export. See docs/operations/company-networks.md.
+  # For the server's own requests, such as sign-in and audit export. See docs/operations/reverse-proxy.md.
   outbound:
     proxy: "" # such as http://proxy.example.com:3128, without credentials
     noProxy: [] # hosts to reach directly, such as [.svc, .cluster.local, 10.0.0.0/8]
