@@ -19,6 +19,7 @@ import type { LoadOptions } from '../../harness/options.js';
 import type { RunContext } from '../../harness/run-context.js';
 import { figure, table } from '../../report/figures.js';
 import { type LoadReport, reportOf, verdict } from '../../report/report.js';
+import { median } from '../../report/statistics.js';
 import { LoadDatabases } from '../../servers/databases.js';
 import { type HaloSpec, startHalo } from '../../servers/halo-servers.js';
 import { makeHaloStorage } from '../../servers/halo-store.js';
@@ -27,7 +28,8 @@ import type { ServerProcess } from '../../servers/server-process.js';
 const DAYS_MAX = 30;
 /** Each is a model call and a hook call. */
 const TURNS_PER_ENGINEER = 800;
-const CONCURRENT_BATCHES = 8;
+const CONCURRENT_BATCHES = 16;
+const TURNS_PER_SAMPLE = 40 * TURNS_PER_BATCH;
 const MEGABYTE = 1_000_000;
 const CONSOLE_REQUESTS = [
   'overview',
@@ -71,9 +73,9 @@ export async function runCompany(options: LoadOptions, context: RunContext): Pro
   const days: Day[] = [];
   for (let dayMs = 0; days.length < DAYS_MAX && performance.now() + dayMs < endMs; ) {
     const startMs = performance.now();
-    await replayDay(company, days.length * turns, turns);
+    const memoryMb = await replayDay(company, site.server, days.length * turns, turns);
     const seconds = (performance.now() - startMs) / 1000;
-    days.push({ day: days.length + 1, seconds, ...(await measure(site, days.length)) });
+    days.push({ day: days.length + 1, seconds, memoryMb, ...(await measure(site, days.length)) });
     context.progress(JSON.stringify(days.at(-1)));
     await calendar.skipDay();
     dayMs = performance.now() - startMs;
@@ -121,21 +123,27 @@ async function startSite(
   return { spec, server, adminToken, archiveDir, databases };
 }
 
-async function replayDay(company: Company, first: number, turns: number) {
+/** Returns the server's median memory in MB, since one sample depends on the last collection. */
+async function replayDay(company: Company, server: ServerProcess, first: number, turns: number) {
+  const samples: number[] = [];
   let next = 0;
   const work = async (): Promise<void> => {
     while (next < turns) {
       const at = next;
       next += TURNS_PER_BATCH;
       await sendTurns(company, first + at);
+      if (at % TURNS_PER_SAMPLE === 0) samples.push(server.usage().rssBytes / MEGABYTE);
     }
   };
   await Promise.all(Array.from({ length: CONCURRENT_BATCHES }, work));
+  return median(samples);
 }
 
-async function measure(site: Site, day: number): Promise<Omit<Day, 'day' | 'seconds'>> {
-  const { spec, server, databases } = site;
-  const memoryMb = server.usage().rssBytes / MEGABYTE;
+async function measure(
+  site: Site,
+  day: number,
+): Promise<Omit<Day, 'day' | 'seconds' | 'memoryMb'>> {
+  const { spec, databases } = site;
   const dataBytes =
     spec.storage.backend === 'file'
       ? bytesIn(spec.storage.dataDir)
@@ -143,7 +151,6 @@ async function measure(site: Site, day: number): Promise<Omit<Day, 'day' | 'seco
   return {
     dataMb: dataBytes / MEGABYTE,
     archiveMb: bytesIn(site.archiveDir) / MEGABYTE,
-    memoryMb,
     slowestMs: await slowestRequestMs(site),
     restartMs: await restartMs(site, day),
   };
