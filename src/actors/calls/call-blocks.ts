@@ -13,7 +13,7 @@ import type { Log } from '#runtime/log/log.js';
 import { writeWhole } from '#storage/module-files.js';
 import type { DocumentChange } from '#storage/store.js';
 import { StoreError } from '#storage/store-error.js';
-import { BlockFile, encodeBlock, isDamage } from './block-file.js';
+import { BlockFile, checksumOf, encodeBlock, isDamage } from './block-file.js';
 import { addCosts, callsIn, hasCommand, sumSessions } from './block-queries.js';
 import { BLOCK_KIND, type BlockSummary, callerOf, pagesWith, summaryOf } from './block-summary.js';
 import { compare, type SessionSums, withoutCommand } from './call-index.js';
@@ -41,6 +41,8 @@ export class CallBlocks {
 
   /** The IDs of the blocks that could not be read. */
   private readonly damaged = new Set<string>();
+  /** The distinct checksums of each block's sessions, once they have been read. */
+  private readonly sessions = new WeakMap<BlockSummary, Uint32Array>();
 
   /** `commit` changes documents atomically. */
   private constructor(
@@ -98,7 +100,7 @@ export class CallBlocks {
       if (summary.lastAtMs < sinceMs) break;
       if (before !== undefined && summary.firstAtMs > before.atMs) continue;
       const pages = pagesWith(summary, query.filter.rule);
-      if (pages?.length === 0) continue;
+      if (pages?.length === 0 || !(await this.mayHave(summary, query.filter.session))) continue;
       const more = await this.read(summary, (block) =>
         callsIn(block, { ...query, sinceMs }, pages),
       );
@@ -161,6 +163,16 @@ export class CallBlocks {
     if (oldest === undefined) return false;
     await this.keepOnly(oldest, (call) => !takeExcess(excess, call));
     return true;
+  }
+
+  /** Each new session is looked up while its calls wait, which must not open every block. */
+  private async mayHave(summary: BlockSummary, session: string | undefined): Promise<boolean> {
+    if (session === undefined) return true;
+    if (!this.sessions.has(summary)) {
+      const column = await this.read(summary, (block) => block.checksums('session'));
+      if (column !== undefined) this.sessions.set(summary, Uint32Array.from(new Set(column)));
+    }
+    return this.sessions.get(summary)?.includes(checksumOf(session)) ?? false;
   }
 
   private counts(): Counts {

@@ -181,3 +181,22 @@ onEachBackend('a damaged block is named, and the rest stays usable', WANTED, asy
   await store.calls(ALL);
   t.equal((await store.reach()).damagedFiles, undefined);
 });
+
+onEachBackend('a new session is looked up without opening blocks', WANTED, async (one, _, t) => {
+  const { dataDir } = one.store;
+  const store = openCallStore(one.store, systemClock);
+  const all = Array.from({ length: dataDir === undefined ? 2 : 11_000 }, (_, at) =>
+    call(at, { session: at === 1 ? 'rare' : 'usual' }),
+  );
+  await add(store, all);
+  await prune(store);
+  const callsOf = (session: string) => store.calls({ ...ALL, filter: { session } });
+  matches(t, await callsOf('rare'), [{ requestId: 'req_000001' }]);
+  if (dataDir === undefined) return;
+  const folder = join(dataDir, 'activity');
+  for (const name of readdirSync(folder)) writeFileSync(join(folder, name), 'damaged');
+  t.strictSame(await callsOf('new'), []);
+  t.equal((await store.reach()).damagedFiles, undefined, 'no file was read');
+  await callsOf('rare');
+  t.equal((await store.reach()).damagedFiles?.length, 1, 'only the block that has the session');
+});
