@@ -38,7 +38,7 @@ t.test('an approver revokes a mandate and approves a tool call', async (t) => {
   await tab.load('/approvals');
   await tab.sees('note: <b>tonight</b> · password: [masked]');
   await tab.press('Approve');
-  await tab.sees('"password": "[masked]"', tab.dialog);
+  await tab.sees('password: [masked]', tab.dialog);
   await tab.submit({ Reason: 'Fine' });
   await tab.sees('Approved deploy for builder');
   t.equal(await decide(), 'allow');
