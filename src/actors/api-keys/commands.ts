@@ -1,6 +1,6 @@
 import { fetchItems, LIMIT, limitOf, moreText } from '#cli/api/pages.js';
 import { type Received, readAs } from '#cli/api/read-response.js';
-import { forKnownUser } from '#cli/api/unknown-user.js';
+import { isUnknownUser, warnOfUnknownUser } from '#cli/api/unknown-user.js';
 import { parseDurationMs } from '#cli/options/option-values.js';
 import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
 import { type Column, printable, tableText, timeColumn } from '#cli/program/console.js';
@@ -60,12 +60,15 @@ const CREATE: CommandSpec = {
       ttlSeconds: ttl && Math.floor(parseDurationMs('--ttl', ttl, TTL_BOUNDS) / 1000),
       audiences: given.text('audience')?.split('\n'),
     };
-    return forKnownUser(user, async (api, { isJson, err }) => {
+    return async (api, { isJson, err }) => {
+      // The key makes its user known, so a mistyped name shows only beforehand.
+      const isUnknown = await isUnknownUser(api, user);
       const value = readAs(createdApiKey, await api.post(PATH, body));
       const note = `Created ${value.id}, which expires at ${value.expiresAt}. It is shown once:`;
       if (!isJson) err(`${printable(note)}\n`);
+      if (isUnknown) warnOfUnknownUser({ err }, user);
       return { value, text: `${printable(value.key)}\n` };
-    });
+    };
   },
 };
 

@@ -19,7 +19,7 @@ import { idempotencyProblems } from '#storage/writes/idempotency-problems.js';
 import { devices } from '../devices/contract.js';
 import { deviceProblems } from '../devices/problems.js';
 import { directoryProblems } from '../directory/problems.js';
-import type { CountEnded, ListCreated } from '../directory/receipt.js';
+import type { CountEnded, KnowsUser, ListCreated } from '../directory/receipt.js';
 import type { ListUsers } from '../directory/required-routes.js';
 import { sessions } from '../sessions/contract.js';
 import { apiKeys } from './contract.js';
@@ -138,6 +138,15 @@ const revokeKey = defineRoute({
 export const apiKeysCreatedBy: ListCreated = (ask, user) => ask(apiKeys).createdBy(user);
 
 export const countEndedKeys: CountEnded = (ask, user) => ask(apiKeys).endedOf(user);
+
+/** A key needs no sign-in, so it can be a user's only trace. */
+export const knownByKeys: KnowsUser = async (ask, user) => {
+  const [working, ended] = await Promise.all([
+    ask(apiKeys).list({ user, after: '', limit: 1 }),
+    countEndedKeys(ask, user),
+  ]);
+  return working.length > 0 || ended > 0;
+};
 
 export const unprovisionedWithKeys: ListUsers = (ask) => ask(apiKeys).unprovisioned();
 

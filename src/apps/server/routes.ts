@@ -12,6 +12,7 @@ import {
   apiKeyRoutes,
   apiKeysCreatedBy,
   countEndedKeys,
+  knownByKeys,
   unprovisionedWithKeys,
 } from '#actors/api-keys/routes.js';
 import { auditRoutes } from '#actors/audit-chain/routes.js';
@@ -123,6 +124,7 @@ const MODULE_APIS: Readonly<Record<Exclude<ModuleName, 'directory'>, ModuleApi>>
   'api-keys': {
     routes: apiKeyRoutes,
     credential: apiKeyCredential,
+    knows: knownByKeys,
     created: apiKeysCreatedBy,
     unprovisioned: unprovisionedWithKeys,
   },

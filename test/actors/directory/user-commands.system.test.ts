@@ -66,6 +66,19 @@ t.test('every command reports an unknown user, and still runs', async (t) => {
   t.equal((await halo('budget', 'explain', 'teams', 'sales')).err, '', 'the subject is not a user');
 });
 
+t.test('a user who has only an API key is known once the key exists', async (t) => {
+  t.match((await halo('key', 'create', 'ci', '--name', 'nightly')).err, /unknown user ci/);
+  for (const command of [
+    ['budget', 'explain', 'spend', 'ci'],
+    ['kill', 'user', 'ci', ...REASON],
+    ['lift', 'user', 'ci'],
+    ['user', 'deprovision', 'ci', ...REASON],
+  ]) {
+    const { exitCode, err } = await halo(...command);
+    t.strictSame([exitCode, err], [0, ''], command.join(' '));
+  }
+});
+
 t.test('halo user relink relinks one user or all, and validates its arguments', async (t) => {
   const to = ['--issuer', 'https://id.example.com', '--subject', 's1'];
   t.match((await halo('user', 'relink', 'ann', ...to, ...REASON)).out, /^identity +s1 at https:/m);
