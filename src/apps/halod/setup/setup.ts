@@ -70,8 +70,7 @@ export async function setUp(setup: Setup, device: Device): Promise<void> {
     gatewayUrl === undefined && keepsLogin && `To send them through Halos, add --with-models.`,
     mcp.length > 0 && `MCP servers: ${mcp.map((one) => one.name).join(', ')}`,
     hookMode !== undefined && `Its tool calls are checked in ${hookMode} mode.`,
-    hookMode !== undefined &&
-      'Its commands and file paths are recorded in the audit log, in personal projects too.',
+    hookMode !== undefined && 'Its commands and file paths are recorded, in personal projects too.',
     ...(gatewayUrl !== undefined && isSignedIn ? loginNotice(setup, hookMode) : []),
     gatewayUrl === undefined ? leavingNotice : sessions?.joiningNotice(file, isSignedIn),
     ...files.map((one) => `Updated ${one}`),
