@@ -90,7 +90,7 @@ const ALONE = [
 ]
   .map((name) => `${name}.system.test.js`)
   .concat(
-    ['actors/releases/servers', 'load/open-loop', 'apps/server/burst'].map(
+    ['actors/releases/servers', 'load/open-loop', 'apps/server/burst', 'apps/gateway/denials'].map(
       (name) => `${name}.long.test.js`,
     ),
   );
