@@ -71,6 +71,18 @@ t.test('a rule from before its last revision is outdated, and an adapted one is 
   });
 });
 
+t.test('the user’s rules are named if their file has something to update', async (t) => {
+  const setup = await new Setup(t).init();
+  const own = (id: string) => `@id("${id}")\nforbid (principal, action, resource);\n`;
+  setup.edit('policy/hooks-git.cedar', (text) => text + own('in-a-current-file'));
+  setup.edit('policy/hooks.cedar', (text) => text + own('no-publishing') + own('no-sudo'));
+  t.notMatch((await setup.run('--check')).out, /no-publishing/);
+  setup.edit('policy/hooks.cedar', (text) => text.replace(/^.. Revised in .*\n/gm, ''));
+  const { out } = await setup.run('--check');
+  t.match(out, /of your own:\n {2}policy.hooks.cedar: no-publishing, no-sudo\n\n/);
+  t.notMatch(out, /in-a-current-file/);
+});
+
 t.test('the user’s own choices are not missed', async (t) => {
   const setup = await new Setup(t).init();
   const replace = (name: string, old: string | RegExp, text: string) =>

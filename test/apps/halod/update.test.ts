@@ -91,6 +91,19 @@ t.test('a download that fails a check changes nothing', async (t) => {
   t.equal(folder()['halod'], programOf('1.0.4'));
 });
 
+t.test('an update removes the files of a killed one, and not of a running one', async (t) => {
+  const { file, update, folder } = await laptop(t);
+  const ended = 2 ** 22 + 1;
+  const left = [`${ended}.cjs`, `${ended}.cjs.${ended}.tmp`, `previous.${ended}.tmp`];
+  const kept = [`${process.ppid}.cjs`, `${ended}.bak`];
+  for (const suffix of [...left, `${ended}.tmp`, ...kept]) writeFileSync(`${file}.${suffix}`, '');
+  matches(t, await update(INSTALLED), { exitCode: 0, out: /is up to date/ });
+  t.strictSame(
+    Object.keys(folder()).sort(),
+    ['halod', ...kept.map((end) => `halod.${end}`)].sort(),
+  );
+});
+
 t.test('no variable disables the verification of the server’s certificate', async (t) => {
   const { update, folder } = await laptop(t, 'bin/halod', selfSigned('127.0.0.1'));
   process.env['NODE_TLS_REJECT_UNAUTHORIZED'] = '0';

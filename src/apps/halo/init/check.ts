@@ -21,7 +21,7 @@ import {
   missingRules,
   outdatedRules,
   purposeOf,
-  ruleCount,
+  ruleIds,
 } from './template-parts.js';
 
 /** Without `key`, the whole file is missing. */
@@ -53,8 +53,10 @@ export function checkSetup(
     console.out(textOf(wanted, filesFor(domain), setup));
     return EXIT_DONE;
   }
-  const missing = missingFrom(setup, filesFor(domain));
+  const files = filesFor(domain);
+  const missing = missingFrom(setup, files);
   const lines = missing.length === 0 ? [] : [...report(missing), ''];
+  lines.push(...ownRulesAtRisk(setup, files, missing));
   if (missing.length === 0) lines.push('The setup has every file and key that `halo init` writes.');
   else {
     const host = given.text('domain') === undefined ? '' : ` --domain ${domain}`;
@@ -99,13 +101,29 @@ function missingFrom(setup: ExistingSetup, files: readonly StarterFile[]): Missi
     const whole = [{ file, reason: purposeOf(template) }];
     if (name.endsWith('.cedar')) {
       const lacking = missingRules(template, rules);
-      const isWhole = own === undefined && lacking.length === ruleCount(template);
+      const isWhole = own === undefined && lacking.length === ruleIds(template).length;
       const outdated = outdatedRules(template, rules).map((one) => ({ isOutdated: true, ...one }));
       return isWhole ? whole : [...lacking, ...outdated].map((part) => ({ file, ...part }));
     }
     if (own === undefined) return whole;
     return missingParts(setup, file, template, own).map((part) => ({ file, ...part }));
   });
+}
+
+/** Users append rules to the starter files, and no check fails if a new file drops one. */
+function ownRulesAtRisk(
+  setup: ExistingSetup,
+  files: readonly StarterFile[],
+  missing: readonly Missing[],
+): string[] {
+  const starters = new Set(files.flatMap(([, template]) => ruleIds(template)));
+  const listed = new Set(missing.map(({ file }) => file).filter((file) => file.endsWith('.cedar')));
+  const lines = [...listed].flatMap((file) => {
+    const own = ruleIds(setup.text(file) ?? '').filter((id) => !starters.has(id));
+    return own.length === 0 ? [] : [`  ${file}: ${own.join(', ')}`];
+  });
+  if (lines.length === 0) return [];
+  return ['Before you replace a file, move these rules to a file of your own:', ...lines, ''];
 }
 
 function missingParts(

@@ -116,8 +116,8 @@ function revisionsOf(text: string): Map<string, string[]> {
   return revisions;
 }
 
-export function ruleCount(template: string): number {
-  return namesIn(template, RULE_ID).length;
+export function ruleIds(text: string): string[] {
+  return namesIn(text, RULE_ID);
 }
 
 /** For other formats: the lines with a word that the setup's file does not have anywhere. */

@@ -4,13 +4,14 @@
  */
 import { hash } from 'node:crypto';
 import { chmodSync, existsSync, readFileSync, statSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { whyUnreadable } from '#cli/files/private-file.js';
 import { type Console, printable } from '#cli/program/console.js';
 import { EXIT_DONE, UsageError } from '#cli/program/exit-codes.js';
 import { CODING_AGENTS } from '#coding-agents/names.js';
 import { compareVersions } from '#coding-agents/profiles/client-version.js';
 import { replaceByDraft, writeContent } from '#runtime/files/draft.js';
+import { isAlive } from '../caller.js';
 import { deviceOf, type Given, SHARED, stateOf } from '../device-options.js';
 import type { Host } from '../host.js';
 import { installLauncher, launcherPath } from '../launcher.js';
@@ -20,6 +21,8 @@ import { otherWayToUpdate, programFileOf } from './installation.js';
 
 const SHEBANG = '#!/usr/bin/env node\n';
 const VERSION = /^\d+\.\d+\.\d+\S{0,40}$/;
+/** What a trial or a draft adds to the program's name, with the ID of its process. */
+const TEMPORARY = /^(?:\.previous)?\.(\d+)\.(?:cjs|tmp|cjs\.\d+\.tmp)$/;
 
 export const UPDATE_OPTIONS = [
   { name: 'sha256', value: 'HEX', help: 'Install the download only if it has this checksum' },
@@ -38,6 +41,7 @@ export async function updateCommand(given: Given, console: Console, host: Host):
   const { client, identity } = await deviceOf(given, console, host);
   const bundle = await client.retrying(() => client.download('/halod'));
   checkDownload(bundle, expected, identity.url);
+  removeLeftovers(file, host);
   const current = readFileSync(file);
   const state = stateOf(given, host);
   if (bundle.equals(current)) {
@@ -76,6 +80,19 @@ function checkDownload(bundle: Buffer, expected: string | undefined, url: string
   }
   if (bundle.subarray(0, SHEBANG.length).toString() !== SHEBANG) {
     throw new Error(`${url} did not return halod: check your network or VPN`);
+  }
+}
+
+/** An update that is interrupted, also by Ctrl-C, leaves its files in a directory on the PATH. */
+function removeLeftovers(file: string, { fileSystem }: Host): void {
+  const program = basename(file);
+  try {
+    for (const name of fileSystem.list(dirname(file))) {
+      const pid = name.startsWith(program) && TEMPORARY.exec(name.slice(program.length))?.[1];
+      if (pid && !isAlive(Number(pid))) fileSystem.unlink(join(dirname(file), name));
+    }
+  } catch {
+    // They are harmless, and `install` reports a directory that cannot be written.
   }
 }
 
