@@ -1,5 +1,5 @@
 /** The rollback table of docs/operations/upgrade.md, against the last release's programs. */
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t from 'tap';
 import { RELEASE_1_1, testWithRelease } from '../apps/server/fixtures/released-build.js';
@@ -13,6 +13,15 @@ const CHECKS = {
   policy: ['halo', 'policy', 'check', 'halos/policy'],
   gateway: ['halo-gateway', 'check', '--config-file', 'halos/gateway.yaml'],
 } as const;
+
+const CONNECTIONS = `servers:
+  - name: wiki
+    url: https://wiki.example.com/mcp
+    scope: read
+    client: {id: halos, issuer: "https://login.example.com"}
+`;
+const ENDPOINTS = ['authorization', 'token'].map((key) => `${key}: "https://example.com/${key}"`);
+const adding = (line: string) => (text: string) => `${text}    ${line}\n`;
 
 /** What a row names, the file that has it, how to add it, and the check that then fails. */
 const SETTINGS: readonly [string, string, (text: string) => string, keyof typeof CHECKS][] = [
@@ -29,6 +38,19 @@ const SETTINGS: readonly [string, string, (text: string) => string, keyof typeof
     (text) => text.replace('{name: bedrock}', '{name: bedrock-openai}'),
     'gateway',
   ],
+  [
+    '`issuer`',
+    'policy/connections.yaml',
+    (text) => text.replace(/, (issuer: .*)}/, '}\n    $1'),
+    'policy',
+  ],
+  [
+    '`endpoints`',
+    'policy/connections.yaml',
+    adding(`endpoints: {${ENDPOINTS.join(', ')}}`),
+    'policy',
+  ],
+  ['`resource`', 'policy/connections.yaml', adding('resource: false'), 'policy'],
 ];
 
 testWithRelease(t, RELEASE_1_1, 'the rollback table is complete', async (t, server) => {
@@ -52,6 +74,7 @@ testWithRelease(t, RELEASE_1_1, 'the rollback table is complete', async (t, serv
     }
   }
 
+  writeFileSync(join(setup.home, 'halos/policy/connections.yaml'), CONNECTIONS);
   // The table's only step that a new setup needs.
   setup.edit('halos/gateway.yaml', (text) => text.replaceAll(', catalogIds: true', ''));
   for (const [program, ...args] of Object.values(CHECKS)) {
@@ -69,6 +92,17 @@ testWithRelease(t, RELEASE_1_1, 'the rollback table is complete', async (t, serv
       `${named} is listed, and only the last release rejects it`,
     );
     setup.edit(`halos/${file}`, () => original);
+  }
+
+  const serverEnv = setup.read('halos/server.env');
+  for (const [named, name, value] of [
+    ['`HALO_UWEBSOCKETS_DIR`', 'HALO_UWEBSOCKETS_DIR', 'uws'],
+    ['`HALO_OUTBOUND_*`', 'HALO_OUTBOUND_NO_PROXY', 'example.com'],
+  ] as const) {
+    setup.edit('halos/server.env', () => `${serverEnv}${name}=${value}\n`);
+    matches(t, TABLE, containing(named));
+    const started = await released('halo', 'up', '--listen', '127.0.0.1:0');
+    matches(t, started, { code: 2, err: containing(name) }, `the last release rejects ${name}`);
   }
 
   const tested = await released('halo', 'policy', 'test', 'halos/policy');
