@@ -4,15 +4,19 @@ import type { DatabaseAccess } from '#storage/postgres/connection/client-config.
 import { inspectDestination } from '#storage/postgres/import/destination.js';
 import { migrate } from '#storage/postgres/migration/migrate.js';
 
+export interface Role extends DatabaseAccess {
+  readonly urlFile: string;
+}
+
 export async function prepareDatabase(
-  owner: DatabaseAccess,
-  serving: DatabaseAccess,
+  owner: Role,
+  serving: Role,
   print: (line: string) => void,
 ): Promise<void> {
-  const { applied } = await migrate({ ...owner, onWaiting: print });
+  const { applied } = await migrate({ ...owner, onWaiting: print }).catch(naming(owner));
   if (applied.length > 0) print('Created the tables.');
-  const asOwner = await inspectDestination(owner);
-  const asServer = await inspectDestination(serving);
+  const asOwner = await inspectDestination(owner).catch(naming(owner));
+  const asServer = await inspectDestination(serving).catch(naming(serving));
   if (asServer.unwritable.length > 0) {
     throw new CodedError(
       'database_unsuitable',
@@ -24,4 +28,14 @@ export async function prepareDatabase(
     const message = 'The owner’s URL and the server’s URL lead to different databases.';
     throw new CodedError('database_unsuitable', message);
   }
+}
+
+/** A move reads two URLs, so an error must name the one to correct. */
+function naming({ urlFile }: Role): (error: unknown) => never {
+  return (error) => {
+    if (!(error instanceof CodedError)) throw error;
+    throw new CodedError(error.code, `${error.message} The URL is in ${urlFile}.`, {
+      cause: error,
+    });
+  };
 }

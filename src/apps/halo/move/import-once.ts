@@ -9,13 +9,16 @@ import { importAll, importedText } from '#apps/server/commands/import/run-import
 import { readText, replacePrivateFile } from '#cli/files/private-file.js';
 import type { Console } from '#cli/program/console.js';
 import { CodedError } from '#runtime/failure.js';
+import { systemFileSystem } from '#runtime/files/file-system.js';
 import { parseObject } from '#runtime/json.js';
 import { systemRandom } from '#runtime/random.js';
+import { type DirectoryLock, lockDirectory } from '#storage/file/directory/directory-lock.js';
 import { isRetired, retire } from '#storage/file/directory/retired.js';
 import { StoppedStore } from '#storage/file/directory/stopped-store.js';
-import type { DatabaseAccess } from '#storage/postgres/connection/client-config.js';
 import { inspectDestination } from '#storage/postgres/import/destination.js';
+import { requireImportable } from '#storage/postgres/import/import.js';
 import type { Setup } from '../backup/setup.js';
+import type { Role } from './database.js';
 
 const NOTE_FILE = 'data/move-to-postgres.json';
 
@@ -24,12 +27,29 @@ export class ImportOnce {
 
   constructor(
     private readonly setup: Setup,
-    private readonly owner: DatabaseAccess & { readonly urlFile: string },
+    private readonly owner: Role,
     private readonly console: Console,
   ) {
     this.noteFile = join(setup.directory, NOTE_FILE);
   }
 
+  /** Without the lock, a server could start between the import's commit and the retirement. */
+  async lock(): Promise<DirectoryLock> {
+    const { dataDir } = this.setup;
+    // Locking would create the directory.
+    if (!existsSync(dataDir)) {
+      throw new CodedError('data_dir_unusable', `No server data found in ${dataDir}.`);
+    }
+    try {
+      return await lockDirectory({ dataDir, fileSystem: systemFileSystem, random: systemRandom });
+    } catch (error) {
+      // Halos must not be stopped for a database that the import would reject.
+      if (!existsSync(this.noteFile)) await requireImportable(this.owner, { newestTimeMs: 0 });
+      throw error;
+    }
+  }
+
+  /** Requires the lock. */
   async run(print: (line: string) => void): Promise<void> {
     const { dataDir, server } = this.setup;
     const note = existsSync(this.noteFile) ? parseObject(await readText(this.noteFile)) : undefined;
@@ -38,7 +58,7 @@ export class ImportOnce {
       note !== undefined && note['epoch'] === epoch && !!headHash && note['headHash'] === headHash;
     if (isImported && isRetired(dataDir)) return print('The data is already imported.');
 
-    const { head, newestTimeMs, bytes } = await StoppedStore.open({ dataDir });
+    const { head, newestTimeMs, bytes } = await StoppedStore.open({ dataDir, holdsLock: true });
     // Usage changes the files without an audit record.
     const files = `${head.hash} ${newestTimeMs} ${bytes}`;
     if (isImported && note['files'] === files) print('The data is already imported.');
@@ -48,7 +68,7 @@ export class ImportOnce {
       if (!headHash) await this.writeNote({ epoch, headHash: head.hash, files });
       const { urlFile, insecureTls = false } = this.owner;
       const { signingKeyFile, checkpointFile } = server;
-      const source = { dataDir, signingKeyFile, checkpointFile, hasChain: true };
+      const source = { dataDir, signingKeyFile, checkpointFile, hasChain: true, holdsLock: true };
       const options = { ...source, urlFile, insecureTls, retire: true, json: false };
       print(importedText(await importAll(options, print, this.console)));
     }

@@ -28,8 +28,10 @@ export interface MoveRequest {
 
 /** Another volume, or a file system without hard links. */
 const CANNOT_LINK = ['EXDEV', 'EPERM', 'ENOTSUP'];
+const ALREADY_MOVED = 'This setup already uses PostgreSQL.';
 const STOP_ADVICE =
-  'The database is ready. Stop Halos, which interrupts running agents, and repeat this command.';
+  'The database is ready. Stop Halos, which interrupts running agents, and repeat this command. ' +
+  'If Halos is already stopped, wait for the other command that uses its data.';
 
 /** Returns the exit code. */
 export async function runMove(request: MoveRequest, console: Console): Promise<number> {
@@ -48,24 +50,32 @@ export async function runMove(request: MoveRequest, console: Console): Promise<n
 async function move(request: MoveRequest, console: Console): Promise<void> {
   const print = (line: string): void => console.out(`${printable(line)}\n`);
   const path = setupPath(request.directory);
-  const { backend } = await readServerOptions(path, console.environment);
-  if (backend.kind !== 'file') return print('This setup already uses PostgreSQL.');
+  const isMoved = async (): Promise<boolean> =>
+    (await readServerOptions(path, console.environment)).backend.kind !== 'file';
+  if (await isMoved()) return print(ALREADY_MOVED);
   const setup = await readSetup(path, console);
   const { insecureTls } = request;
   const urlFile = resolve(request.urlFile ?? join(path, 'secrets/database-url'));
   const usualOwnerFile = join(setup.directory, 'secrets/owner-url');
   const ownerFile = request.ownerUrlFile ?? (existsSync(usualOwnerFile) ? usualOwnerFile : urlFile);
-  const serving = { url: await readDatabaseUrl(urlFile), insecureTls };
-  const owner = { url: await readDatabaseUrl(ownerFile), insecureTls };
+  const serving = { url: await readDatabaseUrl(urlFile), urlFile, insecureTls };
+  const owner = { url: await readDatabaseUrl(ownerFile), urlFile: ownerFile, insecureTls };
 
   const settings = await NewSettings.plan(setup, { urlFile, insecureTls }, console);
   await prepareDatabase(owner, serving, print);
-  const data = new ImportOnce(setup, { ...owner, urlFile: ownerFile }, console);
-  await data.run(print);
-  await carryFile(setup.server.checkpointFile, settings.checkpointFile);
-  await carryArchives(setup.archiveDir, settings.archiveDir);
-  await settings.save();
-  await data.forget();
+  const data = new ImportOnce(setup, owner, console);
+  const lock = await data.lock();
+  try {
+    // Another move may have finished since the first check.
+    if (await isMoved()) return print(ALREADY_MOVED);
+    await data.run(print);
+    await carryFile(setup.server.checkpointFile, settings.checkpointFile);
+    await carryArchives(setup.archiveDir, settings.archiveDir);
+    await settings.save();
+    await data.forget();
+  } finally {
+    lock.release();
+  }
 
   print(`Changed ${ENVIRONMENT_FILE}:`);
   for (const line of settings.added) print(`  ${line}`);

@@ -51,7 +51,8 @@ export class StoppedStore implements CopySource {
     private readonly source: JournalSource,
     state: StoppedState,
     readonly torn: readonly TornEnd[],
-    private readonly useCount: number,
+    /** Undefined if the caller holds the lock. */
+    private readonly useCount: number | undefined,
   ) {
     this.epoch = state.tables.epoch;
     this.writeFormat = state.tables.writeFormat;
@@ -81,7 +82,7 @@ export class StoppedStore implements CopySource {
     };
     const state = new StoppedState();
     try {
-      const useCount = options.holdsLock ? 0 : await requireUnused(all);
+      const useCount = options.holdsLock ? undefined : await requireUnused(all);
       const loaded = loadStore({ ...all, fileSystem: readOnlyFileSystem(fileSystem), log }, state);
       loaded.log.close();
       return new StoppedStore(all, sourceOf(dataDir, loaded), state, torn, useCount);
@@ -106,7 +107,8 @@ export class StoppedStore implements CopySource {
   }
 
   async requireUnused(): Promise<void> {
-    const isSame = (await requireUnused(this.options)) === this.useCount;
+    const { useCount } = this;
+    const isSame = useCount === undefined || (await requireUnused(this.options)) === useCount;
     if (isSame && this.sizeBytes(this.storedFiles()) === this.storedBytes) return;
     throw this.usedMeanwhile();
   }

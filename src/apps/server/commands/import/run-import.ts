@@ -72,7 +72,7 @@ export function importExitCode(error: CodedError): number {
 
 /** Leaves it to the caller to retire the directory. */
 export async function importAll(
-  options: ImportOptions,
+  options: ImportOptions & { readonly holdsLock?: boolean },
   report: (message: string) => void,
   console: Console,
 ): Promise<ImportedRows> {
