@@ -125,9 +125,9 @@ t.test('nothing else uses the files between the commit and their retirement', as
   const { setup, database, move } = await usedSetup(t);
   const missing = (url: string): string => url.replace(/(@[^/]*\/)/, '$1missing');
   saveUrls(setup, { ...database, ownerUrl: missing(database.ownerUrl) });
-  matches(t, await move(), { err: /The URL is in \S*owner-url/ });
+  matches(t, await move(), { err: /The URL is in .*owner-url/ });
   saveUrls(setup, { ...database, url: missing(database.url) });
-  matches(t, await move(), { err: /The URL is in \S*database-url/ });
+  matches(t, await move(), { err: /The URL is in .*database-url/ });
   saveUrls(setup, database);
   await setup.stop();
   await database.sql(`
