@@ -1,5 +1,7 @@
 /** Hints that tell a CLI user what to do about an API or connection error. */
 
+import { isUntrusted } from '#http/outbound/outbound-error.js';
+
 export interface AdviceFacts {
   readonly tokenFile: string;
   readonly tokenOption: string;
@@ -38,5 +40,9 @@ export function connectionAdvice(reason: string): string {
   if (reason === 'ERR_SSL_WRONG_VERSION_NUMBER') return ': the server uses http, not https';
   if (reason === 'ECONNREFUSED') return ': is a server running there? Specify another with --url';
   if (reason === 'ENOTFOUND') return ': host not found. Specify another with --url';
+  // The outbound client's reasons are phrases that have their own advice.
+  if (isUntrusted(reason) && !reason.includes(' ')) {
+    return ': for a private CA, set NODE_EXTRA_CA_CERTS to the file of its certificate';
+  }
   return '';
 }

@@ -1,10 +1,12 @@
 /** The output and exit codes of `halo`, against a mock server. */
 import { chmodSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { runHalo } from '#apps/halo/program.js';
+import { selfSigned } from '../../fixtures/http/certificate.js';
 import { containing, matches } from '../../fixtures/match.js';
 
 interface Call {
@@ -309,6 +311,17 @@ t.test('a server cannot send control characters to the terminal', async (t) => {
   ]);
   t.notMatch((await halo('devices')).out, CONTROL_CHARACTERS);
   t.notMatch((await halo('devices')).err, CONTROL_CHARACTERS);
+});
+
+t.test('an untrusted certificate comes with its remedy', async (t) => {
+  const { halo } = await mockServer(t, []);
+  const { key, certificate } = selfSigned('localhost');
+  const server = createTlsServer({ key, cert: certificate });
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  t.teardown(() => void server.close());
+  const { port } = server.address() as AddressInfo;
+  const { err } = await halo('status', '--url', `https://127.0.0.1:${port}`);
+  t.match(err, /SELF_SIGNED_CERT: for a private CA, set NODE_EXTRA_CA_CERTS/);
 });
 
 t.test('a server that cannot be reached is a failure, not a crash', async (t) => {

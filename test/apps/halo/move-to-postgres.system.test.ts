@@ -121,30 +121,48 @@ t.test('a move survives kill -9, and rejects the database of another setup', asy
   matches(t, await other.setup.must('halo', 'status'), /backend +file/);
 });
 
-t.test('nothing else uses the files between the commit and their retirement', async (t) => {
+t.test('an error names the URL that is wrong', async (t) => {
   const { setup, database, move } = await usedSetup(t);
   const missing = (url: string): string => url.replace(/(@[^/]*\/)/, '$1missing');
   saveUrls(setup, { ...database, ownerUrl: missing(database.ownerUrl) });
   matches(t, await move(), { err: /The URL is in .*owner-url/ });
   saveUrls(setup, { ...database, url: missing(database.url) });
   matches(t, await move(), { err: /The URL is in .*database-url/ });
-  saveUrls(setup, database);
-  await setup.stop();
-  await database.sql(`
-    CREATE FUNCTION pause() RETURNS trigger LANGUAGE plpgsql
-      AS 'BEGIN PERFORM pg_sleep(1); RETURN NULL; END';
-    CREATE CONSTRAINT TRIGGER pause AFTER INSERT ON halo_audit INITIALLY DEFERRED
-      FOR EACH ROW WHEN (NEW.seq = 0) EXECUTE FUNCTION pause()`);
-  const args = [programPath('halo'), 'move-to-postgres'];
-  const first = spawn(process.execPath, args, { cwd: setup.home, env: setup.environment });
-  t.teardown(() => void first.kill('SIGKILL'));
-  const closed = once(first, 'close');
-  const sleepers = `SELECT 1 FROM pg_stat_activity
-    WHERE wait_event = 'PgSleep' AND datname = current_database()`;
-  await eventually(async () => (await database.sql(sleepers)).length > 0, WITHIN_MS, 'the commit');
-  first.kill('SIGSTOP');
-  await t.rejects(setup.up(), 'a server cannot start');
-  matches(t, await move(), { code: 3, err: /wait for the other command/ });
-  first.kill('SIGCONT');
-  t.strictSame(await closed, [0, null]);
 });
+
+const IMPORTS = {
+  'a move': [programPath('halo'), 'move-to-postgres'],
+  'an import': [
+    programPath('halo-server'),
+    'import',
+    '--retire',
+    '--from-data-dir=halos/data/server',
+    '--database-url-file=halos/secrets/owner-url',
+    '--signing-key-file=halos/secrets/signing-key.pem',
+  ],
+};
+
+for (const [name, args] of Object.entries(IMPORTS)) {
+  t.test(`nothing uses the files between the commit of ${name} and their retirement`, async (t) => {
+    const { setup, database, move } = await usedSetup(t);
+    matches(t, await move(), { code: 3, err: /The database is ready/ });
+    await setup.stop();
+    await database.sql(`
+      CREATE FUNCTION pause() RETURNS trigger LANGUAGE plpgsql
+        AS 'BEGIN PERFORM pg_sleep(1); RETURN NULL; END';
+      CREATE CONSTRAINT TRIGGER pause AFTER INSERT ON halo_audit INITIALLY DEFERRED
+        FOR EACH ROW WHEN (NEW.seq = 0) EXECUTE FUNCTION pause()`);
+    const first = spawn(process.execPath, args, { cwd: setup.home, env: setup.environment });
+    t.teardown(() => void first.kill('SIGKILL'));
+    const closed = once(first, 'close');
+    const sleepers = `SELECT 1 FROM pg_stat_activity
+      WHERE wait_event = 'PgSleep' AND datname = current_database()`;
+    const isCommitting = async () => (await database.sql(sleepers)).length > 0;
+    await eventually(isCommitting, WITHIN_MS, 'the commit');
+    first.kill('SIGSTOP');
+    await t.rejects(setup.up(), 'a server cannot start');
+    if (name === 'a move') matches(t, await move(), { code: 3, err: /wait for the other command/ });
+    first.kill('SIGCONT');
+    t.strictSame(await closed, [0, null]);
+  });
+}

@@ -5,14 +5,17 @@
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { importAll, importedText } from '#apps/server/commands/import/run-import.js';
+import {
+  importAll,
+  importedText,
+  lockUntilRetired,
+} from '#apps/server/commands/import/run-import.js';
 import { readText, replacePrivateFile } from '#cli/files/private-file.js';
 import type { Console } from '#cli/program/console.js';
 import { CodedError } from '#runtime/failure.js';
-import { systemFileSystem } from '#runtime/files/file-system.js';
 import { parseObject } from '#runtime/json.js';
 import { systemRandom } from '#runtime/random.js';
-import { type DirectoryLock, lockDirectory } from '#storage/file/directory/directory-lock.js';
+import type { DirectoryLock } from '#storage/file/directory/directory-lock.js';
 import { isRetired, retire } from '#storage/file/directory/retired.js';
 import { StoppedStore } from '#storage/file/directory/stopped-store.js';
 import { inspectDestination } from '#storage/postgres/import/destination.js';
@@ -33,15 +36,9 @@ export class ImportOnce {
     this.noteFile = join(setup.directory, NOTE_FILE);
   }
 
-  /** Without the lock, a server could start between the import's commit and the retirement. */
   async lock(): Promise<DirectoryLock> {
-    const { dataDir } = this.setup;
-    // Locking would create the directory.
-    if (!existsSync(dataDir)) {
-      throw new CodedError('data_dir_unusable', `No server data found in ${dataDir}.`);
-    }
     try {
-      return await lockDirectory({ dataDir, fileSystem: systemFileSystem, random: systemRandom });
+      return await lockUntilRetired(this.setup.dataDir);
     } catch (error) {
       // Halos must not be stopped for a database that the import would reject.
       if (!existsSync(this.noteFile)) await requireImportable(this.owner, { newestTimeMs: 0 });

@@ -13,7 +13,10 @@ import type { Console } from '#cli/program/console.js';
 import { EXIT_DONE, EXIT_REJECTED, exitCodeOf } from '#cli/program/exit-codes.js';
 import { numberText, ProgressLine } from '#cli/program/progress-line.js';
 import { CodedError } from '#runtime/failure.js';
+import { systemFileSystem } from '#runtime/files/file-system.js';
+import { systemRandom } from '#runtime/random.js';
 import type { CopiedRow } from '#storage/copied-rows.js';
+import { type DirectoryLock, lockDirectory } from '#storage/file/directory/directory-lock.js';
 import { retire } from '#storage/file/directory/retired.js';
 import { StoppedStore } from '#storage/file/directory/stopped-store.js';
 import {
@@ -50,8 +53,10 @@ export async function runImport(
   console: Console,
 ): Promise<number> {
   const report = (message: string): void => console.err(`${program}: ${message}\n`);
+  let lock: DirectoryLock | undefined;
   try {
-    const rows = await importAll(options, report, console);
+    if (options.retire) lock = await lockUntilRetired(options.dataDir);
+    const rows = await importAll({ ...options, holdsLock: options.retire }, report, console);
     if (options.retire) report(await retireDirectory(options.dataDir));
     const files = carriedFiles(options);
     const value = JSON.stringify({ ok: true, rows, files });
@@ -63,7 +68,17 @@ export async function runImport(
     if (options.json) console.out(`${JSON.stringify({ ok: false, code, message })}\n`);
     else report(`${message} (${code})`);
     return importExitCode(error);
+  } finally {
+    lock?.release();
   }
+}
+
+/** Without the lock, a server could start between the import's commit and the retirement. */
+export async function lockUntilRetired(dataDir: string): Promise<DirectoryLock> {
+  // Locking would create the directory.
+  if (!existsSync(dataDir)) throw unusable(`No server data found in ${dataDir}.`);
+  requireWritable(dataDir);
+  return lockDirectory({ dataDir, fileSystem: systemFileSystem, random: systemRandom });
 }
 
 export function importExitCode(error: CodedError): number {
@@ -82,7 +97,6 @@ export async function importAll(
   if (!options.hasChain && source.head.seq >= 0) {
     throw unusable(`${dataDir} contains an audit log: import it with halo-server import.`);
   }
-  if (options.retire) requireWritable(dataDir);
   await requireImportable(access, source);
   for (const { file, bytes } of source.torn) {
     report(
@@ -141,7 +155,7 @@ function requireWritable(dataDir: string): void {
   try {
     accessSync(dataDir, constants.W_OK);
   } catch (cause) {
-    throw unusable(`--retire requires write access to ${dataDir}: omit the option.`, cause);
+    throw unusable(`Retiring ${dataDir} requires write access: run this as its owner.`, cause);
   }
 }
 
