@@ -1,6 +1,6 @@
 /** The file backend frees the memory of expired rows, however fast new rows arrive. */
 import t from 'tap';
-import { type Expiring, Sweep } from '#storage/file/tables/expiry.js';
+import { type Expiring, presentRows, Sweep } from '#storage/file/tables/expiry.js';
 import { Tables } from '#storage/file/tables/tables.js';
 import { matches } from '../fixtures/match.js';
 
@@ -10,7 +10,7 @@ t.test('a table that gets 400 rows a second stops growing', async (t) => {
   const lifePeriods = 150;
   const batch = 1_000;
   const rows = new Map<number, Expiring>();
-  const sweep = new Sweep(rows);
+  const sweep = new Sweep(Object.assign(rows, { scan: () => presentRows(rows) }));
   for (let now = 0; now < 3 * lifePeriods; now += 1) {
     const row = { expiresAtMs: now + lifePeriods };
     for (let at = 0; at < rowsOfPeriod; at += 1) rows.set(now * rowsOfPeriod + at, row);

@@ -3,6 +3,7 @@
  * IDs are sorted only for kinds that are listed, and total memory use is tracked.
  */
 import type { DocumentKey, StoredDocument } from '../../store.js';
+import { presentRows } from './expiry.js';
 import { SortedIds } from './sorted-ids.js';
 
 export type DocumentRow = Omit<StoredDocument, keyof DocumentKey>;
@@ -75,6 +76,13 @@ export class DocumentRows {
   *entries(): Generator<[DocumentKey, DocumentRow]> {
     for (const [kind, rows] of this.kinds) {
       for (const [id, row] of rows) if (row) yield [{ kind, id }, row];
+    }
+  }
+
+  /** As `entries`, but it ends although rows are added. */
+  *scan(): Generator<[DocumentKey, DocumentRow]> {
+    for (const [kind, rows] of presentRows(this.kinds)) {
+      for (const [id, row] of presentRows(rows)) if (row) yield [{ kind, id }, row];
     }
   }
 

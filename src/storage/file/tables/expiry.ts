@@ -11,14 +11,27 @@ export function isLive(row: Expiring, nowMs: number): boolean {
 const SCANNED_MIN = 10_000;
 /**
  * A larger table is scanned in this many steps, which the sweeper runs within an hour. With a fixed
- * step size, a scan would never finish a table that grows faster.
+ * step size, a table that grows faster would make each scan longer than the last.
  */
 const STEPS_PER_SCAN = 100;
 
 interface Table<Key> {
   readonly size: number;
-  entries(): Iterator<[Key, Expiring | undefined]>;
+  scan(): Iterator<[Key, Expiring | undefined]>;
   delete(key: Key): unknown;
+}
+
+/**
+ * Visits the rows that the map has now. A map's own iterator also visits those added later, so a
+ * scan of a busy table would follow its end, and never return to the rows that have since expired.
+ */
+export function* presentRows<Key, Row>(rows: ReadonlyMap<Key, Row>): Generator<[Key, Row]> {
+  let left = rows.size;
+  for (const entry of rows) {
+    if (left === 0) return;
+    left -= 1;
+    yield entry;
+  }
 }
 
 /** Scans a table in a cycle. Each step resumes where the last one stopped. */
@@ -35,7 +48,7 @@ export class Sweep<Key> {
     for (let scanned = 0; scanned < scannedMax && swept < limit; scanned += 1) {
       let next = this.walk?.next();
       if (next === undefined || next.done === true) {
-        this.walk = table.entries();
+        this.walk = table.scan();
         next = this.walk.next();
       }
       if (next.done === true) break;

@@ -6,7 +6,7 @@
 import type { DocumentKey, KvEntry, StoredDocument } from '../../store.js';
 import type { TableOperation } from '../log/line-format.js';
 import { DocumentRows, textBytes } from './document-rows.js';
-import { isLive, Sweep } from './expiry.js';
+import { isLive, presentRows, Sweep } from './expiry.js';
 
 /** `expiresAtMs` is as in `KvEntry`. */
 export interface Counter {
@@ -28,8 +28,8 @@ class Rows<Row> {
     return this.own.size;
   }
 
-  entries(): Iterator<[string, Row | undefined]> {
-    return this.own.entries();
+  scan(): Iterator<[string, Row | undefined]> {
+    return presentRows(this.own);
   }
 
   set(key: string, row: Row): void {
@@ -152,7 +152,7 @@ export class Tables {
    * because expired rows are already invisible. Root only.
    */
   sweep(limit: number, nowMs: number): number {
-    this.sweeps ??= [new Sweep(this.kv.own), new Sweep(this.documents), new Sweep(this.counters)];
+    this.sweeps ??= [new Sweep(this.kv), new Sweep(this.documents), new Sweep(this.counters)];
     return this.sweeps.reduce((swept, sweep) => swept + sweep.step(limit, nowMs), 0);
   }
 
