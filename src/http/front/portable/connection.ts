@@ -5,8 +5,12 @@ import type { Socket } from 'node:net';
 import ipaddr = require('ipaddr.js');
 
 import { IncomingMessage, ServerResponse } from '#runtime/node-http.js';
+import { systemClock } from '#runtime/time/clock.js';
 import { type BaseRequest, NO_ADDRESS } from '../base-request.js';
 import { holdInput } from './upgrade-offer.js';
+
+/** How long input is still read and discarded after a rejection, unless the client closes first. */
+const LINGER_MS = 5_000;
 
 export type Serve = (connection: Connection, response: ServerResponse) => void;
 
@@ -45,7 +49,7 @@ export class Connection {
     response.once('socket', () => {
       this.waiting -= 1;
       if (this.socket.destroyed) return;
-      if (this.isBroken && !response.req.complete) reject(response, 400);
+      if (this.isBroken && !response.req.complete) this.reject(response, 400);
       else serve(this, response);
     });
   }
@@ -62,14 +66,28 @@ export class Connection {
       this.afterLastResponse(() => {
         const response = new ServerResponse(new IncomingMessage(socket));
         response.assignSocket(socket);
-        reject(response, status);
-        socket.end();
+        this.reject(response, status);
       });
     } else if (last.headersSent) this.request?.cut();
     else if (last.socket !== null) {
       this.request?.aborted();
-      reject(last, status);
+      this.reject(last, status);
     }
+  }
+
+  /**
+   * Answers a request that is not valid HTTP, and closes the connection in stages (RFC 9112 §9.6).
+   * The response has no body and is never ended, because Node would then close at once. Further
+   * input would cause a reset, which discards earlier responses that the client has not yet read.
+   */
+  reject(response: ServerResponse, status: number): void {
+    const { socket } = this;
+    this.isBroken = true;
+    response.writeHead(status, { 'content-length': 0, connection: 'close' }).flushHeaders();
+    response.req.resume();
+    socket.end();
+    const timer = systemClock.schedule(() => socket.destroy(), LINGER_MS);
+    socket.once('close', () => timer.cancel());
   }
 
   /**
@@ -109,11 +127,6 @@ export class Connection {
     if (isDetached && this.waiting === 0) proceed();
     else last?.once('finish', proceed);
   }
-}
-
-/** Answers a request that is not valid HTTP, and closes the connection. */
-export function reject(response: ServerResponse, status: number): void {
-  response.writeHead(status, { 'content-length': 0, connection: 'close' }).end();
 }
 
 function bytesOf(address: string): ArrayBuffer {

@@ -8,7 +8,7 @@ import { headBytesMax } from '../../request/head-limit.js';
 import { type ConnectionTimeouts, ConnectionWatch } from '../connection-watch.js';
 import type { HttpServer, HttpServerHost, RequestHandler, WebSocketRoute } from '../http-server.js';
 import { isUpgradeRequest } from '../web-socket-handshake.js';
-import { Connection, reject, type Serve } from './connection.js';
+import { Connection, type Serve } from './connection.js';
 import { PortableRequest } from './request.js';
 import { OfferingMessage } from './upgrade-offer.js';
 import { PortableWebSockets } from './web-sockets.js';
@@ -121,7 +121,7 @@ export class PortableServer implements HttpServer {
   private readonly serve: Serve = (connection, response) => {
     const { httpVersion, headers } = response.req;
     if (httpVersion === '1.1' && headers.host === undefined) {
-      reject(response, 400);
+      connection.reject(response, 400);
       return;
     }
     const request = new PortableRequest(this.host, connection, response);
