@@ -33,8 +33,12 @@ export class MetricsListener {
   ): Promise<MetricsListener> {
     const server = createServer();
     const watch = new ConnectionWatch(server, TIMEOUTS);
-    server.on('request', (_request, response) => watch.began(response));
-    server.on('request', scrapeHandler(collect, log));
+    const scrape = scrapeHandler(collect, log);
+    const serve: RequestListener = (request, response) => {
+      watch.began(response);
+      scrape(request, response);
+    };
+    server.on('request', serve).on('checkExpectation', serve);
     return new Promise((resolve, reject) => {
       server.once('error', reject);
       server.listen(port, host, () => {

@@ -99,12 +99,30 @@ async function neverReading({ port }: Listener, dripping: WireClient[]): Promise
 
 const listeners = await startListeners(t);
 
-t.test('a request that follows the body of an offer to upgrade is answered', async (t) => {
+t.test('an unknown expectation is ignored', async (t) => {
   for (const { name, port, targets } of listeners) {
+    const target = targets.find(({ body }) => body !== undefined) ?? targets[0];
+    const { method, path, lines = [], body = '' } = target as Target;
+    const length = `Content-Length: ${Buffer.byteLength(body)}`;
+    const client = await WireClient.connect(port);
+    client.write(headOf(`${method} ${path}`, ...lines, length, 'Expect: other') + body);
+    const response = await client.next();
+    t.not(response?.status, 417, name);
+    t.equal(response?.continues, 0, `${name} sends no 100 Continue`);
+    client.destroy();
+  }
+});
+
+t.test('a request that follows the body of an offer to upgrade is answered', async (t) => {
+  const cases = listeners.flatMap((listener) => [
+    { ...listener, lines: [] },
+    { ...listener, name: `${listener.name}, with an expectation`, lines: ['Expect: other'] },
+  ]);
+  for (const { name, port, targets, lines } of cases) {
     const { method, path } = targets.at(-1) as Target;
     const line = method === 'CONNECT' ? 'POST /' : `${method} ${path}`;
     const client = await WireClient.connect(port);
-    client.write(headOf(line, ...H2C_OFFER, 'Content-Length: 2'));
+    client.write(headOf(line, ...H2C_OFFER, ...lines, 'Content-Length: 2'));
     const next = headOf('PUT /nowhere');
     // A client that already has its response sends the next request right after the body.
     const early = await client.next('GET', EARLY_WAIT_MS);

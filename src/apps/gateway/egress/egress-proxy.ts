@@ -1,6 +1,6 @@
 /** The CONNECT proxy of `--egress-listen`: one decision per tunnel. It does not inspect TLS. */
 
-import { createServer, type IncomingMessage, STATUS_CODES } from 'node:http';
+import { createServer, type IncomingMessage, type RequestListener, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 import type { ListenAddress } from '#cli/options/option-values.js';
 import { ConnectionWatch } from '#http/front/connection-watch.js';
@@ -69,7 +69,7 @@ export class EgressProxy {
       if (head.length > 0) client.unshift(head);
       void this.serve({ request, client, requestId: newRequestId(options.random) });
     });
-    this.server.on('request', (_request, response) => {
+    const rejectMethod: RequestListener = (_request, response) => {
       this.watch.began(response);
       const code = 'method_not_allowed';
       const message = 'This proxy accepts only CONNECT. Use an https URL.';
@@ -80,7 +80,8 @@ export class EgressProxy {
         { error: { code, message } },
         { allow: 'CONNECT', [REQUEST_ID_HEADER]: newRequestId(options.random) },
       );
-    });
+    };
+    this.server.on('request', rejectMethod).on('checkExpectation', rejectMethod);
     // Node's parser rejects some targets itself, and by default sends no explanation.
     this.server.on('clientError', ({ code }: NodeJS.ErrnoException, client: Socket) => {
       if (!client.writable || !code?.startsWith('HPE_')) return void client.destroy();

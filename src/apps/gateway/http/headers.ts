@@ -75,6 +75,11 @@ function forwardedFor({ headers, socket }: IncomingMessage): string {
   return hops === undefined ? peer : `${String(hops).slice(-FORWARDED_FOR_MAX)}, ${peer}`;
 }
 
+/** Whether the client may wait for `100 Continue`. Other expectations are ignored. */
+export function expectsContinue({ headers, httpVersion }: IncomingMessage): boolean {
+  return httpVersion === '1.1' && /\b100-continue\b/i.test(headers.expect ?? '');
+}
+
 /** Whether a configuration may supply this lowercase header. */
 export function isSettable(name: string): boolean {
   const isOwn = /^(host|expect|accept(-encoding)?|content-type|mcp-.*|x-halo-.*)$/.test(name);

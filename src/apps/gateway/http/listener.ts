@@ -50,6 +50,8 @@ export class Listener {
     const serve: Handler = (request, response) => this.serve(request, response);
     // Handling `checkContinue` stops Node from sending `100 Continue` before authentication.
     this.server.on('request', serve).on('checkContinue', serve);
+    // Node would answer another expectation itself, before the body and without our timeouts.
+    this.server.on('checkExpectation', serve);
   }
 
   /** Resolves with the URL. */

@@ -3,6 +3,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Pass } from '../admission/pass.js';
 import { Rejection } from '../errors.js';
 import type { Limits } from '../limits.js';
+import { expectsContinue } from './headers.js';
 
 /** The bytes that one call holds in memory. */
 export interface Allocation {
@@ -37,13 +38,13 @@ export class Buffers {
   ): Promise<Buffer | undefined> {
     const { bodyBytes, bufferedBytes } = this.limits;
     return new Promise((resolve, reject) => {
-      const { 'content-length': declared, 'content-encoding': encoding, expect } = request.headers;
+      const { 'content-length': declared, 'content-encoding': encoding } = request.headers;
       if (request.destroyed) return resolve(undefined);
       if (Number(declared) > bodyBytes) return reject(tooLarge(bodyBytes));
       if (encoding !== undefined && encoding !== 'identity') {
         return reject(new Rejection('request_invalid', 'The body must not be compressed.'));
       }
-      if (expect !== undefined) response.writeContinue();
+      if (expectsContinue(request)) response.writeContinue();
       const chunks: Buffer[] = [];
       let bytes = 0;
       // The rest is read and discarded: most clients finish sending before they read a response.

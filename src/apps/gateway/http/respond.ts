@@ -5,6 +5,7 @@ import { cutResponse } from '#http/front/cut-connection.js';
 import type { Dialect } from '#pricing/usage.js';
 import type { Rejection } from '../errors.js';
 import { adapterOf, statusFor } from './coding-agents.js';
+import { expectsContinue } from './headers.js';
 import { forCaller } from './request-id.js';
 
 /** Both dialects' SDKs know these types. */
@@ -53,7 +54,7 @@ function send(
   // After a request that offers an upgrade, as Java's default client does, Node drops the rest of
   // the same read. An early response would let the client's next request arrive in that read.
   const isEarlyForOffer = request.headers.upgrade !== undefined && !request.complete;
-  const mayWithholdBody = request.headers.expect !== undefined;
+  const mayWithholdBody = expectsContinue(request);
   if (isEarlyForOffer && mayWithholdBody) response.shouldKeepAlive = false;
   response.writeHead(status, {
     'content-type': 'application/json',
