@@ -45,6 +45,36 @@ async function registeredGateway(server: HaloServer, parent: string, providerUrl
   return files;
 }
 
+/** One user's calls, from any number of clients. */
+class Traffic {
+  complete = 0;
+  /** Prompts that reached the cap. */
+  capped = 0;
+
+  constructor(
+    private readonly credential: string,
+    private readonly hasCap: boolean,
+  ) {}
+
+  /** Calls until the gateway is gone. */
+  async send({ url }: HaloServer): Promise<void> {
+    for (;;) {
+      // A call's cost takes about a second to count, so a prompt goes on until the cap stops it.
+      const prompt = this.hasCap ? this.capped : Math.floor(this.complete / 30);
+      const headers = {
+        'user-agent': 'claude-cli/2.1.358 (external, cli)',
+        'x-halo-repository': `example.com/acme/${this.complete % 3}`,
+        'x-halo-prompt': String(prompt),
+      };
+      const sent = { ...streamOf('messages'), headers };
+      const reply = await call(url, this.credential, sent).catch(() => undefined);
+      if (reply === undefined) return;
+      if (reply.text.includes('message_stop')) this.complete += 1;
+      if (reply.outcome === '429 prompt_cap_reached' && prompt === this.capped) this.capped += 1;
+    }
+  }
+}
+
 /** Without the program of the last release, which knows no caps, the other replica is a new one. */
 async function testReport(t: Test, released?: string): Promise<void> {
   const rounds = released ? ROUNDS : ROUNDS - 1;
@@ -71,27 +101,13 @@ async function testReport(t: Test, released?: string): Promise<void> {
     await gateway.ready();
     return gateway;
   };
-  let complete = 0;
-  let capped = 0;
-  const load = async ({ url }: HaloServer): Promise<void> => {
-    for (;;) {
-      const headers = {
-        'user-agent': 'claude-cli/2.1.358 (external, cli)',
-        'x-halo-repository': `example.com/acme/${complete % 3}`,
-        'x-halo-prompt': String(Math.floor((complete + capped) / 30)),
-      };
-      const sent = { ...streamOf('messages'), headers };
-      const reply = await call(url, credential, sent).catch(() => undefined);
-      if (reply === undefined) return;
-      if (reply.text.includes('message_stop')) complete += 1;
-      if (reply.outcome === '429 prompt_cap_reached') capped += 1;
-    }
-  };
+  const traffic = new Traffic(credential, released === undefined);
   for (let round = 0; round < rounds; round += 1) {
     const gateway = await (round % 2 ? startGateway(replica, other) : startGateway(other, replica));
-    const before = complete;
-    const clients = Array.from({ length: CLIENTS }, () => load(gateway));
-    await eventually(() => complete > before + 20, WITHIN_MS, 'calls');
+    const before = traffic.complete;
+    const clients = Array.from({ length: CLIENTS }, () => traffic.send(gateway));
+    await eventually(() => traffic.complete > before + 20, WITHIN_MS, 'calls');
+    if (!released) await eventually(() => traffic.capped > 0, WITHIN_MS, 'a stopped prompt');
     await pause(dice.between(800, 1_500));
     const isReplicaKilled = round % 3 === 1;
     if (isReplicaKilled) await replica.stop('SIGKILL').then(() => pause(dice.between(0, 1_200)));
@@ -99,6 +115,7 @@ async function testReport(t: Test, released?: string): Promise<void> {
     await Promise.all(clients);
     if (isReplicaKilled) replica = await halo.add();
   }
+  const { complete, capped } = traffic;
   // This gateway adopts the usage files of the killed ones.
   const last = await startGateway(replica);
   const headers = { 'x-halo-repository': 'example.com/acme/last', 'x-halo-prompt': 'last' };
@@ -128,7 +145,7 @@ async function testReport(t: Test, released?: string): Promise<void> {
      WHERE microusd > 0`,
   );
   t.equal(byOrigin.total.prompts, prompts?.['count'], 'each prompt counts once');
-  t.equal(capped > 0, released === undefined, `the cap stopped ${capped} calls`);
+  t.equal(capped > 0, released === undefined, `the cap stopped ${capped} prompts`);
 }
 
 testWithRelease(t, RELEASE_1_0, 'the report equals the settled charges', testReport);
