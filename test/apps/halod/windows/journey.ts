@@ -2,8 +2,7 @@
  * Takes `halod` from enrollment to `--undo`. It runs only on Windows: in the hosted workflow, and
  * under Wine in `wine.long.test.ts`, which passes a real server or the `halod` of release 1.1.
  */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { execFile } from 'node:child_process';
 import {
   appendFileSync,
   copyFileSync,
@@ -16,7 +15,6 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
-import { text } from 'node:stream/consumers';
 import { parseArgs } from 'node:util';
 import t, { type Test } from 'tap';
 import { windowsEnrollment } from '#actors/devices/windows-enrollment.js';
@@ -48,12 +46,18 @@ const env = {
   HOME: join(home, 'network'),
 };
 
-async function run([file = '', ...args]: readonly string[], input = ''): Promise<Ended> {
-  const child = spawn(file, args, { env, cwd: home, shell: args.length === 0, windowsHide: true });
-  const closed = once(child, 'close');
-  child.stdin.on('error', () => undefined).end(input);
-  const [out, err] = await Promise.all([text(child.stdout), text(child.stderr)]);
-  return { code: (await closed)[0], out, err };
+/**
+ * Does not iterate over the output streams. That would close a pipe while another of Node's threads
+ * flushes it, which can crash the server of Wine 8.
+ */
+function run([file = '', ...args]: readonly string[], input = ''): Promise<Ended> {
+  const options = { env, cwd: home, shell: args.length === 0, windowsHide: true };
+  return new Promise((resolve) => {
+    const child = execFile(file, args, options, (error, out, err) =>
+      resolve({ code: child.exitCode, out, err: error?.syscall ? error.message : err }),
+    );
+    child.stdin?.on('error', () => undefined).end(input);
+  });
 }
 
 const halod = (...args: string[]) => run([process.execPath, program, ...args]);

@@ -1,7 +1,15 @@
 /** Runs `journey.ts` under Wine, with the Windows builds of Node and PowerShell 7. */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, copyFileSync, mkdirSync, mkdtempSync, openSync, rmSync } from 'node:fs';
+import {
+  closeSync,
+  copyFileSync,
+  mkdirSync,
+  mkdtempSync,
+  openSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -13,6 +21,8 @@ import { RELEASE_1_1, testWithRelease } from '../../server/fixtures/released-bui
 
 const { WINDOWS_NODE_PROGRAM, WINDOWS_PWSH_PROGRAM } = process.env;
 const JOURNEY = fileURLToPath(new URL('journey.js', import.meta.url));
+/** If Wine's server crashes, its programs never exit. This ends them in time to print the log. */
+const RUN_MS_MAX = 500_000;
 
 const inWine = (path: string): string => `Z:${path.replaceAll('/', '\\')}`;
 
@@ -36,15 +46,21 @@ async function startWine(t: Test): Promise<(t: Test, ...args: string[]) => Promi
     rmSync(home, { recursive: true });
   });
   const wine = async (t: Test, args: string[], variables = {}): Promise<void> => {
-    // Windows Node cannot write to a Unix pipe.
-    const log = openSync(join(home, 'log'), 'w');
-    const options = { env: { ...env, ...variables }, cwd: home };
-    const [code] = await once(
-      spawn('wine', args, { ...options, stdio: ['ignore', log, log] }),
-      'exit',
-    );
+    // Windows Node cannot write to a Unix pipe. Wine's server may still have the file open from an
+    // earlier run, and would overwrite other lines unless every writer appends.
+    const logFile = join(home, 'log');
+    writeFileSync(logFile, '');
+    const log = openSync(logFile, 'a');
+    const child = spawn('wine', args, {
+      env: { ...env, ...variables },
+      cwd: home,
+      stdio: ['ignore', log, log],
+      timeout: RUN_MS_MAX,
+      killSignal: 'SIGKILL',
+    });
+    const [code] = await once(child, 'exit');
     closeSync(log);
-    t.comment(await readFile(join(home, 'log'), 'utf8'));
+    t.comment(await readFile(logFile, 'utf8'));
     t.equal(code, 0);
   };
   // Wine would offer to download its own .NET and browser.
