@@ -99,19 +99,25 @@ async function neverReading({ port }: Listener, dripping: WireClient[]): Promise
 
 const listeners = await startListeners(t);
 
-t.test('an unknown expectation is ignored', async (t) => {
-  for (const { name, port, targets } of listeners) {
-    const target = targets.find(({ body }) => body !== undefined) ?? targets[0];
-    const { method, path, lines = [], body = '' } = target as Target;
-    const length = `Content-Length: ${Buffer.byteLength(body)}`;
-    const client = await WireClient.connect(port);
-    client.write(headOf(`${method} ${path}`, ...lines, length, 'Expect: other') + body);
-    const response = await client.next();
-    t.not(response?.status, 417, name);
-    t.equal(response?.continues, 0, `${name} sends no 100 Continue`);
-    client.destroy();
-  }
-});
+for (const [version, expectation] of [
+  ['HTTP/1.1', 'Expect: other'],
+  ['HTTP/1.0', 'Expect: 100-continue'],
+] as const) {
+  t.test(`"${expectation}" is ignored in ${version}`, async (t) => {
+    for (const { name, port, targets } of listeners) {
+      const target = targets.find(({ body }) => body !== undefined) ?? targets[0];
+      const { method, path, lines = [], body = '' } = target as Target;
+      const length = `Content-Length: ${Buffer.byteLength(body)}`;
+      const head = headOf(`${method} ${path}`, ...lines, length, expectation);
+      const client = await WireClient.connect(port);
+      client.write(head.replace('HTTP/1.1', version) + body);
+      const response = await client.next();
+      t.not(response?.status, 417, name);
+      t.equal(response?.continues, 0, `${name} sends no 100 Continue`);
+      client.destroy();
+    }
+  });
+}
 
 t.test('a request that follows the body of an offer to upgrade is answered', async (t) => {
   const cases = listeners.flatMap((listener) => [
