@@ -29,7 +29,10 @@ export interface HttpRequest {
    * valid only during that call. Call it before the handler returns.
    */
   readBody(bytesMax: number, done: (body: Buffer | undefined) => void): void;
-  /** `handler` runs if the connection ends before the whole response is on its way. */
+  /**
+   * `handler` runs if the connection ends before the whole response is on its way. Call this before
+   * the route's handler returns, because an earlier end is not reported.
+   */
   onAbort(handler: () => void): void;
 
   /**
