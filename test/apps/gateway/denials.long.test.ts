@@ -1,5 +1,5 @@
 /** What a user of the real Claude Code and Codex sees for each denial and outage, and how soon. */
-import { renameSync, writeFileSync } from 'node:fs';
+import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { TEXT } from '../../fixtures/gateway/replies.js';
@@ -295,6 +295,8 @@ const ROWS: readonly Row[] = [
       const state = join(station.setup.home, '.halod');
       renameSync(state, `${state}.away`);
       t.teardown(async () => {
+        // A background process that the last prompt started may have saved its result there since.
+        rmSync(state, { recursive: true, force: true });
         renameSync(`${state}.away`, state);
         await station.restart();
       });
