@@ -27,8 +27,6 @@ import { CodedError, toFailure } from '#runtime/failure.js';
 import { repeat, type Timer } from '#runtime/time/clock.js';
 import { requireKey } from '#storage/chain-linker.js';
 import { DRAIN_BATCH_MAX, type EvidenceStore } from '#storage/evidence-store.js';
-import { acceptLosses } from './accept-loss.js';
-import { CheckedReads } from './checked-reads.js';
 import {
   type AuditStatement,
   auditChainer,
@@ -36,16 +34,18 @@ import {
   type TokensChange,
 } from './contract.js';
 import type { AuditChainerEnvironment } from './environment.js';
-import { Indexing } from './indexing.js';
 import { auditProblems } from './problems.js';
-import { isAnotherChain, requirePublished } from './published.js';
-import { isChanged } from './record-checks.js';
-import { ReplicaAuditor } from './replica-auditor.js';
-import { SameRequests } from './same-requests.js';
-import { settle } from './settle.js';
+import { CheckedReads } from './reading/checked-reads.js';
+import { Indexing } from './reading/indexing.js';
+import { SameRequests } from './reading/same-requests.js';
 import { AuditState } from './state.js';
-import { Statements } from './statements.js';
-import { LogVerification } from './verification.js';
+import { isAnotherChain, requirePublished } from './verification/published.js';
+import { isChanged } from './verification/record-checks.js';
+import { LogVerification } from './verification/verification.js';
+import { acceptLosses } from './writing/accept-loss.js';
+import { ReplicaAuditor } from './writing/replica-auditor.js';
+import { settle } from './writing/settle.js';
+import { Statements } from './writing/statements.js';
 
 /** The tick interval. Each tick also chains the events that other processes enqueued. */
 const TICK_MS = 2_000;

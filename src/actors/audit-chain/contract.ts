@@ -3,7 +3,7 @@ import type { EvidenceFilter } from '#audit/format/lookup.js';
 import type { View } from '#http/schema/view.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
 import type { ChainedRecord, FoundEvidence, StoredHead } from '#storage/evidence-store.js';
-import type { PartyFilter } from './party-filter.js';
+import type { PartyFilter } from './reading/party-filter.js';
 import type { verification } from './schemas.js';
 
 export type Verification = View<typeof verification>;

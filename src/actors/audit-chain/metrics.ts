@@ -1,10 +1,10 @@
 import type { MetricFamily, Sample } from '#http/metrics/families.js';
 import { bodyOf } from '#http/schema/view.js';
 import type { ActorSnapshot } from '#runtime/actors/actor-metrics.js';
-import { brokenLogNextStep } from './broken-log.js';
 import { type AuditFacts, auditChainer } from './contract.js';
 import { auditProblems } from './problems.js';
 import { verification } from './schemas.js';
+import { brokenLogNextStep } from './verification/broken-log.js';
 
 /** Undefined while the chainer's thread does not respond. */
 export function auditFacts(

@@ -3,7 +3,7 @@ import { ARCHIVE_NAME_PATTERN } from '#audit/format/format.js';
 import { httpProblems } from '#http/problems/problems.js';
 import { administrator, defineRoute, type Route } from '#http/routes/route.js';
 import { fields, nameWithText, textLike } from '#http/schema/schema.js';
-import type { LocateArchived } from '../audit-chain/by-ref-routes.js';
+import type { LocateArchived } from '../audit-chain/http/by-ref-routes.js';
 import { retention } from './contract.js';
 import { archiveList, movedArchives, pages } from './schemas.js';
 

@@ -3,7 +3,11 @@
 import { TOKEN_COMMANDS } from '#actors/agents/commands.js';
 import { TEAMS_COMMAND } from '#actors/agents/teams-command.js';
 import { KEY_COMMANDS } from '#actors/api-keys/commands.js';
-import { type AuditTools, auditCommands, type WithChain } from '#actors/audit-chain/commands.js';
+import {
+  type AuditTools,
+  auditCommands,
+  type WithChain,
+} from '#actors/audit-chain/cli/commands.js';
 import { ACCEPT_MOVED_COMMAND, ARCHIVES_COMMAND } from '#actors/audit-retention/commands.js';
 import { BUDGET_COMMANDS } from '#actors/budgets/admin/commands.js';
 import { CALL_COMMANDS } from '#actors/calls/commands.js';

@@ -2,18 +2,18 @@
  * Direct audit log access for `halo audit tail` and `export` without a server, on either backend.
  */
 
-import { chainLines } from '#actors/audit-chain/chain-lines.js';
-import type { WithChain } from '#actors/audit-chain/commands.js';
-import type { AuditChainerEnvironment } from '#actors/audit-chain/environment.js';
-import { publishedAs, requirePublished } from '#actors/audit-chain/published.js';
-import { readPage, readTail } from '#actors/audit-chain/reading.js';
-import { drainWaiting } from '#actors/audit-chain/settle.js';
+import type { WithChain } from '#actors/audit-chain/cli/commands.js';
 import {
   type AuditSource,
   type Fields,
   PAGE_LIMIT,
   type PageQuery,
-} from '#actors/audit-chain/source.js';
+} from '#actors/audit-chain/cli/source.js';
+import type { AuditChainerEnvironment } from '#actors/audit-chain/environment.js';
+import { chainLines } from '#actors/audit-chain/reading/chain-lines.js';
+import { readPage, readTail } from '#actors/audit-chain/reading/reading.js';
+import { publishedAs, requirePublished } from '#actors/audit-chain/verification/published.js';
+import { drainWaiting } from '#actors/audit-chain/writing/settle.js';
 import { readReplicas } from '#actors/leader/replica-status.js';
 import { ApiError } from '#cli/api/api.js';
 import { systemUser } from '#cli/files/system-user.js';

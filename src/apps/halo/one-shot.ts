@@ -5,8 +5,8 @@
  * it exits.
  */
 
-import { requirePublished } from '#actors/audit-chain/published.js';
-import { drainWaiting, settle } from '#actors/audit-chain/settle.js';
+import { requirePublished } from '#actors/audit-chain/verification/published.js';
+import { drainWaiting, settle } from '#actors/audit-chain/writing/settle.js';
 import { decisionsActor } from '#actors/decisions/actor.js';
 import type { Done, WithDecisions } from '#actors/decisions/commands.js';
 import type { PolicyFacts } from '#actors/decisions/contract.js';

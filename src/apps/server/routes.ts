@@ -15,7 +15,7 @@ import {
   knownByKeys,
   unprovisionedWithKeys,
 } from '#actors/api-keys/routes.js';
-import { auditRoutes } from '#actors/audit-chain/routes.js';
+import { auditRoutes } from '#actors/audit-chain/http/routes.js';
 import { auditSinkRoutes } from '#actors/audit-export/routes.js';
 import { locateArchived, retentionRoutes } from '#actors/audit-retention/routes.js';
 import { budgetCleanupRoutes } from '#actors/budgets/admin/cleanup-routes.js';

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import t from 'tap';
 import { evidenceFamilies } from '#actors/audit-chain/metrics.js';
-import { settle } from '#actors/audit-chain/settle.js';
+import { settle } from '#actors/audit-chain/writing/settle.js';
 import { KIND_CHECKPOINT, KIND_GENESIS, KIND_RESTORE_ACCEPTED } from '#audit/format/format.js';
 import { ChainVerifier } from '#audit/verifier/chain-verifier.js';
 import { firstBadSignature } from '#audit/verifier/signatures.js';

@@ -1,6 +1,6 @@
 /** An unindexed audit search scans a bounded number of records and can be continued. */
 import t from 'tap';
-import { readTail } from '#actors/audit-chain/reading.js';
+import { readTail } from '#actors/audit-chain/reading/reading.js';
 import type { EvidenceStore } from '#storage/evidence-store.js';
 
 const RECORDS = Array.from({ length: 12_000 }, (_, seq) => {

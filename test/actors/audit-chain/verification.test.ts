@@ -6,7 +6,7 @@ import {
   PASS_PERIOD_MS,
   RESTORE_GRACE_MS,
   RETRY_MS,
-} from '#actors/audit-chain/verification.js';
+} from '#actors/audit-chain/verification/verification.js';
 import { verificationProblems } from '#apps/server/overview/audit-check.js';
 import { KIND_ARCHIVED } from '#audit/format/format.js';
 import type { Keyring } from '#audit/format/keyring.js';

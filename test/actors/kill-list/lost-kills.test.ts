@@ -1,6 +1,6 @@
 /** Running replicas repeat the kills that the database has lost, and record the loss. */
 import t, { type Test } from 'tap';
-import { acceptLosses } from '#actors/audit-chain/accept-loss.js';
+import { acceptLosses } from '#actors/audit-chain/writing/accept-loss.js';
 import { killListActor } from '#actors/kill-list/actor.js';
 import { killList } from '#actors/kill-list/contract.js';
 import { ActorHost } from '#runtime/actors/actor-host.js';

@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import t from 'tap';
-import { ReplicaAuditor } from '#actors/audit-chain/replica-auditor.js';
+import { ReplicaAuditor } from '#actors/audit-chain/writing/replica-auditor.js';
 import { ACTOR_NAMES, isActorWrite } from '#apps/server/contracts.js';
 import { MODULES } from '#apps/server/modules.js';
 import { CHAIN_KIND_PREFIX, KIND_CHARACTERS_MAX, KIND_PATTERN } from '#audit/format/format.js';

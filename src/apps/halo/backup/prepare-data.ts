@@ -1,6 +1,6 @@
 /** Makes restored data safe to serve, before any client can reach it. */
 import { join, relative, resolve } from 'node:path';
-import { rewound } from '#actors/audit-chain/published.js';
+import { rewound } from '#actors/audit-chain/verification/published.js';
 import type { ServeOptions } from '#apps/server/options.js';
 import { Server } from '#apps/server/server.js';
 import { Api } from '#cli/api/api.js';

@@ -1,7 +1,7 @@
 /** What `halo restore` repeats and reports, from every audit log that the setup has. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseFields } from '#actors/audit-chain/source.js';
+import { parseFields } from '#actors/audit-chain/cli/source.js';
 import { readPolicyDirectory } from '#apps/server/policy/policy-directory.js';
 import { KIND_KEY_ROTATED } from '#audit/format/format.js';
 import { readText } from '#cli/files/private-file.js';

@@ -1,8 +1,8 @@
 /** The current and the retired signing keys, and the handover from one to the other. */
 
-import type { HandOver } from '#actors/audit-chain/commands.js';
-import { drainWaiting } from '#actors/audit-chain/settle.js';
-import { parseFields } from '#actors/audit-chain/source.js';
+import type { HandOver } from '#actors/audit-chain/cli/commands.js';
+import { parseFields } from '#actors/audit-chain/cli/source.js';
+import { drainWaiting } from '#actors/audit-chain/writing/settle.js';
 import {
   keepRetiredKey,
   retiredKeyFiles,

@@ -1,6 +1,6 @@
 /** Checks that a backup's data loads, and that its audit log, archives and activity are intact. */
 import { join } from 'node:path';
-import { parseFields } from '#actors/audit-chain/source.js';
+import { parseFields } from '#actors/audit-chain/cli/source.js';
 import { ARCHIVE_KIND, archiveName, type StoredArchive } from '#actors/audit-retention/state.js';
 import { BlockFile } from '#actors/calls/block-file.js';
 import { activityFolder, BLOCK_KIND, type BlockSummary } from '#actors/calls/block-summary.js';

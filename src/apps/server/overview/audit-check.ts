@@ -1,5 +1,5 @@
 /** Overview problems from the replicas' own verification of the audit log. */
-import { brokenLogNextStep } from '#actors/audit-chain/broken-log.js';
+import { brokenLogNextStep } from '#actors/audit-chain/verification/broken-log.js';
 import type { ReplicaStatus } from '#actors/leader/contract.js';
 import type { View } from '#http/schema/view.js';
 import type { overviewProblem } from './schemas.js';

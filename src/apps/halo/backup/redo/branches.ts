@@ -2,7 +2,7 @@
  * Follows audit records back by their hashes. Each restore forks the log, so the sources form a
  * tree in which a sequence number can belong to several records.
  */
-import type { Fields } from '#actors/audit-chain/source.js';
+import type { Fields } from '#actors/audit-chain/cli/source.js';
 import type { ReadRecord } from '#audit/verifier/record-line.js';
 import { fingerprintAt, fingerprintOf, type Run, timeOf } from './runs.js';
 

@@ -1,5 +1,5 @@
 /** Applies the restore rules of the event kinds to audit records. Pure. */
-import type { Fields } from '#actors/audit-chain/source.js';
+import type { Fields } from '#actors/audit-chain/cli/source.js';
 import { AUDIT_EVENT_KINDS } from '#apps/server/modules.js';
 import { KIND_CHECKPOINT, KIND_KEY_ROTATED } from '#audit/format/format.js';
 import { textOf } from '#cli/api/api.js';

@@ -1,5 +1,5 @@
 /** Finds what a restore loses, and whether the sources have all of it. */
-import type { Fields } from '#actors/audit-chain/source.js';
+import type { Fields } from '#actors/audit-chain/cli/source.js';
 import { KIND_CHECKPOINT, KIND_RESTORE_ACCEPTED } from '#audit/format/format.js';
 import { isRecord } from '#runtime/json.js';
 import { isRepeat } from '#storage/writes/redo.js';

@@ -1,5 +1,5 @@
 /** Decides which lost changes a restore repeats, and which it reports. Pure. */
-import type { Fields } from '#actors/audit-chain/source.js';
+import type { Fields } from '#actors/audit-chain/cli/source.js';
 import { isRepeat, type Redo, type RedoContext, type Repeat } from '#storage/writes/redo.js';
 import { changesOf, grantIds, textAt } from './changes.js';
 import type { LostHistory } from './lost-history.js';

@@ -1,7 +1,7 @@
 /** `halo audit redo`: applies the restore rule to a server that already runs on restored data. */
 import { join } from 'node:path';
-import type { RedoRequest } from '#actors/audit-chain/redo-command.js';
-import { serverSource } from '#actors/audit-chain/source.js';
+import type { RedoRequest } from '#actors/audit-chain/cli/redo-command.js';
+import { serverSource } from '#actors/audit-chain/cli/source.js';
 import { ARCHIVE_FOLDER, KIND_KEY_ROTATED } from '#audit/format/format.js';
 import type { Api } from '#cli/api/api.js';
 import { findLocalServer, findSetupDirectory } from '#cli/api/local-server.js';

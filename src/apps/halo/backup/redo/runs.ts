@@ -2,7 +2,7 @@
  * Reads sources as runs: stretches of records in which each names the hash of the one before it.
  * A run takes eight bytes of memory for a record, in addition to the few that a restore acts on.
  */
-import type { Fields } from '#actors/audit-chain/source.js';
+import type { Fields } from '#actors/audit-chain/cli/source.js';
 import { DEPTH_MAX } from '#audit/format/format.js';
 import { canonicalForm, type JsonValue } from '#audit/verifier/canonical-form.js';
 import { isFault, type ReadRecord, readRecordLine } from '#audit/verifier/record-line.js';

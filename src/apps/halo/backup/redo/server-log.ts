@@ -1,5 +1,5 @@
 /** The audit log of a running server, as the log that a restore has kept. */
-import type { AuditSource, Fields } from '#actors/audit-chain/source.js';
+import type { AuditSource, Fields } from '#actors/audit-chain/cli/source.js';
 import { KIND_GENESIS, KIND_KEY_ROTATED } from '#audit/format/format.js';
 import { ApiError } from '#cli/api/api.js';
 import type { KeptLog, KeptRecord } from './branches.js';

@@ -2,8 +2,8 @@
  * Checks that a data directory's audit log can continue in a database: the log and the files it
  * depends on are complete.
  */
-import { rewound } from '#actors/audit-chain/published.js';
-import { ownPins } from '#actors/audit-chain/verified-prefix.js';
+import { rewound } from '#actors/audit-chain/verification/published.js';
+import { ownPins } from '#actors/audit-chain/verification/verified-prefix.js';
 import { type Progress, withWorkers } from '#apps/verify/verify-chain.js';
 import { KIND_ARCHIVED } from '#audit/format/format.js';
 import { type Keyring, parseKeyring } from '#audit/format/keyring.js';

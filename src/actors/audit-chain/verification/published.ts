@@ -4,7 +4,7 @@ import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
 import type { ChainedRecord, EvidenceStore } from '#storage/evidence-store.js';
 import type { PublishedCheckpoint, PublishedCheckpoints } from '#storage/published-checkpoints.js';
-import { auditProblems } from './problems.js';
+import { auditProblems } from '../problems.js';
 import { isChanged } from './record-checks.js';
 
 export type ReadableChain = Pick<EvidenceStore, 'head' | 'page'>;

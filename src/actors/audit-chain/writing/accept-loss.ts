@@ -6,7 +6,7 @@ import type { DocumentChange, Store } from '#storage/store.js';
 import { eventTime } from '#storage/writes/audit-event-kinds.js';
 import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
 import { BatchEvidence } from '#storage/writes/batch-audit.js';
-import type { AcceptedLosses } from './contract.js';
+import type { AcceptedLosses } from '../contract.js';
 
 /** Longer than a replica stays cut off from the database without being restarted. */
 const ACCEPTED_KEPT_MS = 30 * 24 * 3_600_000;

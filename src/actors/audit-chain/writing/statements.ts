@@ -11,14 +11,14 @@ import { withReserve } from '#storage/disk-reserve.js';
 import type { ChainedRecord, EvidenceStore } from '#storage/evidence-store.js';
 import { diskFullError } from '#storage/store-error.js';
 import { SERVER } from '#storage/writes/audit-event-kinds.js';
-import type { AuditStatement, RotateKey } from './contract.js';
-import type { AuditChainerEnvironment } from './environment.js';
+import type { AuditStatement, RotateKey } from '../contract.js';
+import type { AuditChainerEnvironment } from '../environment.js';
+import { auditProblems } from '../problems.js';
+import type { AuditState } from '../state.js';
+import { publishedAs, requirePublished, rewound } from '../verification/published.js';
+import type { LogVerification } from '../verification/verification.js';
 import { newestCheckpoint } from './newest-checkpoint.js';
 import { keepOldKey } from './old-key.js';
-import { auditProblems } from './problems.js';
-import { publishedAs, requirePublished, rewound } from './published.js';
-import type { AuditState } from './state.js';
-import type { LogVerification } from './verification.js';
 
 export class Statements {
   private readonly chain: EvidenceStore;

@@ -22,12 +22,12 @@ import type { Client } from '#runtime/actors/contract.js';
 import { fromJson } from '#runtime/json.js';
 import type { Problem } from '#runtime/problem.js';
 import type { ChainedRecord } from '#storage/evidence-store.js';
-import { brokenLogNextStep } from './broken-log.js';
+import { type AuditPage, auditChainer } from '../contract.js';
+import { auditProblems } from '../problems.js';
+import { chainLines } from '../reading/chain-lines.js';
+import { acceptedLosses, auditPage, statementRecord, verification } from '../schemas.js';
+import { brokenLogNextStep } from '../verification/broken-log.js';
 import { byRefRoutes, type LocateArchived, recordText } from './by-ref-routes.js';
-import { chainLines } from './chain-lines.js';
-import { type AuditPage, auditChainer } from './contract.js';
-import { auditProblems } from './problems.js';
-import { acceptedLosses, auditPage, statementRecord, verification } from './schemas.js';
 
 const PAGE_LIMIT_MAX = 500;
 const PAGE_LIMIT_DEFAULT = 100;

@@ -6,7 +6,7 @@ import type { EvidenceFilter } from '#audit/format/lookup.js';
 import type { Api } from '#cli/api/api.js';
 import { readAs } from '#cli/api/read-response.js';
 import { parseObject } from '#runtime/json.js';
-import { auditPage } from './schemas.js';
+import { auditPage } from '../schemas.js';
 
 /** A parsed record. Not validated, because it may be damaged. */
 export type Fields = Readonly<Record<string, unknown>>;

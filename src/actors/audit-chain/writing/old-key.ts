@@ -1,6 +1,6 @@
 import { keyAfter } from '#storage/chain-linker.js';
 import type { EvidenceStore } from '#storage/evidence-store.js';
-import type { AuditChainerEnvironment } from './environment.js';
+import type { AuditChainerEnvironment } from '../environment.js';
 
 /** Before a rotation. A read-only key file must not prevent replacing a key that has leaked. */
 export async function keepOldKey(

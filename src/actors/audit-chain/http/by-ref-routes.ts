@@ -6,12 +6,12 @@ import { fields, integerOrNull, name } from '#http/schema/schema.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { isRecord, parseJson, parseObject } from '#runtime/json.js';
 import type { ChainedRecord, FoundEvidence } from '#storage/evidence-store.js';
-import { DEVICE_REJECTIONS } from '../devices/problems.js';
-import { type Requester, requesterOf } from '../devices/requester.js';
-import { brokenLogNextStep } from './broken-log.js';
-import { auditChainer, type CheckedEvidence, type EvidenceName } from './contract.js';
-import { auditProblems } from './problems.js';
-import { recordShape } from './schemas.js';
+import { DEVICE_REJECTIONS } from '../../devices/problems.js';
+import { type Requester, requesterOf } from '../../devices/requester.js';
+import { auditChainer, type CheckedEvidence, type EvidenceName } from '../contract.js';
+import { auditProblems } from '../problems.js';
+import { recordShape } from '../schemas.js';
+import { brokenLogNextStep } from '../verification/broken-log.js';
 
 const ALL_DIGITS = /^\d{1,16}$/;
 

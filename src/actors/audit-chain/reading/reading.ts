@@ -5,7 +5,7 @@ import type {
   EvidenceStore,
   FoundEvidence,
 } from '#storage/evidence-store.js';
-import type { AuditPage, EvidenceName, ReadAudit, TailAudit } from './contract.js';
+import type { AuditPage, EvidenceName, ReadAudit, TailAudit } from '../contract.js';
 import { type PartyFilter, partyMatcher } from './party-filter.js';
 
 export type Page = Omit<AuditPage, 'verifiedUpTo' | 'verification' | 'failedSeqs'>;

@@ -31,10 +31,10 @@ import { entityNamed } from '#policy/request/entity-name.js';
 import { canonicalEntity } from '#policy/request/user-name.js';
 import { isRecord } from '#runtime/json.js';
 import { systemClock } from '#runtime/time/clock.js';
-import { SINKS_COMMAND } from '../audit-export/commands.js';
+import { SINKS_COMMAND } from '../../audit-export/commands.js';
+import { acceptedLosses, statementRecord } from '../schemas.js';
 import { exportAudit, fileSink } from './export-command.js';
 import { type RunRedo, redoCommand } from './redo-command.js';
-import { acceptedLosses, statementRecord } from './schemas.js';
 import { type AuditSource, type Fields, serverSource } from './source.js';
 import { type TailRequest, tailAudit } from './tail-command.js';
 

@@ -1,6 +1,6 @@
 /** Streams the audit log as JSON Lines for exports. Paging keeps memory use bounded. */
 import type { ChainedRecord } from '#storage/evidence-store.js';
-import type { ReadRecords } from './contract.js';
+import type { ReadRecords } from '../contract.js';
 
 /** Keeps round trips few, and a page of maximum-size records within 17 MB. */
 const PAGE_RECORDS = 64;

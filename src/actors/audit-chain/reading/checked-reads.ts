@@ -10,9 +10,9 @@ import type {
   ReadAudit,
   ReadRecords,
   TailAudit,
-} from './contract.js';
+} from '../contract.js';
+import type { LogVerification } from '../verification/verification.js';
 import { find, isUnfiltered, type Page, readPage, readTail, skippedSeq } from './reading.js';
-import type { LogVerification } from './verification.js';
 
 export class CheckedReads {
   constructor(

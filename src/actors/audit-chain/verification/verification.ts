@@ -10,7 +10,7 @@ import type { Log } from '#runtime/log/log.js';
 import type { CpuPool } from '#runtime/threads/cpu-pool.js';
 import type { Clock, Timer } from '#runtime/time/clock.js';
 import type { ChainedRecord, EvidenceStore } from '#storage/evidence-store.js';
-import type { Verification } from './contract.js';
+import type { Verification } from '../contract.js';
 import { badSignatures, type FailedRecord, readIntact } from './record-checks.js';
 import { RewindWatch } from './rewind-watch.js';
 import { LogHistory, STEP_RECORDS, type StepResult, VerifiedPrefix } from './verified-prefix.js';
