@@ -1,0 +1,191 @@
+/** Turns requests into queries, and caches their verdicts. */
+
+import type { JsonObject } from '#audit/format/canonical-json.js';
+import type { Clock } from '#runtime/time/clock.js';
+import { type PolicyVerdict, withAliasRules } from './alias-rules.js';
+import { isGuarded } from './analysis/guarded-arguments.js';
+import { applicablePolicies } from './analysis/scopes.js';
+import { RequestClasses } from './engine/request-classes.js';
+import type { RestartingEngine } from './engine/restarting-engine.js';
+import { nameOf, ResultCache } from './engine/result-cache.js';
+import type { ScopedPolicy } from './engine/slices.js';
+import { type EntityUid, entityKey } from './entity-uid.js';
+import { DeclaredTexts } from './files/declared-entities.js';
+import type { HookSettings } from './files/halos-file.js';
+import type { SettingsFile } from './files/settings-file.js';
+import type { PolicyNames } from './names/references.js';
+import type { Policy, PolicyCaller } from './policy-types.js';
+import { ENGINE_MISSING, QueryEvaluator, REASON_MAX } from './query-evaluator.js';
+import { actionKeyOf } from './request/action-name.js';
+import type { AgentContext } from './request/agent-context.js';
+import type { Granted } from './request/grants.js';
+import { type Owners, ownersOf } from './request/owners.js';
+import { normalizeRequest, type PolicyQuery, toQuery } from './request/policy-query.js';
+import { POSTURE_FILE } from './request/posture.js';
+import type { Misfit, PolicyRequest } from './request/request.js';
+import { type Membership, RequestEntities } from './request/request-entities.js';
+import { ResourceAliases, unnamedIds } from './request/resource-aliases.js';
+import { ServerContext } from './request/server-context.js';
+import { type Rule, rulesIn } from './rules.js';
+import type { ReadyPolicy } from './validation/check-policy.js';
+
+/**
+ * An error reason may describe one specific request, so it must not be cached for the request's
+ * equivalence class.
+ */
+function isRequestSpecific({ reasons }: PolicyVerdict): boolean {
+  return reasons.some((reason) => reason.includes(' '));
+}
+
+export class CedarPolicy implements Policy {
+  readonly packed: string;
+  readonly policies: number;
+  readonly approvalTtlMs: number;
+  readonly hooks: HookSettings;
+  readonly models: readonly string[];
+  readonly names: PolicyNames;
+  readonly rules: readonly Rule[];
+  private readonly declared: DeclaredTexts;
+  private readonly entities: RequestEntities;
+  private readonly known = new ResultCache<PolicyVerdict>();
+  private readonly classes: RequestClasses;
+  private readonly server: ServerContext;
+  private readonly evaluator: QueryEvaluator;
+  private readonly aliases: ResourceAliases;
+
+  constructor(
+    readonly digest: string,
+    cedar: RestartingEngine,
+    private readonly ready: ReadyPolicy,
+    private readonly clock: Clock,
+  ) {
+    this.packed = ready.packed;
+    this.policies = ready.policies.length;
+    this.approvalTtlMs = ready.approvalTtlMs;
+    this.hooks = ready.hooks;
+    this.names = ready.names;
+    this.models = ready.models;
+    this.rules = rulesIn(ready);
+    this.declared = new DeclaredTexts(ready.declared);
+    this.entities = new RequestEntities(ready, this.declared);
+    this.classes = new RequestClasses(ready, (query) => this.entities.marksOf(query));
+    this.server = new ServerContext(ready.timeZone);
+    this.aliases = new ResourceAliases(ready.mentioned);
+    this.evaluator = new QueryEvaluator(cedar, ready, this.entities);
+  }
+
+  normalize(request: PolicyRequest, agent?: AgentContext, all?: JsonObject): PolicyRequest {
+    return normalizeRequest(this.ready.actions, request, agent, all);
+  }
+
+  messageOf(reasons: readonly string[]): string | undefined {
+    return reasons.map((id) => this.ready.messages.get(id)).find((text) => text !== undefined);
+  }
+
+  settings<Settings>({ name, absent }: SettingsFile<Settings>): Settings {
+    return (this.ready.settings[name] as Settings | undefined) ?? absent;
+  }
+
+  decide(...[request, ...inputs]: Parameters<Policy['decide']>): PolicyVerdict {
+    const own = this.decideName([], request, ...inputs);
+    const aliases = this.aliases.of(request);
+    if (aliases.length === 0) return own;
+    const { resource } = request;
+    const attrs = { ...resource.attrs, ...this.declared.get(entityKey(resource))?.attrs };
+    return withAliasRules(own, aliases, unnamedIds(resource), (id, ignored) =>
+      this.decideName(ignored, { ...request, resource: { ...resource, id, attrs } }, ...inputs),
+    );
+  }
+
+  /** Decides for the resource's exact name, without the `ignored` policies. */
+  private decideName(
+    ignored: readonly string[],
+    request: PolicyRequest,
+    caller: PolicyCaller,
+    atMs = this.clock.wallMs(),
+    grantsOf: (owners: Owners) => readonly Granted[] = () => [],
+    posture = 'unknown',
+    membership?: Membership,
+  ): PolicyVerdict {
+    const grouped = this.entities.withGroups(
+      toQuery(this.ready.actions, request, (supplied, names) =>
+        this.server.added(supplied, names, caller, atMs),
+      ),
+      membership,
+    );
+    const query = ignored.length === 0 ? grouped : { ...grouped, ignored };
+    const misfit = request.misfits && this.guardedMisfit(query, request.misfits);
+    if (misfit !== undefined) {
+      const name = ['context', 'arguments', ...misfit.path].join('.');
+      const reason = `request_invalid: ${name} must be ${misfit.expected}`;
+      return { decision: 'deny', reasons: [reason.slice(0, REASON_MAX)] };
+    }
+    const withPosture = this.hasPosture(query.principal.type) ? { ...query, posture } : query;
+    const hasGrants = this.ready.actions.granted.has(withPosture.principal.type);
+    const fullQuery = hasGrants
+      ? { ...withPosture, grants: grantsOf(this.ownersOf(withPosture.principal)) }
+      : withPosture;
+    const shared = this.classes.of(fullQuery);
+    const sharedName = shared === undefined ? undefined : nameOf(shared);
+    const known = sharedName === undefined ? undefined : this.known.get(sharedName);
+    if (known !== undefined) return known;
+    const ownName = nameOf(this.classes.exactKey(fullQuery));
+    const before = this.known.get(ownName);
+    if (before !== undefined) return before;
+    const verdict = this.evaluator.tryEvaluate(fullQuery);
+    if (verdict === undefined) return ENGINE_MISSING;
+    this.known.set(isRequestSpecific(verdict) ? ownName : (sharedName ?? ownName), verdict);
+    return verdict;
+  }
+
+  alwaysDenies(...all: Parameters<Policy['decide']>): boolean {
+    const { decision, reasons } = this.decide(...all);
+    if (decision !== 'deny') return false;
+    const [request, , , , , membership] = all;
+    const query = toQuery(this.ready.actions, request, (context) => context);
+    const inScope = this.inScope(this.entities.withGroups(query, membership));
+    const permits = inScope.filter(({ isPermit }) => isPermit);
+    if (reasons[0] === 'no_policy_permits') return !permits.some(({ isVariable }) => isVariable);
+    const ofAliases = this.aliases.of(request).flatMap((id) => {
+      const resource = { type: query.resource.type, id };
+      return this.inScope(this.entities.withGroups({ ...query, resource }, membership));
+    });
+    const isForbidden = [...inScope, ...ofAliases].some(
+      ({ id, isVariable }) => !isVariable && reasons.includes(id),
+    );
+    return isForbidden || permits.length === 0;
+  }
+
+  private inScope(query: PolicyQuery): readonly ScopedPolicy[] {
+    const { policies, index } = this.ready;
+    const numbers = applicablePolicies(policies, index, this.entities.marksOf(query));
+    return numbers.flatMap((number) => policies[number] ?? []);
+  }
+
+  private guardedMisfit(query: PolicyQuery, misfits: readonly Misfit[]): Misfit | undefined {
+    const guards = this.inScope(query).flatMap((policy) => policy.guards);
+    return misfits.find(({ path }) => guards.some((guard) => isGuarded(guard, path)));
+  }
+
+  actionKey(action: string): string | undefined {
+    return actionKeyOf(this.ready.actions, action);
+  }
+
+  declaresContext(action: string, field: string): boolean {
+    const names = this.ready.actions.contextNames.get(this.actionKey(action) ?? '');
+    return names?.includes(field) ?? false;
+  }
+
+  isOwn(principal: EntityUid, device: { readonly id: string; readonly user: string }): boolean {
+    const { users, devices } = this.ownersOf(principal);
+    return users.includes(device.user) || devices.includes(device.id);
+  }
+
+  ownersOf(principal: EntityUid): Owners {
+    return ownersOf(this.declared, principal);
+  }
+
+  hasPosture(type: string): boolean {
+    return this.ready.actions.postured.has(type) && this.ready.settings[POSTURE_FILE] !== undefined;
+  }
+}
