@@ -56,6 +56,10 @@ const sharedFields = {
   directory: absolute,
   project: absolute,
   branch: optional(name),
+  /** What is selected on the device, unless the command selects something else. */
+  kubeContext: optional(name),
+  awsProfile: optional(name),
+  terraformWorkspace: optional(name),
   /** Files from before the session that Git cannot restore. */
   unsaved: optional(array(text(1_024))),
   uncommitted: optional(
@@ -177,6 +181,13 @@ function callOf(one: Example, home: string, directory: string): LocalCall {
     repositories: assumedRepositories(one.uncommitted ?? true, one.branch),
     losesWork: (path: string, loss: Loss) =>
       unsaved.some((file) => file === path || (loss === 'tree' && isWithin(file, path))),
+    variable: (name: string) => (name === 'AWS_PROFILE' && one.awsProfile) || '',
+    readText: (path: string) => {
+      if (path.endsWith('/.terraform/environment')) return one.terraformWorkspace ?? '';
+      return path.endsWith('/.kube/config')
+        ? JSON.stringify({ 'current-context': one.kubeContext })
+        : '';
+    },
     realPath: (path: string) => path,
     exists: () => false,
   };

@@ -14,6 +14,23 @@ export const SUBCOMMANDS_MAX = 48;
 /** The branch of a push that changes all branches, or one that is unknown. */
 export const ANY_BRANCH = '*';
 
+/** Together with `ARGS_MAX` and `SUBCOMMANDS_MAX`, this stays within `VALUES_MAX`. */
+export const VARIABLES_MAX = 24;
+/** For `NAME=value`, and for a target. Each command of a call repeats them. */
+export const VARIABLE_LENGTH_MAX = 256;
+/** A target, or a variable's value, that the device could not determine. */
+export const UNKNOWN = '?';
+
+export const TARGETS = ['kubeContext', 'awsProfile', 'terraformWorkspace'] as const;
+export type Target = (typeof TARGETS)[number];
+
+/** Absent where they do not apply. Release 1.2 does not know these facts. */
+interface TargetFacts extends Record<Target, string> {
+  /** `NAME=value` for each variable that the command line sets for the command. */
+  readonly variables: readonly string[];
+}
+export const TARGET_FACTS: readonly string[] = ['variables', ...TARGETS];
+
 export interface CommandFacts {
   /** The program with each number of its leading operands: `git`, `git stash`, `git stash pop`. */
   readonly subcommands: readonly string[];
@@ -58,7 +75,7 @@ export interface AccessFacts {
   readonly unrecoverable: boolean;
 }
 
-type AllFacts = CommandFacts & PathFacts & AccessFacts;
+type AllFacts = TargetFacts & CommandFacts & PathFacts & AccessFacts;
 export type Facts = { readonly [Name in keyof AllFacts]?: AllFacts[Name] | undefined };
 
 const COMMAND_DEFAULTS: CommandFacts = {
@@ -89,6 +106,7 @@ export const DEFAULT_FACTS: Readonly<Record<string, Facts>> = {
 const FACT_NAMES = new Set([
   'project',
   'repository',
+  ...TARGET_FACTS,
   ...Object.values(DEFAULT_FACTS).flatMap(Object.keys),
 ]);
 
@@ -98,9 +116,17 @@ export function withoutFacts<Fields extends object>(fields: Fields): Fields {
   return Object.fromEntries(entries) as Fields;
 }
 
+/** An action or context as release 1.2 knows it. */
+export function withoutTargets<Fields extends object>(fields: Fields): Fields {
+  const entries = Object.entries(fields).filter(([name]) => !TARGET_FACTS.includes(name));
+  return Object.fromEntries(entries) as Fields;
+}
+
 /** An action or context as release 1.1 knows it. */
 export function withoutNewerFacts<Fields extends object>(fields: Fields): Fields {
-  const entries = Object.entries(fields).filter(([name]) => name !== 'unrecoverable');
+  const entries = Object.entries(withoutTargets(fields)).filter(
+    ([name]) => name !== 'unrecoverable',
+  );
   return Object.fromEntries(entries) as Fields;
 }
 

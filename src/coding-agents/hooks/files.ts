@@ -152,6 +152,11 @@ export class Files {
     return paths.every(({ value, computed }) => this.seen.has(`file:read ${computed} ${value}`));
   }
 
+  /** False if the call has changed the file by now, or if it is on another server's share. */
+  canInspect(path: string): boolean {
+    return !this.paths.isForeign(path) && !this.seen.has(`file:write false ${path}`);
+  }
+
   /** Whether every directory that is current after changing to each of `steps` is temporary. */
   isTemporary(steps: readonly Text[]): boolean {
     return this.reached(steps).every((path) => this.placeOf(path) === 'temporary');

@@ -1,4 +1,5 @@
 /** Turns local actions into requests, and combines their results. */
+
 import { hash } from 'node:crypto';
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import type { EntityUid } from '#policy/entity-uid.js';
@@ -9,8 +10,9 @@ import {
   CONFIRMATION_REQUIRED,
   canonicalRequest,
 } from '#policy/request/request.js';
+import { withUnknownTargets } from '../targets/programs.js';
 import { type LocalAction, RESOURCE_TYPES } from './actions.js';
-import { DEFAULT_FACTS, type Facts } from './facts.js';
+import { DEFAULT_FACTS, type Facts, TARGETS, UNKNOWN } from './facts.js';
 import { looksGenerated } from './generated.js';
 import { statementsInArguments } from './sql.js';
 
@@ -60,8 +62,22 @@ export function withArgumentFacts(
 ): LocalAction[] {
   const tool = actions.find(({ action }) => action === 'tool:call');
   const sql = tool === undefined ? [] : statementsInArguments(tool.resource, input);
-  return actions.map((one) =>
+  const { command } = input;
+  const source = tool === undefined && typeof command === 'string' ? command : '';
+  return withUnknownTargets(actions, source).map((one) =>
     one.action === 'tool:call' && sql.length > 0 ? { sql, ...one } : one,
+  );
+}
+
+/**
+ * The known targets of a call. An approval or a confirmation is bound to them, because the same
+ * command can reach another cluster a minute later.
+ */
+export function knownTargets(requests: readonly CanonicalRequest[]): string[] {
+  return requests.flatMap(({ context = {} }) =>
+    TARGETS.filter((name) => (context[name] ?? UNKNOWN) !== UNKNOWN).map(
+      (name) => `${name}=${context[name]}`,
+    ),
   );
 }
 

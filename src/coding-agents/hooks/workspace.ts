@@ -57,6 +57,10 @@ export interface Workspace {
    * beyond a limit.
    */
   readonly linkTargets?: (path: string) => readonly string[] | undefined;
+  /** A variable of the agent's environment, or empty. Default: the environment is unknown. */
+  readonly variable?: (name: string) => string;
+  /** Empty for a missing file, and undefined for one that cannot be read, which is the default. */
+  readonly readText?: (path: string) => string | undefined;
   /** Follows the symbolic links in as much of an absolute path as exists. */
   realPath(path: string): string;
   exists(path: string): boolean;

@@ -204,6 +204,7 @@ class Reader {
       key,
       either([this.value(`%${key}%`), isSmall ? assigned : opaque()], `$${key}`),
     );
+    this.runner.flow.export(key, [assigned]);
     return [known('export'), known(key)];
   }
 

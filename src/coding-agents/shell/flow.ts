@@ -2,9 +2,21 @@
  * Follows a script's control flow, to know the variables and working directories of each command.
  * After a branch, both what was true before it and what it changed are possible.
  */
+
 import type { AndOr, Command, SyntaxNode } from 'unbash';
 import type { Directories, Files, Text } from '../hooks/files.js';
 import {
+  afterLoading,
+  type Environment,
+  INHERITED,
+  mergedEnvironments,
+  possibleValues,
+  valuesIn,
+  withAssignments,
+  withValues,
+} from '../targets/environment.js';
+import {
+  known,
   mergedVariables,
   oneOf,
   type Variables,
@@ -15,6 +27,7 @@ import { type Argument, assignedText, type Scope, valuesOf } from './words.js';
 
 interface State {
   readonly variables: Variables;
+  readonly environment: Environment;
   readonly directories: Directories;
 }
 
@@ -24,6 +37,8 @@ const NAME = /^[A-Za-z_]\w*$/;
 
 export class Flow implements Scope {
   variables: Variables = new Map();
+  /** What programs get. It has no effect on how words are expanded. */
+  environment: Environment = new Map();
   exitsOnError = false;
   /** Where each `cd` leads if it succeeds. */
   private readonly targets = new Map<object, Directories>();
@@ -101,7 +116,7 @@ export class Flow implements Scope {
   }
 
   /** Applies the assignments of a command. `words` is empty if it has only assignments. */
-  apply(node: Command, [name, ...args]: readonly Argument[]): void {
+  apply(node: Command, [name, ...args]: readonly Argument[], source: string): void {
     const program = name?.value ?? '';
     if (name === undefined || DECLARES.has(program)) {
       for (const one of name === undefined ? node.prefix : node.args) {
@@ -111,6 +126,49 @@ export class Flow implements Scope {
       for (const { value } of args) if (NAME.test(value)) this.assign(value, []);
     } else if (program === 'set' && /^-[a-z]*e/.test(args[0]?.value ?? '')) {
       this.exitsOnError = true;
+    }
+    this.applyExports(program, args, source);
+  }
+
+  /** Runs a command with an environment of its own. */
+  inEnvironment(environment: Environment, work: () => void): void {
+    const before = this.environment;
+    this.environment = environment;
+    work();
+    if (environment !== before) this.environment = before;
+  }
+
+  /** The environment with the assignments that precede a command's name. */
+  environmentOf({ name, prefix }: Command): Environment {
+    let all = this.environment;
+    for (const one of name === undefined ? [] : prefix) {
+      if (one.type !== 'Assignment') continue;
+      all = withValues(all, one.name, assignedText(one, this).flatMap(possibleValues));
+    }
+    return all;
+  }
+
+  /** Without `texts`, the value is unknown. */
+  export(name: string, texts: readonly Text[]): void {
+    this.environment = withValues(this.environment, name, texts.flatMap(possibleValues));
+  }
+
+  private applyExports(program: string, args: readonly Argument[], source: string): void {
+    const exports =
+      program === 'export' || (DECLARES.has(program) && /^-\w*x/.test(args[0]?.value ?? ''));
+    const isOpaque = (): boolean =>
+      args.some(({ value, computed }) => computed && value[0] === '$');
+    if (
+      program === 'source' ||
+      program === '.' ||
+      ((exports || program === 'eval') && isOpaque())
+    ) {
+      this.environment = afterLoading(this.environment, source);
+    }
+    for (const arg of exports || program === 'unset' ? args : []) {
+      const own = exports ? this.variables.get(arg.value) : known('');
+      if (own !== undefined && NAME.test(arg.value)) this.export(arg.value, [own]);
+      else this.environment = withAssignments(this.environment, [arg]);
     }
   }
 
@@ -128,6 +186,13 @@ export class Flow implements Scope {
     const isUnstable = this.functionDepth === 0 && this.unstable.has(name);
     if (this.functionDepth > 0) this.unstable.add(name);
     this.variables = withVariable(this.variables, name, oneOf(name, isUnstable ? [] : texts));
+    const isExported = !valuesIn(this.environment, name).includes(INHERITED);
+    if (isExported || this.workspace.variable?.(name)) this.export(name, texts);
+    else if (name === name.toUpperCase()) {
+      // The shell's startup files or `set -a` may have exported it.
+      const values = possibleValues(oneOf(name, texts));
+      this.environment = withValues(this.environment, name, [...values, INHERITED]);
+    }
   }
 
   /** Visits commands that `&&`, `||` or a plain separator joins. */
@@ -199,10 +264,15 @@ export class Flow implements Scope {
   }
 
   private get state(): State {
-    return { variables: this.variables, directories: this.files.current };
+    return {
+      variables: this.variables,
+      environment: this.environment,
+      directories: this.files.current,
+    };
   }
 
-  private set state({ variables, directories }: State) {
+  private set state({ variables, environment, directories }: State) {
+    this.environment = environment;
     this.variables = variables;
     this.files.current = directories;
   }
@@ -212,6 +282,7 @@ function merged(one: State, other: State): State {
   const isSame = one.directories === other.directories;
   return {
     variables: mergedVariables(one.variables, other.variables),
+    environment: mergedEnvironments(one.environment, other.environment),
     directories: isSame ? one.directories : new Map([...one.directories, ...other.directories]),
   };
 }

@@ -1,6 +1,7 @@
 import type { ActionList } from '../hooks/actions.js';
 import { Files, type Workspace } from '../hooks/files.js';
 import { assumedRepositories, GitCommands } from '../hooks/git.js';
+import { Targets } from '../targets/targets.js';
 import { Flow } from './flow.js';
 import type { Misreading } from './misread.js';
 import { Pipe } from './pipe.js';
@@ -11,6 +12,7 @@ export interface ReadingState {
   readonly files: Files;
   readonly git: GitCommands;
   readonly flow: Flow;
+  readonly targets: Targets;
   readonly pipe: Pipe;
   /** Set for the POSIX reading of a call that PowerShell parses completely. */
   readonly misreading: Misreading | undefined;
@@ -25,5 +27,15 @@ export function readingState(
   const files = new Files(workspace, actions);
   const git = new GitCommands(files, workspace.repositories ?? assumedRepositories(true));
   const flow = new Flow(files, workspace);
-  return { actions, files, git, flow, pipe: new Pipe(), misreading, nested: { length: 0 } };
+  const targets = new Targets(files, flow);
+  return {
+    actions,
+    files,
+    git,
+    flow,
+    targets,
+    pipe: new Pipe(),
+    misreading,
+    nested: { length: 0 },
+  };
 }

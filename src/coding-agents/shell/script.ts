@@ -2,6 +2,7 @@
  * Finds the commands and files in POSIX source. It guards against mistakes: script files and
  * interpreters are not inspected.
  */
+
 import {
   type Command,
   type CommandArgument,
@@ -17,6 +18,7 @@ import { commandFacts } from '../hooks/command-facts.js';
 import { type Facts, withoutDefaults } from '../hooks/facts.js';
 import type { Text } from '../hooks/files.js';
 import { subcommandsOf } from '../hooks/subcommands.js';
+import { insideWrapper } from '../targets/environment.js';
 import { readCmd } from './cmd.js';
 import { addFilesOf, addIfPath, deletionOf } from './files.js';
 import type { Inner, Language } from './inner.js';
@@ -140,14 +142,15 @@ export class Script {
     for (const one of node.name ? [] : node.prefix) {
       if (one.type === 'Assignment' && one.value.type === 'Word') this.mayBeRead(one.value);
     }
-    this.run(words, {
+    const outer: Outer = {
       key: node,
       ...(misreading && { operands: (all) => misreading.operandsOf(node, all) }),
       redirects: node.redirects,
       depth: this.depth,
       computed: this.isComputed,
-    });
-    flow.apply(node, words);
+    };
+    flow.inEnvironment(flow.environmentOf(node), () => this.run(words, outer));
+    flow.apply(node, words, this.source.slice(node.pos, node.end));
   }
 
   private valuesOf(word: CommandArgument): Argument[] {
@@ -178,7 +181,9 @@ export class Script {
         const directory = at < 0 ? undefined : inner.options[at + 1];
         if (directory !== undefined) files.enter(directory);
         const isOpen = outer.isOpen || program === 'xargs';
-        this.run(inner.command, { ...within, computed: outer.computed || isOpen, isOpen });
+        flow.inEnvironment(insideWrapper(flow.environment, program, inner.options), () =>
+          this.run(inner.command, { ...within, computed: outer.computed || isOpen, isOpen }),
+        );
       } else if (program === 'eval') this.runArguments(args, within);
       else flow.inOtherShell(() => this.runShell(inner, within));
       // Here-documents inside it must not appear in the wrapper's text.
@@ -228,9 +233,9 @@ export class Script {
     return isEnvironmentSetup(this.source.slice(only.pos, only.end));
   }
 
-  /** Several only for a push of several branches. */
+  /** Several only for a push of several branches, or if several targets are possible. */
   private factsOf(program: string, args: readonly Argument[], outer: Outer): Facts[] {
-    const { flow, git, pipe } = this.found;
+    const { flow, git, pipe, targets } = this.found;
     const input = (): string =>
       [pipe.upstream, ...this.inputsOf(outer).map(({ value }) => value)].join(';');
     const own = commandFacts(program, program === 'apply_patch' ? [] : args, input);
@@ -239,7 +244,11 @@ export class Script {
     const all = isGit ? git.factsOf(args, !!outer.isOpen, hasSucceeded) : [{}];
     const environment = own.environment && (args.length > 0 || pipe.mayShowSecrets);
     const printed = pipe.isPrinted;
-    return all.map((facts) => withoutDefaults({ ...own, environment, printed, ...facts }));
+    const reached = targets.factsOf(program, args);
+    if (!own.dryRun) targets.noteSwitch(own.subcommands ?? [], args, outer.key);
+    return all.flatMap((facts) =>
+      reached.map((one) => withoutDefaults({ ...own, environment, printed, ...facts, ...one })),
+    );
   }
 
   private addEffects(program: string, args: readonly Argument[], outer: Outer): void {

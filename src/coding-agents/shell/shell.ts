@@ -1,4 +1,5 @@
 /** Reads a shell call in its language, or in both if the client does not name its shell. */
+
 import { type ParsedScript, parse } from 'unbash';
 import {
   ActionList,
@@ -8,6 +9,7 @@ import {
 } from '../hooks/actions.js';
 import type { Workspace } from '../hooks/files.js';
 import { isWindowsPath } from '../hooks/paths.js';
+import { unreportedVariables } from '../targets/programs.js';
 import { Misreading } from './misread.js';
 import { parsePowerShell } from './powershell/parser.js';
 import { mayBePowerShell } from './powershell/signs.js';
@@ -39,8 +41,13 @@ export function shellCall(
   const { actions, command } = readingOf(source, workspace, language);
   requireSize(command, COMMAND_BYTES_MAX);
   // The source may have no command, only comments or assignments. `:` is the shell's no-op.
+  const all = actions.length > 0 ? actions : [runOf(':', [], false)];
+  // The server would otherwise take a text such as `grep MODE=fast` for an unreported variable.
+  const seemsToAssign = unreportedVariables(all, command).length > 0;
   return {
-    actions: actions.length > 0 ? actions : [runOf(':', [], false)],
+    actions: all.map((one) =>
+      seemsToAssign && one.action === 'shell:run' ? { variables: [], ...one } : one,
+    ),
     arguments: { command },
   };
 }

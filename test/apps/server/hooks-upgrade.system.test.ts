@@ -2,6 +2,9 @@
 
 import { join } from 'node:path';
 import t from 'tap';
+import { bodyOf } from '#apps/halod/hook/event.js';
+import { withFallback } from '#apps/halod/hook/older-servers.js';
+import { CallError } from '#apps/halod/server-client.js';
 import { STARTER, writeFiles } from '../../fixtures/hooks/starter.js';
 import { keepAlive } from '../../fixtures/keep-alive.js';
 import { matches } from '../../fixtures/match.js';
@@ -21,7 +24,7 @@ testWithRelease(
   t,
   [LAST_RELEASE, RELEASE_0_1],
   'it approves a hook call, and chains a missing hook',
-  async (t, program) => {
+  async (t, program, commit) => {
     const policy = writeFiles(join(newInstallation().directory, 'policy'), {
       ...STARTER,
       'halos.yaml': 'principals: [{type: Agent, id: codex, owner: {user: ann}}]',
@@ -53,6 +56,31 @@ testWithRelease(
     ]);
     await old.admin('POST', `/api/v1/decisions/${approval}/approve`, { reason: 'a test' });
     matches(t, await call(), { decision: 'allow', approval });
+
+    const tool_input = { command: 'MODE=x kubectl --context dev delete pod web' };
+    const event = {
+      hook_event_name: 'PreToolUse',
+      session_id: 's',
+      cwd: policy,
+      tool_name: 'Bash',
+      tool_input,
+    };
+    const source = {
+      client: 'codex',
+      gatewayServers: [],
+      home: policy,
+      environment: {},
+      directory: () => policy,
+    } as const;
+    const withTargets = await bodyOf(JSON.stringify(event), source);
+    for (const server of commit === LAST_RELEASE ? [old, current] : []) {
+      const { reasons } = await withFallback(withTargets, async (body) => {
+        const { status, json } = await server.call('POST', '/api/v1/hooks/calls', { token, body });
+        if (status >= 400) throw new CallError(json.title, status, json.code);
+        return json;
+      });
+      t.strictSame(reasons, ['approve-kubectl-delete'], 'a call with targets');
+    }
 
     const gateway = (await old.admin('POST', '/api/v1/gateways', { name: 'test' })).json.token;
     const results = { device, user: 'ann', agent: 'codex', session: 'bare', withinMs: 0 };

@@ -6,6 +6,7 @@
 
 import { canonicalJson } from '#audit/format/canonical-json.js';
 import { withoutFacts, withoutNewerFacts } from '#coding-agents/hooks/facts.js';
+import { knownTargets } from '#coding-agents/hooks/requests.js';
 import { canonicalUser } from '#policy/request/user-name.js';
 import { fromJson } from '#runtime/json.js';
 import { problemError } from '#runtime/problem.js';
@@ -28,6 +29,8 @@ interface Binding {
   readonly call: string;
   /** Covers facts such as a push's branch. Absent if the device sent none. */
   readonly facts?: string;
+  /** The HMAC of its contexts, profiles and workspaces, which release 1.2 does not know. */
+  readonly reach?: string;
 }
 
 interface Request extends Binding {
@@ -81,6 +84,7 @@ export class ConfirmationsDraft {
     const permission = parsed<Permission>(this.unit.document(permissionKey(binding)));
     if (permission === undefined) return undefined;
     if (permission.facts && binding.facts && permission.facts !== binding.facts) return undefined;
+    if (permission.reach && binding.reach && permission.reach !== binding.reach) return undefined;
     const parties = [
       { type: 'agent', id: call.agent },
       { type: 'device', id: call.device },
@@ -118,10 +122,16 @@ export class ConfirmationsDraft {
   confirm({ ref, by }: Confirm): string | null {
     const request = ownRequest(this.unit.document(requestKey(ref)), this.state, by.id);
     if (request.isConfirmed) return null;
-    const { call, facts, device, expiresAtMs } = request;
+    const { call, facts, reach, device, expiresAtMs } = request;
     const data = { decision: ref, device };
     const recorded = this.unit.evidence.record({ kind: 'decision.confirmed', by, data });
-    const permission: Permission = { call, ...(facts && { facts }), ref, atMs: this.unit.nowMs };
+    const permission: Permission = {
+      call,
+      ...(facts && { facts }),
+      ...(reach && { reach }),
+      ref,
+      atMs: this.unit.nowMs,
+    };
     const confirmed: Request = { ...request, isConfirmed: true };
     this.unit.putDocument(requestKey(ref), JSON.stringify(confirmed), expiresAtMs);
     this.unit.putDocument(permissionKey(request), JSON.stringify(permission), expiresAtMs);
@@ -140,7 +150,8 @@ export class ConfirmationsDraft {
     const contexts = requests.map(({ action, context = {} }) =>
       action === 'tool:call' ? withoutFacts(context) : withoutNewerFacts(context),
     );
-    return { call, facts: this.recorder.hmac(PERMISSION_KIND, canonicalJson(contexts)) };
+    const reach = this.recorder.hmac(PERMISSION_KIND, canonicalJson(knownTargets(requests)));
+    return { call, reach, facts: this.recorder.hmac(PERMISSION_KIND, canonicalJson(contexts)) };
   }
 }
 

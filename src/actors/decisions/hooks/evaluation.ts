@@ -1,7 +1,7 @@
 /** Reduces the requests of a hook call to the one that is recorded and, if need be, approved. */
 import type { JsonObject } from '#audit/format/canonical-json.js';
-import { withoutFacts } from '#coding-agents/hooks/facts.js';
-import { isDecidedBy, resultOf, strictest } from '#coding-agents/hooks/requests.js';
+import { TARGETS, withoutFacts } from '#coding-agents/hooks/facts.js';
+import { isDecidedBy, knownTargets, resultOf, strictest } from '#coding-agents/hooks/requests.js';
 import type { Policy } from '#policy/policy.js';
 import type { CanonicalRequest } from '#policy/request/request.js';
 import type { DecisionOutcome, MissingInputs, NormalizedDecide } from '../contract.js';
@@ -32,10 +32,14 @@ export function evaluateHook(
   evaluator: Evaluator,
 ): Evaluated | { readonly missing: MissingInputs } {
   const { policy, evaluation, confirmations } = evaluator;
+  const targets = knownTargets(call.requests);
+  const bindsTargets =
+    targets.length > 0 && TARGETS.some((name) => policy.declaresContext('shell:run', name));
   const evaluate = (whole: CanonicalRequest): Evaluated => {
     const request = policy.normalize(whole, agentOf(first), first.arguments);
     // An approval is bound to `sent`, on which replicas of release 1.0 must agree.
-    const sent = { ...whole, context: withoutFacts(whole.context ?? {}) };
+    const context = withoutFacts(whole.context ?? {});
+    const sent = { ...whole, context: bindsTargets ? { targets, ...context } : context };
     const input = { ...first, request, sent };
     return { input, verdict: evaluation.verdict(input) };
   };

@@ -1,6 +1,8 @@
 /** Chooses between the two forms of a hook call's audit record, and verifies a command's hash. */
+
 import { canonicalJson } from '#audit/format/canonical-json.js';
 import { COMMAND_BYTES_MAX } from '#coding-agents/hooks/actions.js';
+import { TARGET_FACTS } from '#coding-agents/hooks/facts.js';
 import type { Store } from '#storage/store.js';
 import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
 import type { NormalizedDecide } from '../contract.js';
@@ -13,7 +15,16 @@ const COMMAND_LABEL = 'hook-command';
 /** Twice the longest command that `halod` sends, which leaves capacity for masks. */
 const TEXT_LENGTH_MAX = 2 * COMMAND_BYTES_MAX;
 /** The context fields that repeat a part of the command. */
-const TEXT_FIELDS = ['command', 'args', 'subcommands', 'branch', 'path', 'homePath', 'projectPath'];
+const TEXT_FIELDS = [
+  'command',
+  'args',
+  'subcommands',
+  'branch',
+  'path',
+  'homePath',
+  'projectPath',
+  ...TARGET_FACTS,
+];
 const OMITTED = '[omitted]';
 
 export interface HookRecord extends RecordedData {

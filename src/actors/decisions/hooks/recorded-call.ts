@@ -1,4 +1,5 @@
 /** What the audit log and the activity log keep of a hook call. Policies never see this form. */
+
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import {
   MaskedCommand,
@@ -7,6 +8,7 @@ import {
   type TextMasking,
 } from '#audit/masking/commands/masked-command.js';
 import { premasked } from '#audit/masking/walk.js';
+import { TARGETS, UNKNOWN } from '#coding-agents/hooks/facts.js';
 import type { NormalizedDecide } from '../contract.js';
 import type { RecordedData } from '../exact-request.js';
 import { ArgumentMasking } from '../masked-arguments.js';
@@ -56,6 +58,7 @@ export class RecordedHookCall {
       ...(simple && { command: fieldOf(simple) }),
       ...(simple && Array.isArray(args) && { args: maskedArguments(args as string[], simple) }),
       ...(simple && this.commandFacts(context, simple)),
+      ...(simple && this.targetFacts(context)),
       ...(typeof path === 'string' && this.paths(context, this.path(path))),
       ...(declared !== undefined && { arguments: values.value(declared) }),
     };
@@ -79,6 +82,30 @@ export class RecordedHookCall {
       ...(Array.isArray(subcommands) && { subcommands: (subcommands as string[]).map(masked) }),
       ...(typeof branch === 'string' && branch !== '' && { branch: masked(branch) }),
     };
+  }
+
+  private targetFacts(context: JsonObject): JsonObject {
+    const { variables } = context;
+    const targets = TARGETS.flatMap((target) => {
+      const name = context[target];
+      if (typeof name !== 'string' || name === UNKNOWN) return [];
+      return [[target, premasked(name, this.word(name))]];
+    });
+    const masked = (text: string): string => {
+      const name = /^(\w+)=\?$/.exec(text)?.[1];
+      return premasked(text, name ? `${this.name(name)}=${UNKNOWN}` : this.word(text));
+    };
+    return {
+      ...Object.fromEntries(targets),
+      ...(Array.isArray(variables) && { variables: (variables as string[]).map(masked) }),
+    };
+  }
+
+  /** Masks a text as an argument of one of the call's commands. */
+  private word(text: string): string {
+    const program = 'env ';
+    const command = this.shell.simpleCommand(program + text);
+    return command.slice([program.length, command.original.length]);
   }
 
   /** The relative forms of a path end like it, and are masked as that end is. */

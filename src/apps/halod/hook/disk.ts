@@ -1,9 +1,12 @@
 /** Bounded looks at the file system, which never throw. */
-import { lstatSync, readdirSync, realpathSync, type Stats } from 'node:fs';
+import { lstatSync, readdirSync, readFileSync, realpathSync, type Stats, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { encodingOf } from '#runtime/text/decode-text.js';
 
 /** For one path, which keeps its search to milliseconds. */
 const ENTRIES_MAX = 2_000;
+/** A kubeconfig with the certificates of several hundred clusters fits. */
+const TEXT_BYTES_MAX = 4 * 1024 * 1024;
 const WILDCARD = /[*?]/;
 /** Such as `[0-9]`. */
 const CLASS = /\[[^/\\[\]]+\]/;
@@ -91,6 +94,17 @@ function accepts(symbol: string, letter: string): boolean {
 
 export function statsOf(path: string): Stats | undefined {
   return attempt(() => lstatSync(path, { throwIfNoEntry: false }));
+}
+
+/** Empty for a missing file. Undefined if it is unreadable, too large, or not a regular file. */
+export function readText(path: string): string | undefined {
+  return attempt(() => {
+    const stats = statSync(path, { throwIfNoEntry: false });
+    if (stats === undefined) return '';
+    if (!stats.isFile() || stats.size > TEXT_BYTES_MAX) return undefined;
+    const bytes = readFileSync(path);
+    return new TextDecoder(encodingOf(bytes)).decode(bytes);
+  });
 }
 
 export function realPathOf(path: string): string {

@@ -1,4 +1,9 @@
-import { withoutFacts, withoutNewerFacts } from '#coding-agents/hooks/facts.js';
+import {
+  TARGET_FACTS,
+  withoutFacts,
+  withoutNewerFacts,
+  withoutTargets,
+} from '#coding-agents/hooks/facts.js';
 import { isKnownTo } from '#coding-agents/names.js';
 import type { Device } from '../device.js';
 import { isRejected } from '../server-client.js';
@@ -19,9 +24,9 @@ type Send = (body: HookBody) => Promise<Result>;
  * The outcome is not cached, because during an upgrade each call can reach a different release.
  */
 export async function withFallback(body: HookBody, send: Send): Promise<Result> {
-  const local = body.actions.filter(({ remote }) => !remote);
-  if (local.length < body.actions.length) {
-    // Releases up to 1.2 would take the actions behind `ssh` for local ones.
+  if (body.actions.some((one) => one.remote || TARGET_FACTS.some((name) => name in one))) {
+    // Releases up to 1.2 know no targets, and would take the actions behind `ssh` for local ones.
+    const local = body.actions.filter(({ remote }) => !remote).map(withoutTargets);
     return (await unlessRejected(body, send)) ?? withFallback({ ...body, actions: local }, send);
   }
   const current = await sendWithFacts(body, send);

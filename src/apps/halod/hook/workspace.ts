@@ -4,6 +4,7 @@ import type { JsonObject } from '#audit/format/canonical-json.js';
 import type { Workspace } from '#coding-agents/hooks/files.js';
 import { isWithin } from '#coding-agents/hooks/places.js';
 import type { Authorship } from './authorship.js';
+import { readText } from './disk.js';
 import { EarlierWork } from './earlier-work.js';
 import type { EventSource } from './gateway-route.js';
 import { Junctions } from './junctions.js';
@@ -50,6 +51,8 @@ export function workspaceOf(
     onWrite: (path, isWhole, content) => edits.onWrite(path, isWhole, content),
     onRewrite: (directory) => edits.onRewrite(directory),
     linkTargets: (path) => junctions.targetsOf(path),
+    variable: (name) => environment[name] ?? '',
+    readText,
     realPath,
     exists: existsSync,
   };

@@ -7,7 +7,13 @@ import {
   type LocalAction,
   PATH_LENGTH_MAX,
 } from '#coding-agents/hooks/actions.js';
-import { PLACES, STATEMENTS, SUBCOMMANDS_MAX } from '#coding-agents/hooks/facts.js';
+import {
+  PLACES,
+  STATEMENTS,
+  SUBCOMMANDS_MAX,
+  VARIABLE_LENGTH_MAX,
+  VARIABLES_MAX,
+} from '#coding-agents/hooks/facts.js';
 import { readingsOf } from '#coding-agents/hooks/older-devices.js';
 import { localRequest, withArgumentFacts } from '#coding-agents/hooks/requests.js';
 import { listOf, opaque, word, yesOrNo } from '#http/schema/schema.js';
@@ -30,6 +36,16 @@ export const actionFacts = {
   unrecoverable: optional(yesOrNo('Whether it loses a file that Git or a build cannot restore.')),
   branch: optional(opaque(COMMAND_BYTES_MAX, 'The branch that a push changes.')),
   rewrites: optional(yesOrNo('Whether the push forces or deletes that branch.')),
+  variables: optional(
+    listOf(
+      opaque(VARIABLE_LENGTH_MAX, 'A `NAME=value` that the command line sets.'),
+      0,
+      VARIABLES_MAX,
+    ),
+  ),
+  kubeContext: optional(opaque(VARIABLE_LENGTH_MAX, 'The Kubernetes context, or `?`.')),
+  awsProfile: optional(opaque(VARIABLE_LENGTH_MAX, 'The AWS profile, or `?`.')),
+  terraformWorkspace: optional(opaque(VARIABLE_LENGTH_MAX, 'The Terraform workspace, or `?`.')),
   place: optional(word(PLACES, 'Where the file is.')),
   homePath: optional(opaque(COMMAND_BYTES_MAX, 'The path, starting with `~`.')),
   projectPath: optional(opaque(COMMAND_BYTES_MAX, 'The path relative to the project.')),

@@ -250,6 +250,10 @@ class Reader {
     else if (operator === '=') this.variables.set(variable.name, values);
     else if (operator !== '+=') this.variables.forget(variable.name);
     else this.variables.set(variable.name, applied('+', this.variables.get(variable.name), values));
+    if (variable.type === 'variable' && variable.name.startsWith('env:')) {
+      const name = variable.name.slice('env:'.length).toUpperCase();
+      this.runner.flow.export(name, this.variables.get(variable.name));
+    }
     if (variable.type === 'variable' && variable.name === 'erroractionpreference') {
       this.runner.flow.exitsOnError = /^stop$/i.test(values[0]?.value ?? '');
     }

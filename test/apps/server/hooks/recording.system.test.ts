@@ -49,8 +49,8 @@ async function hookOn(
     replica,
     policyWith({ ...schema, 'halos.yaml': 'version: 1', 'hooks.cedar': RULES, ...files }, {}),
   );
-  const use = (tool: string, input: JsonObject) => {
-    const call = localCall('codex', tool, input, workspace);
+  const use = (tool: string, input: JsonObject, device = {}) => {
+    const call = localCall('codex', tool, input, { ...workspace, ...device });
     const principal = { type: 'Agent', id: 'codex' };
     const requests = call.actions.map((action) => localRequest(principal, action, directory));
     const session = { device: 'dev_1', user: 'ann', agent: 'codex', session: 's' };
@@ -75,7 +75,11 @@ async function hookOn(
       caller: { type: 'gateway', id: 'gw_1' },
       arguments: input,
     });
-  return { use, throughGateway, bash: (command: string) => use('Bash', { command }) };
+  return {
+    use,
+    throughGateway,
+    bash: (command: string, device = {}) => use('Bash', { command }, device),
+  };
 }
 
 /** The decisions' events, with `█` for each mask. */
@@ -254,3 +258,26 @@ onEachBackend(
     await rejectsWith(t, confirm(unconfirmed), { code: 'confirmation_unknown' });
   },
 );
+
+onEachBackend('variables are masked, and an approval has one target', WANTED, async (one, _, t) => {
+  const { bash } = await hookOn(one, PROGRAMS);
+  await bash(
+    `export API_TOKEN='Zebra 1 Zebra'; URL=pg://ann:Zebra2@db COPY=$API_TOKEN MODE=x tofu apply`,
+  );
+  await bash('MODE=Zebra kubectl --context Zebra get pods');
+  const events = await eventsOf(one);
+  t.notMatch(JSON.stringify(events), /Zebra/);
+  t.strictSame(events[0].data.context.variables, [
+    'API_TOKEN=█',
+    'URL=pg://█@db',
+    'COPY=█',
+    'MODE=x',
+  ]);
+  const approvals = [];
+  for (const name of ['staging', 'staging', 'prod']) {
+    const variable = (key: string) => (key === 'TF_WORKSPACE' ? name : '');
+    approvals.push((await bash('tofu apply', { variable })).approval);
+  }
+  t.equal(approvals[1], approvals[0]);
+  t.not(approvals[2], approvals[0]);
+});

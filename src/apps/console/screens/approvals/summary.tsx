@@ -1,4 +1,5 @@
 /** A held call in a few lines. My access shows these too, without the code that decides on one. */
+
 import type { VNode } from 'preact';
 import { visibleJson } from '#runtime/text/invisible.js';
 import { useSession } from '../../api/session.js';
@@ -6,6 +7,8 @@ import type { PendingDecision } from '../../api/types.js';
 import { Named } from '../../components/layout.js';
 import { recordHref } from '../audit/feature.js';
 import { callerSummary } from './caller.js';
+
+const TARGETS = ['kubeContext', 'awsProfile', 'terraformWorkspace'];
 
 export type Inputs = Pick<PendingDecision, 'context' | 'resourceAttributes' | 'arguments'>;
 
@@ -17,10 +20,11 @@ export function commandOf(action: string, { arguments: given }: Inputs): string 
 /** The arguments, then the facts that add to them, each as `name: value`. */
 export function linesOf(action: string, inputs: Inputs): string[] {
   const { arguments: given, context, resourceAttributes } = inputs;
-  // A command's context is derived from its text and its directory, which are shown anyway.
+  // Apart from its targets, a command's context follows from its text and its directory.
   const isCommand = commandOf(action, inputs) !== undefined;
-  const all = [resourceAttributes, isCommand ? {} : context].flatMap((one) =>
-    Object.entries(one ?? {}),
+  const targets = Object.entries(context ?? {}).filter(([name]) => TARGETS.includes(name));
+  const all = [resourceAttributes, isCommand ? Object.fromEntries(targets) : context].flatMap(
+    (one) => Object.entries(one ?? {}),
   );
   // `context.arguments` only repeats some of a tool call's arguments.
   const facts = all.filter(([name]) => !given || name !== 'arguments');

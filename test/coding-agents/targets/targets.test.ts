@@ -1,0 +1,184 @@
+/** The targets of commands, and the manual's recipe for them. No command is ever run. */
+
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { testPolicy } from '#apps/halo/policy-tests.js';
+import { bodyOf } from '#apps/halod/hook/event.js';
+import { requestsOf } from '#apps/server/hooks/facts.js';
+import { withoutTargets } from '#coding-agents/hooks/facts.js';
+import { resultOf, strictest } from '#coding-agents/hooks/requests.js';
+import { currentContextIn } from '#coding-agents/targets/kubeconfig.js';
+import { acceptPolicy } from '#policy/policy.js';
+import { STARTER, writeFiles } from '#test/fixtures/hooks/starter.js';
+import { matches } from '#test/fixtures/match.js';
+import { newInstallation } from '#test/fixtures/programs/halo-server.js';
+import { actionsOf, MAC } from '../shell/fixtures/decide.js';
+
+const guide = readFileSync(new URL('../../../../docs/guides/policies.md', import.meta.url), 'utf8');
+const [, recipe, examples] = /# Production needs.*?```cedar(.*?)```.*?```yaml(.*?)```/s.exec(
+  guide,
+)!;
+const files = Object.entries({ ...STARTER, 'production.cedar': recipe! });
+const { policy, issues } = acceptPolicy(files.map(([name, text]) => ({ name, text })));
+
+/** A home directory in which `current` is selected. */
+function homeWith(current: string): string {
+  const home = newInstallation().directory;
+  writeFiles(join(home, '.kube'), { config: `kind: Config\ncurrent-context: ${current}\n` });
+  writeFiles(join(home, 'shop/infra/.terraform'), { environment: current });
+  writeFiles(join(home, 'shop'), {
+    'prod.yaml': '\ufeffcurrent-context: "arn:aws:eks:eu-west-1:1:cluster/prod"\r\n',
+    'dev.yaml': '{"current-context": "dev"}',
+    'none.yaml': 'current-context: ""',
+  });
+  return home;
+}
+const HOMES = { prod: homeWith('prod'), dev: homeWith('dev') };
+
+function callOf(command: string, home = HOMES.dev, environment = {}) {
+  const cwd = join(home, 'shop');
+  const event = {
+    hook_event_name: 'PreToolUse',
+    session_id: 's',
+    cwd,
+    tool_name: 'Bash',
+    tool_input: { command },
+  };
+  const source = { gatewayServers: [], home, environment, directory: () => cwd };
+  return bodyOf(JSON.stringify(event), { client: 'codex', ...source });
+}
+
+function decide(call: Parameters<typeof requestsOf>[1]): string {
+  const { requests } = requestsOf({ type: 'Agent', id: 'codex' }, call);
+  const verdicts = requests.map((one) => policy!.decide(one, { type: 'device', id: 'd' }));
+  return strictest(verdicts.map((one) => ({ result: resultOf(one, true) }))).result;
+}
+
+t.test('the recipe stops each way to production, and none to development', async (t) => {
+  t.strictSame(issues, []);
+  for (const [name, other, expected] of [
+    ['prod', 'dev', 'needs_approval'],
+    ['dev', 'prod', 'allow'],
+  ] as const) {
+    for (const command of [
+      `kubectl --context ${name} scale deploy/product-api --replicas=0`,
+      `kubectl config use-context ${name} && kubectl apply -f web.yaml`,
+      `KUBECONFIG=missing:none.yaml:${name}.yaml:${other}.yaml kubectl apply -f web.yaml`,
+      `KUBECONFIG=${other}.yaml kubectl --kubeconfig=${name}.yaml apply -f web.yaml`,
+      `HELM_KUBECONTEXT=${name} helm upgrade web ./chart`,
+      `HELM_KUBECONTEXT=${other} helm upgrade web ./chart --kube-context ${name}`,
+      `aws ecs update-service --profile ${name}`,
+      `AWS_PROFILE=${name} aws ecs update-service`,
+      `export AWS_PROFILE=${name}; bash -c 'aws ecs update-service'`,
+      `env AWS_PROFILE=${name} ./deploy.sh`,
+      `aws-vault exec ${name} -- aws ecs update-service`,
+      `$env:AWS_PROFILE = '${name}'; ./deploy`,
+      `AWS_PROFILE=x TF_WORKSPACE=${name} terraform -chdir=infra taint a.b`,
+      `cd infra && terraform workspace select ${name} && AWS_PROFILE=x terraform taint a.b`,
+      `RAILS_ENV=${name === 'prod' ? 'production' : 'development'} bundle exec rake jobs`,
+    ]) {
+      t.equal(
+        decide(await callOf(command, HOMES[other], { AWS_PROFILE: other })),
+        expected,
+        command,
+      );
+    }
+    for (const command of ['kubectl apply -f web.yaml', 'terraform -chdir=infra taint a.b']) {
+      t.equal(decide(await callOf(command, HOMES[name])), expected, `${command} in ${name}`);
+    }
+    t.equal(
+      decide(await callOf('aws ecs update-service', HOMES[other], { AWS_PROFILE: name })),
+      expected,
+    );
+  }
+  const directory = writeFiles(newInstallation().directory, { 'tests.yaml': examples! });
+  t.strictSame((await testPolicy(policy!, join(directory, 'tests.yaml'))).value, {
+    passed: 2,
+    failures: [],
+  });
+});
+
+t.test('every possible target is reported, and an unknown one as such', async (t) => {
+  for (const [command, expected] of Object.entries({
+    'kubectl --context "$C" apply': '?',
+    'kubectl --context a --context=b exec web -- run --context c': 'b',
+    'for c in a b; do kubectl --context=$c apply; done': 'a b',
+    'xargs -I{} kubectl --context {} apply': '?',
+    'kubectl $FLAGS apply': 'dev ?',
+    'kubectl --server https://k8s.example apply': 'dev ?',
+    'kubectl --kubeconfig infra apply': '?',
+    'kubectx a; helm upgrade': 'dev a',
+    'kubectx - && helm upgrade': '?',
+    'az aks get-credentials -n a && helm upgrade': '?',
+    'cp prod.yaml ~/.kube/config && helm upgrade': '?',
+    'source prod.env && helm upgrade': 'dev ?',
+    'source .venv/bin/activate && helm upgrade': 'dev',
+    'sudo helm upgrade': 'dev ?',
+    'ssh web helm upgrade': '?',
+    'ssh web AWS_PROFILE=a aws s3 ls': 'a',
+    'AWS_PROFILE=a true; (export AWS_PROFILE=b); aws s3 ls': 'default',
+    'AWS_PROFILE=a; export AWS_PROFILE; aws s3 ls': 'a',
+    'test -f x && export AWS_PROFILE=a; aws s3 ls': 'default a',
+    'export AWS_PROFILE=a; unset AWS_PROFILE; aws s3 ls': 'default',
+    'AWS_PROFILE=a env -u AWS_PROFILE aws s3 ls': 'default',
+    'AWS_PROFILE=a AWS_DEFAULT_PROFILE=b aws s3 ls': 'a b',
+    'AWS_PROFILE=a AWS_ACCESS_KEY_ID=x aws s3 ls': 'a ?',
+    'AWS_ACCESS_KEY_ID=x aws --profile a s3 ls': 'a',
+    'cmd /c "set AWS_PROFILE=a&& aws s3 ls"': 'a',
+    'tofu apply': 'default',
+    'TF_DATA_DIR=infra/.terraform tofu apply': 'dev',
+    'tofu -chdir=$D apply': '?',
+  })) {
+    const { actions } = await callOf(command);
+    const names = actions.flatMap(
+      (one) => one.terraformWorkspace ?? one.kubeContext ?? one.awsProfile ?? [],
+    );
+    t.strictSame(names.sort(), expected.split(' ').sort(), command);
+  }
+  t.equal(currentContextIn('# current-context: a\ncurrent-context: b # c\n'), 'b');
+  t.equal(currentContextIn('current-context: >\n  prod\n'), '?');
+});
+
+t.test('nothing else is read or sent, and the command stays as it was', async (t) => {
+  const environment = { OTHER: 'Zebra', AWS_ACCESS_KEY_ID: 'Zebra', KUBECONFIG: 'Zebra' };
+  const call = await callOf('A=1 B=$OTHER aws s3 ls; helm list', HOMES.dev, environment);
+  t.notMatch(JSON.stringify(call), /Zebra/);
+  matches(t, call.actions[0], {
+    command: 'aws s3 ls',
+    args: ['s3', 'ls'],
+    variables: ['A=1', 'B=?'],
+  });
+  const read: string[] = [];
+  const workspace = {
+    ...MAC,
+    variable: () => '',
+    readText: (path: string) => void read.push(path),
+  };
+  actionsOf('ls; aws s3 ls; kubectl --context a apply', 'posix', workspace);
+  t.strictSame(read, []);
+  actionsOf('helm list; kubectl apply', 'posix', workspace);
+  t.strictSame(read, ['/Users/ann/.kube/config']);
+});
+
+t.test('a command at every limit is still decided', async (t) => {
+  const words = (length: number, end: string) =>
+    Array.from({ length }, (_, at) => `W${at}${end}`).join(' ');
+  const variables = `${words(100, '=1')} L=${'x'.repeat(999)} RAILS_ENV=production`;
+  const command = `${variables} tofu ${words(899, '')}`;
+  t.equal(decide(await callOf(command)), 'needs_approval');
+});
+
+t.test('what an older device leaves out is unknown', async (t) => {
+  for (const [command, expected] of Object.entries({
+    'kubectl apply -f web.yaml': 'needs_approval',
+    'RAILS_ENV=test rails runner Job.run': 'needs_approval',
+    'grep RAILS_ENV=production notes': 'needs_approval',
+    'CI=1 npm test': 'allow',
+    'kubectl get pods': 'allow',
+  })) {
+    const call = await callOf(command);
+    t.equal(decide(call), 'allow', command);
+    t.equal(decide({ ...call, actions: call.actions.map(withoutTargets) }), expected, command);
+  }
+});
