@@ -36,6 +36,7 @@ export interface WebhookMessage {
   readonly eventId: string;
   readonly contentType: string;
   readonly body: string;
+  readonly headers?: Readonly<Record<string, string>>;
 }
 
 export interface WebhookEnvironment {
@@ -61,6 +62,7 @@ export async function postWebhook(
   const timestamp = String(Math.floor(clock.wallMs() / MS_PER_SECOND));
   const body = Buffer.from(message.body);
   const headers = {
+    ...message.headers,
     'content-type': message.contentType,
     'content-length': String(body.length),
     [EVENT_ID_HEADER]: message.eventId,

@@ -4,27 +4,34 @@
  * but probes less and less often if larger batches keep failing.
  */
 
-/** The size limit of a batch. It exceeds the size of the largest record. */
-const BYTES_MAX = 1_048_576;
+import { BATCH_BYTES_MAX } from './sink-settings.js';
+
 const PATIENCE_FACTOR = 16;
 const PATIENCE_MAX = 4_096;
 
 export class BatchSize {
   /** How many records are worth reading for the next batch. */
   recordsMax = Number.POSITIVE_INFINITY;
-  private bytesMax = BYTES_MAX;
+  private bytesMax: number;
   /** Full batches that must succeed before a larger one is tried. */
   private patience = 1;
   private successes = 0;
   private isProbing = false;
   private last = { bytes: 0, isFull: false };
 
+  constructor(
+    private readonly limitBytes = BATCH_BYTES_MAX,
+    private readonly overheadBytes = 0,
+  ) {
+    this.bytesMax = limitBytes;
+  }
+
   /** The records that fit in the next batch. The first is included even if it is too large. */
   fit<Record extends { readonly text: string }>(records: readonly Record[]): readonly Record[] {
     let bytes = 0;
     let count = 0;
     for (const { text } of records) {
-      const size = Buffer.byteLength(text);
+      const size = Buffer.byteLength(text) + this.overheadBytes;
       if (count > 0 && bytes + size > this.bytesMax) break;
       bytes += size;
       count += 1;
@@ -42,13 +49,13 @@ export class BatchSize {
     this.isProbing = this.successes >= this.patience;
     if (!this.isProbing) return;
     this.successes = 0;
-    this.bytesMax = Math.min(BYTES_MAX, 2 * Math.max(this.bytesMax, this.last.bytes));
+    this.bytesMax = Math.min(this.limitBytes, 2 * Math.max(this.bytesMax, this.last.bytes));
   }
 
   failed(): void {
     if (this.isProbing) this.patience = Math.min(PATIENCE_MAX, this.patience * PATIENCE_FACTOR);
     this.isProbing = false;
     this.successes = 0;
-    this.bytesMax = Math.ceil(this.last.bytes / 2);
+    this.bytesMax = Math.min(this.limitBytes, Math.ceil(this.last.bytes / 2));
   }
 }

@@ -53,14 +53,16 @@ export class Forwarder {
   delivered = 0;
   errors = 0;
   private attempts = 0;
-  private readonly size = new BatchSize();
+  private readonly size: BatchSize;
   /** A delivery that is still running, perhaps after an abort. It blocks further ones. */
   private hanging: Promise<void> | undefined;
 
   constructor(
     readonly sink: Sink,
     private readonly environment: ForwarderEnvironment,
-  ) {}
+  ) {
+    this.size = new BatchSize(sink.batchBytesMax, sink.overheadBytes);
+  }
 
   /** Exports until the lease term ends (see `TermWork`). Rejects only with `fenced`. */
   async work(term: ActiveTerm): Promise<void> {

@@ -10,10 +10,30 @@ export interface FileSinkSettings extends NamedSettings {
   readonly path: string;
 }
 
+/** An object around each record. */
+export interface Envelope {
+  readonly recordField: string;
+  /** Gets the record's time, in Unix seconds. */
+  readonly timeField?: string;
+  readonly fields?: Readonly<Record<string, string>>;
+}
+
+export interface HeaderFile {
+  readonly name: string;
+  /** Reread for each delivery. */
+  readonly file: string;
+  readonly value: string;
+}
+
 export interface WebhookSinkSettings extends NamedSettings {
   readonly type: 'webhook';
   readonly url: string;
-  readonly secret: string;
+  readonly format?: 'ndjson' | 'json-array';
+  readonly envelope?: Envelope;
+  readonly batchBytesMax?: number;
+  readonly headerFiles?: readonly HeaderFile[];
+  /** Null if a header authenticates the deliveries instead. */
+  readonly secret: string | null;
   /** Adds a second signature during a secret rotation. Null otherwise. */
   readonly previousSecret: string | null;
   /** The paths of the current and previous secrets, which are reread for each delivery. */
@@ -46,3 +66,7 @@ export const SINK_NAME = /^[a-z0-9][a-z0-9-]{0,62}$/;
 export const BATCH_RECORDS_DEFAULT = 200;
 /** Larger batches are no faster, and a failure resends more. */
 export const BATCH_RECORDS_MAX = 1_000;
+/** It exceeds the size of the largest record. */
+export const BATCH_BYTES_MAX = 1_048_576;
+/** About one typical record. */
+export const BATCH_BYTES_MIN = 1_024;

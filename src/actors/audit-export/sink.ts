@@ -13,6 +13,9 @@ export interface Sink {
   readonly type: SinkStatus['type'];
   /** Maximum records per batch; at least 1. */
   readonly batchMax: number;
+  /** The limit of a delivery with several records, each of which adds `overheadBytes`. */
+  readonly batchBytesMax?: number | undefined;
+  readonly overheadBytes?: number;
   /**
    * Resolves once the receiver has durably accepted the batch, which may be a redelivery. Rejects
    * with a `CodedError` or a system error. Cancellation by `signal` is best effort.

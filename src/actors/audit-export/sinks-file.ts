@@ -11,11 +11,16 @@ import { readWebhookSecret } from '#cli/files/webhook-secret.js';
 import { isWebhookAddress, webhookAddressExpected } from '#delivery/webhook-address.js';
 import { fields, integerBetween, opaque, textLike, UNKNOWN_FIELD } from '#http/schema/schema.js';
 import { CodedError } from '#runtime/failure.js';
+import { isRecord } from '#runtime/json.js';
 import type { Log } from '#runtime/log/log.js';
 import type { YamlReader } from '#runtime/yaml/yaml-reader.js';
+import { headerNamesError, readHeaderValue } from './header-files.js';
 import {
+  BATCH_BYTES_MAX,
+  BATCH_BYTES_MIN,
   BATCH_RECORDS_DEFAULT,
   BATCH_RECORDS_MAX,
+  type Envelope,
   FILE_SINKS_MAX,
   SINK_NAME,
   SINKS_MAX,
@@ -24,6 +29,8 @@ import {
 
 /** A longer path or URL is a mistake. */
 const TEXT_LENGTH_MAX = 4_096;
+/** Headers, or fields of an envelope. Receivers need two or three. */
+const ENTRIES_MAX = 16;
 
 const text = (description: string): ReturnType<typeof opaque> =>
   opaque(TEXT_LENGTH_MAX, description);
@@ -42,10 +49,28 @@ const slackSink = fields({
   url: text('The URL of the incoming webhook.'),
   allowPrivate,
 });
+const textMap = optional(
+  define<Record<string, string>>('map', (value) => {
+    const values = isRecord(value) ? Object.values(value) : [];
+    const isText = (one: unknown) => typeof one === 'string' && one.length <= TEXT_LENGTH_MAX;
+    const isValid = values.length > 0 && values.length <= ENTRIES_MAX && values.every(isText);
+    return isValid || { message: `a map of 1 to ${ENTRIES_MAX} strings` };
+  }),
+);
 const webhookSink = fields({
   ...ofEverySink,
   url: text('The URL that batches are posted to.'),
-  secretFile: text('The file with the signing secret.'),
+  format: optional(textLike(/^(ndjson|json-array)$/, 'ndjson, json-array or slack', 'The body.')),
+  envelope: optional(
+    fields({
+      recordField: text('The field that holds the record.'),
+      timeField: optional(text('The field that holds its time.')),
+      fields: textMap,
+    }),
+  ),
+  batchBytesMax: optional(integerBetween(BATCH_BYTES_MIN, BATCH_BYTES_MAX, 'Bytes per batch.')),
+  headerFiles: textMap,
+  secretFile: optional(text('The file with the signing secret.')),
   previousSecretFile: optional(text('The file with an additional signing secret.')),
   allowPrivate,
 });
@@ -53,7 +78,7 @@ const sinksFile = fields({
   sinks: array(
     dynamic((value) => {
       const { type, format } = (value ?? {}) as { type?: unknown; format?: unknown };
-      const webhook = format === undefined ? webhookSink : slackSink;
+      const webhook = format === 'slack' ? slackSink : webhookSink;
       return (type === 'file' ? fileSink : webhook) as unknown as Struct<unknown, null>;
     }),
   ),
@@ -62,7 +87,10 @@ const sinksFile = fields({
 interface WrittenSink {
   readonly name: string;
   readonly type: 'file' | 'webhook';
-  readonly format?: 'slack';
+  readonly format?: 'slack' | 'ndjson' | 'json-array';
+  readonly envelope?: Envelope;
+  readonly batchBytesMax?: number;
+  readonly headerFiles?: Readonly<Record<string, string>>;
   readonly batchMax?: number;
   readonly path?: string;
   readonly url?: string;
@@ -99,7 +127,10 @@ function parseAuditSinks(yaml: YamlReader): readonly WrittenSink[] | undefined {
     yaml.atPath(['sinks'], `it has more than ${FILE_SINKS_MAX} file sinks`);
   }
   const names = new Set<string>();
-  for (const [index, { name, type, url, allowPrivate = false }] of sinks.entries()) {
+  for (const [index, sink] of sinks.entries()) {
+    const { name, type, url, allowPrivate = false } = sink;
+    const error = type === 'webhook' && sink.format !== 'slack' ? webhookError(sink) : undefined;
+    if (error !== undefined) yaml.atPath(['sinks', index], error);
     if (names.has(name)) yaml.atPath(['sinks', index, 'name'], 'duplicate sink name');
     names.add(name);
     if (type === 'webhook' && !isWebhookAddress(url, allowPrivate)) {
@@ -107,6 +138,20 @@ function parseAuditSinks(yaml: YamlReader): readonly WrittenSink[] | undefined {
     }
   }
   return sinks;
+}
+
+function webhookError(sink: WrittenSink): string | undefined {
+  const { secretFile, previousSecretFile, headerFiles, envelope } = sink;
+  if (secretFile === undefined && (headerFiles === undefined || previousSecretFile !== undefined)) {
+    return 'secretFile is missing';
+  }
+  const names = [
+    envelope?.recordField,
+    envelope?.timeField,
+    ...Object.keys(envelope?.fields ?? {}),
+  ];
+  if (envelope && new Set(names).size < names.length) return 'envelope names a field twice';
+  return headerNamesError(Object.keys(headerFiles ?? {}));
 }
 
 function failureMessage({ path, type, value, message }: Failure): string {
@@ -137,7 +182,7 @@ async function settingsOf(
   }
   const secret = (file: string): Promise<string> =>
     readSecret(resolve(folder, file), `the secret of ${which}`, context);
-  const { url = '', secretFile = '', previousSecretFile, allowPrivate = false } = sink;
+  const { url = '', secretFile, previousSecretFile, allowPrivate = false } = sink;
   if (sink.format === 'slack') {
     const { path, log } = context;
     if (await othersCanRead(path)) {
@@ -146,24 +191,44 @@ async function settingsOf(
     const publicUrl = context.publicUrl.replace(/\/+$/, '');
     return { type: 'slack', name, batchMax, url, allowPrivate, publicUrl };
   }
+  const { format, envelope, batchBytesMax } = sink;
+  const headerFiles = await Promise.all(
+    Object.entries(sink.headerFiles ?? {}).map(async ([header, written]) => {
+      const file = resolve(folder, written);
+      const what = `the header ${header} of ${which}`;
+      return { name: header, file, value: await readSecret(file, what, context, readHeaderValue) };
+    }),
+  );
   return {
     type: 'webhook',
     name,
     batchMax,
     url,
-    secret: await secret(secretFile),
+    ...(format && { format }),
+    ...(envelope && { envelope }),
+    ...(batchBytesMax && { batchBytesMax }),
+    ...(headerFiles.length > 0 && { headerFiles }),
+    secret: secretFile === undefined ? null : await secret(secretFile),
     previousSecret: previousSecretFile === undefined ? null : await secret(previousSecretFile),
-    secretFiles: {
-      secret: resolve(folder, secretFile),
-      previous: previousSecretFile === undefined ? null : resolve(folder, previousSecretFile),
-    },
+    ...(secretFile !== undefined && {
+      secretFiles: {
+        secret: resolve(folder, secretFile),
+        previous: previousSecretFile === undefined ? null : resolve(folder, previousSecretFile),
+      },
+    }),
     allowPrivate,
   };
 }
 
-async function readSecret(file: string, what: string, { path, log }: FileContext): Promise<string> {
-  const secret = await readWebhookSecret(file).catch(({ message }: Error) => {
-    throw invalid(path, `${what} ${message}: ${file}`);
+async function readSecret(
+  file: string,
+  what: string,
+  { path, log }: FileContext,
+  read = readWebhookSecret,
+): Promise<string> {
+  const secret = await read(file).catch(({ message }: Error) => {
+    // A credential may have been written in place of its file's name.
+    throw invalid(path, `${what} ${message}${read === readWebhookSecret ? `: ${file}` : ''}`);
   });
   if (await othersCanRead(file))
     log.warn({ file }, 'A sink’s secret file is readable by other users.');

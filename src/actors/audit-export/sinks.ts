@@ -5,6 +5,7 @@ import type { OutboundClient } from '#http/outbound/client.js';
 import { fromJson } from '#runtime/json.js';
 import type { Clock } from '#runtime/time/clock.js';
 import type { ChainedRecord } from '#storage/evidence-store.js';
+import { readHeaderValue } from './header-files.js';
 import type { Sink, SinkBatch } from './sink.js';
 import type {
   FileSinkSettings,
@@ -13,6 +14,7 @@ import type {
   WebhookSinkSettings,
 } from './sink-settings.js';
 import { slackMessage } from './slack.js';
+import { overheadBytes, webhookBody } from './webhook-body.js';
 
 export interface SinkEnvironment {
   readonly clock: Clock;
@@ -58,9 +60,19 @@ function webhookSink(settings: WebhookSinkSettings, environment: SinkEnvironment
     name,
     type: 'webhook',
     batchMax,
+    batchBytesMax: settings.batchBytesMax,
+    overheadBytes: overheadBytes(settings),
     deliver: async (batch, signal) => {
-      current = await withCurrentSecrets(current);
-      await postWebhook(current, messageOf(name, batch), environment, signal);
+      current = await withCurrentHeaders(await withCurrentSecrets(current));
+      const headers = Object.fromEntries(
+        current.headerFiles?.map((one) => [one.name, one.value]) ?? [],
+      );
+      const message = {
+        eventId: eventIdOf(name, batch),
+        headers,
+        ...webhookBody(batch.records, current),
+      };
+      await postWebhook(current, message, environment, signal);
     },
     close: async () => undefined,
   };
@@ -76,7 +88,7 @@ function slackSink(settings: SlackSinkSettings, environment: SinkEnvironment): S
     deliver: async (batch, signal) => {
       const body = slackMessage(batch.records, publicUrl, environment.clock.wallMs());
       if (body === undefined) return;
-      const message = { ...messageOf(name, batch), contentType: 'application/json', body };
+      const message = { eventId: eventIdOf(name, batch), contentType: 'application/json', body };
       await postWebhook(target, message, environment, signal);
     },
     close: async () => undefined,
@@ -97,12 +109,15 @@ async function withCurrentSecrets(last: WebhookSinkSettings): Promise<WebhookSin
   };
 }
 
-function messageOf(name: string, { records, epoch }: SinkBatch): Parameters<typeof postWebhook>[1] {
-  const first = records[0];
-  const last = records.at(-1);
-  return {
-    eventId: `audit-${name}-${epoch}-${first?.seq ?? 0}-${last?.seq ?? 0}`,
-    contentType: 'application/x-ndjson',
-    body: records.map(({ text }) => `${text}\n`).join(''),
-  };
+/** A header whose file is unusable keeps its last value. */
+async function withCurrentHeaders(last: WebhookSinkSettings): Promise<WebhookSinkSettings> {
+  const all = (last.headerFiles ?? []).map(async (one) => ({
+    ...one,
+    value: await readHeaderValue(one.file).catch(() => one.value),
+  }));
+  return { ...last, headerFiles: await Promise.all(all) };
+}
+
+function eventIdOf(name: string, { records, epoch }: SinkBatch): string {
+  return `audit-${name}-${epoch}-${records[0]?.seq ?? 0}-${records.at(-1)?.seq ?? 0}`;
 }

@@ -20,6 +20,8 @@ export interface ReportRequest extends Pick<SpendQuery, 'by' | 'filter'> {
   /** Default: today. */
   readonly to?: string | undefined;
   readonly days?: number | undefined;
+  /** The previous calendar month, instead of the three fields above. */
+  readonly month?: 'last' | undefined;
   /** Keeps this many values of the first dimension in `by`, and sums the others. */
   readonly top?: number | undefined;
 }

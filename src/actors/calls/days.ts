@@ -31,6 +31,10 @@ export function addDays(day: string, count: number): string {
   return new Date(Date.parse(day) + count * DAY_MS).toISOString().slice(0, 10);
 }
 
+export function firstOfMonth(day: string): string {
+  return `${day.slice(0, 'YYYY-MM'.length)}-01`;
+}
+
 /** `Date.parse` accepts February 30, so the text must survive a round trip. */
 export function isDay(text: string): boolean {
   const isWellFormed = /^\d{4}-\d\d-\d\d$/.test(text) && text >= '1970';

@@ -184,6 +184,7 @@ const getSpend = (scope: Scope, requireLead?: RequireLead): Route =>
       from: optional(date('The first day. Default: as `days` specifies.')),
       to: optional(date('The last day. Default: today.')),
       days: optional(integerBetween(1, TOTALS_DAYS, 'The number of days, without `from`.', 30)),
+      month: optional(word(['last'], 'The previous calendar month, instead of a range of days.')),
       by: optional(
         textLike(
           new RegExp(`^${GROUPING}(,${GROUPING}){0,${DIMENSIONS.length}}$`),
@@ -216,12 +217,15 @@ const getSpend = (scope: Scope, requireLead?: RequireLead): Route =>
       ...(requireLead ? [httpProblems.role_missing] : []),
     ],
     caching: 'private-entity-tag',
-    handle: async ({ query: { from, to, days, by, top, without, ...given }, caller }, { ask }) => {
+    handle: async (
+      { query: { from, to, days, month, by, top, without, ...given }, caller },
+      { ask },
+    ) => {
       await requireLead?.(ask, caller, given.team ?? '');
       const groups = [...new Set(by?.split(','))] as Grouping[];
       const absent = Object.fromEntries(without?.split(',').map((name) => [name, '']) ?? []);
       const filter = scope.limited({ ...absent, ...given }, caller);
-      const request = { from, to, days, top, by: groups, filter };
+      const request = { from, to, days, month, top, by: groups, filter };
       return { status: 200, body: await withKeyNames(await ask(calls).spend(request), ask) };
     },
   });

@@ -17,7 +17,7 @@ import {
   TOTALS_DAYS,
 } from './call-store.js';
 import type { RecordedCall, ReportRequest, SpendReport } from './contract.js';
-import { addDays, type Days, isDay } from './days.js';
+import { addDays, type Days, firstOfMonth, isDay } from './days.js';
 import { callProblems } from './problems.js';
 
 const DAYS_DEFAULT = 30;
@@ -105,8 +105,18 @@ function withRatios(measures: Measures): SpendReport['total'] {
   };
 }
 
-function rangeOf(request: ReportRequest, today: string): { from: string; to: string } {
+export function rangeOf(
+  request: Pick<ReportRequest, 'from' | 'to' | 'days' | 'month'>,
+  today: string,
+): { from: string; to: string } {
   const invalid = (detail: string) => problemError(callProblems.range_invalid, detail);
+  if (request.month !== undefined) {
+    if ((request.from ?? request.to ?? request.days) !== undefined) {
+      throw invalid('"month" cannot be combined with "from", "to" or "days".');
+    }
+    const to = addDays(firstOfMonth(today), -1);
+    return { from: firstOfMonth(to), to };
+  }
   for (const name of ['from', 'to'] as const) {
     if (!isDay(request[name] ?? today)) throw invalid(`The day in "${name}" does not exist.`);
   }

@@ -131,6 +131,17 @@ const WRONG: Readonly<Record<string, readonly [text: string, message: RegExp]>> 
     `${sink(...FILE)}  - name: a\n    type: file\n    path: /b\n`,
     /line 5: duplicate sink name/,
   ],
+  'has no credential': [sink(...HOOK.slice(0, 3)), /line 2: secretFile is missing/],
+  'sets a reserved header': [sink(...HOOK, 'headerFiles: {Host: secrets/new}'), /cannot set Host/],
+  'has a header twice': [sink(...HOOK, 'headerFiles: {A: a, a: a}'), /names a header twice/],
+  'has a value for a header’s file': [
+    sink(...HOOK, 'headerFiles: {Key: hunter2}'),
+    /the header Key of sink 1 cannot be read \(ENOENT[^)]*\)$/,
+  ],
+  'has an ambiguous envelope': [
+    sink(...HOOK, 'envelope: {recordField: a, fields: {a: b}}'),
+    /names a field twice/,
+  ],
   'has too many sinks': [manySinks(9), /it has more than 8 sinks/],
   'has too many files': [manySinks(3), /it has more than 2 file sinks/],
   'has an alias': ['a: &a 1\nsinks: *a\n', /line 2: YAML aliases are not supported/],

@@ -1,9 +1,11 @@
 /** Call records and spend reports give the same results on both backends. */
 
+import root from 'tap';
 import { openCallStore } from '#actors/calls/actor.js';
 import { DAY_MS } from '#actors/calls/call-store.js';
 import { calls, type RecordedCall } from '#actors/calls/contract.js';
 import { addDays, Days } from '#actors/calls/days.js';
+import { rangeOf } from '#actors/calls/state.js';
 import { NumberedIds } from '#runtime/numbered-id.js';
 import { seededRandom, systemRandom } from '#runtime/random.js';
 import { systemClock } from '#runtime/time/clock.js';
@@ -193,4 +195,10 @@ onEachBackend('invalid ranges and huge reports are rejected', WANTED, async ({ a
   await rejectsWith(t, ask(calls).spend({ by: ['user'], filter: {} }), {
     code: 'report_too_large',
   });
+});
+
+root.test('the last month is the previous calendar month', async (t) => {
+  t.strictSame(rangeOf({ month: 'last' }, '2028-03-31'), { from: '2028-02-01', to: '2028-02-29' });
+  t.strictSame(rangeOf({ month: 'last' }, '2027-01-01'), { from: '2026-12-01', to: '2026-12-31' });
+  t.throws(() => rangeOf({ month: 'last', days: 3 }, TODAY), /cannot be combined/);
 });

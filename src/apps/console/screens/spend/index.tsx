@@ -38,6 +38,7 @@ const PERIODS: Choices = [
   ['1', 'Today'],
   ['7', 'Last 7 days'],
   ['', 'Last 30 days'],
+  ['last-month', 'Last month'],
   ['90', 'Last 90 days'],
   ['365', 'Last 365 days'],
   ['custom', 'Custom'],
@@ -261,9 +262,14 @@ function leadOf(query: Readonly<Record<string, string>>): string {
   return `Only calls with ${parts.join(', ')}.`;
 }
 
+function periodOf({ days, from, to }: Readonly<Record<string, string>>): Query {
+  if (days === 'last-month') return { month: 'last' };
+  return days === 'custom' ? { from, to } : { days };
+}
+
 export function SpendScreen(): VNode {
   const { query } = useLocation();
-  const { days, from, to } = query;
+  const { days } = query;
   const by = DIMENSIONS.find((name) => name === query.by) ?? 'user';
   const chosen = DIMENSIONS.filter((name) => query[name]);
   const names = Object.fromEntries(chosen.map((name) => [name, query[name]]));
@@ -274,7 +280,7 @@ export function SpendScreen(): VNode {
   const filter = {
     ...names,
     without: absent.join(),
-    ...(days === 'custom' ? { from, to } : { days }),
+    ...periodOf(query),
   };
   const ranking = useSpend({ filter }, { by, top: RANKED_ROWS });
   const actions = (
