@@ -113,7 +113,7 @@ export class CedarPolicy implements Policy {
       ),
       membership,
     );
-    const query = ignored.length === 0 ? grouped : { ...grouped, ignored };
+    const query = this.withoutRules(grouped, ignored, request.excepted);
     const misfit = request.misfits && this.guardedMisfit(query, request.misfits);
     if (misfit !== undefined) {
       const name = ['context', 'arguments', ...misfit.path].join('.');
@@ -136,6 +136,19 @@ export class CedarPolicy implements Policy {
     if (verdict === undefined) return ENGINE_MISSING;
     this.known.set(isRequestSpecific(verdict) ? ownName : (sharedName ?? ownName), verdict);
     return verdict;
+  }
+
+  /** An excepted permit stays, because it may be the only rule that permits the request. */
+  private withoutRules(
+    query: PolicyQuery,
+    ignored: readonly string[],
+    excepted: readonly string[] | undefined,
+  ): PolicyQuery {
+    if (excepted === undefined) return ignored.length === 0 ? query : { ...query, ignored };
+    const forbids = this.rules.flatMap(({ id, effect }) =>
+      effect === 'forbid' && excepted.includes(id) ? id : [],
+    );
+    return { ...query, excepted, ignored: [...ignored, ...forbids] };
   }
 
   alwaysDenies(...all: Parameters<Policy['decide']>): boolean {

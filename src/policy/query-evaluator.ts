@@ -102,9 +102,10 @@ export class QueryEvaluator {
     if (decision === 'deny') {
       return { decision, reasons: reasons.length === 0 ? ['no_policy_permits'] : reasons };
     }
-    const needingApproval = reasons.filter((id) => this.ready.approvals.has(id));
+    const binding = reasons.filter((id) => !query.excepted?.includes(id));
+    const needingApproval = binding.filter((id) => this.ready.approvals.has(id));
     if (needingApproval.length > 0) return { decision: 'needs_approval', reasons: needingApproval };
-    const unconfirmed = reasons.filter((id) => this.ready.confirmations.has(id));
+    const unconfirmed = binding.filter((id) => this.ready.confirmations.has(id));
     if (unconfirmed.length === 0) return { decision: 'allow', reasons };
     // Reported as a denial, so that a client that cannot prompt its user needs no special case.
     return { decision: 'deny', reasons: [CONFIRMATION_REQUIRED, ...unconfirmed] };

@@ -2,6 +2,8 @@
 import type { ReadyPolicy } from './validation/check-policy.js';
 
 export const RULE_EFFECTS = ['forbid', 'approval', 'confirm', 'permit'] as const;
+/** What a trial can do to a rule. */
+export const RULE_CHANGES = ['added', 'changed', 'removed'] as const;
 
 export interface Rule {
   readonly id: string;

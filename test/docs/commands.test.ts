@@ -61,6 +61,7 @@ t.test('every documented command exists, with options that its help lists', asyn
         'policy',
         'command',
         'connection',
+        'exception',
         'exp',
         'fleet',
         'key',

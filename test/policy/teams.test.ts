@@ -73,7 +73,7 @@ t.test('the check reports memberships and forbids that miss agents', async (t) =
   t.strictSame(codes(whole, 'in Team::"a"', false), misses);
   t.strictSame(codes(whole, 'in Team::"a"', true), []);
   t.strictSame(codes(whole, '== User::"ann"', true), misses);
-  t.strictSame(codes(whole, 'is User', true), misses);
+  t.strictSame(codes(whole, 'is User', true), [...misses, 'warning permit_overrides_nothing']);
   t.strictSame(codes(whole, 'is Agent', false), []);
   t.strictSame(codes('entity User; entity Agent in [Team];', 'is Agent', true).sort(), [
     'error membership_undeclared',

@@ -51,6 +51,7 @@ import { HOUR_MS, hourlyCounts, hourOf, RULE_WINDOW_MS, type Stop } from './rule
 import { SessionRepositories } from './session-repositories.js';
 import { recordedRepository, repositoriesFile } from './settings.js';
 import { dailyTotals, firstKeptDay, spendReport } from './state.js';
+import { type CountTrial, TrialDocuments } from './trial-counts.js';
 
 const DAYS_DEFAULT = 7;
 /** A hundred engineers make about 1,100,000 model and hook calls in seven days. */
@@ -87,6 +88,7 @@ export function openCallStore(store: Store, clock: Clock, log?: Log): CallStore 
 class CallsActor implements ActorHandlers {
   private readonly store: CallStore;
   private readonly sessions: SessionRepositories;
+  private readonly trials: TrialDocuments;
   private readonly origins: CallOrigins;
   private readonly recordsMax: number;
   /** Pruning is due when records of this weight have been added. */
@@ -104,6 +106,7 @@ class CallsActor implements ActorHandlers {
     const { store, callRetention } = environment;
     this.store = openCallStore(store, clock, environment.log);
     this.sessions = new SessionRepositories(store);
+    this.trials = new TrialDocuments(store);
     this.origins = new CallOrigins(this.store, this.sessions);
     this.recordsMax = callRetention?.recordsMax ?? RECORDS_MAX_DEFAULT;
     this.pruneWeight = Math.min(this.recordsMax * PRUNE_SHARE, store.sql ? Infinity : BLOCK_WEIGHT);
@@ -130,6 +133,7 @@ class CallsActor implements ActorHandlers {
       }
       if (kind === 'reach') return this.reach();
       if (kind === 'ruleCounts') return this.ruleCounts();
+      if (kind === 'trialCounts') return this.trials.get(payload as string);
       const query = payload as ListCalls;
       const kept = { ...query, sinceMs: Math.max(query.sinceMs ?? 0, this.keptSinceMs) };
       if (kind === 'list') return this.list(kept);
@@ -148,8 +152,9 @@ class CallsActor implements ActorHandlers {
     const results = asks.map(({ kind, payload }) => {
       if (kind === 'setRepository') return this.setRepository(payload as SessionRepository);
       if (kind === 'countStops') return this.countStops(payload as Stop[]);
-      if (kind !== 'add')
-        return this.enqueue(() => this.store.eraseCommands(payload as CallFilter));
+      if (kind === 'countTrial') return this.countTrial(payload as CountTrial);
+      if (kind === 'endTrial') return this.enqueue(() => this.trials.delete(payload as string));
+      if (kind !== 'add') return this.eraseCommands(payload as CallFilter);
       const batch = payload as AddCalls;
       return batch.batchId === undefined ? together : this.add(batch);
     });
@@ -228,6 +233,17 @@ class CallsActor implements ActorHandlers {
     return this.enqueue(() =>
       this.store.add({ batchId: undefined, records: [], totals: [], ruleCounts }),
     );
+  }
+
+  private countTrial(counts: CountTrial): Promise<null> {
+    return this.enqueue(() => this.trials.add(counts, this.keptSinceMs));
+  }
+
+  private eraseCommands(filter: CallFilter): Promise<number> {
+    return this.enqueue(async () => {
+      await this.trials.eraseExamples(filter);
+      return this.store.eraseCommands(filter);
+    });
   }
 
   private setRepository({ repository: given, ...session }: SessionRepository): Promise<null> {

@@ -3,6 +3,7 @@ import { actor, read, write } from '#runtime/actors/contract.js';
 import type { CallFilter, CallPosition, Reach, SessionRow, SpendQuery } from './call-store.js';
 import type { RuleCount, Stop } from './rule-counts.js';
 import type { call, spendReport } from './schemas.js';
+import type { CountTrial, TrialCounts } from './trial-counts.js';
 
 export type RecordedCall = View<typeof call>;
 export type SpendReport = View<typeof spendReport>;
@@ -56,6 +57,10 @@ export const calls = actor(
     add: write<AddCalls, boolean>(),
     /** Adds to the rule counts only. It must not be sent again. */
     countStops: write<readonly Stop[], boolean>(),
+    /** It must not be sent again. */
+    countTrial: write<CountTrial, null>(),
+    /** Deletes the counts of the trial with this ID. */
+    endTrial: write<string, null>(),
     /** Applies to the session's calls that arrive later and name no repository. */
     setRepository: write<SessionRepository, null>(),
     /** Removes `command` from some matching records. Returns how many; 0 when none is left. */
@@ -67,5 +72,6 @@ export const calls = actor(
     sessions: read<ListCalls, readonly SessionRow[]>(),
     costliestSessions: read<ListCalls, readonly SessionRow[]>(),
     ruleCounts: read<void, RuleCounts>(),
+    trialCounts: read<string, TrialCounts | null>(),
   },
 );

@@ -6,7 +6,7 @@ export const callsModule = defineModule({
   contract: calls,
   settings: [repositoriesFile],
   stored: {
-    // An import then moves all but the last into their own tables.
+    // An import then moves all but the last two into their own tables.
     documents: [
       'call-batches',
       'call-records',
@@ -14,12 +14,15 @@ export const callsModule = defineModule({
       'call-total',
       'call-rule-count',
       'call-sessions',
+      'call-trial',
     ],
   },
   auditEvents: {},
   writes: {
     add: 'Call records are a log of their own; decisions are audited separately.',
     countStops: 'It only counts decisions, which are audited.',
+    countTrial: 'A trial changes no decision.',
+    endTrial: 'It only deletes the counts of a trial.',
     setRepository: 'It only labels later call records.',
     eraseCommands: 'The decisions actor records `commands.erased` first.',
   },

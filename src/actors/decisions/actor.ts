@@ -70,12 +70,14 @@ import {
   DecisionsState,
   PolicyHolder,
 } from './state.js';
+import type { Trials } from './trials.js';
 
 export interface DecisionsEnvironment extends StreamEnvironment {
   /** The replica ID, for the audit records of policy changes. */
   readonly chaining: { readonly replica: { readonly id: string } };
   /** Undefined: no `--policy-dir`, and every decision is `deny`. */
   readonly policySource: PolicySource | undefined;
+  readonly trials?: Trials | undefined;
 }
 
 const NOTE_POLICY: WriteAsk = { kind: 'notePolicy', payload: undefined };
@@ -102,6 +104,11 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
     decide: (draft, input) => {
       const decided = draft.decide(input);
       this.seen.noteDecision(input);
+      const { hook } = input;
+      if (hook && this.environment.trials?.wantsCalls && 'ref' in decided) {
+        const { state, unit } = draft;
+        draft.forTrial.push({ input, hook, ref: decided.ref, atMs: unit.nowMs, state });
+      }
       return decided;
     },
     listDenied: (draft, input) => {
@@ -142,6 +149,12 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
     policy: (_, digest) => archivedPolicy(this.environment.store, digest),
     activePolicy: () =>
       activePolicy(this.environment.store, this.holder.active, hookSettingsOf(this.holder.active)),
+    trial: async (_, { flush }) => {
+      const { trials } = this.environment;
+      if (flush) await trials?.flush();
+      return trials?.summary ?? null;
+    },
+    recorded: async (_, ref) => (await decisionOf(this.environment.store, ref)) ?? null,
     namedModels: () => this.holder.active?.models ?? [],
     names: async () => ({
       policy: this.holder.active?.names ?? NO_POLICY_NAMES,
@@ -208,13 +221,16 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
   }
 
   /** A new policy becomes active only after its audit record is committed. */
-  committed({ noted }: DecisionsDraft): void {
+  committed({ noted, forTrial }: DecisionsDraft): void {
+    this.environment.trials?.add(forTrial);
     if (noted === undefined) return;
     this.holder.noted(noted);
     this.environment.policySource?.noted?.(noted);
+    void this.environment.trials?.poll(this.holder.active);
   }
 
   async background(): Promise<void> {
+    void this.environment.trials?.poll(this.holder.active);
     const outcome = await this.environment.policySource?.next();
     if (outcome === undefined) return;
     this.holder.found(outcome);

@@ -67,7 +67,7 @@ export const decisionAuditEvents = {
       resource: '`type`, `id` and caller-supplied attributes',
       context: 'caller-supplied context',
       decision: '`allow`, `deny` or `needs_approval`',
-      reasons: 'IDs of the determining policies, or why none applied',
+      reasons: 'IDs of the determining policies, or why none applied, and any exceptions used',
       policy: 'digest of the active policy, or null',
       approval: 'ref of the approval that was redeemed, rejected or already pending, or null',
       expiresAt: 'deadline to approve and redeem it; null if it opens no approval',

@@ -6,6 +6,7 @@ import type { HookSettings } from '#policy/files/halos-file.js';
 import type { Named, PolicyNames } from '#policy/names/references.js';
 import type { CanonicalRequest, PolicyRequest } from '#policy/request/request.js';
 import type { Rule } from '#policy/rules.js';
+import type { TrialSummary } from '#policy/trial.js';
 import type { PolicyFile, PolicyIssue } from '#policy/validation/issue.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
 import type { EvidenceEvent } from '#storage/evidence-store.js';
@@ -113,6 +114,8 @@ export interface Decided {
   readonly mandate?: string;
   /** The `@message` of a policy that denied the request, or requires approval or confirmation. */
   readonly message?: string;
+  /** A rule that stopped the request, and to which its user can request an exception. */
+  readonly exceptable?: string;
   readonly hook?: HookOutcome;
   readonly activity?: HookActivity;
   /** The user can allow the denied call in the console, under `ref`. */
@@ -235,10 +238,14 @@ export const decisions = actor(
      * IDs of the devices whose users may not settle the approval. Fails with `approval_unknown`.
      */
     devicesOf: read<string, readonly string[]>(),
+    /** Null if the ref is not a decision, or its audit record is archived. */
+    recorded: read<string, RequestedDecision | null>(),
     waiting: read<ListWaiting, WaitingPage>(),
     /** A policy's files, by its digest; null if it was never accepted or has been evicted. */
     policy: read<string, readonly PolicyFile[] | null>(),
     activePolicy: read<void, ActivePolicy | null>(),
+    /** Null if no file is on trial. With `flush`, this replica first stores its latest counts. */
+    trial: read<{ readonly flush: boolean }, TrialSummary | null>(),
     /** The models that the active policy's permits name. */
     namedModels: read<void, readonly string[]>(),
     /** The names in the active policy, and those of recent decisions. */

@@ -1,4 +1,5 @@
 /** The decisions of one batch. A request is evaluated, then resolved, then recorded. */
+
 import { canonicalJson } from '#audit/format/canonical-json.js';
 import type { Policy, PolicyOutcome } from '#policy/policy.js';
 import { problemError } from '#runtime/problem.js';
@@ -28,10 +29,13 @@ import { type DecidingProcess, Recording } from './recording.js';
 import { Resolution } from './resolution.js';
 import { SEEN_NAMES, storeSeenNames } from './seen-names.js';
 import type { DecisionsState } from './state.js';
+import type { DecidedCall } from './trials.js';
 
 export class DecisionsDraft {
   /** The policy change that takes effect when the batch commits. */
   noted: PolicyOutcome | undefined;
+  /** The hook calls that a trial gets when the batch commits. */
+  readonly forTrial: DecidedCall[] = [];
   readonly approvals: ApprovalsDraft;
   readonly confirmations: ConfirmationsDraft;
   readonly mandates: MandatesDraft;
@@ -41,7 +45,7 @@ export class DecisionsDraft {
   private readonly recording: Recording;
 
   constructor(
-    private readonly state: DecisionsState,
+    readonly state: DecisionsState,
     readonly unit: OpenUnitOfWork,
     private readonly process: DecidingProcess,
   ) {

@@ -1,4 +1,5 @@
 /** Applies kills and policies to a request. Changes nothing. */
+
 import type { Party } from '#audit/format/event.js';
 import type { Caller } from '#client/admissions/admission-types.js';
 import { type PolicyVerdict, strictness } from '#policy/alias-rules.js';
@@ -7,7 +8,11 @@ import type { Owners, Policy } from '#policy/policy.js';
 import { isAgentType } from '#policy/request/agent-context.js';
 import { isUserType } from '#policy/request/user-name.js';
 import { formerTeamsOf, teamsOf, unconfirmedTeamsOf } from '../directory/teams.js';
+import { EXCEPTION_KIND } from '../requests/exception-kind.js';
+import type { AccessRequest } from '../requests/record.js';
+import { allowsException, requestsFile } from '../requests/settings.js';
 import type { MissingInputs, NormalizedDecide } from './contract.js';
+import { withExceptions } from './exceptions.js';
 import { deprovisionedParty, killedParty, resourceParties } from './kill-history.js';
 import { agentOf, knownUserOf, ownersOfChain, usersOfAgent, usersOfDevices } from './owners.js';
 import { missingPosture, principalPosture } from './posture.js';
@@ -57,13 +62,15 @@ export class Evaluation {
     if (killed !== undefined) return denied(`killed:${killed}`);
     const gone = deprovisionedParty(state.directory, parties);
     if (gone !== undefined) return denied(`deprovisioned:${gone}`);
-    const { decision, reasons } = this.strictestVerdict(input, teams);
+    const { decision, reasons } = this.policyVerdict(input, teams);
     return decision === 'needs_approval'
       ? { input, policy, reasons, parties }
       : { decision, reasons };
   }
 
-  alwaysDenies(input: NormalizedDecide): boolean {
+  alwaysDenies(given: NormalizedDecide): boolean {
+    const excepted = this.exceptions(given).map(({ item }) => item);
+    const input = excepted.length === 0 ? given : exceptedFrom(given, excepted);
     const teams = this.teams(input);
     return this.omissions(input).some((omitted) =>
       this.policy.alwaysDenies(...this.query(input, teams, omitted)),
@@ -76,6 +83,24 @@ export class Evaluation {
     return credential && 'caller' in credential
       ? { ...credential.caller, teams: this.teams(input) }
       : null;
+  }
+
+  private policyVerdict(input: NormalizedDecide, teams: readonly string[]): PolicyVerdict {
+    const verdict = this.strictestVerdict(input, teams);
+    if (verdict.decision === 'allow' || this.state.grants.isEmpty) return verdict;
+    return withExceptions(verdict, this.exceptions(input), (excepted) =>
+      this.strictestVerdict(exceptedFrom(input, excepted), teams),
+    );
+  }
+
+  /** The active exceptions of the request's users, to rules that still allow one. */
+  private exceptions(input: NormalizedDecide): readonly AccessRequest[] {
+    const { state, policy, nowMs } = this;
+    if (state.grants.isEmpty) return [];
+    const { offers } = policy.settings(requestsFile);
+    return granteesOf(input, policy.ownersOf(input.request.principal))
+      .flatMap((user) => state.grants.of(user, state.directory, nowMs))
+      .filter(({ kind, item }) => kind === EXCEPTION_KIND && allowsException(offers, item));
   }
 
   private strictestVerdict(input: NormalizedDecide, teams: readonly string[]): PolicyVerdict {
@@ -107,11 +132,8 @@ export class Evaluation {
   ): Parameters<Policy['decide']> {
     const { state, policy, nowMs } = this;
     const agent = agentOf(input);
-    const grantsOf = ({ users, devices }: Owners) => {
-      if (state.grants.isEmpty) return [];
-      const all = agent ? usersOfAgent(agent) : [...users, ...usersOfDevices(input, devices)];
-      return state.grantsOf(all, nowMs);
-    };
+    const grantsOf = (owners: Owners) =>
+      state.grants.isEmpty ? [] : state.grantsOf(granteesOf(input, owners), nowMs);
     const all = policy.settings(teamsFile);
     const without = (names: readonly string[]) =>
       omitted.length === 0 ? names : names.filter((team) => !omitted.includes(team));
@@ -174,6 +196,16 @@ export class Evaluation {
       ids.flatMap((id) => (id ? { type, id } : [])),
     );
   }
+}
+
+/** The users whose grants apply to a request. */
+function granteesOf(input: NormalizedDecide, { users, devices }: Owners): readonly string[] {
+  const agent = agentOf(input);
+  return agent ? usersOfAgent(agent) : [...users, ...usersOfDevices(input, devices)];
+}
+
+function exceptedFrom(input: NormalizedDecide, excepted: readonly string[]): NormalizedDecide {
+  return { ...input, request: { ...input.request, excepted } };
 }
 
 /** The user or the agents whose teams apply to a request. */

@@ -9,6 +9,7 @@ import type { CallRounds } from './call-rounds.js';
 import type { Decided, NormalizedDecide } from './contract.js';
 import type { Evaluation } from './evaluation.js';
 import { isMasked, maskedRecord, type RecordedData, recordedData } from './exact-request.js';
+import { exceptableRule, isExceptionReason } from './exceptions.js';
 import type { ConfirmationsDraft } from './hooks/confirmations.js';
 import { recordedHook } from './hooks/evaluation.js';
 import { messageFor } from './hooks/readings.js';
@@ -106,6 +107,7 @@ export class Recording {
     const approval = input.arguments && (opens ? ref : outcome.approval);
     const isExplained = decision !== 'allow' || input.hookOutcome?.confirm;
     const message = isExplained ? messageFor(policy, reasons) : undefined;
+    const exceptable = isExplained && policy ? exceptableRule(policy, reasons) : undefined;
     const isConfirmable = this.drafts.confirmations.note(input, { ref, decision, message });
     return {
       decision,
@@ -115,6 +117,7 @@ export class Recording {
       ...(approval && { approval }),
       ...(use && { mandate: use.mandate.id }),
       ...(message && { message }),
+      ...(exceptable && { exceptable }),
       ...(input.hookOutcome && { hook: input.hookOutcome }),
       ...(isConfirmable && { isConfirmable }),
       ...(hook && { activity: hook.activity }),
@@ -124,12 +127,16 @@ export class Recording {
 
   private hookRecord(
     input: NormalizedDecide,
-    { decision, approval, use }: Outcome,
+    { decision, reasons, approval, use }: Outcome,
     data: RecordedData,
   ): HookRecord | undefined {
     if (input.hook === undefined) return undefined;
     const { holder, recorder } = this.process;
-    const isAllowed = decision === 'allow' && approval === undefined && use === undefined;
+    const isAllowed =
+      decision === 'allow' &&
+      approval === undefined &&
+      use === undefined &&
+      !reasons.some(isExceptionReason);
     const omitsText =
       isAllowed && holder.active?.settings(auditLogFile).allowedCommands === 'programs';
     return hookRecord(input, data, { recorder, atMs: this.unit.nowMs, omitsText });

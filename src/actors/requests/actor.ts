@@ -30,11 +30,12 @@ import { decideRequests } from './decide.js';
 import { type DeliveryEnvironment, notificationOutbox } from './delivery.js';
 import { RequestsDraft } from './draft.js';
 import { accessEdit } from './edit-files.js';
+import { EXCEPTION_KIND } from './exception-kind.js';
 import { requestProblems } from './problems.js';
 import { accessProposals, withProposals } from './proposal.js';
 import { isForLead } from './raises.js';
 import { type AccessRequest, REQUESTS_STREAM, requestStateOf } from './record.js';
-import { type RequestSettings, requestsFile } from './settings.js';
+import { allowsException, type Offer, type RequestSettings, requestsFile } from './settings.js';
 import { applyRecord, insertionIndex, RequestsState, unrecordedEnds, viewOf } from './state.js';
 
 export interface RequestsEnvironment
@@ -62,8 +63,15 @@ export function requestsActor(
       forgeDestination(environment, accessProposals, (change) => accessEdit(change, rolesFile)),
     ),
   ];
-  const shown = (views: readonly RequestView[], isStale?: boolean) =>
-    withProposals(store, settings.of(requestsFile).offers, views, isStale);
+  const shown = (views: readonly RequestView[], isStale?: boolean) => {
+    const { offers } = settings.of(requestsFile);
+    return withProposals(
+      store,
+      offers,
+      views.map((view) => withSuspension(view, offers)),
+      isStale,
+    );
+  };
   const parts = (): StreamParts<
     typeof requests,
     RequestsState,
@@ -120,6 +128,11 @@ export function requestsActor(
   });
 }
 
+function withSuspension(view: RequestView, offers: readonly Offer[]): RequestView {
+  const isException = view.kind === EXCEPTION_KIND && view.status === 'approved';
+  return isException && !allowsException(offers, view.item) ? { ...view, suspended: true } : view;
+}
+
 function getRequest(
   state: RequestsState,
   { id, ofUser }: GetRequest,
@@ -133,14 +146,14 @@ function getRequest(
 
 function listRequests(
   state: RequestsState,
-  { limit, after, user, status }: ListRequests,
+  { limit, after, user, status, kind }: ListRequests,
   nowMs: number,
   isWanted: (request: AccessRequest) => boolean = () => true,
 ): readonly RequestView[] {
   const found: RequestView[] = [];
   for (const request of newestFirst(state, after, user)) {
     if (found.length === limit) break;
-    if (!isWanted(request)) continue;
+    if (!isWanted(request) || (kind !== undefined && request.kind !== kind)) continue;
     const matches =
       status === undefined || requestStateOf(request, state.directory, nowMs).status === status;
     if (matches) found.push(viewOf(request, state.directory, nowMs));

@@ -10,7 +10,7 @@ type Request = Received<typeof accessRequest>;
 
 const COLUMNS: ReadonlyArray<Column<Request>> = [
   { heading: 'ID', value: ({ id }) => id },
-  { heading: 'STATUS', value: ({ status }) => status },
+  { heading: 'STATUS', value: statusOf },
   { heading: 'USER', value: ({ user }) => user },
   { heading: 'WHAT', value: whatOf },
   { heading: 'FOR', value: timeOf },
@@ -25,13 +25,25 @@ export function requestListOutput(value: unknown, requests: readonly Request[]):
   return { value, text };
 }
 
+const EXCEPTION_COLUMNS: ReadonlyArray<Column<Request>> = [
+  { heading: 'RULE', value: ({ item, suspended }) => (suspended ? `${item} (suspended)` : item) },
+  { heading: 'USER', value: ({ user }) => user },
+  timeColumn('UNTIL', untilOf),
+  { heading: 'GRANTED BY', value: ({ decision }) => decision?.by ?? '' },
+  { heading: 'REASON', value: ({ reason }) => reason },
+];
+
+export function exceptionsText(all: readonly Request[]): string {
+  return all.length === 0 ? 'No active exceptions.\n' : tableText(EXCEPTION_COLUMNS, all);
+}
+
 export function requestOutput(response: unknown): CommandOutput {
   const value = readAs(accessRequest, response);
-  const { id, status, user, reason, askedBy, askedAt } = value;
+  const { id, user, reason, askedBy, askedAt } = value;
   const { decision, expiresAt, endedAt, endedBy, endReason } = value;
   const facts: [string, string][] = [
     ['id', id],
-    ['status', status],
+    ['status', statusOf(value)],
     ['user', user],
     ['what', whatOf(value)],
     ['for', timeOf(value)],
@@ -52,6 +64,10 @@ export function requestOutput(response: unknown): CommandOutput {
     ]);
   }
   return { value, text: factsText([...facts, ...pullRequestFacts(value.pullRequest)]) };
+}
+
+function statusOf({ status, suspended }: Request): string {
+  return suspended ? 'suspended' : status;
 }
 
 function whatOf({ kind, item, raise }: Request): string {

@@ -5,8 +5,10 @@ import type { GivenOptions, OptionSpec } from '#cli/options/option-table.js';
 import { parseDurationMs } from '#cli/options/option-values.js';
 import { reasonOf } from '#cli/options/reason-option.js';
 import type { CommandGroup, CommandSpec } from '#cli/program/command.js';
+import { printable } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
-import { requestListOutput, requestOutput } from './cli-output.js';
+import { exceptionsText, requestListOutput, requestOutput } from './cli-output.js';
+import { EXCEPTION_KIND } from './exception-kind.js';
 import { accessRequest, STATUSES } from './schemas.js';
 
 const PATH = '/api/v1/requests';
@@ -16,6 +18,11 @@ const REASON: OptionSpec<'reason'> = {
   name: 'reason',
   value: 'TEXT',
   help: 'Reason, recorded in the audit log (required)',
+};
+const FOR: OptionSpec<'for'> = {
+  name: 'for',
+  value: 'TIME',
+  help: 'Duration, such as 2h (default 1h, capped at the maximum)',
 };
 /** Deliberately wide: the server enforces each item's maximum. */
 const TIME_BOUNDS = { minMs: 1_000, maxMs: 365 * 86_400_000 };
@@ -53,11 +60,7 @@ const CREATE: CommandSpec = {
   description: 'Request an item listed in requests.yaml, such as role approver',
   options: [
     { name: 'user', value: 'USER', help: 'User who gets access (required with an admin token)' },
-    {
-      name: 'for',
-      value: 'TIME',
-      help: 'Duration, such as 2h (default 1h, capped at the maximum)',
-    },
+    FOR,
     REASON,
   ],
   prepare: ({ words: [kind, item], given }) => {
@@ -111,6 +114,72 @@ export const REQUEST_COMMANDS: CommandGroup = {
     actionCommand('end'),
   ],
 };
+
+const HOLDER: OptionSpec<'user'> = {
+  name: 'user',
+  value: 'USER',
+  help: 'User whose agents it covers (required)',
+};
+const ACTIVE_EXCEPTIONS = { kind: EXCEPTION_KIND, status: 'approved' };
+
+const LIST_EXCEPTIONS: CommandSpec = {
+  usage: 'list',
+  description: 'List the active exceptions (default)',
+  isDefault: true,
+  options: [LIMIT],
+  prepare: ({ given }) => {
+    const query = { ...ACTIVE_EXCEPTIONS, limit: limitOf(given) };
+    return async (api) => {
+      const value = await fetchItems(api, PATH, accessRequest, query, PAGE_LIMIT_MAX);
+      return { value, text: exceptionsText(value.items) + moreText(value.more, query.limit) };
+    };
+  },
+};
+
+const GRANT_EXCEPTION: CommandSpec = {
+  usage: 'grant <rule>',
+  description: 'Exempt another user from a rule that requests.yaml lists',
+  options: [HOLDER, FOR, REASON],
+  prepare: ({ words: [rule], given }) => {
+    const body = { rule, user: holderIn(given), ...timeIn(given), reason: reasonOf(given) };
+    return forKnownUser(body.user, async (api) =>
+      requestOutput(await api.post('/api/v1/exceptions', body)),
+    );
+  },
+};
+
+const END_EXCEPTION: CommandSpec = {
+  usage: 'end <rule>',
+  description: 'End a user’s exceptions to a rule before they expire',
+  options: [HOLDER, REASON],
+  prepare: ({ words: [rule], given }) => {
+    const user = holderIn(given);
+    const reason = reasonOf(given);
+    const query = { ...ACTIVE_EXCEPTIONS, user, limit: Number.MAX_SAFE_INTEGER };
+    return forKnownUser(user, async (api) => {
+      const { items } = await fetchItems(api, PATH, accessRequest, query, PAGE_LIMIT_MAX);
+      const ended = items.filter(({ item }) => item === rule).map(({ id }) => id);
+      for (const id of ended) await api.post(`${pathOf(id)}/end`, { reason });
+      const hasFailed = ended.length === 0;
+      const line = hasFailed
+        ? `${user} has no active exception to ${rule}.`
+        : `Ended. ${rule} applies to ${user} again.`;
+      return { value: { ended }, text: `${printable(line)}\n`, hasFailed };
+    });
+  },
+};
+
+export const EXCEPTION_COMMANDS: CommandGroup = {
+  name: 'exception',
+  description: 'Exempt a user from one policy rule for a limited time',
+  commands: [LIST_EXCEPTIONS, GRANT_EXCEPTION, END_EXCEPTION],
+};
+
+function holderIn(given: GivenOptions<string>): string {
+  const user = given.text('user');
+  if (!user) throw new UsageError('--user is required');
+  return user;
+}
 
 function timeIn(given: GivenOptions<string>): { readonly seconds?: number } {
   const text = given.text('for');

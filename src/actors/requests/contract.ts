@@ -22,6 +22,11 @@ export interface CreateRequest extends ByAdmin {
   readonly raise?: { readonly subject: string; readonly amount: number };
 }
 
+/** Creates and approves an exception. Codes: those of both steps. */
+export interface GrantException extends Omit<CreateRequest, 'kind' | 'raise'> {
+  readonly temporary?: TemporaryRoles;
+}
+
 /** The usage row that approving or ending a budget request must lock; see `raisedRowOf`. */
 export interface WithRaisedRow {
   readonly raised?: BudgetSubject | undefined;
@@ -74,6 +79,7 @@ export interface ListRequests {
   readonly after: string;
   readonly user?: string;
   readonly status?: RequestStatus;
+  readonly kind?: string | undefined;
 }
 
 /** With `ofUser`, finds only a request for that user. */
@@ -101,6 +107,7 @@ export const requests = actor(
     create: write<CreateRequest, CreatedRequest>({ replaysItself: true }),
     /** Waits for caches like a revocation, so that afterward no replica denies the new access. */
     approve: write<DecideRequest, DecidedRequest>({ revokes: true }),
+    grantException: write<GrantException, DecidedRequest>({ revokes: true }),
     deny: write<DecideRequest, DecidedRequest>(),
     end: write<EndRequest, DecidedRequest>({ operator: true, revokes: true, usesReserve: true }),
     /**

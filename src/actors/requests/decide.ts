@@ -1,5 +1,5 @@
 import type { Party } from '#audit/format/event.js';
-import { mayActAs, type Role } from '#identity/roles.js';
+import type { Role } from '#identity/roles.js';
 import { canonicalUser } from '#policy/request/user-name.js';
 import { problemError } from '#runtime/problem.js';
 import { uuidV7 } from '#runtime/random.js';
@@ -7,16 +7,19 @@ import { eventTime, isAdministrator, SERVER } from '#storage/writes/audit-event-
 import type { Writes } from '#storage/writes/stream.js';
 import { directoryProblems } from '../directory/problems.js';
 import { wasDeprovisionedSince } from '../directory/user-block.js';
+import { backingOf, dependencyOn, requireHeld, requireOther } from './approver-checks.js';
 import type {
   CreatedRequest,
   CreateRequest,
   DecidedRequest,
   DecideRequest,
   EndRequest,
+  GrantException,
   requests,
 } from './contract.js';
 import type { RequestsDraft } from './draft.js';
-import { backingGrants, cappedBy } from './grants.js';
+import { EXCEPTION_KIND } from './exception-kind.js';
+import { cappedBy } from './grants.js';
 import type { NotificationEvent } from './notifications.js';
 import { requestProblems } from './problems.js';
 import {
@@ -29,7 +32,7 @@ import {
   raiseEndsAtMs,
   revertRaise,
 } from './raises.js';
-import { type AccessRequest, holdersOf, ROLE_KIND } from './record.js';
+import { type AccessRequest, ROLE_KIND } from './record.js';
 import { SECONDS_DEFAULT } from './settings.js';
 
 /** The most items that an error message lists. */
@@ -48,6 +51,10 @@ function longestSeconds(
   const { offers } = settings;
   const listed = offers.find((offer) => offer.kind === kind && offer.item === item);
   if (listed !== undefined) return listed.seconds;
+  if (kind === EXCEPTION_KIND) {
+    const detail = `requests.yaml does not list this rule with the kind ${EXCEPTION_KIND}.`;
+    throw problemError(requestProblems.request_not_listed, detail);
+  }
   const named = offers.slice(0, ITEMS_NAMED_MAX).map((offer) => `${offer.kind} ${offer.item}`);
   const more = offers.length > named.length ? ', …' : '';
   throw problemError(
@@ -146,60 +153,39 @@ function requireDecidable(draft: RequestsDraft, { id, by, team }: DecideRequest)
   if (team !== undefined && !isForLead(draft.teamBudgets, request, by.id, [team], draft.nowMs)) {
     throw problemError(requestProblems.request_unknown);
   }
-  requireOther(draft, request, by);
+  const { user, askedByType, askedBy } = request;
+  const isByOther = isAdministrator({ type: askedByType, id: askedBy });
+  requireOther(draft, isByOther ? [user, canonicalUser(askedBy)] : [user], by);
   return request;
 }
 
-/**
- * Separation of duties: neither the requester nor the recipient may decide, even with an admin
- * token named after them.
- */
-function requireOther(draft: RequestsDraft, request: AccessRequest, by: Party): void {
-  const { user, askedByType: type, askedBy: id } = request;
-  const interested = [user];
-  if (isAdministrator({ type, id })) interested.push(canonicalUser(id));
-  const names = draft.namesOf(canonicalUser(by.id));
-  if (interested.some((party) => names.includes(party)))
-    throw problemError(requestProblems.request_own);
-}
-
-function requireHeld({ kind, item }: AccessRequest, roles: readonly Role[]): void {
-  if (kind !== ROLE_KIND || mayActAs(roles, item as Role)) return;
-  throw problemError(requestProblems.role_not_held);
-}
-
-/** The approver's temporary grants that this approval relies on, checked again under the lock. */
-function backingOf(
-  draft: RequestsDraft,
-  { kind, item }: AccessRequest,
-  { by, temporary }: DecideRequest,
-): readonly AccessRequest[] {
-  if (temporary === undefined) return [];
-  const needed: Role[] = kind === ROLE_KIND ? ['approver', item as Role] : ['approver'];
-  const own = draft.active(({ user }) => user === by.id);
-  const backing = backingGrants(own, temporary.permanent, needed);
-  if (backing === undefined) throw problemError(requestProblems.role_not_held);
-  return backing;
-}
-
-function dependencyOn(
-  backing: readonly AccessRequest[],
-): Pick<AccessRequest, 'backedBy' | 'backers'> {
-  if (backing.length === 0) return {};
-  return {
-    backedBy: backing.map(({ id }) => id),
-    backers: [...new Map(backing.flatMap(holdersOf))],
-  };
-}
-
 function approve(draft: RequestsDraft, input: DecideRequest): DecidedRequest {
-  const { by, reason, roles } = input;
   const request = requireDecidable(draft, input);
   if (draft.stateOf(request).status !== 'pending') return unchanged(draft, request);
   if (isRaise(request)) return approveRaise(draft, request, input);
-  requireHeld(request, roles);
+  requireHeld(request, input.roles);
   requireTime(request.seconds, longestSeconds(draft, request));
-  const backing = backingOf(draft, request, input);
+  const { kind, item } = request;
+  const needed: Role[] = kind === ROLE_KIND ? ['approver', item as Role] : ['approver'];
+  return activate(draft, request, input, backingOf(draft, needed, input));
+}
+
+/** The administrator is the second person. A pending request of the user is approved instead. */
+function grantException(draft: RequestsDraft, input: GrantException): DecidedRequest {
+  requireOther(draft, [input.user], input.by);
+  const backing = backingOf(draft, ['admin'], input);
+  const wanted = { ...input, kind: EXCEPTION_KIND };
+  const { seconds } = termsOf(draft, wanted);
+  const request = requireRequest(draft, createOne(draft, wanted).request.id);
+  return activate(draft, { ...request, seconds }, input, backing);
+}
+
+function activate(
+  draft: RequestsDraft,
+  request: AccessRequest,
+  { by, reason }: Pick<DecideRequest, 'by' | 'reason'>,
+  backing: readonly AccessRequest[],
+): DecidedRequest {
   const endsAtMs = cappedBy(backing, draft.nowMs + request.seconds * MS_PER_SECOND);
   const data = { ...named(request), endsAt: eventTime(endsAtMs), reason };
   const ref = draft.unit.evidence.record({ kind: 'access-request.approved', by, data });
@@ -341,6 +327,7 @@ function unchanged(draft: RequestsDraft, request: AccessRequest): DecidedRequest
 export const decideRequests: Writes<typeof requests, RequestsDraft, RequestsDraft['settings']> = {
   create,
   approve: { rows: raisedRows, decide: approve },
+  grantException,
   deny,
   end: { rows: raisedRows, decide: end },
   endOver,

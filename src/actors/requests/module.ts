@@ -14,6 +14,7 @@ export const requestsModule = defineModule({
   writes: {
     create: ['access-request.made'],
     approve: ['access-request.approved', 'budget.limit-set'],
+    grantException: ['access-request.made', 'access-request.approved'],
     deny: ['access-request.denied'],
     end: ['access-request.ended', 'budget.limit-set', 'budget.limit-removed'],
     endOver: ['access-request.ended'],

@@ -9,6 +9,7 @@ import {
 import { fromJson } from '#runtime/json.js';
 import type { Store } from '#storage/store.js';
 import type { RequestView } from './contract.js';
+import { EXCEPTION_KIND } from './exception-kind.js';
 import { type AccessRequest, ROLE_KIND } from './record.js';
 import type { Offer } from './settings.js';
 
@@ -25,6 +26,7 @@ export function proposes(
   offers: readonly Offer[],
   { kind, item }: Pick<AccessChange, 'kind' | 'item'>,
 ): boolean {
+  if (kind === EXCEPTION_KIND) return false;
   return offers.some((offer) => offer.kind === kind && offer.item === item && offer.pullRequest);
 }
 

@@ -14,6 +14,7 @@ import { ageHeader, STALE_HEADERS, staleOption, staleQuery } from '#http/routes/
 import {
   fields,
   integerBetween,
+  name,
   nameWithText,
   timeText,
   userName,
@@ -41,6 +42,14 @@ const pages = paging('Requests', BY_KEY);
 const byId = fields({ id: accessRequest.schema.id });
 const reasoned = { struct: fields({ reason: nameWithText('Human-readable reason.') }) };
 
+const duration = optional(
+  integerBetween(
+    1,
+    Number.MAX_SAFE_INTEGER,
+    'The duration. Default: one hour, or the item’s maximum if shorter.',
+  ),
+);
+
 const createRequest = defineRoute({
   operationId: 'createRequest',
   summary: 'Request a role or other access for a limited time',
@@ -52,13 +61,7 @@ const createRequest = defineRoute({
       kind: accessRequest.schema.kind,
       item: accessRequest.schema.item,
       reason: nameWithText('The reason, shown to approvers.'),
-      seconds: optional(
-        integerBetween(
-          1,
-          Number.MAX_SAFE_INTEGER,
-          'The duration. Default: one hour, or the item’s maximum if shorter.',
-        ),
-      ),
+      seconds: duration,
       user: optional(userName()),
     }),
     example: { kind: 'role', item: 'viewer', reason: 'On call tonight.', user: 'ann@example.com' },
@@ -120,6 +123,7 @@ const listRequests = defineRoute({
   query: fields({
     ...pages.query,
     ...staleQuery,
+    kind: optional(accessRequest.schema.kind),
     status: optional(word(STATUSES, 'Only requests with this status.')),
     user: optional(userName()),
   }),
@@ -135,7 +139,7 @@ const listRequests = defineRoute({
   caching: 'private-entity-tag',
   handle: async (call, { ask }) => {
     const { limit, after = '' } = pages.parse(call.query);
-    const { status, user: specified } = call.query;
+    const { status, kind, user: specified } = call.query;
     const only = (await resolveRequester(call, ask)).onlyUser('viewer');
     const user = only ?? specified;
     const isOthers = only !== undefined && specified !== undefined && specified !== only;
@@ -143,6 +147,7 @@ const listRequests = defineRoute({
       ? { items: [] }
       : await ask(requests).page({
           after,
+          kind,
           limit: limit + 1,
           ...staleOption(call.query),
           ...(user === undefined ? {} : { user }),
@@ -212,6 +217,43 @@ function decideRoute(word: keyof typeof DECIDING): Route {
     },
   });
 }
+
+const grantException = defineRoute({
+  operationId: 'grantException',
+  summary: 'Exempt another user’s agents from one rule for a limited time',
+  method: 'POST',
+  path: '/api/v1/exceptions',
+  callers: ['admin'],
+  body: {
+    struct: fields({
+      rule: name('The rule’s `@id`.'),
+      user: userName(),
+      reason: reasoned.struct.schema.reason,
+      seconds: duration,
+    }),
+    example: { rule: 'no-publishing', user: 'ann@example.com', reason: 'CI is down.' },
+  },
+  answers: [{ status: 201, description: 'The approved access request.', body: accessRequest }],
+  problems: [
+    requestProblems.request_not_listed,
+    requestProblems.request_too_long,
+    requestProblems.request_own,
+    requestProblems.role_not_held,
+    requestProblems.requests_awaited,
+    directoryProblems.user_inactive,
+  ],
+  handle: async (call, { ask }) => {
+    const { rule: item, user, reason, seconds } = call.body;
+    const { as } = await resolveRequester(call, ask);
+    const terms = { item, user, reason, ...(seconds && { seconds }) };
+    const { request, ref } = await ask(requests).grantException({
+      ...terms,
+      ...as,
+      ...temporaryRoles(call.caller),
+    });
+    return { status: 201, view: request, ...(ref && { ref }) };
+  },
+});
 
 const endRequest = defineRoute({
   operationId: 'endRequest',
@@ -307,4 +349,5 @@ export const requestRoutes: readonly Route[] = [
   decideRoute('approve'),
   decideRoute('deny'),
   endRequest,
+  grantException,
 ];

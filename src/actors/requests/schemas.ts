@@ -18,7 +18,7 @@ export const accessRequest = fields({
   id: name('The request ID.'),
   status: enums(STATUSES),
   user: userName(),
-  kind: name('`role`, `budget`, or another kind from `requests.yaml`.'),
+  kind: name('`role`, `budget`, `rule-exception`, or another kind from `requests.yaml`.'),
   item: name('The requested item.'),
   reason: name('The stated reason.'),
   raise: optional(
@@ -36,6 +36,9 @@ export const accessRequest = fields({
   endedAt: optional(time('When it ended.')),
   endedBy: optional(name('Who ended it early.')),
   endReason: optional(name('The stated reason.')),
+  suspended: optional(
+    yesOrNo('An approved exception has no effect, because its rule is no longer listed.'),
+  ),
   proposesPermanentAccess: optional(
     yesOrNo('For a pending request: approval also opens a pull request for permanent access.'),
   ),

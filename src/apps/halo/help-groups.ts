@@ -28,6 +28,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
   'Device commands:': ['devices', 'enroll-token', 'fleet', 'profile'],
   'Policy and approval commands:': [
     'policy',
+    'exception',
     'check',
     'approvals',
     'approve',

@@ -23,7 +23,7 @@ import { waitForGateways } from '#actors/gateways/kill-wait.js';
 import { killListCommands } from '#actors/kill-list/commands.js';
 import { LEADER_COMMANDS } from '#actors/leader/commands.js';
 import { EXP_COMMANDS } from '#actors/releases/commands.js';
-import { REQUEST_COMMANDS } from '#actors/requests/commands.js';
+import { EXCEPTION_COMMANDS, REQUEST_COMMANDS } from '#actors/requests/commands.js';
 import { SESSION_COMMANDS } from '#actors/sessions/commands.js';
 import { LOGIN_LINK_COMMAND } from '#actors/sessions/sign-in/commands.js';
 import { COMMAND_TEXT_COMMANDS } from '#apps/server/hooks/commands.js';
@@ -58,7 +58,7 @@ export const MODULE_COMMANDS: Readonly<
   directory: [{ ...USER_COMMANDS, commands: [LIST_USERS_COMMAND, ...USER_COMMANDS.commands] }],
   sessions: [LOGIN_LINK_COMMAND, SESSION_COMMANDS],
   agents: [TEAMS_COMMAND, TOKEN_COMMANDS],
-  requests: [REQUEST_COMMANDS],
+  requests: [REQUEST_COMMANDS, EXCEPTION_COMMANDS],
   'kill-list': killListCommands(waitForGateways),
   gateways: [GATEWAY_COMMANDS],
   decisions: [...decisionCommands(withDecisions), mandateCommands(withDecisions)],

@@ -7,22 +7,30 @@ import type { ObservedNames } from '#policy/names/name-check.js';
 import { acceptPolicy, type Policy } from '#policy/policy.js';
 import type { PolicyIssue } from '#policy/validation/issue.js';
 import { CodedError } from '#runtime/failure.js';
+import { issueLine } from './policy-issues.js';
 import { withNameIssues } from './policy-names.js';
 
+export interface PolicyCheck {
+  readonly policy: Policy | undefined;
+  readonly digest: string;
+  readonly issues: readonly PolicyIssue[];
+  readonly observed: ObservedNames | undefined;
+  readonly output: CommandOutput;
+}
+
+/** Ignores trials. */
 export async function checkPolicy(
   directory: string,
   observe: () => Promise<ObservedNames | undefined> = async () => undefined,
-): Promise<{ policy: Policy | undefined; digest: string; output: CommandOutput }> {
+): Promise<PolicyCheck> {
   const files = await readPolicyDirectory(directory).catch((error: Error) => {
     throw new CodedError('policy_unreadable', error.message);
   });
   const { policy, digest, issues: found } = acceptPolicy(files, SETTINGS_FILES);
-  const issues = policy ? withNameIssues(found, policy.names, await observe()) : found;
+  const observed = policy && (await observe());
+  const issues = policy ? withNameIssues(found, policy.names, observed) : found;
   const accepted = policy !== undefined;
-  const lines = issues.map(
-    ({ severity, code, file, line, column, message }: PolicyIssue) =>
-      `${file}:${line}:${column}: ${severity}: ${message} (${code})`,
-  );
+  const lines = issues.map(issueLine);
   const settings = files.filter(({ name }) => SETTINGS_NAMES.includes(name));
   const settingsText = settings.map(({ name }) => `, ${name}`).join('');
   const verdict = accepted
@@ -33,5 +41,5 @@ export async function checkPolicy(
     text: [...lines, verdict, ''].join('\n'),
     hasFailed: !accepted,
   };
-  return { policy, digest, output };
+  return { policy, digest, issues, observed, output };
 }

@@ -12,6 +12,7 @@ import type { CommandGroup } from '#cli/program/command.js';
 import { type CommandSpec, Offline } from '#cli/program/command.js';
 import { printable } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
+import { TRIAL } from './policy-trial.js';
 
 const CHECK: CommandSpec = {
   usage: 'check <DIR>',
@@ -21,7 +22,9 @@ const CHECK: CommandSpec = {
     return new Offline(async (output, _, openApi) => {
       const { checkPolicy } = await import('./policy-check.js');
       const { fetchObservedNames } = await import('./policy-names.js');
-      return (await checkPolicy(directory, () => fetchObservedNames(openApi, output))).output;
+      const { checkProposed, withTrial } = await import('./policy-proposed.js');
+      const active = await checkPolicy(directory, () => fetchObservedNames(openApi, output));
+      return withTrial(active.output, (await checkProposed(directory, active))?.output);
     });
   },
 };
@@ -34,9 +37,8 @@ const TEST: CommandSpec = {
     const tests = file === undefined ? join(directory, 'tests.yaml') : parsePath('FILE', file);
     return new Offline(async () => {
       const { checkPolicy } = await import('./policy-check.js');
-      const { policy, output } = await checkPolicy(directory);
-      const { testPolicy } = await import('./policy-tests.js');
-      return policy === undefined ? output : testPolicy(policy, tests);
+      const { testBoth } = await import('./policy-proposed.js');
+      return testBoth(directory, await checkPolicy(directory), tests);
     });
   },
 };
@@ -93,7 +95,7 @@ const SHOW: CommandSpec = {
 export const POLICY_COMMANDS: CommandGroup = {
   name: 'policy',
   description: 'Validate policies before deployment, and show accepted policies',
-  commands: [CHECK, TEST, STARTER, SYNC, SHOW],
+  commands: [CHECK, TEST, TRIAL, STARTER, SYNC, SHOW],
 };
 
 function fileText({ name, text }: { readonly name: string; readonly text: string }): string {

@@ -22,6 +22,8 @@ import {
   FILES_MAX,
   isInIgnoredFolder,
   POLICY_BYTES_MAX,
+  readTrials,
+  TRIALS_MAX,
 } from '#apps/server/policy/policy-directory.js';
 import {
   ORIGIN_FILE,
@@ -32,14 +34,14 @@ import {
 import { replacePrivateFile } from '#cli/files/private-file.js';
 import type { CommandOutput } from '#cli/program/command.js';
 import { printable } from '#cli/program/console.js';
-import { intendedFileName, isPolicyFile } from '#policy/files/file-names.js';
+import { intendedFileName, isPolicyFile, trialFileName } from '#policy/files/file-names.js';
 import { systemFileSystem } from '#runtime/files/file-system.js';
 import { systemRandom } from '#runtime/random.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { lockDirectory } from '#storage/file/directory/directory-lock.js';
 import { type Entry, PolicyBranch } from './policy-branch.js';
 import { checkPolicy } from './policy-check.js';
-import { testPolicy } from './policy-tests.js';
+import { checkProposed, testActive } from './policy-proposed.js';
 
 const LINK = 'current';
 const TESTS = 'tests.yaml';
@@ -78,10 +80,10 @@ async function syncLocked(directory: string, source: Source): Promise<CommandOut
     commit = await git.fetch(repository, branch);
     const isSame = deployed?.commit === commit && deployed.folder === folder;
     if (isSame) await saveOrigin(current, { ...source, commit, digest: deployed.digest });
-    else await deploy(directory, git, { branch, folder, commit });
+    const trial = isSame ? '' : await deploy(directory, git, { branch, folder, commit });
     const tested = existsSync(join(current, TESTS));
     const note = tested ? '' : `no examples were run: the policy directory has no ${TESTS}\n`;
-    const text = `${isSame ? 'unchanged' : 'deployed'}: commit ${commit}\n${note}`;
+    const text = `${isSame ? 'unchanged' : 'deployed'}: commit ${commit}\n${note}${trial}`;
     return { value: { commit, deployed: !isSame, tested }, text };
   } catch (error) {
     const reason = (error as Error).message.trim().slice(0, REASON_LENGTH_MAX);
@@ -94,23 +96,28 @@ async function syncLocked(directory: string, source: Source): Promise<CommandOut
   }
 }
 
-/** Throws the reason if the commit's policy is not acceptable. */
+/** Throws the reason if the commit's policy is not acceptable. Returns the report on its trials. */
 async function deploy(
   directory: string,
   git: PolicyBranch,
   origin: Pick<PolicyOrigin, 'branch' | 'folder' | 'commit'>,
-): Promise<void> {
-  const entries = policyEntries(await git.list(origin.commit, origin.folder));
+): Promise<string> {
+  const all = await git.list(origin.commit, origin.folder);
+  const entries = policyEntries(all);
   // A version stays until the run after the one that replaced it, as the server may be reading it.
   await removeOldVersions(directory);
   const version = await mkdtemp(join(directory, VERSION_PREFIX));
   for (const entry of entries) {
     await writeFile(join(version, entry.path), await git.read(entry), { flush: true });
   }
-  const { policy, digest, output } = await checkPolicy(version);
+  const omitted = await writeTrials(version, git, all);
+  const checked = await checkPolicy(version);
+  const { policy, digest, output } = checked;
   if (policy === undefined) throw new Error(output.text);
   const tests = join(version, TESTS);
-  const tested = existsSync(tests) ? await testPolicy(policy, tests) : undefined;
+  const tested = existsSync(tests)
+    ? await testActive(policy, tests, await readTrials(version))
+    : undefined;
   if (tested?.hasFailed) throw new Error(tested.text);
   await saveOrigin(version, { ...origin, digest });
   const folder = await open(version);
@@ -119,6 +126,35 @@ async function deploy(
   await rm(next, { force: true });
   await symlink(basename(version), next);
   await rename(next, join(directory, LINK));
+  const report = await checkProposed(version, checked).then(
+    (proposed) => proposed?.output.text ?? '',
+    (error: Error) => `the trial could not be checked: ${printable(error.message)}\n`,
+  );
+  return omitted + report;
+}
+
+/** Never fails. Returns a line for each trial that it leaves out. */
+async function writeTrials(
+  version: string,
+  git: PolicyBranch,
+  all: readonly Entry[],
+): Promise<string> {
+  const trials = all.filter(({ path }) => trialFileName(path) && !isInIgnoredFolder(path));
+  let omitted = '';
+  let bytesLeft = 2 * POLICY_BYTES_MAX;
+  // With one more than the limit, the server reports that there are too many.
+  for (const entry of trials.slice(0, TRIALS_MAX + 1)) {
+    try {
+      if (entry.path.includes('/')) throw new Error('it is in a subfolder');
+      if (!entry.isRegular) throw new Error('it is not a regular file');
+      if (entry.bytes > bytesLeft) throw new Error('it is too large');
+      bytesLeft -= entry.bytes;
+      await writeFile(join(version, entry.path), await git.read(entry), { flush: true });
+    } catch (error) {
+      omitted += `${printable(`${entry.path} is not deployed: ${(error as Error).message}`)}\n`;
+    }
+  }
+  return omitted;
 }
 
 /** Leaves out all other files. Throws if one that looks like part of the policy cannot be taken. */

@@ -95,9 +95,16 @@ interface Outcome {
   readonly request?: PolicyRequest;
 }
 
-export async function testPolicy(policy: Policy, path: string): Promise<CommandOutput> {
+/** Leaves out the examples whose `policy` is one of `onTrial`. */
+export async function testPolicy(
+  policy: Policy,
+  path: string,
+  onTrial: ReadonlySet<string> = new Set(),
+): Promise<CommandOutput> {
   const examples = await readExamples(path);
+  const isRun = (one: Example): boolean => !onTrial.has(one.policy ?? '');
   const failures = examples.flatMap((one, index) => {
+    if (!isRun(one)) return [];
     const { result, reasons, request } = outcomeOf(policy, one);
     if (result === one.expect && (!one.policy || reasons.includes(one.policy))) return [];
     const decided =
@@ -112,7 +119,7 @@ export async function testPolicy(policy: Policy, path: string): Promise<CommandO
       decided ? ` for ${decided}` : '',
     ),
   ]);
-  const passed = examples.length - failures.length;
+  const passed = examples.filter(isRun).length - failures.length;
   lines.push(`${passed} passed, ${failures.length} failed`);
   return {
     value: { passed, failures },

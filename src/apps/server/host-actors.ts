@@ -22,6 +22,8 @@ import { isActorWrite } from './contracts.js';
 import { followNotifications } from './database-notifications.js';
 import type { ActorSettings } from './module-options.js';
 import { PolicyWatch, policyPool } from './policy/policy-watch.js';
+import { TrialRunner } from './policy/trial-runner.js';
+import { TrialWatch } from './policy/trial-watch.js';
 
 export interface ActorThreadData {
   readonly actors: readonly string[];
@@ -76,6 +78,8 @@ export async function hostActors(define: DefineActor): Promise<void> {
   const ask: Ask = actorClients((actor) =>
     data.actors.includes(actor) ? host.localRef(actor) : peers.placed(actor),
   );
+  const trialWatch =
+    data.policyDir === null ? undefined : new TrialWatch(data.policyDir, clock, policyPool(), log);
   const environment = {
     ...data.modules,
     ask,
@@ -88,6 +92,7 @@ export async function hostActors(define: DefineActor): Promise<void> {
     evidence: recorder,
     chaining,
     policySource,
+    trials: trialWatch && new TrialRunner(trialWatch, { ask, clock, log, evidence: recorder }),
     settings,
     outbound,
   };
@@ -124,6 +129,7 @@ export async function hostActors(define: DefineActor): Promise<void> {
           await store.close();
           await evidence.close();
           await policySource?.close();
+          await trialWatch?.close();
         },
       },
       peers,

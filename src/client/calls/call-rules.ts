@@ -6,7 +6,7 @@ export const RULE_ID = /^[A-Za-z0-9][A-Za-z0-9._/-]{0,127}$/;
 export const CALL_RULES_MAX = 16;
 
 /** These reasons qualify the rules that come with them, and a kill is not the policy's doing. */
-const NO_RULE = /^(?:confirmation_required$|halod_outdated$|mandate_|killed:)/;
+const NO_RULE = /^(?:confirmation_required$|halod_outdated$|mandate_|exception:|killed:)/;
 const FAILED_RULE = /^evaluation_failed:(?=\S)/;
 
 /**

@@ -16,7 +16,7 @@ type Party = 'principal' | 'action' | 'resource';
 type Constraint = PolicyJson[Party];
 
 /** The mark that every request has. */
-const ANY = 'any';
+export const ANY = 'any';
 
 /** An unrecognized constraint counts as no constraint. */
 export function scopeOf({ principal, action, resource }: PolicyJson): Scope {

@@ -80,7 +80,8 @@ export class RequestClasses {
     if (reads === null) return undefined;
     const seen = reads.map((read) => classifyValue(read, { context, resource: attrs }));
     const given = grants?.map(({ kind: of, item }) => [of, item]) ?? null;
-    return [...kind, shape, reachable, given, posture, query.ignored ?? null, ...seen];
+    const { ignored = null, excepted = null } = query;
+    return [...kind, shape, reachable, given, posture, ignored, excepted, ...seen];
   }
 
   /**

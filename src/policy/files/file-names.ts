@@ -5,6 +5,18 @@ import { HALOS_FILE } from './halos-file.js';
 /** Stem, extension, and a second extension that an editor or converter may have appended. */
 const PARTS = /^(.+?)\.([a-z_-]+)(?:\.(txt|json))?[\s.]*$/;
 
+export const TRIAL_SUFFIX = '.trial';
+const TRIAL_PARTS = /^([^.].*)\.cedar[._-]([a-z]+)(?:\.txt)?[\s.]*$/i;
+
+/**
+ * The name under which a file that looks like a trial is read. It differs from `path` if the file
+ * is misnamed or in a subdirectory. Undefined for all other files.
+ */
+export function trialFileName(path: string): string | undefined {
+  const [, stem, suffix = ''] = TRIAL_PARTS.exec(path.slice(path.lastIndexOf('/') + 1)) ?? [];
+  return resembles(suffix.toLowerCase(), 'trial') ? `${stem}.cedar${TRIAL_SUFFIX}` : undefined;
+}
+
 /** `settings` are the names of the settings files. */
 export function isPolicyFile(name: string, settings: readonly string[]): boolean {
   return [SCHEMA_FILE, HALOS_FILE, ...settings].includes(name) || POLICY_FILE.test(name);

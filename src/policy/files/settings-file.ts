@@ -23,11 +23,14 @@ export interface SettingsFile<Settings> {
   defines?(settings: Settings): readonly Named[];
   /** The names that the file uses. Halos reports those that match nothing. */
   references?(settings: Settings): readonly SettingsReference[];
+  /** The rules to which the file allows exceptions. Halos reports those that stop nothing. */
+  exceptable?(settings: Settings): readonly Pick<SettingsReference, 'name' | 'path'>[];
 }
 
 export interface CollectedNames {
   readonly defined: Named[];
   readonly references: LocatedReference[];
+  readonly exceptable?: Pick<LocatedReference, 'name' | 'file' | 'line' | 'column'>[];
 }
 
 export type SettingsByFile = Readonly<Record<string, unknown>>;
@@ -40,7 +43,7 @@ export function readSettings(
   names: CollectedNames = { defined: [], references: [] },
 ): SettingsByFile {
   const found: Record<string, unknown> = {};
-  for (const { name, read, absent, onlyGrants, defines, references } of known) {
+  for (const { name, read, absent, onlyGrants, defines, references, exceptable } of known) {
     const file = files.find((one) => one.name === name);
     if (file === undefined) continue;
     const isAbsent = onlyGrants && new YamlReader(file, []).isBlank();
@@ -48,6 +51,9 @@ export function readSettings(
     const settings = isAbsent ? absent : read(yaml, found);
     found[name] = settings;
     if (settings === undefined) continue;
+    for (const { path, ...rule } of exceptable?.(settings) ?? []) {
+      names.exceptable?.push({ ...rule, file: name, ...yaml.locationOfPath(path) });
+    }
     for (const named of defines?.(settings) ?? []) names.defined.push(named);
     for (const { path, ...reference } of references?.(settings) ?? []) {
       names.references.push({ ...reference, file: name, ...yaml.locationOfPath(path) });

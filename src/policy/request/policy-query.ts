@@ -26,6 +26,8 @@ export interface PolicyQuery {
   readonly groups?: Readonly<Record<string, readonly EntityUid[]>>;
   /** The IDs of policies to leave out. */
   readonly ignored?: readonly string[];
+  /** The IDs of policies whose approval or confirmation is waived. */
+  readonly excepted?: readonly string[];
 }
 
 const NOTHING: JsonObject = {};

@@ -17,6 +17,8 @@ export interface PolicyRequest {
   readonly aliases?: readonly string[] | undefined;
   /** Hides context fields that the schema does not declare, instead of rejecting the request. */
   readonly hidesUndeclared?: boolean;
+  /** IDs of the rules that do not stop this request. Only the server sets it. */
+  readonly excepted?: readonly string[];
   /** Set by `withArguments`. */
   readonly misfits?: readonly Misfit[];
 }

@@ -11,6 +11,7 @@ import { canonicalMembers } from '../analysis/entity-paths.js';
 import { guardsOf } from '../analysis/guarded-arguments.js';
 import { observationsOf, readsArgumentsOrTime } from '../analysis/observations.js';
 import { reachOf } from '../analysis/reachability.js';
+import { RuleActions } from '../analysis/rule-actions.js';
 import { inNamespace } from '../analysis/schema-types.js';
 import { indexOf, scopeOf } from '../analysis/scopes.js';
 import { type Cedar, CedarCrash, callCedar, newCedar } from '../engine/cedar.js';
@@ -46,6 +47,7 @@ import {
   SCHEMA_FILE,
   type SourcePolicy,
 } from './cedar-source.js';
+import { ineffectiveRules, unmatchedExceptions } from './ineffective.js';
 import { fileIssue, type PolicyFile, type PolicyIssue } from './issue.js';
 import { escapedForbids, schemaIssues, teamEntities } from './memberships.js';
 import { messageOf, needsApproval, needsConfirmation, securityIssues } from './security-checks.js';
@@ -150,7 +152,7 @@ function readyPolicy(
     issues.push(fileIssue('*.cedar', 'no policy files found'));
   issues.push(...emptyFiles(files));
   const halos = halosFile === undefined ? NO_HALOS_FILE : readHalosFile(halosFile, issues);
-  const inSettings: CollectedNames = { defined: [], references: [] };
+  const inSettings: CollectedNames = { defined: [], references: [], exceptable: [] };
   const settings = readSettings(files, settingsFiles, issues, inSettings);
   const policies = readPolicies(cedar, cedarFiles, issues);
   issues.push(...securityIssues(policies));
@@ -178,6 +180,10 @@ function readyPolicy(
   issues.push(...vacuousIssues(parsed.json, policies, named));
   issues.push(...spellingIssues(actions, policies, entities));
   if (issues.some(isError)) return undefined;
+  issues.push(
+    ...ineffectiveRules(policies, new RuleActions(parsed.json, actions), halos.actAsUser),
+  );
+  issues.push(...unmatchedExceptions(policies, inSettings));
   const scoped = scopedPolicies(cedar, policies);
   const mentioned = [...entitiesIn(policies.map(({ json }) => json))];
   return {

@@ -50,6 +50,15 @@ export const POLICY_ISSUE_CODES = [
   'membership_undeclared',
   /** A forbid names users or teams, but not the agents that act for them. */
   'forbid_misses_agents',
+  /** A permit cannot lift a forbid, an approval or a confirmation. */
+  'permit_overrides_nothing',
+  /** A condition tests for a type or field that the rule's actions never have. */
+  'never_true',
+  'annotation_unknown',
+  /** `requests.yaml` allows an exception to something that is not a restricting rule's `@id`. */
+  'exception_unmatched',
+  /** A file's name suggests a trial, but its rules are enforced. */
+  'trial_enforced',
   /** There is no permit: everything is denied. */
   'nothing_permitted',
 ] as const;

@@ -42,6 +42,20 @@ function isApprovalTypo(name: string): boolean {
   return name.includes(APPROVAL) || editsBetween(name, APPROVAL) <= TYPO_DISTANCE_MAX;
 }
 
+function resemblesConfirm(name: string): boolean {
+  return name === 'confirmation' || editsBetween(name.toLowerCase(), CONFIRM) <= TYPO_DISTANCE_MAX;
+}
+
+/** Leaves out the typos that have issues of their own. */
+export function unknownAnnotations({ annotations = {} }: PolicyJson): string[] {
+  return Object.keys(annotations).filter(
+    (name) =>
+      !['id', 'message'].includes(name) &&
+      !isApprovalTypo(name.toLowerCase()) &&
+      !resemblesConfirm(name),
+  );
+}
+
 /** Levenshtein distance. */
 function editsBetween(one: string, other: string): number {
   let row = Array.from({ length: other.length + 1 }, (_, index) => index);
@@ -67,8 +81,7 @@ function* issuesOf(policy: SourcePolicy): Generator<PolicyIssue> {
     yield issueAt(policy, 'error', 'approval_misspelt', message);
   }
   for (const name of Object.keys(annotations)) {
-    const isLike = editsBetween(name.toLowerCase(), CONFIRM) <= TYPO_DISTANCE_MAX;
-    if (!(isLike || name === 'confirmation') || needsConfirmation(json)) continue;
+    if (!resemblesConfirm(name) || needsConfirmation(json)) continue;
     const message = `@${name} asks for no confirmation: use @confirm on a permit`;
     yield issueAt(policy, 'warning', 'confirm_ignored', message);
   }

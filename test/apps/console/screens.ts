@@ -13,6 +13,7 @@ export const OTHER_SCREENS = [
   '/me',
   '/me/connections',
   '/waiting',
+  '/exceptions',
   '/missing/page',
 ];
 

@@ -23,7 +23,7 @@ t.test('the files are valid, and only secrets/ has secrets', async (t) => {
     decide: true,
     requireAgent: true,
     providers: [{ key: KEY }],
-    warnings: [/^Provider-run tools of claude-/],
+    warnings: [],
     mcp: { publicUrl: 'https://halo.example.com:8443' },
   });
   const checked = await halo('policy', 'check', join(directory, 'policy'));
@@ -38,14 +38,29 @@ t.test('the files are valid, and only secrets/ has secrets', async (t) => {
   t.match(readFileSync(join(directory, '.gitignore'), 'utf8'), /^\/secrets\/\n\/data\/$/m);
 });
 
-t.test('one warning names all models that allow web search', async (t) => {
-  const parent = t.testdir({ key: KEY });
-  const directory = join(parent, 'halos');
-  await halo('init', directory, '--provider', 'openai', '--provider-key-file', join(parent, 'key'));
-  const { warnings } = await readGatewayConfig(join(directory, 'gateway.yaml'));
-  const models = 'gpt-*, codex-*, o3*, o4*, text-embedding-*';
-  t.strictSame(warnings, [`Provider-run tools of ${models} bypass policy and can exceed a hold.`]);
-});
+t.test(
+  'web search causes no warning, and one warning covers other provider-run tools',
+  async (t) => {
+    const parent = t.testdir({ key: KEY });
+    const directory = join(parent, 'halos');
+    await halo(
+      'init',
+      directory,
+      '--provider',
+      'openai',
+      '--provider-key-file',
+      join(parent, 'key'),
+    );
+    const path = join(directory, 'gateway.yaml');
+    t.strictSame((await readGatewayConfig(path)).warnings, []);
+    writeFileSync(path, readFileSync(path, 'utf8').replaceAll('[web_search]', '[web_search, mcp]'));
+    const { warnings } = await readGatewayConfig(path);
+    const models = 'gpt-*, codex-*, o3*, o4*, text-embedding-*';
+    t.strictSame(warnings, [
+      `Provider-run tools of ${models} bypass policy and can exceed a hold.`,
+    ]);
+  },
+);
 
 t.test('one existing file prevents every write', async (t) => {
   const directory = t.testdir({ secrets: { 'token-key.pem': 'mine' } });

@@ -113,6 +113,21 @@ if (requirePrograms(t, 'git')) {
     t.strictSame(problems, []);
   });
 
+  t.test('trials are deployed, and none makes a commit fail', async (t) => {
+    writeFileSync(file('own.cedar.trial'), '@id("new") forbid (');
+    symlinkSync('hooks.cedar', file('link.cedar.trial'));
+    writeFileSync(file('tests.yaml'), 'tests: [{shell: ls, expect: deny, policy: new}]');
+    const deployed = commit();
+    matches(t, await sync(), {
+      exitCode: 0,
+      out: /link.cedar.trial is not deployed.*trial rejected/s,
+    });
+    await untilOverview(
+      ({ policyCommit, problems }) =>
+        policyCommit?.commit === deployed && problems[0]?.code === 'policy_trial_invalid',
+    );
+  });
+
   t.test('a policy without examples is deployed with a note', async (t) => {
     git('rm', '--quiet', 'policy/tests.yaml');
     commit();

@@ -1,7 +1,8 @@
 /**
  * The real Claude Code and Codex with the hook that `halod setup` installs. The file runs itself in
- * a network namespace that has only loopback. `terraform` and `git` are scripts that create a file.
+ * a network namespace that has only loopback. `terraform`, `git` and `kubectl` only create a file.
  */
+
 import { spawnSync } from 'node:child_process';
 import {
   copyFileSync,
@@ -17,6 +18,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t, { type Test } from 'tap';
 import { clientSession } from '#apps/gateway/http/client-session.js';
+import { rule } from '../../actors/decisions/fixtures/hook-calls.js';
 import {
   CLAUDE_CODE,
   type Client,
@@ -41,7 +43,7 @@ async function prepare(t: Test, name: string, client: Client) {
   for (const folder of ['.codex', 'bin']) mkdirSync(join(home, folder));
   writeFileSync(join(home, '.codex/config.toml'), CODEX_OFFLINE);
   symlinkSync(CLIENTS['codex']!.program!, join(home, 'bin/codex'));
-  for (const program of ['terraform', 'git']) {
+  for (const program of ['terraform', 'git', 'kubectl']) {
     writeFileSync(join(home, program), `#!/bin/sh\ntouch ${program}-ran\n`, { mode: 0o700 });
   }
   environment['PATH'] = `${join(home, 'bin')}:${environment['PATH']}`;
@@ -119,6 +121,42 @@ async function testDecisions(t: Test, { shell, write }: Client, machine: Machine
   ]);
   renameSync(`${launcher}.away`, launcher);
   t.notOk(has('crashed'), 'a hook that cannot start blocks the call');
+}
+
+async function testNewRule(
+  t: Test,
+  { shell }: Client,
+  { setup, run, has }: Machine,
+): Promise<void> {
+  const file = join(setup.home, 'halos/policy/own.cedar');
+  const condition = 'context has kubeContext && context.kubeContext == "prod"';
+  const steps = [shell('./kubectl --context prod apply')];
+  const untilListed = (path: string) => {
+    const isListed = async () => JSON.stringify(await setup.admin('GET', path)).includes('no-prod');
+    return eventually(isListed, 3 * WITHIN_MS, path);
+  };
+  writeFileSync(`${file}.trial`, rule('no-prod', 'forbid', 'kubectl', condition));
+  await untilListed('/policy/trial');
+  await run(steps);
+  t.ok(has('kubectl-ran'), 'a rule on trial stops nothing');
+  matches(
+    t,
+    await setup.must('halo', 'policy', 'trial'),
+    /allow -> deny.*\n +with kubeContext=prod/,
+  );
+
+  rmSync(join(setup.home, 'kubectl-ran'));
+  setup.edit(
+    'halos/policy/requests.yaml',
+    (text) => `${text}  - {kind: rule-exception, item: no-prod}\n`,
+  );
+  renameSync(`${file}.trial`, file);
+  await untilListed('/policy/rules');
+  matches(t, await run(steps), [/\/console\/exceptions\?rule=no-prod /]);
+  t.notOk(has('kubectl-ran'));
+  await setup.must('halo', 'exception', 'grant', 'no-prod', '--user', 'ann', '--reason', 'A test.');
+  await run(steps);
+  t.ok(has('kubectl-ran'), 'an exception lifts it');
 }
 
 async function testDetection(t: Test, client: Client, machine: Machine): Promise<void> {
@@ -200,6 +238,7 @@ if (Object.keys(networkInterfaces()).join() === 'lo' && process.argv[2] === 'iso
       const machine = await prepare(t, name, client);
       await testSpend(t, name, client, machine);
       await testDecisions(t, client, machine);
+      await testNewRule(t, client, machine);
       await testDetection(t, client, machine);
       testWithRelease(t, RELEASE_1_0, 'upkeep updates the settings', (t, program) =>
         testUpdate(t, name, machine, join(dirname(program), 'halod.js')),

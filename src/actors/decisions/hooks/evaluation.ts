@@ -1,11 +1,19 @@
 /** Reduces the requests of a hook call to the one that is recorded and, if need be, approved. */
+
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import { TARGETS, withoutFacts } from '#coding-agents/hooks/facts.js';
-import { isDecidedBy, knownTargets, resultOf, strictest } from '#coding-agents/hooks/requests.js';
+import {
+  isDecidedBy,
+  knownTargets,
+  type LocalResult,
+  resultOf,
+  strictest,
+} from '#coding-agents/hooks/requests.js';
 import type { Policy } from '#policy/policy.js';
 import type { CanonicalRequest } from '#policy/request/request.js';
 import type { DecisionOutcome, MissingInputs, NormalizedDecide } from '../contract.js';
 import { denied, type Evaluation, type Final, type Held } from '../evaluation.js';
+import { isExceptionReason } from '../exceptions.js';
 import { agentOf } from '../owners.js';
 import type { ConfirmationsDraft } from './confirmations.js';
 import type { HookCall, HookOutcome } from './contract.js';
@@ -26,12 +34,16 @@ export interface Evaluated {
   readonly verdict: Final | Held;
 }
 
-export function evaluateHook(
+export interface EvaluatedAction extends Evaluated {
+  readonly result: LocalResult;
+}
+
+/** The result of each of the call's requests. Changes nothing. */
+export function evaluateActions(
   first: NormalizedDecide,
   call: HookCall,
-  evaluator: Evaluator,
-): Evaluated | { readonly missing: MissingInputs } {
-  const { policy, evaluation, confirmations } = evaluator;
+  { policy, evaluation }: Pick<Evaluator, 'policy' | 'evaluation'>,
+): EvaluatedAction[] {
   const targets = knownTargets(call.requests);
   const bindsTargets =
     targets.length > 0 && TARGETS.some((name) => policy.declaresContext('shell:run', name));
@@ -43,7 +55,7 @@ export function evaluateHook(
     const input = { ...first, request, sent };
     return { input, verdict: evaluation.verdict(input) };
   };
-  const all = call.requests.flatMap((request, at) => {
+  return call.requests.flatMap((request, at) => {
     // The first request always counts, so that every call has a result.
     if (at > 0 && !isDecidedBy(policy, request)) return [];
     const worst = call.worstCases?.[at];
@@ -52,11 +64,30 @@ export function evaluateHook(
     const result = 'policy' in verdict ? 'needs_approval' : resultOf(verdict, true);
     return { input, verdict, result } as const;
   });
+}
+
+/** The strictest action, whose reasons also name the exceptions that the others used. */
+function leadOf(all: readonly EvaluatedAction[]): EvaluatedAction {
+  const excepted = all.filter(({ verdict }) => verdict.reasons.some(isExceptionReason));
+  if (excepted.length === 0) return strictest(all);
+  const lead = strictest([...excepted, ...all]);
+  const used = excepted.flatMap(({ verdict }) => verdict.reasons.filter(isExceptionReason));
+  const reasons = [...new Set([...lead.verdict.reasons, ...used])];
+  return { ...lead, verdict: { ...lead.verdict, reasons } };
+}
+
+export function evaluateHook(
+  first: NormalizedDecide,
+  call: HookCall,
+  evaluator: Evaluator,
+): Evaluated | { readonly missing: MissingInputs } {
+  const { policy, evaluation, confirmations } = evaluator;
+  const all = evaluateActions(first, call, evaluator);
   const stopped = all.find(({ verdict }) => ALWAYS_ENFORCED.test(verdict.reasons[0] ?? ''));
   const lead =
     stopped ??
     (call.isPersonal
-      ? strictest(all)
+      ? leadOf(all)
       : ({ input: first, verdict: denied('agent_not_personal'), result: 'deny' } as const));
   const { verdict, result } = lead;
   const isObserved = policy.hooks.mode === 'observe' && stopped === undefined;
@@ -95,7 +126,7 @@ export function evaluateHook(
     held.every((one) => evaluator.isMandated({ ...one, input: { ...one.input, mandate: id } })),
   );
   const whole = { ...input, ...(mandate && { mandate }) };
-  const reasons = [...new Set(held.flatMap((one) => one.reasons))];
+  const reasons = [...new Set([...held, verdict].flatMap((one) => one.reasons))];
   const parties = [...verdict.parties, ...all.map((one) => one.input.request.resource)];
   return { input: whole, verdict: { policy, input: whole, reasons, parties } };
 }

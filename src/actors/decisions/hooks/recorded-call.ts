@@ -38,6 +38,18 @@ export class RecordedHookCall {
     return [...new Set(ids)].map((id) => this.name(id));
   }
 
+  /** Such as `kubeContext=prod`, masked and without duplicates. */
+  targets(): string[] {
+    const all = this.input.hook?.requests.flatMap(({ context = {} }) =>
+      TARGETS.flatMap((target) => {
+        const name = context[target];
+        if (typeof name !== 'string' || name === '') return [];
+        return `${target}=${name === UNKNOWN ? name : this.word(name)}`;
+      }),
+    );
+    return [...new Set(all)];
+  }
+
   get resourceId(): string {
     const { resource, context } = this.input.request;
     const path = context?.['path'];

@@ -20,7 +20,7 @@ import type { accessRequest } from '#actors/requests/schemas.js';
 import type { session } from '#actors/sessions/schemas.js';
 import type { confirmation } from '#apps/server/hooks/schemas.js';
 import type { overview } from '#apps/server/overview/schemas.js';
-import type { policyRules, policySummary } from '#apps/server/policy/schemas.js';
+import type { policyRules, policySummary, policyTrial } from '#apps/server/policy/schemas.js';
 import type { listedUser, searchResult } from '#apps/server/search/schemas.js';
 import type { me } from '#apps/server/self-service/schemas.js';
 
@@ -57,6 +57,7 @@ export type OpenHold = typeof openHold.TYPE;
 export type Overview = typeof overview.TYPE;
 export type PendingDecision = typeof pendingApproval.TYPE;
 export type PolicyRules = typeof policyRules.TYPE;
+export type PolicyTrial = typeof policyTrial.TYPE;
 export type PolicySummary = typeof policySummary.TYPE;
 export type SearchResult = typeof searchResult.TYPE;
 export type Session = typeof session.TYPE;

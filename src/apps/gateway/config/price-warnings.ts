@@ -36,7 +36,8 @@ export function priceWarnings(table: ModelTable, pricesFile = 'The catalog'): st
     if (provider.priceFactor === undefined && hasSurcharge) {
       warnings.add(`The provider ${provider.name} is regional. Set its priceFactor, such as 1.1.`);
     }
-    if (providerTools.length > 0) withTools.add(name);
+    // `halo init` allows web search, and states its limits in the file.
+    if (providerTools.some((tool) => toolName(tool) !== 'web_search')) withTools.add(name);
     const searches = /-search-(preview|api)/.test(name) ? ['web_search'] : [];
     for (const tool of [...providerTools.map(toolName), ...searches]) {
       const priced = FEE_PER_CALL.exec(tool)?.[1];

@@ -163,6 +163,7 @@ providers:
 ${providers.join('')}
 # A pattern also covers future models. Prices and context windows come from the bundled catalog.
 # providerTools: [web_search] allows the provider's web search, which bypasses egress policy.
+# Its fees are known only afterward, so they can exceed a hold.
 models:
 ${models.join('')}pricesFile: prices.yaml # your own prices
 

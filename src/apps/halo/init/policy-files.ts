@@ -1,6 +1,12 @@
 /** The policy directory that `halo init` writes. */
+import { EXCEPTION_KIND } from '#actors/requests/exception-kind.js';
 import { CODING_AGENTS } from '#coding-agents/names.js';
-import { readHookPolicies, readHookSchema, readStarterFile } from './starter-policy.js';
+import {
+  readExceptableRules,
+  readHookPolicies,
+  readHookSchema,
+  readStarterFile,
+} from './starter-policy.js';
 
 /** The declarations that the starter schemas of `halo init` and `halo-gateway init` share. */
 export const BASE_SCHEMA = `entity Team;
@@ -98,6 +104,16 @@ organizations:
   # - github.com/acme
 `;
 
+function requests(): string {
+  const entry = (rule: string): string =>
+    `  - {kind: ${EXCEPTION_KIND}, item: ${rule}, seconds: 28800}\n`;
+  return `# What users can request from an approver, and for how long at most.
+# An exception lifts one rule for one user. Do not list rules that protect secrets or Halos itself,
+# or confirm-unknown-commands: without it, an agent can hide a command from all other rules.
+requests:
+${readExceptableRules().map(entry).join('')}`;
+}
+
 /** The rules with their schema and examples, which are the same for every setup. */
 export function starterFiles(): [name: string, text: string][] {
   return [
@@ -115,6 +131,7 @@ export function policyFiles(user: string, gatewayUrl: string): [path: string, te
     ['policy/audit-log.yaml', AUDIT_LOG],
     ['policy/budgets.yaml', BUDGETS],
     ['policy/repositories.yaml', REPOSITORIES],
+    ['policy/requests.yaml', requests()],
     ['policy/teams.yaml', teams(user)],
     ['policy/roles.yaml', roles(user)],
     ['policy/portal.yaml', PORTAL],

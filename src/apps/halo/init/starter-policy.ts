@@ -20,3 +20,13 @@ export function readHookPolicies(): Record<string, string> {
 export function readHookSchema(): string {
   return `\n${readStarterFile('hooks.cedarschema')}`;
 }
+
+/** The other files protect secrets or Halos itself, or have a rule on which these depend. */
+const EXCEPTABLE_SUBJECTS = ['cloud', 'data', 'deletes', 'git', 'machine'];
+
+/** The IDs of the rules to which a new setup allows exceptions. */
+export function readExceptableRules(): string[] {
+  return EXCEPTABLE_SUBJECTS.flatMap(
+    (subject) => readStarterFile(`hooks-${subject}.cedar`).match(/(?<=^@id\(")[^"]+/gm) ?? [],
+  );
+}

@@ -13,6 +13,7 @@ import { release } from '#actors/budgets/release.js';
 import type { Decide } from '#actors/decisions/contract.js';
 import { resourceIdOf } from '#actors/decisions/credential.js';
 import { decide, listDenied, prepare } from '#actors/decisions/decision-flow.js';
+import { messageWithLink } from '#actors/decisions/exceptions.js';
 import { killTargetsOf } from '#actors/decisions/kill-history.js';
 import { fleet } from '#actors/fleet/contract.js';
 import { clientVersionsOf } from '#actors/fleet/profiles/staging.js';
@@ -184,6 +185,7 @@ class Steps {
     const {
       pending: _,
       isFollowUp: __,
+      exceptable,
       event,
       ...decision
     } = await ask(context.ask, input, {
@@ -200,7 +202,11 @@ class Steps {
     if (this.isHeld) await release(context.ask, { gateway, id });
     const isPending = decision.decision !== 'deny' || decision.reasons.includes('approval_pending');
     const code = isPending ? 'approval_pending' : 'policy_denied';
-    throw new Denial(code, decision.reasons.join(', '), { decision });
+    const message =
+      exceptable && messageWithLink(decision.message, exceptable, context.signIn.settings.origin);
+    throw new Denial(code, decision.reasons.join(', '), {
+      decision: { ...decision, ...(message && { message }) },
+    });
   }
 
   /**

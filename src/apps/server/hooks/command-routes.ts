@@ -70,6 +70,8 @@ const eraseCommands = defineRoute({
       session: session ?? null,
       reason,
     });
+    // A trial's latest examples must be stored before they can be erased.
+    await ask(decisions).trial({ flush: true });
     let erased = 0;
     for (;;) {
       const count = await ask(calls).eraseCommands({ requestId: decision, user, session });

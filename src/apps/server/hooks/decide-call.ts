@@ -9,6 +9,7 @@ import type { RecordedCall } from '#actors/calls/contract.js';
 import { recordCall } from '#actors/calls/record-call.js';
 import { type Decided, decisions } from '#actors/decisions/contract.js';
 import { decide } from '#actors/decisions/decision-flow.js';
+import { messageWithLink } from '#actors/decisions/exceptions.js';
 import type { Requester } from '#actors/devices/requester.js';
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import { rulesOf } from '#client/calls/call-rules.js';
@@ -76,7 +77,7 @@ export async function decideHookCall(
       isPersonal: scope !== null,
     },
   });
-  const { ref, approval, mandate, message, hook } = decided;
+  const { ref, approval, mandate, message, exceptable, hook } = decided;
   const result: Result = {
     decision: decided.decision === 'allow' && hook?.confirm ? 'confirm' : decided.decision,
     reasons: [...decided.reasons],
@@ -96,6 +97,9 @@ export async function decideHookCall(
     ...activityOf(tool, names, result),
     ...(command && { command }),
   });
+  if (exceptable !== undefined) {
+    result.message = messageWithLink(message, exceptable, context.signIn.settings.origin);
+  }
   return { ...result, ...(await nextStep(decided, call, user, context)) };
 }
 

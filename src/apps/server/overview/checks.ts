@@ -29,6 +29,7 @@ import { knownReplicas, replicaName, vanishedProblems } from './replicas.js';
 import { checkRetention } from './retention-check.js';
 import type { overview, overviewProblem } from './schemas.js';
 import { checkTeamless } from './teamless-check.js';
+import { checkTrial } from './trial-check.js';
 
 type Problem = View<typeof overviewProblem>;
 
@@ -255,6 +256,7 @@ export const OVERVIEW_CHECKS: readonly OverviewCheck[] = [
   { name: 'for lost writes', role: 'viewer', run: checkLosses },
   { name: 'the database’s vacuum', role: 'viewer', run: checkVacuum },
   { name: 'the policy’s origin', role: 'viewer', run: checkPolicyOrigin },
+  { name: 'the policy trial', role: 'viewer', run: checkTrial },
   { name: 'gateways', role: 'viewer', run: checkGateways },
   { name: 'names', role: 'viewer', run: checkNames },
   { name: 'models', role: 'viewer', run: checkCatalogs },

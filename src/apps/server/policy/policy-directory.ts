@@ -5,7 +5,12 @@
 import { constants } from 'node:fs';
 import { lstat, open, readdir, realpath } from 'node:fs/promises';
 import { join } from 'node:path';
-import { intendedFileName, isPolicyFile } from '#policy/files/file-names.js';
+import {
+  intendedFileName,
+  isPolicyFile,
+  TRIAL_SUFFIX,
+  trialFileName,
+} from '#policy/files/file-names.js';
 import { HALOS_FILE } from '#policy/files/halos-file.js';
 import type { PolicyFile } from '#policy/validation/issue.js';
 import { decodeText, TextError } from '#runtime/text/decode-text.js';
@@ -13,6 +18,7 @@ import { SETTINGS_NAMES } from '../modules.js';
 
 /** A policy beyond these limits is too large to review, so it is probably a mistake. */
 export const FILES_MAX = 1_000;
+export const TRIALS_MAX = 100;
 const FILE_BYTES_MAX = 1_048_576;
 export const POLICY_BYTES_MAX = 4 * FILE_BYTES_MAX;
 /** Does not follow symbolic links, or block on a FIFO. */
@@ -47,6 +53,20 @@ export async function fingerprintPolicyDirectory(path: string): Promise<Director
     )
     .sort();
   if (files.length > FILES_MAX) throw tooManyFiles(path);
+  return fingerprintOf(directory, files);
+}
+
+/** Undefined if the directory has no trial. Rejects if it cannot be read. */
+export async function fingerprintTrials(path: string): Promise<string | undefined> {
+  const { directory, names } = await listEntries(path);
+  const files = trialsAmong(names);
+  return files.length === 0 ? undefined : (await fingerprintOf(directory, files)).stamp;
+}
+
+async function fingerprintOf(
+  directory: string,
+  files: readonly string[],
+): Promise<DirectoryFingerprint> {
   const stats = await Promise.all(
     files.map((name) => lstat(join(directory, name)).catch(() => undefined)),
   );
@@ -78,6 +98,36 @@ export async function readPolicyDirectory(path: string): Promise<readonly Policy
   return files;
 }
 
+/** A trial that cannot be used has a `fault`. Rejects only if the directory cannot be read. */
+export async function readTrials(path: string): Promise<readonly PolicyFile[]> {
+  const { directory, names } = await listEntries(path);
+  const files: PolicyFile[] = [];
+  let bytesLeft = POLICY_BYTES_MAX;
+  for (const name of trialsAmong(names)) {
+    try {
+      const intended = trialFileName(name);
+      if (intended !== name) throw new Error(`this file is not loaded: move it to ${intended}`);
+      const bytes = await readOne(directory, name);
+      bytesLeft -= bytes.length;
+      if (bytesLeft < 0 || files.length === TRIALS_MAX) {
+        throw new Error(`trials can have ${TRIALS_MAX} files and ${POLICY_BYTES_MAX} bytes`);
+      }
+      files.push(decodeFile(name, bytes));
+    } catch (error) {
+      files.push({ name, text: '', fault: { line: 1, message: (error as Error).message } });
+    }
+  }
+  return files;
+}
+
+/** One more than the limit, so that exceeding it is reported. */
+function trialsAmong(names: ReadonlySet<string>): string[] {
+  return [...names]
+    .filter(trialFileName)
+    .sort()
+    .slice(0, TRIALS_MAX + 1);
+}
+
 export function isInIgnoredFolder(path: string): boolean {
   return path
     .split('/')
@@ -85,7 +135,9 @@ export function isInIgnoredFolder(path: string): boolean {
     .some((folder) => IGNORED_FOLDER.test(folder));
 }
 
+/** Writing a trial must not postpone the loading of the policy. */
 function isWatched(name: string): boolean {
+  if (name.includes(`.cedar${TRIAL_SUFFIX}`) && !name.endsWith('.cedar')) return false;
   return WATCHED_NAME_PARTS.some((part) => name.includes(part));
 }
 

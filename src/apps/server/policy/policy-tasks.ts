@@ -1,11 +1,18 @@
 /** Policy tasks that run on a CPU pool, off the decision thread. */
+import { unpackPolicy } from '#policy/files/policy-archive.js';
+import { type CheckedTrial, checkTrial } from '#policy/trial.js';
 import {
   type CheckedPolicy,
   checkPolicy,
   uncheckedPolicy,
 } from '#policy/validation/check-policy.js';
 import { SETTINGS_FILES } from '../modules.js';
-import { fingerprintPolicyDirectory, readPolicyDirectory } from './policy-directory.js';
+import {
+  fingerprintPolicyDirectory,
+  fingerprintTrials,
+  readPolicyDirectory,
+  readTrials,
+} from './policy-directory.js';
 
 /** A directory whose files have stopped changing. */
 export interface CheckDirectory {
@@ -23,4 +30,13 @@ export async function checkDirectory(input: CheckDirectory): Promise<CheckedPoli
   return files instanceof Error
     ? uncheckedPolicy(files.message)
     : checkPolicy(files, SETTINGS_FILES);
+}
+
+/** `packed` is the active policy. Undefined if the trials changed while they were being read. */
+export async function checkTrials(
+  input: CheckDirectory & { readonly packed: string },
+): Promise<CheckedTrial | undefined> {
+  const trials = await readTrials(input.path);
+  if ((await fingerprintTrials(input.path)) !== input.stamp) return undefined;
+  return checkTrial(await unpackPolicy(input.packed), trials, SETTINGS_FILES);
 }

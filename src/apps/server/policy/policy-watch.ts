@@ -31,7 +31,7 @@ const STABLE_MS = 2_000;
 /** The largest policy validates in seconds. A policy that exceeds this time is rejected. */
 export const CHECK_MAX_MS = 60_000;
 /** If validation could not run, it is retried after this delay, or when a file changes. */
-const CHECK_RETRY_MS = 60_000;
+export const CHECK_RETRY_MS = 60_000;
 
 export class PolicyWatch implements PolicySource {
   private stamp: string | undefined;

@@ -1,4 +1,5 @@
 /** The active policy: where it came from, its mode, and what each rule stopped. */
+
 import { resolve } from 'node:path';
 import { calls } from '#actors/calls/contract.js';
 import { ANY_RULE, RULE_OUTCOMES, type RuleCount } from '#actors/calls/rule-counts.js';
@@ -9,6 +10,7 @@ import { mayActAs } from '#identity/roles.js';
 import { checkPolicyOrigin } from '../overview/policy-origin-check.js';
 import { rolesOf } from '../self-service/me-routes.js';
 import { policyRules, policySummary } from './schemas.js';
+import { getPolicyTrial } from './trial-route.js';
 
 const getActivePolicy = defineRoute({
   operationId: 'getActivePolicy',
@@ -84,4 +86,8 @@ const listPolicyRules = defineRoute({
   },
 });
 
-export const activePolicyRoutes: readonly Route[] = [getActivePolicy, listPolicyRules];
+export const activePolicyRoutes: readonly Route[] = [
+  getActivePolicy,
+  listPolicyRules,
+  getPolicyTrial,
+];

@@ -1,8 +1,10 @@
 /** Response schemas of the active policy. */
+
 import { array, optional, string } from 'superstruct';
 import { RULE_OUTCOMES } from '#actors/calls/rule-counts.js';
-import { count, fields, name, time, word } from '#http/schema/schema.js';
-import { RULE_EFFECTS } from '#policy/rules.js';
+import { RESULTS } from '#coding-agents/hooks/requests.js';
+import { count, fields, name, time, userName, word, yesOrNo } from '#http/schema/schema.js';
+import { RULE_CHANGES, RULE_EFFECTS } from '#policy/rules.js';
 
 export const hookMode = fields({
   mode: word(['observe', 'enforce'], 'With `observe`, hooks enforce only kills and revocations.'),
@@ -45,4 +47,49 @@ export const policyRules = fields({
     }),
   ),
   total: stoppedCalls,
+});
+
+const affected = fields({
+  calls: count('Hook calls.'),
+  users: count('The users who made them.'),
+});
+
+export const trialExample = fields({
+  ref: name('The ref of the call’s decision.'),
+  at: time('When it was decided.'),
+  user: userName(),
+  result: word(RESULTS, 'Under the active policy, as if hooks enforced it.'),
+  proposed: word(RESULTS, 'Under the proposed policy.'),
+  command: string(),
+  targets: optional(string()),
+});
+
+/** Without a trial, `files` is empty. */
+export const policyTrial = fields({
+  files: array(string()),
+  valid: yesOrNo('False if `issues` has an error. No call is tried then.'),
+  issues: array(
+    fields({
+      severity: string(),
+      code: string(),
+      file: string(),
+      line: count('Starts at 1.'),
+      column: count('Starts at 1.'),
+      message: string(),
+    }),
+  ),
+  since: optional(time('The first call since the trial was last edited.')),
+  tried: affected,
+  skipped: count('Further calls, which were not tried because of load.'),
+  stricter: affected,
+  looser: affected,
+  rules: array(
+    fields({
+      id: name('The rule’s `@id`.'),
+      change: optional(word(RULE_CHANGES, 'Absent for a rule that the trial leaves as it is.')),
+      stricter: affected,
+      looser: affected,
+      examples: optional(array(trialExample)),
+    }),
+  ),
 });

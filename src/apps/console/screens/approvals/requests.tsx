@@ -8,13 +8,14 @@ import type { AccessRequest, Role } from '../../api/types.js';
 import { type Action, ActionButton, REASON } from '../../components/action.js';
 import { Badge, Card, Facts, Named, Page, type Tone } from '../../components/layout.js';
 import { List, type Search, type Sorts, timeOf } from '../../components/list.js';
-import type { Column, Listed } from '../../components/table.js';
+import { type Column, type Listed, Table } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
 import type { Params } from '../../feature.js';
 import { amount, duration, sentenceCase } from '../../text/format.js';
 import { UserLink } from '../links.js';
 import { PullRequest } from '../releases/pull-request.js';
+import { EXCEPTION_KIND } from '../stopped-calls/feature.js';
 import { requestHref } from './feature.js';
 
 const STATUSES: Readonly<Record<AccessRequest['status'], readonly [Tone, string]>> = {
@@ -28,9 +29,20 @@ const STATUSES: Readonly<Record<AccessRequest['status'], readonly [Tone, string]
 const PERMANENT = 'This also proposes permanent access. Merged access does not expire.';
 
 function titleOf({ kind, item, user, raise }: AccessRequest): string {
+  if (kind === EXCEPTION_KIND) return `Exception to ${item}`;
   if (raise === undefined) return `${sentenceCase(kind)}: ${item}`;
   const whose = raise.subject === user ? '' : ` for ${raise.subject}`;
   return `${amount(raise.amount, raise.unit)} more in ${item}${whose}`;
+}
+
+function effectOfApproval({
+  kind,
+  user,
+  proposesPermanentAccess,
+}: AccessRequest): string | undefined {
+  if (kind === EXCEPTION_KIND)
+    return `Until it expires, this one rule stops no call of ${user}’s agents.`;
+  return proposesPermanentAccess ? PERMANENT : undefined;
 }
 
 const lengthOf = ({ seconds, raise }: AccessRequest): string =>
@@ -51,7 +63,7 @@ function settle(
     verb,
     isDestructive: route !== 'approve',
     target: [titleOf(request), `For ${user}, ${lengthOf(request)}: “${reason}”`],
-    effect: route === 'approve' && request.proposesPermanentAccess && PERMANENT,
+    effect: route === 'approve' && effectOfApproval(request),
     fields: [REASON],
     request: (body) => ({ method: 'POST', url: base + path`/requests/${id}/${route}`, body }),
     done: `${done} ${request.item} for ${user}`,
@@ -93,6 +105,7 @@ function RequestActions({ request, ledTeam }: ActionsProps): VNode | null {
 }
 
 function Status({ request }: { readonly request: AccessRequest }): VNode {
+  if (request.suspended) return <Badge>Suspended: no longer listed</Badge>;
   const [tone, text] = STATUSES[request.status];
   return <Badge tone={tone}>{text}</Badge>;
 }
@@ -128,6 +141,8 @@ interface TableProps {
   readonly of: Resource<Listed<AccessRequest>>;
   readonly empty: ComponentChildren;
   readonly isOfOneUser?: boolean;
+  /** Without search and sorting, whose query parameters another list on the screen uses. */
+  readonly isPlain?: boolean;
   /** The signed-in user decides these requests as this team's lead. */
   readonly ledTeam?: string;
 }
@@ -145,17 +160,20 @@ const SEARCH: Search<AccessRequest> = {
 };
 
 export function RequestTable(props: TableProps): VNode {
-  const { of, empty } = props;
+  const table = {
+    of: props.of,
+    label: 'Access requests',
+    cursor: REQUESTS_CURSOR,
+    columns: columnsOf(props),
+    keyOf: ({ id }: AccessRequest) => id,
+    empty: props.empty,
+  } as const;
+  if (props.isPlain) return <Table {...table} />;
   return (
     <List
-      of={of}
+      {...table}
       sorts={props.isOfOneUser ? SORTS : { ...SORTS, User: ({ user }) => user }}
       search={props.isOfOneUser ? undefined : SEARCH}
-      label="Access requests"
-      cursor={REQUESTS_CURSOR}
-      columns={columnsOf(props)}
-      keyOf={({ id }) => id}
-      empty={empty}
     />
   );
 }

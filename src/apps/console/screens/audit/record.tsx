@@ -27,6 +27,7 @@ interface Found {
 const MEANINGS: readonly (readonly [RegExp, string])[] = [
   [/^no_policy_permits$/, 'No policy permits this request, and Halos denies by default.'],
   [/^killed\b/, 'Something in this request was on the kill list, which overrides every policy.'],
+  [/^exception:/, 'An exception lifted a rule. The reason names the rule and the access request.'],
   [/^approval_/, 'The request came with an approval that could not be redeemed.'],
 ];
 

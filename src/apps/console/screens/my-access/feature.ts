@@ -1,5 +1,6 @@
 import type { Feature } from '../../feature.js';
 import { lazyScreens } from '../../lazy-screens.js';
+import { STOPPED_CALL_SCREENS } from '../stopped-calls/feature.js';
 
 const screen = lazyScreens('my-access');
 
@@ -12,7 +13,6 @@ export const myAccess: Feature = {
     '/console/me/budgets': screen('BudgetsScreen'),
     '/console/me/connections': screen('ConnectionsScreen'),
     '/console/me/teams/:team': screen('LedTeamScreen'),
-    '/console/waiting': screen('WaitingCalls'),
-    '/console/confirm/:id': screen('ConfirmCall'),
+    ...STOPPED_CALL_SCREENS,
   },
 };

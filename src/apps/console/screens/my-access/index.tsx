@@ -5,12 +5,12 @@ import { useState } from 'preact/hooks';
 import { useSession } from '../../api/session.js';
 import type { Device, Me, Session } from '../../api/types.js';
 import { nowMs } from '../../clock.js';
-import { type Action, ActionButton } from '../../components/action.js';
-import { Card, Empty, Facts, Named, Notice, Page, Tags } from '../../components/layout.js';
+import { ActionButton } from '../../components/action.js';
+import { Card, Empty, Facts, Notice, Page, Tags } from '../../components/layout.js';
 import { usePage } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
-import { counted, duration, sentenceCase } from '../../text/format.js';
+import { counted } from '../../text/format.js';
 import { Calls } from '../activity/index.js';
 import { enrollOwn } from '../devices/actions.js';
 import { DeviceTable } from '../devices/table.js';
@@ -20,70 +20,10 @@ import { SESSIONS_CURSOR, SessionTable } from '../people/sessions.js';
 import { Usage } from '../spend/usage.js';
 import { OwnBudgets, OwnRequests } from './budgets.js';
 import { Connections } from './connections.js';
+import { Catalog } from './offers.js';
 import { LedTeams } from './team.js';
 
 const SIGN_IN_WARNING_MS = 5 * 86_400_000;
-const USUAL_SECONDS = [900, 3_600, 14_400, 28_800, 86_400, 604_800];
-
-function requestAccess({ kind, item, seconds: longest }: Me['requestable'][number]): Action {
-  const lengths = [...USUAL_SECONDS.filter((seconds) => seconds < longest), longest];
-  const choices = lengths.map((seconds) => [String(seconds), duration(seconds)] as const);
-  return {
-    title: 'Request access',
-    verb: 'Send request',
-    target: [item, sentenceCase(kind)],
-    fields: [
-      { name: 'reason', label: 'Reason', hint: 'Approvers see this.' },
-      {
-        name: 'seconds',
-        label: 'Duration',
-        hint: 'Counted from the approval.',
-        choices,
-        initial: String(Math.min(3_600, longest)),
-      },
-    ],
-    request: ({ reason, seconds }) => ({
-      method: 'POST',
-      url: '/requests',
-      body: { kind, item, reason, seconds: Number(seconds) },
-    }),
-    done: `Requested ${item}`,
-    result: () => (
-      <p>It applies as soon as an approver accepts it. This page updates automatically.</p>
-    ),
-  };
-}
-
-function Catalog({ me: { requestable, grants } }: { readonly me: Me }): VNode {
-  const isAdmin = useSession().may('admin');
-  return (
-    <Card title="Request access" note="Temporary, and approved by someone else.">
-      {requestable.length === 0 && (
-        <Empty title="No temporary access is offered">
-          {isAdmin ? 'List' : 'An administrator lists'} what is available in{' '}
-          <code>requests.yaml</code>.
-        </Empty>
-      )}
-      <ul class="list">
-        {requestable.map((offer) => {
-          const { kind, item, seconds } = offer;
-          const isHeld = grants.some((grant) => grant.kind === kind && grant.item === item);
-          return (
-            <li key={`${kind}/${item}`}>
-              <Named sub={`${sentenceCase(kind)}, for up to ${duration(seconds)}`}>{item}</Named>
-              <ActionButton
-                action={requestAccess(offer)}
-                blocked={isHeld && 'You already have this access.'}
-              >
-                Request
-              </ActionButton>
-            </li>
-          );
-        })}
-      </ul>
-    </Card>
-  );
-}
 
 function whyNotEnroll(
   { allowed, reason, maxDevices = 0 }: Me['enrollment'],
@@ -215,5 +155,4 @@ export function OwnCalls(): VNode {
 
 export { BudgetsScreen } from './budgets.js';
 export { ConnectionsScreen } from './connections.js';
-export { ConfirmCall, WaitingCalls } from './stopped-calls.js';
 export { LedTeamScreen } from './team.js';

@@ -7,7 +7,7 @@ export type Rule = PolicyRules['items'][number];
 export type Stopped = Rule['stopped'];
 
 /** A week's counts change slowly. */
-const POLL_MS = 8_000;
+export const POLL_MS = 8_000;
 
 /** Stays empty for a caller who may not see calls. */
 export function useRules(): Resource<PolicyRules> {

@@ -1,19 +1,24 @@
-/** The active policy: its mode, its origin, its rules and its files. Read-only. */
+/** The active policy: its mode, its origin, its rules, trials, exceptions and files. */
+
 import type { VNode } from 'preact';
 import { path } from '../../api/client.js';
 import { type Resource, useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
-import type { Overview, PolicySummary } from '../../api/types.js';
+import type { AccessRequest, Overview, PolicySummary } from '../../api/types.js';
 import { Badge, Card, Code, Empty, Facts, Notice, Page } from '../../components/layout.js';
+import { usePage } from '../../components/table.js';
 import { Time } from '../../components/time.js';
 import { Forbidden, View } from '../../components/view.js';
 import type { Params } from '../../feature.js';
 import { visible } from '../../text/format.js';
+import { REQUESTS_CURSOR, RequestTable } from '../approvals/requests.js';
 import { excerptsOf, type PolicyFile } from '../audit/policy-excerpts.js';
+import { EXCEPTION_KIND } from '../stopped-calls/feature.js';
 import { enforced, observed, useRules } from './counts.js';
 import { POLICY_HOME } from './feature.js';
 import { ObserveNotice } from './observe-notice.js';
 import { Counts, Effect, noteOf, Rules } from './rules.js';
+import { Trial } from './trial.js';
 
 /** As Git abbreviates a commit. */
 const HASH_SHOWN = 12;
@@ -110,6 +115,17 @@ function Files({ digest }: { readonly digest: string }): VNode {
   );
 }
 
+function Exceptions(): VNode | null {
+  const filters = { kind: EXCEPTION_KIND, status: 'approved' };
+  const page = usePage<AccessRequest>('/requests', filters, REQUESTS_CURSOR);
+  if (!page.data?.items.length) return null;
+  return (
+    <Card title="Active exceptions" note="Each lifts one rule for one user’s agents.">
+      <RequestTable of={page} empty={null} isPlain />
+    </Card>
+  );
+}
+
 function Accepted({ of }: { readonly of: PolicySummary }): VNode {
   const { may } = useSession();
   if (of.digest === undefined) {
@@ -126,6 +142,8 @@ function Accepted({ of }: { readonly of: PolicySummary }): VNode {
     <>
       <Mode of={of} />
       <Origin of={of} />
+      <Trial />
+      <Exceptions />
       {may('auditor') ? (
         <>
           <Rules />

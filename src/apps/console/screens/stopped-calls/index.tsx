@@ -1,9 +1,11 @@
 /** The pages that the hook of a coding agent links to when it stops a call. */
+
 import type { VNode } from 'preact';
-import { path } from '../../api/client.js';
+import { useLocation } from 'preact-iso/router';
+import { path, withQuery } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import { useSession } from '../../api/session.js';
-import type { Confirmation, PendingDecision } from '../../api/types.js';
+import type { Confirmation, Me, PendingDecision } from '../../api/types.js';
 import { type Action, ActionButton } from '../../components/action.js';
 import { Card, Code, Empty, Facts, Json, Notice, Page, Tags } from '../../components/layout.js';
 import { type Column, Table, usePage } from '../../components/table.js';
@@ -11,6 +13,9 @@ import { Time } from '../../components/time.js';
 import { View } from '../../components/view.js';
 import type { Params } from '../../feature.js';
 import { Request, Requester } from '../approvals/summary.js';
+import { OwnRequests } from '../my-access/budgets.js';
+import { NothingOffered, OfferItem } from '../my-access/offers.js';
+import { EXCEPTION_KIND, EXCEPTIONS_HOME } from './feature.js';
 
 const BACK = ['My access', '/console/me'] as const;
 
@@ -21,7 +26,15 @@ const COLUMNS: readonly Column<PendingDecision>[] = [
   ['Action', (decision) => <Request decision={decision} />],
   ['Requested for', (decision) => <Requester decision={decision} />],
   ['Expires', ({ expiresAt }) => <Time at={expiresAt} />],
+  ['Actions', ({ reasons }) => <ExceptionLink reasons={reasons} />, 'actions'],
 ];
+
+function ExceptionLink({ reasons }: Pick<PendingDecision, 'reasons'>): VNode | null {
+  const offers = useSession().me.data?.requestable ?? [];
+  const offer = offers.find(({ kind, item }) => kind === EXCEPTION_KIND && reasons.includes(item));
+  if (offer === undefined) return null;
+  return <a href={withQuery(EXCEPTIONS_HOME, { rule: offer.item })}>Request an exception</a>;
+}
 
 function NeedsUser(): VNode {
   return (
@@ -138,6 +151,48 @@ export function ConfirmCall({ params: { id = '' } }: { readonly params: Params }
           <View of={resource}>{(call) => <Call id={id} call={call} />}</View>
         </Card>
       )}
+    </Page>
+  );
+}
+
+function Exceptions({ me }: { readonly me: Me }): VNode {
+  const { rule } = useLocation().query;
+  const offers = me.requestable.filter(
+    ({ kind, item }) => kind === EXCEPTION_KIND && item === (rule || item),
+  );
+  return (
+    <>
+      <Card
+        title={rule ? 'The rule that stopped your agent' : 'Rules that allow an exception'}
+        note="Once it is approved, have the agent repeat its call. Cancel a waiting call first."
+        actions={rule && <a href={EXCEPTIONS_HOME}>All rules</a>}
+      >
+        {offers.length === 0 && (
+          <NothingOffered
+            title={rule ? 'This rule allows no exception' : 'No rule allows an exception'}
+          />
+        )}
+        <ul class="list">
+          {offers.map((offer) => (
+            <OfferItem key={offer.item} offer={offer} me={me} />
+          ))}
+        </ul>
+      </Card>
+      <OwnRequests user={me.name} />
+    </>
+  );
+}
+
+export function ExceptionsScreen(): VNode {
+  return (
+    <Page
+      title="Request an exception"
+      lead="If an approver agrees, one rule no longer stops your agents for a limited time."
+      back={BACK}
+    >
+      <View of={useSession().me}>
+        {(me) => (me.kind === 'user' ? <Exceptions me={me} /> : <NeedsUser />)}
+      </View>
     </Page>
   );
 }

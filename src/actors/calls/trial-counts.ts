@@ -1,0 +1,155 @@
+/**
+ * What a trial would have changed: one document per trial, to which all replicas add. Its examples
+ * refer to call records and hold no command, so the text expires and is erased with those records.
+ */
+import type { LocalResult } from '#coding-agents/hooks/requests.js';
+import { fromJson } from '#runtime/json.js';
+import { documentName, type Store } from '#storage/store.js';
+import { type CallFilter, DAY_MS } from './call-store.js';
+import { ANY_RULE } from './rule-counts.js';
+
+const TRIAL_KIND = 'call-trial';
+/** After the last call. It only matters for a trial that was removed while no server ran. */
+const KEPT_MS = 30 * DAY_MS;
+/** These keep a document below 1 MB. Calls beyond them still count in the totals. */
+const USERS_MAX = 2_000;
+const TALLIES_MAX = 100;
+const EXAMPLES_MAX = 200;
+/** For one rule and direction. */
+const RULE_EXAMPLES_MAX = 20;
+
+export interface Difference {
+  readonly direction: 'stricter' | 'looser';
+  readonly rules: readonly string[];
+  readonly result: LocalResult;
+  readonly proposed: LocalResult;
+}
+
+interface ChangedCall extends Difference {
+  readonly ref: string;
+  readonly session: string;
+  /** Equal for repetitions of a command. */
+  readonly key: string;
+  /** Masked, such as `kubeContext=prod`, or empty. */
+  readonly targets: string;
+}
+
+export interface TriedCall {
+  readonly user: string;
+  readonly atMs: number;
+  readonly changed: ChangedCall | undefined;
+}
+
+export interface CountTrial {
+  readonly id: string;
+  readonly tried: readonly TriedCall[];
+  readonly skipped: number;
+}
+
+export type Example = Omit<ChangedCall, 'direction' | 'rules'> & Omit<TriedCall, 'changed'>;
+
+export interface Tally {
+  /** Or `ANY_RULE`. */
+  readonly rule: string;
+  readonly direction: Difference['direction'];
+  calls: number;
+  /** Indexes into the trial's users. */
+  readonly users: number[];
+  /** Of different commands, newest first. */
+  examples: Example[];
+}
+
+export interface TrialCounts {
+  readonly sinceMs: number;
+  calls: number;
+  skipped: number;
+  readonly users: string[];
+  readonly tallies: Tally[];
+}
+
+export class TrialDocuments {
+  constructor(private readonly store: Store) {}
+
+  async get(id: string): Promise<TrialCounts | null> {
+    const [document] = await this.store.documents([{ kind: TRIAL_KIND, id }]);
+    return document === undefined ? null : fromJson(document.body);
+  }
+
+  /** Also drops the examples from before `keptSinceMs`. */
+  add({ id, tried, skipped }: CountTrial, keptSinceMs: number): Promise<null> {
+    return this.update(id, (stored, nowMs) => {
+      const sinceMs = tried[0]?.atMs ?? nowMs;
+      const counts = stored ?? { sinceMs, calls: 0, skipped: 0, users: [], tallies: [] };
+      counts.skipped += skipped;
+      for (const call of tried) count(counts, call);
+      const share = Math.ceil(EXAMPLES_MAX / counts.tallies.length);
+      return keepExamples(counts, ({ atMs }, at) => at < share && atMs >= keptSinceMs);
+    });
+  }
+
+  delete(id: string): Promise<null> {
+    return this.update(id, () => undefined);
+  }
+
+  /** Also covers the examples whose text is in the audit log, which no erasure changes. */
+  async eraseExamples({ requestId, user, session }: CallFilter): Promise<void> {
+    const isKept = (one: Example): boolean =>
+      one.ref !== (requestId ?? one.ref) ||
+      one.user !== (user ?? one.user) ||
+      one.session !== (session ?? one.session);
+    for (let after = ''; ; ) {
+      const [document] = await this.store.listDocuments(TRIAL_KIND, after, 1);
+      if (document === undefined) return;
+      after = document.id;
+      const { tallies } = fromJson(document.body) as TrialCounts;
+      if (tallies.every(({ examples }) => examples.every(isKept))) continue;
+      await this.update(document.id, (stored) => stored && keepExamples(stored, isKept));
+    }
+  }
+
+  private async update(
+    id: string,
+    change: (stored: TrialCounts | undefined, nowMs: number) => TrialCounts | undefined,
+  ): Promise<null> {
+    const row = { kind: TRIAL_KIND, id };
+    const work = { streams: [], position: await this.store.position(), rows: [row] };
+    await this.store.commit(work, ({ documents, storeTimeMs }) => {
+      const stored = documents.get(documentName(row))?.body;
+      const counts = change(stored === undefined ? undefined : fromJson(stored), storeTimeMs);
+      if (counts === undefined) return stored ? { documents: [{ op: 'delete', ...row }] } : {};
+      const body = JSON.stringify(counts);
+      return { documents: [{ op: 'put', ...row, body, expiresAtMs: storeTimeMs + KEPT_MS }] };
+    });
+    return null;
+  }
+}
+
+function count(counts: TrialCounts, { user, atMs, changed }: TriedCall): void {
+  const { users, tallies } = counts;
+  counts.calls += 1;
+  if (users.length < USERS_MAX && !users.includes(user)) users.push(user);
+  if (changed === undefined) return;
+  const { direction, rules, ...call } = changed;
+  const index = users.indexOf(user);
+  for (const rule of [ANY_RULE, ...rules]) {
+    let tally = tallies.find((one) => one.rule === rule && one.direction === direction);
+    if (tally === undefined) {
+      if (tallies.length >= TALLIES_MAX && rule !== ANY_RULE) continue;
+      tally = { rule, direction, calls: 0, users: [], examples: [] };
+      tallies.push(tally);
+    }
+    tally.calls += 1;
+    if (index >= 0 && !tally.users.includes(index)) tally.users.push(index);
+    if (rule === ANY_RULE) continue;
+    const others = tally.examples.filter(({ key }) => key !== call.key);
+    tally.examples = [{ user, atMs, ...call }, ...others].slice(0, RULE_EXAMPLES_MAX);
+  }
+}
+
+function keepExamples(
+  counts: TrialCounts,
+  isKept: (example: Example, index: number) => boolean,
+): TrialCounts {
+  for (const tally of counts.tallies) tally.examples = tally.examples.filter(isKept);
+  return counts;
+}

@@ -1,0 +1,28 @@
+/** How the decisions actor hands hook calls to a trial of a proposed policy. */
+import type { Policy } from '#policy/policy.js';
+import type { TrialSummary } from '#policy/trial.js';
+import type { Decide } from './contract.js';
+import type { HookCall } from './hooks/contract.js';
+import type { DecisionsState } from './state.js';
+
+/** A hook call whose decision is committed. */
+export interface DecidedCall {
+  readonly input: Decide;
+  readonly hook: HookCall;
+  readonly ref: string;
+  readonly atMs: number;
+  readonly state: DecisionsState;
+}
+
+/** No method throws or rejects. */
+export interface Trials {
+  /** Undefined if no file is on trial. */
+  readonly summary: TrialSummary | undefined;
+  readonly wantsCalls: boolean;
+  /** Looks for changed files. The caller need not wait for it. */
+  poll(active: Policy | undefined): Promise<void>;
+  /** Only queues the calls. */
+  add(decided: readonly DecidedCall[]): void;
+  /** Stores the latest counts. */
+  flush(): Promise<void>;
+}

@@ -1,0 +1,15 @@
+import type { Feature } from '../../feature.js';
+import { lazyScreens } from '../../lazy-screens.js';
+
+const screen = lazyScreens('stopped-calls');
+
+/** The kind of an access request for an exception to a rule. */
+export const EXCEPTION_KIND = 'rule-exception';
+export const EXCEPTIONS_HOME = '/console/exceptions';
+
+/** They belong to My access, but are a download of their own. */
+export const STOPPED_CALL_SCREENS: Feature['screens'] = {
+  [EXCEPTIONS_HOME]: screen('ExceptionsScreen'),
+  '/console/waiting': screen('WaitingCalls'),
+  '/console/confirm/:id': screen('ConfirmCall'),
+};

@@ -1,0 +1,82 @@
+/** Extends `halo policy check` and `test` to the policy that a directory's trials propose. */
+import { existsSync } from 'node:fs';
+import { SETTINGS_FILES } from '#apps/server/modules.js';
+import { readTrials } from '#apps/server/policy/policy-directory.js';
+import type { CommandOutput } from '#cli/program/command.js';
+import { printable } from '#cli/program/console.js';
+import { TRIAL_SUFFIX } from '#policy/files/file-names.js';
+import { unpackPolicy } from '#policy/files/policy-archive.js';
+import { openPolicy, type Policy } from '#policy/policy.js';
+import { checkTrial } from '#policy/trial.js';
+import type { PolicyFile } from '#policy/validation/issue.js';
+import type { PolicyCheck } from './policy-check.js';
+import { issueLine } from './policy-issues.js';
+import { withNameIssues } from './policy-names.js';
+import { testPolicy } from './policy-tests.js';
+
+/** Undefined without a trial, or if the policy itself is invalid. */
+export async function checkProposed(
+  directory: string,
+  active: PolicyCheck,
+): Promise<Pick<PolicyCheck, 'policy' | 'output'> | undefined> {
+  const trials = await readTrials(directory);
+  if (active.policy === undefined || trials.length === 0) return undefined;
+  const activeFiles = await unpackPolicy(active.policy.packed);
+  const { summary, proposed } = checkTrial(activeFiles, trials, SETTINGS_FILES);
+  const { files, changes } = summary;
+  const { policy, issues: found } = openPolicy(proposed);
+  const { defined = [], references: named = [] } = policy?.names ?? {};
+  const references = named.map((one) =>
+    files.includes(one.file + TRIAL_SUFFIX) ? { ...one, file: one.file + TRIAL_SUFFIX } : one,
+  );
+  const reported = new Set(active.issues.map(issueLine));
+  const issues = withNameIssues(found, { defined, references }, active.observed).filter(
+    (issue) => !reported.has(issueLine(issue)),
+  );
+  const accepted = policy !== undefined;
+  const changed = changes.map(({ id, change }) => `${id} ${change}`).join(', ');
+  const verdict = accepted
+    ? `trial accepted: ${changed || 'no rule changes'}`
+    : `trial rejected: ${files.join(', ')}; the policy itself is not affected`;
+  const text = [...issues.map(issueLine), printable(verdict), ''].join('\n');
+  return {
+    policy,
+    output: { value: { accepted, files, changes, issues }, text, hasFailed: !accepted },
+  };
+}
+
+/** Leaves out the examples of rules that only a trial has. The trial need not be valid. */
+export function testActive(
+  policy: Policy,
+  tests: string,
+  trials: readonly PolicyFile[],
+): Promise<CommandOutput> {
+  const onTrial = new Set(trials.flatMap(({ text }) => text.match(/(?<=@id\( ?")[^"]+/g) ?? []));
+  for (const { id } of policy.rules) onTrial.delete(id);
+  return testPolicy(policy, tests, onTrial);
+}
+
+export async function testBoth(
+  directory: string,
+  active: PolicyCheck,
+  tests: string,
+): Promise<CommandOutput> {
+  if (active.policy === undefined) return active.output;
+  const tested = await testActive(active.policy, tests, await readTrials(directory));
+  const warnings = active.issues.map((issue) => `${issueLine(issue)}\n`).join('');
+  const own = { ...tested, text: warnings + tested.text };
+  const proposed = await checkProposed(directory, active);
+  if (proposed?.policy === undefined) return withTrial(own, proposed?.output);
+  const path = existsSync(tests + TRIAL_SUFFIX) ? tests + TRIAL_SUFFIX : tests;
+  const trial = await testPolicy(proposed.policy, path);
+  return withTrial(own, { ...trial, text: `\n${proposed.output.text}${trial.text}` });
+}
+
+export function withTrial(own: CommandOutput, trial: CommandOutput | undefined): CommandOutput {
+  if (trial === undefined) return own;
+  return {
+    value: { ...(own.value as object), trial: trial.value },
+    text: own.text + trial.text,
+    hasFailed: Boolean(own.hasFailed || trial.hasFailed),
+  };
+}

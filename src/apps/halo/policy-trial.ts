@@ -1,0 +1,58 @@
+/** `halo policy trial`: what the files on trial would have changed. */
+import { policyTrial } from '#apps/server/policy/schemas.js';
+import { type Received, readAs } from '#cli/api/read-response.js';
+import type { CommandSpec } from '#cli/program/command.js';
+import { printable } from '#cli/program/console.js';
+import { issueLine } from './policy-issues.js';
+
+type Trial = Received<typeof policyTrial>;
+
+export const TRIAL: CommandSpec = {
+  usage: 'trial [RULE]',
+  description: 'Show the hook calls whose result the *.cedar.trial files would change',
+  prepare:
+    ({ words: [rule] }) =>
+    async (api) => {
+      const query = rule === undefined ? '' : `?rule=${encodeURIComponent(rule)}`;
+      const value = await api.get(`/api/v1/policy/trial${query}`);
+      const trial = readAs(policyTrial, value);
+      const text = linesOf(trial, rule)
+        .map((line) => `${printable(line)}\n`)
+        .join('');
+      return { value, text, hasFailed: !trial.valid };
+    },
+};
+
+function linesOf(trial: Trial, only: string | undefined): string[] {
+  const { files, valid, issues, since, tried, skipped, rules } = trial;
+  if (!valid) {
+    return [
+      ...issues.map(issueLine),
+      'The trial is invalid, so no call is tried. The active policy is not affected.',
+    ];
+  }
+  if (files.length === 0)
+    return ['No trial. To start one, save NAME.cedar.trial in the policy directory.'];
+  const start = since === undefined ? '' : ` since ${since.slice(0, 16).replace('T', ' ')} UTC`;
+  const share = ({ calls, users }: Trial['tried']): string =>
+    `${calls} of ${tried.calls} calls, ${users} of ${tried.users} users`;
+  const ruleLines = rules.flatMap(({ id, change, stricter, looser, examples = [] }) => [
+    '',
+    change === undefined ? id : `${id} (${change})`,
+    ...(stricter.calls > 0 ? [`  Stricter: ${share(stricter)}`] : []),
+    ...(looser.calls > 0 ? [`  Looser:   ${share(looser)}`] : []),
+    ...(stricter.calls + looser.calls === 0 ? ['  No result would change.'] : []),
+    ...examples.flatMap(({ result, proposed, user, command, targets }) => [
+      `  ${result} -> ${proposed}  ${user}  ${command}`,
+      ...(targets ? [`    with ${targets}`] : []),
+    ]),
+  ]);
+  return [
+    ...issues.map(issueLine),
+    `On trial: ${files.join(', ')}`,
+    `Calls:    ${tried.calls} tried${start}, ${skipped} skipped under load`,
+    `Stricter: ${share(trial.stricter)}`,
+    `Looser:   ${share(trial.looser)}`,
+    ...(rules.length > 0 ? ruleLines : ['', `The trial does not change ${only ?? 'any rule'}.`]),
+  ];
+}

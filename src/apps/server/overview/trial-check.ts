@@ -1,0 +1,20 @@
+import { decisions } from '#actors/decisions/contract.js';
+import type { View } from '#http/schema/view.js';
+import type { OverviewContext } from './context.js';
+import type { overviewProblem } from './schemas.js';
+
+export async function checkTrial({
+  ask,
+}: OverviewContext): Promise<{ problems: View<typeof overviewProblem>[] }> {
+  const trial = await ask(decisions).trial({ flush: false });
+  const issue = trial?.issues.find(({ severity }) => severity === 'error');
+  if (issue === undefined) return { problems: [] };
+  const problem = {
+    code: 'policy_trial_invalid',
+    severity: 'warning',
+    title: 'The policy trial is invalid, so no call is tried',
+    detail: `${issue.file}, line ${issue.line}: ${issue.message}`,
+    nextStep: 'Fix or delete the trial file. The active policy is not affected.',
+  } as const;
+  return { problems: [problem] };
+}

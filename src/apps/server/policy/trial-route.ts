@@ -1,0 +1,113 @@
+/** What the proposed policy would have changed. */
+import { optional } from 'superstruct';
+import { calls } from '#actors/calls/contract.js';
+import { ANY_RULE } from '#actors/calls/rule-counts.js';
+import { LISTED_COMMAND_MAX } from '#actors/calls/schemas.js';
+import type { Example, Tally } from '#actors/calls/trial-counts.js';
+import { decisions } from '#actors/decisions/contract.js';
+import { httpProblems } from '#http/problems/problems.js';
+import { defineRoute } from '#http/routes/route.js';
+import { fields, name } from '#http/schema/schema.js';
+import type { View } from '#http/schema/view.js';
+import { mayActAs } from '#identity/roles.js';
+import type { Ask } from '#runtime/actors/contract.js';
+import { rolesOf } from '../self-service/me-routes.js';
+import { policyTrial, type trialExample } from './schemas.js';
+
+/** Shared among the rules of a response. Each takes one or two reads of storage. */
+const EXAMPLES_MAX = 40;
+const ISSUES_MAX = 20;
+/** A call record has a replica's time, and its decision that of storage. */
+const CLOCK_SKEW_MS = 300_000;
+
+export const getPolicyTrial = defineRoute({
+  operationId: 'getPolicyTrial',
+  summary: 'Get the hook calls whose result the files on trial would change, by rule',
+  method: 'GET',
+  path: '/api/v1/policy/trial',
+  callers: ['viewer'],
+  query: fields({ rule: optional(name('Only this rule, with more of its examples.')) }),
+  answers: [
+    {
+      status: 200,
+      description: 'Without a trial, `files` is empty. `examples` requires `auditor`.',
+      body: policyTrial,
+    },
+  ],
+  problems: [httpProblems.stale],
+  caching: 'private-entity-tag',
+  handle: async ({ caller, query }, { ask }) => {
+    const trial = await ask(decisions).trial({ flush: true });
+    const counts = trial && (await ask(calls).trialCounts(trial.id));
+    const { files = [], issues = [], changes = [] } = trial ?? {};
+    const all = counts?.tallies ?? [];
+    const isWanted = (id: string): boolean => id !== ANY_RULE && id === (query.rule ?? id);
+    const tallies = all
+      .filter(({ rule }) => isWanted(rule))
+      .sort((one, other) => other.calls - one.calls);
+    const changeOf = new Map(changes.map(({ id, change }) => [id, change]));
+    const ids = new Set([...tallies.map(({ rule }) => rule), ...changeOf.keys()].filter(isWanted));
+    const share = Math.ceil(EXAMPLES_MAX / tallies.length);
+    const mayRead = mayActAs(rolesOf(caller), 'auditor');
+    const rules = [];
+    for (const id of ids) {
+      const own = tallies.filter(({ rule }) => rule === id);
+      const newest = own.flatMap(({ examples }) => examples.slice(0, share));
+      const examples = mayRead ? await withCommands(ask, newest) : undefined;
+      rules.push({ id, change: changeOf.get(id), ...byDirection(own), examples });
+    }
+    const view = {
+      files,
+      valid: issues.every(({ severity }) => severity !== 'error'),
+      issues: issues.slice(0, ISSUES_MAX),
+      sinceMs: counts?.sinceMs,
+      tried: { calls: counts?.calls ?? 0, users: counts?.users.length ?? 0 },
+      skipped: counts?.skipped ?? 0,
+      ...byDirection(all.filter(({ rule }) => rule === ANY_RULE)),
+      rules,
+    };
+    return { status: 200, view };
+  },
+});
+
+function byDirection(
+  tallies: readonly Tally[],
+): Pick<View<typeof policyTrial>, Tally['direction']> {
+  const affected = (direction: Tally['direction']) => {
+    const tally = tallies.find((one) => one.direction === direction);
+    return { calls: tally?.calls ?? 0, users: tally?.users.length ?? 0 };
+  };
+  return { stricter: affected('stricter'), looser: affected('looser') };
+}
+
+/** One at a time, so that new call records are not kept waiting. */
+async function withCommands(
+  ask: Ask,
+  examples: readonly Example[],
+): Promise<View<typeof trialExample>[]> {
+  const shown = [];
+  for (const example of examples) {
+    const text = await commandOf(ask, example);
+    if (text === undefined) continue;
+    const start = text.slice(0, LISTED_COMMAND_MAX - 1).toWellFormed();
+    const command = text.length > LISTED_COMMAND_MAX ? `${start}…` : text;
+    const { ref, atMs, user, result, proposed, targets } = example;
+    shown.push({ ref, atMs, user, result, proposed, command, ...(targets && { targets }) });
+  }
+  return shown;
+}
+
+/** For another tool, its action and resource. Undefined once the text has expired or is erased. */
+async function commandOf(ask: Ask, { ref, atMs }: Example): Promise<string | undefined> {
+  const [call] = await ask(calls).list({
+    filter: { requestId: ref },
+    sinceMs: Math.floor(atMs) - CLOCK_SKEW_MS,
+    before: { atMs: Math.floor(atMs) + CLOCK_SKEW_MS, requestId: '' },
+    limit: 1,
+  });
+  if (call === undefined || call.command !== undefined) return call?.command;
+  const decision = await ask(decisions).recorded(ref);
+  const { command, programs } = decision?.arguments ?? {};
+  if (decision === null || programs !== undefined) return undefined;
+  return typeof command === 'string' ? command : `${decision.action} ${decision.resource.id}`;
+}
