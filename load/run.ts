@@ -8,6 +8,7 @@ import { writeFileSync } from 'node:fs';
 import { type LoadOptions, parseLoadOptions, withDefaultProfile } from './harness/options.js';
 import type { Profile } from './harness/profile-list.js';
 import { type RunContext, withRunContext } from './harness/run-context.js';
+import { runArchives } from './profiles/audit/archives.js';
 import { runChainDrain } from './profiles/audit/chain-drain.js';
 import { runEnqueue } from './profiles/audit/enqueue.js';
 import { runImport } from './profiles/audit/import.js';
@@ -80,6 +81,7 @@ const RUNS: Readonly<Record<Profile, RunProfile>> = {
   scim: runScim,
   'scim-scale': runScimScale,
   verify: runVerify,
+  archives: runArchives,
   import: runImport,
   halod: runHalodIdle,
   hook: runHook,

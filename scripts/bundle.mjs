@@ -31,6 +31,8 @@ const OTHER_ENTRIES = [
   'actors/audit-chain/cpu-tasks', // tasks of CPU pools
   'apps/server/policy/policy-tasks',
   'actors/devices/cpu-tasks',
+  'actors/audit-retention/reading/cpu-tasks',
+  'policy/changes/policy-difference',
   'audit/verifier/signatures',
 ];
 /**

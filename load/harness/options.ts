@@ -20,6 +20,8 @@ export interface LoadOptions {
   readonly streams?: number;
   /** Budget subjects, for profiles that scale their number. */
   readonly subjects?: number;
+  /** Archived audit records, for profiles that scale their number. */
+  readonly records?: number;
   readonly generator: GeneratorName;
   /** Also writes the report to this file, as JSON. */
   readonly jsonFile?: string;
@@ -56,6 +58,8 @@ const DEVICES_MAX = 10_000_000;
 const STREAMS_MAX = 20_000;
 /** Limited because subjects are created through the API before the measurement. */
 const SUBJECTS_MAX = 1_000_000;
+/** About 3 GB of archives. */
+const RECORDS_MAX = 20_000_000;
 /** The baseline for runs with many devices. */
 export const FEW_DEVICES = 1_000;
 /** The baseline for runs with many subjects. */
@@ -74,6 +78,7 @@ interface RawOptions {
   readonly streams?: number;
   readonly subjects?: number;
   readonly generator: GeneratorName;
+  readonly records?: number;
   readonly json?: string;
   readonly record?: boolean;
   readonly enforce?: boolean;
@@ -135,6 +140,7 @@ function command(action: (options: LoadOptions) => void): Command {
     .option('--devices <n>', 'Number of stored devices', whole(2, DEVICES_MAX))
     .option('--streams <n>', 'Number of kill list WebSocket connections', whole(1, STREAMS_MAX))
     .option('--subjects <n>', 'Number of budget subjects', whole(FEW_SUBJECTS, SUBJECTS_MAX))
+    .option('--records <n>', 'Number of archived audit records', whole(1, RECORDS_MAX))
     .addOption(
       new Option('--generator <name>', 'Load generator')
         .choices([...GENERATOR_NAMES])
@@ -163,11 +169,10 @@ function findConflict(options: LoadOptions, raw: RawOptions): string | undefined
   if (entry?.fixed && chosen.some((value) => value !== undefined)) {
     return `${profile} has a fixed setup: omit backend, replicas, connections and rounds`;
   }
-  if (entry?.streams === undefined && raw.streams !== undefined)
-    return `${profile} does not support --streams`;
-  if (entry?.subjects === undefined && raw.subjects !== undefined) {
-    return `${profile} does not support --subjects`;
-  }
+  const unsupported = (['streams', 'subjects', 'records'] as const).find(
+    (name) => entry?.[name] === undefined && raw[name] !== undefined,
+  );
+  if (unsupported !== undefined) return `${profile} does not support --${unsupported}`;
   const isSaturating = entry?.devices === 0 && !entry.fixed && entry.rate === undefined;
   if (isSaturating && (rate !== undefined || generator === 'wrk')) {
     return `${profile} runs at maximum rate with its own generator`;
@@ -199,6 +204,7 @@ function complete(profile: Profile, raw: RawOptions): LoadOptions {
   if (entry === undefined) throw new RangeError(`Unknown profile ${profile}.`);
   const rate = raw.rate ?? entry.rate;
   const streams = raw.streams ?? entry.streams;
+  const records = raw.records ?? entry.records;
   const subjects = raw.subjects ?? entry.subjects;
   return {
     profile,
@@ -211,6 +217,7 @@ function complete(profile: Profile, raw: RawOptions): LoadOptions {
     devices: raw.devices ?? entry.devices,
     ...(streams === undefined ? {} : { streams }),
     ...(subjects === undefined ? {} : { subjects }),
+    ...(records === undefined ? {} : { records }),
     generator: raw.generator,
     ...(raw.json === undefined ? {} : { jsonFile: raw.json }),
     ...(raw.checkout === undefined ? {} : { checkout: raw.checkout }),

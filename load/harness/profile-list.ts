@@ -23,6 +23,8 @@ export interface ProfileEntry {
   readonly streams?: number;
   /** Budget subjects, for profiles that scale their number. */
   readonly subjects?: number;
+  /** Archived audit records, for profiles that scale their number. */
+  readonly records?: number;
   /** Backend, replicas, connections and rounds cannot be overridden. */
   readonly fixed?: true;
 }
@@ -289,6 +291,18 @@ export const PROFILES = [
     durationSeconds: 60,
     devices: 0,
     subjects: 100_000,
+  },
+  {
+    ...ONE_ROUND,
+    name: 'archives',
+    title: 'Audit archives',
+    summary: 'search and export of a month of archives, and their effect on decisions',
+    backend: 'file',
+    replicas: 1,
+    // How long the export runs.
+    durationSeconds: 8,
+    devices: 0,
+    records: 5_000_000,
   },
   {
     ...ONE_ROUND,

@@ -281,6 +281,17 @@ export const RECORD_COLUMNS: Readonly<Record<Profile, readonly RecordColumn[]>> 
     ['Restart (ms)', fact('restartMs')],
     ['Slowest console request (ms)', fact('slowestMs')],
   ],
+  archives: [
+    ['Records', fact('records')],
+    ['Search by kind (s)', fact('kindSeconds')],
+    ['By name (s)', fact('nameSeconds')],
+    ['Without indexes (s)', fact('unindexedSeconds')],
+    ['Indexing (s)', fact('indexingSeconds')],
+    ['Export (MB/s)', fact('exportMbPerSecond')],
+    ['Decisions’ p95, searching / usual', fact('searchingP95')],
+    ['Exporting / usual', fact('exportingP95')],
+    ['Added memory (MB)', fact('growthMb')],
+  ],
   verify: [
     ['Records/s', fact('verifiedPerSecond')],
     ['Raw Ed25519 verifications/s', fact('rawPerSecond')],

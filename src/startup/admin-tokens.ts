@@ -10,6 +10,7 @@ import { hasCode, readOrCreatePrivateFile, readText } from '#cli/files/private-f
 import type { AdminToken } from '#http/callers/authorization.js';
 import { ROLES } from '#identity/roles.js';
 import { digestOf, mintSecret, type SecretKind } from '#identity/secrets.js';
+import { canonicalUser } from '#policy/request/user-name.js';
 import { CodedError } from '#runtime/failure.js';
 import type { Log } from '#runtime/log/log.js';
 import type { Random } from '#runtime/random.js';
@@ -29,11 +30,12 @@ const IGNORED_FILE = /^[.#]|~$|\.(bak|orig|save|sw[a-p]|tmp)$/i;
 
 /**
  * Parses one token per line, as `token`, `name:token` or `name:role:token`; `#` starts a comment. A
- * token has at least 32 visible ASCII characters and no colon. Unnamed tokens get `defaultName`,
- * with the line number appended from the second one on. Throws `CodedError` `admin_tokens_invalid`,
- * which names the line but never quotes it.
+ * token has at least 32 visible ASCII characters and no colon. Bare tokens are called `fileName` or
+ * `admin`, with the line number appended from the second one on. Throws `CodedError`
+ * `admin_tokens_invalid`, which names the line but never quotes it.
  */
-export function parseAdminTokens(text: string, defaultName = 'admin'): AdminToken[] {
+export function parseAdminTokens(text: string, fileName?: string): AdminToken[] {
+  const defaultName = fileName ?? 'admin';
   const tokens: FoundToken[] = [];
   let unnamed = 0;
   try {
@@ -42,7 +44,9 @@ export function parseAdminTokens(text: string, defaultName = 'admin'): AdminToke
       const name = given ?? (unnamed > 1 ? `${defaultName}-${line}` : defaultName);
       const digest = digestOf(validateToken(token, line));
       if (!isValidName(name)) throw new TextError(line, 'has an invalid name');
-      tokens.push({ name, digest, ...parseRole(role, line), where: `line ${line}` });
+      const explicit = given ?? fileName;
+      const holder = explicit === undefined ? {} : { holder: canonicalUser(explicit) };
+      tokens.push({ name, digest, ...holder, ...parseRole(role, line), where: `line ${line}` });
     }
   } catch (error) {
     rethrowAsInvalid(error);
@@ -112,6 +116,8 @@ export interface AdminTokensOptions {
 }
 
 export interface AdminTokensWatch {
+  /** Why the file’s current content is not in use. */
+  rejection(): string | undefined;
   /** Idempotent. `onTokens` is not called afterward. */
   close(): void;
 }
@@ -149,6 +155,7 @@ export async function watchAdminTokens(options: AdminTokensOptions): Promise<Adm
   };
   const timer = repeat(clock, ADMIN_TOKENS_POLL_MS, poll);
   return {
+    rejection: () => lastWarning || undefined,
     close: () => {
       closed = true;
       timer.cancel();

@@ -239,6 +239,7 @@ const OWNERS: ReadonlyArray<readonly [library: RegExp, owners: readonly string[]
       'src/client/usage/outage-files.ts',
       // Audit archives and old call records, which are too large for documents.
       'src/actors/audit-retention/archive-files.ts',
+      'src/actors/audit-retention/reading/cpu-tasks.ts',
       'src/actors/audit-retention/archiver.ts',
       'src/actors/audit-retention/disk-watch.ts',
       'src/actors/calls/block-file.ts',

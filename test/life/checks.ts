@@ -1,6 +1,6 @@
 /** What is checked after every step. */
 import { pause } from '../fixtures/programs/halo-server.js';
-import { type Company, DATA_DISK } from './company.js';
+import { adminTokenOf, type Company, DATA_DISK } from './company.js';
 import { Fault, WITHIN_MS } from './fault.js';
 import { USERS } from './model.js';
 
@@ -27,6 +27,9 @@ async function observe(company: Company): Promise<Map<string, Observed>> {
   for (const user of USERS) {
     const dollars = (await company.get(`/budgets/spend?explain=${user}`)).limit / 1e6;
     observed.set(`the limit of ${user}`, { result: dollars, detail: `$${dollars}` });
+    const headers = { authorization: `Bearer ${adminTokenOf(user)}` };
+    const read = fetch(`${company.url}/api/v1/gateways`, { headers });
+    observed.set(`the admin token of ${user} works`, await outcomeOf(read));
   }
   for (const name of model.laptops.keys()) {
     const { credential, token } = company.laptops.get(name)!;
@@ -58,7 +61,7 @@ export async function checkAccess(company: Company): Promise<void> {
     for (const [question, allowed] of expected) {
       const { result, detail } = observed.get(question)!;
       const text = `${question}: the model has ${allowed}, and Halos ${result} (${detail})`;
-      const subject = /limit|laptop|key|command/.exec(question)?.[0];
+      const subject = /token|limit|laptop|key|command/.exec(question)?.[0];
       if (Number(result) > Number(allowed)) throw new Fault(`Too much access (${subject})`, text);
       if (result !== allowed) denied ??= new Fault(`Too little access (${subject})`, text);
     }

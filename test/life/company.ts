@@ -10,7 +10,7 @@ import { eventually, READY_WITHIN_MS } from '../fixtures/programs/halo-server.js
 import { runInProcess } from '../fixtures/programs/run-in-process.js';
 import { Fault, waitFor } from './fault.js';
 import { Machine, type Running } from './machine.js';
-import { DEFAULT_LIMIT_DOLLARS, type Model, userOf } from './model.js';
+import { DEFAULT_LIMIT_DOLLARS, type Model, USERS, userOf } from './model.js';
 
 export const DATA_DISK = 'halos/data';
 export const SINK_FILE = 'sink/audit.jsonl';
@@ -18,6 +18,9 @@ export const ARCHIVE_VOLUME = 'archive-volume';
 /** Memory is used only for what is written. */
 export const DISK_SIZE = '4g';
 const SESSION = 'session-1';
+const ADMIN_TOKENS = 'halos/secrets/admin-token';
+/** The unnamed token of `halo init`, for the operator's daily commands. */
+const OPERATOR_TOKEN = 'operator-token';
 const SIGNING_KEYS = 'halos/secrets/signing-key.pem';
 /** The starter rules for hooks take seconds to validate at each start, and no step needs them. */
 const HOOK_RULES = `@id("run-commands")
@@ -31,6 +34,10 @@ export interface Laptop {
   readonly credential: string;
   /** The token of its coding agent. */
   readonly token: string;
+}
+
+export function adminTokenOf(user: string): string {
+  return `the-admin-token-of-${user}`.padEnd(40, '0');
 }
 
 function newSigningKey(): string {
@@ -104,6 +111,10 @@ export class Company {
     );
     machine.write('halos/policy/hooks.cedar', HOOK_RULES);
     machine.write('halos/policy/budgets.yaml', BUDGETS);
+    machine.write(OPERATOR_TOKEN, machine.read(ADMIN_TOKENS));
+    // `halo up`, a restore and a redo find Bob's token first, also after he has left.
+    const named = USERS.map((user) => `${user}:${adminTokenOf(user)}\n`);
+    machine.write(ADMIN_TOKENS, named.join('') + machine.read(OPERATOR_TOKEN));
     this.signingKey = machine.read(SIGNING_KEYS);
     machine.write('published-key', publicKeyOf(this.signingKey).toString('hex'));
     machine.write(SIGNING_KEYS, this.signingKey + this.nextSigningKey);
@@ -148,7 +159,7 @@ export class Company {
 
   /** Runs a `halo` command that only calls the API. It runs in this process, to save a start. */
   tryHalo(...words: string[]): ReturnType<typeof runInProcess> {
-    const tokenFile = join(this.machine.home, 'halos/secrets/admin-token');
+    const tokenFile = join(this.machine.home, OPERATOR_TOKEN);
     return runInProcess(runHalo, [...words, '--url', this.url, '--token-file', tokenFile]);
   }
 
@@ -160,7 +171,7 @@ export class Company {
   }
 
   async get(path: string): Promise<any> {
-    const token = this.machine.read('halos/secrets/admin-token').trim().replace(/^.*:/, '');
+    const token = this.machine.read(OPERATOR_TOKEN).trim();
     const headers = { authorization: `Bearer ${token}` };
     const response = await fetch(`${this.url}/api/v1${path}`, { headers });
     if (response.ok) return response.json();

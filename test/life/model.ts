@@ -118,6 +118,9 @@ export class Model {
   access(): Access {
     const access: Access = new Map();
     for (const user of USERS) access.set(`the limit of ${user}`, this.limitOf(user));
+    for (const user of USERS) {
+      access.set(`the admin token of ${user} works`, !this.deprovisioned.has(user));
+    }
     for (const name of this.laptops.keys()) {
       const isWorking = this.isLaptopWorking(name);
       access.set(`${name} authenticates`, isWorking);

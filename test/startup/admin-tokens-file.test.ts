@@ -23,10 +23,11 @@ import { rejectsWith, throwsWith } from '../fixtures/match.js';
 
 const ANN = 'a'.repeat(32);
 const BOB = `halo_admin_${'b'.repeat(40)}`;
-const named = (name: string, token: string): AdminToken => ({ name, digest: digestOf(token) });
+const bare = (name: string, token: string): AdminToken => ({ name, digest: digestOf(token) });
+const named = (name: string, token: string): AdminToken => ({ ...bare(name, token), holder: name });
 
 t.test('each line is a token, with or without a name', async (t) => {
-  t.strictSame(parseAdminTokens(`${ANN}\n`), [named('admin', ANN)]);
+  t.strictSame(parseAdminTokens(`${ANN}\n`), [bare('admin', ANN)]);
   t.strictSame(parseAdminTokens(`\n ann:${ANN} \r\n\nbob:${BOB}\n`), [
     named('ann', ANN),
     named('bob', BOB),
@@ -34,7 +35,7 @@ t.test('each line is a token, with or without a name', async (t) => {
   t.strictSame(parseAdminTokens(`# ours\nann:${ANN} # since May\n#bob:${BOB}\n`), [
     named('ann', ANN),
   ]);
-  t.strictSame(parseAdminTokens(`${ANN}\n${BOB}`), [named('admin', ANN), named('admin-2', BOB)]);
+  t.strictSame(parseAdminTokens(`${ANN}\n${BOB}`), [bare('admin', ANN), bare('admin-2', BOB)]);
   t.strictSame(
     parseAdminTokens(`ann:${ANN}\nann:${BOB}`).length,
     2,
@@ -135,7 +136,7 @@ t.test('a missing file is created with a new token that only its owner can read'
   t.equal(statSync(join(path, '..')).mode & 0o777, 0o700);
   const token = readFileSync(path, 'utf8').trim();
   t.equal(isWellFormedSecret(token, 'admin'), true);
-  t.strictSame(seen, [[named('admin', token)]]);
+  t.strictSame(seen, [[bare('admin', token)]]);
   t.strictSame(readdirSync(join(path, '..')), ['admin-token'], 'no temp file is left');
   const again = await startWatch(path);
   t.strictSame(again.seen, seen);

@@ -6,7 +6,7 @@
  */
 
 import { digestOf, mintSecret } from '#identity/secrets.js';
-import type { ActorDefinition } from '#runtime/actors/actor.js';
+import type { ActorContext, ActorDefinition } from '#runtime/actors/actor.js';
 import { problemError, problemFailure } from '#runtime/problem.js';
 import { type Random, uuidV7 } from '#runtime/random.js';
 import { eventTime } from '#storage/writes/audit-event-kinds.js';
@@ -45,12 +45,16 @@ export function apiKeysActor(
   environment: StreamEnvironment & { readonly random: Random },
 ): ActorDefinition {
   const { random } = environment;
-  return streamActor(apiKeys, environment, () => ({
+  return streamActor(apiKeys, environment, ({ clock }: ActorContext) => ({
     follows: [API_KEYS_STREAM],
     shares: [directoryView],
     emptyState: (views) => new ApiKeysState(views),
     apply: applyKeyRecord,
-    reads: READS,
+    reads: {
+      ...READS,
+      userNames: ({ userIndex, countByUser }, page) =>
+        userIndex.find(page, clock, (user) => countByUser.get(user) !== 0),
+    },
     draft: (state: ApiKeysState, unit: OpenUnitOfWork): Draft => ({
       state,
       unit,
@@ -62,7 +66,7 @@ export function apiKeysActor(
   }));
 }
 
-const READS: Reads<typeof apiKeys, ApiKeysState> = {
+const READS: Omit<Reads<typeof apiKeys, ApiKeysState>, 'userNames'> = {
   authenticate: (state, { digest, allowsExpired }, { storeTimeMs }) => {
     const key = state.byDigest.get(digest);
     if (key === undefined) return problemFailure(apiKeyProblems.api_key_unknown);

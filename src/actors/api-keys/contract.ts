@@ -1,6 +1,7 @@
 import type { KeyPage } from '#http/routes/paging.js';
 import type { View } from '#http/schema/view.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
+import type { PrefixPage } from '#runtime/collections/key-index.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';
 import type { CreatedCredential } from '../directory/receipt.js';
 import type { apiKey, createdApiKey } from './schemas.js';
@@ -40,6 +41,8 @@ export const apiKeys = actor(
     list: read<KeyPage & { readonly user?: string | undefined }, readonly ApiKey[]>(),
     /** Includes keys that no longer work, until new ones replace them. */
     names: read<readonly string[], readonly (readonly [id: string, name: string])[]>(),
+    /** Users who have a key that is not revoked. */
+    userNames: read<PrefixPage, readonly string[]>(),
     /** Working keys that this user created. */
     createdBy: read<string, readonly CreatedCredential[]>(),
     /** Users who have working keys but are not provisioned through SCIM. */

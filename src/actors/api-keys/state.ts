@@ -2,6 +2,8 @@
  * The `api-keys` stream. Keys are not devices, so a release that predates them sees none and can
  * grant them nothing. An ended key's slot is reused, so the stream stays small.
  */
+
+import { KeyIndex } from '#runtime/collections/key-index.js';
 import { EMPTY_VIEWS } from '#runtime/streams/shared-view.js';
 import { decodedFields, decodeEnvelope, encodeFields, type Format } from '#storage/envelope.js';
 import type { Append, StoredRecord } from '#storage/store.js';
@@ -40,6 +42,9 @@ export class ApiKeysState {
   /** `byId` and `byDigest` omit revoked keys. */
   readonly byId = new Map<string, StoredKey>();
   readonly byDigest = new Map<string, StoredKey>();
+  /** The number of keys in `byId` for each user who has had one. */
+  readonly countByUser = new Map<string, number>();
+  readonly userIndex = new KeyIndex(this.countByUser);
   readonly directory: DirectoryState;
   nextSlot = 1;
 
@@ -64,7 +69,7 @@ export function applyKeyRecord(state: ApiKeysState, record: StoredRecord): void 
   const key = Object.fromEntries(entries) as StoredKey;
   const replaced = state.bySlot.get(key.slot);
   if (replaced !== undefined) {
-    state.byId.delete(replaced.id);
+    if (state.byId.delete(replaced.id)) addToCount(state, replaced.user, -1);
     state.byDigest.delete(replaced.digest);
   }
   state.bySlot.set(key.slot, key);
@@ -72,4 +77,9 @@ export function applyKeyRecord(state: ApiKeysState, record: StoredRecord): void 
   if (key.isRevoked) return;
   state.byId.set(key.id, key);
   state.byDigest.set(key.digest, key);
+  addToCount(state, key.user, 1);
+}
+
+function addToCount({ countByUser }: ApiKeysState, user: string, change: number): void {
+  countByUser.set(user, (countByUser.get(user) ?? 0) + change);
 }

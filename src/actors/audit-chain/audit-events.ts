@@ -11,7 +11,7 @@ export const replicaAuditEvents = {
       replaced: 'names of changed tokens',
       removed: 'names of removed tokens',
     },
-    sentence: 'Replica {replica} loaded changed admin tokens',
+    sentence: 'A replica loaded changed admin tokens',
     restore: {
       reported: ({ data, isBackupToken = () => false }) => {
         const names = [data['removed'] ?? [], data['replaced'] ?? []].flat().map(String);
@@ -33,14 +33,14 @@ export const replicaAuditEvents = {
       backend: '`file` or `postgres`',
       epoch: 'epoch of the stored data',
     },
-    sentence: 'Replica {replica} started with version {version}',
+    sentence: 'A replica started with version {version}',
     restore: { harmless: CHANGES_NOTHING },
   },
   'server.stopped': {
     when: 'A replica shut down gracefully. A killed replica records nothing.',
     by: ['replica'],
     data: { replica: 'replica ID', version: 'Halos version', backend: '`file` or `postgres`' },
-    sentence: 'Replica {replica} stopped',
+    sentence: 'A replica stopped',
     restore: { harmless: CHANGES_NOTHING },
   },
   'store.restored': {

@@ -4,9 +4,11 @@ import type { View } from '#http/schema/view.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
 import type { ChainedRecord, FoundEvidence, StoredHead } from '#storage/evidence-store.js';
 import type { PartyFilter } from './reading/party-filter.js';
-import type { verification } from './schemas.js';
+import type { omission, verification } from './schemas.js';
 
 export type Verification = View<typeof verification>;
+
+export type Omission = View<typeof omission>;
 
 export interface AuditPage {
   readonly records: readonly ChainedRecord[];
@@ -15,6 +17,10 @@ export interface AuditPage {
   /** For a tail, the next older page's `beforeSeq`. Absent on the oldest page. */
   readonly nextBeforeSeq?: number;
   readonly head: StoredHead;
+  /** Records that could match, and were not searched. */
+  readonly omitted?: readonly Omission[];
+  /** The searched fraction of the archives, if any were read. */
+  readonly searched?: number;
   /** The highest sequence number that this replica has verified; -1 for none. */
   readonly verifiedUpTo: number;
   readonly verification: Verification;

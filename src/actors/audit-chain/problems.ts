@@ -13,6 +13,12 @@ export const auditProblems = problems({
     meaning: 'Retention has moved the records of that time or number. The detail names the file.',
     usualCause: 'The record is older than `--audit-archive-after`.',
   },
+  archive_unavailable: {
+    status: 410,
+    title: 'Audit archive is unavailable',
+    meaning: 'The request needs an archive that cannot be read. The detail names its period.',
+    usualCause: 'The archive was moved, deleted or damaged, or its volume is not mounted.',
+  },
   chain_rewound: {
     status: 409,
     title: 'Audit log is missing published records',

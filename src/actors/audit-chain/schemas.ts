@@ -1,5 +1,5 @@
 import { array, optional, record, string, unknown } from 'superstruct';
-import { count, fields, integerBetween, name, time, word } from '#http/schema/schema.js';
+import { count, fields, integerBetween, name, share, time, word } from '#http/schema/schema.js';
 
 export const recordShape = (): ReturnType<typeof record<string, unknown>> =>
   record(string(), unknown());
@@ -28,10 +28,34 @@ export const verification = fields({
   ),
 });
 
+/** Consecutive records that a search or an export lacks. */
+export const omission = fields({
+  from: count('The first sequence number.'),
+  to: count('The last sequence number.'),
+  firstAt: optional(time('About when the first of them happened.')),
+  lastAt: time('About when the last of them happened.'),
+  cause: word(
+    ['archived', 'moved', 'deleted', 'missing', 'damaged'],
+    '`archived`: the request did not include archives. Otherwise, what became of their archive.',
+  ),
+});
+
+export const exportPlan = fields({
+  from: count('The sequence number of the first record.'),
+  records: count('About how many records the export has.'),
+  keyId: name('The ID of the key that signed the first record.'),
+  publicKey: optional(name('That key, if this replica has it. Compare it with the published one.')),
+  omitted: array(omission),
+});
+
 export const auditPage = fields({
   items: array(recordShape()),
   next: optional(
     count('The `after` value for the next page (`before` with `tail`). Absent on the last page.'),
+  ),
+  omitted: optional(array(omission)),
+  searched: optional(
+    share('With `archives`: how much of the period’s archives has been searched.'),
   ),
   head: fields({
     seq: integerBetween(

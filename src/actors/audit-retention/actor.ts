@@ -6,6 +6,9 @@
  *
  * A crash loses nothing. Bounds: one archive is written at a time, as a stream.
  */
+
+import { join } from 'node:path';
+import { ARCHIVE_FOLDER } from '#audit/format/format.js';
 import type { KeyPage } from '#http/routes/paging.js';
 import {
   type ActorDefinition,
@@ -37,6 +40,8 @@ import { MissingArchives } from './missing-archives.js';
 import { acceptMoved } from './moved-archives.js';
 import { archivesMissing, FIND_ARCHIVES, NO_DIRECTORY, obstacleOf } from './obstacles.js';
 import type { AuditRetention } from './options.js';
+import { ArchiveIndexer } from './reading/indexer.js';
+import { findSpans, readIndexes, type SpanFilter } from './reading/spans.js';
 import {
   ARCHIVE_KIND,
   archiveName,
@@ -92,14 +97,16 @@ class Retention implements ActorHandlers {
   }
 
   async open(): Promise<void> {
-    const { auditRetention, terms } = this.environment;
+    const { auditRetention, terms, store, clock, log } = this.environment;
     if (auditRetention?.directory === undefined) return;
     const settings = { ...auditRetention, directory: auditRetention.directory };
-    this.unfollow = terms.follow(AUDIT_ARCHIVE_LEASE, (term) =>
-      this.archive(settings, term).finally(() => {
+    this.unfollow = terms.follow(AUDIT_ARCHIVE_LEASE, async (term) => {
+      const archiving = this.archive(settings, term).finally(() => {
         this.ownObstacle = undefined;
-      }),
-    );
+      });
+      const indexing = new ArchiveIndexer(store, settings.directory).run(term, clock, log);
+      await Promise.all([archiving, indexing]);
+    });
   }
 
   refresh(): void {
@@ -110,6 +117,14 @@ class Retention implements ActorHandlers {
     switch (kind as KindsOf<typeof retention, 'read'>) {
       case 'archives':
         return this.archives(payload as KeyPage);
+      case 'spans': {
+        // Archives stay readable after retention is turned off.
+        const { store, auditRetention } = this.environment;
+        const usual = store.dataDir && join(store.dataDir, ARCHIVE_FOLDER);
+        return findSpans(store, auditRetention?.directory ?? usual, payload as SpanFilter);
+      }
+      case 'indexes':
+        return readIndexes(this.environment.store, payload as number[]);
       case 'obstacle':
         return this.obstacle();
       case 'locate':

@@ -42,6 +42,7 @@ import type { AuditRetention } from './options.js';
 import {
   archiveKey,
   archiveName,
+  indexKey,
   putDocument,
   readDocument,
   type StoredArchive,
@@ -246,6 +247,7 @@ export class Archiver {
       const event = evidence.event({ kind, by: SERVER, atMs: storeTimeMs, data });
       stored = { ...stored, ref: event.ref };
       const documents = [putDocument(archiveKey(from), stored)];
+      if (stored.isDeleted) documents.push({ op: 'delete', ...indexKey(from) });
       return { documents, evidence: [event], usesReserve: true };
     });
     return stored;

@@ -4,6 +4,8 @@ import type { View } from '#http/schema/view.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
 import type { ReserveStatus } from '#storage/disk-reserve.js';
 import type { EvidenceName } from '../audit-chain/contract.js';
+import type { ArchiveIndex } from './reading/archive-index.js';
+import type { Span, SpanFilter } from './reading/spans.js';
 import type { archive, obstacle } from './schemas.js';
 
 export type Archive = View<typeof archive>;
@@ -31,6 +33,10 @@ export const retention = actor(
   {
     /** Oldest first. The key is the file name. */
     archives: read<KeyPage, readonly Archive[]>(),
+    /** Where the records are that have left the live log, oldest first. */
+    spans: read<SpanFilter, readonly Span[]>(),
+    /** By the first sequence numbers of their archives. Some may have none. */
+    indexes: read<readonly number[], readonly ArchiveIndex[]>(),
     obstacle: read<void, Obstacle | null>(),
     /** Explains where a record is that the live log lacks; null if no archive can have it. */
     locate: read<EvidenceName, string | null>(),

@@ -5,7 +5,7 @@ import { retention } from './contract.js';
 export const retentionModule = defineModule({
   contract: retention,
   settings: [],
-  stored: { documents: ['audit-archive', 'retention'] },
+  stored: { documents: ['audit-archive', 'audit-archive-index', 'retention'] },
   auditEvents: retentionAuditEvents,
   writes: { acceptMoved: ['audit.archives-moved'] },
 });

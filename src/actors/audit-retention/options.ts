@@ -46,6 +46,11 @@ export const retentionOptions = defineOptions({
   flags: FLAGS,
   parse: (given, { dataDir }) => readAuditRetention(given, dataDir),
   forActors: (retention) => retention,
+  forHttp: (_retention, { keyring }) => ({
+    publicKeys: Object.fromEntries(
+      keyring.keys.map(({ id, publicKey }) => [id, Buffer.from(publicKey).toString('hex')]),
+    ),
+  }),
   leases: (retention) => (retention?.directory === undefined ? [] : [AUDIT_ARCHIVE_LEASE]),
 });
 

@@ -51,6 +51,10 @@ export function archiveKey(from: number): DocumentKey {
   return { kind: ARCHIVE_KIND, id: archiveName(from) };
 }
 
+export function indexKey(from: number): DocumentKey {
+  return { kind: 'audit-archive-index', id: archiveName(from) };
+}
+
 /** The archives whose names come after `afterName`, oldest first. */
 export async function* storedArchives(
   store: Store,

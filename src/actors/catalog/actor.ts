@@ -2,26 +2,40 @@
  * The catalog actor.
  *
  * Owns one document per gateway, with its URL, models and MCP servers. Follows the gateways, so
- * that no client is sent to a removed one. Keeps nothing else in memory.
+ * that no client is sent to a removed one. Also owns the last recorded configuration of the
+ * gateways, the policy and the server (`config-changes.ts`). Keeps nothing else in memory.
  */
 import type { ActorDefinition } from '#runtime/actors/actor.js';
 import { fromJson } from '#runtime/json.js';
 import { type StreamEnvironment, streamActor } from '#storage/writes/stream.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { followGateways, GATEWAYS_STREAM, GatewaysState } from '../gateways/state.js';
+import {
+  type ConfigDraft,
+  configKey,
+  notePolicy,
+  noteSettings,
+  POLICY_KEY,
+  type PolicyHistory,
+  recordedPolicy,
+} from './config-changes.js';
 import { type Catalog, catalogs } from './contract.js';
 import { KIND, merged, publish, type Stored } from './state.js';
 
 /** Bounds the cost of a list. Gateways with the same URL and revision count separately. */
 const READ_MAX = 200;
 
-export function catalogActor(environment: StreamEnvironment): ActorDefinition {
+export function catalogActor(
+  environment: StreamEnvironment,
+  history: PolicyHistory,
+): ActorDefinition {
   return streamActor(catalogs, environment, () => ({
     follows: [GATEWAYS_STREAM],
     appendsTo: [],
     emptyState: () => new GatewaysState(),
     apply: followGateways,
     reads: {
+      recordedPolicy: (_state, digest) => recordedPolicy(environment.store, history, digest),
       list: async (state) => {
         const documents = await environment.store.listDocuments(KIND, '', READ_MAX);
         const distinct = new Map<string, Catalog>();
@@ -36,8 +50,22 @@ export function catalogActor(environment: StreamEnvironment): ActorDefinition {
         return [...distinct.values()];
       },
     },
-    draft: (_state: GatewaysState, unit: OpenUnitOfWork) => unit,
-    writes: { publish: { rows: ({ gateway }) => [{ kind: KIND, id: gateway }], decide: publish } },
+    draft: (gateways: GatewaysState, unit: OpenUnitOfWork): ConfigDraft => ({
+      gateways,
+      unit,
+      recorder: environment.evidence,
+    }),
+    writes: {
+      publish: {
+        rows: ({ gateway }) => [{ kind: KIND, id: gateway }],
+        decide: ({ unit }, input) => publish(unit, input),
+      },
+      notePolicy: { rows: () => [POLICY_KEY], decide: notePolicy },
+      noteSettings: {
+        rows: ({ gateway = 'server' }) => [configKey(gateway)],
+        decide: noteSettings,
+      },
+    },
     inspect: () => ({}),
   }));
 }

@@ -1,4 +1,7 @@
 import type { View } from '#http/schema/view.js';
+import type { Difference } from '#policy/changes/difference.js';
+import type { PolicyVersions } from '#policy/changes/policy-difference.js';
+import type { Setting } from '#policy/changes/settings.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
 import type { catalog, publication } from './schemas.js';
 
@@ -9,6 +12,27 @@ export interface Publish {
   readonly publication: View<typeof publication>;
 }
 
+/** The current settings of a gateway, or of the server on `host`. */
+export interface NoteSettings {
+  readonly gateway?: string;
+  readonly host?: string;
+  readonly settings: readonly Setting[];
+}
+
+export interface RecordedPolicy {
+  /** The digest of the policy whose changes were last recorded. */
+  readonly recorded: string | undefined;
+  /** Absent if there is nothing to compare. */
+  readonly versions?: PolicyVersions;
+}
+
+export interface NotePolicy extends Pick<RecordedPolicy, 'recorded'> {
+  readonly digest: string;
+  readonly commit: string | null;
+  readonly host: string;
+  readonly difference: Difference | undefined;
+}
+
 export const catalogs = actor(
   'catalog',
   { threadIndex: 3 },
@@ -16,5 +40,10 @@ export const catalogs = actor(
     /** Omits removed gateways. Sorted by gateway ID, which is creation order. */
     list: read<void, readonly Catalog[]>(),
     publish: write<Publish, null>(),
+    /** What the policy with this digest must be compared with. */
+    recordedPolicy: read<string, RecordedPolicy>(),
+    /** False if another policy has been recorded since `recordedPolicy`. */
+    notePolicy: write<NotePolicy, boolean>(),
+    noteSettings: write<NoteSettings, null>(),
   },
 );

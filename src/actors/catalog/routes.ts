@@ -6,7 +6,7 @@ import { mayActAs } from '#identity/roles.js';
 import { DEVICE_REJECTIONS } from '../devices/problems.js';
 import { requesterOf } from '../devices/requester.js';
 import { catalogs, type Publish } from './contract.js';
-import { catalog, publication } from './schemas.js';
+import { catalog, publication, reportedSettings } from './schemas.js';
 
 const BODY_BYTES_MAX = 512 * 1024;
 
@@ -26,6 +26,26 @@ const publishCatalog = defineRoute({
   handle: async ({ caller, body }, { ask }) => {
     const { id } = await requesterOf(caller, ask);
     await ask(catalogs).publish({ gateway: id, publication: body as Publish['publication'] });
+    return { status: 200, body: {} };
+  },
+});
+
+const reportSettings = defineRoute({
+  operationId: 'reportGatewaySettings',
+  summary: 'Report the calling gateway’s settings, so that the audit log records what changed',
+  method: 'PUT',
+  path: '/api/v1/catalog/settings',
+  callers: ['gateway'],
+  isFrequent: true,
+  body: {
+    struct: reportedSettings,
+    example: { settings: [{ name: 'gateway.yaml: decide', value: 'true' }] },
+    bytesMax: BODY_BYTES_MAX,
+  },
+  answers: [{ status: 200, description: 'Any change is recorded.', body: fields({}) }],
+  handle: async ({ caller, body: { settings } }, { ask }) => {
+    const { id } = await requesterOf(caller, ask);
+    await ask(catalogs).noteSettings({ gateway: id, settings });
     return { status: 200, body: {} };
   },
 });
@@ -55,4 +75,4 @@ const getCatalog = defineRoute({
   },
 });
 
-export const catalogRoutes: readonly Route[] = [publishCatalog, getCatalog];
+export const catalogRoutes: readonly Route[] = [publishCatalog, reportSettings, getCatalog];

@@ -13,6 +13,7 @@ import {
   word,
   yesOrNo,
 } from '#http/schema/schema.js';
+import { SETTINGS_LIMITS } from '#policy/changes/limits.js';
 
 /** Clients write these URLs into settings and commands, so they have no special characters. */
 const url = (description: string) =>
@@ -68,3 +69,11 @@ export const catalog = fields({
   publishedAt: time('When the gateway last published.'),
   ...publication.schema,
 });
+
+const setting = fields({
+  name: opaque(SETTINGS_LIMITS.name, 'The file and the key, such as `gateway.yaml: decide`.'),
+  value: opaque(SETTINGS_LIMITS.value, 'The value, without any secret.'),
+  fingerprint: optional(name('A digest of the whole value, if `value` hides some of it.')),
+});
+
+export const reportedSettings = fields({ settings: listOf(setting, 1, SETTINGS_LIMITS.count) });

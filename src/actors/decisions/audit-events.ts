@@ -152,7 +152,7 @@ export const decisionAuditEvents = {
       replica: 'replica ID',
       policies: 'number of policies',
     },
-    sentence: 'Replica {replica} accepted a policy',
+    sentence: 'A replica loaded the policy',
     restore: { reported: reportOldPolicy },
   },
   'policy.refused': {
@@ -164,7 +164,7 @@ export const decisionAuditEvents = {
       inForce: 'digest of the active policy, or null',
       issues: 'up to 20 issues: `severity`, `code`, `file`, `line`, `column`, `message`',
     },
-    sentence: 'Replica {replica} rejected a policy',
+    sentence: 'A replica rejected a change to the policy',
     restore: { harmless: CHANGES_NOTHING },
   },
 } as const satisfies AuditEventTable;

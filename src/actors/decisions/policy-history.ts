@@ -84,6 +84,18 @@ export async function archivedPolicy(
   store: Store,
   digest: string,
 ): Promise<readonly PolicyFile[] | null> {
+  const packed = await packedPolicy(store, digest);
+  return packed === undefined ? null : unpackPolicy(packed);
+}
+
+export async function packedPolicy(store: Store, digest: string): Promise<string | undefined> {
   const [document] = await store.documents([{ kind: POLICY_KIND, id: digest }]);
-  return document === undefined ? null : unpackPolicy(document.body);
+  return document?.body;
+}
+
+/** The digest that the latest acceptance of `digest` replaced, unless that was only a restart. */
+export async function replacedPolicy(store: Store, digest: string): Promise<string | undefined> {
+  const [document] = await store.documents([POLICY_INDEX]);
+  const [newest, previous] = fromJson(document?.body ?? '[]') as readonly ArchivedPolicy[];
+  return newest?.digest === digest && newest.sinceMs === newest.atMs ? previous?.digest : undefined;
 }

@@ -18,7 +18,7 @@ import { applyKillRecord, KILL_LIST_STREAM } from '../kill-list/state.js';
 import { CombinedDraft, DirectoryView } from './combined-draft.js';
 import { directory } from './contract.js';
 import { decideUsers } from './decide.js';
-import { identityOf } from './linked-users.js';
+import { blockingNames, identityOf } from './linked-users.js';
 import { findGroups, findPeople } from './scim/find.js';
 import { hasUnseededPeople } from './scim/identity-binding.js';
 import { scimProblems } from './scim/problems.js';
@@ -43,6 +43,10 @@ export function directoryActor(environment: StreamEnvironment): ActorDefinition 
       get: ({ users, scim }, user) => ({ ...userIn(users, user), groups: scim.groupNamesOf(user) }),
       userNames: ({ users }, page) => users.nameIndex.find(page, clock),
       identityOf,
+      departed: ({ users: { named }, bindings }, { users }, { staleMs }) => ({
+        departed: users.filter((user) => blockingNames(named, bindings.namesOf(user)).length > 0),
+        isStale: staleMs !== undefined,
+      }),
       isRequired: ({ users }) => users.isRequired,
       getPerson: ({ users, scim }, id) => {
         const person = scim.people.byId.get(id);

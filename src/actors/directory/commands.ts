@@ -96,6 +96,7 @@ function userOutput(response: unknown, output: Output): CommandOutput {
       externalId,
       ended: counts.join(', '),
     }),
+    ...tokenFacts(value.adminTokens),
     ...createdFacts(created),
     ...factsOf({ by, reason, at, ref }),
   ];
@@ -108,6 +109,19 @@ function factsOf(values: Readonly<Record<string, string | undefined>>): readonly
 
 function listText(list: readonly string[] = []): string | undefined {
   return list.length > 0 ? list.join(', ') : undefined;
+}
+
+function tokenFacts(tokens: Received<typeof receipt>['adminTokens']): readonly Fact[] {
+  const { held = [], ended = [], remaining = [] } = tokens ?? {};
+  const lines = [
+    ...ended.map(({ name }) => `${name}: ended; remove it from the token file`),
+    ...[...held, ...remaining].map(({ name, role, named }) =>
+      named
+        ? `${name}: valid, with the role ${role}`
+        : `${name}: valid and unnamed; rotate it if the user knew it`,
+    ),
+  ];
+  return lines.map((line) => ['admin token', line]);
 }
 
 function createdFacts(created: Received<typeof receipt>['created']): readonly Fact[] {

@@ -114,6 +114,11 @@ export const directory = actor(
   { threadIndex: 2 },
   {
     get: read<string, DirectoryUser>(),
+    /** Those of the users who are deprovisioned. A mere lack of provisioning does not count. */
+    departed: read<
+      { readonly users: readonly string[]; readonly allowsStale?: boolean },
+      { readonly departed: readonly string[]; readonly isStale: boolean }
+    >(),
     userNames: read<PrefixPage, readonly string[]>(),
     deprovision: write<Deprovision, DirectoryUser>({
       operator: true,

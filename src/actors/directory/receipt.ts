@@ -1,10 +1,11 @@
 /** The response of the user routes, gathered from every actor that holds data about a user. */
 
-import type { Answer } from '#http/routes/route.js';
+import type { Answer, RouteContext } from '#http/routes/route.js';
 import { isClosed } from '#identity/bindings/record.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { timeText } from '#runtime/time/instant.js';
 import { type DirectoryUser, directory, type UserIdentity } from './contract.js';
+import { tokensOf } from './token-receipt.js';
 
 /** Counts the sessions, devices, requests or keys that the user's last deprovisioning ended. */
 export type CountEnded = (ask: Ask, user: string) => Promise<number>;
@@ -54,10 +55,11 @@ export async function isKnown(
  * rejected.
  */
 export async function receiptOf(
-  ask: Ask,
+  context: RouteContext,
   found: DirectoryUser,
   sources: UserSources,
 ): Promise<Answer> {
+  const { ask } = context;
   const { user, active, generation, groups, last } = found;
   const identity = await ask(directory).identityOf(user);
   const { names, endedNames, binding } = identity;
@@ -87,6 +89,7 @@ export async function receiptOf(
         : undefined,
     externalId: binding?.externalId || undefined,
     ended: { sessions, devices, requests, ...(keys > 0 && { keys }) },
+    adminTokens: await tokensOf(context, names, active),
     created:
       created.length > 0
         ? { total: created.length, items: created.slice(0, LISTED_MAX) }

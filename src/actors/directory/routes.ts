@@ -34,8 +34,8 @@ function getUser(sources: UserSources): Route {
     path: '/api/v1/users/{user}',
     callers: ['viewer'],
     caching: 'entity-tag',
-    handle: async ({ path }, { ask }) =>
-      receiptOf(ask, await ask(directory).get(path.user), sources),
+    handle: async ({ path }, context) =>
+      receiptOf(context, await context.ask(directory).get(path.user), sources),
   });
 }
 
@@ -54,9 +54,9 @@ function changeStatus(verb: keyof typeof SUMMARIES, sources: UserSources): Route
     callers: ['admin'],
     problems: verb === 'reinstate' ? [directoryProblems.user_not_in_directory] : [],
     body: { struct: fields({ reason }), example: { reason: 'Requested by her manager.' } },
-    handle: async (call, { ask }) => {
+    handle: async (call, context) => {
       const input = { ...call.path, ...call.body, ...asAdmin(call) };
-      return receiptOf(ask, await ask(directory)[verb](input), sources);
+      return receiptOf(context, await context.ask(directory)[verb](input), sources);
     },
   });
 }
@@ -80,8 +80,9 @@ function relinkUser(sources: UserSources): Route {
       struct: fields({ reason, to: optional(oidcIdentity) }),
       example: { reason: 'Her account was re-created.' },
     },
-    handle: async (call, { ask }) => {
+    handle: async (call, context) => {
       requirePermanentAdmin(call.caller);
+      const { ask } = context;
       const { user } = call.path;
       const { reason, to } = call.body;
       await seedAll(ask, sources);
@@ -94,7 +95,7 @@ function relinkUser(sources: UserSources): Route {
         ...(to && { to }),
         ...asAdmin(call),
       });
-      return receiptOf(ask, { ...(await ask(directory).get(user)), last }, sources);
+      return receiptOf(context, { ...(await ask(directory).get(user)), last }, sources);
     },
   });
 }

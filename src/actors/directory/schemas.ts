@@ -1,9 +1,22 @@
 import { array, boolean, optional } from 'superstruct';
-import { count, fields, name, time, userName } from '#http/schema/schema.js';
+import { count, fields, name, time, userName, yesOrNo } from '#http/schema/schema.js';
 
 export const oidcIdentity = fields({
   issuer: name('The `iss` claim of the ID token.'),
   subject: name('Its `sub` claim.'),
+});
+
+const adminToken = fields({
+  name: name('The token’s name.'),
+  role: name('Its role.'),
+  named: yesOrNo('False for a bare token, whose holder is unknown: rotate it if the user knew it.'),
+});
+
+/** The user's tokens that work, those that ended, and for an inactive user all others that work. */
+export const adminTokens = fields({
+  held: array(adminToken),
+  ended: array(adminToken),
+  remaining: array(adminToken),
 });
 
 export const receipt = fields({
@@ -21,6 +34,7 @@ export const receipt = fields({
     requests: count('Access requests that the last deprovisioning or relink ended.'),
     keys: optional(count('API keys that it ended, if any. New keys replace them over time.')),
   }),
+  adminTokens: optional(adminTokens),
   created: optional(
     fields({
       total: count('Working credentials that came from tokens the user created.'),

@@ -15,6 +15,7 @@ import type {
 export type LeaseFacts = View<typeof lease>;
 export type TermFacts = View<typeof begunTerm>;
 export type StepDownRequested = View<typeof endingTerm>;
+export type RejectedFile = NonNullable<ReplicaStatus['rejectedFiles']>[number];
 export type ActorFigures = View<typeof actorFigures>;
 export type ReplicaStatus = View<typeof replicaStatus> & {
   /** Absent for release 1.1. */

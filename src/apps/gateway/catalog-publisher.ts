@@ -22,6 +22,7 @@ const CALL_MS = 5_000;
 export interface Published {
   readonly config: GatewayConfig;
   readonly problem: string | undefined;
+  readonly rejectedKeys?: readonly string[];
   /** The names of the models that patterns have served. It only grows. */
   readonly served: ReadonlySet<string>;
   readonly failing: readonly FailingProvider[];
@@ -64,7 +65,7 @@ export class CatalogPublisher {
         dueMs: clock.monotonicMs() + HEALTH_MS,
       };
     }
-    const now = [source.config, source.problem, source.served.size, this.health.text];
+    const now = [source.config, problemOf(source), source.served.size, this.health.text];
     if (now.every((one, at) => one === this.last[at]) && clock.monotonicMs() < this.dueMs) return;
     this.last = now;
     const publication = publicationOf(source, listenUrl);
@@ -100,7 +101,12 @@ function forOlderServer(model: ReturnType<typeof described>): ReturnType<typeof 
   return { ...model, price: { ...model.price, source: 'fallback', estimatedFrom: undefined } };
 }
 
-function publicationOf({ config, problem, served, failing }: Published, listenUrl: string) {
+function problemOf({ problem, rejectedKeys = [] }: Published): string | undefined {
+  return [...new Set([problem ?? [], rejectedKeys].flat())].join('; ') || undefined;
+}
+
+function publicationOf(source: Published, listenUrl: string) {
+  const { config, served, failing } = source;
   const { models, mcp, sources } = config;
   const url = mcp.publicUrl || reachableUrl(listenUrl);
   const used = [...served].flatMap((name) => models.get(name) ?? []);
@@ -117,7 +123,7 @@ function publicationOf({ config, problem, served, failing }: Published, listenUr
       .map(({ name }) => ({ name, url: `${url}/mcp/${name}` })),
     failing: failing.slice(0, CATALOG_LIMITS.models),
     showKillReasons: config.showKillReasons || undefined,
-    problem: problem?.slice(0, CATALOG_LIMITS.problem).toWellFormed(),
+    problem: problemOf(source)?.slice(0, CATALOG_LIMITS.problem).toWellFormed(),
   };
 }
 

@@ -16,6 +16,7 @@ import type { SpanExport } from './calls/spans.js';
 import { readGatewayConfig } from './config/config.js';
 import { watchConfig } from './config/config-watch.js';
 import { watchKeyFiles } from './config/key-file.js';
+import { reportSettings } from './config/settings-report.js';
 import { Gateway } from './gateway.js';
 import { LIMITS } from './limits.js';
 import type { GatewayOptions } from './options.js';
@@ -51,7 +52,7 @@ export class GatewayService implements Service {
     const config = await readGatewayConfig(options.configFile);
     for (const warning of config.warnings) log.warn({ warning }, 'Check the configuration.');
     const token = (): Promise<string> => readGatewayToken(options.gatewayTokenFile);
-    await token();
+    const tokenFile = { path: options.gatewayTokenFile, key: await token(), read: token };
     const { serverUrls, usageDir, metricsListen, egressListen } = options;
     const spans = await openSpans(log);
     this.spans = spans;
@@ -72,7 +73,15 @@ export class GatewayService implements Service {
       throw error;
     }
     this.watches = [
-      watchKeyFiles(() => gateway.config.keyFiles, clock, log),
+      watchKeyFiles(
+        () => [...gateway.config.keyFiles, tokenFile],
+        clock,
+        log,
+        (rejections) => {
+          gateway.rejectedKeys = rejections;
+        },
+      ),
+      reportSettings(() => gateway.config, { url: serverUrls, token }, clock, log),
       watchConfig(options.configFile, gateway, clock, log),
     ];
     const addresses = { url: this.url, metricsUrl: this.metrics?.url ?? '', ...egress };

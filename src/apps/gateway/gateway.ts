@@ -70,6 +70,8 @@ export class Gateway {
   config: GatewayConfig;
   /** Why a newer configuration is ignored. */
   problem: string | undefined;
+  /** Why each unusable key file is ignored. */
+  rejectedKeys: readonly string[] = [];
   /** Accepts nothing until its own `listen`. */
   readonly egress: EgressProxy;
   private readonly recorder: CallRecorder;

@@ -11,6 +11,7 @@ import {
 } from '#actors/audit-chain/cli/source.js';
 import type { AuditChainerEnvironment } from '#actors/audit-chain/environment.js';
 import { chainLines } from '#actors/audit-chain/reading/chain-lines.js';
+import { omissionBody } from '#actors/audit-chain/reading/omissions.js';
 import { readPage, readTail } from '#actors/audit-chain/reading/reading.js';
 import { publishedAs, requirePublished } from '#actors/audit-chain/verification/published.js';
 import { drainWaiting } from '#actors/audit-chain/writing/settle.js';
@@ -78,10 +79,15 @@ function storeSource(
 ): AuditSource {
   return {
     page: async (query) => {
-      const { records, nextAfterSeq, nextBeforeSeq, head } = await readQuery(store, query);
+      const { records, nextAfterSeq, nextBeforeSeq, head, omitted } = await readQuery(store, query);
       const next = nextAfterSeq ?? nextBeforeSeq;
       const items = records.map(fieldsOf);
-      return { items, headSeq: head.seq, ...(next === undefined ? {} : { next }) };
+      return {
+        items,
+        omitted: omitted?.map(omissionBody),
+        headSeq: head.seq,
+        ...(next === undefined ? {} : { next }),
+      };
     },
     exported: async () => {
       const isSigned = published !== undefined;

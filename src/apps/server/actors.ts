@@ -13,6 +13,7 @@ import { callsActor } from '#actors/calls/actor.js';
 import { catalogActor } from '#actors/catalog/actor.js';
 import { connectionsActor } from '#actors/connections/actor.js';
 import { decisionsActor } from '#actors/decisions/actor.js';
+import { packedPolicy, replacedPolicy } from '#actors/decisions/policy-history.js';
 import { devicesActor } from '#actors/devices/actor.js';
 import { directoryActor } from '#actors/directory/actor.js';
 import { fleetActor } from '#actors/fleet/actor.js';
@@ -27,6 +28,7 @@ import { type RequestsEnvironment, requestsActor } from '#actors/requests/actor.
 import { sessionsActor } from '#actors/sessions/actor.js';
 import { rolesFile } from '#actors/sessions/settings.js';
 import type { ActorDefinition } from '#runtime/actors/actor.js';
+import type { StreamEnvironment } from '#storage/writes/stream.js';
 import { type ActorName, knownActor } from './contracts.js';
 
 /** Keyed by actor name, so that a missing actor is a compile error. */
@@ -50,7 +52,7 @@ const DEFINITIONS = {
   reports: reportsActor,
   fleet: fleetActor,
   calls: callsActor,
-  catalog: catalogActor,
+  catalog: (given: StreamEnvironment) => catalogActor(given, { packedPolicy, replacedPolicy }),
   'api-keys': apiKeysActor,
   connections: connectionsActor,
 } satisfies Readonly<Record<ActorName, (given: never) => ActorDefinition>>;

@@ -10,6 +10,7 @@ import { DeviceCredentials } from '#actors/devices/authentication.js';
 import { devices } from '#actors/devices/contract.js';
 import { deviceProblems } from '#actors/devices/problems.js';
 import { scimRoutes } from '#actors/directory/scim/http/routes.js';
+import { TokenHolders } from '#actors/directory/token-holders.js';
 import { COMPLIANT_DEVICE_PATHS } from '#actors/fleet/authentication-route.js';
 import { fleet } from '#actors/fleet/contract.js';
 import { gateways } from '#actors/gateways/contract.js';
@@ -83,6 +84,7 @@ export class FrontServer {
   private port = 0;
   private adminTokens: AdminTokens;
   private directoryTokens: AdminTokens;
+  private readonly holders: TokenHolders;
   private readiness: Readiness = { ready: false, reasons: ['starting'] };
 
   /** Throws if `trustedProxies` contains an invalid address. */
@@ -94,6 +96,7 @@ export class FrontServer {
   ) {
     this.adminTokens = new AdminTokens(options.adminTokens);
     this.directoryTokens = new AdminTokens(options.directoryTokens);
+    this.holders = new TokenHolders(services.ask, services.clock);
     const { metrics } = this;
     const { log, clock } = services;
     const sendAsks = (): void => services.sendAsks();
@@ -214,6 +217,13 @@ export class FrontServer {
   setTokens({ adminTokens, directoryTokens }: KnownTokens): void {
     this.adminTokens = new AdminTokens(adminTokens);
     this.directoryTokens = new AdminTokens(directoryTokens);
+    this.holders.refresh(adminTokens);
+  }
+
+  private async isAdminToken(digest: string): Promise<boolean> {
+    const token = this.adminTokens.all.find((one) => one.digest === digest);
+    if (token === undefined || (token.role ?? 'admin') !== 'admin') return false;
+    return token.holder === undefined || !(await this.holders.hasLeft(token.holder));
   }
 
   /** Plain data for the main thread, which renders the metrics of all threads. */
@@ -246,7 +256,8 @@ export class FrontServer {
       context: {
         ...this.modules,
         ask: services.ask,
-        isAdminToken: (digest) => this.adminTokens.isAdmin(digest),
+        isAdminToken: (digest) => this.isAdminToken(digest),
+        adminTokens: () => this.adminTokens.all.filter(({ isInternal }) => !isInternal),
         settings: services.settings,
         reportOf: errorReporter(this.host, services.ask(limiter)),
         killList: () => this.push.killList(),
@@ -268,7 +279,10 @@ export class FrontServer {
       },
       hmacKey: Buffer.from(options.hmacKey),
       bearers: {
-        admin: adminAuthenticator(() => this.adminTokens),
+        admin: {
+          ...adminAuthenticator(() => this.adminTokens),
+          confirm: (caller, route) => this.holders.confirm(caller, route),
+        },
         scim: scimAuthenticator(() => this.directoryTokens),
         agent: agentAuthenticator(this.modules.agentTokens),
         device: deviceAuthenticator(deviceProblems.device_unknown),

@@ -1,6 +1,7 @@
 /** The services that modules provide to routes. Only HTTP threads load this file. */
 
 import { createAgentServices } from '#actors/agents/services.js';
+import { createRetentionServices } from '#actors/audit-retention/services.js';
 import { createCallServices } from '#actors/calls/services.js';
 import { createConnectionServices } from '#actors/connections/services.js';
 import { createDeviceServices } from '#actors/devices/services.js';
@@ -16,6 +17,7 @@ const FACTORIES = [
   createConnectionServices,
   createDeviceServices,
   createFleetServices,
+  createRetentionServices,
   createSessionServices,
 ] as const;
 

@@ -2,37 +2,16 @@
 
 import { existsSync } from 'node:fs';
 import { auditChainer } from '#actors/audit-chain/contract.js';
-import {
-  auditFacts,
-  evidenceFamilies,
-  evidenceProblems,
-  verificationStatus,
-} from '#actors/audit-chain/metrics.js';
-import { auditExportFamilies } from '#actors/audit-export/metrics.js';
-import { policyFacts, policyFamilies, policyProblems } from '#actors/decisions/metrics.js';
-import { directoryFamilies } from '#actors/directory/metrics.js';
-import { fleetFamilies } from '#actors/fleet/metrics.js';
-import { pushFamilies } from '#actors/gateways/push/metrics.js';
+import { auditFacts, evidenceProblems, verificationStatus } from '#actors/audit-chain/metrics.js';
+import { policyFacts, policyProblems } from '#actors/decisions/metrics.js';
 import { leader } from '#actors/leader/contract.js';
-import { leaderStatus, leaseFamilies } from '#actors/leader/metrics.js';
-import { limiterFamilies } from '#actors/limiter/metrics.js';
-import { releaseFamilies } from '#actors/releases/metrics.js';
+import { leaderStatus } from '#actors/leader/metrics.js';
 import { announceDevServer } from '#cli/api/local-server.js';
 import { type OutboundSettings, readOutboundSettings } from '#cli/options/outbound-settings.js';
 import { packageVersion } from '#cli/program/version.js';
-import { deliveriesOf, deliveryFamilies } from '#delivery/outbox/status.js';
 import { type ChosenFront, chooseFront, logFront } from '#http/front/choose-front.js';
-import {
-  clockFamily,
-  connectionFamilies,
-  frontThreadFamily,
-  logFamilies,
-  storeFamilies,
-} from '#http/metrics/families.js';
 import type { MetricsSnapshot } from '#http/metrics/text-format.js';
-import type { LeaseView } from '#runtime/leases/elector.js';
 import type { Log } from '#runtime/log/log.js';
-import { droppedLogLines } from '#runtime/log/pino-log.js';
 import { systemRandom, uuidV7 } from '#runtime/random.js';
 import type { ThreadCounts } from '#runtime/threads/placement.js';
 import type { SupervisedThread } from '#runtime/threads/supervised-thread.js';
@@ -51,6 +30,7 @@ import { AdminTokenAuditor } from './audit/admin-token-events.js';
 import { openServerEvidence } from './audit/startup.js';
 import type { ThreadEvidenceData } from './audit/thread-recorder.js';
 import { bannerText } from './banner.js';
+import type { ConfigurationWatch } from './configuration/configuration-watch.js';
 import { connectionShare } from './connection-share.js';
 import { openDataDirectory } from './data-directory.js';
 import { type FrontResources, resolveFrontResources } from './front-resources.js';
@@ -60,6 +40,7 @@ import { type ActorSettings, MODULE_OPTIONS } from './module-options.js';
 import type { ServeOptions } from './options.js';
 import { type ProblemKind, ProblemMetric } from './overview/problem-metric.js';
 import { actorFiguresOf, replicaStatusOf, StatusPublisher } from './replica-status.js';
+import { collectMetrics } from './server-metrics.js';
 import type { StatusDocument } from './services.js';
 import {
   actorThreadSpecs,
@@ -79,6 +60,8 @@ const WITHDRAW_WITHIN_MS = 500;
 
 /** For the main thread only. */
 export class Server extends ThreadedService<ServeOptions, FrontControl> {
+  protected readonly auditsConfiguration: boolean = true;
+  private configuration: ConfigurationWatch | undefined;
   private leadership: Leadership | undefined;
   private readonly tokens = new TokenFiles();
   private front: ChosenFront = { kind: 'native', why: '', sharesPort: true };
@@ -192,13 +175,13 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
       found,
     );
     this.supervisor = supervisor;
-    this.tokenAuditor = new AdminTokenAuditor(this.tokens.known.adminTokens, (change) =>
+    this.tokenAuditor = new AdminTokenAuditor(this.tokens.loaded.adminTokens, (change) =>
       supervisor.ask(auditChainer.name, 'noteTokens', change),
     );
     await supervisor.start();
     leadership.start(supervisor);
     const facts = { pid: process.pid, url: found.url, metricsUrl, backend: options.backend.kind };
-    this.watchReadiness(facts, this.readinessHooks(supervisor));
+    this.watchReadiness(facts, this.readinessHooks(supervisor, forActors));
   }
 
   private makeSupervisor(
@@ -248,7 +231,10 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
     );
   }
 
-  private readinessHooks(supervisor: Supervisor<FrontControl>): ReadinessHooks {
+  private readinessHooks(
+    supervisor: Supervisor<FrontControl>,
+    forActors: ActorSettings,
+  ): ReadinessHooks {
     return {
       problems: async () => {
         const { actors, store, sharedNames, problems } = await supervisor.inspect();
@@ -264,14 +250,36 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
       },
       publish: async (readiness) => {
         const { known } = this.tokens;
-        void this.tokenAuditor?.recordChanges(known.adminTokens);
+        void this.tokenAuditor?.recordChanges(this.tokens.loaded.adminTokens);
         const status = this.statusOf(this.actors);
+        const digest = status.policy?.digest ?? null;
+        void this.configuration?.poll(digest, this.tokens.loaded, readiness.ready);
         const isShared = this.options.backend.kind !== 'file';
         if (isShared) this.publisher.update(replicaStatusOf(status, readiness));
         await this.updateHttpThreads({ readiness, status, ...known });
       },
-      onReady: (facts) => this.onReady(facts),
+      onReady: (facts) => {
+        this.onReady(facts);
+        if (!this.auditsConfiguration) return;
+        this.watchConfiguration(supervisor, forActors).catch((error: unknown) => {
+          this.log.error({ error: String(error) }, 'Changes of configuration are not recorded.');
+        });
+      },
     };
+  }
+
+  /** Loaded once the server is ready, because it imports the YAML parser. */
+  private async watchConfiguration(
+    supervisor: Supervisor<FrontControl>,
+    forActors: ActorSettings,
+  ): Promise<void> {
+    const { ConfigurationWatch } = await import('./configuration/configuration-watch.js');
+    this.configuration ??= new ConfigurationWatch(this.options, forActors, supervisor, clock);
+    await this.configuration.poll(
+      this.last.status.policy?.digest ?? null,
+      this.tokens.loaded,
+      true,
+    );
   }
 
   private async updateHttpThreads(update: FrontUpdate): Promise<void> {
@@ -281,6 +289,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
 
   private statusOf(actors: readonly PlacedActor[]): StatusDocument {
     const epoch = actors.map((actor) => actor.facts['epoch']).find((found) => found);
+    const rejectedFiles = [...this.tokens.rejected, ...(this.configuration?.rejected ?? [])];
     return {
       replica: this.replica,
       time: new Date(clock.wallMs()).toISOString(),
@@ -291,12 +300,24 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
       ...(this.options.demo === true ? { demo: true } : {}),
       push: this.hintsListening ? 'listen' : 'poll',
       databaseLoginError: this.storage?.loginError?.(),
+      ...(rejectedFiles.length > 0 && { rejectedFiles }),
       ...leaderStatus(this.leadership?.inspect() ?? [], clock.monotonicMs()),
       chain_lag_records: auditFacts(actors)?.lagRecords ?? null,
       ...verificationStatus(actors),
       policy: { digest: policyFacts(actors)?.digest ?? null, threads: this.settingsDigests },
       actors: actors.map((actor) => ({ ...actorFiguresOf(actor), ...actor.facts })),
     };
+  }
+
+  /**
+   * A token called `name`, for a subclass that calls its own API. Undefined if the file's first
+   * token will do, because no deprovisioning can end it.
+   */
+  protected async internalToken(name: string): Promise<string | undefined> {
+    if (this.tokens.loaded.adminTokens[0]?.holder === undefined) return undefined;
+    const token = this.tokens.issueInternal(name, random);
+    await this.updateHttpThreads({ ...this.last, ...this.tokens.known });
+    return token;
   }
 
   /** Lets a subclass add the metrics of other components in this process. */
@@ -325,33 +346,4 @@ async function overviewProblems(
     return checked;
   }, CHECKS_WITHIN_MS);
   return results?.[0];
-}
-
-async function collectMetrics(
-  supervisor: Supervisor<FrontControl> | undefined,
-  leases: readonly LeaseView[],
-  { kind }: ChosenFront,
-  storage: ServerStorage,
-): Promise<MetricsSnapshot> {
-  if (supervisor === undefined) return { fronts: [], actors: [], others: [] };
-  const { actors, store } = await supervisor.inspect();
-  const fronts = await supervisor.eachFront(async (front) => front.snapshot());
-  const connections = connectionFamilies(fronts.map((front) => front.connections));
-  const machine = [clockFamily(storage.clockAheadMs()), ...logFamilies(droppedLogLines())];
-  const own = [frontThreadFamily(kind, fronts.length), ...connections, ...machine];
-  const identity = [
-    ...limiterFamilies(actors),
-    ...directoryFamilies(actors),
-    ...fleetFamilies(actors),
-  ];
-  const others = [...storeFamilies(store), ...identity, ...pushFamilies(fronts)];
-  const evidence = [...evidenceFamilies(actors), ...policyFamilies(actors)];
-  const deliveries = deliveryFamilies(deliveriesOf(actors.map(({ facts }) => facts)));
-  const leaderWork = [
-    ...leaseFamilies(leases),
-    ...auditExportFamilies(actors),
-    ...deliveries,
-    ...releaseFamilies(actors),
-  ];
-  return { fronts, actors, others: [...others, ...evidence, ...leaderWork, ...own] };
 }

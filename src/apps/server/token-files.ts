@@ -1,5 +1,8 @@
 /** The admin and SCIM client token files, which are reloaded when they change. */
+
+import type { RejectedFile } from '#actors/leader/contract.js';
 import type { AdminToken } from '#http/callers/authorization.js';
+import { digestOf, mintSecret } from '#identity/secrets.js';
 import type { Log } from '#runtime/log/log.js';
 import type { Random } from '#runtime/random.js';
 import type { Clock } from '#runtime/time/clock.js';
@@ -21,8 +24,29 @@ export interface TokenFilesEnvironment {
 }
 
 export class TokenFiles {
-  known: KnownTokens = { adminTokens: [], directoryTokens: [] };
-  private readonly watches: AdminTokensWatch[] = [];
+  /** The tokens that the files contain. */
+  loaded: KnownTokens = { adminTokens: [], directoryTokens: [] };
+  private readonly internal: AdminToken[] = [];
+  private readonly watches = new Map<string, AdminTokensWatch>();
+
+  /** All tokens that the server accepts. */
+  get known(): KnownTokens {
+    return { ...this.loaded, adminTokens: [...this.loaded.adminTokens, ...this.internal] };
+  }
+
+  get rejected(): RejectedFile[] {
+    return [...this.watches].flatMap(([file, watch]) => {
+      const reason = watch.rejection()?.replace(`${file}: `, '');
+      return reason === undefined ? [] : { file, reason };
+    });
+  }
+
+  /** Returns a new admin token that exists only in this process's memory. */
+  issueInternal(name: string, random: Random): string {
+    const token = mintSecret('admin', random);
+    this.internal.push({ name, digest: digestOf(token), isInternal: true });
+    return token;
+  }
 
   /** Creates missing files. Rejects with `CodedError` `admin_tokens_invalid`. */
   async open(
@@ -35,10 +59,11 @@ export class TokenFiles {
       name: keyof KnownTokens,
     ): Promise<void> => {
       const setTokens = (tokens: readonly AdminToken[]): void => {
-        this.known = { ...this.known, [name]: tokens };
+        this.loaded = { ...this.loaded, [name]: tokens };
         onTokens();
       };
-      this.watches.push(
+      this.watches.set(
+        path,
         await watchAdminTokens({ path, kind, ...environment, onTokens: setTokens }),
       );
     };
@@ -48,6 +73,6 @@ export class TokenFiles {
 
   /** Idempotent. */
   close(): void {
-    for (const watch of this.watches) watch.close();
+    for (const watch of this.watches.values()) watch.close();
   }
 }

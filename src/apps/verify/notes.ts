@@ -13,6 +13,7 @@ export function notesOn(result: VerificationResult): readonly string[] {
     return [
       'If retention archived the first records, name their directory with --audit-archive-dir. To',
       'verify only what remains, use --skip-removed with the key that signed its first record.',
+      'For the export of a period, use --period with that key.',
     ];
   }
   if (unmetCheckpoint === undefined) return [];

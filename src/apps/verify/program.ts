@@ -60,6 +60,10 @@ const OPTIONS = [
     name: 'skip-removed',
     help: 'Accept that retention removed the first records, and report their range; needs --key',
   },
+  {
+    name: 'period',
+    help: 'Verify the export of a period, and report the times that it covers; needs --key',
+  },
   { name: 'json', help: 'Print JSON output' },
 ] as const satisfies ReadonlyArray<OptionSpec<string>>;
 type Name = (typeof OPTIONS)[number]['name'];
@@ -181,6 +185,10 @@ async function verify(
 }
 
 function readRemoved(location: ChainLocation, given: GivenOptions<Name>): Removed {
+  if (given.on('period')) {
+    if (location.kind === 'path' && given.text('key') !== undefined) return { isPeriod: true };
+    throw new UsageError('--period needs an export, and --key with the key of its first record');
+  }
   const isSkipped = given.on('skip-removed');
   if (isSkipped && given.text('key') === undefined) {
     throw new UsageError('--skip-removed needs --key, because anyone can sign a removal');
@@ -217,7 +225,7 @@ async function readPins(given: GivenOptions<Name>): Promise<Pins> {
 
 function jsonOf(result: VerificationResult): object {
   const { status, isPinned, records, chain, head, pending, finding, endFinding } = result;
-  const { unchecked, removed, restores } = result;
+  const { unchecked, removed, restores, period } = result;
   return {
     ok: status === 'verified',
     status,
@@ -228,6 +236,7 @@ function jsonOf(result: VerificationResult): object {
     ...(pending === undefined ? {} : { pending }),
     ...(unchecked === undefined ? {} : { unchecked }),
     ...(removed === undefined ? {} : { removed }),
+    ...(period === undefined ? {} : { period }),
     ...(restores === 0 ? {} : { restores }),
     ...(finding === undefined ? {} : { firstBad: findingOf(finding) }),
     ...(endFinding === undefined ? {} : { endBad: findingOf(endFinding) }),
@@ -257,6 +266,7 @@ function textOf(result: VerificationResult, formatProblem: FileFormatProblem | u
       `pending   ${numberText(pending)}: not verified, because they are not in the log yet`,
     );
   }
+  if (result.period) lines.push(`period    ${result.period.since} to ${result.period.until}`);
   if (result.removed !== undefined) {
     const { from, to } = result.removed;
     lines.push(`removed   ${from} to ${to}: not checked, and a signed event names their removal`);

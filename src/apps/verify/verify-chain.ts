@@ -48,6 +48,8 @@ export interface Removed {
   readonly archiveDir?: string | undefined;
   /** Accepts a log that starts later, after a removal that a signed event names. */
   readonly isSkipped?: boolean;
+  /** Accepts an export that starts anywhere, and reports the period that it covers. */
+  readonly isPeriod?: boolean;
 }
 
 /** A live log, with the facts that verifying it needs. */
@@ -80,14 +82,14 @@ export async function verifyChain(
 function verifySource(
   source: Source,
   pins: Pins,
-  { archiveDir, isSkipped }: Removed,
+  { archiveDir, isSkipped, isPeriod }: Removed,
   onProgress: OnProgress,
 ): Promise<VerificationResult> {
   const all =
     archiveDir === undefined ? source.lines(source.openedFrom) : withArchives(archiveDir, source);
   // With archives, a missing one must have been deleted, not just archived.
   const removalKind = archiveDir === undefined ? KIND_ARCHIVED : KIND_ARCHIVE_DELETED;
-  const options = { ...source, pins, removalKind: isSkipped ? removalKind : undefined };
+  const options = { ...source, pins, isPeriod, removalKind: isSkipped ? removalKind : undefined };
   return withWorkers(all, options, onProgress, source.total);
 }
 
@@ -177,7 +179,7 @@ async function* tableLines(
 /** Verifies lines from any source. `total` is the final value of `bytesRead`. */
 export async function withWorkers(
   chunks: AsyncIterable<LineChunk>,
-  options: Pick<VerifyOptions, 'pins' | 'endsAtHead' | 'head' | 'removalKind'>,
+  options: Pick<VerifyOptions, 'pins' | 'endsAtHead' | 'head' | 'removalKind' | 'isPeriod'>,
   onProgress: OnProgress,
   total: number,
 ): Promise<VerificationResult> {

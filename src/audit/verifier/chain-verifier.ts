@@ -43,6 +43,8 @@ export interface InputEnd {
   readonly isTorn: boolean;
   /** True for a live log, which ends at its head. An export must end with a checkpoint. */
   readonly endsAtHead: boolean;
+  /** The input is the export of a period, so it may start anywhere if the pins are met. */
+  readonly isPeriod?: boolean | undefined;
   /** For a database, its stored head. */
   readonly head?: { readonly seq: number; readonly hash: string };
 }
@@ -58,6 +60,7 @@ export interface RecordColumns {
 export class ChainVerifier {
   private firstSeq: number | undefined;
   private firstPrevHash: string | undefined;
+  private firstTime: unknown;
   /** Whether a record so far names a removal that ends where the input starts. */
   isRemovalSeen = false;
   private last: ReadRecord | undefined;
@@ -109,6 +112,7 @@ export class ChainVerifier {
     const pinned = this.pinFault(read);
     this.firstSeq ??= read.seq;
     this.firstPrevHash ??= read.prevHash;
+    this.firstTime ??= read.fields['chained_at'];
     this.isRemovalSeen ||= this.namesRemoval(read);
     if (pinned !== undefined) return this.recordFinding(read.seq, pinned);
     this.last = read;
@@ -150,6 +154,12 @@ export class ChainVerifier {
     };
   }
 
+  /** When the first and the last accepted record were chained. */
+  get period(): NonNullable<VerificationResult['period']> {
+    const until = String(this.last?.fields['chained_at']);
+    return { from: this.firstSeq ?? 0, since: String(this.firstTime), until };
+  }
+
   private lastFinding(end: InputEnd, badSignatureSeq: number | undefined): Finding | undefined {
     const { finding } = this;
     if (badSignatureSeq !== undefined && (finding === undefined || badSignatureSeq < finding.seq)) {
@@ -165,7 +175,7 @@ export class ChainVerifier {
       finding ??
       this.pinnedKeyFinding() ??
       this.headFinding(end) ??
-      this.beginningFinding() ??
+      this.beginningFinding(end) ??
       this.endFinding(end)
     );
   }
@@ -184,7 +194,8 @@ export class ChainVerifier {
     return tampered(0, 'pinned_key', key.id, 'a log that never uses this key');
   }
 
-  private beginningFinding(): Finding | undefined {
+  private beginningFinding({ isPeriod }: InputEnd): Finding | undefined {
+    if (isPeriod && this.isPinned()) return undefined;
     if (this.firstSeq === 0 || this.isBeginningRemoved()) return undefined;
     const found = this.firstSeq === undefined ? 'no record' : `record ${this.firstSeq}`;
     return incomplete(0, 'beginning', 'record 0', found);

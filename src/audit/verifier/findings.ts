@@ -71,6 +71,8 @@ export interface VerificationResult {
   readonly unchecked?: { readonly from: number; readonly to: number };
   /** The records before the input, which a signed event removed. They were not checked. */
   readonly removed?: { readonly from: number; readonly to: number };
+  /** For a verified period: its first record, and the times between which none is missing. */
+  readonly period?: { readonly from: number; readonly since: string; readonly until: string };
   /** The number of accepted restores, each of which lost published records. */
   readonly restores: number;
   readonly unmetCheckpoint?: UnmetCheckpoint;

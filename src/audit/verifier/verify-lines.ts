@@ -30,6 +30,7 @@ export interface VerifyOptions {
   /** The kind of event that may account for a missing beginning. */
   readonly removalKind?: string | undefined;
   readonly endsAtHead: boolean;
+  readonly isPeriod?: boolean | undefined;
   readonly head?: InputEnd['head'];
   /** Returns the index of the batch's first invalid signature, or −1. Called concurrently. */
   readonly checkSignatures: (batch: SignatureBatch) => Promise<number>;
@@ -50,8 +51,8 @@ export async function verifyLines(
 ): Promise<VerificationResult> {
   const verifier = new ChainVerifier(options.pins, options.removalKind);
   const claims = new ClaimBatches(options.checkSignatures, options.batchesMax);
-  const { endsAtHead, head } = options;
-  const known = { endsAtHead, ...(head === undefined ? {} : { head }) };
+  const { endsAtHead, head, isPeriod } = options;
+  const known = { endsAtHead, isPeriod, ...(head === undefined ? {} : { head }) };
   let end: InputEnd = { isTorn: false, ...known };
   let records = 0;
   for await (const chunk of chunks) {
@@ -63,7 +64,8 @@ export async function verifyLines(
     options.onProgress?.({ records, bytesRead });
   }
   await claims.settle();
-  return verifier.finish(end, claims.badSeq);
+  const result = verifier.finish(end, claims.badSeq);
+  return isPeriod && result.status === 'verified' ? { ...result, period: verifier.period } : result;
 }
 
 /** Returns false at the first finding. */

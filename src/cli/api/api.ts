@@ -26,6 +26,8 @@ export class ApiError extends Error {
 export interface ApiOptions {
   readonly url: string;
   readonly tokenFile: string;
+  /** Used instead of the file’s first token. */
+  readonly token?: string | undefined;
   /** The environment variable that set `tokenFile`, if any. */
   readonly tokenVariable?: string;
   /** The option that sets `tokenFile`. Default: `--token-file`. */
@@ -59,7 +61,7 @@ export class Api {
     const { tokenOption = '--token-file' } = options;
     let token: string;
     try {
-      token = firstToken(await readText(tokenFile));
+      token = options.token ?? firstToken(await readText(tokenFile));
     } catch (error) {
       const by = tokenVariable === undefined ? '' : `, set by ${tokenVariable}`;
       throw new ApiError(

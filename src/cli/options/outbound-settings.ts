@@ -59,7 +59,7 @@ export async function openOutboundFrom(variables: Variables): Promise<OutboundCl
 }
 
 /** The password is taken literally, so only a whole line can be a comment. */
-async function readProxyKey(path: string): Promise<string> {
+export async function readProxyKey(path: string): Promise<string> {
   const lines = (await readText(path)).split('\n').map((line) => line.trim());
   const [key = '', ...others] = lines.filter((line) => line !== '' && !line.startsWith('#'));
   if (others.length === 0 && /^[^:]+:(?!\/\/\S*@)/.test(key)) return key;

@@ -21,6 +21,8 @@ export type Authentication = RouteCaller | (() => Promise<Authenticated>);
 export interface BearerAuthenticator {
   /** Undefined for a credential of another kind; throws for an invalid one of this kind. */
   authenticate(credential: string, route: Route): Authentication | undefined;
+  /** Rejects if the caller has lost its access. Undefined if there is nothing to look up. */
+  confirm?(caller: RouteCaller, route: Route): Promise<void> | undefined;
   /** Maps a handler's error to the error to respond with. */
   handlerFailed?(caller: RouteCaller, error: unknown): unknown;
 }
@@ -48,9 +50,9 @@ export function adminAuthenticator(tokens: () => AdminTokens): BearerAuthenticat
     authenticate: (credential, { callers }) => {
       const token = tokens().of(credential);
       if (token === undefined) return undefined;
-      const { name, role = 'admin' } = token;
+      const { name, role = 'admin', holder } = token;
       requireRole([role], callers.find(isRole));
-      return { kind: 'admin', name, role };
+      return { kind: 'admin', name, role, ...(holder && { holder }) };
     },
   };
 }

@@ -15,8 +15,12 @@ export function bearerCredential(header: string): string | undefined {
 /** `name` identifies the caller in audit records. */
 export interface AdminToken {
   readonly name: string;
+  /** The canonical user name that the token is explicitly named after. Absent if it is unnamed. */
+  readonly holder?: string;
   /** Default: `admin`. */
   readonly role?: Role;
+  /** The process issued it to itself, and it is in no file. */
+  readonly isInternal?: true;
   /** From `digestOf`. The token itself is never stored. */
   readonly digest: string;
 }
@@ -25,17 +29,11 @@ export interface AdminToken {
 export class AdminTokens {
   private readonly tokens: readonly { token: AdminToken; digest: Buffer }[];
 
-  constructor(tokens: readonly AdminToken[]) {
-    this.tokens = tokens.map((token) => ({
+  constructor(readonly all: readonly AdminToken[]) {
+    this.tokens = all.map((token) => ({
       token,
       digest: Buffer.from(token.digest, 'base64url'),
     }));
-  }
-
-  isAdmin(digest: string): boolean {
-    return this.tokens.some(
-      ({ token }) => token.digest === digest && (token.role ?? 'admin') === 'admin',
-    );
   }
 
   /** Compares with every token in constant time, so that timing reveals nothing. */

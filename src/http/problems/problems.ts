@@ -126,6 +126,12 @@ export const httpProblems = problems({
     meaning: 'This route does not accept the bearer token.',
     usualCause: 'A token of another kind or from another server, or one that was rotated.',
   },
+  token_holder_deprovisioned: {
+    status: 401,
+    title: 'The token’s holder is deprovisioned',
+    meaning: 'The admin token is named after a user who is deprovisioned.',
+    usualCause: 'A script still uses the token of an administrator who has left.',
+  },
   permanent_role_needed: {
     status: 403,
     title: 'A permanent administrator is required',

@@ -159,6 +159,8 @@ export class RouteServer {
       let freshSinceMs = 0;
       if (typeof bearer === 'function') ({ caller: call.caller, freshSinceMs } = await bearer());
       else if (bearer !== undefined) call.caller = bearer;
+      const confirming = bearers.admin?.confirm?.(call.caller, route);
+      if (confirming !== undefined) await confirming;
       const context = this.contextOf(call);
       const answer = await route.handle(
         call as unknown as RouteInput<never, never, never>,

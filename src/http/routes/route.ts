@@ -33,7 +33,7 @@ export type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
  */
 export type RouteCaller =
   | { readonly kind: 'none' }
-  | { readonly kind: 'admin'; readonly name: string; readonly role: Role }
+  | { readonly kind: 'admin'; readonly name: string; readonly role: Role; readonly holder?: string }
   | UserCaller
   | { readonly kind: 'agent'; readonly name: string; readonly user: string | undefined }
   | { readonly kind: 'scim'; readonly name: string }
@@ -307,7 +307,9 @@ export function problemsOf(route: Route): Problem[] {
     ...ALWAYS,
     ...problems,
     ...(needsCredential(callers) ? AUTHENTICATING : []),
-    ...(callers.some(isRole) ? [httpProblems.role_missing] : []),
+    ...(callers.some(isRole)
+      ? [httpProblems.role_missing, httpProblems.token_holder_deprovisioned]
+      : []),
     ...(acceptsSessions(callers) && writes ? [httpProblems.cross_site_request] : []),
     ...(pathParameters === undefined && query === undefined
       ? []

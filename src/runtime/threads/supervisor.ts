@@ -129,6 +129,11 @@ export class Supervisor<FrontControl extends FrontThreadControl> {
       .catch((error: unknown) => this.report(name, error));
   }
 
+  /** The value that a thread has last shared with the others. */
+  get sharedValue(): unknown {
+    return this.shared?.value;
+  }
+
   /** Sends the latest shared value, if any. A thread that is down receives it when it starts. */
   private async sendShared(
     thread: SupervisedThread<FrontControl | ActorThreadControl>,

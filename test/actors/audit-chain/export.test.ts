@@ -98,7 +98,11 @@ t.test('HEAD returns the headers and writes no checkpoint', async (t) => {
   t.equal(response.status, 200);
   t.equal(response.headers['content-type'], 'application/x-ndjson');
   t.notOk('content-length' in response.headers);
-  t.equal(front.audit.calls.length, 0);
+  t.strictSame(
+    front.audit.calls.map(({ kind }) => kind),
+    ['records'],
+    'to name what is omitted',
+  );
 });
 
 t.test('a client that does not read blocks no other request', async (t) => {

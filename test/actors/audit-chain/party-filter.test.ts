@@ -11,6 +11,7 @@ const RECORDS = Array.from({ length: 12_000 }, (_, seq) => {
 
 const STORE = {
   head: async () => ({ seq: RECORDS.length - 1, hash: '' }),
+  page: async (after: number, limit: number) => RECORDS.slice(after + 1, after + 1 + limit),
   pageBack: async (before: number, limit: number) =>
     RECORDS.slice(0, before).slice(-limit).reverse(),
 } as unknown as EvidenceStore;

@@ -142,3 +142,29 @@ t.test('redo also repeats other revocations, and lists what it cannot repeat', a
   const revocations = (await server.admin('GET', '/api/v1/revocations')).json.items;
   matches(t, revocations, [{ jti: `agt_${uuid}` }]);
 });
+
+t.test('redo completes although it deprovisions the holder of its own token', async (t) => {
+  const installation = newInstallation();
+  const { directory, tokenFile } = installation;
+  const dataDir = join(directory, 'data');
+  const backup = join(directory, 'backup');
+  appendFileSync(tokenFile, `${BOSS_TOKEN}\n`);
+  let server = await HaloServer.start(installation, ['--data-dir', dataDir]);
+  t.teardown(() => server.stop('SIGKILL'));
+  await server.stop();
+  cpSync(dataDir, backup, { recursive: true, filter: (name) => !name.endsWith('.sock') });
+  server = await HaloServer.start(installation, ['--data-dir', dataDir]);
+  for (const user of ['root', 'carl']) {
+    const call = { token: BOSS_TOKEN, body: { reason: 'Has left' } };
+    await server.call('POST', `/api/v1/users/${user}/deprovision`, call);
+  }
+  await server.stop();
+  const file = join(directory, 'evidence.jsonl');
+  const direct = ['--data-dir', dataDir, '--signing-key-file', installation.keyFile];
+  await runInProcess(runHalo, ['audit', 'export', '--final', file, ...direct]);
+  server = await HaloServer.start(installation, ['--data-dir', backup]);
+  const redo = () =>
+    runInProcess(runHalo, ['audit', 'redo', file, '--url', server.url, '--token-file', tokenFile]);
+  matches(t, await redo(), { exitCode: 0, out: /carl: done\ndeprovision root: done/ });
+  matches(t, await redo(), { exitCode: 0, out: /Nothing to redo/ }, 'with the unnamed token');
+});

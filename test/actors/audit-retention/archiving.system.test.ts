@@ -37,6 +37,13 @@ for (const backend of ['file', 'postgres']) {
     const options = ['--url', server.url, '--token-file', site.installation.tokenFile];
     const listed = await runInProcess(runHalo, ['audit', 'archives', ...options]);
     t.match(listed.out, new RegExp(`${FIRST} +0 to \\d+ .* archived`));
+    const found = await runInProcess(runHalo, ['audit', 'tail', '-n', '500', ...options]);
+    t.match(found.out, containing(mark), 'a search, while archiving continues');
+    t.notMatch(found.err, /not searched/);
+    const period = join(site.installation.directory, 'period.jsonl');
+    await runInProcess(runHalo, ['audit', 'export', period, '--since', '1d', ...options]);
+    const whole = await runInProcess(runHalo, ['audit', 'verify', period, '--key', site.keyFile]);
+    t.equal(whole.exitCode, 0, 'and an export');
     await site.stop();
 
     matches(t, await site.verify(), { status: 'verified', pinned: true, removed: undefined });

@@ -97,8 +97,8 @@ async function explainDenial(t: Test, { server, admin }: Scene): Promise<void> {
     exported.slice(0, -1),
     earlierCheckpoint,
   ]) {
-    await admin.page.route(/audit\/export/, (route) => route.fulfill({ body }), { times: 1 });
-    await Promise.all([admin.page.waitForResponse(/audit\/export/), admin.press('Download')]);
+    await admin.page.route(/audit\/export$/, (route) => route.fulfill({ body }), { times: 1 });
+    await Promise.all([admin.page.waitForResponse(/audit\/export$/), admin.press('Download')]);
     await admin.sees('The export was cut off, so nothing was saved.');
   }
   await admin.press('Close');

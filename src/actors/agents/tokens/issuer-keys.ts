@@ -83,7 +83,7 @@ export class IssuerKeys {
   }
 }
 
-function keySetOf(text: string): KeySet {
+export function keySetOf(text: string): KeySet {
   const keys = parseObject(text)?.['keys'];
   if (!Array.isArray(keys)) throw new Error('the content is not a JSON Web Key Set');
   // A SPIFFE bundle marks its token keys `jwt-svid`; jose accepts only `sig`.

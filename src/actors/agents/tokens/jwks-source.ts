@@ -69,7 +69,7 @@ async function readResponse(response: IncomingMessage): Promise<LoadedKeys> {
 }
 
 /** A policy must not be able to send the server's other files to its `jwksUrl`. */
-async function readInside(filesDir: string | null, name: string): Promise<string> {
+export async function readInside(filesDir: string | null, name: string): Promise<string> {
   if (filesDir === null) throw new Error(`reading ${name} requires --workload-files-dir`);
   try {
     return await readTextInside(filesDir, name);

@@ -1,4 +1,3 @@
-import type { EvidenceFilter } from '#audit/format/lookup.js';
 import { type Api, ApiError, textOf } from '#cli/api/api.js';
 import { resolveEntity } from '#cli/api/device-name.js';
 import { readAs } from '#cli/api/read-response.js';
@@ -11,13 +10,7 @@ import {
   KEY_OPTION,
 } from '#cli/options/data-location.js';
 import type { GivenOptions } from '#cli/options/option-table.js';
-import {
-  parseChoice,
-  parseDurationMs,
-  parseMomentMs,
-  parsePath,
-  parseWholeNumber,
-} from '#cli/options/option-values.js';
+import { parseDurationMs, parsePath, parseWholeNumber } from '#cli/options/option-values.js';
 import type { CommandGroup } from '#cli/program/command.js';
 import {
   type CommandOutput,
@@ -27,13 +20,12 @@ import {
 } from '#cli/program/command.js';
 import { factsText } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
-import { entityNamed } from '#policy/request/entity-name.js';
-import { canonicalEntity } from '#policy/request/user-name.js';
 import { isRecord } from '#runtime/json.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { SINKS_COMMAND } from '../../audit-export/commands.js';
 import { acceptedLosses, statementRecord } from '../schemas.js';
 import { exportAudit, fileSink } from './export-command.js';
+import { FILTER_OPTIONS, filterOf, PERIOD_OPTIONS, periodOf } from './filter-options.js';
 import { type RunRedo, redoCommand } from './redo-command.js';
 import { type AuditSource, type Fields, serverSource } from './source.js';
 import { type TailRequest, tailAudit } from './tail-command.js';
@@ -64,7 +56,6 @@ export interface AuditTools {
 /** Up to the server's maximum page size. */
 const TAIL_BOUNDS = { min: 1, max: 500 };
 const TAIL_DEFAULT = '10';
-const DECISIONS = ['allow', 'deny', 'needs_approval'];
 /** Up to a day. To follow for longer, omit `--for`. */
 const FOLLOW_BOUNDS = { minMs: 100, maxMs: 24 * 3_600_000 };
 
@@ -78,19 +69,7 @@ const tailCommand = (withChain: WithChain): CommandSpec => ({
       value: 'N',
       help: `Maximum number of records (default ${TAIL_DEFAULT})`,
     },
-    { name: 'kind', value: 'KIND', help: 'Only records of this kind, such as device.revoked' },
-    { name: 'principal', value: 'TYPE::ID', help: 'Only decisions for this principal' },
-    {
-      name: 'decision',
-      value: 'WORD',
-      help: `Only decisions with this outcome: ${DECISIONS.join(', ')}`,
-    },
-    {
-      name: 'since',
-      value: 'TIME',
-      help: 'Only records at or after this time, or within a duration such as 7d',
-    },
-    { name: 'until', value: 'TIME', help: 'Only records before this time' },
+    ...FILTER_OPTIONS,
     { name: 'follow', letter: 'f', help: 'Keep printing new records as they are chained' },
     { name: 'for', value: 'DURATION', help: 'Stop following after this duration (default: never)' },
     ...DATA_OPTIONS,
@@ -134,33 +113,15 @@ function tailRequest(given: GivenOptions<string>): TailRequest {
   };
 }
 
-function filterOf(given: GivenOptions<string>): EvidenceFilter {
-  const kind = given.text('kind');
-  const principal = given.text('principal');
-  const decision = given.text('decision');
-  const since = given.text('since');
-  const until = given.text('until');
-  const entity = principal === undefined ? undefined : entityNamed(principal);
-  if (principal !== undefined && entity === undefined) {
-    throw new UsageError('--principal must have the form Type::id, such as Agent::a');
-  }
-  return {
-    ...(kind === undefined ? {} : { kind }),
-    ...(entity === undefined ? {} : { principal: canonicalEntity(entity) }),
-    ...(decision === undefined ? {} : { decision: parseChoice('--decision', decision, DECISIONS) }),
-    ...(since === undefined ? {} : { fromMs: parseMomentMs('--since', since, systemClock) }),
-    ...(until === undefined ? {} : { untilMs: parseMomentMs('--until', until, systemClock) }),
-  };
-}
-
 const KEY_OPTIONS = [KEY_OPTION, { ...KEY_OPTION, name: 'checkpoint-file' }];
 
 const exportCommand = (withChain: WithChain): CommandSpec => ({
   usage: 'export <FILE|->',
   description:
-    'Export the whole audit log as JSON Lines for `halo audit verify`; never leaves a partial ' +
-    'file',
+    'Export the live audit log, or a period with its archives, as JSON Lines for `halo audit ' +
+    'verify`; never leaves a partial file',
   options: [
+    ...PERIOD_OPTIONS,
     ...DATA_OPTIONS,
     ...KEY_OPTIONS,
     {
@@ -171,6 +132,10 @@ const exportCommand = (withChain: WithChain): CommandSpec => ({
   prepare: ({ words: [path = ''], given }) => {
     const where = dataLocation(given);
     const checked = exportPath(path);
+    const period = periodOf(given);
+    if (period !== undefined && where !== undefined) {
+      throw new UsageError('--since and --until require a server, which reads the archives');
+    }
     const key = where && auditKey(where, given);
     if (given.on('final') && key === undefined) {
       throw new UsageError(
@@ -184,7 +149,7 @@ const exportCommand = (withChain: WithChain): CommandSpec => ({
           '--signing-key-file and --checkpoint-file require direct access to storage',
         );
       }
-      return (api, output) => exportAudit(serverSource(api), checked, output);
+      return (api, output) => exportAudit(serverSource(api), checked, output, period);
     }
     return new Offline((output) =>
       withChain(where, key, output, async (chain) => {

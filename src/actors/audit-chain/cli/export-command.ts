@@ -1,13 +1,15 @@
-/** `halo audit export`: writes the whole audit log to stdout or, atomically, to a file. */
+/** `halo audit export`: writes the live log or a period to stdout or, atomically, to a file. */
 
 import { StringDecoder } from 'node:string_decoder';
 import { KIND_CHECKPOINT, RECORD_BYTES_MAX } from '#audit/format/format.js';
 import { ApiError } from '#cli/api/api.js';
 import type { CommandOutput, Output } from '#cli/program/command.js';
-import { factsText } from '#cli/program/console.js';
+import { factsText, printable } from '#cli/program/console.js';
 import { numberText, ProgressLine } from '#cli/program/progress-line.js';
 import { type AtomicFile, replaceFile } from '#runtime/files/atomic-file.js';
-import { type AuditSource, parseFields } from './source.js';
+import { omissionText } from '../reading/omissions.js';
+import type { Period } from '../reading/period-export.js';
+import { type AuditSource, type ExportedChain, parseFields } from './source.js';
 
 /** Paths that mean standard output. */
 const STANDARD_OUTPUT = ['-', '/dev/stdout', '/dev/fd/1', '/proc/self/fd/1'];
@@ -22,17 +24,23 @@ export async function exportAudit(
   source: AuditSource,
   path: string,
   output: Output,
+  period?: Period,
 ): Promise<CommandOutput | undefined> {
-  const { headSeq, pieces, isSigned } = await source.exported();
+  const { headSeq, pieces, isSigned, plan } = await source.exported(period);
   const isFile = !STANDARD_OUTPUT.includes(path);
   const sink = isFile ? await fileSink(path) : standardSink(output);
   const bar = output.isTerminal && !output.isJson ? new ProgressLine(output) : undefined;
   const lines = new ExportedLines();
+  // Ctrl-C must not leave a hidden file of several gigabytes.
+  const cancel = (signal: NodeJS.Signals): void => {
+    void sink.drop().finally(() => process.kill(process.pid, signal));
+  };
+  process.once('SIGINT', cancel).once('SIGTERM', cancel);
   try {
     for await (const piece of pieces) {
       lines.take(piece);
       await sink.write(piece);
-      bar?.show({ records: lines.count, done: lines.count / (headSeq + 1) });
+      bar?.show({ records: lines.count, done: lines.count / (headSeq + 1 - lines.firstSeq) });
     }
     lines.checkWhole(isSigned ? undefined : headSeq);
     await sink.keep();
@@ -41,21 +49,35 @@ export async function exportAudit(
     throw error;
   } finally {
     bar?.clear();
+    process.off('SIGINT', cancel).off('SIGTERM', cancel);
   }
   if (!lines.endsInCheckpoint) output.err(NO_CHECKPOINT);
-  return isFile ? exportOutput(path, lines) : undefined;
+  for (const text of omittedTexts(lines, plan)) {
+    output.err(`halo: warning: not exported: ${printable(text)}\n`);
+  }
+  return isFile ? exportOutput(path, lines, plan) : undefined;
+}
+
+function omittedTexts({ firstSeq, firstAt }: ExportedLines, plan: ExportedChain['plan']): string[] {
+  if (plan !== undefined) return plan.omitted.map(omissionText);
+  if (firstSeq === 0) return [];
+  const text = omissionText({ from: 0, to: firstSeq - 1, lastAt: firstAt, cause: 'archived' });
+  return [`${text}. To include them, export from a server with --since`];
 }
 
 function exportOutput(
   path: string,
   { count, head, endsInCheckpoint }: ExportedLines,
+  plan: ExportedChain['plan'],
 ): CommandOutput {
+  const key = plan && (plan.publicKey ?? `the one with the ID ${plan.keyId}`);
   return {
-    value: { file: path, records: count, head, endsInCheckpoint },
+    value: { ...plan, file: path, records: count, head, endsInCheckpoint },
     text: factsText([
       ['file', path],
       ['records', numberText(count)],
       [endsInCheckpoint ? 'checkpoint' : 'head', `${head.seq} ${head.hash}`],
+      ...(key === undefined ? [] : [['first key', key] as const]),
     ]),
   };
 }
@@ -63,13 +85,16 @@ function exportOutput(
 /** Counts lines and keeps only the first and the last, so memory stays bounded. */
 class ExportedLines {
   count = 0;
+  /** NaN until the first line has arrived. */
+  firstSeq = Number.NaN;
+  firstAt = '';
   head = { seq: -1, hash: '' };
   endsInCheckpoint = false;
   private first: Buffer = Buffer.alloc(0);
   private last: Buffer = Buffer.alloc(0);
 
   take(piece: Buffer): void {
-    if (this.count === 0) this.first = Buffer.concat([this.first, piece]);
+    if (this.count === 0) this.takeFirst(piece);
     let start = 0;
     for (let end = piece.indexOf(LINE_END); end !== -1; end = piece.indexOf(LINE_END, start)) {
       this.count += 1;
@@ -78,20 +103,25 @@ class ExportedLines {
     this.last = lastLine(Buffer.concat([this.last, piece]));
   }
 
+  private takeFirst(piece: Buffer): void {
+    this.first = Buffer.concat([this.first, piece]);
+    const record = parseFields(this.first.toString('utf8', 0, this.first.indexOf(LINE_END)));
+    this.firstSeq = Number(record['seq']);
+    this.firstAt = String(record['chained_at']);
+  }
+
   /**
    * Throws `ApiError` unless the export is complete. It must end with a checkpoint or, without a
    * signing key, with the record `headSeq`. It need not start at 0, because older segments may have
    * been archived.
    */
   checkWhole(headSeq: number | undefined): void {
-    const { seq: firstSeq } = parseFields(
-      this.first.toString('utf8', 0, this.first.indexOf(LINE_END)),
-    );
-    const { kind, seq, hash } = parseFields(this.last.toString('utf8'));
+    const { kind, seq, hash, error } = parseFields(this.last.toString('utf8'));
+    if (typeof error === 'string') throw new ApiError(`the export failed: ${error}`);
     this.endsInCheckpoint = kind === KIND_CHECKPOINT;
     const isEnd = headSeq === undefined ? this.endsInCheckpoint : seq === headSeq;
-    const isWhole = isEnd && this.last.at(-1) === LINE_END && typeof firstSeq === 'number';
-    if (!isWhole || seq !== firstSeq + this.count - 1 || typeof hash !== 'string') {
+    const isWhole = isEnd && this.last.at(-1) === LINE_END;
+    if (!isWhole || seq !== this.firstSeq + this.count - 1 || typeof hash !== 'string') {
       const message = 'the export was truncated: it does not end with its checkpoint';
       throw new ApiError(message, { retryable: true });
     }

@@ -4,9 +4,11 @@
 
 import type { EvidenceFilter } from '#audit/format/lookup.js';
 import type { Api } from '#cli/api/api.js';
-import { readAs } from '#cli/api/read-response.js';
+import { type Received, readAs } from '#cli/api/read-response.js';
 import { parseObject } from '#runtime/json.js';
-import { auditPage } from '../schemas.js';
+import type { OmissionBody } from '../reading/omissions.js';
+import type { Period } from '../reading/period-export.js';
+import { auditPage, exportPlan } from '../schemas.js';
 
 /** A parsed record. Not validated, because it may be damaged. */
 export type Fields = Readonly<Record<string, unknown>>;
@@ -20,16 +22,20 @@ export function parseFields(line: string): Fields {
  * Matching records after a sequence number, oldest first; or the `tail` newest ones, newest first,
  * optionally before a sequence number.
  */
-export type PageQuery = { readonly filter: EvidenceFilter } & (
-  | { readonly after: number }
-  | { readonly tail: number; readonly before?: number }
-);
+export type PageQuery = {
+  readonly filter: EvidenceFilter;
+  readonly archives?: true | undefined;
+} & ({ readonly after: number } | { readonly tail: number; readonly before?: number });
 
 export interface Page {
   readonly items: readonly Fields[];
   /** The next page's `after`, or its `before` for a tail. Absent on the last page. */
   readonly next?: number;
   readonly headSeq: number;
+  /** Records that could match, and were not searched. */
+  readonly omitted?: readonly OmissionBody[] | undefined;
+  /** The searched fraction of the archives. */
+  readonly searched?: number | undefined;
   /** Set if the server has found a changed or missing record. */
   readonly warning?: string;
 }
@@ -40,11 +46,14 @@ export interface ExportedChain {
   readonly pieces: AsyncIterable<Buffer>;
   /** Whether the export ends with a new checkpoint. Otherwise it ends at the head. */
   readonly isSigned: boolean;
+  /** For a period: its first key, and its records that were deleted or moved. */
+  readonly plan?: Received<typeof exportPlan>;
 }
 
 export interface AuditSource {
   page(query: PageQuery): Promise<Page>;
-  exported(): Promise<ExportedChain>;
+  /** Only a server exports a period. */
+  exported(period?: Period): Promise<ExportedChain>;
 }
 
 /** The server's maximum page size. */
@@ -54,11 +63,13 @@ export const PAGE_LIMIT = 500;
 export function serverSource(api: Api): AuditSource {
   const page = async (query: PageQuery): Promise<Page> => {
     const value = await api.get(`/api/v1/audit?${queryText(query)}`);
-    const { items, next, head, verified } = readAs(auditPage, value);
+    const { items, next, head, verified, omitted, searched } = readAs(auditPage, value);
     const { failure, nextStep = '' } = verified;
     const warning = failure && `audit record ${failure.seq} was changed or removed. ${nextStep}`;
     return {
       items,
+      omitted,
+      searched,
       headSeq: head.seq,
       ...(next === undefined ? {} : { next }),
       ...(warning === undefined ? {} : { warning }),
@@ -66,24 +77,42 @@ export function serverSource(api: Api): AuditSource {
   };
   return {
     page,
-    exported: async () => {
+    exported: async (period) => {
+      if (period !== undefined) return exportedPeriod(api, period);
       const { headSeq } = await page({ tail: 1, filter: {} });
       return { headSeq, pieces: api.stream('/api/v1/audit/export'), isSigned: true };
     },
   };
 }
 
+async function exportedPeriod(api: Api, period: Period): Promise<ExportedChain> {
+  const query = encoded(periodFields(period));
+  const plan = readAs(exportPlan, await api.get(`/api/v1/audit/export-plan?${query}`));
+  const pieces = api.stream(`/api/v1/audit/export?${query}`);
+  return { headSeq: plan.from + plan.records - 1, pieces, isSigned: true, plan };
+}
+
 function queryText(query: PageQuery): string {
-  const { kind, principal, decision, fromMs, untilMs } = query.filter;
-  const fields = {
+  const { kind, principal, decision } = query.filter;
+  return encoded({
     ...('tail' in query ? { tail: query.tail, before: query.before } : { limit: PAGE_LIMIT }),
     ...('after' in query && query.after >= 0 ? { after: query.after } : {}),
     kind,
     principal: principal && `${principal.type}::"${principal.id}"`,
     decision,
+    archives: query.archives,
+    ...periodFields(query.filter),
+  });
+}
+
+function periodFields({ fromMs, untilMs }: Period): object {
+  return {
     since: fromMs === undefined ? undefined : new Date(fromMs).toISOString(),
     until: untilMs === undefined ? undefined : new Date(untilMs).toISOString(),
   };
+}
+
+function encoded(fields: object): string {
   return Object.entries(fields)
     .filter(([, value]) => value !== undefined)
     .map(([name, value]) => `${name}=${encodeURIComponent(String(value))}`)

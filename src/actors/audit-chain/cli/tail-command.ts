@@ -2,10 +2,12 @@ import type { EvidenceFilter } from '#audit/format/lookup.js';
 import { ApiError, textOf } from '#cli/api/api.js';
 import type { Output } from '#cli/program/command.js';
 import { printable } from '#cli/program/console.js';
+import { ProgressLine } from '#cli/program/progress-line.js';
 import { CodedError } from '#runtime/failure.js';
 import { isRecord } from '#runtime/json.js';
 import { type Clock, delay } from '#runtime/time/clock.js';
 import { keepProcessAlive } from '#runtime/time/keep-alive.js';
+import { joinOmissions, type OmissionBody, omissionText } from '../reading/omissions.js';
 import type { AuditSource, Fields, Page, PageQuery } from './source.js';
 
 export interface TailRequest {
@@ -25,9 +27,13 @@ export async function tailAudit(
   output: Output,
   clock: Clock,
 ): Promise<undefined> {
-  const newest = await readNewest(source, lines, filter);
+  const bar = output.isTerminal ? new ProgressLine(output, 'Searching the archives: ') : undefined;
+  const newest = await readNewest(source, { lines, filter }, bar).finally(() => bar?.clear());
   await showAll([...newest.items].reverse(), output);
   if (newest.warning !== undefined) output.err(`halo: warning: ${printable(newest.warning)}\n`);
+  for (const omission of newest.omitted ?? []) {
+    output.err(`halo: warning: not searched: ${printable(omissionText(omission))}\n`);
+  }
   if (followMs === undefined) return undefined;
   const endMs = clock.monotonicMs() + followMs;
   const release = keepProcessAlive();
@@ -45,18 +51,25 @@ export async function tailAudit(
 /** Pages backward until it has enough records, since rare matches may be far back. */
 async function readNewest(
   source: AuditSource,
-  lines: number,
-  filter: EvidenceFilter,
+  { lines, filter }: TailRequest,
+  bar: ProgressLine | undefined,
 ): Promise<Page> {
-  const newest = await source.page({ tail: lines, filter });
-  const items = [...newest.items];
-  let last = newest;
-  for (let before = newest.next; before !== undefined && items.length < lines; ) {
-    last = await source.page({ tail: lines - items.length, before, filter });
-    items.push(...last.items);
-    before = last.next;
+  const live = await source.page({ tail: lines, filter });
+  if (live.items.length >= lines) return { ...live, omitted: [] };
+  // An older server reports no omissions, and would reject the parameter.
+  const archives = live.omitted === undefined ? undefined : true;
+  const newest = archives ? await source.page({ tail: lines, filter, archives }) : live;
+  const items: Fields[] = [];
+  const omitted: OmissionBody[] = [];
+  for (let page = newest; ; ) {
+    items.push(...page.items);
+    omitted.push(...(page.omitted ?? []));
+    if (page.next === undefined || items.length >= lines) {
+      return { ...page, items, omitted: joinOmissions(omitted), headSeq: newest.headSeq };
+    }
+    if (archives) bar?.show({ records: items.length, done: page.searched ?? 0 });
+    page = await source.page({ tail: lines - items.length, before: page.next, filter, archives });
   }
-  return { ...last, items, headSeq: newest.headSeq };
 }
 
 /** Prints new records and returns the next `after`, which a transient error preserves. */

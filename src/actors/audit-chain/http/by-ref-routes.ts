@@ -10,8 +10,11 @@ import { DEVICE_REJECTIONS } from '../../devices/problems.js';
 import { type Requester, requesterOf } from '../../devices/requester.js';
 import { auditChainer, type CheckedEvidence, type EvidenceName } from '../contract.js';
 import { auditProblems } from '../problems.js';
+import { unavailable } from '../reading/period-export.js';
+import type { AuditArchives } from '../reading/whole-log.js';
 import { recordShape } from '../schemas.js';
 import { brokenLogNextStep } from '../verification/broken-log.js';
+import { archivesParameter } from './route-parts.js';
 
 const ALL_DIGITS = /^\d{1,16}$/;
 
@@ -28,6 +31,9 @@ function byRef(path: string, operationId: string, locate: LocateArchived): Route
     pathParameters: fields({
       ref: name('A ref, or a sequence number if it consists only of digits.'),
     }),
+    query: fields({ archives: archivesParameter }),
+    // As in the releases in which it had no parameters.
+    ignoresUnknown: true,
     answers: [
       {
         status: 200,
@@ -49,9 +55,10 @@ function byRef(path: string, operationId: string, locate: LocateArchived): Route
     problems: [
       auditProblems.evidence_unknown,
       auditProblems.evidence_archived,
+      auditProblems.archive_unavailable,
       ...DEVICE_REJECTIONS,
     ],
-    handle: async ({ caller, path: { ref } }, { ask }) => {
+    handle: async ({ caller, path: { ref }, query }, { ask, auditArchives }) => {
       if (caller.kind === 'gateway' || caller.kind === 'device') {
         return { status: 200, body: await ownDecision(ask, await requesterOf(caller, ask), ref) };
       }
@@ -59,9 +66,27 @@ function byRef(path: string, operationId: string, locate: LocateArchived): Route
       if (found !== null) return { status: 200, body: foundBody(found) };
       const detail = await locate(ask, nameOf(ref));
       if (detail === null) throw await notFound(ask, nameOf(ref));
-      throw new HttpProblem(auditProblems.evidence_archived, { detail });
+      if (query.archives !== 'true') {
+        throw new HttpProblem(auditProblems.evidence_archived, { detail });
+      }
+      const record = await findArchived(auditArchives, nameOf(ref));
+      return { status: 200, body: foundBody({ pending: false, record }) };
     },
   });
+}
+
+async function findArchived(archives: AuditArchives, name: EvidenceName): Promise<ChainedRecord> {
+  const filter = 'ref' in name ? name : {};
+  const to = 'ref' in name ? Infinity : name.seq;
+  let from = 'ref' in name ? 0 : name.seq;
+  for (;;) {
+    const search = { filter, from, to, isBack: false, limit: 1 };
+    const { records, omitted, next } = await archives.search(search);
+    if (records[0] !== undefined) return records[0];
+    if (omitted.length > 0) throw unavailable(omitted);
+    if (next === undefined) throw new HttpProblem(auditProblems.evidence_unknown);
+    from = next + 1;
+  }
 }
 
 /** A read at the record's position makes the replica report a record that was deleted. */

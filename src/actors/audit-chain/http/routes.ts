@@ -1,9 +1,7 @@
-import { optional, string } from 'superstruct';
-import type { Party } from '#audit/format/event.js';
+import { optional } from 'superstruct';
 import { KIND_CHARACTERS_MAX, KIND_PATTERN } from '#audit/format/format.js';
 import type { EvidenceFilter } from '#audit/format/lookup.js';
 import { RULE_ID } from '#client/calls/call-rules.js';
-import { HttpProblem } from '#http/problems/problem-details.js';
 import { httpProblems } from '#http/problems/problems.js';
 import { type Answer, administrator, defineRoute, type Route } from '#http/routes/route.js';
 import {
@@ -18,23 +16,22 @@ import {
 import { bodyOf } from '#http/schema/view.js';
 import { ENTITY_NAME, entityNamed } from '#policy/request/entity-name.js';
 import { canonicalEntity } from '#policy/request/user-name.js';
-import type { Client } from '#runtime/actors/contract.js';
 import { fromJson } from '#runtime/json.js';
-import type { Problem } from '#runtime/problem.js';
 import type { ChainedRecord } from '#storage/evidence-store.js';
 import { type AuditPage, auditChainer } from '../contract.js';
 import { auditProblems } from '../problems.js';
-import { chainLines } from '../reading/chain-lines.js';
+import { joinOmissions, omissionBody } from '../reading/omissions.js';
+import { pageWithArchives, tailWithArchives } from '../reading/whole-log.js';
 import { acceptedLosses, auditPage, statementRecord, verification } from '../schemas.js';
 import { brokenLogNextStep } from '../verification/broken-log.js';
 import { byRefRoutes, type LocateArchived, recordText } from './by-ref-routes.js';
+import { exportRoutes } from './export-routes.js';
+import { archivesParameter, statementProblems, wrongQuery } from './route-parts.js';
 
 const PAGE_LIMIT_MAX = 500;
 const PAGE_LIMIT_DEFAULT = 100;
 /** Caps a response: a record can have 256 KiB, so 500 of them could reach 128 MiB. */
 const PAGE_BYTES_MAX = 1024 * 1024;
-/** Concurrent exports per thread. Each reads the whole log, so more would starve requests. */
-const EXPORTS_MAX = 2;
 
 type AuditQuery = {
   readonly [Name in 'kind' | 'principal' | 'decision' | 'since' | 'until']?: string | undefined;
@@ -82,18 +79,21 @@ const readAudit = defineRoute({
       integerBetween(1, PAGE_LIMIT_MAX, 'Return this many of the newest records, newest first.'),
     ),
     before: optional(count('With `tail`: only records with a smaller sequence number.')),
+    archives: archivesParameter,
   }),
   answers: [
     {
       status: 200,
       description:
         'Records as stored in the audit log. `verified` shows what this replica has verified, ' +
-        'and whether it has found a changed record.',
+        'and whether it has found a changed record. `omitted` names what was not searched.',
       body: auditPage,
     },
   ],
   caching: 'private-entity-tag',
-  handle: async ({ query }, { ask }) => {
+  handle: async ({ query }, context) => {
+    const live = context.ask(auditChainer);
+    const hasArchives = query.archives === 'true';
     const { after, before, limit = PAGE_LIMIT_DEFAULT, tail, actor, target, rule } = query;
     const filter = {
       ...filterOf(query),
@@ -103,14 +103,16 @@ const readAudit = defineRoute({
     };
     if (tail === undefined) {
       if (before !== undefined) throw wrongQuery('before', 'omitted unless tail is set');
-      const page = await ask(auditChainer).page({ afterSeq: after ?? -1, limit, ...filter });
+      const read = { afterSeq: after ?? -1, limit, ...filter };
+      const page = await (hasArchives ? pageWithArchives(context, read) : live.page(read));
       return { status: 200, body: pageBody(page, page.nextAfterSeq) };
     }
     for (const other of ['after', 'limit'] as const) {
       if (query[other] !== undefined) throw wrongQuery(other, 'omitted when tail is set');
     }
     const older = before === undefined ? {} : { beforeSeq: before };
-    const page = await ask(auditChainer).tail({ limit: tail, ...older, ...filter });
+    const read = { limit: tail, ...older, ...filter };
+    const page = await (hasArchives ? tailWithArchives(context, read) : live.tail(read));
     return { status: 200, body: pageBody(page, page.nextBeforeSeq) };
   },
 });
@@ -128,17 +130,19 @@ function filterOf({ kind, principal, decision, since, until }: AuditQuery): Evid
   };
 }
 
-function wrongQuery(field: string, expected: string): HttpProblem {
-  const errors = [{ in: 'query', pointer: `/${field}`, detail: `must be ${expected}` }] as const;
-  const detail = `query /${field} must be ${expected}.`;
-  return new HttpProblem(httpProblems.validation_failed, { detail, errors });
-}
-
 function pageBody(page: AuditPage, nextSeq: number | undefined): Buffer {
   const records = fitting(page.records);
   const cutAfter = records.length < page.records.length ? records.at(-1)?.seq : undefined;
   const next = cutAfter ?? nextSeq;
-  const facts = JSON.stringify({ next, head: page.head, verified: verifiedBody(page, records) });
+  const { head, searched } = page;
+  const omitted = page.omitted?.length ? joinOmissions(page.omitted.map(omissionBody)) : undefined;
+  const facts = JSON.stringify({
+    next,
+    omitted,
+    searched,
+    head,
+    verified: verifiedBody(page, records),
+  });
   return Buffer.from(`{"items":[${records.map(recordText).join(',')}],${facts.slice(1)}`);
 }
 
@@ -157,53 +161,6 @@ function fitting(records: readonly ChainedRecord[]): readonly ChainedRecord[] {
     return index > 0 && bytes > PAGE_BYTES_MAX;
   });
   return end === -1 ? records : records.slice(0, end);
-}
-
-const exporting = { count: 0 };
-
-const exportAudit = defineRoute({
-  operationId: 'exportAudit',
-  summary: 'Export the audit log as JSON Lines, ending with a new checkpoint, for `halo-verify`',
-  method: 'GET',
-  path: '/api/v1/audit/export',
-  callers: ['auditor'],
-  writes: true,
-  answers: [
-    {
-      status: 200,
-      description:
-        'One record per line. An export that does not end with a checkpoint was truncated.',
-      mediaType: 'application/x-ndjson',
-      body: string(),
-    },
-  ],
-  problems: statementProblems(),
-  handle: ({ caller }, { ask }): Answer => ({
-    status: 200,
-    body: undefined,
-    stream: {
-      headers: {
-        'content-type': 'application/x-ndjson',
-        'content-disposition': 'attachment; filename="evidence.jsonl"',
-      },
-      pieces: exportLines(ask(auditChainer), administrator(caller)),
-    },
-  }),
-});
-
-/** Streams from the first record to a new checkpoint, which gives the export a fixed end. */
-async function* exportLines(audit: Client<typeof auditChainer>, by: Party): AsyncGenerator<Buffer> {
-  if (exporting.count >= EXPORTS_MAX) {
-    const detail = `${EXPORTS_MAX} exports are already running on this thread.`;
-    throw new HttpProblem(httpProblems.overloaded, { detail, retryAfterSeconds: 5 });
-  }
-  exporting.count += 1;
-  try {
-    const { seq: lastSeq } = await audit.checkpoint({ by });
-    yield* chainLines((page) => audit.records(page), lastSeq);
-  } finally {
-    exporting.count -= 1;
-  }
 }
 
 const checkpoint = defineRoute({
@@ -294,14 +251,6 @@ const acceptLoss = defineRoute({
   },
 });
 
-function statementProblems(): readonly Problem[] {
-  return [
-    httpProblems.outcome_unknown,
-    auditProblems.chain_rewound,
-    auditProblems.signing_key_missing,
-  ];
-}
-
 function statementResponse({ seq, ref, hash, text }: ChainedRecord): Answer {
   const record = fromJson(text) as { readonly at: string };
   return { status: 200, body: { seq, hash, at: record.at, record }, ref };
@@ -310,7 +259,7 @@ function statementResponse({ seq, ref, hash, text }: ChainedRecord): Answer {
 export const auditRoutes = (locate: LocateArchived): readonly Route[] => [
   ...byRefRoutes(locate),
   readAudit,
-  exportAudit,
+  ...exportRoutes,
   checkpoint,
   rotateKey,
   acceptRestore,

@@ -3,7 +3,7 @@ import type { ChainedRecord } from '#storage/evidence-store.js';
 import type { ReadRecords } from '../contract.js';
 
 /** Keeps round trips few, and a page of maximum-size records within 17 MB. */
-const PAGE_RECORDS = 64;
+export const PAGE_RECORDS = 64;
 
 /** Yields from the oldest available record through `lastSeq`. */
 export async function* chainLines(

@@ -36,7 +36,7 @@ const TARGET_FIELDS = [
   'mandate',
 ];
 
-interface Parties {
+export interface Parties {
   readonly kind?: string;
   readonly by?: { readonly id?: unknown };
   readonly data?: Readonly<Record<string, unknown>>;
@@ -69,11 +69,11 @@ function hasRule({ data }: Parties, rule: string): boolean {
   return Array.isArray(reasons) && rulesOf(reasons.map(String))?.includes(rule) === true;
 }
 
-function spellingsOf(name: string | undefined): readonly unknown[] | undefined {
+export function spellingsOf(name: string | undefined): readonly unknown[] | undefined {
   return name === undefined ? undefined : [name.trim(), canonicalUser(name)];
 }
 
-function targetsOf({ kind, data = {} }: Parties): unknown[] {
+export function targetsOf({ kind, data = {} }: Parties): unknown[] {
   // In `decision.made`, the field `decision` is the outcome; elsewhere it is a decision's ref.
   const fields = kind === 'decision.made' ? TARGET_FIELDS : [...TARGET_FIELDS, 'decision'];
   const ids = fields.map((field) => (data[field] as { id?: unknown } | null)?.id ?? data[field]);

@@ -6,6 +6,7 @@ import type {
   FoundEvidence,
 } from '#storage/evidence-store.js';
 import type { AuditPage, EvidenceName, ReadAudit, TailAudit } from '../contract.js';
+import { archivedBefore } from './omissions.js';
 import { type PartyFilter, partyMatcher } from './party-filter.js';
 
 export type Page = Omit<AuditPage, 'verifiedUpTo' | 'verification' | 'failedSeqs'>;
@@ -50,7 +51,8 @@ export async function readPage(
 ): Promise<Page> {
   const head = await store.head();
   const { records, next } = await read(store, { filter, from, isBack: false, limit }, head.seq);
-  return { records, head, ...(next === undefined ? {} : { nextAfterSeq: next }) };
+  const omitted = await omittedFrom(store, filter.fromMs, from);
+  return { records, head, ...omitted, ...(next === undefined ? {} : { nextAfterSeq: next }) };
 }
 
 export async function readTail(
@@ -59,7 +61,19 @@ export async function readTail(
 ): Promise<Page> {
   const head = await store.head();
   const { records, next } = await read(store, { filter, from, isBack: true, limit }, head.seq);
-  return { records, head, ...(next === undefined ? {} : { nextBeforeSeq: next }) };
+  const omitted = await omittedFrom(store, filter.fromMs);
+  return { records, head, ...omitted, ...(next === undefined ? {} : { nextBeforeSeq: next }) };
+}
+
+/** Call it after the read, so that it includes the records that were archived meanwhile. */
+async function omittedFrom(
+  store: EvidenceStore,
+  fromMs = 0,
+  afterSeq = -1,
+): Promise<Pick<Page, 'omitted'>> {
+  const archived = archivedBefore((await store.page(-1, 1))[0]);
+  const mayMatch = archived !== undefined && fromMs <= archived.lastAtMs && afterSeq < archived.to;
+  return mayMatch ? { omitted: [archived] } : {};
 }
 
 async function read(

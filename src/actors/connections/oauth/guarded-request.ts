@@ -74,7 +74,10 @@ export async function guardedRequest(reach: Reach, address: string, sent: Sent):
 }
 
 /** A file of `--connection-files-dir`. The policy's authors can name no other. */
-export async function readNamedFile({ filesDir }: Reach, name: string): Promise<string> {
+export async function readNamedFile(
+  { filesDir }: Pick<Reach, 'filesDir'>,
+  name: string,
+): Promise<string> {
   if (filesDir === null) throw new UpstreamError(`${name} needs --connection-files-dir`);
   const text = await readTextInside(filesDir, name).catch((error: unknown) => {
     throw new UpstreamError(`${name} cannot be read (${whyUnreadable(error)})`);

@@ -9,7 +9,7 @@ import { type CookieScope, sessionCookie } from './cookies.js';
 declare module '#http/routes/route.js' {
   interface RouteContext {
     /** Whether a token with this digest currently has the admin role. */
-    readonly isAdminToken: (digest: string) => boolean;
+    readonly isAdminToken: (digest: string) => Promise<boolean>;
   }
 }
 

@@ -68,6 +68,8 @@ interface Options {
   readonly body?: string;
   /** Disables the timeout, for downloads of any size. */
   readonly isUnbounded?: boolean;
+  /** Cancels an unbounded request. */
+  readonly signal?: AbortSignal;
 }
 
 /** `url` is relative to `/api/v1`. Resolves for 2xx and 304, and rejects with `ApiError`. */
@@ -81,7 +83,7 @@ export async function request(url: string, options: Options = {}): Promise<Respo
     ...options,
     headers: { ...options.headers, ...(token && { authorization: `Bearer ${token}` }) },
     cache: 'no-store',
-    signal: options.isUnbounded ? null : deadline(TIMEOUT_MS),
+    signal: options.isUnbounded ? (options.signal ?? null) : deadline(TIMEOUT_MS),
   }).catch(() => {
     throw new ApiError(0, { title: 'Halos is not reachable' });
   });

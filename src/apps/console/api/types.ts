@@ -2,6 +2,7 @@
 
 import type { agentSummary, explanation, revocation, teamSummary } from '#actors/agents/schemas.js';
 import type { apiKey } from '#actors/api-keys/schemas.js';
+import type { exportPlan, omission } from '#actors/audit-chain/schemas.js';
 import type { sink } from '#actors/audit-export/schemas.js';
 import type { budget, budgetHistory, explainedSubject, openHold } from '#actors/budgets/schemas.js';
 import type { call, callReach, callSession, spendReport } from '#actors/calls/schemas.js';
@@ -10,6 +11,7 @@ import type { connection } from '#actors/connections/schemas.js';
 import type { mandate } from '#actors/decisions/mandates/schemas.js';
 import type { caller, pendingApproval } from '#actors/decisions/schemas.js';
 import type { device } from '#actors/devices/schemas.js';
+import type { adminTokens } from '#actors/directory/schemas.js';
 import type { fleetProfiles } from '#actors/fleet/profiles/schemas.js';
 import type { devicePosture, fleetDevice, fleetSummary, report } from '#actors/fleet/schemas.js';
 import type { gateway } from '#actors/gateways/schemas.js';
@@ -25,6 +27,8 @@ import type { listedUser, searchResult } from '#apps/server/search/schemas.js';
 import type { me } from '#apps/server/self-service/schemas.js';
 
 export type AccessRequest = typeof accessRequest.TYPE;
+export type ExportPlan = typeof exportPlan.TYPE;
+export type Omission = typeof omission.TYPE;
 export type Connection = typeof connection.TYPE;
 export type Agent = typeof agentSummary.TYPE;
 export type TokenExplanation = typeof explanation.TYPE;
@@ -94,6 +98,7 @@ export type Role = Session['roles'][number];
 /** `GET /users/{user}`, and the receipt of a deprovisioning. */
 export interface UserStatus {
   readonly user: string;
+  readonly adminTokens?: typeof adminTokens.TYPE;
   readonly known: boolean;
   readonly active: boolean;
   readonly groups: readonly string[];

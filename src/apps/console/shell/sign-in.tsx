@@ -14,7 +14,12 @@ const TOKEN = /^[!-~]+$/;
 
 function Reason({ error, hasEnded }: Props): VNode | null {
   if (adminToken.value !== undefined && error.status === 401) {
-    return <Notice tone="danger" title="Halos did not accept this token" />;
+    const { code, detail } = error.problem;
+    return (
+      <Notice tone="danger" title="Halos did not accept this token">
+        {code === 'token_holder_deprovisioned' && `${error.message}. ${detail}`}
+      </Notice>
+    );
   }
   if (error.status !== 401)
     return (

@@ -14,9 +14,15 @@ export interface KeyFile {
 }
 
 /** Polls, so that calls never wait for the disk. A missing or invalid file keeps its last key. */
-export function watchKeyFiles(files: () => readonly KeyFile[], clock: Clock, log: Log): Timer {
+export function watchKeyFiles(
+  files: () => readonly KeyFile[],
+  clock: Clock,
+  log: Log,
+  onPolled?: (rejections: readonly string[]) => void,
+): Timer {
   const series = new WeakMap<KeyFile, FaultSeries>();
   return repeat(clock, RELOAD_EVERY_MS, async () => {
+    const rejections = new Set<string>();
     for (const file of files()) {
       const faults = series.get(file) ?? new FaultSeries(log, clock, { path: file.path });
       series.set(file, faults);
@@ -27,7 +33,9 @@ export function watchKeyFiles(files: () => readonly KeyFile[], clock: Clock, log
         faults.succeeded();
       } catch (error) {
         faults.failed({ reason: describe(error) }, 'Cannot reload a key; using the previous one.');
+        rejections.add((error as Error).message.replace(/\.$/, ''));
       }
     }
+    onPolled?.([...rejections]);
   });
 }

@@ -95,7 +95,7 @@ export async function reapply(
   const server = new PrivateServer(options, silentLog);
   await server.start();
   try {
-    const api = await Api.open({ url: await server.url(), tokenFile: options.adminTokenFile });
+    const api = await server.api();
     for (const redo of redos) outcomes.push(await redoOne(redo, api));
   } finally {
     await server.stop();
@@ -109,7 +109,16 @@ class PrivateServer extends Server {
     this.announceUrl = resolve;
   });
 
-  async url(): Promise<string> {
+  /** Its options are not the operator’s, so they are no change of configuration. */
+  protected override readonly auditsConfiguration = false;
+
+  async api(): Promise<Api> {
+    const url = await this.url();
+    const token = await this.internalToken('halo-restore');
+    return Api.open({ url, tokenFile: this.options.adminTokenFile, token });
+  }
+
+  private async url(): Promise<string> {
     const failed = Promise.race([this.fatal, delay(systemClock, READY_WITHIN_MS)]);
     const url = await Promise.race([this.ready, failed.then(() => undefined)]);
     if (url !== undefined) return url;

@@ -135,7 +135,8 @@ class UpServer extends Server {
   private async startGateway(facts: ReadyFacts): Promise<void> {
     const { up, options } = this;
     const adminTokenFile = resolve(options.adminTokenFile);
-    const api = await Api.open({ url: facts.url, tokenFile: adminTokenFile });
+    const token = await this.internalToken('halo-up');
+    const api = await Api.open({ url: facts.url, tokenFile: adminTokenFile, token });
     if (up.needsData && !('dataDir' in options.backend)) await requireDatabase(api);
     await registerGateway(api, up.gateway.gatewayTokenFile, this.storage);
     if (this.isStopping) return;
@@ -219,12 +220,13 @@ async function firstAdministrator(policyDir: string | null): Promise<string | un
   return [...ofUsers].find(([, roles]) => roles.includes('admin'))?.[0];
 }
 
-/** Undefined if storage cannot record the link, as on a full disk. */
+/** Undefined if the user has left, or if storage cannot record the link, as on a full disk. */
 async function signInLink(api: Api, user: string): Promise<string | undefined> {
   try {
     return ((await api.post('/api/v1/login-links', { user })) as { url: string }).url;
   } catch (error) {
-    if (error instanceof ApiError && error.problem.status === 503) return undefined;
+    if (error instanceof ApiError && [403, 503].includes(error.problem.status ?? 0))
+      return undefined;
     throw error;
   }
 }

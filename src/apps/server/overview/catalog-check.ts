@@ -55,7 +55,7 @@ function ignoredConfig({ gateway, name, problem }: Catalog): Problem[] {
       severity: 'warning',
       title: `Gateway ${name} ignores its latest configuration`,
       detail: `${problem}.`,
-      nextStep: 'Fix the file. The previous version applies until then.',
+      nextStep: 'Fix the file. The previous version applies until then, and a restart would fail.',
       subject: { kind: 'gateway', id: gateway },
     },
   ];

@@ -3,6 +3,7 @@
  * they appear in `halo_problems` too.
  */
 
+import { basename } from 'node:path';
 import { auditExport } from '#actors/audit-export/contract.js';
 import { type BudgetSummary, budgets } from '#actors/budgets/contract.js';
 import { decisions } from '#actors/decisions/contract.js';
@@ -87,6 +88,15 @@ function* problemsOfReplica(replica: ReplicaStatus): Generator<Problem> {
       nextStep:
         'Update the database URL file, or free up connections. Do not restart a replica until ' +
         'then: it could not reconnect.',
+    };
+  }
+  for (const { file, reason } of replica.rejectedFiles ?? []) {
+    yield {
+      code: 'file_rejected',
+      severity: 'warning',
+      title: `Replica ${replicaName(replica)} cannot reload ${basename(file)}`,
+      detail: reason.includes(file) ? reason : `${file}: ${reason}`,
+      nextStep: 'Fix the file. Its change has no effect until then, and a restart can fail.',
     };
   }
   const issue = policy.issues.find(({ severity }) => severity === 'error');

@@ -17,7 +17,7 @@ const COLUMNS: readonly Column<Received<typeof listedUser>>[] = [
 
 export const LIST_USERS_COMMAND: CommandSpec = {
   usage: 'list',
-  description: 'List the users who have signed in, enrolled a device or been provisioned (default)',
+  description: 'List the users known from a sign-in, a device, an API key or SCIM (default)',
   isDefault: true,
   options: [{ name: 'search', value: 'TEXT', help: 'Only users whose name matches' }, LIMIT],
   prepare: ({ given }) => {

@@ -1,5 +1,6 @@
-/** Lists the users known from the SCIM directory, from devices or from sessions. */
+/** Lists the users known from the SCIM directory, devices, sessions or API keys. */
 import { array, optional } from 'superstruct';
+import { apiKeys } from '#actors/api-keys/contract.js';
 import { devices } from '#actors/devices/contract.js';
 import { directory } from '#actors/directory/contract.js';
 import { sessions } from '#actors/sessions/contract.js';
@@ -21,6 +22,7 @@ export async function findUsers(ask: Ask, page: PrefixPage): Promise<string[]> {
     ask(directory).userNames(page),
     ask(devices).userNames(page),
     ask(sessions).userNames(page),
+    ask(apiKeys).userNames(page),
   ]);
   const names = [...new Set(found.flat())].sort();
   return (page.isDescending ? names.reverse() : names).slice(0, page.limit);

@@ -30,10 +30,7 @@ export function renewableConfig(
   const tryUrl = (read: () => string): boolean => {
     try {
       const next = read();
-      const config = parse(next);
-      if (address(config) !== address(first)) return false;
-      // Throws if the key does not belong to the certificate.
-      if (typeof config.ssl === 'object' && config.ssl.cert) createSecureContext(config.ssl);
+      const config = requireRenewable(parse(next), first);
       valid = { url: next, config };
       return true;
     } catch {
@@ -46,6 +43,16 @@ export function renewableConfig(
     return { user, password, ssl };
   };
   return { ...first, currentCredentials };
+}
+
+/** Returns `next`, or throws why it cannot replace `current`. */
+export function requireRenewable(next: pg.ClientConfig, current: pg.ClientConfig): pg.ClientConfig {
+  if (address(next) !== address(current)) {
+    throw new Error('it names another database, which takes effect only at a restart');
+  }
+  // Throws if the key does not belong to the certificate.
+  if (typeof next.ssl === 'object' && next.ssl.cert) createSecureContext(next.ssl);
+  return next;
 }
 
 function urlIn(file: string): string {

@@ -8,6 +8,7 @@ import type { AuditRecord } from '../../api/types.js';
 import { Badge, Card, Empty, type Tone } from '../../components/layout.js';
 import { type Column, type Listed, Table } from '../../components/table.js';
 import { Time } from '../../components/time.js';
+import { oncePerChange, previewLines } from './changes.js';
 import { recordHref } from './feature.js';
 import { fieldOf, sentenceOf } from './sentences.js';
 
@@ -35,6 +36,11 @@ function Sentence({ record }: { readonly record: AuditRecord }): VNode {
         )}
       </a>
       {why && <div class="muted small">{why}</div>}
+      {previewLines(record).map((line) => (
+        <div key={line} class="muted small">
+          {line}
+        </div>
+      ))}
     </>
   );
 }
@@ -65,7 +71,7 @@ export function Activity({ filter = {} }: { readonly filter?: Query }): VNode | 
       actions={<a href={withQuery('/console/audit', filter)}>Open in the audit log</a>}
     >
       <Table
-        of={mapped(page, ({ items }) => ({ items }))}
+        of={mapped(page, ({ items }) => ({ items: oncePerChange(items) }))}
         label="Recent activity"
         cursor="activity-cursor"
         columns={RECORD_COLUMNS}

@@ -1,28 +1,56 @@
 /**
  * Downloads the audit log. A proxy can turn a cut response into one that looks complete, so the
- * content decides: a whole export ends with a checkpoint that covers the log as it was before.
+ * content decides: a whole export ends with a checkpoint that covers the planned records.
  */
-import { get, request } from '../../api/client.js';
+import { get, type Query, request, withQuery } from '../../api/client.js';
+import type { ExportPlan } from '../../api/types.js';
 
 /** More than a checkpoint record. */
 const TAIL_BYTES = 16 * 1024;
+const LINE_END = 0x0a;
+const CUT_OFF = 'The export was cut off, so nothing was saved. Try again.';
 
-export async function wholeExport(): Promise<Blob> {
-  const { head } = await get<{ head: { seq: number } }>('/audit?tail=1');
-  const response = await request('/audit/export', { isUnbounded: true });
-  const file = await response.blob().catch(() => undefined);
-  if (file !== undefined && lastCheckpoint(await file.slice(-TAIL_BYTES).text()) >= head.seq) {
-    return file;
-  }
-  throw new Error('The export was cut off, so nothing was saved. Try again.');
+/** Local midnight, `days` after the date of a date input. */
+function midnight(date: string | undefined, days: number): string | undefined {
+  const time = new Date(`${date}T00:00`);
+  time.setDate(time.getDate() + days);
+  return Number.isNaN(time.getTime()) ? undefined : time.toISOString();
 }
 
-/** The sequence number of the final line, if that is a whole checkpoint. Otherwise NaN. */
-function lastCheckpoint(tail: string): number {
+/** The API's parameters for two dates, which are both included. */
+export function periodOf(from: string | undefined, to: string | undefined): Query {
+  return { since: midnight(from, 0), until: midnight(to, 1) };
+}
+
+export async function wholeExport(
+  period: Query,
+  signal: AbortSignal,
+  onProgress: (done: number) => void,
+): Promise<Blob> {
+  const { from, records } = await get<ExportPlan>(withQuery('/audit/export-plan', period));
+  const response = await request(withQuery('/audit/export', period), { isUnbounded: true, signal });
+  let lines = 0;
+  const counter = new TransformStream<Uint8Array, Uint8Array>({
+    transform(piece, stream) {
+      for (let at = piece.indexOf(LINE_END); at !== -1; at = piece.indexOf(LINE_END, at + 1)) {
+        lines += 1;
+      }
+      onProgress(Math.min(1, lines / records));
+      stream.enqueue(piece);
+    },
+  });
+  const counted = new Response(response.body?.pipeThrough(counter), { headers: response.headers });
+  const file = await counted.blob().catch(() => new Blob());
+  const { kind, seq = -1, error = CUT_OFF } = lastLine(await file.slice(-TAIL_BYTES).text());
+  if (kind === 'chain.checkpoint' && seq >= from + records - 1) return file;
+  throw new Error(error);
+}
+
+/** Empty unless the final line is whole. */
+function lastLine(tail: string): { kind?: string; seq?: number; error?: string } {
   try {
-    const { kind, seq } = JSON.parse(tail.split('\n').at(-2) ?? '');
-    return tail.endsWith('\n') && kind === 'chain.checkpoint' ? seq : Number.NaN;
+    return tail.endsWith('\n') ? JSON.parse(tail.split('\n').at(-2) ?? '') : {};
   } catch {
-    return Number.NaN;
+    return {};
   }
 }

@@ -2,22 +2,23 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { useLocation } from 'preact-iso/router';
 import { withQuery } from '../../api/client.js';
-import { POLL_MS, useResource } from '../../api/resource.js';
+import { mapped, POLL_MS, useResource } from '../../api/resource.js';
 import type { AuditRecord } from '../../api/types.js';
-import { Dialog, openDialog } from '../../components/dialog.js';
-import { DownloadButton } from '../../components/download-button.js';
+import { openDialog } from '../../components/dialog.js';
 import { ChosenFilter, changedUrl, SelectFilter, TextFilter } from '../../components/filters.js';
-import { Badge, Card, Code, Empty, Notice, Page } from '../../components/layout.js';
+import { Badge, Card, Empty, Notice, Page } from '../../components/layout.js';
 import { useNames } from '../../components/names.js';
 import { type Listed, PAGE_ROWS, Table } from '../../components/table.js';
 import { counted } from '../../text/format.js';
 import { useNamedDevices } from '../devices/name-in-url.js';
 import { DeviceChoice, type NamedDevices } from '../devices/names.js';
 import { RECORD_COLUMNS } from './activity.js';
-import { wholeExport } from './export.js';
+import { type SearchedPage, SearchStatus, useArchiveSearch } from './archive-search.js';
+import { oncePerChange } from './changes.js';
+import { periodOf } from './export.js';
+import { ExportDialog } from './export-dialog.js';
 import { SENTENCES } from './sentences.js';
 
-const FILE_NAME = 'halos-audit.jsonl';
 const KINDS = [
   ['', 'Any'] as const,
   ...Object.keys(SENTENCES).map((kind) => [kind, kind] as const),
@@ -29,7 +30,7 @@ const DECISIONS = [
   ['allow', 'Allowed'],
 ] as const;
 
-interface AuditPage extends Listed<AuditRecord> {
+interface AuditPage extends SearchedPage {
   readonly verified: {
     readonly upTo: number;
     readonly from?: number;
@@ -39,36 +40,9 @@ interface AuditPage extends Listed<AuditRecord> {
   };
 }
 
-/** Local midnight, `days` after the date of a date input. */
-function midnight(date: string | undefined, days: number): string | undefined {
-  const time = new Date(`${date}T00:00`);
-  time.setDate(time.getDate() + days);
-  return Number.isNaN(time.getTime()) ? undefined : time.toISOString();
-}
-
 function verifiedText({ upTo, from = 0, status }: AuditPage['verified']): string {
   if (status === 'unverified') return 'This replica lacks the key to verify the oldest records.';
   return `This replica has verified ${counted(Math.max(0, upTo + 1 - from), 'record')}.`;
-}
-
-function ExportDialog(): VNode {
-  return (
-    <Dialog title="Export the audit log">
-      <div class="dialog-body">
-        <p class="muted">
-          The export has every record, whatever the filters. It ends with a signed checkpoint.
-          Verify it with the public key that your operator published, saved as{' '}
-          <code>chain-key</code>.
-        </p>
-        <Code label="Verify the export" text={`halo-verify --key chain-key ${FILE_NAME}`} />
-        <div class="dialog-foot">
-          <DownloadButton name={FILE_NAME} load={wholeExport} look="primary">
-            Download
-          </DownloadButton>
-        </div>
-      </div>
-    </Dialog>
-  );
 }
 
 function Filters(): VNode {
@@ -115,6 +89,12 @@ function TargetDevices({ name, of }: { name: string; of: NamedDevices }): VNode 
   );
 }
 
+function listedOf(live: SearchedPage, search: SearchedPage | undefined): Listed<AuditRecord> {
+  // A full page can end exactly where the archives begin.
+  const next = search ? search.next : (live.next ?? (live.omitted && live.items.at(-1)?.seq));
+  return { items: oncePerChange((search ?? live).items), next };
+}
+
 export function AuditLog(): VNode {
   const { actor, target, kind, decision, principal, rule, from, to, cursor } = useLocation().query;
   const [isPaused, setPaused] = useState(false);
@@ -129,13 +109,16 @@ export function AuditLog(): VNode {
     decision,
     principal,
     rule,
-    since: midnight(from, 0),
-    until: midnight(to, 1),
+    ...periodOf(from, to),
   };
   const url = withQuery('/audit', { ...filters, tail: PAGE_ROWS, before: cursor });
   const page = useResource<AuditPage>(url, isLive ? POLL_MS : 0);
   const { data } = page;
-  const isPartialSearch = data?.next !== undefined && data.items.length < PAGE_ROWS;
+  const search = useArchiveSearch(filters, cursor, data);
+  const shown = mapped(page, (live) => listedOf(live, search));
+  const isPartialSearch = search
+    ? search.state !== 'done'
+    : data?.next !== undefined && data.items.length < PAGE_ROWS;
   const actions = (
     <>
       {cursor === undefined && (
@@ -143,7 +126,7 @@ export function AuditLog(): VNode {
           {isPaused ? 'Follow' : 'Pause'}
         </button>
       )}
-      <button type="button" onClick={() => openDialog.set(<ExportDialog />)}>
+      <button type="button" onClick={() => openDialog.set(<ExportDialog from={from} to={to} />)}>
         Export
       </button>
     </>
@@ -165,8 +148,9 @@ export function AuditLog(): VNode {
       <Card>
         <Filters />
         {target && <TargetDevices name={target} of={devices} />}
+        {search && <SearchStatus of={search} />}
         <Table
-          of={page}
+          of={shown}
           isFixed={!isLive}
           label="Audit records"
           columns={RECORD_COLUMNS}

@@ -13,6 +13,7 @@ import { activityHref } from '../activity/feature.js';
 import { callerFacts } from '../approvals/caller.js';
 import { ApprovalStatus } from '../approvals/decisions.js';
 import { DecisionBadge } from './activity.js';
+import { Changes } from './changes.js';
 import { recordHref } from './feature.js';
 import { excerptsOf, type PolicyFile } from './policy-excerpts.js';
 import { fieldOf, initiator, sentenceOf } from './sentences.js';
@@ -118,6 +119,7 @@ function Summary({ record }: { readonly record: AuditRecord }): VNode {
             'Initiated by': <Initiator by={record.by} />,
             Reason: fieldOf(record, 'reason') || undefined,
             Decision: settled ? <a href={recordHref(settled)}>Open the decision</a> : undefined,
+            'Git commit': fieldOf(record, 'commit') || undefined,
             Kind: record.kind,
             Reference: <code>{record.ref}</code>,
           }}
@@ -129,7 +131,11 @@ function Summary({ record }: { readonly record: AuditRecord }): VNode {
 
 /** Polls, because a new record takes a moment to be appended to the hash chain. */
 export function RecordScreen({ params: { ref = '' } }: { readonly params: Params }): VNode {
-  const found = useResource<Found>(path`/evidence/by-ref/${ref}`);
+  const url = path`/evidence/by-ref/${ref}`;
+  const live = useResource<Found>(url);
+  const isArchived = live.error?.problem.code === 'evidence_archived';
+  const archived = useResource<Found>(isArchived ? `${url}?archives=true` : undefined, 0);
+  const found = isArchived ? archived : live;
   const record = found.data?.record;
   return (
     <Page
@@ -147,6 +153,7 @@ export function RecordScreen({ params: { ref = '' } }: { readonly params: Params
                 </Notice>
               )}
               <Summary record={record} />
+              <Changes record={record} />
               {record.kind === 'decision.made' && <Explanation record={record} />}
               <Card title={`Record ${record.seq}`} note="As stored in the signed audit log.">
                 <div class="pad">

@@ -3,7 +3,7 @@ import { path } from '../../api/client.js';
 import type { UserStatus } from '../../api/types.js';
 import { type Action, REASON } from '../../components/action.js';
 import { DownloadButton } from '../../components/download-button.js';
-import { Facts, Notice } from '../../components/layout.js';
+import { Facts, Notice, Tags } from '../../components/layout.js';
 import { Time } from '../../components/time.js';
 import { counted } from '../../text/format.js';
 
@@ -12,9 +12,18 @@ const ROTATED = ['device', 'gateway'];
 
 const kindText = (kind: string): string => kind.replace(/^api-/, 'API-').replaceAll('-', ' ');
 
+/** Undefined without tokens, so that `Facts` omits the row. */
+export function tokenTags(
+  tokens: readonly { name: string; role: string }[] = [],
+): VNode | undefined {
+  const names = [...new Set(tokens.map(({ name, role }) => `${name} (${role})`))];
+  return names.length > 0 ? <Tags names={names} /> : undefined;
+}
+
 /** Counts what a deprovisioning revoked, and lists the credentials that still need rotation. */
 export function Receipt({ of }: { readonly of: UserStatus }): VNode {
-  const { user, ended, created, by, at, reason } = of;
+  const { user, ended, created, by, at, reason, adminTokens } = of;
+  const unnamed = adminTokens?.remaining.filter(({ named }) => !named) ?? [];
   const load = async (): Promise<Blob> =>
     new Blob([JSON.stringify(of, null, 2)], { type: 'application/json' });
   return (
@@ -27,11 +36,18 @@ export function Receipt({ of }: { readonly of: UserStatus }): VNode {
             counted(ended.requests, 'access request'),
             ...(ended.keys ? [counted(ended.keys, 'API key')] : []),
           ].join(', '),
+          'Ended admin tokens': tokenTags(adminTokens?.ended),
+          'Remaining admin tokens': tokenTags(adminTokens?.remaining),
           By: by,
           Time: at && <Time at={at} />,
           Reason: reason,
         }}
       />
+      {unnamed.length > 0 && (
+        <Notice tone="warning" title="Rotate the unnamed admin tokens that this user knew">
+          Halos cannot tell who holds {unnamed.map(({ name }) => name).join(', ')}.
+        </Notice>
+      )}
       {created && created.total > 0 && (
         <Notice
           tone="warning"
@@ -85,7 +101,7 @@ export function deprovision(user: string): Action<UserStatus> {
     target: [user],
     effect:
       'Their devices, sessions and temporary access end immediately, and they cannot sign in. ' +
-      'Reinstating them does not bring any of it back.',
+      'Reinstating them does not bring any of it back. Admin tokens with their name stop working.',
     fields: [REASON],
     requiresTypedName: true,
     request: ({ reason }) => ({
@@ -103,7 +119,9 @@ export function reinstate(user: string): Action {
     title: 'Reinstate this user',
     verb: 'Reinstate',
     target: [user],
-    effect: 'They can sign in and enroll devices again. Their old credentials stay revoked.',
+    effect:
+      'They can sign in and enroll devices again. Their old credentials stay revoked, but ' +
+      'admin tokens with their name work again.',
     fields: [REASON],
     request: (body) => ({ method: 'POST', url: path`/users/${user}/reinstate`, body }),
     done: `Reinstated ${user}`,

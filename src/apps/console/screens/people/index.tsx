@@ -1,4 +1,4 @@
-/** Every user known from the SCIM directory, a device or a session. */
+/** Every user known from the SCIM directory, a device, an API key or a session. */
 
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
@@ -29,7 +29,7 @@ import { DeviceTable } from '../devices/table.js';
 import { KillToggle } from '../kill-list/toggle.js';
 import { TeamLink } from '../links.js';
 import { Usage } from '../spend/usage.js';
-import { deprovision, Receipt, reinstate, signOut } from './actions.js';
+import { deprovision, Receipt, reinstate, signOut, tokenTags } from './actions.js';
 import { Agents } from './agents.js';
 import { ApiKeys } from './api-keys.js';
 import { hrefOf } from './feature.js';
@@ -68,11 +68,15 @@ export function PeopleList(): VNode {
     <Empty icon="search" title="No name matches" />
   ) : (
     <Empty icon="people" title="No people yet">
-      People appear when they sign in, enroll a device or are provisioned through SCIM.
+      People appear when they sign in, enroll a device, get an API key or are provisioned through
+      SCIM.
     </Empty>
   );
   return (
-    <Page title="People" lead="Everyone known from your directory, a device or a sign-in.">
+    <Page
+      title="People"
+      lead="Everyone known from your directory, a device, an API key or a sign-in."
+    >
       <Card>
         <div class="filters">
           <TextFilter
@@ -162,7 +166,7 @@ export function Person({ params }: { readonly params: Params }): VNode {
     >
       <Card>
         <View of={status}>
-          {({ known, groups, otherNames }) => (
+          {({ known, groups, otherNames, adminTokens }) => (
             <div class="pad">
               {!known && (
                 <Notice tone="warning" title="Halos has not seen this user. Check the spelling." />
@@ -173,6 +177,7 @@ export function Person({ params }: { readonly params: Params }): VNode {
                   Teams: teams && <Tags names={teams.map(({ name }) => name)} />,
                   'Paying team': teams?.[0] && <TeamLink team={teams[0].name} />,
                   Roles: <Tags names={listed?.roles ?? []} />,
+                  'Admin tokens': tokenTags(adminTokens?.held),
                   Directory: listed?.provisioned
                     ? 'Provisioned through SCIM'
                     : 'Not provisioned through SCIM',

@@ -21,6 +21,7 @@ import {
   redoOne,
   riskText,
 } from './outcomes.js';
+import { withHolderLast, workingApi } from './own-token.js';
 import { planRedo, withoutGrants } from './plan.js';
 import { timeOf } from './runs.js';
 import { type ServerLog, withServerLog } from './server-log.js';
@@ -32,9 +33,10 @@ import { fileSource, folderSources, type LogSource, namedSources } from './sourc
  */
 export async function runRedo(
   { paths, isDry, acceptsLoss }: RedoRequest,
-  api: Api,
+  given: Api,
   output: Output,
 ): Promise<CommandOutput> {
+  const api = await workingApi(given);
   const { history, rotation } = await withServerLog(serverSource(api), async (kept) => {
     const named = await Promise.all(paths.map(namedSources));
     const sources = [...named.flat(), ...(await localSources(api))];
@@ -45,8 +47,9 @@ export async function runRedo(
   const isHeld = history.doubts.length > 0 && !acceptsLoss;
   const redos = isHeld ? withoutGrants(plan, `waits for ${ACCEPT}`) : plan;
   const outcomes: RedoOutcome[] = [];
-  for (const redo of [...rotation, ...redos]) {
-    const outcome = await redoOne(redo, isDry ? undefined : api);
+  const safe = await withHolderLast([...rotation, ...redos], api);
+  for (const redo of safe.redos) {
+    const outcome = await redoOne(redo, isDry ? undefined : safe.api);
     outcomes.push(outcome);
     if (!output.isJson) await output.write(`${printable(outcomeLine(outcome))}\n`);
   }

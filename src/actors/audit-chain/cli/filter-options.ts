@@ -1,0 +1,57 @@
+/** The options that select audit records. */
+import type { EvidenceFilter } from '#audit/format/lookup.js';
+import type { GivenOptions } from '#cli/options/option-table.js';
+import { parseChoice, parseMomentMs } from '#cli/options/option-values.js';
+import { UsageError } from '#cli/program/exit-codes.js';
+import { entityNamed } from '#policy/request/entity-name.js';
+import { canonicalEntity } from '#policy/request/user-name.js';
+import { systemClock } from '#runtime/time/clock.js';
+import type { Period } from '../reading/period-export.js';
+
+const DECISIONS = ['allow', 'deny', 'needs_approval'];
+
+export const PERIOD_OPTIONS = [
+  {
+    name: 'since',
+    value: 'TIME',
+    help: 'Only records at or after this time, or within a duration such as 7d',
+  },
+  { name: 'until', value: 'TIME', help: 'Only records before this time' },
+];
+
+export const FILTER_OPTIONS = [
+  { name: 'kind', value: 'KIND', help: 'Only records of this kind, such as device.revoked' },
+  { name: 'principal', value: 'TYPE::ID', help: 'Only decisions for this principal' },
+  {
+    name: 'decision',
+    value: 'WORD',
+    help: `Only decisions with this outcome: ${DECISIONS.join(', ')}`,
+  },
+  ...PERIOD_OPTIONS,
+];
+
+export function filterOf(given: GivenOptions<string>): EvidenceFilter {
+  const kind = given.text('kind');
+  const principal = given.text('principal');
+  const decision = given.text('decision');
+  const entity = principal === undefined ? undefined : entityNamed(principal);
+  if (principal !== undefined && entity === undefined) {
+    throw new UsageError('--principal must have the form Type::id, such as Agent::a');
+  }
+  return {
+    ...(kind === undefined ? {} : { kind }),
+    ...(entity === undefined ? {} : { principal: canonicalEntity(entity) }),
+    ...(decision === undefined ? {} : { decision: parseChoice('--decision', decision, DECISIONS) }),
+    ...periodOf(given),
+  };
+}
+
+export function periodOf(given: GivenOptions<string>): Period | undefined {
+  const since = given.text('since');
+  const until = given.text('until');
+  if (since === undefined && until === undefined) return undefined;
+  return {
+    ...(since === undefined ? {} : { fromMs: parseMomentMs('--since', since, systemClock) }),
+    ...(until === undefined ? {} : { untilMs: parseMomentMs('--until', until, systemClock) }),
+  };
+}

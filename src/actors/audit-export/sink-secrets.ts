@@ -1,0 +1,24 @@
+/** The files that a sink reads again for each delivery. */
+import { readWebhookSecret } from '#cli/files/webhook-secret.js';
+import { readHeaderValue } from './header-files.js';
+import type { SinkSettings } from './sink-settings.js';
+
+interface SinkSecretFile {
+  readonly name: string;
+  readonly path: string | null | undefined;
+  read(path: string): Promise<string>;
+}
+
+export function secretFilesOf(sink: SinkSettings): SinkSecretFile[] {
+  if (sink.type !== 'webhook') return [];
+  const name = `sink ${sink.name}`;
+  return [
+    { name, path: sink.secretFiles?.secret, read: readWebhookSecret },
+    { name: `${name}, previous`, path: sink.secretFiles?.previous, read: readWebhookSecret },
+    ...(sink.headerFiles ?? []).map((header) => ({
+      name: `${name}, ${header.name}`,
+      path: header.file,
+      read: readHeaderValue,
+    })),
+  ];
+}

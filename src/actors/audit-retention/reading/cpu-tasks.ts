@@ -1,0 +1,161 @@
+/** Reads archives on a CPU pool. Each task holds one archive in memory, and checks it first. */
+import { hash } from 'node:crypto';
+import { readFileSync, statSync } from 'node:fs';
+import { constants, getPriority, setPriority } from 'node:os';
+import { isMainThread } from 'node:worker_threads';
+import { gunzipSync } from 'node:zlib';
+import { isWanted, marksWanted } from '#audit/format/lookup.js';
+import { isFault, readRecordLine } from '#audit/verifier/record-line.js';
+import { firstBadSignature } from '#audit/verifier/signatures.js';
+import { parseObject } from '#runtime/json.js';
+import type { ChainedRecord } from '#storage/evidence-store.js';
+import { partyMatcher } from '../../audit-chain/reading/party-filter.js';
+import type {
+  ArchiveFilter,
+  ArchiveSearch,
+  SeqRange,
+} from '../../audit-chain/reading/whole-log.js';
+import { type ArchiveIndex, buildIndex, namesWanted } from './archive-index.js';
+
+export interface ArchiveFile extends SeqRange {
+  readonly path: string;
+  readonly sha256: string;
+  readonly bytes: number;
+}
+
+export type Unreadable = 'missing' | 'damaged';
+
+export interface SearchTask {
+  readonly file: ArchiveFile;
+  readonly search: ArchiveSearch;
+  /** Hexadecimal, by key ID. */
+  readonly publicKeys: Readonly<Record<string, string>>;
+}
+
+/** An archive has about 16 MiB at most, and one commit can exceed that. */
+const TEXT_BYTES_MAX = 256 * 1024 * 1024;
+const CHUNK_BYTES_MIN = 1024;
+const LINE_END = 0x0a;
+
+yieldToOtherThreads();
+
+/** Decisions come first. Only on Linux does a priority apply to one thread. */
+function yieldToOtherThreads(): void {
+  if (isMainThread || process.platform !== 'linux') return;
+  try {
+    setPriority(Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL));
+  } catch {
+    // A sandbox may forbid it.
+  }
+}
+
+export function searchArchive({
+  file,
+  search,
+  publicKeys,
+}: SearchTask): ChainedRecord[] | Unreadable {
+  const archive = open(file);
+  if (typeof archive === 'string') return archive;
+  const { filter, isBack, limit } = search;
+  const needles = needlesOf(filter);
+  const isIn = (text: Buffer): boolean =>
+    needles.every((choices) => choices.some((needle) => text.includes(needle)));
+  if (!isIn(archive.slice(search))) return [];
+  const hasParties = partyMatcher(filter);
+  const from = Math.max(file.from, search.from);
+  const to = Math.min(file.to, search.to);
+  const records: ChainedRecord[] = [];
+  for (let step = 0; step <= to - from && records.length < limit; step += 1) {
+    const seq = isBack ? to - step : from + step;
+    const line = archive.line(seq);
+    if (!isIn(line)) continue;
+    const text = line.toString();
+    if (!isWanted(text, filter) || !hasParties(text)) continue;
+    if (filter.ref !== undefined && parseObject(text)?.['ref'] !== filter.ref) continue;
+    const record = authentic(seq, text, publicKeys);
+    if (record === undefined) return 'damaged';
+    records.push(record);
+  }
+  return records;
+}
+
+export function readArchive(task: { file: ArchiveFile; range: SeqRange }): Uint8Array | Unreadable {
+  const archive = open(task.file);
+  return typeof archive === 'string' ? archive : archive.slice(task.range);
+}
+
+export function indexArchive(file: ArchiveFile): ArchiveIndex | Unreadable {
+  const archive = open(file);
+  return typeof archive === 'string' ? archive : buildIndex(archive.lines(), file.sha256);
+}
+
+/** Records are canonical JSON, so a matching one contains one text from each list. */
+function needlesOf(filter: ArchiveFilter): Buffer[][] {
+  const marks = [...marksWanted(filter), filter.ref ?? ''].filter((mark) => mark !== '');
+  const names = namesWanted(filter).map((all) =>
+    all.map((one) => JSON.stringify(one).slice(1, -1)),
+  );
+  return [...marks.map((mark) => [mark]), ...names].map((all) =>
+    all.map((one) => Buffer.from(one)),
+  );
+}
+
+/** As in the live log, a record whose key has left the key file is checked only by its hash. */
+function authentic(
+  seq: number,
+  text: string,
+  publicKeys: SearchTask['publicKeys'],
+): ChainedRecord | undefined {
+  const read = readRecordLine(text);
+  if (isFault(read) || read.seq !== seq || read.hash !== read.computedHash) return undefined;
+  const publicKey = publicKeys[read.keyId];
+  const claims = Buffer.from(read.hash + read.signature, 'hex');
+  if (publicKey && firstBadSignature({ publicKey, claims, count: 1 }) !== -1) return undefined;
+  return { seq, ref: read.ref, prevHash: read.prevHash, hash: read.hash, text };
+}
+
+function open(file: ArchiveFile): ArchiveText | Unreadable {
+  try {
+    if (statSync(file.path).size !== file.bytes) return 'damaged';
+    const packed = readFileSync(file.path);
+    if (hash('sha256', packed) !== file.sha256) return 'damaged';
+    // A gzip file ends with the size of its content, so one buffer suffices.
+    const size = Math.min(TEXT_BYTES_MAX, packed.readUInt32LE(packed.length - 4));
+    const options = { chunkSize: size + CHUNK_BYTES_MIN, maxOutputLength: TEXT_BYTES_MAX };
+    const archive = new ArchiveText(gunzipSync(packed, options), file.from);
+    return archive.to === file.to ? archive : 'damaged';
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).syscall === undefined ? 'damaged' : 'missing';
+  }
+}
+
+/** An archive's content, addressed by sequence number. */
+class ArchiveText {
+  readonly to: number;
+  /** The offset of each line, and then of the end. */
+  private readonly starts = [0];
+
+  constructor(
+    private readonly text: Buffer,
+    private readonly from: number,
+  ) {
+    for (let end = text.indexOf(LINE_END); end !== -1; end = text.indexOf(LINE_END, end + 1)) {
+      this.starts.push(end + 1);
+    }
+    this.to = from + this.starts.length - 2;
+  }
+
+  /** The lines that it has of the range, with their endings. */
+  slice({ from, to }: SeqRange): Buffer {
+    const start = this.starts[Math.max(from, this.from) - this.from];
+    return this.text.subarray(start, this.starts[Math.min(to, this.to) + 1 - this.from]);
+  }
+
+  line(seq: number): Buffer {
+    return this.slice({ from: seq, to: seq }).subarray(0, -1);
+  }
+
+  *lines(): Generator<string> {
+    for (let seq = this.from; seq <= this.to; seq += 1) yield this.line(seq).toString();
+  }
+}

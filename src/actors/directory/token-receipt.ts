@@ -1,0 +1,36 @@
+/** The admin tokens in a user's receipt. */
+import type { AdminToken } from '#http/callers/authorization.js';
+import type { RouteContext } from '#http/routes/route.js';
+import { directory } from './contract.js';
+import type { adminTokens } from './schemas.js';
+
+declare module '#http/routes/route.js' {
+  interface RouteContext {
+    /** The tokens in this replica's admin token file. */
+    readonly adminTokens: () => readonly AdminToken[];
+  }
+}
+
+/** `names` are all names of the user. Undefined for an active user who holds no token. */
+export async function tokensOf(
+  context: Pick<RouteContext, 'ask' | 'adminTokens'>,
+  names: readonly string[],
+  isActive: boolean,
+): Promise<typeof adminTokens.TYPE | undefined> {
+  const all = context.adminTokens();
+  const isOwn = ({ holder = '' }: AdminToken): boolean => names.includes(holder);
+  if (isActive && !all.some(isOwn)) return undefined;
+  const users = all.flatMap(({ holder }) => holder ?? []);
+  const departed =
+    users.length === 0 ? [] : (await context.ask(directory).departed({ users })).departed;
+  const working = all.filter(({ holder = '' }) => !departed.includes(holder));
+  return {
+    held: working.filter(isOwn).map(listed),
+    ended: all.filter((token) => isOwn(token) && !working.includes(token)).map(listed),
+    remaining: isActive ? [] : working.filter((token) => !isOwn(token)).map(listed),
+  };
+}
+
+function listed({ name, role = 'admin', holder }: AdminToken) {
+  return { name, role, named: holder !== undefined };
+}

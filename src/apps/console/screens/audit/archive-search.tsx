@@ -1,0 +1,91 @@
+/** Continues a search in the archives, one short request at a time, until its page is full. */
+import type { VNode } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import { asApiError, get, type Query, withQuery } from '../../api/client.js';
+import type { AuditRecord, Omission } from '../../api/types.js';
+import { Notice } from '../../components/layout.js';
+import { type Listed, PAGE_ROWS } from '../../components/table.js';
+import { Omissions } from './omissions.js';
+
+export interface SearchedPage extends Listed<AuditRecord> {
+  readonly omitted?: readonly Omission[];
+  readonly searched?: number | undefined;
+}
+
+interface Progress extends SearchedPage {
+  /** Identifies the search that this belongs to. */
+  readonly key: string;
+  readonly state: 'running' | 'stopped' | 'done';
+  readonly failure?: string | undefined;
+}
+
+export interface ArchiveSearch extends Progress {
+  setState(state: Progress['state']): void;
+}
+
+/** Undefined if the live page is all that is needed. Only the live page is polled. */
+export function useArchiveSearch(
+  filters: Query,
+  cursor: string | undefined,
+  live: SearchedPage | undefined,
+): ArchiveSearch | undefined {
+  const key = JSON.stringify([filters, cursor]);
+  const [stored, setProgress] = useState<Progress>();
+  const progress: Progress =
+    stored?.key === key ? stored : { key, state: 'running', items: [], next: cursor };
+  const isNeeded = live?.omitted !== undefined && live.items.length < PAGE_ROWS;
+  const isRunning = isNeeded && progress.state === 'running';
+  useEffect(() => {
+    if (!isRunning) return;
+    let isCurrent = true;
+    void nextStep(filters, progress).then((next) => isCurrent && setProgress(next));
+    return () => {
+      isCurrent = false;
+    };
+  }, [key, isRunning, progress.next]);
+  if (!isNeeded) return undefined;
+  const oldest = live.items.at(-1)?.seq ?? Infinity;
+  return {
+    ...progress,
+    items: [...live.items, ...progress.items.filter(({ seq }) => seq < oldest)],
+    next: progress.state === 'done' ? progress.next : undefined,
+    setState: (state) => setProgress({ ...progress, state, failure: undefined }),
+  };
+}
+
+async function nextStep(filters: Query, progress: Progress): Promise<Progress> {
+  const { key, next: before } = progress;
+  const query = { ...filters, archives: 'true', tail: PAGE_ROWS - progress.items.length, before };
+  try {
+    const page = await get<SearchedPage>(withQuery('/audit', query));
+    const items = [...progress.items, ...page.items];
+    const omitted = [...(page.omitted ?? []), ...(progress.omitted ?? [])];
+    const state = page.next === undefined || items.length >= PAGE_ROWS ? 'done' : 'running';
+    return { key, state, items, omitted, next: page.next, searched: page.searched };
+  } catch (error) {
+    return { ...progress, state: 'stopped', failure: asApiError(error).message };
+  }
+}
+
+export function SearchStatus({ of }: { readonly of: ArchiveSearch }): VNode | null {
+  const { state, failure, searched = 0, omitted = [], setState } = of;
+  if (state === 'done' && omitted.length === 0) return null;
+  const isRunning = state === 'running';
+  return (
+    <div class="pad">
+      {state !== 'done' && (
+        <div class="row">
+          <span role="status">
+            {isRunning ? 'Searching the archives: ' : 'The search of the archives stopped at '}
+            {Math.floor(100 * searched)}%
+          </span>
+          <button type="button" onClick={() => setState(isRunning ? 'stopped' : 'running')}>
+            {isRunning ? 'Cancel' : 'Continue'}
+          </button>
+        </div>
+      )}
+      {failure && <Notice tone="danger" title={failure} />}
+      <Omissions title="Some records could not be searched" of={omitted} />
+    </div>
+  );
+}

@@ -1,0 +1,80 @@
+/** Reports each version of the gateway's settings to the server, which records what changed. */
+import { basename, dirname, relative } from 'node:path';
+import type { ServerAccess } from '#client/transport/server-access.js';
+import { ServerCalls } from '#client/transport/server-calls.js';
+import {
+  boundedSettings,
+  type Setting,
+  secretSetting,
+  yamlSettings,
+} from '#policy/changes/settings.js';
+import { CATALOG_FILE } from '#pricing/catalog-file.js';
+import { VersionQueue } from '#runtime/collections/version-queue.js';
+import type { Log } from '#runtime/log/log.js';
+import { type Clock, repeat, type Timer } from '#runtime/time/clock.js';
+import type { GatewayConfig } from './config.js';
+import { offered } from './model.js';
+
+/** Shorter than the time between two reloads, so that no version is missed. */
+const POLL_MS = 250;
+const CALL_MS = 5_000;
+const INVALID = [400, 413, 422];
+
+export function reportSettings(
+  current: () => GatewayConfig,
+  access: ServerAccess,
+  clock: Clock,
+  log: Log,
+): Timer {
+  const calls = new ServerCalls(access, clock);
+  const stopping = new AbortController();
+  const queue = new VersionQueue<readonly Setting[]>(async (settings) => {
+    const { status } = await calls.call('PUT', '/api/v1/catalog/settings', {
+      body: JSON.stringify({ settings }),
+      withinMs: CALL_MS,
+      isValidBody: () => true,
+      needsRoute: true,
+      signal: stopping.signal,
+    });
+    if (INVALID.includes(status)) log.error({ status }, 'The server rejected the settings report.');
+    return status === 200 || INVALID.includes(status);
+  }, clock);
+  let last: readonly unknown[] = [];
+  const timer = repeat(clock, POLL_MS, () => {
+    const config = current();
+    const now = [config, ...config.keyFiles.map(({ key }) => key)];
+    if (now.some((one, at) => one !== last[at])) queue.add(gatewaySettings(config));
+    last = now;
+    void queue.flush();
+  });
+  return {
+    cancel: () => {
+      timer.cancel();
+      stopping.abort();
+    },
+  };
+}
+
+function gatewaySettings({ sources, keyFiles, mcp, models }: GatewayConfig): Setting[] {
+  const [configPath = ''] = sources.keys();
+  const keys = keyFiles.map(({ path, key }) =>
+    secretSetting(`keys: ${relative(dirname(configPath), path)}`, key),
+  );
+  if (mcp.sessionKey !== undefined) keys.push(secretSetting('keys: MCP sessions', mcp.sessionKey));
+  const files = [...sources].flatMap(([path, text]) => {
+    const file = basename(path);
+    return text === undefined || file === CATALOG_FILE ? [] : yamlSettings(file, text);
+  });
+  // These change with `halo prices update`, and with an upgrade.
+  const prices = [...models.values()]
+    .flatMap(offered)
+    .filter(({ priceSource }) => priceSource === 'catalog')
+    .map(({ name, provider, rates }) => ({
+      name: `price catalog: ${name} at ${provider.name}`,
+      value: Object.entries(rates ?? {})
+        .filter(([, rate]) => rate !== undefined)
+        .map(([kind, rate]) => `${kind} ${JSON.stringify(rate)}`)
+        .join(', '),
+    }));
+  return boundedSettings([...keys, ...files, ...prices]);
+}

@@ -1,0 +1,111 @@
+/**
+ * Watches a replica's configuration from the main thread: it reports each version for the audit
+ * log, and finds the files that a reload rejects. No reload and no start waits for it.
+ */
+import { hostname } from 'node:os';
+import { catalogs, type NotePolicy, type RecordedPolicy } from '#actors/catalog/contract.js';
+import type { RejectedFile } from '#actors/leader/contract.js';
+import type { Difference } from '#policy/changes/difference.js';
+import type { PolicyVersions } from '#policy/changes/policy-difference.js';
+import { boundedSettings, type Setting, secretSetting } from '#policy/changes/settings.js';
+import { VersionQueue } from '#runtime/collections/version-queue.js';
+import { programFile } from '#runtime/program-file.js';
+import { openCpuPool } from '#runtime/threads/cpu-pool.js';
+import type { Supervisor } from '#runtime/threads/supervisor.js';
+import type { Clock } from '#runtime/time/clock.js';
+import type { SharedSettings } from '#storage/writes/accepted-settings.js';
+import type { ActorSettings } from '../module-options.js';
+import type { ServeOptions } from '../options.js';
+import { readOrigin } from '../policy/policy-origin.js';
+import type { KnownTokens } from '../token-files.js';
+import { policyNamedFiles } from './policy-named-files.js';
+import { type ReloadedFile, reloadedFiles } from './reloaded-files.js';
+import { startupSettings, tokenSettings } from './server-settings.js';
+
+/** A few small reads at this interval cost nothing. */
+const FILES_POLL_MS = 2_000;
+
+type PolicyVersion = Pick<NotePolicy, 'digest' | 'commit'>;
+
+export class ConfigurationWatch {
+  rejected: readonly RejectedFile[] = [];
+  private readonly files: readonly ReloadedFile[];
+  private readonly policies: VersionQueue<PolicyVersion>;
+  private readonly settings: VersionQueue<readonly Setting[]>;
+  /** The last valid content of each file. */
+  private readonly keys = new Map<string, Setting>();
+  private startup: readonly Setting[] | undefined;
+  private lastDigest: string | null = null;
+  private lastSettings = '';
+  private filesDueMs = 0;
+
+  constructor(
+    private readonly options: ServeOptions,
+    forActors: ActorSettings,
+    private readonly supervisor: Pick<Supervisor<never>, 'ask' | 'sharedValue'>,
+    private readonly clock: Clock,
+  ) {
+    this.files = reloadedFiles(options, forActors);
+    this.policies = new VersionQueue((version) => this.recordPolicy(version), clock);
+    this.settings = new VersionQueue(async (settings) => {
+      await supervisor.ask(catalogs.name, 'noteSettings', { host: hostname(), settings });
+      return true;
+    }, clock);
+  }
+
+  /** Call it periodically with the active policy's digest. Never rejects. */
+  async poll(digest: string | null, tokens: KnownTokens, isReady: boolean): Promise<void> {
+    await Promise.allSettled([this.pollPolicy(digest), this.pollFiles(tokens)]);
+    if (isReady) await Promise.all([this.policies.flush(), this.settings.flush()]);
+  }
+
+  private async pollPolicy(digest: string | null): Promise<void> {
+    if (digest === null || digest === this.lastDigest) return;
+    this.lastDigest = digest;
+    const origin = await readOrigin(this.options.policyDir ?? '');
+    this.policies.add({ digest, commit: origin?.digest === digest ? origin.commit : null });
+  }
+
+  private async pollFiles(tokens: KnownTokens): Promise<void> {
+    if (this.clock.monotonicMs() < this.filesDueMs) return;
+    // A read that hangs must not be joined by more.
+    this.filesDueMs = Number.POSITIVE_INFINITY;
+    this.rejected = await this.readFiles();
+    this.filesDueMs = this.clock.monotonicMs() + FILES_POLL_MS;
+    this.startup ??= await startupSettings(this.options);
+    const settings = [...tokenSettings(tokens), ...this.keys.values(), ...this.startup];
+    const text = JSON.stringify(settings);
+    if (text !== this.lastSettings) this.settings.add(boundedSettings(settings));
+    this.lastSettings = text;
+  }
+
+  private async readFiles(): Promise<RejectedFile[]> {
+    const rejected: RejectedFile[] = [];
+    const shared = this.supervisor.sharedValue as SharedSettings | undefined;
+    const named = shared === undefined ? [] : policyNamedFiles(this.options, shared);
+    for (const { name, path, read } of [...this.files, ...named]) {
+      try {
+        const secret = await read(path);
+        if (name !== undefined) this.keys.set(name, secretSetting(`keys: ${name}`, secret));
+      } catch (error) {
+        rejected.push({ file: path, reason: (error as Error).message });
+      }
+    }
+    return rejected;
+  }
+
+  private async recordPolicy({ digest, commit }: PolicyVersion): Promise<boolean> {
+    const found = await this.supervisor.ask(catalogs.name, 'recordedPolicy', digest);
+    const { recorded, versions } = found as RecordedPolicy;
+    if (recorded === digest) return true;
+    const difference = versions && (await compare(versions));
+    const note: NotePolicy = { recorded, digest, commit, host: hostname(), difference };
+    return (await this.supervisor.ask(catalogs.name, 'notePolicy', note)) === true;
+  }
+}
+
+/** A large policy takes seconds to parse, and the main thread renews the leases. */
+function compare(versions: PolicyVersions): Promise<Difference> {
+  const pool = openCpuPool(programFile('policy/changes/policy-difference.js'), 1);
+  return pool.run<Difference>('policyDifference', versions).finally(() => pool.close());
+}

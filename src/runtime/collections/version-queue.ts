@@ -1,0 +1,36 @@
+/** Delivers each new version of something in order, in the background, until it is accepted. */
+import type { Clock } from '../time/clock.js';
+
+/** Beyond this, the newest waiting version is replaced, which merges two changes into one. */
+const WAITING_MAX = 16;
+const RETRY_MS = 5_000;
+
+export class VersionQueue<Version> {
+  private readonly waiting: Version[] = [];
+  private isSending = false;
+  private retryAtMs = 0;
+
+  /** If `send` rejects or returns false, a later `flush` sends that version again. */
+  constructor(
+    private readonly send: (version: Version) => Promise<boolean>,
+    private readonly clock: Pick<Clock, 'monotonicMs'>,
+  ) {}
+
+  add(version: Version): void {
+    this.waiting[Math.min(this.waiting.length, WAITING_MAX - 1)] = version;
+  }
+
+  /** Call it periodically. Never rejects. */
+  async flush(): Promise<void> {
+    if (this.isSending || this.clock.monotonicMs() < this.retryAtMs) return;
+    this.isSending = true;
+    for (let next = this.waiting[0]; next !== undefined; next = this.waiting[0]) {
+      if (!(await this.send(next).catch(() => false))) {
+        this.retryAtMs = this.clock.monotonicMs() + RETRY_MS;
+        break;
+      }
+      this.waiting.shift();
+    }
+    this.isSending = false;
+  }
+}
