@@ -22,7 +22,11 @@ const MAY_NAME = [
   'src/apps/gateway/clouds/probes.ts',
 ];
 /** Features that only one agent has. Their users import them directly. */
-const PUBLIC_FILES = [`${ROOT}claude-code/managed-output.ts`, `${ROOT}codex/token-notice.ts`];
+const PUBLIC_FILES = [
+  `${ROOT}claude-code/usage-events.ts`,
+  `${ROOT}claude-code/managed-output.ts`,
+  `${ROOT}codex/token-notice.ts`,
+];
 
 const DEVICE_COMMANDS = ['setup', 'status', 'profile', 'coverage'].map(
   (name) => `src/apps/halod/${name}/`,

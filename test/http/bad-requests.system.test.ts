@@ -59,7 +59,10 @@ t.test('an unsupported method gets 405 with the allowed methods', async (t) => {
       matches(
         t,
         response,
-        { status: 405, json: { code: 'method_not_allowed' } },
+        {
+          status: 405,
+          json: { [path.includes('/otlp/') ? 'reason' : 'code']: 'method_not_allowed' },
+        },
         `${method} ${path}`,
       );
       t.equal(response.headers['allow'], allow.join(', '));

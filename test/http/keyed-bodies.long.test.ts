@@ -6,7 +6,7 @@ import { call } from '../fixtures/http/http-client.js';
 import { ADMIN_TOKEN, startFront } from '../fixtures/http/http-front.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
 import { openDecidingReplicas } from '../fixtures/replicas/decision-replica.js';
-import { goodBody, pathOf } from './fixtures/http-bodies.js';
+import { goodBody, otlpCode, pathOf } from './fixtures/http-bodies.js';
 
 keepAlive(t);
 
@@ -55,7 +55,7 @@ for (const route of ROUTES) {
       const sent = { 'content-type': 'application/json', ...headers };
       const input = { bearer: ADMIN_TOKEN, headers: sent, body };
       const { status, json } = await call(front.url, route.method, pathOf(route), input);
-      const code = json?.code as string | undefined;
+      const code = (json?.code ?? otlpCode(route, json)) as string | undefined;
       if (code === undefined) t.equal(status < 300, true, `${status}: ${body}`);
       else t.ok(documented.has(code) && status < 500, `${status} ${code}: ${body}`);
       return code;

@@ -247,6 +247,8 @@ t.test('responses match their declared struct and JSON Schema', async (t) => {
     first?.body !== undefined && first.mediaType === undefined;
   for (const route of ROUTES.filter(isJson)) {
     if (route.callers.includes('websocket-gateway')) continue;
+    // It needs a signed token: see `calls/servers.system.test.ts`.
+    if (route.operationId === 'exportUsage') continue;
     // It needs an authorization server: see `connections/users.system.test.ts`.
     if (route.operationId === 'beginConnection') continue;
     const body = goodBody(route);

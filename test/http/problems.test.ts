@@ -113,8 +113,9 @@ t.test('every 503 and every retryable error has Retry-After', (t) => {
     const headers = problemHeaders(problem);
     const isRetryable = retryAfterSeconds !== undefined;
     t.equal('retry-after' in headers, isRetryable, `Retry-After of ${code}`);
-    const mayHelp =
-      /^(report_rate_exceeded|idempotency_in_progress|lease_not_held|too_many_.*)$/.test(code);
+    const mayHelp = /^(\w+_rate_exceeded|idempotency_in_progress|lease_not_held|too_many_.*)$/.test(
+      code,
+    );
     t.equal(isRetryable, status === 503 || status === 502 || mayHelp, `retry of ${code}`);
   }
   t.equal(problemHeaders(overloaded, { retryAfterSeconds: 0.2 })['retry-after'], '1');

@@ -11,7 +11,7 @@ import {
   secretsIn,
   startFront,
 } from '../fixtures/http/http-front.js';
-import { goodBody, pathOf } from './fixtures/http-bodies.js';
+import { goodBody, otlpCode, pathOf } from './fixtures/http-bodies.js';
 
 /** Set HALO_TEST_SEED to the printed seed to see the same bodies again. */
 const seed = Number(process.env['HALO_TEST_SEED'] ?? Math.trunc(Math.random() * 0x7fffffff));
@@ -83,7 +83,7 @@ for (const route of ROUTES.filter(({ body }) => body !== undefined)) {
         headers: { 'content-type': 'application/json' },
         body,
       });
-      const code = response.json?.code as string | undefined;
+      const code = (response.json?.code ?? otlpCode(route, response.json)) as string | undefined;
       seen.set(code ?? 'success', (seen.get(code ?? 'success') ?? 0) + 1);
       if (code === undefined) return response.status === 200 || response.status === 201;
       return (

@@ -98,7 +98,9 @@ static_resources:
                         - match:
                             {
                               safe_regex:
-                                { regex: "/api/v1/(halod|enroll|auth/device|fleet/reports)" },
+                                {
+                                  regex: "/api/v1/(halod|enroll|auth/device|fleet/reports|seat-usage/token|otlp/v1/logs)",
+                                },
                             }
                           route: { cluster: halos }
                           typed_per_filter_config:

@@ -59,7 +59,7 @@ http:
     enrollment:
       rule: >-
         Host(`agents.example.com`) && !HeaderRegexp(`Connection`, `(?i)halo`)
-        && PathRegexp(`^/api/v1/(halod|enroll|auth/device|fleet/reports|agent-credentials|catalog|hooks|hooks/(calls|calls/[^/]+/cancel|prompts)|me/connections|me/budgets(/[^/]+/(requests|cap))?|decisions/[^/]+|devices/[^/]+/(rotate|posture))$`)
+        && PathRegexp(`^/api/v1/(halod|enroll|auth/device|fleet/reports|agent-credentials|catalog|hooks|hooks/(calls|calls/[^/]+/cancel|prompts)|seat-usage/token|otlp/v1/logs|me/connections|me/budgets(/[^/]+/(requests|cap))?|decisions/[^/]+|devices/[^/]+/(rotate|posture))$`)
       entryPoints: [websecure]
       tls: {}
       middlewares: [enrollment-headers, enrollment-body]

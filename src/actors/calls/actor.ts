@@ -1,8 +1,8 @@
 /**
  * The calls actor.
  *
- * Owns call records, daily totals and rule counts, and follows no stream. It runs one storage
- * operation at a time, so reports use at most one database connection however many are requested.
+ * Owns call records, daily totals, rule counts and seat usage, and follows no stream. It runs one
+ * storage operation at a time, so any number of reports use at most one database connection.
  *
  * Everything that it acknowledges is stored, so a crash loses nothing. Bounds: `WAITING_MAX`
  * operations, and the retention options.
@@ -47,7 +47,13 @@ import {
 } from './contract.js';
 import { Days } from './days.js';
 import type { CallRetention } from './options.js';
+import { callProblems } from './problems.js';
 import { HOUR_MS, hourlyCounts, hourOf, RULE_WINDOW_MS, type Stop } from './rule-counts.js';
+import type { AddSeatCalls, SeatQuery, SeatReport, UsageToken } from './seats/contract.js';
+import { addSeatCalls, lastReportAtMs } from './seats/documents.js';
+import { reportSeats } from './seats/report.js';
+import { seatsFile } from './seats/settings.js';
+import { UsageTokens } from './seats/tokens.js';
 import { SessionRepositories } from './session-repositories.js';
 import { recordedRepository, repositoriesFile } from './settings.js';
 import { dailyTotals, firstKeptDay, spendReport } from './state.js';
@@ -90,6 +96,7 @@ class CallsActor implements ActorHandlers {
   private readonly sessions: SessionRepositories;
   private readonly trials: TrialDocuments;
   private readonly origins: CallOrigins;
+  private readonly tokens: UsageTokens;
   private readonly recordsMax: number;
   /** Pruning is due when records of this weight have been added. */
   private readonly pruneWeight: number;
@@ -108,6 +115,7 @@ class CallsActor implements ActorHandlers {
     this.sessions = new SessionRepositories(store);
     this.trials = new TrialDocuments(store);
     this.origins = new CallOrigins(this.store, this.sessions);
+    this.tokens = new UsageTokens(environment.evidence, clock);
     this.recordsMax = callRetention?.recordsMax ?? RECORDS_MAX_DEFAULT;
     this.pruneWeight = Math.min(this.recordsMax * PRUNE_SHARE, store.sql ? Infinity : BLOCK_WEIGHT);
     this.pruneAtMs = clock.monotonicMs() + PRUNE_PERIOD_MS;
@@ -122,6 +130,7 @@ class CallsActor implements ActorHandlers {
   }
 
   read(kind: string, payload: unknown): Promise<unknown> {
+    if (kind === 'admitExport') return this.admitExport(payload as string);
     if (this.waiting >= WAITING_MAX) throw problemError(httpProblems.overloaded);
     const deadlineMs = this.clock.monotonicMs() + READ_DEADLINE_MS;
     return this.enqueue(async () => {
@@ -131,6 +140,8 @@ class CallsActor implements ActorHandlers {
         const report = await spendReport(this.store, payload as ReportRequest, today);
         return { ...report, zone: this.days.zone };
       }
+      if (kind === 'seatReport') return this.seatReport(payload as SeatQuery);
+      if (kind === 'usageToken') return this.usageToken(payload as string);
       if (kind === 'reach') return this.reach();
       if (kind === 'ruleCounts') return this.ruleCounts();
       if (kind === 'trialCounts') return this.trials.get(payload as string);
@@ -151,6 +162,7 @@ class CallsActor implements ActorHandlers {
     const together = records.length === 0 ? true : this.add({ records });
     const results = asks.map(({ kind, payload }) => {
       if (kind === 'setRepository') return this.setRepository(payload as SessionRepository);
+      if (kind === 'addSeatCalls') return this.addSeatCalls(payload as AddSeatCalls);
       if (kind === 'countStops') return this.countStops(payload as Stop[]);
       if (kind === 'countTrial') return this.countTrial(payload as CountTrial);
       if (kind === 'endTrial') return this.enqueue(() => this.trials.delete(payload as string));
@@ -179,6 +191,40 @@ class CallsActor implements ActorHandlers {
 
   inspect(): Readonly<Record<string, unknown>> {
     return {};
+  }
+
+  private async usageToken(device: string): Promise<UsageToken> {
+    if (!this.collectsSeats) return { enabled: false };
+    const lastMs = await lastReportAtMs(this.environment.store, device);
+    return {
+      enabled: true,
+      ...(lastMs && { lastReportAtMs: lastMs }),
+      ...this.tokens.issue(device),
+    };
+  }
+
+  private async admitExport(token: string): Promise<string | null> {
+    const device = this.tokens.admit(token);
+    if (device !== null && !this.collectsSeats) throw problemError(callProblems.seat_usage_off);
+    return device;
+  }
+
+  private addSeatCalls(batch: AddSeatCalls): Promise<number> {
+    const { store } = this.environment;
+    return this.enqueue(() => addSeatCalls(store, batch, this.days, this.clock.wallMs()));
+  }
+
+  private async seatReport(query: SeatQuery): Promise<SeatReport> {
+    const report = await reportSeats(
+      this.environment.store,
+      query,
+      this.days.at(this.clock.wallMs()),
+    );
+    return { zone: this.days.zone, enabled: this.collectsSeats, ...report };
+  }
+
+  private get collectsSeats(): boolean {
+    return this.environment.settings.of(seatsFile).reportUsage;
   }
 
   private async ruleCounts(): Promise<RuleCounts> {

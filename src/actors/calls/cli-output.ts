@@ -22,7 +22,7 @@ type Report = Received<typeof spendReport>;
 type Item = Report['items'][number];
 
 const CENT = 10_000;
-const DOLLAR = 1_000_000;
+export const DOLLAR = 1_000_000;
 const KEY_END_LENGTH = 6;
 /** Scripts rely on the columns, so the fields that came after release 1.0.0 are only in JSON. */
 const OMITTED_FIELDS = ['calls', ...ADDED_FIELDS.flatMap(({ names }) => names)];
@@ -37,7 +37,9 @@ const PROMPT_COLUMNS: readonly Column<Item>[] = [
   },
 ];
 
-const USAGE_COLUMNS: readonly Column<Item>[] = [
+type Usage = Pick<Item, 'calls' | 'inputTokens' | 'cachedTokens' | 'outputTokens'>;
+
+export const USAGE_COLUMNS: readonly Column<Usage>[] = [
   { heading: 'CALLS', value: ({ calls }) => numberText(calls) },
   { heading: 'INPUT', value: ({ inputTokens }) => numberText(inputTokens) },
   {
@@ -66,16 +68,17 @@ function uncachedTokens(item: Item): number {
   return inputTokens - cachedTokens - cacheWriteTokens - cacheWrite1hTokens;
 }
 
-const fieldOf = (row: object, name: string): unknown => (row as Record<string, unknown>)[name];
+export const fieldOf = (row: object, name: string): unknown =>
+  (row as Record<string, unknown>)[name];
 
 /** Escapes control characters, because CSV may be printed to a terminal too. */
-function csvRow(row: object, names: readonly string[]): string {
+export function csvRow(row: object, names: readonly string[]): string {
   const values = names.map((name) => fieldOf(row, name) ?? '');
   return csvLine(values.map((one) => (typeof one === 'number' ? one : printable(String(one)))));
 }
 
 /** Rounds to whole cents, except for amounts below one cent. */
-function cost(microusd: number): string {
+export function cost(microusd: number): string {
   return dollarsText(microusd < CENT ? microusd : Math.round(microusd / CENT) * CENT);
 }
 

@@ -19,7 +19,10 @@ import {
   spendText,
 } from './cli-output.js';
 import { isDay } from './days.js';
+import { TOP_MAX } from './report-scope.js';
 import { call, callReach, spendReport } from './schemas.js';
+import { seatsCsv, seatsText } from './seats/cli-output.js';
+import { SEAT_GROUPINGS, seatReport } from './seats/schemas.js';
 
 type Query = Readonly<Record<string, string | undefined>>;
 
@@ -71,23 +74,51 @@ const SPEND: CommandSpec = {
     { name: 'until', value: 'DAY', help: 'The last day (default: today)' },
     { name: 'last-month', help: 'Report the previous calendar month' },
     ...DIMENSIONS.map((name) => (name === 'key' ? KEY_FILTER : filterOption(name))),
+    {
+      name: 'seats',
+      help: 'Report only subscription seats’ self-reported usage; allows --by session',
+    },
     CSV,
   ],
   prepare: ({ given }) => {
     const by = [...new Set((given.text('by') ?? 'user').split(',').map((one) => one.trim()))];
-    if (!by.every((name) => GROUPINGS.includes(name))) {
+    const used = [...by, ...DIMENSIONS.filter((name) => given.text(name) !== undefined)];
+    const fitsSeats = used.every((name) => SEAT_GROUPINGS.some((one) => one === name));
+    if (given.on('seats') && !fitsSeats) {
+      throw new UsageError(`--seats groups and filters only by ${SEAT_GROUPINGS.join(', ')}`);
+    }
+    if (!given.on('seats') && !by.every((name) => GROUPINGS.includes(name))) {
       throw new UsageError(`--by must be a comma-separated list of ${GROUPINGS.join(', ')}`);
     }
     const query = Object.entries({ ...rangeOf(given), ...filtersOf(given, DIMENSIONS) });
     const parameters = new URLSearchParams({ by: by.join() });
     for (const [name, value] of query) if (value !== undefined) parameters.set(name, value);
+    const seatsPath = `/api/v1/seat-usage?${parameters.toString()}`;
     return async (api, output) => {
-      const format = wantsCsv(given, output) ? spendCsv : spendText;
+      const isCsv = wantsCsv(given, output);
+      if (given.on('seats')) {
+        const value = readAs(seatReport, await api.get(seatsPath));
+        return { value, text: (isCsv ? seatsCsv : seatsText)(value, by) };
+      }
       const value = readAs(spendReport, await api.get(`/api/v1/spend?${parameters.toString()}`));
-      return { value, text: format(value, by) };
+      if (isCsv) return { value, text: spendCsv(value, by) };
+      const seats = fitsSeats && !output.isJson ? await fetchSeats(api, seatsPath, by) : '';
+      return { value, text: spendText(value, by) + seats };
     };
   },
 };
+
+/** The section below the spend. Empty without usage, and for a server that does not report it. */
+async function fetchSeats(api: Api, path: string, by: readonly string[]): Promise<string> {
+  try {
+    const report = readAs(seatReport, await api.get(`${path}&top=${TOP_MAX}`));
+    return report.items.length === 0 ? '' : `\n${seatsText(report, by)}`;
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    if (error.problem.status === 404) return '';
+    return `\nSeat usage is unavailable: ${printable(error.message)}\n`;
+  }
+}
 
 const CALL_FILTERS = ['user', 'team', 'agent', 'model', 'session'];
 

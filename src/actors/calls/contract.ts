@@ -3,6 +3,7 @@ import { actor, read, write } from '#runtime/actors/contract.js';
 import type { CallFilter, CallPosition, Reach, SessionRow, SpendQuery } from './call-store.js';
 import type { RuleCount, Stop } from './rule-counts.js';
 import type { call, spendReport } from './schemas.js';
+import { seatCalls } from './seats/contract.js';
 import type { CountTrial, TrialCounts } from './trial-counts.js';
 
 export type RecordedCall = View<typeof call>;
@@ -68,6 +69,7 @@ export const calls = actor(
     spend: read<ReportRequest, SpendReport>(),
     /** Newest first. */
     list: read<ListCalls, readonly RecordedCall[]>(),
+    ...seatCalls,
     reach: read<void, Reach>(),
     sessions: read<ListCalls, readonly SessionRow[]>(),
     costliestSessions: read<ListCalls, readonly SessionRow[]>(),

@@ -1,12 +1,13 @@
 import { defineModule } from '#storage/writes/module.js';
 import { calls } from './contract.js';
+import { seatsFile } from './seats/settings.js';
 import { repositoriesFile } from './settings.js';
 
 export const callsModule = defineModule({
   contract: calls,
-  settings: [repositoriesFile],
+  settings: [repositoriesFile, seatsFile],
   stored: {
-    // An import then moves all but the last two into their own tables.
+    // An import then moves the first five into their own tables.
     documents: [
       'call-batches',
       'call-records',
@@ -15,11 +16,16 @@ export const callsModule = defineModule({
       'call-rule-count',
       'call-sessions',
       'call-trial',
+      'seat-total',
+      'seat-sessions',
+      'seat-marks',
+      'seat-device',
     ],
   },
   auditEvents: {},
   writes: {
     add: 'Call records are a log of their own; decisions are audited separately.',
+    addSeatCalls: 'It only adds self-reported usage to reports.',
     countStops: 'It only counts decisions, which are audited.',
     countTrial: 'A trial changes no decision.',
     endTrial: 'It only deletes the counts of a trial.',

@@ -1,9 +1,10 @@
 /** Routes for call records and spend reports. Each query also exists below `/me`. */
+
 import { array, boolean, type Infer, optional, type Struct } from 'superstruct';
 import { CALL_RECORDS_MAX } from '#client/calls/call-record.js';
 import { httpProblems } from '#http/problems/problems.js';
 import { type CursorFormat, paging } from '#http/routes/paging.js';
-import { defineRoute, type Route, type RouteCaller } from '#http/routes/route.js';
+import { defineRoute, type Route } from '#http/routes/route.js';
 import { quickCheck } from '#http/schema/quick-check.js';
 import {
   asGiven,
@@ -15,32 +16,37 @@ import {
   listOf,
   name,
   textLike,
-  userName,
   word,
   yesOrNo,
 } from '#http/schema/schema.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { apiKeys } from '../api-keys/contract.js';
 import { budgetProblems } from '../budgets/problems.js';
-import { type CallPosition, DIMENSIONS, type Grouping, TOTALS_DAYS } from './call-store.js';
+import { type CallPosition, DIMENSIONS, type Grouping } from './call-store.js';
 import { calls, type RecordedCall, type SpendReport } from './contract.js';
 import { callProblems } from './problems.js';
+import {
+  ledScope,
+  period,
+  type RequireLead,
+  type Scope,
+  scopeOf,
+  TOP_MAX,
+} from './report-scope.js';
 import {
   call,
   callReach,
   callSession,
-  date,
   dimensions,
-  LISTED_COMMAND_MAX,
   ruleId,
   sentCall,
   spendReport,
 } from './schemas.js';
+import { seatRoutes } from './seats/routes.js';
 
 /** Holds a full batch whose records have a long reason. Typical records are a tenth of that. */
 const BATCH_BYTES_MAX = 2 * 1024 * 1024;
 const SESSIONS_MAX = 20;
-const TOP_MAX = 100;
 const GROUPINGS = ['day', ...DIMENSIONS];
 const GROUPING = `(${GROUPINGS.join('|')})`;
 const DIMENSION = `(${DIMENSIONS.join('|')})`;
@@ -128,38 +134,11 @@ const BY_TIME: CursorFormat<CallPosition> = {
 };
 const pages = paging('Calls', BY_TIME);
 
-const { user: _, key, provider, tier, repository, client, ...shared } = dimensions;
-
-/** The differences between a route for all users and its `/me` variant for the signed-in user. */
-function scopeOf(isOwn: boolean) {
-  const user = { user: optional(userName()) };
-  return {
-    isOwn,
-    id: isOwn ? 'My' : '',
-    whose: isOwn ? 'the caller’s ' : '',
-    path: isOwn ? '/api/v1/me' : '/api/v1',
-    filters: { ...(isOwn ? ({} as typeof user) : user), ...shared },
-    callers: <Role extends string>(role: Role) => [isOwn ? 'session' : role] as const,
-    shown: ({ command, ...call }: RecordedCall, isWhole: boolean): RecordedCall => {
-      if (isOwn || command === undefined) return call;
-      const fits = isWhole || command.length <= LISTED_COMMAND_MAX;
-      const start = command.slice(0, LISTED_COMMAND_MAX - 1).toWellFormed();
-      return { ...call, command: fits ? command : `${start}…` };
-    },
-    limited: <Filter extends object>(filter: Filter, caller: RouteCaller): Filter =>
-      isOwn ? { ...filter, user: caller.kind === 'person' ? caller.user : '' } : filter,
-  };
-}
-type Scope = ReturnType<typeof scopeOf>;
-
-/** Rejects unless the caller leads the team. */
-type RequireLead = (ask: Ask, caller: RouteCaller, team: string) => Promise<void>;
+const { key, provider, tier, repository, client } = dimensions;
 
 /** The report for team leads, which must have the filter `team`. */
 export function teamSpendRoute(requireLead: RequireLead): Route {
-  const { callers } = scopeOf(true);
-  const names = { id: 'Team', whose: 'a led team’s ', path: '/api/v1/me/team' };
-  return getSpend({ ...scopeOf(false), ...names, callers }, requireLead);
+  return getSpend(ledScope(), requireLead);
 }
 
 async function withKeyNames(report: SpendReport, ask: Ask): Promise<SpendReport> {
@@ -181,10 +160,7 @@ const getSpend = (scope: Scope, requireLead?: RequireLead): Route =>
     path: `${scope.path}/spend`,
     callers: scope.callers('viewer'),
     query: fields({
-      from: optional(date('The first day. Default: as `days` specifies.')),
-      to: optional(date('The last day. Default: today.')),
-      days: optional(integerBetween(1, TOTALS_DAYS, 'The number of days, without `from`.', 30)),
-      month: optional(word(['last'], 'The previous calendar month, instead of a range of days.')),
+      ...period,
       by: optional(
         textLike(
           new RegExp(`^${GROUPING}(,${GROUPING}){0,${DIMENSIONS.length}}$`),
@@ -309,6 +285,7 @@ const getReach = (scope: Scope): Route =>
 
 export const callRoutes: readonly Route[] = [
   addCalls,
+  ...seatRoutes,
   ...[scopeOf(false), scopeOf(true)].flatMap((scope) => [
     getSpend(scope),
     listCalls(scope),

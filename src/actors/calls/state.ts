@@ -22,9 +22,9 @@ import { callProblems } from './problems.js';
 
 const DAYS_DEFAULT = 30;
 /** Serializing more would block an HTTP thread for too long. */
-const ROWS_MAX = 10_000;
+export const ROWS_MAX = 10_000;
 /** The most distinct values that `top` can rank. Only the top ones are serialized. */
-const RANKED_MAX = 100_000;
+export const RANKED_MAX = 100_000;
 
 export function firstKeptDay(today: string): string {
   return addDays(today, 1 - TOTALS_DAYS);

@@ -25,6 +25,7 @@ import { CallError, ServerClient, serverUrl } from './server-client.js';
 import { installService, uninstallService } from './service.js';
 import { SETUP_OPTIONS, setupCommand } from './setup/command.js';
 import type { Surroundings } from './setup/installations.js';
+import { usageHeaders } from './setup/usage/headers.js';
 import { LockedError } from './state.js';
 import { hasProblems, readStatus, statusText } from './status/status.js';
 import { UPDATE_OPTIONS, updateCommand } from './update/command.js';
@@ -121,6 +122,7 @@ export const COMMANDS: readonly DaemonCommand[] = [
       { name: 'agent', value: 'NAME', help: 'Print a token for this agent' },
       { name: 'audience', value: 'AUDIENCE', help: 'Token audience; repeatable', repeats: true },
       { name: 'header', help: 'Print a JSON object with the Authorization header, for MCP' },
+      { name: 'usage', help: 'Print JSON headers with a token that can only report seat usage' },
       { name: 'explain', help: 'On failure, print a notice that the gateway shows to the user' },
       { name: 'scope', value: 'SCOPES', help: 'Space-separated scopes (default: all allowed)' },
       ...WORKLOAD_OPTIONS,
@@ -243,6 +245,12 @@ async function statusCommand(given: Given, console: Console, host: Host): Promis
 }
 
 async function tokenCommand(given: Given, console: Console, host: Host): Promise<number> {
+  if (given.on('usage')) {
+    const surroundings = { state: stateOf(given, host), environment: console.environment, host };
+    const headers = await usageHeaders(await deviceOf(given, console, host), surroundings);
+    console.out(`${JSON.stringify(headers)}\n`);
+    return EXIT_DONE;
+  }
   const token = await tokenOf(given, console, host).catch((error: Error) => {
     if (!given.on('explain')) throw error;
     const source = error.message.startsWith('Halos ') ? '' : 'Halos cannot issue a token: ';

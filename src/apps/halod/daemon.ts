@@ -82,7 +82,8 @@ export class Daemon {
     const { device, state, console, host } = this;
     const surroundings = { state, environment: console.environment, host };
     const hasProfile = usesProfile(device, state, this.contact);
-    const converge = () => convergeSettings(surroundings, hasReported && !hasProfile);
+    const converge = () =>
+      convergeSettings(surroundings, hasReported && !hasProfile, hasReported ? device : undefined);
     await this.attempt('update the settings', converge);
     if (isNewVersion(this.contact, host)) this.record({ settingsCheckedBy: host.version });
     if (hasReported && hasProfile) {

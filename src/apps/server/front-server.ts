@@ -25,6 +25,7 @@ import {
   adminAuthenticator,
   deviceAuthenticator,
   scimAuthenticator,
+  usageAuthenticator,
 } from '#http/callers/authenticators.js';
 import { AdminTokens } from '#http/callers/authorization.js';
 import { GatewayCallers } from '#http/callers/gateway-callers.js';
@@ -284,6 +285,7 @@ export class FrontServer {
           confirm: (caller, route) => this.holders.confirm(caller, route),
         },
         scim: scimAuthenticator(() => this.directoryTokens),
+        usage: usageAuthenticator,
         agent: agentAuthenticator(this.modules.agentTokens),
         device: deviceAuthenticator(deviceProblems.device_unknown),
         gateway: new GatewayCallers((digest, sink) =>

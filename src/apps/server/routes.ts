@@ -79,6 +79,7 @@ import { meRoutes } from './self-service/me-routes.js';
 import { ownBudgetRoutes } from './self-service/own-budget-routes.js';
 import { profileRoutes } from './self-service/profile-routes.js';
 import { promptRoute } from './self-service/prompt-route.js';
+import { usageRoutes } from './self-service/usage-routes.js';
 
 /** What a module adds to the HTTP threads. */
 interface ModuleApi {
@@ -119,7 +120,7 @@ const MODULE_APIS: Readonly<Record<Exclude<ModuleName, 'directory'>, ModuleApi>>
   releases: { routes: releaseRoutes },
   reports: { routes: reportRoutes },
   fleet: { routes: fleetRoutes },
-  calls: { routes: callRoutes },
+  calls: { routes: [...callRoutes, ...usageRoutes] },
   catalog: { routes: catalogRoutes },
   'api-keys': {
     routes: apiKeyRoutes,

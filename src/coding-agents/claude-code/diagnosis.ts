@@ -1,17 +1,16 @@
 /** Finds the settings and variables with which Claude Code would bypass Halos. */
 
-import { join } from 'node:path';
 import { type Finding, problem } from '../finding.js';
 import type { DiagnosisPart, Installed } from '../parts/diagnosis.js';
 import type { Environment, Machine } from '../parts/files.js';
-import { projectDirectories } from '../settings/ancestors.js';
 import { halodHooks } from '../settings/hook-settings.js';
 import { tableOrEmpty } from '../settings/read-settings.js';
 import { type Table, valueAt } from '../settings/table.js';
-import { FILES } from './files.js';
+import { FILES, projectFiles } from './files.js';
 import { managedFiles } from './managed-settings.js';
 import { sandboxFindings } from './sandbox.js';
 import { BASE_URL, HINT_HEADERS, OVERRIDING_VARIABLES } from './setup.js';
+import { USAGE_KEYS } from './usage.js';
 
 type Source = readonly [file: string, table: Table];
 
@@ -19,7 +18,7 @@ export const diagnosis: DiagnosisPart = {
   overridingVariables: OVERRIDING_VARIABLES,
   proxyVariables: /^(https?|all)_proxy$/i,
   caVariables: ['NODE_EXTRA_CA_CERTS'],
-  optionalKeys: [HINT_HEADERS, FILES.mcpKey],
+  optionalKeys: [HINT_HEADERS, FILES.mcpKey, ...USAGE_KEYS],
   keyCommandIn: (table) => ({
     command: String(table['apiKeyHelper']),
     baseUrl: valueAt(table, ['env', BASE_URL]),
@@ -33,14 +32,6 @@ function readSources(files: readonly string[]): Promise<Source[]> {
   return Promise.all(
     [...new Set(files)].map(async (file) => [file, await tableOrEmpty(file)] as const),
   );
-}
-
-/** At the repository's root, it reads only the local settings. */
-function projectFiles(directory: string): string[] {
-  const local = projectDirectories(directory).map((one) =>
-    join(one, '.claude', 'settings.local.json'),
-  );
-  return [join(directory, '.claude', 'settings.json'), ...local];
 }
 
 async function whyNoPromptId(

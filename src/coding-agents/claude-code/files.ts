@@ -1,6 +1,8 @@
 /** Where Claude Code keeps its settings. */
+
 import { join } from 'node:path';
 import { movedDirectory, type SettingsFiles } from '../parts/files.js';
+import { projectDirectories } from '../settings/ancestors.js';
 export const FILES: SettingsFiles = {
   directoryVariable: 'CLAUDE_CONFIG_DIR',
   userFiles(home, environment) {
@@ -12,3 +14,11 @@ export const FILES: SettingsFiles = {
   mcpKey: 'mcpServers',
   mcpHelperKey: 'headersHelper',
 };
+
+/** At the repository's root, it reads only the local settings. */
+export function projectFiles(directory: string): string[] {
+  const local = projectDirectories(directory).map((one) =>
+    join(one, '.claude', 'settings.local.json'),
+  );
+  return [join(directory, '.claude', 'settings.json'), ...local];
+}

@@ -10,6 +10,7 @@ import { type Setting, settingAt, settingsUnder } from '../settings/table.js';
 import { FILES } from './files.js';
 import { managedFiles } from './managed-settings.js';
 import { managedSteps } from './managed-steps.js';
+import { usage, usageLeftovers, usageSettings } from './usage.js';
 
 export const BASE_URL = 'ANTHROPIC_BASE_URL';
 export const HINT_HEADERS = 'CLAUDE_CODE_GATEWAY_HINT_HEADERS';
@@ -34,9 +35,10 @@ export const setup: SetupPart = {
   leftoversIn(file, table, isOwn) {
     const helper = settingAt(file, table, 'apiKeyHelper');
     const servers = settingsUnder(file, table, FILES.mcpKey).filter(({ value }) => isOwn(value));
-    if (!isOwn(helper.value)) return servers;
+    const others = [...servers, ...usageLeftovers(file, table, isOwn)];
+    if (!isOwn(helper.value)) return others;
     const hint = { file, path: ['env', HINT_HEADERS], value: '1' };
-    return [helper, ...servers, settingAt(file, table, 'env', BASE_URL), hint];
+    return [helper, ...others, settingAt(file, table, 'env', BASE_URL), hint];
   },
   vendor: 'Claude',
   // On macOS the login is in the keychain, and only the account is in a file.
@@ -45,12 +47,15 @@ export const setup: SetupPart = {
     existsSync(join(dirname(file), '.credentials.json')) ||
     !!(await tableOrEmpty(mcpFile))['oauthAccount'],
   loginNotice: 'Settings from the Claude admin console no longer reach it.',
+  usage,
   managedSteps,
 };
 
 function settings(target: Target): Setting[] {
   const { file, mcpFile } = FILES.userFiles(target.home, target.environment);
-  if (target.gatewayUrl === undefined) return hookSettings(target, file);
+  if (target.gatewayUrl === undefined) {
+    return [...hookSettings(target, file), ...usageSettings(target, file)];
+  }
   return [
     {
       file,

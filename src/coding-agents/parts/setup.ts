@@ -32,6 +32,8 @@ export interface Target {
    * would deny every call.
    */
   readonly hookMode: string | undefined;
+  /** Whether the client sends the usage of its subscription seat to `serverUrl`. */
+  readonly reportsUsage?: boolean;
   /** For the link that clients show while the hook waits. */
   readonly serverUrl?: string;
   readonly mcp: readonly { readonly name: string; readonly url: string }[];
@@ -68,6 +70,25 @@ export interface EarlierSessions {
   leavingNotice(file: string): Promise<string | undefined>;
 }
 
+/** For an agent whose telemetry can report the usage of a subscription seat. */
+export interface UsagePart {
+  /** The key of the command that prints the telemetry's headers. */
+  readonly helperKey: string;
+  /** Where a company can configure telemetry. `file` is the user's main file. */
+  companyFiles(file: string, machine: Machine): string[];
+  /** Includes those that are in no JSON file. Throws if they are unreadable. */
+  managedSettings(machine: Machine): Table;
+  projectFiles(directory: string): string[];
+  /** A telemetry setting that is not from Halos. `isSetUp`: Halos's are in effect. */
+  conflictIn(table: Table, isSetUp: boolean): string | undefined;
+  /** Whether a collector that the user has added since depends on this setting of Halos. */
+  isTakenOver(setting: Setting, table: Table): boolean;
+  /** Whether the client, which has these variables, exports to any other collector. */
+  exportsElsewhere(environment: Environment, serverUrl: string): boolean;
+  /** The headers that show whether calls can pass a gateway. `tables` are all of its settings. */
+  headersOf(environment: Environment, tables: readonly Table[]): Record<string, string>;
+}
+
 export interface SetupPart {
   readonly files: SettingsFiles;
   /** The machine-wide settings files. The first is where the output of `--print` goes. */
@@ -93,6 +114,7 @@ export interface SetupPart {
   /** What else a signed-in user loses with that login. */
   readonly loginNotice?: string;
   readonly sessions?: EarlierSessions;
+  readonly usage?: UsagePart;
 
   /** For an agent that runs only trusted hooks: the trust entries for these hooks in `table`. */
   computeTrust?(hooks: readonly Setting[], table: Table, environment: Environment): Setting[];

@@ -79,3 +79,12 @@ export function deviceAuthenticator(malformed: Problem): BearerAuthenticator {
     },
   };
 }
+
+/** Checks only the prefix of a usage token: the handler's actor call verifies it. */
+export const usageAuthenticator: BearerAuthenticator = {
+  authenticate: (token) => {
+    // Another collector's credential, which a client sends here, must not lock out administrators.
+    if (!token.startsWith('halo_usage_')) throw new TokenUnknown('agent');
+    return { kind: 'usage', token };
+  },
+};

@@ -49,6 +49,7 @@ export function openApiDocument({ routes, authentications }: Interface, version:
         agent: { type: 'http', scheme: 'bearer', description: 'An agent access token.' },
         device: { type: 'http', scheme: 'bearer', description: 'A device credential.' },
         gateway: { type: 'http', scheme: 'bearer', description: 'A gateway token.' },
+        usage: { type: 'http', scheme: 'bearer', description: 'A device’s usage token.' },
         session: {
           type: 'apiKey',
           in: 'cookie',

@@ -1,11 +1,13 @@
 /** Who may read which calls, and that records and totals survive an import. */
-import { existsSync, readdirSync } from 'node:fs';
+
+import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { BLOCK_WEIGHT } from '#actors/calls/call-store.js';
 import { runHalo } from '#apps/halo/program.js';
 import { portalOptions, signIn } from '../../apps/server/fixtures/portal.js';
 import { containing, matches } from '../../fixtures/match.js';
+import { apiRequest, logExport, MARKER } from '../../fixtures/otlp-export.js';
 import { openDatabases } from '../../fixtures/postgres/database.js';
 import { eventually, HaloServer, newInstallation } from '../../fixtures/programs/halo-server.js';
 import { importAndRetire } from '../../fixtures/programs/import.js';
@@ -13,7 +15,8 @@ import { urlFileOf } from '../../fixtures/programs/run-in-process.js';
 
 const installation = newInstallation();
 const dataDir = join(installation.directory, 'data');
-const { options } = portalOptions();
+const { options, policyDir } = portalOptions();
+writeFileSync(join(policyDir, 'seats.yaml'), 'reportUsage: true');
 const server = await HaloServer.start(installation, ['--data-dir', dataDir, '--dev'], options);
 t.teardown(() => server.stop('SIGKILL'));
 const { token } = (await server.admin('POST', '/api/v1/gateways', { name: 'test' })).json;
@@ -60,20 +63,21 @@ t.test('without a role, a user sees only their own calls', async (t) => {
   t.equal((await server.call('GET', '/api/v1/calls', { token })).status >= 401, true);
 });
 
-t.test('halo spend shows the cost per prompt by repository and client', async (t) => {
-  const spend = async (...args: string[]) => {
-    let text = '';
-    const write = (more: string): void => {
-      text += more;
-    };
-    const access = ['--url', server.url, '--token-file', installation.tokenFile];
-    await runHalo(['spend', ...args, ...access], {
-      out: write,
-      err: () => undefined,
-      environment: {},
-    });
-    return text;
+const spend = async (...args: string[]) => {
+  let text = '';
+  const write = (more: string): void => {
+    text += more;
   };
+  const access = ['--url', server.url, '--token-file', installation.tokenFile];
+  await runHalo(['spend', ...args, ...access], {
+    out: write,
+    err: () => undefined,
+    environment: {},
+  });
+  return text;
+};
+
+t.test('halo spend shows the cost per prompt by repository and client', async (t) => {
   const table = await spend('--by', 'repository,client');
   t.match(table, /^REPOSITORY +CLIENT +COST +PROMPTS +PER PROMPT +CALLS +INPUT/);
   t.notMatch(table, /^.{81}/m);
@@ -83,6 +87,69 @@ t.test('halo spend shows the cost per prompt by repository and client', async (t
   t.match(names, /Microusd","prompts","promptMicrousd","microusdPerPrompt","cachedShare",/);
   t.equal(row, '"bob",1,0,0,0,70,0,0,1,70,70,"",0,0,0,0.00007');
   t.match(await spend('--csv'), /,"fallbackMicrousd","cacheWrite/, 'newer columns come last');
+});
+
+t.test('a device reports its seat’s usage over OTLP, apart from spend', async (t) => {
+  const billed = await spend('--csv');
+  const { credential } = await server.enroll('sam');
+  const usage = (await server.call('GET', '/api/v1/seat-usage/token', { token: credential })).json
+    .token;
+  const post = (body: unknown, headers = {}, bearer = usage) =>
+    server.call('POST', '/api/v1/otlp/v1/logs', { token: bearer, body, headers });
+  const first = logExport(apiRequest('a'), apiRequest('b', { input_tokens: MARKER }));
+  matches(t, await post(first), {
+    status: 200,
+    json: { partialSuccess: { rejectedLogRecords: '1' } },
+  });
+  matches(t, await post({ resourceLogs: MARKER }), {
+    status: 400,
+    json: { reason: 'seat_export_invalid', message: /OTLP/ },
+  });
+  t.equal((await post([])).status, 400);
+  t.equal((await post({ padding: 'x'.repeat(4 * 1024 * 1024) })).status, 413);
+  for (const bearer of [credential, `${usage}0`])
+    t.equal((await post(first, {}, bearer)).status, 401);
+  for (const path of ['/seat-usage/token', '/seat-usage', '/hooks', '/auth/device']) {
+    t.equal((await server.call('GET', `/api/v1${path}`, { token: usage })).status, 401, path);
+  }
+
+  const url = 'https://gateway.example';
+  t.ok(
+    (
+      await server.call('PUT', '/api/v1/catalog', {
+        token,
+        body: { url, revision: '1', models: [], mcp: [] },
+      })
+    ).status < 300,
+  );
+  for (const [at, baseUrl] of [undefined, 'keyed', url, 'https://proxy.example'].entries()) {
+    const call = apiRequest('c', { 'anthropic.custom_base_url': true, 'session.id': `via-${at}` });
+    t.strictSame(
+      (await post(logExport(call), baseUrl ? { 'x-model-base-url': baseUrl } : {})).json,
+      {},
+    );
+  }
+  t.strictSame(
+    (await spend('--seats', '--by', 'user,session', '--csv')).trim().split(/\r?\n/).slice(1),
+    ['"sam","session-1",1,22,7,3,2,4,76,0.000076', '"sam","via-3",1,22,7,3,2,4,76,0.000076'],
+  );
+  t.equal(await spend('--csv'), billed);
+  t.match(
+    await spend(),
+    /Total: \$0.000075 .*self-reported usage at list price.*\nsam +\$0.000152 /s,
+  );
+  t.match(await spend('--last-month'), /from \d{4}-\d\d-01 to /);
+  for (const [name, calls] of [
+    ['sam', 2],
+    ['eve', 0],
+  ] as const) {
+    const user = await signIn(server, name);
+    t.equal((await user('GET', '/me/seat-usage')).json.total.calls, calls);
+    for (const path of ['/seat-usage', '/me/team/seat-usage'])
+      t.equal((await user('GET', path)).status, 403);
+  }
+  await server.admin('POST', '/api/v1/users/sam/deprovision', { reason: 'has left' });
+  matches(t, await post(first), { status: 403, json: { reason: 'device_revoked' } });
 });
 
 /** Sends enough records that the earlier ones move into a block on disk. */
@@ -105,6 +172,7 @@ t.test('an import keeps records, totals and which batches were counted', async (
     '/calls?user=bob',
     `/spend?by=day,user,repository,client&${range}`,
     '/calls/sessions?user=bob',
+    `/seat-usage?by=user,session&${range}`,
   ];
   const read = (one: HaloServer) =>
     Promise.all(paths.map(async (path) => (await one.admin('GET', `/api/v1${path}`)).json));

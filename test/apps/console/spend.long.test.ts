@@ -1,8 +1,12 @@
-/** The layout of the console's widest table, in Chromium. */
+/** The Spend screen, which has the console's widest table, in Chromium. */
+import { text } from 'node:stream/consumers';
 import t from 'tap';
+import { writeFiles } from '../../fixtures/hooks/starter.js';
 import { hasChromium, startChromium } from '../../fixtures/http/chromium.js';
 import { ConsoleTab } from '../../fixtures/http/console-tab.js';
 import { requireInstalled } from '../../fixtures/installed.js';
+import { apiRequest, logExport } from '../../fixtures/otlp-export.js';
+import { portalOptions, startPortal } from '../server/fixtures/portal.js';
 import { seedMarkup, startConsoleServer } from './screens.js';
 
 const OVERFLOW =
@@ -11,6 +15,30 @@ const OVERFLOW =
 if (requireInstalled(t, 'chromium', hasChromium())) {
   const chromium = await startChromium([], 0);
   t.teardown(() => chromium.stop());
+
+  t.test('seat usage has a card of its own, for the selected period', async (t) => {
+    const { options, policyDir } = portalOptions();
+    writeFiles(policyDir, { 'seats.yaml': 'reportUsage: true' });
+    const { one: server } = await startPortal(t, 'file', options);
+    const { credential } = await server.enroll('olga');
+    const { token } = (await server.call('GET', '/api/v1/seat-usage/token', { token: credential }))
+      .json;
+    const body = logExport(apiRequest('a', { cost_usd_micros: 1_250_000 }));
+    await server.call('POST', '/api/v1/otlp/v1/logs', { token, body });
+    const tab = await ConsoleTab.signIn(chromium, server, 'olga', 'viewer');
+    await tab.load('/spend');
+    await tab.sees('Self-reported usage at list price: $1.25');
+    await tab.page.getByLabel('Seat usage by', { exact: true }).selectOption('session');
+    await tab.sees('session-1');
+    const download = tab.page.waitForEvent('download');
+    await tab.page.getByRole('button', { name: 'Export seat usage' }).click();
+    t.match(await text(await (await download).createReadStream()), /"session-1","olga",1.25,1,22,/);
+    await tab.page.getByLabel('Period').selectOption('Last month');
+    await tab.sees('at list price: $0');
+    await tab.load('/me');
+    await tab.sees('Halos keeps only token counts');
+    await tab.close();
+  });
 
   t.test('spend by tier stays inside its card at every width', async (t) => {
     const server = await startConsoleServer(t);

@@ -101,7 +101,7 @@ class Laptop {
 
 const hookOf = (settings: any): string => settings.hooks.PreToolUse[0].hooks[0].command;
 
-t.test('setup says what a subscriber loses, and --hooks-only changes only the hook', async (t) => {
+t.test('setup says what a subscriber loses, and --hooks-only leaves the login alone', async (t) => {
   const own = { model: 'opus', env: { ANTHROPIC_API_KEY: 'own' } };
   const laptop = await Laptop.enrolled({
     [CLAUDE]: JSON.stringify(own),
@@ -112,14 +112,22 @@ t.test('setup says what a subscriber loses, and --hooks-only changes only the ho
     out,
     /personal projects too[^$]*not to your subscription[^$]*admin console[^$]*--hooks-only/,
   );
+  t.notMatch(JSON.stringify(laptop.read(CLAUDE)), /otlp/, 'the gateway counts these calls');
   const variables = { ANTHROPIC_API_KEY: 'own' };
   matches(t, await laptop.halod('setup claude-code --hooks-only', variables), {
     exitCode: 0,
     out: /keeps its own login/,
     err: '',
   });
-  const { hooks, ...others } = laptop.read(CLAUDE);
-  t.strictSame(others, own);
+  const { hooks, otelHeadersHelper, ...others } = laptop.read(CLAUDE);
+  const telemetry = {
+    CLAUDE_CODE_ENABLE_TELEMETRY: '1',
+    OTEL_LOGS_EXPORTER: 'otlp',
+    OTEL_EXPORTER_OTLP_PROTOCOL: 'http/json',
+    OTEL_EXPORTER_OTLP_ENDPOINT: `${url}/api/v1/otlp`,
+  };
+  t.strictSame(others, { ...own, env: { ...own.env, ...telemetry } });
+  t.match(otelHeadersHelper, / token --usage /);
   matches(t, hooks.PreToolUse, [{ hooks: [{ statusMessage: /Halos/ }] }]);
   matches(t, await laptop.halod('status', variables), {
     exitCode: 0,

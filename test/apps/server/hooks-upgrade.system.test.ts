@@ -8,6 +8,7 @@ import { CallError } from '#apps/halod/server-client.js';
 import { STARTER, writeFiles } from '../../fixtures/hooks/starter.js';
 import { keepAlive } from '../../fixtures/keep-alive.js';
 import { matches } from '../../fixtures/match.js';
+import { apiRequest, logExport } from '../../fixtures/otlp-export.js';
 import { startReplicas } from '../../fixtures/programs/halo-cluster.js';
 import { eventually, HaloServer, newInstallation } from '../../fixtures/programs/halo-server.js';
 import { askToDeploy, hookCall, writeObservedPolicy } from './fixtures/observed-hooks.js';
@@ -27,6 +28,7 @@ testWithRelease(
   async (t, program, commit) => {
     const policy = writeFiles(join(newInstallation().directory, 'policy'), {
       ...STARTER,
+      'seats.yaml': 'reportUsage: true',
       'halos.yaml': 'principals: [{type: Agent, id: codex, owner: {user: ann}}]',
       'workloads.yaml': 'personal: [{agent: codex, scope: [], audiences: [tools]}]',
     });
@@ -80,6 +82,16 @@ testWithRelease(
         return json;
       });
       t.strictSame(reasons, ['approve-kubectl-delete'], 'a call with targets');
+    }
+
+    const usage = (await current.call('GET', '/api/v1/seat-usage/token', { token })).json.token;
+    await current.call('POST', '/api/v1/otlp/v1/logs', {
+      token: usage,
+      body: logExport(apiRequest('a')),
+    });
+    t.equal((await current.admin('GET', '/api/v1/seat-usage')).json.total.calls, 1);
+    if (commit === LAST_RELEASE) {
+      t.strictSame((await old.admin('GET', '/api/v1/spend')).json.items, [], 'a seat is no spend');
     }
 
     const gateway = (await old.admin('POST', '/api/v1/gateways', { name: 'test' })).json.token;

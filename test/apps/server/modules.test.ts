@@ -17,8 +17,13 @@ const NOT_FOR_HALOD = [
   'revokeMandate',
   'getMandateSigner',
 ];
-/** What `halod` calls without a device credential, or outside the route table. */
-const OTHER_PATHS = ['/api/v1/halod', '/api/v1/enroll', '/api/v1/auth/device'];
+/** What a device calls without a device credential, or outside the route table. */
+const OTHER_PATHS = [
+  '/api/v1/halod',
+  '/api/v1/enroll',
+  '/api/v1/auth/device',
+  '/api/v1/otlp/v1/logs',
+];
 
 /** Each file, and the syntax around a regular expression for the paths that go to Halos. */
 const PROXIES = {

@@ -2,6 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { testPolicy } from '#apps/halo/policy-tests.js';
 import { bodyOf } from '#apps/halod/hook/event.js';
@@ -92,6 +93,10 @@ t.test('the recipe stops each way to production, and none to development', async
       expected,
     );
   }
+  const starter = new URL('../../../../src/policy/starter/tests.yaml', import.meta.url);
+  matches(t, (await testPolicy(policy!, fileURLToPath(starter))).value, {
+    failures: [{ request: /--profile prod/, result: 'needs_approval' }],
+  });
   const directory = writeFiles(newInstallation().directory, { 'tests.yaml': examples! });
   t.strictSame((await testPolicy(policy!, join(directory, 'tests.yaml'))).value, {
     passed: 2,

@@ -114,6 +114,11 @@ requests:
 ${readExceptableRules().map(entry).join('')}`;
 }
 
+const SEATS = `# With "halod setup claude-code --hooks-only", Claude Code reports its token counts.
+# Reports show them apart from billed spend.
+reportUsage: true
+`;
+
 /** The rules with their schema and examples, which are the same for every setup. */
 export function starterFiles(): [name: string, text: string][] {
   return [
@@ -132,6 +137,7 @@ export function policyFiles(user: string, gatewayUrl: string): [path: string, te
     ['policy/budgets.yaml', BUDGETS],
     ['policy/repositories.yaml', REPOSITORIES],
     ['policy/requests.yaml', requests()],
+    ['policy/seats.yaml', SEATS],
     ['policy/teams.yaml', teams(user)],
     ['policy/roles.yaml', roles(user)],
     ['policy/portal.yaml', PORTAL],

@@ -2,11 +2,13 @@
  * Brings the settings of an earlier `halod setup` up to this version, in the background. It changes
  * only what `halod` itself wrote, and adds only what was never there. Status reports the rest.
  */
+
 import { existsSync } from 'node:fs';
 import { CODING_AGENTS } from '#coding-agents/names.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import { parseSettings, readSettings } from '#coding-agents/settings/read-settings.js';
 import { isSame, type Setting, type Table, valueAt } from '#coding-agents/settings/table.js';
+import type { Device } from '../device.js';
 import { installLauncher, launcherPath } from '../launcher.js';
 import { Delivery } from '../profile/deliver.js';
 import { type Comparison, compare, isSamePlace } from './compare.js';
@@ -17,10 +19,12 @@ import {
   recordedInstallations,
   type Surroundings,
 } from './installations.js';
-import { ownSettings } from './own-settings.js';
+import { isTakenOver, ownSettings } from './own-settings.js';
 import { saveRecord } from './record.js';
 import { render, requireWritable, write } from './settings-file.js';
 import { type Applied, apply, put, revert } from './table-edits.js';
+import { canReportUsage, shouldReportUsage } from './usage/collectors.js';
+import { refreshUsage } from './usage/saved.js';
 
 interface Changes {
   /** Replace the record's entries for the same keys. */
@@ -32,15 +36,22 @@ interface Changes {
 /**
  * `hasNoProfile`: the server has just confirmed that, so a profile's entries that came with a
  * copied file are removed. Throws the first failure, after it has tried every client.
+ * `device` is given if the server is reachable.
  */
 export async function convergeSettings(
   surroundings: Surroundings,
   hasNoProfile: boolean,
+  device?: Device,
 ): Promise<void> {
   const { state } = surroundings;
   const all = async (): Promise<Installation[]> =>
     (await Promise.all(CODING_AGENTS.map((one) => recordedInstallations(one, state)))).flat();
   if ((await all()).length === 0) return;
+  const needsUsage = (await all()).some(({ client, file, applied }) =>
+    canReportUsage({ name: client, file, ...SETUP_PARTS[client].choicesIn(applied) }),
+  );
+  // Status reports a failure, and the saved token lasts for days.
+  if (device && needsUsage) await refreshUsage(device, surroundings).catch(() => undefined);
   const failures: unknown[] = [];
   await state.profileLocked(async () => {
     // Read again, because an `--undo` may have held the lock.
@@ -57,7 +68,12 @@ async function converge(installation: Installation, surroundings: Surroundings):
   const { state, environment, host } = surroundings;
   const choices = choicesOf(installation, surroundings);
   if (choices === undefined || recordFile === undefined) return;
-  const desired = desiredSettings(choices, surroundings);
+  const { gatewayUrl } = choices;
+  const reportsUsage = await shouldReportUsage(
+    { name: client, file: main, gatewayUrl },
+    surroundings,
+  );
+  const desired = desiredSettings({ ...choices, reportsUsage }, surroundings);
   const changes: Changes = { applied: [], dropped: [] };
   const texts = new Map<string, string>();
   for (const file of new Set([main, ...desired.map((one) => one.file)])) {
@@ -115,7 +131,7 @@ function update(
     (one.isItem || one.path[0] !== 'hooks') &&
     !comparisons.some(({ setting }) => isSamePlace(setting, one));
   const dropped = installation.applied.filter(isDropped);
-  for (const one of dropped) revert(table, one);
+  for (const one of dropped) if (!isTakenOver(one, table)) revert(table, one);
   return { applied, dropped };
 }
 

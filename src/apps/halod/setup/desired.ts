@@ -46,7 +46,7 @@ export function choicesOf(
 ): Choices | undefined {
   const isWorkload = /[ "]--workload[ "]/.test(JSON.stringify(applied.map(({ value }) => value)));
   if (isWorkload || compareVersions(version ?? '0.0.0', host.version) > 0) return undefined;
-  const { files, choicesIn } = SETUP_PARTS[client];
+  const { files, choicesIn, usage } = SETUP_PARTS[client];
   const home = homeIn(applied, state.path) ?? homeOf(environment);
   const usual = Object.values(files.userFiles(home, {}));
   const moved: Environment = { [files.directoryVariable]: variableValue(files, file) };
@@ -57,6 +57,7 @@ export function choicesOf(
     environment: applied.every((one) => usual.includes(one.file)) ? {} : moved,
     // The server decides the mode of each call, so the settings are the same for every mode.
     hookMode: applied.some(isToolHook) ? 'any' : undefined,
+    reportsUsage: applied.some(({ path }) => path[0] === usage?.helperKey),
     serverUrl: state.requireIdentity().url,
     mcp: applied.flatMap(({ path: [key, name = ''], value }) =>
       key === files.mcpKey && isTable(value) ? { name, url: String(value['url']) } : [],

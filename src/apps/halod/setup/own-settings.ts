@@ -89,3 +89,8 @@ export function removeFromSharedGroups(file: string, table: Table, statePath: st
     if (!isSame(groups, setting.value)) put(table, setting, groups);
   }
 }
+
+/** Whether the user's own collector now needs a setting that setup wrote. It then stays. */
+export function isTakenOver(setting: Setting, table: Table): boolean {
+  return Object.values(SETUP_PARTS).some(({ usage }) => usage?.isTakenOver(setting, table));
+}

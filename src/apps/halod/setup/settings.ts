@@ -15,7 +15,7 @@ import {
   valueAt,
 } from '#coding-agents/settings/table.js';
 import type { Random } from '#runtime/random.js';
-import { isOwn, ownSettings, removeFromSharedGroups } from './own-settings.js';
+import { isOwn, isTakenOver, ownSettings, removeFromSharedGroups } from './own-settings.js';
 import { readCopy, readRecord, saveRecord } from './record.js';
 import { render, requireWritable, write } from './settings-file.js';
 import { type Applied, apply, revert } from './table-edits.js';
@@ -122,6 +122,7 @@ function revertAll(
   const isListed = ({ path }: Setting): boolean => applied.some((one) => isSame(one.path, path));
   const unlisted = ownSettings(file, table, statePath).filter((one) => !isListed(one));
   for (const one of applied.toReversed()) {
+    if (isTakenOver(one, table)) continue;
     const now = valueAt(table, one.path);
     const isEdited = isOwn(one.value, statePath) && isOwn(now, statePath);
     // A user who deletes setup's value has not given up the one that it replaced.

@@ -1,4 +1,5 @@
 /** `halod setup`: verifies the gateway as the client's agent, and writes the settings. */
+
 import { existsSync } from 'node:fs';
 import { type Console, printable } from '#cli/program/console.js';
 import type { UserFiles } from '#coding-agents/parts/files.js';
@@ -34,6 +35,13 @@ import {
 import { originalTable, type Replacement, replaceSettings } from './settings.js';
 import { settingsAlone } from './settings-file.js';
 import { trySettings } from './trial.js';
+import {
+  canReportUsage,
+  noteShell,
+  otherCollector,
+  shouldReportUsage,
+} from './usage/collectors.js';
+import { refreshUsage, savedUsage } from './usage/saved.js';
 
 /** Only a string is printed. */
 type Line = string | false | undefined;
@@ -62,13 +70,19 @@ export async function setUp(setup: Setup, device: Device): Promise<void> {
   const earlierProviders =
     gatewayUrl === undefined ? [] : await earlierProvidersOf(setup, isSignedIn);
   const leavingNotice = await sessions?.leavingNotice(file);
-  const files = await writeSettings(setup, { ...offer, mcp, earlierProviders }, device);
+  const reportsUsage = await prepareUsage(setup, offer, device);
+  const files = await writeSettings(
+    setup,
+    { ...offer, mcp, earlierProviders, reportsUsage },
+    device,
+  );
   const agent = `the agent ${name} of ${device.identity.user}`;
   print(console, [
     gatewayUrl === undefined
       ? `${title} is ${agent}. It keeps its own login, and Halos sees none of its model calls.`
       : `${title} uses ${gatewayUrl} as ${agent}.`,
     gatewayUrl === undefined && keepsLogin && `To send them through Halos, add --with-models.`,
+    reportsUsage && 'It reports its token counts to Halos, which keeps no prompts or output.',
     mcp.length > 0 && `MCP servers: ${mcp.map((one) => one.name).join(', ')}`,
     hookMode !== undefined && `Its tool calls are checked in ${hookMode} mode.`,
     hookMode !== undefined && 'Its commands and file paths are recorded, in personal projects too.',
@@ -82,6 +96,20 @@ export async function setUp(setup: Setup, device: Device): Promise<void> {
   ]);
 }
 
+/** Saves a usage token, and returns whether the client is to report the usage of its seat. */
+async function prepareUsage(setup: Setup, { gatewayUrl }: Offer, device: Device): Promise<boolean> {
+  const { name, state, console, host } = setup;
+  const client = { name, file: ownFiles(setup).file, gatewayUrl };
+  if (!canReportUsage(client)) return false;
+  const surroundings = { state, environment: console.environment, host };
+  await noteShell(client, surroundings);
+  const { token } = await refreshUsage(device, surroundings).catch(() => savedUsage(state));
+  if (token === undefined) return false;
+  const other = await otherCollector(client, surroundings);
+  if (other) warn(console, `usage is not reported: ${other} already configures telemetry`);
+  return other === undefined;
+}
+
 /**
  * During an outage, writes the settings of an earlier setup again. Otherwise it throws `error`,
  * because only the server knows the gateway and whether the policy covers tool calls.
@@ -93,7 +121,13 @@ async function repeatOffline(setup: Setup, error: Error): Promise<undefined> {
   const earlier = all.find((one) => one.recordFile === recordFile(setup));
   const choices = earlier && choicesOf(earlier, { state, environment: console.environment, host });
   if (choices === undefined || isHooksOnly !== (choices.gatewayUrl === undefined)) throw error;
-  const files = await writeSettings(setup, choices);
+  const client = { name, file: ownFiles(setup).file, gatewayUrl: choices.gatewayUrl };
+  const reportsUsage = await shouldReportUsage(client, {
+    state,
+    environment: console.environment,
+    host,
+  });
+  const files = await writeSettings(setup, { ...choices, reportsUsage });
   warn(console, `repeated the previous setup without verifying it: ${error.message}`);
   print(
     console,
@@ -152,7 +186,7 @@ export async function undo(setup: Setup): Promise<void> {
 /** Returns the changed files. */
 async function writeSettings(
   setup: Setup,
-  offer: Offer & Pick<Target, 'earlierProviders' | 'workload'>,
+  offer: Offer & Pick<Target, 'earlierProviders' | 'workload' | 'reportsUsage'>,
   device?: Device,
 ): Promise<string[]> {
   const { name, state, console, host } = setup;

@@ -1,4 +1,5 @@
 /** Checks each client that `halod setup` or an administrator has configured. */
+
 import { shellWord } from '#cli/program/shell-word.js';
 import { powerShellWord } from '#cli/program/windows-word.js';
 import { type Finding, problem } from '#coding-agents/finding.js';
@@ -21,8 +22,9 @@ import { inspectSettings } from './differences.js';
 import { type Guards, guardFindings } from './guards.js';
 import { commandsIn, tryCommand } from './installed-commands.js';
 import { overridesOf, type Surroundings } from './overrides.js';
+import { inspectUsage, type UsageStatus } from './usage.js';
 
-export interface ClientStatus {
+export interface ClientStatus extends UsageStatus {
   readonly client: CodingAgent;
   readonly file: string;
   readonly mode: 'gateway' | 'hooks-only';
@@ -100,7 +102,8 @@ async function inspectPersonal(
   const guarded = { name, userFile: file, gatewayUrl, fix, isMaintained: !!recordFile };
   findings.push(...(await guardFindings(guarded, inspection)));
   if (gatewayUrl !== undefined) findings.push(...((await part.sessionFindings?.(file)) ?? []));
-  return [{ client: name, file, mode, findings }];
+  const usage = await inspectUsage({ name, file, gatewayUrl }, inspection);
+  return [{ client: name, file, mode, ...usage, findings: [...findings, ...usage.findings] }];
 }
 
 /** What precedes a command to set a variable for it. */
@@ -151,6 +154,7 @@ async function inspectManaged(
     ...(await overridesOf({ name, file, gatewayUrl, hasHook }, inspection)),
     ...(gatewayUrl === undefined && device !== undefined ? await agentFindings(name, device) : []),
     ...(await guardFindings(guarded, inspection)),
+    ...(await inspectUsage({ name, file: userFile, gatewayUrl }, inspection)).findings,
   ];
   return [{ client: name, file, mode: gatewayUrl ? 'gateway' : 'hooks-only', findings }];
 }

@@ -43,6 +43,7 @@ export function commandsIn(name: CodingAgent, table: Table): InstalledCommand[] 
       isKeyHelper: true,
       gatewayUrl: typeof url === 'string' ? url.replace(/\/v1$/, '') : undefined,
     },
+    { title: 'The usage helper', command: String(table[SETUP_PARTS[name].usage?.helperKey ?? '']) },
     ...Object.keys(isTable(servers) ? servers : {}).map((server) => ({
       title: `The helper of the MCP server ${server}`,
       command: String(valueAt(servers as Table, [server, mcpHelperKey])),

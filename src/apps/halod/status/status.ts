@@ -187,18 +187,20 @@ export function statusText(status: Status): string {
 }
 
 function clientRows(
-  { client, file, mode, findings }: ClientStatus,
+  { client, file, mode, findings, usageReportedAt }: ClientStatus,
   { state, agents }: Status,
 ): Row[] {
   const evidence = agents.find(({ agent }) => agent === client);
   const confirmed = evidence?.state === 'governed' ? 'ok' : 'not yet confirmed';
   const healthy = state === 'active' ? confirmed : 'settings ok';
   const verdict = isBroken(findings) ? 'needs attention' : healthy;
+  const usage = usageReportedAt ? `last received ${usageReportedAt}` : 'none received yet';
   const scope = mode === 'hooks-only' ? ', hooks only' : '';
   return [
     [client, `${verdict}${scope} (${file})`],
     ...findings.flatMap(findingRows),
     ...(evidence === undefined ? [] : evidenceRows(evidence)),
+    ...(usageReportedAt === undefined ? [] : [['seat usage', usage] as const]),
   ];
 }
 

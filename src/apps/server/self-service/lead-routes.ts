@@ -1,9 +1,11 @@
 /** What the `leads` of a team see and decide, without any role. */
+
 import { array } from 'superstruct';
 import { agents } from '#actors/agents/contract.js';
 import { budgets } from '#actors/budgets/contract.js';
 import { budgetProblems } from '#actors/budgets/problems.js';
 import { teamSpendRoute } from '#actors/calls/routes.js';
+import { teamSeatRoute } from '#actors/calls/seats/routes.js';
 import { requests } from '#actors/requests/contract.js';
 import { requestProblems } from '#actors/requests/problems.js';
 import { decisionResponse, raisedRowOf } from '#actors/requests/routes.js';
@@ -89,6 +91,7 @@ const decideAsLead = (word: 'approve' | 'deny'): Route =>
 export const leadRoutes: readonly Route[] = [
   getLedTeam,
   teamSpendRoute(requireLead),
+  teamSeatRoute(requireLead),
   decideAsLead('approve'),
   decideAsLead('deny'),
 ];

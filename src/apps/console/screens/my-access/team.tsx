@@ -1,4 +1,5 @@
 /** What a team's lead sees: its members' requests, its budgets and its spend. */
+
 import type { VNode } from 'preact';
 import { path } from '../../api/client.js';
 import { mapped, useResource } from '../../api/resource.js';
@@ -9,6 +10,7 @@ import type { Params } from '../../feature.js';
 import { counted } from '../../text/format.js';
 import { RequestTable } from '../approvals/requests.js';
 import { DailySpend } from '../spend/chart.js';
+import { LazySeatUsage } from '../spend/lazy-seats.js';
 import { Allowance } from './budgets.js';
 
 interface LedTeam {
@@ -68,6 +70,7 @@ export function LedTeamScreen({ params: { team = '' } }: { readonly params: Para
             <Card title="Spend by model">
               <DailySpend scope={scope} by="model" />
             </Card>
+            <LazySeatUsage scope={scope} by="user" />
           </>
         )}
       </View>

@@ -33,6 +33,9 @@ import {
   shortCount,
   useSpend,
 } from './report.js';
+import { SeatUsage } from './seats.js';
+
+export { SeatUsage };
 
 const PERIODS: Choices = [
   ['1', 'Today'],
@@ -325,6 +328,7 @@ export function SpendScreen(): VNode {
           <Ranking of={ranking} by={by} />
         </Card>
       )}
+      <SeatUsage scope={{ filter }} by={by} />
       {hasSessions && <Sessions scope={{ filter: { user, team, agent } }} standard="cost" />}
     </Page>
   );

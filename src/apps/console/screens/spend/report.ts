@@ -19,7 +19,7 @@ export type Dimension = (typeof DIMENSIONS)[number];
 export type SpendItem = SpendReport['items'][number];
 
 /** Reports sum many rows, so they are polled less often than lists. */
-const REPORT_POLL_MS = 15_000;
+export const REPORT_POLL_MS = 15_000;
 export const DAY_MS = 86_400_000;
 
 /** Selects the calls to show. */
@@ -64,6 +64,9 @@ export function shortCount(count: number): string {
   return count.toLocaleString('en-US', { notation: 'compact', maximumSignificantDigits: 3 });
 }
 
-export function cacheHitRate({ cachedTokens, inputTokens }: SpendReport['total']): string {
+export function cacheHitRate({
+  cachedTokens,
+  inputTokens,
+}: Pick<SpendItem, 'cachedTokens' | 'inputTokens'>): string {
   return inputTokens === 0 ? '—' : `${Math.round((100 * cachedTokens) / inputTokens)}%`;
 }

@@ -1,10 +1,12 @@
 /** The spend chart and recent sessions on the screen of a user, agent or team. */
+
 import type { VNode } from 'preact';
 import { withQuery } from '../../api/client.js';
 import { useSession } from '../../api/session.js';
 import { Card } from '../../components/layout.js';
 import { Sessions } from '../activity/calls.js';
 import { DailySpend } from './chart.js';
+import { LazySeatUsage } from './lazy-seats.js';
 import type { Dimension, Scope } from './report.js';
 
 export function Usage({ scope, by }: { readonly scope: Scope; readonly by: Dimension }): VNode {
@@ -18,6 +20,7 @@ export function Usage({ scope, by }: { readonly scope: Scope; readonly by: Dimen
       >
         <DailySpend scope={scope} by={by} />
       </Card>
+      <LazySeatUsage scope={scope} by={by} />
       {(scope.isOwn || may('auditor')) && <Sessions scope={scope} />}
     </>
   );

@@ -1,0 +1,60 @@
+/** What the routes of reports share: whose calls they cover, and for which days. */
+import { optional } from 'superstruct';
+import type { RouteCaller } from '#http/routes/route.js';
+import { integerBetween, userName, word } from '#http/schema/schema.js';
+import type { Ask } from '#runtime/actors/contract.js';
+import { TOTALS_DAYS } from './call-store.js';
+import type { RecordedCall } from './contract.js';
+import { date, dimensions, LISTED_COMMAND_MAX } from './schemas.js';
+
+export const TOP_MAX = 100;
+
+export const period = {
+  from: optional(date('The first day. Default: as `days` specifies.')),
+  to: optional(date('The last day. Default: today.')),
+  days: optional(integerBetween(1, TOTALS_DAYS, 'The number of days, without `from`.', 30)),
+  month: optional(word(['last'], 'The previous calendar month, instead of a range of days.')),
+};
+
+const { team, agent, model } = dimensions;
+const user = { user: optional(userName()) };
+
+export interface Scope {
+  readonly isOwn: boolean;
+  readonly id: string;
+  readonly whose: string;
+  readonly path: string;
+  readonly filters: typeof user & Pick<typeof dimensions, 'team' | 'agent' | 'model'>;
+  readonly callers: <Role extends string>(role: Role) => readonly ['session' | Role];
+  readonly shown: (call: RecordedCall, isWhole: boolean) => RecordedCall;
+  readonly limited: <Filter extends object>(filter: Filter, caller: RouteCaller) => Filter;
+}
+
+/** The differences between a route for all users and its `/me` variant for the signed-in user. */
+export function scopeOf(isOwn: boolean): Scope {
+  return {
+    isOwn,
+    id: isOwn ? 'My' : '',
+    whose: isOwn ? 'the caller’s ' : '',
+    path: isOwn ? '/api/v1/me' : '/api/v1',
+    filters: { ...(isOwn ? ({} as typeof user) : user), team, agent, model },
+    callers: <Role extends string>(role: Role) => [isOwn ? 'session' : role] as const,
+    shown: ({ command, ...call }: RecordedCall, isWhole: boolean): RecordedCall => {
+      if (isOwn || command === undefined) return call;
+      const fits = isWhole || command.length <= LISTED_COMMAND_MAX;
+      const start = command.slice(0, LISTED_COMMAND_MAX - 1).toWellFormed();
+      return { ...call, command: fits ? command : `${start}…` };
+    },
+    limited: <Filter extends object>(filter: Filter, caller: RouteCaller): Filter =>
+      isOwn ? { ...filter, user: caller.kind === 'person' ? caller.user : '' } : filter,
+  };
+}
+
+/** Rejects unless the caller leads the team. */
+export type RequireLead = (ask: Ask, caller: RouteCaller, team: string) => Promise<void>;
+
+/** For team leads, whose routes need a `RequireLead`. */
+export function ledScope(): Scope {
+  const names = { id: 'Team', whose: 'a led team’s ', path: '/api/v1/me/team' };
+  return { ...scopeOf(false), ...names, callers: scopeOf(true).callers };
+}

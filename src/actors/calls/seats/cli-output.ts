@@ -1,0 +1,40 @@
+/** Seat usage in `halo spend`. Its headings differ from those of billed money. */
+import type { Received } from '#cli/api/read-response.js';
+import { type Column, fittedTableText, printable } from '#cli/program/console.js';
+import { csvLine } from '#runtime/text/csv.js';
+import { cost, csvRow, DOLLAR, fieldOf, USAGE_COLUMNS } from '../cli-output.js';
+import { SEAT_MEASURES, type seatReport } from './schemas.js';
+
+type Report = Received<typeof seatReport>;
+type Item = Report['items'][number];
+
+export function seatsText(report: Report, by: readonly string[]): string {
+  const { from, to, zone, enabled, items, more, total } = report;
+  const period = `from ${from} to ${to} (${printable(zone)})`;
+  if (items.length === 0) {
+    const advice = enabled ? '' : 'To collect it, set `reportUsage: true` in seats.yaml.\n';
+    return `No seat usage ${period}.\n${advice}`;
+  }
+  const groups = by.map((name) => ({
+    heading: name.toUpperCase(),
+    value: (item: Item) => String(fieldOf(item, name) ?? '-'),
+  }));
+  const columns: Column<Item>[] = [
+    { heading: 'LIST PRICE', value: ({ listMicrousd }) => cost(listMicrousd) },
+    ...USAGE_COLUMNS,
+  ];
+  return [
+    'Subscription seats (self-reported usage at list price, not billed spend)\n',
+    fittedTableText(groups, columns, items),
+    `At list price: ${cost(total.listMicrousd)} ${period}.\n`,
+    more ? 'For all rows, add --seats.\n' : '',
+  ].join('');
+}
+
+export function seatsCsv({ items }: Report, by: readonly string[]): string {
+  const names = [...by, ...SEAT_MEASURES, 'selfReportedListUsd'];
+  const rows = items.map((item) =>
+    csvRow({ selfReportedListUsd: item.listMicrousd / DOLLAR, ...item }, names),
+  );
+  return csvLine(names) + rows.join('');
+}

@@ -1,0 +1,120 @@
+/** Decides whether a client reports its usage: never if its telemetry is already in use. */
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { replacePrivateFile } from '#cli/files/private-file.js';
+import type { CodingAgent } from '#coding-agents/names.js';
+import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
+import { namesIn, tableOrEmpty } from '#coding-agents/settings/read-settings.js';
+import { isTable, type Table, valueAt } from '#coding-agents/settings/table.js';
+import { withoutComments } from '#runtime/text/secret-lines.js';
+import { homeOf } from '../../home.js';
+import { attempt, readText } from '../../hook/disk.js';
+import { readCache } from '../../profile/cache.js';
+import type { Surroundings } from '../installations.js';
+import { savedUsage } from './saved.js';
+
+const STARTUP_FILES = [
+  '.profile',
+  '.bash_profile',
+  '.bashrc',
+  '.zshenv',
+  '.zprofile',
+  '.zshrc',
+  '.config/fish/config.fish',
+  'Documents/PowerShell/Microsoft.PowerShell_profile.ps1',
+  'Documents/WindowsPowerShell/Microsoft.PowerShell_profile.ps1',
+];
+const SYSTEM_FILES = [
+  'environment',
+  'profile',
+  'bashrc',
+  'bash.bashrc',
+  'zshenv',
+  'zprofile',
+  'zshrc',
+];
+/** The variable of the shell in which `halod setup` last ran. Upkeep has another environment. */
+const SHELL_FILE = 'usage-shell.json';
+
+export interface UsageClient {
+  readonly name: CodingAgent;
+  /** Its main settings file. */
+  readonly file: string;
+  readonly gatewayUrl: string | undefined;
+}
+
+/** A gateway counts its calls itself. */
+export function canReportUsage({ name, gatewayUrl }: UsageClient): boolean {
+  return gatewayUrl === undefined && SETUP_PARTS[name].usage !== undefined;
+}
+
+export async function shouldReportUsage(
+  client: UsageClient,
+  surroundings: Surroundings,
+): Promise<boolean> {
+  if (!canReportUsage(client) || !(await savedUsage(surroundings.state)).token) return false;
+  return (await otherCollector(client, surroundings)) === undefined;
+}
+
+/** Saves the name of this shell's telemetry variable, or that it has none. */
+export async function noteShell(client: UsageClient, surroundings: Surroundings): Promise<void> {
+  const { state, host } = surroundings;
+  const name = await shellVariable(client, surroundings);
+  const file = join(state.path, SHELL_FILE);
+  if (name === undefined) await rm(file, { force: true });
+  else await replacePrivateFile(file, JSON.stringify({ env: { [name]: true } }), host.random);
+}
+
+/** A setting and its place, such as `otelHeadersHelper in FILE`. Never a value. */
+export async function otherCollector(
+  client: UsageClient,
+  surroundings: Surroundings,
+): Promise<string | undefined> {
+  const { name, file } = client;
+  const { state, host } = surroundings;
+  const { usage } = SETUP_PARTS[name];
+  if (usage === undefined) return undefined;
+  const read = async (path: string) => [path, await tableOrEmpty(path)] as const;
+  const profile = valueAt(readCache(state, state.requireIdentity().id)?.settings ?? {}, [name]);
+  const sources: (readonly [place: string, table: Table])[] = [
+    ...(await Promise.all([file, ...usage.companyFiles(file, host)].map(read))),
+    ['the managed settings', attempt(() => usage.managedSettings(host)) ?? {}],
+    ['your profile', isTable(profile) ? profile : {}],
+    ...startupFiles(surroundings).map((path) => [path, mentionsIn(path)] as const),
+    ['your shell', await tableOrEmpty(join(state.path, SHELL_FILE))],
+  ];
+  for (const [place, table] of sources) {
+    const key = usage.conflictIn(table, false);
+    if (key !== undefined) return `${key} in ${place}`;
+  }
+  const variable = await shellVariable(client, surroundings);
+  return variable && `${variable} in your shell`;
+}
+
+/** A process that the client started inherits some of the variables that setup wrote. */
+async function shellVariable(
+  { name, file }: UsageClient,
+  { environment }: Surroundings,
+): Promise<string | undefined> {
+  const { usage } = SETUP_PARTS[name];
+  return usage?.conflictIn(
+    { env: { ...environment } },
+    usage.helperKey in (await tableOrEmpty(file)),
+  );
+}
+
+/** Settings override a shell's variables, so nothing else would show those that are added later. */
+function startupFiles({ environment, host }: Surroundings): string[] {
+  const system = `${host.systemRoot}/etc`;
+  const parts = namesIn(`${system}/profile.d`).map((name) => `profile.d/${name}`);
+  return [
+    ...STARTUP_FILES.map((name) => join(homeOf(environment), name)),
+    ...[...SYSTEM_FILES, ...parts].map((name) => `${system}/${name}`),
+  ];
+}
+
+/** The variables that a script mentions, in the form of settings. */
+function mentionsIn(path: string): Table {
+  const names = withoutComments(readText(path) ?? '').match(/\b[A-Z]\w+/g) ?? [];
+  return { env: Object.fromEntries(names.map((name) => [name, true])) };
+}

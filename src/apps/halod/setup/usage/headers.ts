@@ -1,0 +1,34 @@
+/** `halod token --usage`: the headers of Claude Code's telemetry. They have no other credential. */
+import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
+import { tableOrEmpty } from '#coding-agents/settings/read-settings.js';
+import type { Device } from '../../device.js';
+import { homeOf } from '../../home.js';
+import type { Surroundings } from '../installations.js';
+import { refreshUsage, savedUsage } from './saved.js';
+
+/** The client reuses the headers for about half an hour. */
+const REMAINING_MS_MIN = 3_600_000;
+/** Only after a week without upkeep. The client waits for this at most when it exits. */
+const ATTEMPT_MS = 1_000;
+
+export async function usageHeaders(
+  device: Device,
+  surroundings: Surroundings,
+): Promise<Record<string, string>> {
+  const { state, environment, host } = surroundings;
+  const part = Object.values(SETUP_PARTS).find((one) => one.usage !== undefined);
+  if (part?.usage === undefined) return {};
+  const { usage } = part;
+  // The client sends the same headers to every collector, and they would replace that one's own.
+  if (usage.exportsElsewhere(environment, device.identity.url)) return {};
+  const saved = await savedUsage(state);
+  const isFresh = Date.parse(saved.expiresAt ?? '') > host.clock.wallMs() + REMAINING_MS_MIN;
+  const { token } = isFresh
+    ? saved
+    : await refreshUsage(device, surroundings, ATTEMPT_MS).catch(() => saved);
+  if (token === undefined) return {};
+  const { file } = part.files.userFiles(homeOf(environment), environment);
+  const files = [file, ...usage.projectFiles(host.directory()), ...usage.companyFiles(file, host)];
+  const tables = await Promise.all(files.map(tableOrEmpty));
+  return { Authorization: `Bearer ${token}`, ...usage.headersOf(environment, tables) };
+}

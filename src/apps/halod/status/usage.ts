@@ -1,0 +1,59 @@
+/** Whether a seat's usage reaches Halos, and why not. No call depends on it, so these are notes. */
+import { type Finding, note } from '#coding-agents/finding.js';
+import type { Environment } from '#coding-agents/parts/files.js';
+import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
+import { tableOrEmpty } from '#coding-agents/settings/read-settings.js';
+import { isTable } from '#coding-agents/settings/table.js';
+import type { Device } from '../device.js';
+import type { Surroundings } from '../setup/installations.js';
+import { canReportUsage, otherCollector, type UsageClient } from '../setup/usage/collectors.js';
+import { refreshUsage, savedUsage } from '../setup/usage/saved.js';
+import { networkFindings } from './network.js';
+
+export interface UsageStatus {
+  /** When the server last counted a call of this device. Absent unless usage is set up. */
+  readonly usageReportedAt?: string | null;
+  readonly findings: readonly Finding[];
+}
+
+export async function inspectUsage(
+  client: UsageClient,
+  inspection: Surroundings & { readonly device: Device | undefined },
+): Promise<UsageStatus> {
+  const { name, file } = client;
+  const { device, state, host, environment } = inspection;
+  const { usage } = SETUP_PARTS[name];
+  if (usage === undefined || !canReportUsage(client) || device === undefined)
+    return { findings: [] };
+  const failure = await refreshUsage(device, inspection).then(
+    () => undefined,
+    (error: Error) => error,
+  );
+  const { token, lastReportAt = null } = await savedUsage(state);
+  if (token === undefined) return { findings: [] };
+  const missing = (why: string, fix: string): UsageStatus => ({
+    findings: [note(`Usage is not reported: ${why}`, fix)],
+  });
+  if (failure !== undefined) {
+    return missing(failure.message, 'Tell your Halos administrator. The server may be too old.');
+  }
+  const command = `\`halod setup ${name} --hooks-only\``;
+  const other = await otherCollector(client, inspection);
+  if (other !== undefined) {
+    return missing(`${other} already configures telemetry.`, `Run ${command} after any change.`);
+  }
+  const { env, [usage.helperKey]: helper } = await tableOrEmpty(file);
+  if (helper === undefined) return missing(`${file} lacks its settings.`, `Run ${command}.`);
+  const variables = { ...environment, ...(isTable(env) && (env as Environment)) };
+  const hasOwnCa = (device.caFile ?? device.identity.ca) !== undefined;
+  const findings = networkFindings(name, device.identity.url, variables, hasOwnCa).map(
+    ({ text, fix }) => note(`Usage may be missing. ${text}`, fix),
+  );
+  // Whether a project's telemetry settings apply depends on the client's version.
+  for (const path of usage.projectFiles(host.directory())) {
+    const key = usage.conflictIn(await tableOrEmpty(path), true);
+    const text = `Usage may be missing: ${key} in ${path} configures telemetry.`;
+    if (key) findings.push(note(text, 'Other projects still report it.'));
+  }
+  return { usageReportedAt: lastReportAt, findings };
+}

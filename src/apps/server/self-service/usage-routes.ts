@@ -1,0 +1,125 @@
+/** The routes by which a device reports the usage of its user's subscription seat. */
+import { optional } from 'superstruct';
+import { agents } from '#actors/agents/contract.js';
+import { calls } from '#actors/calls/contract.js';
+import { callProblems } from '#actors/calls/problems.js';
+import { usageToken } from '#actors/calls/seats/schemas.js';
+import { catalogs } from '#actors/catalog/contract.js';
+import { devices } from '#actors/devices/contract.js';
+import { DEVICE_REJECTIONS, deviceProblems } from '#actors/devices/problems.js';
+import { requesterOf } from '#actors/devices/requester.js';
+import { isLoopback } from '#cli/options/option-values.js';
+import { BASE_URL_HEADER, OTLP_PATH, readExport } from '#coding-agents/claude-code/usage-events.js';
+import { TokenUnknown } from '#http/callers/failed-attempts.js';
+import type { Dialect } from '#http/routes/dialect.js';
+import { defineRoute, type Route } from '#http/routes/route.js';
+import { fields, jsonObject, name } from '#http/schema/schema.js';
+import type { Ask } from '#runtime/actors/contract.js';
+import { problemError } from '#runtime/problem.js';
+
+/** A client's largest batch, 512 events, has about 1 MiB unless it includes content. */
+const EXPORT_BYTES_MAX = 4 * 1024 * 1024;
+
+/** OTLP has a `Status` message for errors, and 400 for data that must not be sent again. */
+const OTLP: Dialect = {
+  mediaType: 'application/json',
+  problem: ({ status, code, title, detail }) => ({
+    status: status === 422 ? 400 : status,
+    // Its own `code` is a number, and clients ignore unknown fields.
+    body: { message: detail ?? title, reason: code },
+  }),
+};
+
+const getToken = defineRoute({
+  operationId: 'getUsageToken',
+  summary: 'Get a token with which the device’s coding agent can only report its usage',
+  method: 'GET',
+  path: '/api/v1/seat-usage/token',
+  callers: ['device'],
+  isFrequent: true,
+  answers: [
+    { status: 200, description: 'Without a token unless it is enabled.', body: usageToken },
+  ],
+  problems: DEVICE_REJECTIONS,
+  handle: async ({ caller }, { ask }) => {
+    const { id } = await requesterOf(caller, ask);
+    return { status: 200, view: await ask(calls).usageToken(id) };
+  },
+});
+
+const exportLogs = defineRoute({
+  operationId: 'exportUsage',
+  summary: 'Count the model calls in Claude Code’s OTLP log events, and discard everything else',
+  method: 'POST',
+  path: `${OTLP_PATH}/v1/logs`,
+  callers: ['usage'],
+  dialect: OTLP,
+  isFrequent: true,
+  body: {
+    struct: jsonObject('An `ExportLogsServiceRequest` in OTLP’s JSON encoding.'),
+    example: { resourceLogs: [] },
+    bytesMax: EXPORT_BYTES_MAX,
+  },
+  answers: [
+    {
+      status: 200,
+      description: 'Empty unless some calls were rejected.',
+      body: fields({
+        partialSuccess: optional(
+          fields({
+            rejectedLogRecords: name('Their number, in decimal digits.'),
+            errorMessage: name('The possible causes.'),
+          }),
+        ),
+      }),
+    },
+  ],
+  problems: [
+    callProblems.seat_export_invalid,
+    callProblems.seat_rate_exceeded,
+    callProblems.seat_usage_off,
+    deviceProblems.device_killed,
+    deviceProblems.device_not_found,
+    deviceProblems.device_revoked,
+  ],
+  handle: async (request, { ask }) => {
+    const { caller, body } = request;
+    const device = caller.kind === 'usage' ? await ask(calls).admitExport(caller.token) : null;
+    if (device === null) throw new TokenUnknown('agent');
+    const { user, revokedAtMs, killed } = await ask(devices).get(device);
+    if (revokedAtMs) throw problemError(deviceProblems.device_revoked);
+    if (killed) throw problemError(deviceProblems.device_killed);
+    const found = readExport(body);
+    if (found === undefined) throw problemError(callProblems.seat_export_invalid);
+    const baseUrl = request.header(BASE_URL_HEADER);
+    const isDirect = baseUrl !== undefined && (await bypassesGateways(baseUrl, ask));
+    // A call can reach a gateway only through a base URL of its own.
+    const own = found.calls.filter((call) => isDirect || !(call.hasBaseUrl ?? baseUrl));
+    let { rejected } = found;
+    if (own.length > 0) {
+      const [paying] = await ask(agents).teams({ user });
+      rejected += await ask(calls).addSeatCalls({
+        device,
+        user,
+        team: paying?.name ?? '',
+        calls: own,
+      });
+    }
+    const partialSuccess = {
+      rejectedLogRecords: String(rejected),
+      errorMessage: 'These calls are malformed, more than a day off, or beyond a limit.',
+    };
+    return { status: 200, body: rejected === 0 ? {} : { partialSuccess } };
+  },
+});
+
+async function bypassesGateways(baseUrl: string, ask: Ask): Promise<boolean> {
+  if (!URL.canParse(baseUrl)) return false;
+  const addressOf = (url: string): string => {
+    const { hostname, host, port } = new URL(url);
+    return isLoopback(hostname) ? `localhost:${port}` : host;
+  };
+  return (await ask(catalogs).list()).every(({ url }) => addressOf(url) !== addressOf(baseUrl));
+}
+
+export const usageRoutes: readonly Route[] = [getToken, exportLogs];
