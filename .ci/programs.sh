@@ -46,7 +46,7 @@ install_conda() {
 
 install_system_test_programs() {
   install_packages curl openssl git python3 systemd nginx libnginx-mod-http-headers-more-filter \
-    caddy haproxy pgbouncer postgresql-15 prometheus chromium
+    caddy haproxy pgbouncer postgresql-15 prometheus chromium procps
   install_conda conda 'helm traefik postgres docker-compose' \
     kubernetes-helm traefik postgresql=18 docker-compose
 }

@@ -1,9 +1,12 @@
 #!/usr/bin/env node
 /**
  * The `halod` program, which starts the bundle of `halod/main.ts`. A coding agent waits for
- * `halod hook` before every tool call, and most of that time would be spent compiling. So Node's
- * modules load on first use, and a hook keeps its compiled code in the state directory.
+ * `halod hook` before every tool call, and most of that time would be spent compiling. So a hook
+ * first looks for a resident process. Without one, Node's modules load on first use, and the hook
+ * keeps its compiled code in the state directory.
  */
+import { attempt } from '#apps/halod/attempt.js';
+import { PROGRAM_COPY, PROGRAM_LINK } from '#apps/halod/file-names.js';
 import type * as Main from '#apps/halod/main.js';
 
 /** Set by the bundler: the source of a function that returns `Main`, and its digest. */
@@ -23,8 +26,21 @@ async function builtIns(): Promise<Load> {
 
 async function start(load: Load): Promise<void> {
   const args = process.argv.slice(2);
+  const statePath = statePathOf(args);
+  const isHook = statePath !== undefined && args[0] === 'hook' && !args.includes('--help');
+  const handed =
+    isHook && isLaunchedFrom(statePath)
+      ? await (await import('#apps/halod/resident/hand-over.js')).handOver(statePath, HALOD_DIGEST)
+      : undefined;
+  if (handed !== undefined && 'exitCode' in handed) {
+    process.exitCode = handed.exitCode;
+    // An immediate exit is quicker, but could cut output off.
+    if (!handed.hasPrinted) process.exit();
+    process.stdin.destroy();
+    return;
+  }
   const fs = load<typeof import('node:fs')>('node:fs');
-  const cacheFile = args[0] === 'hook' && !args.includes('--help') ? cacheFileOf(args) : undefined;
+  const cacheFile = isHook ? `${statePath}/hook-code` : undefined;
   // V8 validates cached code only against its own version and the source's length, so the cache
   // file starts with the source's digest.
   const header = Buffer.from(HALOD_DIGEST);
@@ -36,7 +52,8 @@ async function start(load: Load): Promise<void> {
   const lazily = (name: string): object =>
     new Proxy({}, { get: (_, key) => load<Record<PropertyKey, unknown>>(name)[key] });
   const main: typeof Main = script.runInThisContext()(lazily);
-  process.exitCode = await main.run(args);
+  if (args[0] === 'hook-resident' && statePath) return main.runResident(statePath, HALOD_DIGEST);
+  process.exitCode = await main.run(args, handed);
   if (cacheFile === undefined || process.exitCode !== 0) return;
   if (cachedData !== undefined && !script.cachedDataRejected) {
     main.exitIfSilent();
@@ -53,21 +70,22 @@ async function start(load: Load): Promise<void> {
   attempt(() => fs.rmSync(draft, { force: true }));
 }
 
-function cacheFileOf(args: readonly string[]): string | undefined {
+/**
+ * Whoever can listen in the state directory can also replace a program that is started from there.
+ * Any other program, such as root's on a managed machine, trusts no process of the user's.
+ */
+function isLaunchedFrom(statePath: string): boolean {
+  return [PROGRAM_LINK, PROGRAM_COPY].some(
+    (name) => process.argv[1] === `${statePath}/bin/${name}`,
+  );
+}
+
+function statePathOf(args: readonly string[]): string | undefined {
   const { HALO_STATE_DIR, HOME } = process.env;
   const words = args.flatMap((word) => word.split(/(?<=^--state-dir)=/));
   const at = words.indexOf('--state-dir');
   const directory = at < 0 ? HALO_STATE_DIR || (HOME && `${HOME}/.halod`) : words[at + 1];
-  return directory ? `${directory}/hook-code` : undefined;
-}
-
-/** Ignores errors, because the cache is optional. */
-function attempt<Result>(work: () => Result): Result | undefined {
-  try {
-    return work();
-  } catch {
-    return undefined;
-  }
+  return directory || undefined;
 }
 
 void builtIns().then(start);

@@ -1,6 +1,7 @@
 /** Whether the process that started this one still waits for its output. */
 import { writeSync } from 'node:fs';
 
+export const STOP_SIGNALS = ['SIGTERM', 'SIGINT'] as const;
 const PARENT = process.ppid;
 
 export function isAlive(pid: number): boolean {

@@ -3,7 +3,7 @@ import { realpathSync } from 'node:fs';
 import { type FileSystem, systemFileSystem } from '#runtime/files/file-system.js';
 import { type Random, systemRandom } from '#runtime/random.js';
 import { type Clock, systemClock } from '#runtime/time/clock.js';
-import { isCallerGone } from './caller.js';
+import { isCallerGone, STOP_SIGNALS } from './caller.js';
 
 export interface Host {
   readonly version: string;
@@ -29,6 +29,10 @@ export interface Host {
   readonly isCallerGone: () => boolean;
   /** Ends this process immediately, whatever it is waiting for. */
   readonly exit: (code: number) => void;
+  /** Called for each request that gets no response. */
+  readonly onUnreachable?: () => void;
+  /** Set if a resident process began this hook's call so long ago, and failed. */
+  readonly begunAgoMs?: number;
 }
 
 export const systemHost: Host = {
@@ -49,7 +53,7 @@ export const systemHost: Host = {
   exit: (code) => process.exit(code),
   stopSignal: () => {
     const stop = new AbortController();
-    for (const name of ['SIGTERM', 'SIGINT']) process.once(name, () => stop.abort());
+    for (const name of STOP_SIGNALS) process.once(name, () => stop.abort());
     return stop.signal;
   },
 };

@@ -18,13 +18,11 @@ import { shellWord } from '#cli/program/shell-word.js';
 import { replaceByDraft } from '#runtime/files/draft.js';
 import { systemFileSystem } from '#runtime/files/file-system.js';
 import { uuidV7 } from '#runtime/random.js';
+import { PROGRAM_COPY, PROGRAM_LINK } from './file-names.js';
 import type { Host } from './host.js';
 import type { StateDirectory } from './state.js';
 
 const NODE_LINK = 'halod-node';
-const PROGRAM_LINK = 'halod-program';
-/** A global npm package disappears together with its version of Node. */
-const PROGRAM_COPY = 'halod.cjs';
 const SYSTEM_NODES = ['/opt/homebrew/bin/node', '/usr/local/bin/node', '/usr/bin/node'];
 /** Relative to the home directory. An editor's `PATH` often lacks the user's version manager. */
 const MANAGED_NODES = [

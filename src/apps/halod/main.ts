@@ -10,6 +10,7 @@ import { stateOf } from './device-options.js';
 import { block } from './hook/block.js';
 import { hookCommand, plainHookOptions } from './hook/command.js';
 import { type Host, systemHost } from './host.js';
+import type { Unfinished } from './resident/hand-over.js';
 import { TRIAL_OPTIONS, trialOutput } from './setup/trial-output.js';
 
 /** Set by the bundler, because the bundle runs without its package. */
@@ -20,8 +21,8 @@ const SAMPLE = `b=c; cd a && sudo git diff "$b" ~/*.c 2>&1 | head >d; echo "$(ca
 /** A hook has ended without any output, as it does when it allows a call. */
 let isSilent = false;
 
-/** Returns the exit code. */
-export async function run(args: readonly string[]): Promise<number> {
+/** Returns the exit code. `unfinished` is set if a resident process could have had this call. */
+export async function run(args: readonly string[], unfinished?: Unfinished): Promise<number> {
   const version = HALOD_VERSION;
   if (args.join(' ') === 'policy-helper')
     return runManagedOutput({ ...systemHost, version, startDetached });
@@ -32,7 +33,7 @@ export async function run(args: readonly string[]): Promise<number> {
   const given = plainHookOptions(args, process.env);
   if (given === undefined) {
     const { runHalod } = await import('./program.js');
-    return runHalod(args, processConsole(), { version, startDetached });
+    return runHalod(args, processConsole(), { version, startDetached, ...takenBack(unfinished) });
   }
   // Most hooks print nothing and never wait on a timer, so the output streams and the keep-alive
   // handle are created only when needed.
@@ -59,13 +60,39 @@ export async function run(args: readonly string[]): Promise<number> {
     process.exit(EXIT_USAGE);
   });
   try {
-    const host = { ...systemHost, version, startDetached };
-    return await hookCommand(given, console, host, args.slice(1));
+    // A process that cannot reach the server, as in a sandbox, must not answer for other hooks.
+    let startsResident = unfinished !== undefined;
+    const onUnreachable = (): void => {
+      startsResident = false;
+    };
+    const host = { ...systemHost, version, startDetached, onUnreachable, ...takenBack(unfinished) };
+    const exitCode = await hookCommand(given, console, host, args.slice(1));
+    if (startsResident && exitCode === EXIT_DONE) {
+      const { startResident } = await import('./resident/resident.js');
+      startResident(stateOf(given, host).path, host);
+    }
+    return exitCode;
   } finally {
     process.off('beforeExit', keepAlive);
     release();
     isSilent = !hasPrinted;
   }
+}
+
+function takenBack({ input, wasBegun, isCanceled }: Unfinished = {}): Partial<Host> {
+  return {
+    ...(input && { input: () => input }),
+    ...(wasBegun && { begunAgoMs: process.uptime() * 1000 }),
+    ...(isCanceled && { isCallerGone: () => true }),
+  };
+}
+
+export async function runResident(statePath: string, digest: string): Promise<void> {
+  const { Resident } = await import('./resident/resident.js');
+  await Promise.all([import('./hook/hook.js'), compileHook()]);
+  const host = { ...systemHost, version: HALOD_VERSION, startDetached };
+  // A call goes on after its hook is killed, to withdraw its request.
+  await new Resident(statePath, digest, host).run().finally(keepProcessAlive());
 }
 
 /** Skips Node's orderly shutdown, for which the client would wait. Output could be cut off. */

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest, type RequestOptions } from 'node:https';
 import { isIP } from 'node:net';
-import { connect } from 'node:tls';
+import { connect, createSecureContext, type SecureContext } from 'node:tls';
 import { isLoopback } from '#cli/options/option-values.js';
 import { type Console, printable } from '#cli/program/console.js';
 import { UsageError } from '#cli/program/exit-codes.js';
@@ -163,6 +163,7 @@ export class ServerClient {
       return await read(await this.sendTrustingSystem(call, cancel.signal));
     } catch (error) {
       if (error instanceof CallError) throw error;
+      this.host.onUnreachable?.();
       const via = proxy === undefined ? '' : ` through the proxy ${proxy.host}`;
       const start = `cannot reach ${this.url}${via}`;
       if (cancel.signal.aborted) throw new CallError(`${start}: no response in time`, 0, TIMED_OUT);
@@ -254,7 +255,7 @@ export class ServerClient {
     roots: string[] | undefined,
   ): Promise<RequestOptions> {
     const trust = {
-      ca: this.access.ca ?? roots,
+      secureContext: contextOf(this.access.ca ?? roots),
       ...(call.isProgram && { rejectUnauthorized: true }),
     };
     if (this.proxy === undefined) return { agent: false, ...trust };
@@ -299,6 +300,16 @@ export class ServerClient {
     const message = `${this.urlOf(call)} returned ${status}${redirect}${advice}`;
     return new Failure(message, status, '', waitMs);
   }
+}
+
+let lastContext: { readonly text: string; readonly context: SecureContext } | undefined;
+
+/** Parsing the system's certificates takes longer than the rest of a resident process's call. */
+function contextOf(ca: string | string[] | undefined): SecureContext {
+  if (ca === undefined) return createSecureContext();
+  const text = String(ca);
+  if (lastContext?.text !== text) lastContext = { text, context: createSecureContext({ ca }) };
+  return lastContext.context;
 }
 
 /** Other servers have a `code` too. Halos sends it in a problem or in an OAuth error. */

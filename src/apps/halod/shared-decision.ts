@@ -11,6 +11,7 @@ import { join } from 'node:path';
 import { parseObject } from '#runtime/json.js';
 import { delay } from '#runtime/time/clock.js';
 import { isAlive } from './caller.js';
+import { checksum } from './file-names.js';
 import type { Host } from './host.js';
 import type { StateDirectory } from './state.js';
 
@@ -105,11 +106,4 @@ function readEntries<Result>(file: string): Entry<Result>[] {
   } catch {
     return [];
   }
-}
-
-/** FNV-1a. Loading `node:crypto` or `node:zlib` would slow every hook down. */
-function checksum(text: string): number {
-  let sum = 0x811c9dc5;
-  for (let at = 0; at < text.length; at += 1) sum = Math.imul(sum ^ text.charCodeAt(at), 0x1000193);
-  return sum >>> 0;
 }

@@ -24,6 +24,7 @@ import { replaceContent } from '#runtime/files/draft.js';
 import { parseJson } from '#runtime/json.js';
 import { delay } from '#runtime/time/clock.js';
 import { type DirectoryLock, lockDirectory } from '#storage/file/directory/directory-lock.js';
+import { SCRATCH } from './file-names.js';
 import type { Host } from './host.js';
 import type { Posture } from './posture.js';
 
@@ -68,8 +69,6 @@ const KEY = 'device-key.pem';
 /** An empty file, which concurrent hooks can create and remove without the lock. */
 const ALLOWS_OUTAGE = 'hook-allows-outage';
 const FACTS = 'facts.d';
-/** Short-lived files through which concurrent processes coordinate without the lock. */
-const SCRATCH = 'hook-scratch';
 /** Longer than any hook runs. */
 const SCRATCH_MS = 900_000;
 /** The cached profile, and what was written to the clients' files from it. */

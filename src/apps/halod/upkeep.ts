@@ -67,7 +67,13 @@ function caOption(device: Device | undefined): string[] {
   return device?.caFile === undefined ? [] : ['--ca-file', device.caFile];
 }
 
-function startOncePerSlot(name: string, args: string[], state: StateDirectory, host: Host): void {
+/** Throws if another caller has taken the slot. */
+export function startOncePerSlot(
+  name: string,
+  args: string[],
+  state: StateDirectory,
+  host: Host,
+): void {
   const slot = Math.floor(host.clock.wallMs() / SLOT_MS);
   mkdirSync(state.scratchPath, { recursive: true, mode: 0o700 });
   writeFileSync(join(state.scratchPath, `${name}-${slot}`), '', { flag: 'wx', mode: 0o600 });

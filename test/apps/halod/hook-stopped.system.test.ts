@@ -24,6 +24,7 @@ import {
   testWithRelease,
 } from '../server/fixtures/released-build.js';
 import { enrollmentToken, Machine, Network } from './fixtures/machine.js';
+import { Residents } from './fixtures/residents.js';
 
 keepAlive(t);
 
@@ -231,6 +232,32 @@ t.test('a canceled hook withdraws its request, and the call can ask again', asyn
   unread.result.catch(() => undefined);
   unread.child.stdout.destroy();
   await Promise.all([untilWithdrawn(unread.ref), once(unread.child, 'exit')]);
+});
+
+t.test('a resident process withdraws a request, and its death redeems nothing twice', async (t) => {
+  const { machine, network, bash, confirm, startWaiting } = await laptop(t);
+  const residents = await Residents.install(t, machine.path);
+  const run = { program: residents.program };
+  await residents.startBy(() => bash('ls', run));
+  const orphaned = await startWaiting({ ...run, script: '"$@"; exit' });
+  t.strictSame(residents.idle, [], 'the resident process has the call');
+  orphaned.child.kill('SIGKILL');
+  t.match(await orphaned.result, /^deny: .*canceled/);
+  await untilWithdrawn(orphaned.ref);
+
+  for (const command of [PUSH, APPLY]) {
+    const denial = await bash(command);
+    await (command === PUSH ? confirm(denial) : approve(refIn(denial)));
+    const pid = await residents.startBy(() => bash('ls', run));
+    network.fails = (step) => {
+      if (step !== 'response /calls') return false;
+      network.fails = () => false;
+      return process.kill(pid, 'SIGKILL');
+    };
+    const again = await bash(command, run);
+    t.match(again, /^deny: /, command);
+    t.not(refIn(again), refIn(denial), 'it asks again');
+  }
 });
 
 t.test('a hook never allows a command after its Codex turn has ended', async (t) => {

@@ -2,7 +2,8 @@
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { CodingAgent } from '#coding-agents/names.js';
-import { attempt, statsOf } from '../hook/disk.js';
+import { attempt } from '../attempt.js';
+import { statsOf } from '../hook/disk.js';
 
 export const COVERAGE_FOLDER = 'coverage';
 

@@ -2,7 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseObject } from '#runtime/json.js';
-import { attempt } from '../hook/disk.js';
+import { attempt } from '../attempt.js';
 import { textOf } from '../hook/project.js';
 import type { StateDirectory } from '../state.js';
 import { COVERAGE_FOLDER } from './hook-runs.js';

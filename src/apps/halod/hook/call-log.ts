@@ -2,7 +2,7 @@
 import { closeSync, openSync, readSync, statSync } from 'node:fs';
 import type { Table } from '#coding-agents/settings/table.js';
 import { parseObject } from '#runtime/json.js';
-import { attempt } from './disk.js';
+import { attempt } from '../attempt.js';
 
 /** Takes a few milliseconds. The next hook reads the rest. */
 const READ_BYTES_MAX = 4 * 1024 * 1024;

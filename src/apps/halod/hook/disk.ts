@@ -1,7 +1,9 @@
 /** Bounded looks at the file system, which never throw. */
 import { lstatSync, readdirSync, readFileSync, realpathSync, type Stats, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+
 import { encodingOf } from '#runtime/text/decode-text.js';
+import { attempt } from '../attempt.js';
 
 /** For one path, which keeps its search to milliseconds. */
 const ENTRIES_MAX = 2_000;
@@ -109,12 +111,4 @@ export function readText(path: string): string | undefined {
 
 export function realPathOf(path: string): string {
   return attempt(() => realpathSync.native(path)) ?? path;
-}
-
-export function attempt<Result>(work: () => Result): Result | undefined {
-  try {
-    return work();
-  } catch {
-    return undefined;
-  }
 }

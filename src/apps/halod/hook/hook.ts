@@ -60,7 +60,7 @@ export async function runHook(options: HookOptions, console: Console, host: Host
   const fail = (error: Error): number =>
     block(options.client, printable(explanationOf(error)), console, host.platform);
   const giveUp = (): void => host.exit(fail(new Error('it took too long. Try it again.')));
-  const deadline = host.clock.schedule(giveUp, HOOK_MS_MAX);
+  const deadline = host.clock.schedule(giveUp, HOOK_MS_MAX - (host.begunAgoMs ?? 0));
   try {
     const { environment } = console;
     const home = homeOf(environment);
@@ -123,7 +123,7 @@ async function decideUnreadable(
 ): Promise<Partial<HookResult>> {
   const { state, client, home } = source;
   const device = await source.device().catch(() => Promise.reject(cause));
-  const allowsOutage = new SeenKills(state).allowsDuringOutage({ agent: client });
+  const allowsOutage = mayRunUnchecked({ agent: client }, state, host);
   try {
     const requests = new HookRequests(device, state, host);
     const { mode } = await requests.call<{ mode: string }>({ path: '/hooks' }, allowsOutage);
@@ -137,6 +137,15 @@ async function decideUnreadable(
   // The mode can have changed in the meantime.
   if (result.decision !== 'deny' && result.onOutage !== undefined && !result.observed) throw cause;
   return result;
+}
+
+/** A call that a resident process began may have been denied, so no outage allows it. */
+function mayRunUnchecked(
+  call: HookBody | Pick<HookBody, 'agent'>,
+  state: StateDirectory,
+  host: Host,
+): boolean {
+  return host.begunAgoMs === undefined && new SeenKills(state).allowsDuringOutage(call);
 }
 
 function isDeviceRejected(error: unknown): boolean {
@@ -189,7 +198,7 @@ class Hook {
     const deadlineMs = startMs + waitMs;
     // Before the first call, so that a signal during it cannot leave a request behind.
     const stop = waitMs > 0 ? this.host.stopSignal() : undefined;
-    const allowsOutage = new SeenKills(this.state).allowsDuringOutage(this.body);
+    const allowsOutage = mayRunUnchecked(this.body, this.state, this.host);
     let result: Partial<HookResult>;
     try {
       result = await this.send(allowsOutage ? startMs + ALLOWED_OUTAGE_MS : Infinity);

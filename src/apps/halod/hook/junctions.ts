@@ -3,7 +3,8 @@ import { readdirSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { isWithin } from '#coding-agents/hooks/places.js';
 import { systemClock } from '#runtime/time/clock.js';
-import { attempt, realPathOf, Search, statsOf } from './disk.js';
+import { attempt } from '../attempt.js';
+import { realPathOf, Search, statsOf } from './disk.js';
 
 /** For all paths of one tool call together. */
 const DEADLINE_MS = 3_000;

@@ -2,7 +2,8 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
 import { isWithin } from '#coding-agents/hooks/places.js';
-import { attempt, realPathOf } from './disk.js';
+import { attempt } from '../attempt.js';
+import { realPathOf } from './disk.js';
 
 /** `HEAD`, `commondir` and a worktree's `.git` each hold one path. */
 const FILE_BYTES_MAX = 8 * 1024;

@@ -8,8 +8,9 @@ import { join } from 'node:path';
 import type { RunningCall, SessionSource, Timeline } from '#coding-agents/parts/hook.js';
 import { parseObject } from '#runtime/json.js';
 import { type Clock, systemClock } from '#runtime/time/clock.js';
+import { attempt } from '../attempt.js';
 import { type LogExcerpt, logSize, readLog } from './call-log.js';
-import { attempt, statsOf } from './disk.js';
+import { statsOf } from './disk.js';
 import { textOf } from './project.js';
 import { nameOf, writeNote } from './session-folders.js';
 

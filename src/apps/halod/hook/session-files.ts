@@ -6,7 +6,7 @@
 import { readdirSync, readFileSync, rmSync, type Stats } from 'node:fs';
 import { join } from 'node:path';
 import { fromJson } from '#runtime/json.js';
-import { attempt } from './disk.js';
+import { attempt } from '../attempt.js';
 import { hasHappened, type Replacement, replacementOf } from './replacement.js';
 import { nameOf, writeNote } from './session-folders.js';
 

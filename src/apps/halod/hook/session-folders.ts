@@ -3,7 +3,8 @@ import { hash } from 'node:crypto';
 import { mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { systemClock } from '#runtime/time/clock.js';
-import { attempt, statsOf } from './disk.js';
+import { attempt } from '../attempt.js';
+import { statsOf } from './disk.js';
 
 /** As long as clients keep a session that can be resumed. */
 const KEPT_MS = 30 * 86_400_000;

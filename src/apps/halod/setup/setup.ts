@@ -15,6 +15,7 @@ import type { Device } from '../device.js';
 import { homeOf } from '../home.js';
 import type { Host } from '../host.js';
 import { installLauncher } from '../launcher.js';
+import { ResidentSockets } from '../resident/sockets.js';
 import { overridesOf } from '../status/overrides.js';
 import { programCommand } from '../update/installation.js';
 import type { Workload } from '../workload.js';
@@ -179,6 +180,7 @@ export async function undo(setup: Setup): Promise<void> {
     setup.host.random,
     await replacementOf(setup),
   );
+  new ResidentSockets(setup.state.path).remove();
   const lines = files.map((file) => `${existsSync(file) ? 'Restored' : 'Removed'} ${file}`);
   print(setup.console, files.length === 0 ? ['Nothing to undo.'] : [...lines, leavingNotice]);
 }

@@ -1,0 +1,138 @@
+/**
+ * Hands a hook's call to an idle resident process. This runs before the rest of `halod` is
+ * compiled, and every import adds to each tool call.
+ */
+import { connect, type Socket } from 'node:net';
+import { PassThrough, type Readable } from 'node:stream';
+import { withSocketPath } from '#runtime/files/socket-path.js';
+import { attempt } from '../attempt.js';
+import { isCallerGone, STOP_SIGNALS } from '../caller.js';
+import { type Call, exchangeLines, type FromHook, type FromResident } from './protocol.js';
+import { ResidentSockets, surroundingsOf } from './sockets.js';
+
+/** An idle process needs a millisecond, unless it was swapped out or the machine is overloaded. */
+const GREETING_MS_MAX = 1_000;
+/** A process sends no heartbeat while it inspects files, which takes at most five seconds. */
+const SILENCE_MS_MAX = 8_000;
+
+/** A resident process has decided the call. */
+export interface Finished {
+  readonly exitCode: number;
+  readonly hasPrinted: boolean;
+}
+
+/** The hook must decide the call itself. */
+export interface Unfinished {
+  /** Replaces standard input, of which some was read. */
+  readonly input?: Readable;
+  /** The server may have decided the call already. */
+  readonly wasBegun?: boolean;
+  readonly isCanceled?: boolean;
+}
+
+export async function handOver(statePath: string, digest: string): Promise<Finished | Unfinished> {
+  const sockets = new ResidentSockets(statePath);
+  const directory = attempt(() => process.cwd());
+  const surroundings = attempt(() => surroundingsOf(digest));
+  if (directory === undefined || surroundings === undefined || !sockets.isPrivate) return {};
+  const call = { args: process.argv.slice(1), directory, environment: process.env };
+  for (const name of sockets.names(surroundings)) {
+    const socket = attempt(() => withSocketPath(sockets.folder, name, connect));
+    if (socket === undefined) break;
+    const outcome = await new Handover(socket, surroundings, call).outcome;
+    if (typeof outcome === 'object') return outcome;
+    if (outcome === 'dead') sockets.remove([name]);
+  }
+  return {};
+}
+
+/** `taken`: another hook was quicker. */
+type Outcome = Finished | Unfinished | 'taken' | 'dead';
+
+class Handover {
+  readonly outcome: Promise<Outcome>;
+  private settle: (outcome: Outcome) => void = () => undefined;
+  private readonly send: (message: FromHook) => void;
+  /** Of the resident process, once it has the call. */
+  private pid: number | undefined;
+  private readonly chunks: Buffer[] = [];
+  private hasPrinted = false;
+  private isCanceled = false;
+
+  constructor(
+    private readonly socket: Socket,
+    private readonly surroundings: string,
+    private readonly call: Call,
+  ) {
+    this.outcome = new Promise((resolve) => {
+      this.settle = resolve;
+    });
+    this.send = exchangeLines(socket, (message: FromResident) => this.receive(message));
+    socket.setTimeout(GREETING_MS_MAX).on('timeout', () => {
+      // Otherwise it could wake up later, and use the approval that this hook waits for.
+      const { pid } = this;
+      if (pid !== undefined) attempt(() => process.kill(pid, 'SIGKILL'));
+      this.giveUp('dead');
+    });
+    socket.on('close', () => {
+      const error: NodeJS.ErrnoException | null = socket.errored;
+      this.giveUp(error?.code === 'ECONNREFUSED' ? 'dead' : 'taken');
+    });
+  }
+
+  private readonly cancel = (): void => {
+    this.isCanceled = true;
+    this.send({ isCanceled: true });
+  };
+
+  private readonly forward = (chunk: Buffer): void => {
+    this.chunks.push(chunk);
+    this.send({ input: chunk.toString('base64') });
+  };
+
+  private receive({ greeting, isDeclined, out, err, exitCode }: FromResident): void {
+    if (this.pid === undefined) {
+      if (greeting?.surroundings === this.surroundings) this.begin(greeting.pid);
+      else this.end('taken');
+      return;
+    }
+    if (out) this.print(process.stdout, out);
+    if (err) this.print(process.stderr, err);
+    if (isDeclined) this.takeBack(false);
+    else if (exitCode !== undefined) this.end({ exitCode, hasPrinted: this.hasPrinted });
+    else if (!this.isCanceled && isCallerGone()) this.cancel();
+  }
+
+  private begin(pid: number): void {
+    this.pid = pid;
+    this.send({ call: this.call });
+    this.socket.setTimeout(SILENCE_MS_MAX);
+    for (const name of STOP_SIGNALS) process.once(name, this.cancel);
+    const onEnd = (): void => this.send({ hasInputEnded: true });
+    process.stdin.on('data', this.forward).on('end', onEnd).on('error', onEnd);
+  }
+
+  /** An unhandled error would end the hook with an exit code that lets the tool run. */
+  private print(stream: NodeJS.WriteStream, text: string): void {
+    this.hasPrinted = true;
+    stream.on('error', this.cancel).write(text);
+  }
+
+  private giveUp(beforeGreeting: 'taken' | 'dead'): void {
+    if (this.pid === undefined) this.end(beforeGreeting);
+    else this.takeBack(true);
+  }
+
+  private takeBack(wasBegun: boolean): void {
+    for (const name of STOP_SIGNALS) process.off(name, this.cancel);
+    const input = new PassThrough().on('close', () => process.stdin.destroy());
+    for (const chunk of this.chunks) input.write(chunk);
+    process.stdin.off('data', this.forward).pipe(input);
+    this.end({ input, wasBegun, isCanceled: this.isCanceled });
+  }
+
+  private end(outcome: Outcome): void {
+    this.socket.removeAllListeners('close').destroy();
+    this.settle(outcome);
+  }
+}

@@ -1,0 +1,96 @@
+/**
+ * `halod hook-resident`: a process that keeps the hook's code warm. It serves one call at a time,
+ * and listens only while it is idle, so no call ever waits for another.
+ */
+import { existsSync, statSync } from 'node:fs';
+import { createServer, type Socket } from 'node:net';
+import { join } from 'node:path';
+import { withSocketPath } from '#runtime/files/socket-path.js';
+import { repeat } from '#runtime/time/clock.js';
+import { attempt } from '../attempt.js';
+import { spawnDetached } from '../detach.js';
+import { statsOf } from '../hook/disk.js';
+import type { Host } from '../host.js';
+import { StateDirectory } from '../state.js';
+import { startOncePerSlot } from '../upkeep.js';
+import { serveCall } from './serve-call.js';
+import { ResidentSockets, startupVariables, surroundingsOf } from './sockets.js';
+
+/** Outlasts the usual pauses of a session, and ends before the scratch folder is swept. */
+const IDLE_MS_MAX = 600_000;
+/** Enough for an agent's parallel tool calls. Further hooks decide their own. */
+const IDLE_PROCESSES_MAX = 3;
+const CHECK_MS = 1_000;
+
+/** The process gets none of this hook's directory or secrets. Never throws. */
+export function startResident(statePath: string, host: Host): void {
+  const program = [process.execPath, ...process.execArgv, host.args[0] ?? ''];
+  const startDetached = (args: readonly string[]): void =>
+    spawnDetached([...program, ...args], { cwd: '/', env: startupVariables() });
+  if (!hasRoom(new ResidentSockets(statePath), host)) return;
+  const state = new StateDirectory(statePath, host);
+  attempt(() => startOncePerSlot('resident', ['hook-resident'], state, { ...host, startDetached }));
+}
+
+export class Resident {
+  private readonly sockets: ResidentSockets;
+  private readonly surroundings: string;
+  private readonly programChangedMs: number | undefined;
+
+  constructor(
+    statePath: string,
+    digest: string,
+    private readonly host: Host,
+  ) {
+    this.sockets = new ResidentSockets(statePath);
+    this.surroundings = surroundingsOf(digest);
+    this.programChangedMs = this.readProgramChangedMs();
+  }
+
+  /** Resolves when this process should end. */
+  async run(): Promise<void> {
+    // The cause may be this process's own, such as the resolver settings of an earlier network.
+    let isCutOff = false;
+    const onUnreachable = (): void => {
+      isCutOff = true;
+    };
+    while (!isCutOff && this.sockets.isPrivate && hasRoom(this.sockets, this.host)) {
+      const socket = await this.nextHook();
+      if (socket === undefined) return;
+      await serveCall(socket, this.surroundings, { ...this.host, onUnreachable });
+    }
+  }
+
+  private nextHook(): Promise<Socket | undefined> {
+    const { sockets, host } = this;
+    const name = sockets.ownName(this.surroundings);
+    // The wall clock also counts the time that the machine sleeps.
+    const sinceMs = host.clock.wallMs();
+    const isWanted = (): boolean =>
+      Math.abs(host.clock.wallMs() - sinceMs) < IDLE_MS_MAX &&
+      existsSync(join(sockets.folder, name)) &&
+      this.readProgramChangedMs() === this.programChangedMs;
+    return new Promise((resolve) => {
+      const end = (socket?: Socket): void => {
+        check.cancel();
+        sockets.remove([name]);
+        server.close();
+        resolve(socket);
+      };
+      const check = repeat(host.clock, CHECK_MS, () => (isWanted() ? undefined : end()));
+      const server = createServer(end).on('error', () => end());
+      withSocketPath(sockets.folder, name, (path) => server.listen(path));
+    });
+  }
+
+  private readProgramChangedMs(): number | undefined {
+    return attempt(() => statSync(this.host.args[0] ?? '').ctimeMs);
+  }
+}
+
+/** An older socket was left by a process that was killed. */
+function hasRoom(sockets: ResidentSockets, { clock }: Host): boolean {
+  const isRecent = (name: string): boolean =>
+    clock.wallMs() - (statsOf(join(sockets.folder, name))?.mtimeMs ?? 0) < IDLE_MS_MAX;
+  return sockets.names().filter(isRecent).length < IDLE_PROCESSES_MAX;
+}

@@ -1,0 +1,107 @@
+/** Runs the hook in a resident process, with the environment and directory of the hook's own. */
+import type { Socket } from 'node:net';
+import { PassThrough } from 'node:stream';
+import { repeat } from '#runtime/time/clock.js';
+import { hookCommand, plainHookOptions } from '../hook/command.js';
+import type { Host } from '../host.js';
+import {
+  type Call,
+  exchangeLines,
+  type FromHook,
+  type FromResident,
+  HEARTBEAT_MS,
+} from './protocol.js';
+
+/** A hook sends its call right after the greeting. */
+const CALL_ARRIVES_MS_MAX = 10_000;
+
+/** If this rejects, the process must end, and the hook then takes the call back. */
+export async function serveCall(socket: Socket, surroundings: string, host: Host): Promise<void> {
+  const hook = new HookProcess(socket, host);
+  hook.send({ greeting: { pid: process.pid, surroundings } });
+  const call = await hook.call;
+  if (call === undefined) return;
+  const heartbeat = repeat(host.clock, HEARTBEAT_MS, () => hook.send({}));
+  const own = { directory: '/', environment: { ...process.env } };
+  const given = plainHookOptions(call.args.slice(1), call.environment);
+  if (given !== undefined && adopt(call)) {
+    const exitCode = await hookCommand(given, hook.console, hook.hostOf(call), call.args.slice(2));
+    hook.send({ exitCode });
+  } else hook.send({ isDeclined: true });
+  heartbeat.cancel();
+  socket.end();
+  adopt(own);
+}
+
+/** False if this process may not enter the directory. */
+function adopt({ directory, environment }: Omit<Call, 'args'>): boolean {
+  try {
+    process.chdir(directory);
+  } catch {
+    return false;
+  }
+  for (const name of Object.keys(process.env)) delete process.env[name];
+  Object.assign(process.env, environment);
+  return true;
+}
+
+/** The input, output and signals of the process at the other end of a socket. */
+class HookProcess {
+  /** Undefined if the hook has given up. */
+  readonly call: Promise<Call | undefined>;
+  readonly console = {
+    environment: process.env,
+    out: (text: string) => this.print('out', text),
+    err: (text: string) => this.print('err', text),
+  };
+  private readonly input = new PassThrough();
+  private readonly canceled = new AbortController();
+  private unsent: Pick<FromResident, 'out' | 'err'> | undefined;
+  private write: (message: FromResident) => void = () => undefined;
+
+  constructor(
+    socket: Socket,
+    private readonly host: Host,
+  ) {
+    const late = host.clock.schedule(() => socket.destroy(), CALL_ARRIVES_MS_MAX);
+    this.call = new Promise<Call | undefined>((resolve) => {
+      this.write = exchangeLines(socket, ({ call, input, hasInputEnded, isCanceled }: FromHook) => {
+        if (call !== undefined) resolve(call);
+        if (input !== undefined) this.input.write(input, 'base64');
+        if (hasInputEnded) this.input.end();
+        if (isCanceled) this.canceled.abort();
+      });
+      socket.on('close', () => {
+        this.canceled.abort();
+        this.input.destroy();
+        resolve(undefined);
+      });
+    }).finally(() => late.cancel());
+  }
+
+  hostOf({ args }: Call): Host {
+    const { signal } = this.canceled;
+    return {
+      ...this.host,
+      args,
+      input: () => this.input,
+      stopSignal: () => signal,
+      isCallerGone: () => signal.aborted,
+      exit: (exitCode) => {
+        this.send({ exitCode });
+        this.host.exit(exitCode);
+      },
+    };
+  }
+
+  send(message: FromResident): void {
+    this.write({ ...this.unsent, ...message });
+    this.unsent = undefined;
+  }
+
+  /** A result and its exit code are produced in one turn, and so they are sent together. */
+  private print(stream: 'out' | 'err', text: string): void {
+    this.unsent = { ...this.unsent, [stream]: (this.unsent?.[stream] ?? '') + text };
+    this.host.clock.afterTurn(() => this.unsent && this.send({}));
+  }
+}
