@@ -32,6 +32,9 @@ const GENERATION_MAX = 32_768;
  */
 const GENERATION_LENGTH_MAX = 8_000_000;
 
+/** A renewal may take this much longer than the previous one before requests wait for it. */
+const RENEWAL_MARGIN_MS = 2;
+
 export interface AuthenticatingActor {
   /** Responds with the output of `packAuthentication`, or a failure. */
   authenticate(digest: string, sink: ResponseSink): void;
@@ -51,10 +54,12 @@ export interface PendingAuthentication extends ResponseSink {
 export class CredentialCache<Answer> {
   private view = '';
   private revision: SharedRevision | undefined;
-  /** On the monotonic clock. The read lease is renewed once half of it has passed. */
+  /** On the monotonic clock. */
   private renewFromMs = 0;
   private leasedUntilMs = 0;
   private isRenewing = false;
+  /** How long before its end the read lease is renewed, but not before half of it has passed. */
+  private renewalLeadMs = Number.POSITIVE_INFINITY;
   private young = new Map<string, Answer>();
   private old = new Map<string, Answer>();
   private youngLength = 0;
@@ -81,16 +86,18 @@ export class CredentialCache<Answer> {
     if (this.leasedUntilMs === 0) return false;
     const nowMs = this.clock.monotonicMs();
     if (nowMs >= this.leasedUntilMs) return false;
-    if (nowMs >= this.renewFromMs && !this.isRenewing) this.renew();
+    if (nowMs >= this.renewFromMs && !this.isRenewing) this.renew(nowMs);
     return true;
   }
 
   /** Renews the read lease before it expires, so that no request waits for it. */
-  private renew(): void {
+  private renew(startMs: number): void {
     this.isRenewing = true;
     this.actor.stillAllowed(undefined, {
       answered: (answer, freshSinceMs) => {
         this.isRenewing = false;
+        // Each renewal is a query, so a quick database is asked later, and thus less often.
+        this.renewalLeadMs = this.clock.monotonicMs() - startMs + RENEWAL_MARGIN_MS;
         if (!isFailure(answer)) this.confirm(answer as StillAllowed, freshSinceMs);
       },
     });
@@ -173,7 +180,7 @@ export class CredentialCache<Answer> {
       return false;
     }
     this.revision = revision;
-    this.renewFromMs = freshSinceMs + leaseMs / 2;
+    this.renewFromMs = freshSinceMs + leaseMs - Math.min(this.renewalLeadMs, leaseMs / 2);
     this.leasedUntilMs = freshSinceMs + leaseMs;
     return true;
   }

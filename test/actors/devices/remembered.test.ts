@@ -192,6 +192,18 @@ t.test('during a read lease, the actor is called only to renew it', (t) => {
   t.equal(cache.now('d'), `${device}ann`, 'the lease starts at the request');
   nowMs = since + 20;
   t.equal(cache.now('d'), undefined);
+  answered(true, confirmation);
+  nowMs += 11;
+  cache.now('d');
+  calls.splice(0).at(-1)?.sink.answered(confirmation, nowMs);
+  for (const [laterMs, renewals] of [
+    [17, 0],
+    [1, 1],
+  ] as const) {
+    nowMs += laterMs;
+    cache.now('d');
+    t.equal(calls.length, renewals, 'after a quick renewal, the next is shortly before the end');
+  }
   answered(true, { ...confirmation, leaseMs: 0 });
   t.equal(cache.now('d'), undefined, 'storage grants no lease');
   t.end();
