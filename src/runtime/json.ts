@@ -62,8 +62,18 @@ function objectsIn(value: unknown): Record<string, unknown>[] {
   return objects;
 }
 
+/** Runs for nearly every model request, so it builds no lists of objects or keys. */
 function hasKeyWithBackslash(value: unknown): boolean {
-  return objectsIn(value).some((object) => Object.keys(object).some((key) => key.includes('\\')));
+  const open = [value];
+  for (let next = open.pop(); next !== undefined; next = open.pop()) {
+    if (Array.isArray(next)) for (const item of next) open.push(item);
+    if (!isRecord(next)) continue;
+    for (const key in next) {
+      if (key.includes('\\')) return true;
+      if (typeof next[key] === 'object') open.push(next[key]);
+    }
+  }
+  return false;
 }
 
 /** Parses valid JSON with a placeholder for each key, and then puts the keys back. */

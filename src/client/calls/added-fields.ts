@@ -33,12 +33,15 @@ export const ORIGIN_FIELDS = added('hasOrigins', '+', ['repository', 'client', '
 /** Newest first. */
 export const ADDED_FIELDS = [RULE_FIELDS, BILLING_FIELDS, ORIGIN_FIELDS];
 
-/** The record without these fields, and the fields that it had. */
+/** The record without these fields, and the fields that it had. Both are only for serializing. */
 export function splitRecord(record: object, { names }: AddedFields): [rest: object, added: object] {
-  const rest: Record<string, unknown> = {};
+  const rest: Record<string, unknown> = { ...record };
   const fields: Record<string, unknown> = {};
-  for (const [name, value] of Object.entries(record)) {
-    (names.includes(name) ? fields : rest)[name] = value;
+  for (const name of names) {
+    if (rest[name] === undefined) continue;
+    fields[name] = rest[name];
+    // Deleting a field would make the object several times as slow to serialize.
+    rest[name] = undefined;
   }
   return [rest, fields];
 }
