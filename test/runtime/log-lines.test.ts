@@ -45,6 +45,7 @@ t.test('lines are buffered intact and in order for a stalled reader', async (t) 
   const { lines, counts } = open(reader);
   reader.room = 4;
   for (const line of ['first\n', 'second\n', 'third\n']) lines.write(line);
+  lines.send();
   t.equal(reader.text, 'firs', 'only what fit');
   reader.room = 5;
   await until(() => reader.room === 0);
@@ -52,6 +53,18 @@ t.test('lines are buffered intact and in order for a stalled reader', async (t) 
   await until(() => reader.text.endsWith('third\n'));
   t.equal(reader.text, 'first\nsecond\nthird\n');
   t.strictSame(counts, { dropped: 0, reported: [] });
+});
+
+t.test('the lines of one turn share writes that a pipe takes whole', async (t) => {
+  const sizes: number[] = [];
+  const writeNow = ({ length }: Uint8Array): number => {
+    sizes.push(length);
+    return length;
+  };
+  const lines = new LogLines(systemClock, () => undefined, undefined, writeNow);
+  for (let count = 0; count < 10; count += 1) lines.write(`${'x'.repeat(999)}\n`);
+  await Promise.resolve();
+  t.strictSame(sizes, [4_000, 4_000, 2_000]);
 });
 
 t.test('lines beyond one mebibyte are dropped, counted and reported', async (t) => {
@@ -65,6 +78,7 @@ t.test('lines beyond one mebibyte are dropped, counted and reported', async (t) 
   t.strictSame(counts, { dropped: 6, reported: [6] });
   t.equal(reader.text.length, 1_048_576);
   lines.write('again\n');
+  lines.send();
   t.match(reader.text, /again\n$/, 'writing resumes');
 });
 
@@ -73,6 +87,7 @@ t.test('a closed reader loses the lines but causes no other failure', async (t) 
   const { lines, counts } = open(reader);
   reader.error = 'EPIPE';
   for (let count = 0; count < 3; count += 1) lines.write('lost\n');
+  lines.send();
   t.strictSame(counts, { dropped: 3, reported: [] });
 });
 

@@ -43,16 +43,14 @@ import { isAnotherChain, requirePublished } from './verification/published.js';
 import { isChanged } from './verification/record-checks.js';
 import { LogVerification } from './verification/verification.js';
 import { acceptLosses } from './writing/accept-loss.js';
+import { DrainPace } from './writing/drain-pace.js';
 import { ReplicaAuditor } from './writing/replica-auditor.js';
 import { settle } from './writing/settle.js';
 import { Statements } from './writing/statements.js';
 
 /** The tick interval. Each tick also chains the events that other processes enqueued. */
 const TICK_MS = 2_000;
-/**
- * How often to check for events that this process enqueued. The latency target is 20 to 50 ms, and
- * fewer drains cost less per event.
- */
+/** How often to check for events that this process enqueued. Under load, `DrainPace` skips some. */
 const WAKE_MS = 50;
 /** Bounds the final drain at shutdown. Another replica or the next start chains the rest. */
 const LAST_DRAIN_MAX_MS = 2_000;
@@ -83,6 +81,7 @@ class AuditChainer implements ActorHandlers {
   private readonly checkedReads: CheckedReads;
   private wake: Timer | undefined;
   private seen = 0;
+  private readonly pace = new DrainPace();
   private draining: Promise<void> | undefined;
   private readonly known = new AuditState();
   /** The head hash at which this replica was last confirmed to have the current signing key. */
@@ -261,6 +260,7 @@ class AuditChainer implements ActorHandlers {
   private async drainIfEnqueued(): Promise<void> {
     const enqueued = this.environment.chaining.enqueued();
     if (enqueued === this.seen || this.closed) return;
+    if (!this.pace.isDue(this.environment.clock.monotonicMs())) return;
     this.seen = enqueued;
     await this.drain().catch((error: unknown) => this.reportFailure(error));
   }
@@ -275,15 +275,19 @@ class AuditChainer implements ActorHandlers {
   }
 
   private async drainAll(): Promise<void> {
+    const startMs = this.environment.clock.monotonicMs();
     await this.requirePublished();
+    let events = 0;
     for (;;) {
       const result = await this.chain.drain(DRAIN_BATCH_MAX);
       if (result.kind === 'busy') break;
+      events += result.events;
       this.known.head = result.head;
       this.known.chained(result.events);
       await this.statements.checkpointIfDue();
       if (result.events < DRAIN_BATCH_MAX) break;
     }
+    if (events > 0) this.pace.drained(events, startMs);
     this.known.stopped = '';
   }
 

@@ -78,6 +78,7 @@ const makeDecision = defineRoute({
   path: '/api/v1/decisions',
   callers: ['gateway', 'device', 'admin'],
   verifiesGatewayToken: true,
+  returnsRef: true,
   body: {
     struct: requestShape,
     example: {

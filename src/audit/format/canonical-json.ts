@@ -55,10 +55,17 @@ function textOfObject(value: object, depthMax: number): string {
   return `{${text}}`;
 }
 
-/** Sorts by UTF-16 code units (RFC 8785 §3.2.3). Keys parsed from canonical text need no sort. */
+/** For so few keys, an insertion sort takes less time than `sort` needs to start. */
+const INSERTED_MAX = 16;
+
+/** Sorts by UTF-16 code units (RFC 8785 §3.2.3). */
 function inOrder(names: string[]): string[] {
+  if (names.length > INSERTED_MAX) return names.sort();
   for (let at = 1; at < names.length; at += 1) {
-    if ((names[at] as string) < (names[at - 1] as string)) return names.sort();
+    const name = names[at] as string;
+    let to = at;
+    for (; to > 0 && name < (names[to - 1] as string); to -= 1) names[to] = names[to - 1] as string;
+    names[to] = name;
   }
   return names;
 }

@@ -123,7 +123,14 @@ export function decodeEvent(text: string): EventParts {
     throw new CodedError('evidence_unreadable', message, { cause });
   }
   if (pieces.join('') !== text) throw unreadable('it is not in canonical form');
-  return { ref, kind, at, pieces };
+  // Unlike a slice of the text, a concatenated string would be assembled again for each use.
+  let end = 0;
+  const sliceFor = ({ length }: string): string => {
+    end += length;
+    return text.slice(end - length, end);
+  };
+  const [begin, ownData, ...rest] = pieces;
+  return { ref, kind, at, pieces: [sliceFor(begin), sliceFor(ownData), ...rest] };
 }
 
 /**

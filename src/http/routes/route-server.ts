@@ -184,7 +184,7 @@ export class RouteServer {
 
   private contextOf(call: RouteCall): RouteContext {
     const { context } = this.options;
-    if (!reportsAuditRef(call.route)) return context;
+    if (call.route.returnsRef || !reportsAuditRef(call.route)) return context;
     const ask = askWithRefs(context.ask, (ref) => {
       call.auditRef ??= ref;
     });

@@ -137,6 +137,8 @@ export interface Route {
    * `token_unknown`. A cached gateway then needs no separate lookup.
    */
   readonly verifiesGatewayToken?: boolean;
+  /** Every result has its audit `ref`, so the handler's writes need not be watched for one. */
+  readonly returnsRef?: boolean;
   /** The response grants nothing, so it is sent however long ago the token was verified. */
   readonly isReceipt?: true;
   /** For routes called once per agent action. Successes are logged only with `logAllowed`. */

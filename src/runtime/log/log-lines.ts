@@ -18,6 +18,8 @@ export type OnDropped = (lines: number) => void;
 
 /** The buffer limit per thread: seconds of access log, and small compared with the heap. */
 const WAITING_BYTES_MAX = 1_048_576;
+/** Linux writes this much to a pipe at once or not at all, so threads' lines cannot interleave. */
+const JOINED_BYTES_MAX = 4_096;
 /** The retry interval while the reader is stalled. */
 const RETRY_MS = 20;
 /** How long an exiting process waits for the reader to take the last lines. */
@@ -39,16 +41,25 @@ export class LogLines {
     private readonly writeNow: WriteNow = (bytes) => writeSync(1, bytes),
   ) {}
 
-  /** `line` includes its newline. Never throws. */
+  /**
+   * `line` includes its newline. It is written in a microtask, so that the lines of a batch of
+   * requests share a system call. Never throws.
+   */
   write(line: string): void {
     const bytes = Buffer.from(line);
+    if (this.waitingBytes + bytes.length > JOINED_BYTES_MAX) this.send();
     if (this.waitingBytes + bytes.length > WAITING_BYTES_MAX) {
       this.dropped += 1;
       this.countDropped();
       return;
     }
+    if (this.waiting.length === 0) queueMicrotask(() => this.send());
     this.waiting.push(bytes);
     this.waitingBytes += bytes.length;
+  }
+
+  /** Writes the waiting lines now, unless the reader is stalled. */
+  send(): void {
     if (this.timer === undefined) this.pump();
   }
 
@@ -67,7 +78,7 @@ export class LogLines {
     this.timer?.cancel();
     this.timer = undefined;
     while (this.waiting.length > 0) {
-      if (!this.writeFirst()) {
+      if (!this.writeSome()) {
         this.retryLater();
         return;
       }
@@ -79,20 +90,21 @@ export class LogLines {
   }
 
   /** Returns false if the pipe is full. */
-  private writeFirst(): boolean {
-    const first = this.waiting[0] ?? new Uint8Array();
+  private writeSome(): boolean {
+    const count = this.waitingBytes <= JOINED_BYTES_MAX ? this.waiting.length : 1;
+    const bytes = Buffer.concat(this.waiting.slice(0, count));
     let written: number;
     try {
-      written = this.writeNow(first);
+      written = this.writeNow(bytes);
     } catch (error) {
       if (isFull(error)) return false;
       // The reader is gone, or its disk is full. An error line would be lost too.
-      this.countDropped();
-      written = first.length;
+      for (let line = 0; line < count; line += 1) this.countDropped();
+      written = bytes.length;
     }
     this.waitingBytes -= written;
-    if (written === first.length) this.waiting.shift();
-    else this.waiting[0] = first.subarray(written);
+    this.waiting.splice(0, count);
+    if (written < bytes.length) this.waiting.unshift(bytes.subarray(written));
     return true;
   }
 

@@ -47,8 +47,14 @@ export function openLog(name: string, level: string): Log {
   const terminal = { write: (line: string) => lines.write(terminalLine(line)) };
   // Checks descriptor 1, because `process.stdout` of a worker thread is never a terminal.
   const logger = pino(options, isatty(1) ? terminal : lines);
-  const warnings = new RepeatLimit(systemClock, (fields, message) => logger.warn(fields, message));
-  const errors = new RepeatLimit(systemClock, (fields, message) => logger.error(fields, message));
+  // Written immediately, because the thread may be about to end.
+  const urgent = (name: 'warn' | 'error'): RepeatLimit =>
+    new RepeatLimit(systemClock, (fields, message) => {
+      logger[name](fields, message);
+      lines.send();
+    });
+  const warnings = urgent('warn');
+  const errors = urgent('error');
   process.on('exit', () => {
     for (const pending of [warnings, errors, lines]) pending.flush();
   });

@@ -122,7 +122,7 @@ t.test('a server signs a small batch without a worker, and a large one on worker
   const data = { signingKeyPem: pems[0], checkpointFile: '', shared: new Int32Array(2), replica };
   const { store, close } = threadEvidence(data, optionsOf(one, 7));
   await close();
-  const events = queued(one, eventsOf(optionsOf(one, 3), 50));
+  const events = queued(one, eventsOf(optionsOf(one, 3), 100));
   const few = events.slice(0, 5);
   t.strictSame(
     await store.linker?.link(EMPTY, few),

@@ -39,8 +39,8 @@ export interface ThreadEvidenceData {
  * Signing and verification are short tasks. More workers would only take CPU from other threads.
  */
 const WORKERS_MAX = 2;
-/** About 0.5 ms of signing. A smaller batch is not worth sending to a worker. */
-const SIGNING_BATCH_MIN = 20;
+/** A few milliseconds of signing. A smaller batch is not worth sending to a worker. */
+const SIGNING_BATCH_MIN = 64;
 
 export interface ThreadEvidence {
   readonly recorder: EvidenceRecorder;
@@ -88,7 +88,7 @@ export function threadEvidence(
  */
 async function signBatch(pool: CpuPool, { hashes, ...key }: SignBatch): Promise<Uint8Array[]> {
   if (hashes.length < SIGNING_BATCH_MIN) return signaturesIn(signHashes({ ...key, hashes }));
-  const each = Math.max(SIGNING_BATCH_MIN, Math.ceil(hashes.length / WORKERS_MAX));
+  const each = Math.ceil(hashes.length / WORKERS_MAX);
   const parts: Promise<Uint8Array>[] = [];
   for (let first = 0; first < hashes.length; first += each) {
     const batch = { ...key, hashes: hashes.slice(first, first + each) };

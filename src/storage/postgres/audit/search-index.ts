@@ -18,8 +18,8 @@ import { lines, linesOf } from '../lines.js';
 import { type Order, paged, readHead, readRecords } from './pages.js';
 
 export const BLOCK_RECORDS = 1_000;
-/** Records indexed per step: about a millisecond of a shared thread. */
-const STEP_RECORDS = 64;
+/** Records indexed per step: a few milliseconds of a shared thread. */
+const STEP_RECORDS = 250;
 /** The step limit of one search. Each step takes a few milliseconds. */
 const SEARCH_STEPS_MAX = 20;
 /** Unindexed records scanned per step. */
@@ -229,31 +229,32 @@ class EvidenceIndex {
 class BlockMarks {
   /** Mark 0 has an empty list, which stands for every record. */
   private readonly numbers = new Map<number, number[]>([[0, []]]);
-  private readonly times: string[] = [];
+  private readonly times: number[] = [];
   private last: ChainedRecord | undefined;
 
   add(record: ChainedRecord): void {
     this.last = record;
     const found = marksOf(record.text);
     if (found === undefined) return;
-    this.times.push(timeText(found.atMs));
+    this.times.push(found.atMs);
     const [kind, principal, decision] = found.marks;
     for (const mark of new Set([kind, principal, decision, principal + decision])) {
       if (mark === '') continue;
-      const numbers = this.numbers.get(indexNumber(mark)) ?? [];
+      const key = indexNumber(mark);
+      const numbers = this.numbers.get(key) ?? [];
       numbers.push(record.seq % BLOCK_RECORDS);
-      this.numbers.set(indexNumber(mark), numbers);
+      this.numbers.set(key, numbers);
     }
   }
 
   /** The parameters of `ADD` after the first. */
   columns(lastSeq: number): readonly string[] {
     const { last } = this;
-    const times = this.times.sort();
+    const times = this.times.sort((one, other) => one - other);
     return [
       last?.seq === lastSeq ? last.hash : '',
-      times[0] ?? '',
-      times.at(-1) ?? '',
+      timeText(times[0]) ?? '',
+      timeText(times.at(-1)) ?? '',
       lines([...this.numbers.keys()].map(String)),
       lines([...this.numbers.values()].map((numbers) => `{${numbers.join()}}`)),
     ];
