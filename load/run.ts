@@ -43,7 +43,8 @@ import { runConsole } from './profiles/whole-server/console.js';
 import { runOverload } from './profiles/whole-server/overload.js';
 import { runSoak } from './profiles/whole-server/soak.js';
 import { RECORD_FILE, recordRun } from './report/record.js';
-import { type LoadReport, reportText } from './report/report.js';
+import type { LoadReport } from './report/report.js';
+import { reportText } from './report/report-text.js';
 import { useCheckout } from './servers/halo-servers.js';
 
 const EXIT_FAILED = 1;

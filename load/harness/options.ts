@@ -3,6 +3,9 @@ import { Command, CommanderError, InvalidArgumentError, Option } from 'commander
 import { GENERATOR_NAMES, type GeneratorName } from '../generators/generator.js';
 import { PROFILES, type Profile, profileList, profileNamed } from './profile-list.js';
 
+/** The profiles that can alternate with another checkout. */
+const COMPARING: readonly string[] = ['device-auth', 'decisions', 'hook', 'conversation'];
+
 export interface LoadOptions {
   readonly profile: Profile;
   readonly backend: 'file' | 'postgres';
@@ -150,7 +153,7 @@ function command(action: (options: LoadOptions) => void): Command {
     .option('--record', 'Also write the results to docs/reference/performance.md')
     .option('--enforce', 'Fail if a target is missed')
     .option('--checkout <dir>', 'Measure the halo-server of another built checkout')
-    .option('--against <dir>', 'Alternate with the halo-server of another built checkout')
+    .option('--against <dir>', 'Alternate with the programs of another built checkout')
     .option('--server-args <text>', 'Space-separated arguments for halo-server serve')
     .addHelpText('after', `\nProfiles (each has its own defaults):\n${profileList()}`);
   return program.action((name: Profile, raw: RawOptions) => {
@@ -181,7 +184,7 @@ function findConflict(options: LoadOptions, raw: RawOptions): string | undefined
     return `${profile} determines its own rate`;
   }
   if (raw.checkout !== undefined && raw.record) return '--record is for this checkout only';
-  if (raw.against !== undefined && profile !== 'device-auth' && profile !== 'decisions') {
+  if (raw.against !== undefined && !COMPARING.includes(profile)) {
     return `${profile} does not support --against`;
   }
   if (raw.against !== undefined && raw.record) return '--record is for this checkout only';

@@ -340,7 +340,7 @@ export const PROFILES = [
     ...ONE_ROUND,
     name: 'hook',
     title: 'Hooks of coding agents',
-    summary: 'the time of halod hook, compared with an empty Node process and one decision',
+    summary: 'the time of halod hook over HTTPS, compared with an empty Node process',
     backend: 'file',
     replicas: 1,
     durationSeconds: 20,

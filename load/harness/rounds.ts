@@ -9,6 +9,7 @@ import type {
 import { LatencyHistogram, median } from '../report/statistics.js';
 import type { ServerProcess } from '../servers/server-process.js';
 import { machineCpuMs } from './process-usage.js';
+import { warmUp } from './warm-up.js';
 
 /** A server, or a group of replicas, that is reported under one name. */
 export interface Measurable {
@@ -27,6 +28,8 @@ export interface Target extends Measurable {
 export interface TurnsPlan {
   readonly roundMs: number;
   readonly rounds: number;
+  /** How many responses each target gives before the rounds. Default: those of `WARM_UP_MS`. */
+  readonly warmUpCount?: number;
   /** CPU time of the database server so far, or 0 without one. */
   readonly databaseCpuMs: () => number;
   readonly progress: (line: string) => void;
@@ -38,7 +41,9 @@ export interface RoundPlan extends TurnsPlan {
   readonly ratePerSecond?: number;
 }
 
-/** Long enough for the JIT compilers of a server and a generator to settle. */
+/** Code that runs once per batch of requests needs this many to be optimized. */
+const WARM_UP_REQUESTS = 50_000;
+/** The length of one step of a warm-up. */
 export const WARM_UP_MS = 1_500;
 
 /**
@@ -98,7 +103,7 @@ export function measureInTurn(
 ): Promise<Measured[]> {
   const runLoad = (target: Target, durationMs: number): Promise<LoadResult> =>
     generator.run({ ...jobFor(target, plan), durationMs });
-  return measureTurns(targets, runLoad, plan);
+  return measureTurns(targets, runLoad, { warmUpCount: WARM_UP_REQUESTS, ...plan });
 }
 
 /**
@@ -112,7 +117,8 @@ export async function measureTurns<Item extends Measurable>(
 ): Promise<Measured[]> {
   for (const target of targets) {
     plan.progress(`warming up ${target.name}`);
-    await runLoad(target, Math.min(WARM_UP_MS, plan.roundMs));
+    const step = (): Promise<LoadResult> => runLoad(target, Math.min(WARM_UP_MS, plan.roundMs));
+    await warmUp(plan.warmUpCount ?? 0, Math.round(plan.roundMs * plan.rounds) / 1000, step);
   }
   const rounds = new Map<string, Round[]>(targets.map(({ name }) => [name, []]));
   for (let round = 0; round < plan.rounds; round += 1) {

@@ -2,13 +2,13 @@
 import type { Profile } from '../harness/profile-list.js';
 import type { LoadReport } from './report.js';
 
-/** A column's heading, and how to read its figure from a report. */
-export type RecordColumn = readonly [title: string, of: (report: LoadReport) => number | undefined];
+/** Reads a figure from a report. `fact` is its name, if it is one of the report's facts. */
+type Reader = ((report: LoadReport) => number | undefined) & { readonly fact?: string };
 
-const fact =
-  (name: string): RecordColumn[1] =>
-  ({ facts }) =>
-    facts[name];
+export type RecordColumn = readonly [title: string, of: Reader];
+
+const fact = (name: string): Reader =>
+  Object.assign(({ facts }: LoadReport) => facts[name], { fact: name });
 const halos =
   (
     name: 'requestsPerSecond' | 'p95Ms' | 'p99Ms' | 'serverCpuUs' | 'databaseCpuUs',
@@ -168,9 +168,10 @@ export const RECORD_COLUMNS: Readonly<Record<Profile, readonly RecordColumn[]>> 
     ['p95 (ms)', kind('all', 'p95Ms')],
     ['p99 (ms)', kind('all', 'p99Ms')],
     ['p95 with autocannon (ms)', fact('autocannonP95Ms')],
-    ['Rate within 50 ms', fact('ratePerSecondWithinLimit')],
-    ['Server CPU (µs)', fact('steadyServerCpuUs')],
-    ['Database CPU (µs)', fact('steadyDatabaseCpuUs')],
+    ['Decisions/s within 50 ms', fact('ratePerSecondWithinLimit')],
+    ['Halos CPU / floor', fact('cpuOfFloor')],
+    ['Steady server CPU (µs)', fact('steadyServerCpuUs')],
+    ['Steady database CPU (µs)', fact('steadyDatabaseCpuUs')],
     ['Decisions/s, two replicas', fact('saturatedPerSecond')],
     ['Decisions/s, one replica', fact('oneServerPerSecond')],
     ['Halos throughput / Cerbos', ofCerbos],
@@ -269,8 +270,8 @@ export const RECORD_COLUMNS: Readonly<Record<Profile, readonly RecordColumn[]>> 
   hook: [
     ['Hook (ms)', fact('hookMs')],
     ['Empty Node process (ms)', fact('emptyMs')],
-    ['Decision (ms)', fact('decisionMs')],
-    ['Hook / (empty Node + decision)', fact('ofBaseline')],
+    ['Hook / empty Node', fact('ofEmpty')],
+    ['First call (ms)', fact('firstCallMs')],
   ],
   company: [
     ['Days', fact('days')],

@@ -19,9 +19,9 @@ export function useCheckout(directory: string): void {
   script = serverOf(directory);
 }
 
-/** The path of another program of the measured checkout. */
-export function programOf(name: string): string {
-  return resolve(script, '..', `${name}.js`);
+/** The path of another program of a checkout, by default the measured one. */
+export function programOf(name: string, checkout?: string): string {
+  return resolve(checkout === undefined ? script : serverOf(checkout), '..', `${name}.js`);
 }
 
 /** Replicas migrate and start within seconds, also on a busy machine. */

@@ -3,14 +3,17 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { postJson } from '../data/devices.js';
+import { OTHER_CHECKOUT } from '../harness/device-auth-targets.js';
 import type { LoadOptions } from '../harness/options.js';
 import type { RunContext } from '../harness/run-context.js';
+import { untilVerified } from '../harness/warm-up.js';
 import { programOf } from './halo-servers.js';
 import { ServerProcess } from './server-process.js';
 
 export interface RunningSetup {
   readonly server: ServerProcess;
   readonly gatewayUrl: string;
+  enrollmentToken(user: string): Promise<string>;
   /** One per connection, each for a different user. */
   readonly agentTokens: readonly string[];
   /** The calls that the spend report counts. */
@@ -21,9 +24,11 @@ export async function startNewSetup(
   options: LoadOptions,
   { directory, onEnd }: RunContext,
   providerUrl: string,
+  checkout?: string,
 ): Promise<RunningSetup> {
-  const script = programOf('halo');
-  const setup = join(directory, 'halos');
+  const script = programOf('halo', checkout);
+  const name = checkout === undefined ? 'halo-up' : OTHER_CHECKOUT;
+  const setup = join(directory, name);
   const keyFile = join(directory, 'provider-key');
   writeFileSync(keyFile, 'sk-ant-of-a-load-run', { mode: 0o600 });
   const provider = ['--provider-key-file', keyFile, '--provider-url', `${providerUrl}/v1`];
@@ -32,27 +37,35 @@ export async function startNewSetup(
 
   const listen = ['--listen', '127.0.0.1:0', '--metrics-listen', '127.0.0.1:0'];
   const args = ['up', setup, ...listen, ...options.serverArgs];
-  const spec = { name: 'halo-up', script, args, directory, readyWithinMs: 60_000 };
+  const spec = { name, script, args, directory, readyWithinMs: 60_000 };
   const server = await ServerProcess.start(spec);
   onEnd(() => server.stop());
+  await untilVerified([server]);
 
   const api = `${server.url}/api/v1`;
   const adminToken = readFileSync(join(setup, 'secrets/admin-token'), 'utf8').trim();
+  const enrollmentToken = async (user: string): Promise<string> =>
+    (await postJson<{ token: string }>(`${api}/enrollment-tokens`, { user }, adminToken)).token;
   const agentTokens: string[] = [];
   for (let index = 0; index < options.connections; index += 1) {
-    agentTokens.push(await setUpEngineer(api, adminToken, `user-${index}`));
+    agentTokens.push(await setUpEngineer(api, await enrollmentToken(`user-${index}`)));
   }
   const recordedCalls = async (): Promise<number> => {
     const headers = { authorization: `Bearer ${adminToken}` };
     const response = await fetch(`${api}/spend`, { headers });
     return ((await response.json()) as { total: { calls: number } }).total.calls;
   };
-  return { server, gatewayUrl: server.ready.gatewayUrl ?? '', agentTokens, recordedCalls };
+  return {
+    server,
+    gatewayUrl: server.ready.gatewayUrl ?? '',
+    enrollmentToken,
+    agentTokens,
+    recordedCalls,
+  };
 }
 
-async function setUpEngineer(api: string, adminToken: string, user: string): Promise<string> {
+async function setUpEngineer(api: string, token: string): Promise<string> {
   const post = postJson<Record<string, string>>;
-  const { token } = await post(`${api}/enrollment-tokens`, { user }, adminToken);
   const { credential } = await post(`${api}/enroll`, { token, name: 'laptop', platform: 'linux' });
   const wanted = { agent: 'claude-code', audiences: ['halo:gateway'] };
   return (await post(`${api}/agent-credentials`, wanted, credential))['access_token'] ?? '';

@@ -23,7 +23,7 @@ t.test('the time of a hook is measured', async (t) => {
   const directory = folder(t);
   const json = join(directory, 'report.json');
   const ended = await run(directory, 'hook', '--duration', '0.5', '--json', json);
-  t.ok(checkedReport(t, ended, json).facts['ofBaseline']! > 0);
+  t.ok(checkedReport(t, ended, json).facts['ofEmpty']! > 0);
 });
 
 t.test('a soak run reports the heap of every thread', async (t) => {

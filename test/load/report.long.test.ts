@@ -5,14 +5,8 @@ import { fsyncTimes } from '#load/harness/disk.js';
 import type { LoadOptions } from '#load/harness/options.js';
 import { cpuRatio, type Measured } from '#load/harness/rounds.js';
 import { RECORD_COLUMNS } from '#load/report/record-columns.js';
-import {
-  isOk,
-  type LoadReport,
-  machineFacts,
-  reportOf,
-  reportText,
-  verdict,
-} from '#load/report/report.js';
+import { isOk, type LoadReport, machineFacts, reportOf, verdict } from '#load/report/report.js';
+import { reportText } from '#load/report/report-text.js';
 import { containing, matches, throwsWith } from '../fixtures/match.js';
 
 const options: LoadOptions = {
@@ -173,7 +167,7 @@ t.test('the report fits the line width and does not identify the machine', async
     matches(t, text, containing(wanted));
   }
   matches(t, text, containing('first incorrect response from halos: status 500'));
-  matches(t, text, containing('somethingPerSecond: 123456'));
+  matches(t, text, containing('Something: 123456 a second'));
   t.strictSame(Object.keys(report.machine).sort(), [
     'architecture',
     'cores',

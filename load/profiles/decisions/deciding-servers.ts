@@ -9,6 +9,8 @@ import { nowMs } from '../../generators/open-loop.js';
 import type { LoadOptions } from '../../harness/options.js';
 import { preparationMs } from '../../harness/rounds.js';
 import type { RunContext } from '../../harness/run-context.js';
+import { untilVerified, warmUp } from '../../harness/warm-up.js';
+import { startBaseline } from '../../servers/baseline-servers.js';
 import type { LoadDatabases } from '../../servers/databases.js';
 import { startHalo } from '../../servers/halo-servers.js';
 import type { ServerProcess } from '../../servers/server-process.js';
@@ -18,13 +20,17 @@ import {
   type SaturationResult,
 } from './decisions-saturated.js';
 
-const WARM_UP_MS = 4_000;
+/** Before each measurement, for its new generator. */
+const WARM_UP_MS = 1_000;
+/** After 10,000, a decision still costs at least a fifth more than later. */
+const WARM_UP_DECISIONS = 24_000;
+const WARM_UP_STEP_MS = 3_000;
 const SEED_MAX = 2 ** 31;
 /** The outbox must be drained within this time after the load ends. The chainer ticks every 2 s. */
 const CHAINED_WITHIN_MS = 10_000;
 const POLL_MS = 20;
 
-interface Site {
+export interface Site {
   readonly options: LoadOptions;
   readonly context: RunContext;
   readonly databases: LoadDatabases;
@@ -46,7 +52,7 @@ export class DecidingServers {
   /** They stop when the run ends. */
   static async start(site: Site, name: string, script?: string): Promise<DecidingServers> {
     const { options, context, databases, policy } = site;
-    const { replicas, serverArgs, connections, durationSeconds } = options;
+    const { replicas, serverArgs } = options;
     const databaseUrlFile = await databases.create(name);
     const { servers, adminToken } = await startHalo({
       name,
@@ -57,11 +63,28 @@ export class DecidingServers {
       ...(script !== undefined && { script }),
     });
     for (const server of servers) context.onEnd(() => server.stop());
-    const urls = servers.map(({ url }) => url);
-    const gateways = `${urls[0]}/api/v1/gateways`;
+    await untilVerified(servers);
+    const gateways = `${servers[0]?.url}/api/v1/gateways`;
     const { token } = await postJson<{ token: string }>(gateways, { name: 'load' }, adminToken);
+    return DecidingServers.warmedUp(site, servers, databaseUrlFile, token);
+  }
+
+  static async startFloor(site: Site): Promise<DecidingServers> {
+    const databaseUrlFile = await site.databases.create('floor');
+    const args = ['--database-url-file', databaseUrlFile, '--policy-dir', site.policy];
+    const server = await startBaseline('decisions-floor', args, site.context);
+    return DecidingServers.warmedUp(site, [server], databaseUrlFile, 'none');
+  }
+
+  private static async warmedUp(
+    { options, context, databases }: Site,
+    servers: readonly ServerProcess[],
+    databaseUrlFile: string,
+    token: string,
+  ): Promise<DecidingServers> {
+    const { connections, durationSeconds, rate: ratePerSecond = 0 } = options;
     const job: DecisionsJob = {
-      urls,
+      urls: servers.map(({ url }) => url),
       dialect: 'halos',
       gatewayToken: token,
       connections,
@@ -70,7 +93,16 @@ export class DecidingServers {
       seed: randomInt(SEED_MAX),
     };
     const databaseUrl = readFileSync(databaseUrlFile, 'utf8').trim();
-    return new DecidingServers(servers, job, databases, databaseUrl);
+    const started = new DecidingServers(servers, job, databases, databaseUrl);
+    context.progress(`warming up ${servers.map(({ name }) => name).join(' and ')}`);
+    // At the run's rate, because the code that runs once per batch needs calls too.
+    const step = { ratePerSecond, durationMs: preparationMs(WARM_UP_STEP_MS, durationSeconds) };
+    await warmUp(
+      WARM_UP_DECISIONS,
+      durationSeconds,
+      async () => (await started.measure(step)).result,
+    );
+    return started;
   }
 
   /** Starts with an empty outbox, so that no earlier measurement's work is counted. */

@@ -1,9 +1,9 @@
 /**
  * Decisions on two replicas: at saturation, and then at a fixed rate, evenly paced and with
- * autocannon. Both must have a p95 below 50 ms. Finally, one replica alternates with the Cerbos
- * policy decision point, whose rate is the target: once with requests that the policies mostly
- * cannot distinguish, and once with all requests distinct. Every decision must appear in the audit
- * log exactly once.
+ * autocannon. Both must have a p95 below 50 ms. They then alternate with the floor. Finally, one
+ * replica alternates with the Cerbos policy decision point, whose rate is the target: once with
+ * requests that the policies mostly cannot distinguish, and once with all requests distinct. Every
+ * decision must appear in the audit log exactly once.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,19 +13,17 @@ import { OTHER_CHECKOUT } from '../../harness/device-auth-targets.js';
 import type { LoadOptions } from '../../harness/options.js';
 import { preparationMs } from '../../harness/rounds.js';
 import type { RunContext } from '../../harness/run-context.js';
+import { warmUp } from '../../harness/warm-up.js';
 import { HALOS, type LoadReport, P95_LIMIT_MS, reportOf, verdict } from '../../report/report.js';
-import { median } from '../../report/statistics.js';
 import { LoadDatabases } from '../../servers/databases.js';
 import { serverOf } from '../../servers/halo-servers.js';
-import { DecidingServers } from './deciding-servers.js';
+import { DecidingServers, type Site } from './deciding-servers.js';
 import { compareWithCerbos } from './decisions-cerbos.js';
+import { type Comparison, compare, searchRate } from './decisions-compared.js';
 import { rowsOf } from './decisions-saturated.js';
-import { decisionVerdicts, highestRate, holdsLimit, p95Of } from './decisions-targets.js';
+import { decisionVerdicts, holdsLimit, p95Of } from './decisions-targets.js';
 
 const SATURATED_MS = 8_000;
-/** The duration of a step of the search, and of a round beside another checkout. */
-const SHORT_MS = 5_000;
-const ROUNDS_AGAINST = 5;
 
 export async function runDecisions(options: LoadOptions, context: RunContext): Promise<LoadReport> {
   const policy = join(context.directory, 'policy');
@@ -48,16 +46,19 @@ export async function runDecisions(options: LoadOptions, context: RunContext): P
   context.progress('the same with autocannon');
   const autocannon = await halos.measure({ ratePerSecond }, 'autocannon');
   const isHeld = holdsLimit(paced.result) && holdsLimit(autocannon.result);
-  const ratePerSecondWithinLimit = isHeld ? ratePerSecond : await searchRate(halos, site);
-
-  const other = against && (await DecidingServers.start(site, OTHER_CHECKOUT, serverOf(against)));
-  if (other) await other.measure(saturating);
-  const compared = other ? await compareCheckouts(halos, other, site) : undefined;
+  const ceiling = fast.facts.saturatedPerSecond;
+  const ratePerSecondWithinLimit = await searchRate(halos, isHeld ? ceiling : ratePerSecond, site);
+  const floor = await compareWithFloor(halos, site);
+  if (!isHeld) {
+    const outcome = floor.otherP95Ms < P95_LIMIT_MS ? 'held it' : 'missed it too';
+    context.note(`Halos missed the p95 of ${P95_LIMIT_MS} ms. The floor ${outcome}.`);
+  }
+  const compared = against ? await compareCheckouts(halos, against, ceiling, site) : undefined;
 
   context.progress('one replica, alternating with Cerbos');
   const [alone, ...rest] = halos.servers;
   if (alone === undefined) throw new Error('No replica is running.');
-  for (const server of [...rest, ...(other ? other.servers : [])]) await server.stop();
+  for (const server of rest) await server.stop();
   const job = { ...halos.job, ...saturating };
   const { facts, results, ofCerbos } = await compareWithCerbos(
     job,
@@ -83,6 +84,8 @@ export async function runDecisions(options: LoadOptions, context: RunContext): P
       generatorLateP99Ms: paced.result.lateP99Ms,
       steadyServerCpuUs: paced.facts.serverCpuUs,
       steadyDatabaseCpuUs: paced.facts.databaseCpuUs,
+      cpuOfFloor: floor.cpuRatio,
+      floorP95Ms: floor.otherP95Ms,
       ...compared,
       ...fast.facts,
       ...facts,
@@ -97,43 +100,39 @@ export async function runDecisions(options: LoadOptions, context: RunContext): P
   });
 }
 
-interface Run {
-  readonly options: LoadOptions;
-  readonly context: RunContext;
+async function compareWithFloor(halos: DecidingServers, site: Site): Promise<Comparison> {
+  const floor = await DecidingServers.startFloor(site);
+  const compared = await compare(halos, floor, site);
+  const missing = await floor.missingFromLog(floor.results.flatMap(({ refs }) => refs));
+  if (missing > 0 || floor.results.some(({ wrong }) => wrong > 0)) {
+    throw new Error('The floor did not decide and record every request as Halos does.');
+  }
+  for (const server of floor.servers) await server.stop();
+  return compared;
 }
 
-/** Autocannon needs a request per second and connection, so the search uses the paced generator. */
-async function searchRate(halos: DecidingServers, { options, context }: Run): Promise<number> {
-  const durationMs = preparationMs(SHORT_MS, options.durationSeconds);
-  const found = await highestRate(options.rate ?? 0, async (ratePerSecond) => {
-    context.progress(`the limit was missed; trying ${ratePerSecond} decisions/s`);
-    return holdsLimit((await halos.measure({ ratePerSecond, durationMs })).result);
-  });
-  const rate = found === 0 ? 'none of those tried' : `${found} decisions/s`;
-  context.note(`The highest rate with a p95 below ${P95_LIMIT_MS} ms: ${rate}.`);
-  return found;
-}
-
-/** Medians over alternating rounds at the fixed rate. */
 async function compareCheckouts(
   halos: DecidingServers,
-  other: DecidingServers,
-  { options, context }: Run,
+  checkout: string,
+  ceiling: number,
+  site: Site,
 ): Promise<Record<string, number>> {
-  context.progress('alternating with the other checkout');
-  const durationMs = preparationMs(SHORT_MS, options.durationSeconds);
-  const job = { ratePerSecond: options.rate ?? 0, durationMs };
-  const rounds = [];
-  for (let round = 0; round < ROUNDS_AGAINST; round += 1) {
-    rounds.push({ ours: await halos.measure(job), theirs: await other.measure(job) });
-  }
+  const other = await DecidingServers.start(site, OTHER_CHECKOUT, serverOf(checkout));
+  // Until it has decided as much as Halos, so that neither has the warmer code or smaller tables.
+  const count = ({ results }: DecidingServers): number =>
+    results.reduce((sum, { answered }) => sum + answered, 0);
+  const { durationSeconds } = site.options;
+  const step = { durationMs: preparationMs(SATURATED_MS, durationSeconds) };
+  const send = async () => (await other.measure(step)).result;
+  await warmUp(count(halos) - count(other), durationSeconds, send);
+  const rate = await searchRate(halos, ceiling, site);
+  const otherRate = await searchRate(other, ceiling, site);
+  const { cpuRatio, databaseCpuRatio, otherP95Ms } = await compare(halos, other, site);
+  for (const server of other.servers) await server.stop();
   return {
-    cpuOfOtherCheckout: median(
-      rounds.map(({ ours, theirs }) => ours.facts.serverCpuUs / theirs.facts.serverCpuUs),
-    ),
-    databaseCpuOfOtherCheckout: median(
-      rounds.map(({ ours, theirs }) => ours.facts.databaseCpuUs / theirs.facts.databaseCpuUs),
-    ),
-    otherCheckoutP95Ms: median(rounds.map(({ theirs }) => p95Of(theirs.result))),
+    cpuOfOtherCheckout: cpuRatio,
+    databaseCpuOfOtherCheckout: databaseCpuRatio,
+    highestRateOfOtherCheckout: rate / otherRate,
+    otherCheckoutP95Ms: otherP95Ms,
   };
 }

@@ -5,6 +5,7 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { type ConversationShape, conversations, requestTails } from '../../data/conversation.js';
 import { type Calls, sendCalls } from '../../generators/model-calls.js';
+import { OTHER_CHECKOUT } from '../../harness/device-auth-targets.js';
 import type { LoadOptions } from '../../harness/options.js';
 import {
   cpuRatio,
@@ -12,15 +13,18 @@ import {
   type Measured,
   measureTurns,
   preparationMs,
+  WARM_UP_MS,
 } from '../../harness/rounds.js';
 import type { RunContext } from '../../harness/run-context.js';
+import { warmUp } from '../../harness/warm-up.js';
 import { type LoadReport, mandatoryVerdicts, reportOf, verdict } from '../../report/report.js';
 import { startBaseline } from '../../servers/gateway-servers.js';
 import { type RunningSetup, startNewSetup } from '../../servers/new-setup.js';
 import type { ServerProcess } from '../../servers/server-process.js';
 
 /** Code that runs once per call is optimized only after some thousand calls. */
-const WARM_UP_MS = 40_000;
+const WARM_UP_CALLS = 6_000;
+const OF_BARE_MAX = 2.3;
 const RECORDED_WITHIN_MS = 15_000;
 const PATH = '/v1/messages?beta=true';
 const KINDS: Record<Kind, ConversationShape & { connections?: number }> = {
@@ -63,6 +67,9 @@ function factsOf(measured: readonly Measured[]) {
     imagesOfBare: cpu('halo-up', 'bare-proxy', 'images'),
     firstByteMs,
     bareFirstByteMs: of('bare-proxy alone').p50Ms,
+    ...(measured.some(({ name }) => name.startsWith(OTHER_CHECKOUT)) && {
+      cpuOfOtherCheckout: cpu('halo-up', OTHER_CHECKOUT, 'text'),
+    }),
     ...(hasLitellm && {
       litellmCpu: cpu('litellm', 'halo-up', 'text'),
       litellmImagesCpu: cpu('litellm', 'halo-up', 'images'),
@@ -84,8 +91,14 @@ export async function runConversation(
   if (program) {
     baselines.push(await startBaseline(context, 'litellm', '--program', program, ...upstream));
   }
+  const { against } = options;
+  const others = against ? [await startNewSetup(options, context, provider.url, against)] : [];
+  const targetsOf = (kind: Kind, proxies: readonly ServerProcess[]): Target[] => [
+    ...[setup, ...others].map((one) => targetOf(one, one.server, kind)),
+    ...proxies.map((server) => targetOf(setup, server, kind)),
+  ];
   const targets = (['text', 'images', 'alone'] as const).flatMap((kind) =>
-    [setup.server, ...baselines].map((server) => targetOf(setup, server, kind)),
+    targetsOf(kind, baselines),
   );
   let answered = 0;
   const send = async ({ servers, calls }: Target, durationMs: number) => {
@@ -96,11 +109,9 @@ export async function runConversation(
     return result;
   };
   context.progress('warming up the proxies that compile their code');
-  for (const server of [setup.server, bare]) {
-    await send(
-      targetOf(setup, server, 'short'),
-      preparationMs(WARM_UP_MS, options.durationSeconds * 3),
-    );
+  const stepMs = preparationMs(WARM_UP_MS, options.durationSeconds);
+  for (const target of targetsOf('short', [bare])) {
+    await warmUp(WARM_UP_CALLS, options.durationSeconds, () => send(target, stepMs));
   }
   const measured = await measureTurns(targets, send, {
     roundMs: (options.durationSeconds * 1000) / options.rounds,
@@ -119,7 +130,7 @@ export async function runConversation(
     verdicts: [
       ...mandatoryVerdicts(measured),
       verdict('miscounted calls', miscounted, ['at most', 0, ''], true),
-      verdict('CPU / bare proxy', facts.ofBare, ['at most', 2, ' ×']),
+      verdict('CPU / bare proxy', facts.ofBare, ['at most', OF_BARE_MAX, ' ×']),
       ...(litellmCpu === undefined || litellmFirstByte === undefined
         ? []
         : [

@@ -27,6 +27,7 @@ import type { LoadOptions } from '../../harness/options.js';
 import { measureInTurn, type Target } from '../../harness/rounds.js';
 import type { RunContext } from '../../harness/run-context.js';
 import { meanBatch, type ReadBatches, readBatches } from '../../harness/server-metrics.js';
+import { untilVerified } from '../../harness/warm-up.js';
 import { HALOS, type LoadReport, reportOf } from '../../report/report.js';
 import { chooseBareBaselines, ON_NODE_HTTP } from '../../servers/bare-baselines.js';
 import { startBaseline } from '../../servers/baseline-servers.js';
@@ -104,6 +105,7 @@ async function startFleet(
     readyWithinMs: HALO_READY_MS + options.devices,
   });
   for (const server of halo.servers) context.onEnd(() => server.stop());
+  await untilVerified(halo.servers);
   if (!seeded) context.progress(`enrolling ${options.devices} devices`);
   return { halo, devices: await enrollOnHalo(halo, known, seeded ? 0 : options.devices) };
 }

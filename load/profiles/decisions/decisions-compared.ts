@@ -1,0 +1,56 @@
+/** Compares installations in alternating rounds, so that noise affects them equally. */
+import { preparationMs } from '../../harness/rounds.js';
+import { isSmokeTest } from '../../harness/warm-up.js';
+import { median } from '../../report/statistics.js';
+import type { DecidingServers, Site } from './deciding-servers.js';
+import { highestRate, holdsLimit, p95Of } from './decisions-targets.js';
+
+/** The duration of a round, and of a step of the search. */
+const SHORT_MS = 4_000;
+const ROUNDS = 3;
+
+/** Medians at the run's rate. The ratios are Halos's figure divided by the other's. */
+export interface Comparison {
+  readonly cpuRatio: number;
+  readonly databaseCpuRatio: number;
+  readonly otherP95Ms: number;
+}
+
+export async function compare(
+  halos: DecidingServers,
+  other: DecidingServers,
+  { options, context }: Site,
+): Promise<Comparison> {
+  context.progress(`alternating with ${other.servers[0]?.name}`);
+  const { durationSeconds, rate = 0 } = options;
+  const job = { ratePerSecond: rate, durationMs: preparationMs(SHORT_MS, durationSeconds) };
+  const rounds = [];
+  while (rounds.length < (isSmokeTest(durationSeconds) ? 1 : ROUNDS)) {
+    rounds.push({ ours: await halos.measure(job), theirs: await other.measure(job) });
+  }
+  return {
+    cpuRatio: median(
+      rounds.map(({ ours, theirs }) => ours.facts.serverCpuUs / theirs.facts.serverCpuUs),
+    ),
+    databaseCpuRatio: median(
+      rounds.map(({ ours, theirs }) => ours.facts.databaseCpuUs / theirs.facts.databaseCpuUs),
+    ),
+    otherP95Ms: median(rounds.map(({ theirs }) => p95Of(theirs.result))),
+  };
+}
+
+/**
+ * The highest rate below `ceiling` that holds the limit. Autocannon needs a request per second and
+ * connection, so the search uses the paced generator.
+ */
+export function searchRate(
+  servers: DecidingServers,
+  ceiling: number,
+  { options, context }: Site,
+): Promise<number> {
+  const durationMs = preparationMs(SHORT_MS, options.durationSeconds);
+  return highestRate(Math.round(ceiling), async (ratePerSecond) => {
+    context.progress(`trying ${ratePerSecond} decisions/s on ${servers.servers[0]?.name}`);
+    return holdsLimit((await servers.measure({ ratePerSecond, durationMs })).result);
+  });
+}
