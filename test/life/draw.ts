@@ -22,7 +22,9 @@ function weightsFor(model: Model, earlier: readonly Step[]): Record<KindName, nu
   const since = (...marks: KindName[]): string[] =>
     kinds.slice(kinds.findLastIndex((kind) => marks.includes(kind as KindName)) + 1);
   const countTaken = (steps: string[]) => steps.filter((kind) => TAKES_AWAY.includes(kind)).length;
-  const allowed = [...model.access().values()].filter((result) => result === true).length;
+  // Admin tokens exist from the start, and are no reason to issue fewer laptops and keys.
+  const issued = [...model.access()].filter(([question]) => !question.includes('admin token'));
+  const allowed = issued.filter(([, result]) => result === true).length;
   const hasBackup = model.backups.size > 0;
   const granting = allowed < 3 ? 12 : 1;
   const taking = allowed > 0 && (hasBackup || model.isDiskFull) ? 6 : 1;
