@@ -22,9 +22,9 @@ export interface PeriodPlan {
   readonly omitted: readonly Omission[];
 }
 
-/** About 25 MB/s, which is faster than verification, and leaves the thread to other requests. */
+/** At most 16 MB/s, which leaves the thread and the CPU to decisions. */
 const PIECE_BYTES = 64 * 1024;
-const PIECE_PAUSE_MS = 2;
+const PIECE_PAUSE_MS = 4;
 const NAMED_GAPS_MAX = 3;
 
 /** Throws `archive_unavailable` if the records of the period are not an unbroken run. */
