@@ -57,6 +57,7 @@ async function laptop(t: Test, prefix = 'home-') {
     /** Undefined cuts the connection. */
     decide: (): object | undefined => ALLOW,
     status: 'pending',
+    failingCancels: 0,
     paths: [] as string[],
     calls: [] as any[],
   };
@@ -67,6 +68,10 @@ async function laptop(t: Test, prefix = 'home-') {
       const path = request.url!.split('/').at(-1)!;
       server.paths.push(path);
       if (path === 'calls') server.calls.push({ ...JSON.parse(body), ...request.headers });
+      if (path === 'cancel' && server.failingCancels > 0) {
+        server.failingCancels -= 1;
+        response.statusCode = 503;
+      }
       const others = { ev_1: { approval: server }, cancel: {}, hooks: { mode: 'enforce' } };
       const result = others[path as 'cancel'] ?? server.decide();
       if (result === undefined) response.destroy();
@@ -212,6 +217,16 @@ for (const way of ['by itself', 'through a resident process']) {
       });
     }
 
+    await t.test('repeats a withdrawal that has failed', async (t) => {
+      await ready();
+      server.failingCancels = 1;
+      const { child, result } = await startWaiting();
+      child.kill('SIGTERM');
+      matches(t, await result, { out: /canceled/, by });
+      const isRepeated = () => server.paths.filter((path) => path === 'cancel').length > 1;
+      await eventually(isRepeated, WITHIN_MS, 'the second attempt');
+    });
+
     await t.test('trusts only the current CA, and allows a call in an outage', async (t) => {
       identify({ ca: selfSigned('127.0.0.1').certificate });
       server.calls = [];
@@ -236,7 +251,14 @@ t.test('a hook decides itself if the resident process is dead or stuck', async (
   }
 });
 
-t.test('a process that is stuck in a call is ended, and the hook takes over', async (t) => {
+t.test('a hook takes over from a stuck process, but not after its own suspension', async (t) => {
+  const other = await laptop(t);
+  const healthy = await other.warm();
+  const suspended = await other.startWaiting();
+  t.teardown(() => void suspended.child.kill('SIGKILL'));
+  await other.until('ev_1');
+  for (const one of [healthy, suspended.child.pid!]) process.kill(one, 'SIGSTOP');
+
   const { bash, warm, server } = await laptop(t);
   const pid = await warm();
   server.decide = () => {
@@ -246,6 +268,10 @@ t.test('a process that is stuck in a call is ended, and the hook takes over', as
   };
   matches(t, await bash('ls'), { out: /^[^\n]*"deny"[^\n]*\n?$/, by: 'itself' });
   await untilEnded(pid);
+
+  other.server.status = 'approved';
+  for (const one of [suspended.child.pid!, healthy]) process.kill(one, 'SIGCONT');
+  t.strictSame(await suspended.result, { ...SILENT, by: healthy });
 });
 
 t.test('a denial that is lost with its process does not become an allowed outage', async (t) => {

@@ -53,12 +53,13 @@ export class ApprovalWait {
   }
 
   private async waitFor(ref: string): Promise<End> {
-    const keepRequest = withdrawOnExit(ref, this.device, this.state, this.host);
+    const cleanup = withdrawOnExit(ref, this.device, this.state, this.host);
     const end = await this.poll(ref).catch((error: unknown) => {
-      keepRequest();
+      cleanup.cancel();
       throw error;
     });
-    if (end !== 'canceled' || (await withdraw(ref, this.device))) keepRequest();
+    if (end !== 'canceled' || (await withdraw(ref, this.device))) cleanup.cancel();
+    else cleanup.startNow();
     return end;
   }
 

@@ -1,16 +1,19 @@
 /**
  * Withdraws the approval request of a call that its client has canceled. Codex ends a hook with
  * SIGKILL, so a waiting hook leaves a marker file and starts a detached `halod hook-cleanup`, which
- * withdraws the request if the hook exits without removing its marker.
+ * withdraws the request if the hook exits without removing its marker. A resident process does not
+ * exit, so a hook whose own attempt has failed writes into the marker.
  */
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { delay } from '#runtime/time/clock.js';
+import { attempt } from '../attempt.js';
 import { isAlive } from '../caller.js';
 import type { Device } from '../device.js';
 import type { Host } from '../host.js';
 import { CallError } from '../server-client.js';
 import type { StateDirectory } from '../state.js';
+import { statsOf } from './disk.js';
 
 /** Claude Code kills a hook about 1.5 seconds after it has signaled it. */
 const CALL_MS_MAX = 1_000;
@@ -25,27 +28,36 @@ interface Waiter {
   readonly pid: number;
 }
 
+interface Cleanup {
+  /** Leaves the request as it is. */
+  cancel(): void;
+  startNow(): void;
+}
+
 function markerOf(state: StateDirectory, { ref, pid }: Waiter): string {
   return join(state.scratchPath, `waiting-${pid}-${encodeURIComponent(ref)}`);
 }
 
-/** Returns the function that keeps the request when this process exits. Never throws. */
+/** Never throws. */
 export function withdrawOnExit(
   ref: string,
   device: Device,
   state: StateDirectory,
   host: Host,
-): () => void {
+): Cleanup {
   const marker = markerOf(state, { ref, pid: process.pid });
   try {
     mkdirSync(state.scratchPath, { recursive: true, mode: 0o700 });
     writeFileSync(marker, '', { mode: 0o600 });
     const ca = device.caFile === undefined ? [] : ['--ca-file', device.caFile];
     host.startDetached(['hook-cleanup', ref, `${process.pid}`, '--state-dir', state.path, ...ca]);
-    return () => rmSync(marker, { force: true });
+    return {
+      cancel: () => rmSync(marker, { force: true }),
+      startNow: () => attempt(() => writeFileSync(marker, 'canceled', { mode: 0o600 })),
+    };
   } catch {
     // A full disk must not keep a call from being approved.
-    return () => undefined;
+    return { cancel: () => undefined, startNow: () => undefined };
   }
 }
 
@@ -67,7 +79,7 @@ export async function cleanUpAfter(
 ): Promise<void> {
   const marker = markerOf(state, waiter);
   const deadlineMs = clock.monotonicMs() + WATCH_MS_MAX;
-  while (isAlive(waiter.pid) && existsSync(marker) && clock.monotonicMs() < deadlineMs) {
+  while (isAlive(waiter.pid) && statsOf(marker)?.size === 0 && clock.monotonicMs() < deadlineMs) {
     await delay(clock, POLL_MS);
   }
   if (!existsSync(marker)) return;

@@ -7,13 +7,22 @@ import { PassThrough, type Readable } from 'node:stream';
 import { withSocketPath } from '#runtime/files/socket-path.js';
 import { attempt } from '../attempt.js';
 import { isCallerGone, STOP_SIGNALS } from '../caller.js';
-import { type Call, exchangeLines, type FromHook, type FromResident } from './protocol.js';
+import {
+  type Call,
+  exchangeLines,
+  type FromHook,
+  type FromResident,
+  HEARTBEAT_MS,
+} from './protocol.js';
 import { ResidentSockets, surroundingsOf } from './sockets.js';
 
 /** An idle process needs a millisecond, unless it was swapped out or the machine is overloaded. */
 const GREETING_MS_MAX = 1_000;
-/** A process sends no heartbeat while it inspects files, which takes at most five seconds. */
-const SILENCE_MS_MAX = 8_000;
+/**
+ * A process sends no heartbeat while it inspects files, which takes at most five seconds. They are
+ * counted, because one long timeout would also expire while this hook is suspended.
+ */
+const MISSED_HEARTBEATS_MAX = 8;
 
 /** A resident process has decided the call. */
 export interface Finished {
@@ -56,6 +65,7 @@ class Handover {
   /** Of the resident process, once it has the call. */
   private pid: number | undefined;
   private readonly chunks: Buffer[] = [];
+  private missedHeartbeats = 0;
   private hasPrinted = false;
   private isCanceled = false;
 
@@ -68,12 +78,7 @@ class Handover {
       this.settle = resolve;
     });
     this.send = exchangeLines(socket, (message: FromResident) => this.receive(message));
-    socket.setTimeout(GREETING_MS_MAX).on('timeout', () => {
-      // Otherwise it could wake up later, and use the approval that this hook waits for.
-      const { pid } = this;
-      if (pid !== undefined) attempt(() => process.kill(pid, 'SIGKILL'));
-      this.giveUp('dead');
-    });
+    socket.setTimeout(GREETING_MS_MAX).on('timeout', () => this.onSilence());
     socket.on('close', () => {
       const error: NodeJS.ErrnoException | null = socket.errored;
       this.giveUp(error?.code === 'ECONNREFUSED' ? 'dead' : 'taken');
@@ -90,12 +95,25 @@ class Handover {
     this.send({ input: chunk.toString('base64') });
   };
 
+  private onSilence(): void {
+    const { pid } = this;
+    this.missedHeartbeats += 1;
+    if (pid === undefined) this.end('dead');
+    else if (this.missedHeartbeats < MISSED_HEARTBEATS_MAX) this.socket.setTimeout(HEARTBEAT_MS);
+    else {
+      // Otherwise it could wake up later, and use the approval that this hook waits for.
+      attempt(() => process.kill(pid, 'SIGKILL'));
+      this.takeBack(true);
+    }
+  }
+
   private receive({ greeting, isDeclined, out, err, exitCode }: FromResident): void {
     if (this.pid === undefined) {
       if (greeting?.surroundings === this.surroundings) this.begin(greeting.pid);
       else this.end('taken');
       return;
     }
+    this.missedHeartbeats = 0;
     if (out) this.print(process.stdout, out);
     if (err) this.print(process.stderr, err);
     if (isDeclined) this.takeBack(false);
@@ -106,7 +124,7 @@ class Handover {
   private begin(pid: number): void {
     this.pid = pid;
     this.send({ call: this.call });
-    this.socket.setTimeout(SILENCE_MS_MAX);
+    this.socket.setTimeout(HEARTBEAT_MS);
     for (const name of STOP_SIGNALS) process.once(name, this.cancel);
     const onEnd = (): void => this.send({ hasInputEnded: true });
     process.stdin.on('data', this.forward).on('end', onEnd).on('error', onEnd);
