@@ -27,6 +27,7 @@ export const USAGE_KEYS: readonly string[] = [HELPER, ENDPOINT, ...Object.keys(S
 
 export const usage: UsagePart = {
   helperKey: HELPER,
+  switchVariable: 'CLAUDE_CODE_ENABLE_TELEMETRY',
   companyFiles: (file, machine) => [
     ...managedFiles(machine),
     join(dirname(file), 'remote-settings.json'),

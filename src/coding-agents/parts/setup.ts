@@ -74,6 +74,8 @@ export interface EarlierSessions {
 export interface UsagePart {
   /** The key of the command that prints the telemetry's headers. */
   readonly helperKey: string;
+  /** Without this variable, the client exports nothing. */
+  readonly switchVariable: string;
   /** Where a company can configure telemetry. `file` is the user's main file. */
   companyFiles(file: string, machine: Machine): string[];
   /** Includes those that are in no JSON file. Throws if they are unreadable. */

@@ -112,3 +112,22 @@ t.test('another collector is left alone, wherever it is configured', async (t) =
   await halod(['setup', 'claude-code', '--undo']);
   t.strictSame(settings(), { model: 'opus', env });
 });
+
+t.test('upkeep yields to a collector that only some sessions have', async (t) => {
+  const { home, halod, settings, write, reportsAfterUpkeep } = await laptop(t);
+  await halod(SETUP);
+  write('.local/share/direnv/allow/1f', `${home}/shop/.envrc\n`);
+  const endpoint = 'export OTEL_EXPORTER_OTLP_ENDPOINT=https://otel.example\n';
+  write('shop/.envrc', endpoint);
+  await halod(['token', '--usage'], settings().env);
+  t.ok(await reportsAfterUpkeep(), 'the collector of a project’s own programs');
+  write('shop/.envrc', `${endpoint}export CLAUDE_CODE_ENABLE_TELEMETRY=1`);
+  t.notOk(await reportsAfterUpkeep());
+  rmSync(join(home, 'shop/.envrc'));
+  t.ok(await reportsAfterUpkeep());
+
+  await halod(['token', '--usage'], { ...settings().env, OTEL_METRICS_EXPORTER: 'otlp' });
+  t.match((await halod(['status', '--json'])).out, /OTEL_METRICS_EXPORTER .* can override/);
+  t.notOk(await reportsAfterUpkeep());
+  t.match((await halod(SETUP)).out, /reports its token counts/);
+});

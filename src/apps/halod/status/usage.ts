@@ -39,10 +39,15 @@ export async function inspectUsage(
   }
   const command = `\`halod setup ${name} --hooks-only\``;
   const other = await otherCollector(client, inspection);
+  const { env, [usage.helperKey]: helper } = await tableOrEmpty(file);
+  if (other !== undefined && helper && !usage.conflictIn({ [usage.helperKey]: helper }, true)) {
+    const text = `${other} configures telemetry, which the settings for seat usage can override.`;
+    const fix = `To remove them, run ${command} where that is set.`;
+    return { usageReportedAt: lastReportAt, findings: [note(text, fix)] };
+  }
   if (other !== undefined) {
     return missing(`${other} already configures telemetry.`, `Run ${command} after any change.`);
   }
-  const { env, [usage.helperKey]: helper } = await tableOrEmpty(file);
   if (helper === undefined) return missing(`${file} lacks its settings.`, `Run ${command}.`);
   const variables = { ...environment, ...(isTable(env) && (env as Environment)) };
   const hasOwnCa = (device.caFile ?? device.identity.ca) !== undefined;

@@ -34,7 +34,7 @@ const SYSTEM_FILES = [
   'zprofile',
   'zshrc',
 ];
-/** The variable of the shell in which `halod setup` last ran. Upkeep has another environment. */
+/** A variable that the last `halod setup`, or a session since, had. Upkeep does not inherit it. */
 const SHELL_FILE = 'usage-shell.json';
 
 export interface UsageClient {
@@ -59,8 +59,13 @@ export async function shouldReportUsage(
 
 /** Saves the name of this shell's telemetry variable, or that it has none. */
 export async function noteShell(client: UsageClient, surroundings: Surroundings): Promise<void> {
-  const { state, host } = surroundings;
-  const name = await shellVariable(client, surroundings);
+  await noteVariable(await shellVariable(client, surroundings), surroundings);
+}
+
+export async function noteVariable(
+  name: string | undefined,
+  { state, host }: Surroundings,
+): Promise<void> {
   const file = join(state.path, SHELL_FILE);
   if (name === undefined) await rm(file, { force: true });
   else await replacePrivateFile(file, JSON.stringify({ env: { [name]: true } }), host.random);
@@ -82,6 +87,10 @@ export async function otherCollector(
     ['the managed settings', attempt(() => usage.managedSettings(host)) ?? {}],
     ['your profile', isTable(profile) ? profile : {}],
     ...startupFiles(surroundings).map((path) => [path, mentionsIn(path)] as const),
+    // Without the client's switch, a project's variables are meant for its own programs.
+    ...direnvFiles(surroundings)
+      .map((path) => [path, mentionsIn(path)] as const)
+      .filter(([, table]) => valueAt(table, ['env', usage.switchVariable])),
     ['your shell', await tableOrEmpty(join(state.path, SHELL_FILE))],
   ];
   for (const [place, table] of sources) {
@@ -111,6 +120,15 @@ function startupFiles({ environment, host }: Surroundings): string[] {
   return [
     ...STARTUP_FILES.map((name) => join(homeOf(environment), name)),
     ...[...SYSTEM_FILES, ...parts].map((name) => `${system}/${name}`),
+  ];
+}
+
+/** direnv saves the path of each `.envrc` that the user has allowed. */
+function direnvFiles({ environment }: Surroundings): string[] {
+  const data = environment['XDG_DATA_HOME'] || join(homeOf(environment), '.local/share');
+  const folder = join(data, 'direnv/allow');
+  return [
+    ...new Set(namesIn(folder).flatMap((name) => readText(join(folder, name))?.trim() || [])),
   ];
 }
 

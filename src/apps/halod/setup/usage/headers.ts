@@ -4,6 +4,7 @@ import { tableOrEmpty } from '#coding-agents/settings/read-settings.js';
 import type { Device } from '../../device.js';
 import { homeOf } from '../../home.js';
 import type { Surroundings } from '../installations.js';
+import { noteVariable } from './collectors.js';
 import { refreshUsage, savedUsage } from './saved.js';
 
 /** The client reuses the headers for about half an hour. */
@@ -21,6 +22,9 @@ export async function usageHeaders(
   const { usage } = part;
   // The client sends the same headers to every collector, and they would replace that one's own.
   if (usage.exportsElsewhere(environment, device.identity.url)) return {};
+  // Only this helper sees what the settings leave of a session's own telemetry. Upkeep then yields.
+  const variable = usage.conflictIn({ env: { ...environment } }, true);
+  if (variable !== undefined) await noteVariable(variable, surroundings).catch(() => undefined);
   const saved = await savedUsage(state);
   const isFresh = Date.parse(saved.expiresAt ?? '') > host.clock.wallMs() + REMAINING_MS_MIN;
   const { token } = isFresh
