@@ -52,7 +52,11 @@ export function mergedEnvironments(one: Environment, other: Environment): Enviro
   if (one === other) return one;
   const names = [...new Set([...one.keys(), ...other.keys()])].slice(0, NAMES_MAX);
   return new Map(
-    names.map((name) => [name, bounded([...valuesIn(one, name), ...valuesIn(other, name)])]),
+    names.map((name) => {
+      const first = valuesIn(one, name);
+      const second = valuesIn(other, name);
+      return [name, first === second ? first : bounded([...first, ...second])];
+    }),
   );
 }
 
@@ -103,17 +107,27 @@ export function insideWrapper(
   return withAssignments(all, options);
 }
 
+/** Consecutive commands usually share their environment. */
+const cachedVariables = new WeakMap<Environment, string[]>();
+
 /** The fact `variables`. If there are too many, the last ones are kept. */
 export function variablesOf(environment: Environment): string[] {
+  const variables = cachedVariables.get(environment) ?? latestEntries(environment).reverse();
+  cachedVariables.set(environment, variables);
+  return variables;
+}
+
+function latestEntries(environment: Environment): string[] {
   const all = new Set<string>();
-  for (const [name, values] of environment) {
-    for (const value of values) {
+  for (const [name, values] of [...environment].reverse()) {
+    for (const value of values.toReversed()) {
       if (typeof value !== 'string' || value === '') continue;
       // Several lines can be a file's content, which never leaves the device.
       const forms = [`${name}=${value}`, `${name}=${UNKNOWN}`];
       const fits = (one: string) => one.length <= VARIABLE_LENGTH_MAX && !/\p{Cc}/u.test(one);
       all.add(forms.find(fits) ?? UNKNOWN);
+      if (all.size > VARIABLES_MAX) return [...[...all].slice(0, VARIABLES_MAX - 1), UNKNOWN];
     }
   }
-  return all.size > VARIABLES_MAX ? [UNKNOWN, ...[...all].slice(1 - VARIABLES_MAX)] : [...all];
+  return [...all];
 }

@@ -4,7 +4,9 @@ import { type Target, UNKNOWN, VARIABLES_MAX } from '../hooks/facts.js';
 
 const TARGETS_BY_PROGRAM = new Map<string, readonly Target[]>([
   ...['kubectl', 'oc', 'helm', 'flux'].map((one) => [one, ['kubeContext']] as const),
-  ...['aws', 'cdk', 'sam', 'eksctl', 'terragrunt'].map((one) => [one, ['awsProfile']] as const),
+  ...['aws', 'cdk', 'aws-cdk', 'sam', 'eksctl', 'terragrunt'].map(
+    (one) => [one, ['awsProfile']] as const,
+  ),
   ...['terraform', 'tofu'].map((one) => [one, ['awsProfile', 'terraformWorkspace']] as const),
 ]);
 const ASSIGNMENT = /(?<![^\s;&|("'`:])([A-Z_][A-Z\d_]{0,63}) ?=(?!=)/g;

@@ -23,6 +23,13 @@ import { targetsOf } from './programs.js';
 const FILES_MAX = 64;
 /** Bounds the work for each later command. Beyond it, what the files select is unknown. */
 const SWITCHES_MAX = 64;
+/**
+ * Bounds the characters in all paths that one call looks up, because each command can search
+ * a long `KUBECONFIG`. Beyond it, what the files select is unknown.
+ */
+const SEARCHED_MAX = 1_000_000;
+/** The fixed cost of looking up a path, in characters. */
+const LOOKUP_COST = 100;
 /** Keeps a joined path within `PATH_LENGTH_MAX`. */
 const STEP_LENGTH_MAX = 1_024;
 /** Excludes placeholders, such as the `{}` and `%` of `xargs`. */
@@ -30,6 +37,12 @@ const NAME = /^[\p{L}\p{N}_][^\p{Cc}{}]*$/u;
 /** Commands that select a context whose name they choose themselves. */
 const SIGNS_IN =
   / (?:update-kubeconfig|get-credentials|write-kubeconfig|kubeconfig save|kube login)$|^oc login$/;
+/** Options of a switch whose value could pass for the selected name. */
+const TAKES_VALUE = /^--?(?:[nsv]|kubeconfig|namespace|context|cluster|user|state|\w+-timeout)$/;
+const TARGET_FLAGS = ['--context', '--kube-context', '--profile'];
+const HAS_FLAG = /--(?:(?:kube-)?context|kubeconfig|profile)\b/;
+/** Such as `$@` and `${options[@]}`. */
+const LIST = /^\$\{?(?:\w+\[)?[@*]/;
 
 /** An earlier command of the call that changes what a file selects. */
 interface Switch {
@@ -44,6 +57,7 @@ export class Targets {
   private readonly switches: Switch[] = [];
   /** What each file that was read selects. */
   private readonly selections = new Map<string, string>();
+  private searched = 0;
 
   constructor(
     private readonly files: Files,
@@ -59,9 +73,7 @@ export class Targets {
       const found = this[target](args, program).map((one) =>
         one.length <= VARIABLE_LENGTH_MAX && NAME.test(one) ? one : UNKNOWN,
       );
-      // As in `kubectl $FLAGS apply`.
-      const mayHaveFlags = args[0]?.computed && args[0].value.startsWith('$');
-      const names = bounded(mayHaveFlags ? [...found, UNKNOWN] : found);
+      const names = bounded(mayHideFlag(program, args) ? [...found, UNKNOWN] : found);
       combinations = combinations.flatMap((one) =>
         names.map((name) => ({ [target]: name, ...one })),
       );
@@ -108,7 +120,9 @@ export class Targets {
         home === INHERITED ? '~/.kube/config' : UNKNOWN,
       );
     const lists = orElse(flag(args, '--kubeconfig') ?? this.variable('KUBECONFIG'), usual);
-    return lists.map((list) => list.split(separator, FILES_MAX).filter(Boolean));
+    return lists.map((list) =>
+      this.maySearch(list.length) ? list.split(separator, FILES_MAX).filter(Boolean) : [UNKNOWN],
+    );
   }
 
   /** The first file that has a current context wins. */
@@ -147,7 +161,14 @@ export class Targets {
 
   private paths(...steps: readonly string[]): string[] {
     if (steps.some((one) => one === UNKNOWN || one.length > STEP_LENGTH_MAX)) return [UNKNOWN];
-    return bounded(this.files.after(steps.map(known)) ?? [UNKNOWN]);
+    if (!this.maySearch(LOOKUP_COST)) return [UNKNOWN];
+    const paths = this.files.after(steps.map(known)) ?? [UNKNOWN];
+    return this.maySearch(paths.join('').length) ? bounded(paths) : [UNKNOWN];
+  }
+
+  private maySearch(characters: number): boolean {
+    this.searched += characters;
+    return this.searched <= SEARCHED_MAX;
   }
 
   /** What a file selects after the call's earlier commands. Empty if it selects nothing. */
@@ -205,9 +226,22 @@ function flag(args: readonly Text[], ...names: readonly string[]): string[] | un
   return possibleValues({ value: option.value.slice(start), computed: option.computed, guesses });
 }
 
+/** As in `kubectl $FLAGS apply` and `kubectl apply "$@"`, but not in `kubectl logs $POD`. */
+function mayHideFlag(program: string, args: readonly Text[]): boolean {
+  if (args[0]?.computed && args[0].value.startsWith('$')) return true;
+  // Terraform's only such flag, `-chdir`, comes first.
+  if (/^(?:terra|tofu)/.test(program) || flag(args, ...TARGET_FLAGS)) return false;
+  return args.some(
+    ({ value, computed, guesses = [] }) =>
+      computed &&
+      value.startsWith('$') &&
+      (LIST.test(value) || guesses.some((one) => HAS_FLAG.test(one))),
+  );
+}
+
 function lastOperand(args: readonly Text[]): string[] {
   const operand = args.findLast(
-    ({ value }, at) => !/^-./.test(value) && args[at - 1]?.value !== '--kubeconfig',
+    ({ value }, at) => !/^-./.test(value) && !TAKES_VALUE.test(args[at - 1]?.value ?? ''),
   );
   return possibleValues(operand ?? known(UNKNOWN));
 }

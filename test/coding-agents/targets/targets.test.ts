@@ -99,7 +99,7 @@ t.test('the recipe stops each way to production, and none to development', async
   });
   const directory = writeFiles(newInstallation().directory, { 'tests.yaml': examples! });
   t.strictSame((await testPolicy(policy!, join(directory, 'tests.yaml'))).value, {
-    passed: 2,
+    passed: 3,
     failures: [],
   });
 });
@@ -111,6 +111,13 @@ t.test('every possible target is reported, and an unknown one as such', async (t
     'for c in a b; do kubectl --context=$c apply; done': 'a b',
     'xargs -I{} kubectl --context {} apply': '?',
     'kubectl $FLAGS apply': 'dev ?',
+    'k() { kubectl -n web "$@"; }; k --context a apply': 'dev ?',
+    'k() { kubectl --context a "$@"; }; k apply': 'a',
+    [`A=(--context a); kubectl apply "$\{A[@]}"`]: 'dev ?',
+    'test -f x && F="--profile a"; aws s3 ls $F': 'default ?',
+    'kubectl logs $POD': 'dev',
+    'kubectl config use-context a -n web && helm upgrade': 'dev a',
+    'npx aws-cdk deploy --profile a': 'a',
     'kubectl --server https://k8s.example apply': 'dev ?',
     'kubectl --kubeconfig infra apply': '?',
     'kubectx a; helm upgrade': 'dev a',
@@ -172,6 +179,17 @@ t.test('a command at every limit is still decided', async (t) => {
   const variables = `${words(100, '=1')} L=${'x'.repeat(999)} RAILS_ENV=production`;
   const command = `${variables} tofu ${words(899, '')}`;
   t.equal(decide(await callOf(command)), 'needs_approval');
+});
+
+t.test('the search of one call is bounded, and later targets are unknown', async (t) => {
+  const list = Array.from({ length: 60 }, (_, at) => `cluster-${at}.yaml`).join(':');
+  const contextsOf = async (count: number) => {
+    const environment = { KUBECONFIG: `${list}:dev.yaml` };
+    const { actions } = await callOf('helm list;'.repeat(count), HOMES.dev, environment);
+    return actions.flatMap(({ kubeContext }) => kubeContext ?? []);
+  };
+  t.strictSame(await contextsOf(40), ['dev']);
+  t.strictSame(await contextsOf(400), ['dev', '?']);
 });
 
 t.test('what an older device leaves out is unknown', async (t) => {
