@@ -85,6 +85,11 @@ export class Evaluation {
       : null;
   }
 
+  /** False if no user's exception can apply, as for a workload that acts for no user. */
+  hasGrantee(input: NormalizedDecide): boolean {
+    return granteesOf(input, this.policy.ownersOf(input.request.principal)).length > 0;
+  }
+
   private policyVerdict(input: NormalizedDecide, teams: readonly string[]): PolicyVerdict {
     const verdict = this.strictestVerdict(input, teams);
     if (verdict.decision === 'allow' || this.state.grants.isEmpty) return verdict;

@@ -107,7 +107,8 @@ export class Recording {
     const approval = input.arguments && (opens ? ref : outcome.approval);
     const isExplained = decision !== 'allow' || input.hookOutcome?.confirm;
     const message = isExplained ? messageFor(policy, reasons) : undefined;
-    const exceptable = isExplained && policy ? exceptableRule(policy, reasons) : undefined;
+    const canRequest = isExplained && policy && this.evaluation?.hasGrantee(input);
+    const exceptable = canRequest ? exceptableRule(policy, reasons) : undefined;
     const isConfirmable = this.drafts.confirmations.note(input, { ref, decision, message });
     return {
       decision,

@@ -14,11 +14,14 @@ import { runInProcess } from '../../fixtures/programs/run-in-process.js';
 
 const BOSS_TOKEN = 'another-token-for-tests-of-40-characters';
 
-/** A policy directory that allows requesting a role. */
+/** A policy directory that allows requesting a role and an exception. */
 function policyFolder(parent: string): string {
   const folder = join(parent, 'policies');
   mkdirSync(folder);
-  writeFileSync(join(folder, 'requests.yaml'), 'requests: [{kind: role, item: viewer}]');
+  writeFileSync(
+    join(folder, 'requests.yaml'),
+    'requests: [{kind: role, item: viewer}, {kind: rule-exception, item: prod}]',
+  );
   return folder;
 }
 
@@ -52,6 +55,10 @@ t.test('redo reapplies from an export the changes that a restore undid', async (
   const carls = await server.enroll('carl');
   await halo('kill', 'agent', 'old', '--reason', 'r', '--yes');
   const request = await giveRole(server, 'ann');
+  for (const user of ['ann', 'bob', 'carl']) {
+    await halo('exception', 'grant', 'prod', '--user', user, '--reason', 'r');
+  }
+  const exempted = async () => (await halo('exception')).out.match(/ann|bob|carl/g);
   await server.stop();
   cpSync(dataDir, backup, { recursive: true, filter: (name) => !name.endsWith('.sock') });
 
@@ -63,6 +70,7 @@ t.test('redo reapplies from an export the changes that a restore undid', async (
   const expired = pause(1_100);
   await halo('lift', 'agent', 'old');
   await halo('request', 'end', request, '--reason', 'a mistake');
+  await halo('exception', 'end', 'prod', '--user', 'ann', '--reason', 'a mistake');
   const late = await server.enroll('dora');
   // The server revokes carl's device in the background, and the export must have that event.
   await eventually(async () => {
@@ -76,6 +84,7 @@ t.test('redo reapplies from an export the changes that a restore undid', async (
   cpSync(backup, dataDir, { recursive: true });
   server = await start();
   t.equal(await server.authenticate(lost.credential), 'in', 'the restore undid the revocation');
+  t.strictSame(await exempted(), ['carl', 'bob', 'ann']);
   writeFileSync(file, `\ufeff${readFileSync(file, 'utf8').replaceAll('\n', '\r\n')}`);
   await expired;
   const dry = await halo('audit', 'redo', '--dry-run', file);
@@ -95,6 +104,7 @@ t.test('redo reapplies from an export the changes that a restore undid', async (
   ]) {
     matches(t, out, containing(`${line}\n`));
   }
+  t.strictSame(await exempted(), ['bob']);
   t.notMatch(out, 'kill agent/over', 'expired kills are skipped');
   t.equal(await server.authenticate(lost.credential), 'device_revoked');
   t.equal(await server.authenticate(carls.credential), 'device_revoked');

@@ -47,6 +47,13 @@ async function grant({ ask }: BackendReplica, item: string, more: object = {}): 
 onEachBackend('an exception lifts one rule for one user', WANTED, async (one, two, t) => {
   matches(t, await run(two, 'npm publish'), { decision: 'deny', exceptable: 'no-npm' });
   t.equal((await run(two, 'npm token')).exceptable, undefined, 'another rule would still stop it');
+  const agent = { actor: 'claude-code', actors: ['claude-code'], depth: 0, scope: [] };
+  const workload = await decide(two.ask, {
+    request: hookInput('ann', 'npm').request,
+    caller: { type: 'gateway', id: 'edge' },
+    credential: { caller: { agent: agent.actor, chain: agent.actors }, agent },
+  });
+  t.strictSame([workload.reasons, workload.exceptable], [['no-npm'], undefined], 'it has no user');
   const npm = `exception:no-npm:${await grant(one, 'no-npm')}`;
   matches(t, await run(two, 'ls; npm publish'), { decision: 'allow', reasons: ['work', npm] });
   matches(t, (await one.recorded()).at(-1)?.data, {

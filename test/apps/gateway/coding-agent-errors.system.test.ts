@@ -21,7 +21,7 @@ const CODEX = {
 };
 const UNAVAILABLE = '503 control_plane_unavailable';
 const MCP_AUDIENCE = `${GATEWAY_URL}/mcp/ops`;
-const USERS = Array.from({ length: 20 }, (_, at) => `user-${at + 1}`);
+const USERS = Array.from({ length: 22 }, (_, at) => `user-${at + 1}`);
 const personal = [
   { agent: 'codex', scope: [], audiences: ['halo:gateway', MCP_AUDIENCE], teams: ['staff'] },
 ];
@@ -34,6 +34,7 @@ action "mcp:use" appliesTo { principal: [Agent], resource: [Mcp_Server] };`,
 forbid (principal, action, resource == Model::"free");
 @id("servers") permit (principal, action, resource is Mcp_Server);`,
   'halos.yaml': JSON.stringify({ hooks: { mode: 'observe', onOutage: 'auto' } }),
+  'requests.yaml': 'requests: [{kind: rule-exception, item: no-free}]',
   'workloads.yaml': JSON.stringify({ personal }),
   'teams.yaml': JSON.stringify({ teams: [{ name: 'staff', users: USERS }] }),
 });
@@ -100,11 +101,28 @@ t.test('a denial has its cause, the next step and a link to its record', async (
   const send = (headers = {}) => gateway.call(token, { ...forModel('free'), headers });
   const { text, headers } = await send(CODEX);
   const id = headers['x-halo-request-id'];
-  t.match(text, /^Halos denied model:call on Model::"free": no-free .* Use mini. If you need it/);
+  t.match(
+    text,
+    /^Halos denied model:call on Model::"free": no-free .* Use mini. .* If you need it/,
+  );
   matches(t, text, containing(`https://halo.example/console/me/activity?requestId=${id} `));
   matches(t, headers, { 'content-type': /^text\/plain/, 'x-halo-error': 'policy_denied' });
   matches(t, (await send(CLAUDE_CODE)).json.error, { code: 'policy_denied', message: /See https/ });
-  t.match((await send()).json.error.message, /Use mini. \(request req_\w+\)$/);
+  t.match(
+    (await send()).json.error.message,
+    /Use mini. The user can open \S+ to request an exception. \(request req_\w+\)$/,
+  );
+});
+
+t.test('a denial links to an exception, which then allows that user’s calls', async (t) => {
+  const [{ token, user }, other] = await Promise.all([agent(), agent()]);
+  for (const headers of [{}, CLAUDE_CODE, CODEX]) {
+    const { text } = await gateway.call(token, { ...forModel('free'), headers });
+    t.match(text, / http\S+\/console\/exceptions\?rule=no-free /);
+  }
+  await server.admin('POST', '/api/v1/exceptions', { rule: 'no-free', user, reason: 'a test' });
+  t.equal((await gateway.call(token, forModel('free'))).status, 200);
+  t.equal((await gateway.call(other.token, forModel('free'))).status, 403);
 });
 
 t.test('a helper’s notice is shown, and an old one makes Codex run the helper again', async (t) => {
