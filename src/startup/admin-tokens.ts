@@ -23,6 +23,7 @@ export const ADMIN_TOKENS_POLL_MS = 1_000;
 /** 32 characters of base62 carry 190 bits; anything shorter invites a chosen password. */
 const TOKEN_LENGTH_MIN = 32;
 const NAME_LENGTH_MAX = 256;
+const DEFAULT_NAME = 'admin';
 /** Every admin request is compared with each token, in constant time. */
 export const ADMIN_TOKENS_MAX = 256;
 /** Hidden files of orchestrators and editor backups, which may hold a removed token. */
@@ -35,7 +36,9 @@ const IGNORED_FILE = /^[.#]|~$|\.(bak|orig|save|sw[a-p]|tmp)$/i;
  * `admin_tokens_invalid`, which names the line but never quotes it.
  */
 export function parseAdminTokens(text: string, fileName?: string): AdminToken[] {
-  const defaultName = fileName ?? 'admin';
+  const defaultName = fileName ?? DEFAULT_NAME;
+  // A file called `admin`, as in a mounted secret, names the token's purpose and not its holder.
+  const fileHolder = canonicalUser(defaultName) === DEFAULT_NAME ? undefined : fileName;
   const tokens: FoundToken[] = [];
   let unnamed = 0;
   try {
@@ -44,7 +47,7 @@ export function parseAdminTokens(text: string, fileName?: string): AdminToken[] 
       const name = given ?? (unnamed > 1 ? `${defaultName}-${line}` : defaultName);
       const digest = digestOf(validateToken(token, line));
       if (!isValidName(name)) throw new TextError(line, 'has an invalid name');
-      const explicit = given ?? fileName;
+      const explicit = given ?? fileHolder;
       const holder = explicit === undefined ? {} : { holder: canonicalUser(explicit) };
       tokens.push({ name, digest, ...holder, ...parseRole(role, line), where: `line ${line}` });
     }

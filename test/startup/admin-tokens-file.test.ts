@@ -229,3 +229,8 @@ t.test('an invalid file is rejected at startup, and a closed watch stops polling
   t.equal(seen.length, 1);
   chmodSync(join(folder, 'good'), 0o600);
 });
+
+t.test('a bare token in a file called admin has no holder', async (t) => {
+  const { seen } = await startWatch(t.testdir({ admin: `${ANN}\nadmin:${BOB}\n` }));
+  t.strictSame(seen, [[bare('admin', ANN), named('admin', BOB)]]);
+});

@@ -158,7 +158,7 @@ t.test('redo completes although it deprovisions the holder of its own token', as
   const { directory, tokenFile } = installation;
   const dataDir = join(directory, 'data');
   const backup = join(directory, 'backup');
-  appendFileSync(tokenFile, `${BOSS_TOKEN}\n`);
+  appendFileSync(tokenFile, `carl:${BOSS_TOKEN}-carl\nboss:${BOSS_TOKEN}\n`);
   let server = await HaloServer.start(installation, ['--data-dir', dataDir]);
   t.teardown(() => server.stop('SIGKILL'));
   await server.stop();
@@ -176,5 +176,5 @@ t.test('redo completes although it deprovisions the holder of its own token', as
   const redo = () =>
     runInProcess(runHalo, ['audit', 'redo', file, '--url', server.url, '--token-file', tokenFile]);
   matches(t, await redo(), { exitCode: 0, out: /carl: done\ndeprovision root: done/ });
-  matches(t, await redo(), { exitCode: 0, out: /Nothing to redo/ }, 'with the unnamed token');
+  matches(t, await redo(), { exitCode: 0, out: /Nothing to redo/, err: /using the token boss/ });
 });

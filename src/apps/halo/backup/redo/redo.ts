@@ -21,7 +21,7 @@ import {
   redoOne,
   riskText,
 } from './outcomes.js';
-import { withHolderLast, workingApi } from './own-token.js';
+import { tokenName, withHolderLast, workingApi } from './own-token.js';
 import { planRedo, withoutGrants } from './plan.js';
 import { timeOf } from './runs.js';
 import { type ServerLog, withServerLog } from './server-log.js';
@@ -48,6 +48,10 @@ export async function runRedo(
   const redos = isHeld ? withoutGrants(plan, `waits for ${ACCEPT}`) : plan;
   const outcomes: RedoOutcome[] = [];
   const safe = await withHolderLast([...rotation, ...redos], api);
+  if (safe.api !== given) {
+    const name = printable(await tokenName(safe.api));
+    output.err(`halo: using the token ${name}: the first token’s holder was deprovisioned\n`);
+  }
   for (const redo of safe.redos) {
     const outcome = await redoOne(redo, isDry ? undefined : safe.api);
     outcomes.push(outcome);
