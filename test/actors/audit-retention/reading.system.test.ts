@@ -1,5 +1,6 @@
 /** Searches and exports of a year whose records are in archives. */
-import { chmodSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { chmodSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { archiveName } from '#actors/audit-retention/state.js';
@@ -143,4 +144,19 @@ t.test('an export starts after the archives that were moved, and names them', as
   matches(t, await halo('export', FILE, ...period(50, 155)), { exitCode: 0, err: moved });
   t.match((await verify('--period')).out, containing(`period    ${log.timeOf(100)} to`));
   matches(t, await halo('export', FILE, ...period(20, 50)), { exitCode: 1, err: moved });
+});
+
+t.test('Ctrl-C ends an export without an error message, and leaves no file', async (t) => {
+  const script = `
+    const { exportAudit } = await import(process.argv[1]);
+    async function* pieces() {
+      process.kill(process.pid, 'SIGINT');
+      for (;;) yield Buffer.from('{}\\n');
+    }
+    await exportAudit({ exported: () => ({ pieces: pieces() }) }, 'export.jsonl', {});`;
+  const command = import.meta.resolve('#actors/audit-chain/cli/export-command.js');
+  const options = { cwd: t.testdir(), timeout: 30_000 };
+  const args = ['--input-type=module', '--eval', script, command];
+  const { signal, stderr } = spawnSync(process.execPath, args, options);
+  t.strictSame([signal, String(stderr), readdirSync(options.cwd)], ['SIGINT', '', []]);
 });

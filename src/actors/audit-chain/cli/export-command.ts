@@ -31,9 +31,10 @@ export async function exportAudit(
   const sink = isFile ? await fileSink(path) : standardSink(output);
   const bar = output.isTerminal && !output.isJson ? new ProgressLine(output) : undefined;
   const lines = new ExportedLines();
+  let canceling: Promise<void> | undefined;
   // Ctrl-C must not leave a hidden file of several gigabytes.
   const cancel = (signal: NodeJS.Signals): void => {
-    void sink.drop().finally(() => process.kill(process.pid, signal));
+    canceling = sink.drop().finally(() => process.kill(process.pid, signal));
   };
   process.once('SIGINT', cancel).once('SIGTERM', cancel);
   try {
@@ -45,7 +46,8 @@ export async function exportAudit(
     lines.checkWhole(isSigned ? undefined : headSeq);
     await sink.keep();
   } catch (error) {
-    await sink.drop();
+    // Canceling closes the file and ends the process, so the write that fails is not reported.
+    await (canceling ?? sink.drop());
     throw error;
   } finally {
     bar?.clear();
