@@ -36,6 +36,7 @@ t.test('a secret in a URL or a header shows only that it changed', async (t) => 
     t.match(rows[0]?.[2], /\(changed\)$/, form);
     t.notMatch(JSON.stringify(rows), /hunter/);
   }
+  t.strictSame(ofYaml('', 'headers: {x: 73914682}'), [['f: headers.x', null, '(secret)']]);
 });
 
 t.test('rules are compared by ID, without their comments, in any file of rules', async (t) => {

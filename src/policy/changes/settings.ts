@@ -14,7 +14,9 @@ export interface Setting {
 }
 
 const HIDDEN = '(secret)';
-const SECRET_NAME = /(password|secret|token|apikey)$|\bheaders\./i;
+const SECRET_NAME = /(password|secret|token|apikey)$/i;
+/** YAML reads a header's value as a number if it has only digits. */
+const HEADER = /\bheaders\./i;
 const URL_IN_TEXT = /\b([a-z][a-z\d+]{1,15}:\/\/)(?:[^\s/?#"]*@)?([^\s/?#"]*)([^\s"]*)/gi;
 /** Any other path or query can hold a secret, as a webhook's does. */
 const PLAIN_PATH = /^(\/(v\d+|api|mcp|\*))*\/?$/;
@@ -50,7 +52,7 @@ export function settingsOf(file: string, value: unknown, path = ''): Setting[] {
     if (entries.length === 0) return path === '' ? [] : [{ name, value: '(empty)' }];
     return entries.flatMap(([key, one]) => settingsOf(file, one, path ? `${path}.${key}` : key));
   }
-  const isSecret = typeof value === 'string' && SECRET_NAME.test(path);
+  const isSecret = HEADER.test(path) || (typeof value === 'string' && SECRET_NAME.test(path));
   return [(isSecret ? secretSetting : textSetting)(name, String(value))];
 }
 
