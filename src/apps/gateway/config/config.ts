@@ -9,7 +9,7 @@ import { firstToken, onlySecret } from '#runtime/text/secret-lines.js';
 import type { YamlReader } from '#runtime/yaml/yaml-reader.js';
 import { type ConfigFile, configFile } from './config-file.js';
 import { headerWarnings } from './header-warnings.js';
-import type { KeyFile } from './key-file.js';
+import { googleCredentialsFile, type KeyFile } from './key-file.js';
 import type { Model, Provider } from './model.js';
 import { isPattern, ModelTable } from './model-table.js';
 import { priceWarnings } from './price-warnings.js';
@@ -107,6 +107,10 @@ export async function readGatewayConfig(path: string): Promise<GatewayConfig> {
   };
   const providers: Provider[] = [];
   for (const written of file.providers) providers.push(await providerOf(written, files));
+  for (const { cloud } of providers) {
+    if (cloud?.type !== 'vertex' || cloud.credentialsFile === undefined) continue;
+    keyFiles.push(await googleCredentialsFile(cloud.credentialsFile));
+  }
   const { prices, update } = await pricesOf(path, file, readSource, warnings);
   const mcp = await mcpOf(file, secret, files);
   const entries = file.models.map(({ providers: listed, provider = '', ...written }) => {

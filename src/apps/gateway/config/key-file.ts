@@ -1,4 +1,5 @@
 /** Key files that can be replaced while the gateway runs. */
+import { readGoogleCredentials } from '#cli/files/google-credentials.js';
 import { describe } from '#runtime/failure.js';
 import { FaultSeries } from '#runtime/log/fault-series.js';
 import type { Log } from '#runtime/log/log.js';
@@ -11,6 +12,15 @@ export interface KeyFile {
   key: string;
   /** Rejects if the file has no valid key, with a message that never contains one. */
   read(): Promise<string>;
+}
+
+/**
+ * Google's library reads this file for each new token, so it may be missing at startup. It is
+ * watched only to report its changes and faults.
+ */
+export async function googleCredentialsFile(path: string): Promise<KeyFile> {
+  const read = (): Promise<string> => readGoogleCredentials(path);
+  return { path, key: await read().catch(() => ''), read };
 }
 
 /** Polls, so that calls never wait for the disk. A missing or invalid file keeps its last key. */

@@ -234,3 +234,13 @@ t.test('a credential among plain headers causes a warning that does not repeat i
   );
   t.notMatch(warnings.join(), /hidden/);
 });
+
+t.test('Vertex’s credentials file is watched, and may be missing at startup', async (t) => {
+  const { keyFiles } = await read({ cloud: { ...VERTEX, credentialsFile: 'google.json' } });
+  const file = keyFiles[0]!;
+  await rejectsWith(t, file.read(), { message: /google.json cannot be read/ });
+  writeFileSync(file.path, '{"private_key": "cut');
+  await rejectsWith(t, file.read(), { message: /google.json must be a JSON object/ });
+  writeFileSync(file.path, '{}');
+  t.equal(await file.read(), '{}');
+});

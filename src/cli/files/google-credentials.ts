@@ -1,0 +1,12 @@
+/** Reads a Google Cloud credentials file as Google's library does. */
+import { readFile } from 'node:fs/promises';
+import { isRecord, parseJson } from '#runtime/json.js';
+
+/** Rejects with a message that never quotes the file. */
+export async function readGoogleCredentials(path: string): Promise<string> {
+  const text = await readFile(path, 'utf8').catch(({ code }: NodeJS.ErrnoException) => {
+    throw new Error(`${path} cannot be read (${code})`);
+  });
+  if (isRecord(parseJson(text))) return text;
+  throw new Error(`${path} must be a JSON object, in UTF-8 without a byte order mark`);
+}
