@@ -11,7 +11,7 @@ export const configAuditEvents = {
       changes: 'up to 200 changes: `setting`, `before` and `after`, which are null where absent',
       omitted: 'number of further changes',
       digest: 'policy digest, or null',
-      commit: 'the Git commit that `halo policy sync` deployed, or null',
+      commit: 'the Git commit that has exactly this policy or these gateway files, or null',
     },
     sentence: '{summary}',
     restore: { harmless: 'The next start records how the files differ from the restored state.' },

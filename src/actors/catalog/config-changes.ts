@@ -40,8 +40,11 @@ const GATEWAY_KEPT_MS = 800 * 86_400_000;
 const VALUE_CHARACTERS_MAX = 2_000;
 const CHANGES_BYTES_MAX = 48 * 1024;
 const SUMMARY_FILES_MAX = 4;
+/** A gateway's Git commit does not explain a change to these. */
+const NOT_COMMITTED = ['keys', 'price catalog'];
 
-export function noteSettings(draft: ConfigDraft, { gateway, host, settings }: NoteSettings): null {
+export function noteSettings(draft: ConfigDraft, note: NoteSettings): null {
+  const { gateway, host, settings } = note;
   const { unit, gateways, recorder } = draft;
   const key = configKey(gateway ?? 'server');
   const body = unit.document(key);
@@ -68,7 +71,9 @@ export function noteSettings(draft: ConfigDraft, { gateway, host, settings }: No
       ? `Gateway ${name} reported its settings for the first time`
       : `The settings of gateway ${name} changed: ${filesIn(difference)}`;
   const by = { type: 'gateway', id: gateway };
-  return record(draft, by, difference, { source: 'gateway', name, summary });
+  const isFromFiles = difference.changes.some((change) => !NOT_COMMITTED.includes(fileOf(change)));
+  const commit = isFromFiles ? (note.commit ?? null) : null;
+  return record(draft, by, difference, { source: 'gateway', name, summary, commit });
 }
 
 function compareHidden(recorder: EvidenceRecorder, hmac: string, now: string): string | undefined {

@@ -16,6 +16,7 @@ export interface Publish {
 export interface NoteSettings {
   readonly gateway?: string;
   readonly host?: string;
+  readonly commit?: string | undefined;
   readonly settings: readonly Setting[];
 }
 

@@ -43,9 +43,9 @@ const reportSettings = defineRoute({
     bytesMax: BODY_BYTES_MAX,
   },
   answers: [{ status: 200, description: 'Any change is recorded.', body: fields({}) }],
-  handle: async ({ caller, body: { settings } }, { ask }) => {
+  handle: async ({ caller, body: { settings, commit } }, { ask }) => {
     const { id } = await requesterOf(caller, ask);
-    await ask(catalogs).noteSettings({ gateway: id, settings });
+    await ask(catalogs).noteSettings({ gateway: id, settings, commit });
     return { status: 200, body: {} };
   },
 });

@@ -76,4 +76,7 @@ const setting = fields({
   fingerprint: optional(name('A digest of the whole value, if `value` hides some of it.')),
 });
 
-export const reportedSettings = fields({ settings: listOf(setting, 1, SETTINGS_LIMITS.count) });
+export const reportedSettings = fields({
+  settings: listOf(setting, 1, SETTINGS_LIMITS.count),
+  commit: optional(name('The Git commit that has the gateway’s files, if any.')),
+});

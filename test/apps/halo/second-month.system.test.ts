@@ -1,4 +1,5 @@
 /** A setup of `halo init` whose files change, and whose first administrator leaves. */
+import { execFileSync } from 'node:child_process';
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -23,13 +24,24 @@ async function get(path: string): Promise<any> {
   return (await fetch(`${setup.ready.url}/api/v1${path}`, { headers })).json();
 }
 
+function commitFiles(): string {
+  const options = { cwd: join(setup.home, 'halos'), env: { PATH: process.env['PATH'] } };
+  const git = (...args: string[]) => String(execFileSync('git', args, options)).trim();
+  git('init', '--quiet');
+  git('add', 'policy', 'gateway.yaml', 'prices.yaml');
+  git('-c', 'user.name=Ann', '-c', 'user.email=ann@example.com', 'commit', '-m', 'Edit');
+  return git('rev-parse', 'HEAD');
+}
+
 /** Waits for a change to a setting that already had a value. */
 async function changeTo(name: string): Promise<unknown> {
   let found: unknown;
   const isRecorded = async (): Promise<boolean> => {
     const { items } = await get('/audit?kind=config.changed');
     found = items
-      .flatMap(({ data }: any) => data.changes)
+      .flatMap(({ data }: any) =>
+        data.changes.map((one: object) => ({ ...one, commit: data.commit })),
+      )
       .find(({ setting, before }: any) => setting.includes(name) && before !== null);
     return found !== undefined;
   };
@@ -38,6 +50,8 @@ async function changeTo(name: string): Promise<unknown> {
 }
 
 t.test('a gateway’s rejected key is a problem, and its changes are recorded', async (t) => {
+  commitFiles();
+  setup.edit('halos/policy/roles.yaml', (text) => text.replace(/^admin: .*\[/m, '$&eve, '));
   setup.edit(`halos/${KEY_FILE}`, () => '');
   const isReported = async () =>
     (await get('/overview')).problems.some(({ detail }: any) => /contains no key/.test(detail));
@@ -46,8 +60,12 @@ t.test('a gateway’s rejected key is a problem, and its changes are recorded', 
   setup.edit('halos/gateway.yaml', (text) =>
     text.replace(`${setup.provider.url}/v1`, `${setup.provider.url}/hunter3`),
   );
-  matches(t, await changeTo('keys: '), { after: '(secret) (changed)' });
-  matches(t, await changeTo('providers[anthropic].url'), { after: `${setup.provider.url}/…` });
+  matches(t, await changeTo('keys: '), { after: '(secret) (changed)', commit: null });
+  matches(t, await changeTo('providers[anthropic].url'), {
+    after: `${setup.provider.url}/…`,
+    commit: null,
+  });
+  matches(t, await changeTo('roles.yaml'), { commit: null }, 'the edit is not committed');
   t.notMatch(JSON.stringify(await get('/audit')), /hunter/);
   await eventually(async () => !(await isReported()), WITHIN_MS, 'the end of the problem');
 });
@@ -70,8 +88,10 @@ t.test('a restore and a start outlive their token, and later edits are recorded'
   setup.edit('halos/secrets/admin-token', (text) => text.replace('carol:', 'carol:auditor:'));
   // Without its token, the gateway has to be registered again.
   rmSync(join(setup.home, 'halos/secrets/gateway-token'));
+  setup.edit('halos/policy/budgets.yaml', (text) => text.replaceAll('\n', '\r\n'));
+  const commit = commitFiles();
   await setup.up();
-  matches(t, await changeTo('gateway.yaml: decide'), { before: 'true', after: 'false' });
-  matches(t, await changeTo('budgets.yaml'), { after: '$777' });
+  matches(t, await changeTo('gateway.yaml: decide'), { before: 'true', after: 'false', commit });
+  matches(t, await changeTo('budgets.yaml'), { after: '$777', commit });
   matches(t, await changeTo('admin access: carol'), { after: 'a token with the role auditor' });
 });

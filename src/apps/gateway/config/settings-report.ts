@@ -1,5 +1,6 @@
 /** Reports each version of the gateway's settings to the server, which records what changed. */
 import { basename, dirname, relative } from 'node:path';
+import { commitWith } from '#cli/files/committed-files.js';
 import type { ServerAccess } from '#client/transport/server-access.js';
 import { ServerCalls } from '#client/transport/server-calls.js';
 import {
@@ -20,6 +21,11 @@ const POLL_MS = 250;
 const CALL_MS = 5_000;
 const INVALID = [400, 413, 422];
 
+interface Version {
+  readonly settings: readonly Setting[];
+  readonly commit: Promise<string | undefined>;
+}
+
 export function reportSettings(
   current: () => GatewayConfig,
   access: ServerAccess,
@@ -28,9 +34,9 @@ export function reportSettings(
 ): Timer {
   const calls = new ServerCalls(access, clock);
   const stopping = new AbortController();
-  const queue = new VersionQueue<readonly Setting[]>(async (settings) => {
+  const queue = new VersionQueue<Version>(async ({ settings, commit }) => {
     const { status } = await calls.call('PUT', '/api/v1/catalog/settings', {
-      body: JSON.stringify({ settings }),
+      body: JSON.stringify({ settings, commit: await commit }),
       withinMs: CALL_MS,
       isValidBody: () => true,
       needsRoute: true,
@@ -43,7 +49,12 @@ export function reportSettings(
   const timer = repeat(clock, POLL_MS, () => {
     const config = current();
     const now = [config, ...config.keyFiles.map(({ key }) => key)];
-    if (now.some((one, at) => one !== last[at])) queue.add(gatewaySettings(config));
+    if (now.some((one, at) => one !== last[at])) {
+      queue.add({
+        settings: gatewaySettings(config),
+        commit: commitWith(writtenFiles(config.sources)),
+      });
+    }
     last = now;
     void queue.flush();
   });
@@ -55,16 +66,22 @@ export function reportSettings(
   };
 }
 
+/** The files that an operator writes. */
+function writtenFiles(sources: GatewayConfig['sources']): { path: string; text: string }[] {
+  return [...sources].flatMap(([path, text]) =>
+    text === undefined || basename(path) === CATALOG_FILE ? [] : { path, text },
+  );
+}
+
 function gatewaySettings({ sources, keyFiles, mcp, models }: GatewayConfig): Setting[] {
   const [configPath = ''] = sources.keys();
   const keys = keyFiles.map(({ path, key }) =>
     secretSetting(`keys: ${relative(dirname(configPath), path)}`, key),
   );
   if (mcp.sessionKey !== undefined) keys.push(secretSetting('keys: MCP sessions', mcp.sessionKey));
-  const files = [...sources].flatMap(([path, text]) => {
-    const file = basename(path);
-    return text === undefined || file === CATALOG_FILE ? [] : yamlSettings(file, text);
-  });
+  const files = writtenFiles(sources).flatMap(({ path, text }) =>
+    yamlSettings(basename(path), text),
+  );
   // These change with `halo prices update`, and with an upgrade.
   const prices = [...models.values()]
     .flatMap(offered)

@@ -16,6 +16,7 @@ import type { Clock } from '#runtime/time/clock.js';
 import type { SharedSettings } from '#storage/writes/accepted-settings.js';
 import type { ActorSettings } from '../module-options.js';
 import type { ServeOptions } from '../options.js';
+import { policyCommit } from '../policy/policy-directory.js';
 import { readOrigin } from '../policy/policy-origin.js';
 import type { KnownTokens } from '../token-files.js';
 import { policyNamedFiles } from './policy-named-files.js';
@@ -94,10 +95,11 @@ export class ConfigurationWatch {
     return rejected;
   }
 
-  private async recordPolicy({ digest, commit }: PolicyVersion): Promise<boolean> {
+  private async recordPolicy({ digest, commit: synced }: PolicyVersion): Promise<boolean> {
     const found = await this.supervisor.ask(catalogs.name, 'recordedPolicy', digest);
     const { recorded, versions } = found as RecordedPolicy;
     if (recorded === digest) return true;
+    const commit = synced ?? (await policyCommit(this.options.policyDir ?? '', digest));
     const difference = versions && (await compare(versions));
     const note: NotePolicy = { recorded, digest, commit, host: hostname(), difference };
     return (await this.supervisor.ask(catalogs.name, 'notePolicy', note)) === true;

@@ -5,6 +5,7 @@
 import { constants } from 'node:fs';
 import { lstat, open, readdir, realpath } from 'node:fs/promises';
 import { join } from 'node:path';
+import { committedFiles } from '#cli/files/committed-files.js';
 import {
   intendedFileName,
   isPolicyFile,
@@ -96,6 +97,15 @@ export async function readPolicyDirectory(path: string): Promise<readonly Policy
     files.push(decodeFile(name, bytes));
   }
   return files;
+}
+
+/** The current commit of the Git checkout that contains `path`, if its policy has this digest. */
+export async function policyCommit(path: string, digest: string): Promise<string | null> {
+  const found = await committedFiles(path, (name) => isPolicyFile(name, SETTINGS_NAMES));
+  if (found === undefined) return null;
+  // Imported late, so that a start does not wait for the validator.
+  const { policyDigest } = await import('#policy/validation/check-policy.js');
+  return policyDigest(found.files) === digest ? found.commit : null;
 }
 
 /** A trial that cannot be used has a `fault`. Rejects only if the directory cannot be read. */
