@@ -40,6 +40,11 @@ const SIGNS_IN =
 /** Options of a switch whose value could pass for the selected name. */
 const TAKES_VALUE = /^--?(?:[nsv]|kubeconfig|namespace|context|cluster|user|state|\w+-timeout)$/;
 const TARGET_FLAGS = ['--context', '--kube-context', '--profile'];
+/** The AWS CLI accepts any unambiguous start of an option. */
+const SHORT_PROFILE_FLAGS: Readonly<Record<string, readonly string[]>> = {
+  aws: ['--prof', '--profi', '--profil'],
+  eksctl: ['-p'],
+};
 const HAS_FLAG = /--(?:(?:kube-)?context|kubeconfig|profile)\b/;
 /** Such as `$@` and `${options[@]}`. */
 const LIST = /^\$\{?(?:\w+\[)?[@*]/;
@@ -109,7 +114,8 @@ export class Targets {
     const server = isHelm
       ? (flag(args, '--kube-apiserver') ?? this.variable('HELM_KUBEAPISERVER'))
       : flag(args, '--server', '-s', '--cluster');
-    return [...orElse(named, current), ...(server?.some(Boolean) ? [UNKNOWN] : [])];
+    const hasServer = server?.some(Boolean) || args.some(({ value }) => value.startsWith('-shttp'));
+    return [...orElse(named, current), ...(hasServer ? [UNKNOWN] : [])];
   }
 
   /** Each possible list of files. */
@@ -133,7 +139,7 @@ export class Targets {
   }
 
   private awsProfile(args: readonly Text[], program: string): string[] {
-    const named = flag(args, '--profile', ...(program === 'eksctl' ? ['-p'] : []));
+    const named = flag(args, '--profile', ...(SHORT_PROFILE_FLAGS[program] ?? []));
     return orElse(named ?? this.variable('AWS_VAULT'), () => {
       // Tools disagree on which of the two variables wins.
       const legacy = this.variable('AWS_DEFAULT_PROFILE');

@@ -119,6 +119,8 @@ t.test('every possible target is reported, and an unknown one as such', async (t
     'kubectl config use-context a -n web && helm upgrade': 'dev a',
     'npx aws-cdk deploy --profile a': 'a',
     'kubectl --server https://k8s.example apply': 'dev ?',
+    'kubectl -shttps://k8s.example apply': 'dev ?',
+    'aws --prof a s3 ls': 'a',
     'kubectl --kubeconfig infra apply': '?',
     'kubectx a; helm upgrade': 'dev a',
     'kubectx - && helm upgrade': '?',
