@@ -120,7 +120,7 @@ t.test('every possible target is reported, and an unknown one as such', async (t
     'npx aws-cdk deploy --profile a': 'a',
     'kubectl --server https://k8s.example apply': 'dev ?',
     'kubectl -shttps://k8s.example apply': 'dev ?',
-    'aws --prof a s3 ls': 'a',
+    'aws --profi a s3 ls': 'a',
     'kubectl --kubeconfig infra apply': '?',
     'kubectx a; helm upgrade': 'dev a',
     'kubectx - && helm upgrade': '?',
