@@ -71,7 +71,7 @@ async function start(load: Load): Promise<void> {
 }
 
 /**
- * Whoever can listen in the state directory can also replace a program that is started from there.
+ * A process that can listen in the state directory can also replace a program that starts there.
  * Any other program, such as root's on a managed machine, trusts no process of the user's.
  */
 function isLaunchedFrom(statePath: string): boolean {
