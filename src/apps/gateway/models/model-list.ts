@@ -1,15 +1,67 @@
-/** The responses of `/v1/models`. */
-import type { IncomingHttpHeaders } from 'node:http';
+/** The routes below `/v1/models`. */
+
+import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
+import { unescape as percentDecode } from 'node:querystring';
+import type { KillTarget } from '#client/gateway.js';
+import { GATEWAY_AUDIENCE } from '../admission/credentials.js';
 import type { Model } from '../config/config.js';
+import { offered } from '../config/model.js';
 import { Rejection } from '../errors.js';
+import { presentedBy } from '../http/headers.js';
+import { sendJson } from '../http/respond.js';
+import { providerTargets } from './failover.js';
+import { MODEL_ACTION, resourceOf } from './model-resource.js';
+import type { ModelRoutesOptions } from './route-options.js';
 
 const LOCAL_HOST = /^(?:localhost|127\.0\.0\.1|\[::1\])(?::\d+)?$/i;
+
+export async function listModels(
+  options: ModelRoutesOptions,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
+  const { models } = options.config;
+  const [, encoded] = /^\/v1\/models\/([^?]+)/.exec(request.url ?? '') ?? [];
+  const wanted = encoded === undefined ? undefined : percentDecode(encoded);
+  // A pattern also serves names that are not listed.
+  const known = wanted === undefined ? [...models.values()] : [models.get(wanted) ?? []].flat();
+  const usable = await usableModels(options, request, known.flatMap(offered));
+  const distinct = usable.filter(({ name }, at) => name !== usable[at - 1]?.name);
+  sendJson(response, 200, modelListBody(distinct, wanted, request.headers));
+}
+
+/** Omits the models that are killed, or that the policy always denies to the caller. */
+async function usableModels(
+  options: ModelRoutesOptions,
+  request: IncomingMessage,
+  known: readonly Model[],
+): Promise<Model[]> {
+  const { admission, config } = options;
+  const pass = await admission.open(presentedBy(request, GATEWAY_AUDIENCE));
+  const isKilled = ({ kind, id }: KillTarget) => admission.kills.find(kind, id) !== undefined;
+  try {
+    const models = known.filter(
+      (model) =>
+        !config.models.aliases.killTargets(model).some(isKilled) &&
+        (model.candidates ?? [model]).some((one) => !providerTargets(one).some(isKilled)),
+    );
+    // A call to a model with a release is decided for the variant that serves it.
+    const decided = config.decide ? models.filter(({ release }) => release === undefined) : [];
+    if (decided.length === 0) await admission.admit(pass, {});
+    const denied = await admission.alwaysDenied(pass, MODEL_ACTION, decided, (model) =>
+      resourceOf(config, model),
+    );
+    return models.filter((model) => !denied.has(model));
+  } finally {
+    admission.release(pass);
+  }
+}
 
 /**
  * One body serves both dialects: it has the fields of both, which do not conflict. With `wanted`,
  * it describes only that model. Throws `Rejection` if there is none.
  */
-export function modelListBody(
+function modelListBody(
   models: readonly Model[],
   wanted: string | undefined,
   headers: IncomingHttpHeaders,

@@ -1,0 +1,26 @@
+import type { Budgets, Releases } from '#client/gateway.js';
+import type { RunningCalls } from '#client/usage/running-calls.js';
+import type { Log } from '#runtime/log/log.js';
+import type { Admission } from '../admission/admission.js';
+import type { CallRecorder } from '../calls/call-recorder.js';
+import type { GatewayConfig } from '../config/config.js';
+import type { GatewayMetrics } from '../metrics.js';
+import type { HookWatch } from './hook-watch.js';
+import type { ModelState } from './model-state.js';
+import type { RelayHost } from './relay-contract.js';
+import type { ShadowQueue } from './shadow-queue.js';
+
+export interface ModelRoutesOptions extends RelayHost {
+  readonly config: GatewayConfig;
+  readonly admission: Admission;
+  readonly budgets: Budgets;
+  readonly journal: RunningCalls;
+  readonly state: ModelState;
+  readonly shadow: ShadowQueue | undefined;
+  readonly hooks: HookWatch;
+  /** Undefined if no model has a `release`. */
+  readonly releases: Releases | undefined;
+  readonly metrics: GatewayMetrics;
+  readonly recorder: CallRecorder;
+  readonly log: Log;
+}
