@@ -86,13 +86,16 @@ testWithRelease(
     const old = await HaloServer.start(halo.installation, halo.storage(), options, program);
     t.teardown(() => old.stop());
     matches(t, await get('try-b', old), { state: 'rolled_back', reason: /failed every call/ });
+    const counted = async (): Promise<number> => {
+      const { current, candidate } = (await get('try-c', old)).verdict.requests;
+      return current + candidate;
+    };
+    // The runs for each release share the experiment.
+    const before = await counted();
     const client = await connect(old);
     for (let unit = 0; unit < 40; unit += 1)
       client.record(client.variant('ranker', `${unit}`), { errors: 0, quality: 1 }, 'ann');
     t.ok(await client.close(), 'also if it lacks the route for observations');
-    await eventually(async () => {
-      const { current, candidate } = (await get('try-c', old)).verdict.requests;
-      return current + candidate === 40;
-    }, SOON_MS);
+    await eventually(async () => (await counted()) === before + 40, SOON_MS);
   },
 );

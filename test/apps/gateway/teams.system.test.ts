@@ -454,24 +454,21 @@ testWithRelease(
   t,
   [LAST_RELEASE, RELEASE_0_1],
   'a released gateway shares the budgets',
-  async (t, program) => {
+  async (t, program, commit) => {
     const files = await site.gatewayFiles({ decide: true });
     const gatewayProgram = join(dirname(program), 'halo-gateway.js');
     const released = spawnProgram([gatewayProgram], files, server.url);
     t.teardown(() => released.stop('SIGKILL'));
     await released.ready();
-    const { credential, token } = await member('lee', external);
+    const user = `lee-${commit.slice(0, 7)}`;
+    const { credential, token } = await member(user, external);
     for (const one of [credential, token]) {
       t.equal((await call(released.url, one)).outcome, '200');
       t.equal((await first.call(one)).outcome, '200');
     }
     t.equal((await call(released.url, token, CLAUDE)).outcome, '403 policy_denied');
-    await eventually(
-      async () => (await used('lee', 'spend')) === 4 * COST,
-      WITHIN_MS,
-      'settlement',
-    );
-    await site.setLimit('lee', 4 * COST);
+    await eventually(async () => (await used(user, 'spend')) === 4 * COST, WITHIN_MS, 'settlement');
+    await site.setLimit(user, 4 * COST);
     t.equal((await call(released.url, token)).outcome, '429 insufficient_quota');
   },
 );
