@@ -7,6 +7,8 @@ export interface AdviceFacts {
   readonly tokenOption: string;
 }
 
+const OLDER_SERVER = 'The server may be older than this program; `halo status` shows its version';
+
 const ADVICE: ReadonlyMap<string | undefined, string> = new Map([
   ['device_not_found', '`halo devices` lists them'],
   ['session_not_found', '`halo session` lists them'],
@@ -19,11 +21,13 @@ const ADVICE: ReadonlyMap<string | undefined, string> = new Map([
   ['policy_unknown', '`halo audit tail --kind policy.accepted` lists their digests'],
   ['device_revoked', 'revocation is permanent; the user can enroll the device again'],
   ['chain_not_rewound', 'there is no loss to accept'],
+  ['route_unknown', `check the URL. ${OLDER_SERVER}`],
 ]);
 
-/** The hint for an error code, or undefined if it has none. It replaces the server's detail. */
+/** The hint for an error code, or the server's detail if it has none. */
 export function problemAdvice(
   code: string | undefined,
+  detail: string | undefined,
   { tokenFile, tokenOption }: AdviceFacts,
 ): string | undefined {
   if (code === 'token_unknown') {
@@ -32,7 +36,10 @@ export function problemAdvice(
       `${tokenOption}`
     );
   }
-  return ADVICE.get(code);
+  if (code === 'validation_failed' && detail?.includes('unknown field')) {
+    return `${detail} ${OLDER_SERVER}`;
+  }
+  return ADVICE.get(code) ?? detail;
 }
 
 /** A message suffix for a connection error code, or ''. */

@@ -184,7 +184,7 @@ function parseResponse(response: Response, text: string, from: Api): unknown {
   const title = textOf(problem['title'] ?? problem['error_description']);
   if (title === undefined) throw notHalos(from, `status ${response.status}`);
   const code = textOf(problem['code']);
-  const more = problemAdvice(code, from) ?? textOf(problem['detail']);
+  const more = problemAdvice(code, textOf(problem['detail']), from);
   const requestId = textOf(problem['requestId']);
   throw new ApiError(more === undefined || more === title ? title : `${title}: ${more}`, {
     status: response.status,
