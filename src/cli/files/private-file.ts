@@ -105,9 +105,11 @@ export async function readDatabaseUrl(path: string): Promise<string> {
   });
   const [url, ...others] = secretLines(text);
   if (url !== undefined && others.length === 0 && !/\s/.test(url.text)) return url.text;
+  const hasSpace = url !== undefined && others.length === 0;
+  const advice = hasSpace ? ' In a password, encode a space as %20.' : '';
   throw new CodedError(
     'database_url_invalid',
-    `${path} must contain exactly one URL and nothing else.`,
+    `${path} must contain exactly one URL and nothing else.${advice}`,
   );
 }
 

@@ -85,6 +85,11 @@ for (const [what, [text, read]] of Object.entries(FILES)) {
   });
 }
 
+t.test('a space in a database password is named, and the password is not', async (t) => {
+  const path = join(t.testdir({ url: 'postgres://halo:two words@127.0.0.1/halos\n' }), 'url');
+  await rejectsWith(t, readDatabaseUrl(path), { message: /^(?!.*words).*a space as %20/ });
+});
+
 t.test('an obvious mistake in a secret is rejected with its line', async (t) => {
   const mistakes = [
     `"${SECRET}"`,
