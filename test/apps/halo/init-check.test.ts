@@ -59,6 +59,12 @@ t.test('a missing key, entry, rule or line is named with its own comment', async
   t.match(out, /name: prompt.*\n {4}Reason: Stops a runaway loop/);
 });
 
+t.test('a schema without the targets of commands gets their purpose as the reason', async (t) => {
+  const setup = await new Setup(t).init();
+  setup.edit('policy/schema.cedarschema', (text) => text.replace(/^ +variables\?.*\n/m, ''));
+  t.match((await setup.run('--check')).out, /kubeContext.*\n {4}Reason: .*production/);
+});
+
 t.test('a rule from before its last revision is outdated, and an adapted one is not', async (t) => {
   const setup = await new Setup(t).init();
   setup.edit('policy/hooks-deletes.cedar', (text) =>
