@@ -22,12 +22,6 @@ import { planJobs, processesOf } from './runner/jobs.js';
 import { readSelection, suiteOf } from './runner/selection.js';
 import { summaryOf } from './runner/summary.js';
 
-/**
- * The only limit on a whole process. It detects a hang (a leaked handle, a lost response), so it is
- * far above what the slowest file takes while it shares the machine.
- */
-const FILE_TIMEOUT_SECONDS = Number(process.env['TAP_TIMEOUT'] ?? 1_200);
-
 const folder = fileURLToPath(new URL('./', import.meta.url));
 const selection = readSelection(process.argv.slice(2));
 const { words } = selection;
@@ -40,6 +34,14 @@ const isBuilt = (name: string): boolean =>
 if (names.some((name) => suiteOf(name) !== 'basic' && !isBuilt(name))) {
   execFileSync('npm', ['run', '--silent', 'build:all'], { stdio: 'inherit' });
 }
+
+/**
+ * The only limit on a whole process. It detects a hang (a leaked handle, a lost response), so it is
+ * far above what the slowest file takes while it shares the machine.
+ */
+const FILE_TIMEOUT_SECONDS = Number(
+  process.env['TAP_TIMEOUT'] ?? (names.some((name) => suiteOf(name) === 'long') ? 3_600 : 1_200),
+);
 
 const NODE_ARGUMENTS = [
   // Source maps cost a third of a second per process, so they are enabled only when files are
