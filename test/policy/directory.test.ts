@@ -1,6 +1,9 @@
 /** Reading a policy directory: regular files only, within size limits. */
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { SETTINGS_FILES } from '#apps/server/modules.js';
@@ -37,6 +40,15 @@ t.test('only regular files are read, and others with policy names are rejected',
   execFileSync('mkfifo', [odd]);
   await refused(/^odd\.cedar is not a regular file/);
   t.equal((await readPolicyDirectory(policy)).length, 3);
+});
+
+t.test('a file that cannot be opened is reported with the reason', async (t) => {
+  // Not even root can open a socket, whose path must be short.
+  const policy = mkdtempSync(join(tmpdir(), 'halo-policy-'));
+  const socket = createServer().listen(join(policy, 'odd.cedar'));
+  t.teardown(() => socket.close(() => rmSync(policy, { recursive: true })));
+  await once(socket, 'listening');
+  await rejectsWith(t, readPolicyDirectory(policy), { message: /^odd\.cedar cannot be read \(E/ });
 });
 
 t.test('CR line endings are normalized, and invalid UTF-8 is reported', async (t) => {

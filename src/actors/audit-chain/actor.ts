@@ -293,7 +293,14 @@ class AuditChainer implements ActorHandlers {
 
   /** Throws without the current signing key, since this replica could then chain nothing. */
   private async requireKey(): Promise<void> {
-    const head = await requireKey(this.chain, this.environment.chaining.keyring);
+    const { keyring, keyFile = 'The key file' } = this.environment.chaining;
+    const head = await requireKey(this.chain, keyring).catch((cause: unknown) => {
+      if (!hasCode(cause, 'signing_key_missing')) throw cause;
+      const message =
+        `${keyFile} lacks the key that signs this audit log. Restore the original file from a ` +
+        'backup or another replica, and restart.';
+      throw new CodedError('signing_key_missing', message, { cause });
+    });
     this.known.head = head;
     this.keyKnownAt = head.hash;
   }

@@ -10,6 +10,8 @@ import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
 export interface ChainingEnvironment {
   readonly recorder: EvidenceRecorder;
   readonly keyring: Keyring;
+  /** Where `keyring` was read from, for messages. */
+  readonly keyFile?: string | undefined;
   /** Stores a key that is about to be replaced, for earlier backups. */
   readonly keepKey?: (keyId: string) => Promise<void>;
   readonly published: PublishedCheckpoints;

@@ -8,6 +8,7 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  rmSync,
   statSync,
   writeFileSync,
 } from 'node:fs';
@@ -107,6 +108,18 @@ t.test('an unreadable file is reported with the reason, without a stack trace', 
   t.equal(await server.ended(), 1);
   matches(t, server.output, containing(`The server cannot start: ${key}: ENOTDIR.\n`));
   t.notMatch(server.output, /\\n +at /);
+});
+
+t.test('a lost signing key is reported with its file and the remedy', async (t) => {
+  const installation = newInstallation();
+  const storage = fileBackend();
+  await (await HaloServer.start(installation, storage)).stop();
+  rmSync(installation.keyFile);
+  const server = HaloServer.spawn(installation, storage);
+  t.teardown(() => server.stop('SIGKILL'));
+  await eventually(() => server.output.includes('"level":"error"'), READY_WITHIN_MS);
+  const message = `${installation.keyFile} lacks the key that signs this audit log. Restore`;
+  matches(t, server.output, containing(message));
 });
 
 t.test('a port that is in use is reported, with exit code 1', async (t) => {

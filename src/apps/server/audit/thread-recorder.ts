@@ -69,6 +69,7 @@ export function threadEvidence(
     chaining: {
       recorder,
       keyring,
+      keyFile: data.signingKeyFile,
       keepKey: async (keyId) => {
         if (data.signingKeyFile) await keepRetiredKey(data.signingKeyFile, pem, keyId, random);
       },

@@ -6,6 +6,7 @@ import { constants } from 'node:fs';
 import { lstat, open, readdir, realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import { committedFiles } from '#cli/files/committed-files.js';
+import { whyUnreadable } from '#cli/files/private-file.js';
 import {
   intendedFileName,
   isPolicyFile,
@@ -175,10 +176,12 @@ async function listEntries(path: string): Promise<{ directory: string; names: Se
   const names = new Set<string>();
   const folders = [''];
   for (const folder of folders) {
-    const entries = await readdir(join(directory, folder), { withFileTypes: true }).catch(() => {
-      if (folder !== '') return [];
-      throw new Error(`the policy directory ${path} cannot be read`);
-    });
+    const entries = await readdir(join(directory, folder), { withFileTypes: true }).catch(
+      (error: unknown) => {
+        if (folder !== '') return [];
+        throw new Error(`the policy directory ${path} cannot be read (${whyUnreadable(error)})`);
+      },
+    );
     for (const entry of entries) {
       names.add(folder + entry.name);
       if (entry.isFile() || IGNORED_FOLDER.test(entry.name) || folders.length > FOLDERS_MAX)
@@ -196,7 +199,9 @@ function tooManyFiles(path: string): Error {
 async function readOne(directory: string, name: string): Promise<Buffer> {
   const file = await open(join(directory, name), OPEN_FLAGS).catch(
     (error: NodeJS.ErrnoException) => {
-      if (error.code !== 'ELOOP') throw new Error(`${name} cannot be read`);
+      if (error.code !== 'ELOOP') {
+        throw new Error(`${name} cannot be read (${whyUnreadable(error)})`);
+      }
       throw new Error(
         `${name} is a symbolic link: specify the directory that contains the actual files`,
       );
