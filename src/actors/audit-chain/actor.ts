@@ -24,6 +24,7 @@ import {
 } from '#runtime/actors/actor.js';
 import { isWriteOf, type KindsOf } from '#runtime/actors/contract.js';
 import { CodedError, toFailure } from '#runtime/failure.js';
+import { problemError } from '#runtime/problem.js';
 import { repeat, type Timer } from '#runtime/time/clock.js';
 import { requireKey } from '#storage/chain-linker.js';
 import { DRAIN_BATCH_MAX, type EvidenceStore } from '#storage/evidence-store.js';
@@ -294,12 +295,12 @@ class AuditChainer implements ActorHandlers {
   /** Throws without the current signing key, since this replica could then chain nothing. */
   private async requireKey(): Promise<void> {
     const { keyring, keyFile = 'The key file' } = this.environment.chaining;
-    const head = await requireKey(this.chain, keyring).catch((cause: unknown) => {
-      if (!hasCode(cause, 'signing_key_missing')) throw cause;
+    const head = await requireKey(this.chain, keyring).catch((error: unknown) => {
+      if (!hasCode(error, 'signing_key_missing')) throw error;
       const message =
         `${keyFile} lacks the key that signs this audit log. Restore the original file from a ` +
         'backup or another replica, and restart.';
-      throw new CodedError('signing_key_missing', message, { cause });
+      throw problemError(auditProblems.signing_key_missing, message);
     });
     this.known.head = head;
     this.keyKnownAt = head.hash;
