@@ -221,6 +221,9 @@ t.test('retention that is turned on after the disk has filled frees space', { sk
   const isDeleted = async () =>
     (await setup.admin('GET', '/audit/archives')).items[0]?.state === 'deleted';
   await eventually(isDeleted, WITHIN_MS, 'a deleted archive');
+  // Retention frees blocks, but no inodes. Without any, each second's archive would borrow from the
+  // reserve, which stops ordinary writes meanwhile. These files are empty.
+  for (let n = 0; n < 50; n += 1) rmSync(join(disk, `filler/${n}`));
   await eventually(async () => !(await problems()).includes('disk_full'), WITHIN_MS, 'space');
   t.notOk(readdirSync(join(disk, 'server/chain')).includes('0000000000000000.jsonl'));
   t.match((await mint(0)).token, /^halo_/);
