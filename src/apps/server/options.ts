@@ -50,8 +50,6 @@ export interface ServeOptions {
   /** Also created if missing. If null, no SCIM client can authenticate. */
   readonly scimTokenFile: string | null;
   readonly signingKeyFile: string;
-  /** Whether to generate a missing signing key. Never with replicas, which must share one. */
-  readonly makeSigningKey: boolean;
   /** Where this replica stores the audit log checkpoints that it has published. */
   readonly checkpointFile: string;
   /** null: every decision is `deny`. */
@@ -256,7 +254,7 @@ export function readServeOptions(given: Given): ServeOptions {
 function readSecrets(
   given: Given,
   backend: ServeOptions['backend'],
-): Pick<ServeOptions, 'adminTokenFile' | 'signingKeyFile' | 'makeSigningKey' | 'checkpointFile'> {
+): Pick<ServeOptions, 'adminTokenFile' | 'signingKeyFile' | 'checkpointFile'> {
   const adminTokenFile = readPath(given, 'admin-token-file');
   const signingKeyFile = readPath(given, 'signing-key-file');
   const checkpointFile = readPath(given, 'checkpoint-file');
@@ -264,7 +262,6 @@ function readSecrets(
     return {
       adminTokenFile: adminTokenFile ?? join(backend.dataDir, ADMIN_TOKEN_NAME),
       signingKeyFile: signingKeyFile ?? join(backend.dataDir, SIGNING_KEY_NAME),
-      makeSigningKey: true,
       checkpointFile: checkpointFile ?? join(backend.dataDir, CHECKPOINTS_NAME),
     };
   }
@@ -281,7 +278,6 @@ function readSecrets(
   return {
     adminTokenFile,
     signingKeyFile,
-    makeSigningKey: false,
     checkpointFile: checkpointFile ?? `${signingKeyFile}.${CHECKPOINTS_NAME}`,
   };
 }

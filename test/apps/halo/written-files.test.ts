@@ -48,7 +48,7 @@ const FILES: Readonly<Record<string, readonly [text: string, read: (path: string
   'a database URL': ['postgres://halo:pa%23ss#x@127.0.0.1/halos\n', readDatabaseUrl],
   'signing keys': [
     PEM,
-    async (path) => (await openSigningKeyFile(path, false, systemRandom)).keyring.current.id,
+    async (path) => (await openSigningKeyFile(path, 'required', systemRandom)).keyring.current.id,
   ],
   'the secret of a sink': [`${SECRET}\n`, sinkSecret],
   'the sinks': [

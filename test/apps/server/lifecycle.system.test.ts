@@ -110,11 +110,33 @@ t.test('an unreadable file is reported with the reason, without a stack trace', 
   t.notMatch(server.output, /\\n +at /);
 });
 
-t.test('a lost signing key is reported with its file and the remedy', async (t) => {
+t.test('a lost signing key is not replaced, and the original works again', async (t) => {
+  const installation = newInstallation();
+  const { keyFile } = installation;
+  const storage = fileBackend();
+  rmSync(keyFile);
+  await (await HaloServer.start(installation, storage)).stop('SIGKILL');
+  const original = readFileSync(keyFile);
+  rmSync(keyFile);
+  const server = HaloServer.spawn(installation, storage);
+  t.teardown(() => server.stop('SIGKILL'));
+  await eventually(() => server.output.includes('Restore'), READY_WITHIN_MS);
+  if (!t.notOk(existsSync(keyFile), 'no other key takes its place')) return;
+  t.equal(await server.ended(), 1);
+  matches(t, server.output, containing(`${keyFile}: the audit log in ${storage[1]} needs`));
+  t.notMatch(server.output, /\\n +at /);
+
+  writeFileSync(keyFile, original);
+  const restored = await HaloServer.start(installation, storage);
+  t.teardown(() => restored.stop());
+  t.equal((await restored.admin('POST', '/api/v1/gateways', { name: 'edge' })).status, 201);
+});
+
+t.test('a wrong signing key is reported with its file and the remedy', async (t) => {
   const installation = newInstallation();
   const storage = fileBackend();
   await (await HaloServer.start(installation, storage)).stop();
-  rmSync(installation.keyFile);
+  writeFileSync(installation.keyFile, readFileSync(newInstallation().keyFile));
   const server = HaloServer.spawn(installation, storage);
   t.teardown(() => server.stop('SIGKILL'));
   await eventually(() => server.output.includes('"level":"error"'), READY_WITHIN_MS);

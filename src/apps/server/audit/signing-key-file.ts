@@ -6,28 +6,26 @@ import type { Random } from '#runtime/random.js';
 import { TextError } from '#runtime/text/decode-text.js';
 
 /**
- * Generates a key if the file is missing and `makeIfMissing` is set. Throws `CodedError`
+ * Generates a key if the file is missing, unless `whyNoNewKey` is given. Throws `CodedError`
  * `signing_key_invalid` or `signing_key_missing`.
  */
 export async function openSigningKeyFile(
   path: string,
-  makeIfMissing: boolean,
+  whyNoNewKey: string | undefined,
   random: Random,
 ): Promise<{ readonly keyring: Keyring; readonly pem: string }> {
   const makePem = (): string => signingKeyPem(() => generateKeyPairSync('ed25519'));
   try {
-    const pem = makeIfMissing
-      ? await readOrCreatePrivateFile(path, makePem, random)
-      : await readText(path);
+    const pem =
+      whyNoNewKey === undefined
+        ? await readOrCreatePrivateFile(path, makePem, random)
+        : await readText(path);
     return { keyring: parseKeyring(pem), pem };
   } catch (error) {
     if (error instanceof TextError) {
       throw new CodedError('signing_key_invalid', `${path} cannot be used: ${error.message}`);
     }
-    if (!hasCode(error, 'ENOENT')) throw error;
-    throw new CodedError(
-      'signing_key_missing',
-      `no signing key found at ${path}: all replicas need the same file (PEM, PKCS 8, Ed25519)`,
-    );
+    if (whyNoNewKey === undefined || !hasCode(error, 'ENOENT')) throw error;
+    throw new CodedError('signing_key_missing', `no signing key found at ${path}: ${whyNoNewKey}`);
   }
 }

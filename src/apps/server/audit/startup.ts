@@ -1,11 +1,13 @@
 /** What a server needs before it can record audit events: its keys and a checkpoint file. */
-import { constants } from 'node:fs';
+import { constants, existsSync } from 'node:fs';
 import { access } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { Keyring } from '#audit/format/keyring.js';
 import { CodedError } from '#runtime/failure.js';
+import { systemFileSystem } from '#runtime/files/file-system.js';
 import { makeFolder } from '#runtime/files/make-folder.js';
 import type { Random } from '#runtime/random.js';
+import { chainDirectory, listSegments } from '#storage/file/chain/chain-files.js';
 import { sharedEvidenceNumbers } from '#storage/writes/audit-counters.js';
 import type { ServeOptions } from '../options.js';
 import { openSigningKeyFile } from './signing-key-file.js';
@@ -18,15 +20,27 @@ export interface ServerEvidence {
 }
 
 export async function openServerEvidence(
-  options: Pick<ServeOptions, 'signingKeyFile' | 'makeSigningKey' | 'checkpointFile'>,
+  options: Pick<ServeOptions, 'backend' | 'signingKeyFile' | 'checkpointFile'>,
   replica: ThreadEvidenceData['replica'],
   random: Random,
 ): Promise<ServerEvidence> {
-  const { signingKeyFile, makeSigningKey, checkpointFile } = options;
-  const { keyring, pem } = await openSigningKeyFile(signingKeyFile, makeSigningKey, random);
+  const { backend, signingKeyFile, checkpointFile } = options;
+  const { keyring, pem } = await openSigningKeyFile(signingKeyFile, whyNoNewKey(backend), random);
   await requireWritable(checkpointFile);
   const shared = sharedEvidenceNumbers();
   return { keyring, data: { signingKeyPem: pem, signingKeyFile, checkpointFile, shared, replica } };
+}
+
+/** A new key is of use only to a single server whose audit log is empty. */
+function whyNoNewKey(backend: ServeOptions['backend']): string | undefined {
+  if (backend.kind !== 'file') return 'all replicas need the same file (PEM, PKCS 8, Ed25519)';
+  const { dataDir } = backend;
+  if (!existsSync(chainDirectory(dataDir))) return undefined;
+  if (listSegments(systemFileSystem, dataDir).length === 0) return undefined;
+  return (
+    `the audit log in ${dataDir} needs its original key. Restore that file from a backup, or ` +
+    'specify it with --signing-key-file'
+  );
 }
 
 /** Published checkpoints must be stored, so this fails at startup, not at the first checkpoint. */
