@@ -15,6 +15,8 @@ import {
   newInstallation,
   pause,
 } from '#test/fixtures/programs/halo-server.js';
+import type { DownloadJob } from '../../generators/download-process.js';
+import { runJob } from '../../generators/job-process.js';
 import { nowMs } from '../../generators/open-loop.js';
 import type { LoadOptions } from '../../harness/options.js';
 import { usageOf } from '../../harness/process-usage.js';
@@ -29,6 +31,7 @@ const DECISION_PAUSE_MS = 8;
 const IDLE_MS = 500;
 const WARM_UP_MS = 3_000;
 const INDEXED_WITHIN_MS = 600_000;
+const EXPORT_STARTS_WITHIN_MS = 60_000;
 const GROWTH_MAX_MB = 300;
 const DECISION = {
   principal: { type: 'Agent', id: 'coder' },
@@ -156,16 +159,12 @@ async function search(
   return result;
 }
 
-/** Returns megabytes per second. It cancels the export after `withinMs`. */
-async function download({ url }: HaloServer, since: string, withinMs: number): Promise<number> {
-  const startedMs = nowMs();
-  const headers = { authorization: `Bearer ${ADMIN_TOKEN}` };
-  const response = await fetch(`${url}/api/v1/audit/export?since=${since}`, { headers });
-  if (!response.ok) throw new Error(`The export failed: ${await response.text()}`);
-  let bytes = 0;
-  for await (const piece of response.body ?? []) {
-    bytes += piece.length;
-    if (nowMs() - startedMs > withinMs) break;
-  }
-  return bytes / 1000 / (nowMs() - startedMs);
+/** Returns megabytes per second. */
+function download(server: HaloServer, since: string, durationMs: number): Promise<number> {
+  const url = `${server.url}/api/v1/audit/export?since=${since}`;
+  return runJob<DownloadJob, number>({
+    script: './download-process.js',
+    job: { url, token: ADMIN_TOKEN, durationMs },
+    withinMs: durationMs + EXPORT_STARTS_WITHIN_MS,
+  });
 }
