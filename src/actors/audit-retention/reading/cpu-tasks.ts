@@ -4,6 +4,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { constants, getPriority, setPriority } from 'node:os';
 import { isMainThread } from 'node:worker_threads';
 import { gunzipSync } from 'node:zlib';
+import { move } from 'piscina';
 import { isWanted, marksWanted } from '#audit/format/lookup.js';
 import { isFault, readRecordLine } from '#audit/verifier/record-line.js';
 import { firstBadSignature } from '#audit/verifier/signatures.js';
@@ -79,9 +80,12 @@ export function searchArchive({
   return records;
 }
 
-export function readArchive(task: { file: ArchiveFile; range: SeqRange }): Uint8Array | Unreadable {
+/** Transfers a `Uint8Array` to the caller, because receiving a copy stalls an HTTP thread. */
+export function readArchive(task: { file: ArchiveFile; range: SeqRange }): object | Unreadable {
   const archive = open(task.file);
-  return typeof archive === 'string' ? archive : archive.slice(task.range);
+  if (typeof archive === 'string') return archive;
+  // A small buffer is part of Node's pool, which cannot be transferred.
+  return move(new Uint8Array(archive.slice(task.range)));
 }
 
 export function indexArchive(file: ArchiveFile): ArchiveIndex | Unreadable {
