@@ -46,11 +46,17 @@ t.test('requests get 503 while PostgreSQL is down, and succeed after its restart
     matches(t, { status, code: json.code }, { status: 503, code: 'store_unavailable' });
     t.match(headers.get('retry-after'), /^\d+$/);
   }
-  const tookMs = await eventually(async () => (await readyz(server)) === 503, UNREADY_WITHIN_MS);
+  // Actors and their connections add reasons of their own, before or after the next probe.
+  const isUnwritable = async (): Promise<boolean> => {
+    const { status, text } = await server.call('GET', '/readyz');
+    return status === 503 && text.includes('storage is not writable');
+  };
+  const tookMs = await eventually(isUnwritable, UNREADY_WITHIN_MS);
   t.comment(`unready after ${tookMs} ms`);
   t.equal((await server.call('GET', '/healthz')).status, 200, 'the process is still alive');
   const status = async (): Promise<any> => (await server.admin('GET', '/v1/status')).json;
-  matches(t, (await status()).readiness, { ready: false, reasons: [/storage is not writable/] });
+  const { ready, reasons } = (await status()).readiness;
+  matches(t, { ready, first: reasons[0] }, { ready: false, first: /storage is not writable/ });
   const warnings = () =>
     server.output
       .slice(loggedAtStartup)
