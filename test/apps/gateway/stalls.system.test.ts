@@ -174,9 +174,20 @@ t.test('a client that stops reading does not make its provider count as stalled'
   const { gateway, credential } = setup;
   const [reply, upstream] = await gateway.begin(credential, streamOf('messages'), WITH_OUTPUT);
   reply.message.pause();
-  const comment = `: ${'x'.repeat(1024 * 1024)}\n\n`;
-  // More than the buffers of both connections hold.
-  for (let count = 0; count < 32; count += 1) upstream.send(comment);
+  // The buffers of both connections must be full first: until then, minutes count as silence.
+  const comment = `: ${'x'.repeat(64 * 1024)}\n\n`;
+  let commentsLeft = 2_000;
+  let blockedPasses = 0;
+  const fill = (): void => {
+    blockedPasses = 0;
+    commentsLeft -= 1;
+    if (commentsLeft > 0 && upstream.send(comment)) fill();
+  };
+  upstream.response.on('drain', fill);
+  fill();
+  for (; blockedPasses < 5; blockedPasses += 1) await setup.pass(0);
+  upstream.response.off('drain', fill);
+  t.ok(commentsLeft > 0, 'the provider has to wait');
   for (let minutes = 0; minutes < 12; minutes += 1) await setup.pass(MINUTE_MS);
   reply.disconnect();
   await gateway.settled();
