@@ -5,8 +5,9 @@
 #   SCRIPT STEP…      runs only these; each step installs and builds what it needs
 #   SCRIPT --list     lists the steps
 #
-# SHARD=2/3 runs a part of the system tests or long tests. TOOLS_DIR keeps the installed programs
-# for the next run. The last line is "N passed, N failed", which counts tests and steps.
+# In a step that calls `run_tests`, SHARD=2/3 runs a part of the files, and FOLDERS='storage/ policy/'
+# runs those whose paths contain one of these words. TOOLS_DIR keeps the installed programs for the
+# next run. The last line is "N passed, N failed", which counts tests and steps.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 source .ci/programs.sh
@@ -23,9 +24,9 @@ trap 'exit 130' INT
 chmod 755 "$scratch_tools"
 tools=$(realpath -m "${TOOLS_DIR:-$scratch_tools}")
 mkdir -p "$tools/bin"
-touch "$logs/tests"
+touch "$logs/failures"
 PATH="$tools/bin:$PATH:/usr/sbin"
-export logs tools shard=--shard=${SHARD:-1/1}
+export logs tools
 # The exit code of a step that lacks something from outside the repository. In CI, it fails.
 export CANNOT_RUN=77
 
@@ -51,8 +52,8 @@ test_step() {
 # Adds the counts in the last step's output, and fails if no test passed.
 count_tests() {
   local passes failures
-  cat "$logs/last" >>"$logs/tests"
-  read -r passes failures < <(awk '/^# tests: / { passes += $3; failures += $5 }
+  sed -n '/^Failure in .*:$/,/^tests: /p' "$logs/last" >>"$logs/failures"
+  read -r passes failures < <(awk '/^tests: [0-9]+ passed/ { passes += $2; failures += $4 }
     END { print passes + 0, failures + 0 }' "$logs/last")
   passed=$((passed + passes))
   failed=$((failed + failures))
@@ -90,10 +91,7 @@ run_step() {
 # Repeats the failures at the end of the log, which is the part that people read.
 repeat_failures() {
   printf '\n== the failed tests\n'
-  awk '/^ *# Subtest: .*\.test\.js/ { file = $0 }
-    /^ *not ok / { if (left <= 0) print file; left = 40 }
-    left-- > 0
-    /^ *\.\.\.$/ { left = 0 }' "$logs/tests" | cut -c1-300 | head -n 300
+  awk '/^To repeat: / || NR <= 300 { print substr($0, 1, 1000) }' "$logs/failures"
 }
 
 run_steps() {
@@ -109,8 +107,7 @@ run_steps() {
     exit 2
   done
   for name in "$@"; do run_step "$name"; done
-  # `head` ends the pipe of a long list, which is no failure of this script.
-  if grep -aqE '^ *not ok ' "$logs/tests"; then repeat_failures || true; fi
+  [ ! -s "$logs/failures" ] || repeat_failures
   printf '%s\n' '' "${outcomes[@]}" "$passed passed, $failed failed"
   [ "$failed" -eq 0 ]
 }
@@ -147,10 +144,18 @@ test_as_newcomer() (
   HOME=$home "${as_user[@]}" npm test -- "$@"
 )
 
-# system_tests FRONT MAJOR
+# run_tests ARGUMENT…: the test runner, limited by SHARD and FOLDERS.
+run_tests() {
+  local folders
+  read -ra folders <<<"${FOLDERS:-}"
+  node dist/test/run.js "$@" --shard="${SHARD:-1/1}" "${folders[@]}"
+}
+
+# system_tests FRONT MAJOR ARGUMENT…: the test runner, with the programs of the system tests.
 system_tests() {
   install_system_test_programs
   use_node "$1" "$2"
+  shift 2
   build --all
-  node dist/test/run.js --system "$shard"
+  run_tests "$@"
 }

@@ -15,13 +15,15 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - steps: readme build lint
-          - steps: native-24 portable-26 load acceptance released
-          - { steps: system, shard: 1/3 }
-          - { steps: system, shard: 2/3 }
-          - { steps: system, shard: 3/3 }
+          - steps: run readme build lint
+          - steps: run core
+          - steps: run portable-26 load acceptance released
+          - steps: long native-24
+          - { steps: long extended, shard: 1/3 }
+          - { steps: long extended, shard: 2/3 }
+          - { steps: long extended, shard: 3/3 }
     runs-on: ubuntu-latest
-    # .ci/run expects root on Debian 12.
+    # The scripts expect root on Debian 12.
     container: node:20-bookworm
     timeout-minutes: 45
     steps:
@@ -35,7 +37,7 @@ jobs:
           init-shell: none
       - run: git config --global --add safe.directory "$PWD"
       # Without CI, the checks whose scripts are not in the repository are reported as skipped.
-      - run: env -u CI bash .ci/run ${{ matrix.steps }}
+      - run: env -u CI bash .ci/${{ matrix.steps }}
         env:
           SHARD: ${{ matrix.shard }}
 

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { IS_PORTABLE } from '../fixtures/http/tested-front.js';
 import { OLDER_RELEASES } from '../fixtures/older-releases.js';
+import { isCore } from './core-files.js';
 import { MORE_ROUNDS } from './more-rounds.js';
 import { listTestFiles, type Selection, SOURCES, suiteOf } from './selection.js';
 import { ALONE, ON_BOTH_FRONTS, OWN_PROCESS, SLOWEST } from './special-files.js';
@@ -41,8 +42,10 @@ export function planJobs(selection: Selection): Job[] {
     .filter((_, at) => at % parts === part - 1);
 }
 
-function isSelected(name: string, { suites, words }: Selection): boolean {
+function isSelected(name: string, { suites, tier, words }: Selection): boolean {
   if (words.length > 0 && !words.some((word) => name.includes(word))) return false;
+  if (tier !== undefined && isCore(name, suiteOf(name) === 'basic') !== (tier === 'core'))
+    return false;
   if (suites.length === 0 || suites.includes(suiteOf(name))) return true;
   return suites.includes('long') && Object.keys(longVariablesOf(name)).length > 0;
 }

@@ -1,11 +1,21 @@
-/** The test files, their suites, and the runner's arguments that select among them. */
+/** The test files, their suites, and the runner's arguments. */
 import { readdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 
 export const SOURCES = fileURLToPath(new URL('../../../test/', import.meta.url));
 const SUITES = ['basic', 'system', 'long'] as const;
-const USAGE = 'Usage: run.js [--basic] [--system] [--long] [--shard=PART/PARTS] [WORD…]';
+const TIERS = ['core', 'extended'] as const;
+const USAGE = `Usage: npm test -- [OPTION…] [WORD…]
+
+  WORD…          Only files whose paths contain a word, such as a folder of src or test
+  --basic        The files that need only Node; the default without words
+  --system       The files named *.system.test.ts
+  --long         The files named *.long.test.ts, and the randomized tests with more rounds
+  --core         Of the basic and system files, those that .ci/run runs on Node 24
+  --extended     The other basic and system files
+  --shard=2/3    The second of three parts
+  --tap          Print TAP, with every assertion`;
 
 /** `npm test` runs the basic suite. */
 export type Suite = (typeof SUITES)[number];
@@ -13,23 +23,46 @@ export type Suite = (typeof SUITES)[number];
 export interface Selection {
   /** Empty if only the words select. */
   readonly suites: readonly Suite[];
+  /** Undefined selects both. */
+  readonly tier: (typeof TIERS)[number] | undefined;
   readonly words: readonly string[];
   /** Parts count from 1. */
   readonly shard: { readonly part: number; readonly parts: number };
+  readonly isTap: boolean;
 }
 
 export function readSelection(args: string[]): Selection {
   const flag = { type: 'boolean' } as const;
-  const { values, positionals: words } = parseArgs({
+  const { values, positionals } = parseArgs({
     args,
     allowPositionals: true,
-    options: { basic: flag, system: flag, long: flag, shard: { type: 'string', default: '1/1' } },
+    options: {
+      basic: flag,
+      system: flag,
+      long: flag,
+      core: flag,
+      extended: flag,
+      shard: { type: 'string', default: '1/1' },
+      tap: flag,
+      help: flag,
+    },
   });
   const [, part = 0, parts = 0] = (/^(\d+)\/(\d+)$/.exec(values.shard) ?? []).map(Number);
-  if (part < 1 || part > parts) throw new Error(USAGE);
+  const [tier, secondTier] = TIERS.filter((one) => values[one]);
+  if (values.help || part < 1 || part > parts || secondTier !== undefined) {
+    console.error(USAGE);
+    process.exit(values.help ? 0 : 2);
+  }
+  const words = positionals.map(wordOf);
   const suites = SUITES.filter((suite) => values[suite]);
+  if (suites.length === 0 && tier !== undefined) suites.push('basic', 'system');
   if (suites.length === 0 && words.length === 0) suites.push('basic');
-  return { suites, words, shard: { part, parts } };
+  return { suites, tier, words, shard: { part, parts }, isTap: values.tap === true };
+}
+
+/** Accepts a path as the shell completes it. `test` mirrors `src`. */
+function wordOf(argument: string): string {
+  return argument.replace(/^(\.\/)?(dist\/)?(test|src)\//, '').replace(/\.ts$/, '.js');
 }
 
 export function suiteOf(name: string): Suite {

@@ -1,0 +1,24 @@
+/** The core files: the tests that `.ci/run` runs on the Node of the container image. */
+import { readFileSync } from 'node:fs';
+
+const ARCHITECTURE = new URL('../../../docs/internals/architecture.md', import.meta.url);
+
+/** The files of `npm test` that depend most on Node's version and on the front end. */
+const HTTP_AND_GATEWAY = /http\/|gateway/;
+const TUTORIAL = 'docs/tutorial.system.test.js';
+
+/** The paths below `dist/test` of the files that a page's table of guarantees names. */
+export function guaranteeFiles(page: string): string[] {
+  const table = page.split('\n\n').find((block) => block.startsWith('| Guarantee |')) ?? '';
+  const files = [...table.matchAll(/`test\/([^`]+\.test)\.ts`/g)].map(([, path]) => `${path}.js`);
+  if (files.length === 0) throw new Error('The architecture page has no table of guarantees.');
+  return files;
+}
+
+const NAMED = new Set([TUTORIAL, ...guaranteeFiles(readFileSync(ARCHITECTURE, 'utf8'))]);
+
+export function isCore(name: string, isBasic: boolean): boolean {
+  return (
+    NAMED.has(name) || name.includes('compatibility') || (isBasic && HTTP_AND_GATEWAY.test(name))
+  );
+}

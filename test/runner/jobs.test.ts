@@ -1,0 +1,40 @@
+/** The files that the runner's arguments select. */
+import { readFileSync } from 'node:fs';
+import t from 'tap';
+import { guaranteeFiles } from './core-files.js';
+import { planJobs } from './jobs.js';
+import { readSelection } from './selection.js';
+
+function selected(...args: string[]): string[] {
+  return [...new Set(planJobs(readSelection(args)).flatMap((job) => job.files))].sort();
+}
+
+t.test('every basic and system file is either core or extended', async (t) => {
+  const both = [...selected('--core'), ...selected('--extended')];
+  t.strictSame(both.sort(), selected('--basic', '--system'));
+});
+
+t.test('the core files include every guarantee, the tutorial and the HTTP files', async (t) => {
+  const core = selected('--core');
+  const guarantees = guaranteeFiles(readFileSync('docs/internals/architecture.md', 'utf8'));
+  t.ok(guarantees.includes('storage/file-crash.system.test.js'));
+  const wanted = [
+    ...guarantees,
+    'docs/tutorial.system.test.js',
+    ...selected('--basic', 'http/', 'gateway'),
+    ...selected('--basic', '--system', 'compatibility'),
+  ];
+  t.strictSame(
+    wanted.filter((name) => !core.includes(name)),
+    [],
+  );
+});
+
+t.test('a path in src or test selects the files of that folder', async (t) => {
+  const files = selected('--extended').filter((name) => name.includes('actors/budgets/'));
+  t.ok(files.length > 0);
+  for (const path of ['actors/budgets/', 'src/actors/budgets/', './test/actors/budgets/']) {
+    t.strictSame(selected('--extended', path), files, path);
+  }
+  t.strictSame(selected('test/runner/jobs.test.ts'), ['runner/jobs.test.js']);
+});
