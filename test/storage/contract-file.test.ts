@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import type { DirectLinker } from '#storage/chain-linker.js';
 import { LOG_BYTES_MIN } from '#storage/file/log/generations.js';
 import { contractEvidence } from '../fixtures/audit/contract-evidence.js';
+import { openPatiently } from '../fixtures/replicas/file-patient-store.js';
 import { registerStorageContract } from './contract.js';
-import { openPatiently } from './fixtures/file-patient-store.js';
 
 function freshDirectory(): string {
   return mkdtempSync(join(tmpdir(), 'halos-file-'));

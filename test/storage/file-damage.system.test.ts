@@ -14,11 +14,11 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { encodeLine } from '#storage/file/log/line-format.js';
 import { containing, matches, rejectsWith } from '../fixtures/match.js';
+import { openPatiently } from '../fixtures/replicas/file-patient-store.js';
 import type { InProcess } from '../fixtures/replicas/file-store-in-process.js';
 import { keyed, View } from './contract/view.js';
 import { findFault, runWorkload, STREAMS } from './fixtures/file-crash-workload.js';
 import { unsyncedFileSystem } from './fixtures/file-faulty-system.js';
-import { openPatiently } from './fixtures/file-patient-store.js';
 
 const LINE_FEED = 0x0a;
 /**

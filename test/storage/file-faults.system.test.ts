@@ -8,8 +8,8 @@ import { systemClock } from '#runtime/time/clock.js';
 import { FileStore } from '#storage/file/client/file-store.js';
 import { startStorageThread } from '#storage/file/client/storage-thread.js';
 import { rejectsWith } from '../fixtures/match.js';
+import { openPatiently } from '../fixtures/replicas/file-patient-store.js';
 import { body, codeOf, unkeyed, View } from './contract/view.js';
-import { openPatiently } from './fixtures/file-patient-store.js';
 
 type Call = 'write' | 'sync' | 'truncate' | 'create' | 'syncLater' | 'syncDirectory' | 'rename';
 

@@ -4,9 +4,9 @@ import t, { type Test } from 'tap';
 import { systemClock } from '#runtime/time/clock.js';
 import { FileStore } from '#storage/file/client/file-store.js';
 import { rejectsWith } from '../fixtures/match.js';
+import { openPatiently } from '../fixtures/replicas/file-patient-store.js';
 import { unkeyed, View } from './contract/view.js';
 import { unsyncedFileSystem } from './fixtures/file-faulty-system.js';
-import { openPatiently } from './fixtures/file-patient-store.js';
 
 const STREAMS = ['bulk', 'rare', 'rare-too', 'empty'];
 const FILLER = 'x'.repeat(10_000);

@@ -5,7 +5,7 @@ import t, { type Test } from 'tap';
 import { type FileSystem, systemFileSystem } from '#runtime/files/file-system.js';
 import { systemRandom } from '#runtime/random.js';
 import { matches, rejectsWith } from '../fixtures/match.js';
-import { openPatiently } from './fixtures/file-patient-store.js';
+import { openPatiently } from '../fixtures/replicas/file-patient-store.js';
 
 const KIB = 1024;
 const RESERVE = 1024 * KIB;

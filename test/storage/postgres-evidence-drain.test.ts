@@ -164,7 +164,7 @@ t.test('a stalled drain blocks others only briefly', async (t) => {
     enter();
     return released;
   });
-  const stopped = codeOf(() => one.another({ linker }).evidence.drain(10));
+  const stopped = codeOf(() => one.another({ linker, timeoutFactor: 1 }).evidence.drain(10));
   await entered;
   t.strictSame(await one.store.evidence.drain(10), { kind: 'busy' });
   const { ms } = await timed(() =>

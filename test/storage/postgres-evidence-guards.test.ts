@@ -4,7 +4,7 @@ import { parseKeyring } from '#audit/format/keyring.js';
 import { requireKey } from '#storage/chain-linker.js';
 import { openEvidence } from '../fixtures/audit/database.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
-import { codeOf, keyed, openStore } from '../fixtures/postgres/stores.js';
+import { codeOf, keyed, openPatientStore } from '../fixtures/postgres/stores.js';
 
 const databases = await openDatabases();
 t.teardown(() => databases.stop());
@@ -35,7 +35,7 @@ t.test('only the oldest records are removed, and only if they are the archived o
 
 t.test('without a signing key, a change that has an audit event is not committed', async (t) => {
   const { database, event } = await open(t);
-  const store = openStore(t, database.url);
+  const store = openPatientStore(t, database.url);
   const position = await store.replay(['kills'], () => undefined);
   const changes = { appends: [keyed('kills', 'agent')], evidence: [event('unsigned')] };
   const commit = () => store.commit({ streams: ['kills'], position }, () => changes);

@@ -11,7 +11,7 @@ import { reportMissing } from '../fixtures/installed.js';
 import { matches } from '../fixtures/match.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
 import { hasPgbouncer, startPgbouncer } from '../fixtures/postgres/pgbouncer.js';
-import { codeOf, until } from '../fixtures/postgres/stores.js';
+import { codeOf, openStore, until } from '../fixtures/postgres/stores.js';
 import { READY_WITHIN_MS } from '../fixtures/programs/halo-server.js';
 import { putValue } from '../fixtures/stored-values.js';
 import { contend } from './contract/view.js';
@@ -41,7 +41,7 @@ async function numbers({ database }: EvidenceDatabase): Promise<Record<string, n
 }
 
 t.test('a rolled-back commit’s numbers are reused by the next one', async (t) => {
-  const one = openEvidence(t, await cluster.database());
+  const one = openEvidence(t, await cluster.database(), openStore);
   await one.record('a', 'b');
   await putValue(one.store, 'taken', 'v');
   const position = await one.store.position();
@@ -65,7 +65,7 @@ t.test('a rolled-back commit’s numbers are reused by the next one', async (t) 
 });
 
 t.test('a pending ref cannot be queued a second time', async (t) => {
-  const one = openEvidence(t, await cluster.database());
+  const one = openEvidence(t, await cluster.database(), openStore);
   const event = one.event('once');
   await recordIn(one.store, [event]);
   t.equal(await codeOf(() => recordIn(one.store, [event])), 'write_refused');
@@ -75,7 +75,7 @@ t.test('a pending ref cannot be queued a second time', async (t) => {
 
 t.test('after an unknown outcome a writer is never used again', async (t) => {
   for (const side of ['request', 'response'] as const) {
-    const one = openEvidence(t, await cluster.database());
+    const one = openEvidence(t, await cluster.database(), openStore);
     const proxy = await TcpProxy.start(cluster.server);
     t.teardown(() => proxy.stop());
     const store = one.another({ url: proxy.urlOf(one.database.url) });
@@ -106,7 +106,7 @@ t.test('after an unknown outcome a writer is never used again', async (t) => {
 });
 
 t.test('concurrent units of work use separate writers', async (t) => {
-  const one = openEvidence(t, await cluster.database());
+  const one = openEvidence(t, await cluster.database(), openStore);
   await contend(40, (n) => one.record(`${n}a`, `${n}b`));
   const found = Object.values(await numbers(one));
   t.ok(found.length > 1 && found.length <= 4, `${found.length} writers for as many connections`);
@@ -210,13 +210,13 @@ async function killInTurn(
 }
 
 t.test('killing writers and chainers loses, duplicates and forks nothing', async (t) => {
-  const one = openEvidence(t, await cluster.database());
+  const one = openEvidence(t, await cluster.database(), openStore);
   await killInTurn(t, one, ROUNDS);
 });
 
 if (hasPgbouncer()) {
   t.test('killing writers behind a transaction pooler loses nothing', async (t) => {
-    const one = openEvidence(t, await cluster.database());
+    const one = openEvidence(t, await cluster.database(), openStore);
     const pooler = await startPgbouncer(cluster.server, ['halo_serving']);
     await killInTurn(t, one, 3, pooler);
   });

@@ -5,7 +5,7 @@ import { seededRandom, systemRandom } from '#runtime/random.js';
 import { lockNumber } from '#storage/postgres/unit-of-work.js';
 import { matches } from '../fixtures/match.js';
 import { startCluster } from '../fixtures/postgres/database.js';
-import { keyed, openStore, streamLocks, until } from '../fixtures/postgres/stores.js';
+import { keyed, openPatientStore, streamLocks, until } from '../fixtures/postgres/stores.js';
 import { unkeyed, View } from './contract/view.js';
 
 const cluster = await startCluster();
@@ -24,7 +24,9 @@ t.test('three writers and a reader see every record, in the order of its stream'
   t.comment(`seed ${seed}`);
   const random = seededRandom(seed);
   const streams = ['a', 'b', 'c'];
-  const views = await Promise.all([1, 2, 3, 4].map(() => View.replay(openStore(t, url), streams)));
+  const views = await Promise.all(
+    [1, 2, 3, 4].map(() => View.replay(openPatientStore(t, url), streams)),
+  );
   const written = new Map(streams.map((stream) => [stream, new Set<string>()]));
   const write = async (view: View, writer: number): Promise<void> => {
     for (let round = 0; round < 25; round += 1) {
@@ -44,7 +46,7 @@ t.test('three writers and a reader see every record, in the order of its stream'
   await Promise.all([write(one, 1), write(two, 2), write(three, 3)]);
   writing = false;
   await reading;
-  const fresh = await View.replay(openStore(t, url), streams);
+  const fresh = await View.replay(openPatientStore(t, url), streams);
   for (const view of [...views, fresh]) {
     await view.catchUp();
     for (const stream of streams) {
@@ -66,7 +68,7 @@ t.test('three writers and a reader see every record, in the order of its stream'
 
 t.test('a stream that commits later with lower ids is not skipped', async (t) => {
   const { url } = await cluster.database();
-  const view = await View.replay(openStore(t, url), ['early', 'late']);
+  const view = await View.replay(openPatientStore(t, url), ['early', 'late']);
   const slow = await rawClient(t, url);
   await slow.query('BEGIN');
   await slow.query(`SELECT pg_advisory_xact_lock(${lockNumber('early')})`);
@@ -80,7 +82,7 @@ t.test('a stream that commits later with lower ids is not skipped', async (t) =>
 t.test('lock and read in one statement miss what is committed during the wait', async (t) => {
   const database = await cluster.database();
   const { url } = database;
-  const store = openStore(t, url);
+  const store = openPatientStore(t, url);
   const view = await View.replay(store, ['a']);
   const holder = await rawClient(t, url);
   const waiter = await rawClient(t, url);
@@ -107,7 +109,7 @@ t.test('lock and read in one statement miss what is committed during the wait', 
 
 t.test('a key that is written over and over keeps one row, on few pages', async (t) => {
   const { url, sql } = await cluster.database();
-  const view = await View.replay(openStore(t, url), ['a']);
+  const view = await View.replay(openPatientStore(t, url), ['a']);
   const body = 'x'.repeat(250);
   for (let round = 0; round < 300; round += 1) {
     const appends = Array.from({ length: 20 }, (_, key) => keyed('a', `k${key}`, body));
@@ -125,7 +127,7 @@ t.test('a replay reads each record once, even without table statistics', async (
     await sql(`
       INSERT INTO halo_journal (stream, id, key, batch, body)
       SELECT 'a', n, 'k' || n, 'x', repeat('x', 200) FROM generate_series(1, ${ROWS}) n`);
-    const store = openStore(t, url, { pooled });
+    const store = openPatientStore(t, url, { pooled });
     const view = await View.replay(store, ['a']);
     t.equal(view.rows.size, ROWS);
     await store.close();
@@ -141,7 +143,7 @@ t.test('a replay reads each record once, even without table statistics', async (
 
 t.test('all records of a commit share a unique random batch mark', async (t) => {
   const { url, sql } = await cluster.database();
-  const view = await View.replay(openStore(t, url), ['a', 'b']);
+  const view = await View.replay(openPatientStore(t, url), ['a', 'b']);
   await view.append(unkeyed('a', 1), unkeyed('b', 2), unkeyed('a', 3));
   await view.append(unkeyed('a', 4));
   const rows = await sql('SELECT batch FROM halo_journal ORDER BY id');

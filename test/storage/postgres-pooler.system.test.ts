@@ -106,7 +106,7 @@ if (hasPgbouncer()) {
   });
 
   t.test('a commit whose response the pooler lost is unknown, despite its error', async (t) => {
-    const one = openEvidence(t, await cluster.database());
+    const one = openEvidence(t, await cluster.database(), openStore);
     const proxy = await TcpProxy.start(cluster.server);
     const losing = await startPgbouncer(proxy, ['halo_serving']);
     t.teardown(() => Promise.all([losing.stop(), proxy.stop()]));

@@ -9,7 +9,7 @@ import { matches, rejectsWith } from '../fixtures/match.js';
 import { takeBackup } from '../fixtures/postgres/backup.js';
 import { startCluster, type TestDatabase } from '../fixtures/postgres/database.js';
 import { type PostgresServer, startPostgres } from '../fixtures/postgres/server.js';
-import { codeOf, keyed, openStore, until } from '../fixtures/postgres/stores.js';
+import { codeOf, keyed, openPatientStore, until } from '../fixtures/postgres/stores.js';
 import { body, unkeyed, View } from './contract/view.js';
 
 interface Opened {
@@ -22,7 +22,7 @@ async function open(t: Test): Promise<Opened> {
   const cluster = await startCluster();
   t.teardown(() => cluster.stop());
   const database = await cluster.database();
-  const view = await View.replay(openStore(t, database.url), ['a', 'b']);
+  const view = await View.replay(openPatientStore(t, database.url), ['a', 'b']);
   await view.append(unkeyed('a', 'kept'), keyed('b', 'key', 'kept'));
   return { server: cluster.server, database, view };
 }
@@ -94,7 +94,7 @@ t.test('a restored server is noticed even when others wrote past the cursor', as
     async () => (await codeOf(() => view.store.catchUp(lost))) !== 'store_unavailable',
   );
   await assertHistoryChanged(t, view, lost, 'before anyone wrote');
-  const fresh = await View.replay(openStore(t, database.url), ['a', 'b']);
+  const fresh = await View.replay(openPatientStore(t, database.url), ['a', 'b']);
   t.strictSame(fresh.bodies('a'), [body('kept')]);
   for (let n = 0; n < 50; n += 1) await fresh.append(keyed('a', `k${n % 3}`), keyed('b', 'key'));
   await assertHistoryChanged(
@@ -145,7 +145,7 @@ t.test(
   'a replaced record at the cursor signals a changed history only after a restart',
   async (t) => {
     const { server, database, view } = await open(t);
-    const other = await View.replay(openStore(t, database.url), ['a', 'b']);
+    const other = await View.replay(openPatientStore(t, database.url), ['a', 'b']);
     const { position } = view;
     await other.append(keyed('b', 'key', 'newer'));
     t.equal(await codeOf(() => view.store.catchUp(position)), undefined, 'replaced, not lost');
@@ -168,7 +168,7 @@ t.test('a standby or recovering server is rejected, and a promoted one accepted'
   t.teardown(() => standby.stop());
   const url = new URL(database.url);
   url.port = String(standby.port);
-  const store = openStore(t, url.href);
+  const store = openPatientStore(t, url.href);
   matches(t, await check({ url: url.href }), { readOnly: /standby/ });
   t.equal(await codeOf(() => store.catchUp(view.position)), 'store_unavailable');
   t.equal(await codeOf(() => store.replay(['a'], () => undefined)), 'store_unavailable');

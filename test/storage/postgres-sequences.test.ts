@@ -4,7 +4,7 @@ import { check, migrate } from '#storage/postgres/migration/migrate.js';
 import { openEvidence, recordIn } from '../fixtures/audit/database.js';
 import { matches, rejectsWith } from '../fixtures/match.js';
 import { openDatabases, type TestDatabase } from '../fixtures/postgres/database.js';
-import { codeOf, keyed, openStore } from '../fixtures/postgres/stores.js';
+import { codeOf, keyed, openPatientStore } from '../fixtures/postgres/stores.js';
 import { unkeyed, View } from './contract/view.js';
 
 const cluster = await openDatabases();
@@ -22,7 +22,7 @@ const LEGACY_APPEND = `
   RETURNING id`;
 
 async function twoViews(t: Test, database: TestDatabase): Promise<[View, View]> {
-  const open = () => View.replay(openStore(t, database.url), ['a', 'b']);
+  const open = () => View.replay(openPatientStore(t, database.url), ['a', 'b']);
   return [await open(), await open()];
 }
 

@@ -59,7 +59,7 @@ async function burst(one: EvidenceDatabase): Promise<{ first: number; last: numb
 
 // The snapshot keeps every deleted row in the table and its index, which is the worst case.
 t.test('deleted outbox rows do not slow drains, even with an open snapshot', async (t) => {
-  const one = openEvidence(t, await cluster.database());
+  const one = openEvidence(t, await cluster.database(), openStore);
   const reader = new pg.Client({ connectionString: one.database.url });
   await reader.connect();
   t.teardown(() => reader.end());

@@ -17,7 +17,7 @@ import {
   newSigningKeyPem,
   openChainer,
 } from '../../fixtures/replicas/chaining-replica.js';
-import { openInProcess } from '../../fixtures/replicas/file-store-in-process.js';
+import { openPatiently } from '../../fixtures/replicas/file-patient-store.js';
 
 const by = { type: 'admin', id: 'ada' };
 
@@ -27,7 +27,7 @@ async function open(
   prepare: (store: Store) => void = () => undefined,
 ): Promise<ChainingReplica> {
   const parts = evidenceParts(newSigningKeyPem(), systemClock, systemRandom);
-  const files = openInProcess(t.testdir(), { linker: parts.store.linker as DirectLinker });
+  const files = openPatiently(t.testdir(), { linker: parts.store.linker as DirectLinker });
   t.teardown(() => files.close());
   const environment = { clock: systemClock, random: systemRandom, parts, published };
   const store = files.connect();

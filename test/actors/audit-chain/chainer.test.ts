@@ -17,7 +17,7 @@ import { containing, matches } from '../../fixtures/match.js';
 import { copyTables } from '../../fixtures/postgres/backup.js';
 import { openDatabases } from '../../fixtures/postgres/database.js';
 import { holdDrains } from '../../fixtures/postgres/drain-lock.js';
-import { codeOf, openStore, until } from '../../fixtures/postgres/stores.js';
+import { codeOf, openPatientStore, until } from '../../fixtures/postgres/stores.js';
 import {
   type ChainingReplica,
   evidenceParts,
@@ -44,7 +44,7 @@ async function replica(
   seed += 1;
   const random = seededRandom(seed + Date.now());
   const parts = evidenceParts(pem, clock, random);
-  const store = openStore(test, url, { evidence: parts.store });
+  const store = openPatientStore(test, url, { evidence: parts.store });
   return { ...(await openChainer(test, { store, parts, clock, random, ...options })), store };
 }
 
@@ -132,7 +132,7 @@ t.test('a command chains its own events, even while a server is draining', async
   const pem = newSigningKeyPem();
   const server = await replica(t, database.url, pem, { id: 'server' });
   const parts = evidenceParts(pem, systemClock, seededRandom(Date.now()));
-  const store = openStore(t, database.url, { evidence: parts.store });
+  const store = openPatientStore(t, database.url, { evidence: parts.store });
   const record = async (): Promise<string[]> => {
     const by = { type: 'test', id: 'command' };
     const atMs = systemClock.wallMs();
@@ -174,7 +174,7 @@ t.test('a dead replica’s pending events are chained by another within seconds'
   const pem = newSigningKeyPem();
   const survivor = await replica(t, database.url, pem, { id: 'heir' });
   const parts = evidenceParts(pem, systemClock, seededRandom(Date.now()));
-  const store = openStore(t, database.url, { evidence: parts.store });
+  const store = openPatientStore(t, database.url, { evidence: parts.store });
   await until('the outbox is empty', async () => (await store.evidence.pending()) === 0);
   const release = await holdDrains(t, database.url);
   const by = { type: 'test', id: 'dying' };

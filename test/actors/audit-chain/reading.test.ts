@@ -12,7 +12,7 @@ import { ADMIN_TOKEN, startFront } from '../../fixtures/http/http-front.js';
 import { matches, rejectsWith } from '../../fixtures/match.js';
 import { openDatabases, type TestDatabase } from '../../fixtures/postgres/database.js';
 import { holdDrains } from '../../fixtures/postgres/drain-lock.js';
-import { openStore, until } from '../../fixtures/postgres/stores.js';
+import { openPatientStore, until } from '../../fixtures/postgres/stores.js';
 import {
   type ChainingReplica,
   evidenceParts,
@@ -37,7 +37,7 @@ interface Server {
 async function server(t: Test, events: number, pem = newSigningKeyPem()): Promise<Server> {
   const database = await cluster.database();
   const parts = evidenceParts(pem, systemClock, random);
-  const store = openStore(t, database.url, { evidence: parts.store });
+  const store = openPatientStore(t, database.url, { evidence: parts.store });
   const replica = await openChainer(t, { store, parts, clock: systemClock, random });
   const front = await startFront({
     actors: { 'audit-chainer': replica.host.localRef('audit-chainer') },

@@ -6,14 +6,14 @@ import { FLEET_STREAM, reportRecord } from '#actors/fleet/state.js';
 import { GOOD } from '../../fixtures/fleet.js';
 import { keepAlive } from '../../fixtures/keep-alive.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
-import { openInProcess } from '../../fixtures/replicas/file-store-in-process.js';
+import { openPatiently } from '../../fixtures/replicas/file-patient-store.js';
 import { unsyncedFileSystem } from '../../storage/fixtures/file-faulty-system.js';
 
 keepAlive(t);
 
 t.test('stored data never exceeds 1.2 times that of one report per device', async (t) => {
   const dataDir = t.testdir();
-  const opened = openInProcess(dataDir, { fileSystem: unsyncedFileSystem, logBytesMin: 20_000 });
+  const opened = openPatiently(dataDir, { fileSystem: unsyncedFileSystem, logBytesMin: 20_000 });
   t.teardown(() => opened.close());
   const store = opened.connect();
   const named = (pattern: RegExp) => readdirSync(dataDir).filter((name) => pattern.test(name));
@@ -34,7 +34,7 @@ t.test('stored data never exceeds 1.2 times that of one report per device', asyn
 });
 
 t.test('a report changes the revision only of views that follow the fleet', async (t) => {
-  const opened = openInProcess(t.testdir(), { fileSystem: unsyncedFileSystem });
+  const opened = openPatiently(t.testdir(), { fileSystem: unsyncedFileSystem });
   t.teardown(() => opened.close());
   const store = opened.connect();
   const changedBy = async (stream: string): Promise<boolean[]> => {

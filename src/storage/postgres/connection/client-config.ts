@@ -24,7 +24,14 @@ export interface DatabaseAccess {
   readonly insecureTls?: boolean;
   /** The file that each URL was read from; new connections take their credentials from it. */
   readonly urlFiles?: Readonly<Record<string, string>> | undefined;
+  /**
+   * Multiplies the timeout for connecting and the server's timeouts on direct connections, for
+   * tests that must outlast a stall. Default: 1.
+   */
+  readonly timeoutFactor?: number;
 }
+
+type TimeoutFactor = Pick<DatabaseAccess, 'timeoutFactor'>;
 
 const DEFAULT_PORT = 5432;
 const PORT_MAX = 65_535;
@@ -122,10 +129,15 @@ export function setLocal(settings: readonly string[]): string {
 
 /** Adds the settings as startup options, which only direct connections support. */
 export function directConfig(
-  config: pg.ClientConfig,
+  config: pg.ClientConfig & TimeoutFactor,
   settings: readonly string[] = [],
 ): pg.ClientConfig {
-  const own = [STATEMENT_SETTINGS, BOUNDS, OWN_SETTINGS, NETWORK_SETTINGS, settings].flat();
+  const { timeoutFactor = 1 } = config;
+  const own = [STATEMENT_SETTINGS, BOUNDS, OWN_SETTINGS, NETWORK_SETTINGS, settings]
+    .flat()
+    .map((setting) =>
+      setting.replace(/(?<=_timeout=)\d+$/, (ms) => `${Number(ms) * timeoutFactor}`),
+    );
   const options = [config.options ?? '', ...own.map((setting) => `-c ${setting}`)];
   return { ...config, options: options.join(' ').trim() };
 }
@@ -139,8 +151,11 @@ export function clientConfig({
   url,
   urlFiles,
   insecureTls = false,
-}: DatabaseAccess): RenewableConfig {
-  return renewableConfig(url, urlFiles?.[url], (current) => parseConfig(current, insecureTls));
+  timeoutFactor = 1,
+}: DatabaseAccess): RenewableConfig & TimeoutFactor {
+  const parse = (current: string) => parseConfig(current, insecureTls);
+  const config = renewableConfig(url, urlFiles?.[url], parse);
+  return { ...config, timeoutFactor, connectionTimeoutMillis: CONNECT_MAX_MS * timeoutFactor };
 }
 
 function parseConfig(url: string, insecureTls: boolean): pg.ClientConfig {
@@ -160,7 +175,6 @@ function parseConfig(url: string, insecureTls: boolean): pg.ClientConfig {
     ...(options === undefined ? {} : { options }),
     keepAlive: true,
     keepAliveInitialDelayMillis: KEEPALIVE_DELAY_MS,
-    connectionTimeoutMillis: CONNECT_MAX_MS,
   };
 }
 
