@@ -1,9 +1,10 @@
 /** House rules that keep what differs between coding agents in their adapters. */
-import ts from 'typescript';
+import ts = require('typescript');
+
 import { CODING_AGENTS } from '#coding-agents/names.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { importsOf } from './imports.js';
-import { lineOf, type UnitRule, type Violation, walk } from './source.js';
+import { lineOf, STRING_KINDS, type UnitRule, type Violation, walk } from './source.js';
 
 const ROOT = 'src/coding-agents/';
 const REGISTRY = `${ROOT}registry/`;
@@ -52,6 +53,13 @@ function isInExample(node: ts.Node): boolean {
   return ts.findAncestor(node, isExample) !== undefined;
 }
 
+const AGENT_LETTERS = CODING_AGENTS.map((agent) => agent.replaceAll('-', ''));
+const NAMING_KINDS = [
+  ...STRING_KINDS,
+  ts.SyntaxKind.Identifier,
+  ts.SyntaxKind.RegularExpressionLiteral,
+];
+
 /** A string counts only if it is the whole name or title, so that messages can mention an agent. */
 function agentNamedBy(node: ts.Node): string | undefined {
   if (ts.isStringLiteralLike(node)) {
@@ -59,7 +67,7 @@ function agentNamedBy(node: ts.Node): string | undefined {
   }
   if (!ts.isIdentifier(node) && !ts.isRegularExpressionLiteral(node)) return undefined;
   const letters = node.text.toLowerCase().replace(/[-_]/g, '');
-  return CODING_AGENTS.find((agent) => letters.includes(agent.replaceAll('-', '')));
+  return CODING_AGENTS.find((_, index) => letters.includes(AGENT_LETTERS[index]!));
 }
 
 const agentNames: UnitRule = {
@@ -68,7 +76,7 @@ const agentNames: UnitRule = {
     const { path } = unit;
     if (!path.startsWith('src/') || MAY_NAME.some((one) => path.startsWith(one))) return [];
     const found: Violation[] = [];
-    walk(unit.tree, (node) => {
+    walk(unit.tree, NAMING_KINDS, (node) => {
       const agent = agentNamedBy(node);
       if (agent === undefined || agent === adapterOf(path) || isInExample(node)) return;
       const message = `what is particular to ${agent} belongs in ${ROOT}${agent}/`;

@@ -1,8 +1,11 @@
 /** House rules about imports. */
 import { posix } from 'node:path';
-import ts from 'typescript';
+
+import ts = require('typescript');
+
 import {
   lineOf,
+  oncePerUnit,
   type SourceUnit,
   type TreeRule,
   type UnitRule,
@@ -26,8 +29,15 @@ function pathOf(importer: string, specifier: string): string {
   return /^#(test|load)\//.test(specifier) ? specifier.slice(1) : `src/${specifier.slice(1)}`;
 }
 
+const IMPORT_KINDS = [
+  ts.SyntaxKind.ImportDeclaration,
+  ts.SyntaxKind.ExportDeclaration,
+  ts.SyntaxKind.CallExpression,
+  ts.SyntaxKind.ImportType,
+];
+
 /** Every import and re-export of a file, including dynamic and type imports. */
-export function importsOf(unit: SourceUnit): Import[] {
+export const importsOf = oncePerUnit((unit): readonly Import[] => {
   const found: Import[] = [];
   const add = (node: ts.Node, specifier: ts.Expression | undefined): void => {
     if (specifier === undefined || !ts.isStringLiteral(specifier)) return;
@@ -41,7 +51,7 @@ export function importsOf(unit: SourceUnit): Import[] {
       found.push({ line, target, isTypeOnly, specifier: specifier.text });
     }
   };
-  walk(unit.tree, (node) => {
+  walk(unit.tree, IMPORT_KINDS, (node) => {
     if (ts.isImportDeclaration(node) || ts.isExportDeclaration(node)) {
       add(node, node.moduleSpecifier);
     } else if (ts.isCallExpression(node) && node.expression.kind === ts.SyntaxKind.ImportKeyword) {
@@ -51,7 +61,7 @@ export function importsOf(unit: SourceUnit): Import[] {
     }
   });
   return found;
-}
+});
 
 const FOUNDATION = ['runtime', 'audit', 'storage', 'policy'];
 const FOR_ACTORS = [
@@ -289,6 +299,12 @@ const LOCAL_CONNECTIONS = [
 /** Library calls that use the global `fetch` unless the file gives them another. */
 const FETCHING_CALLS = /\b(createRemoteJWKSet|openid\.discovery|openid\.Configuration)\(/;
 
+const CLIENT_KINDS = [
+  ts.SyntaxKind.CallExpression,
+  ts.SyntaxKind.NewExpression,
+  ts.SyntaxKind.ImportDeclaration,
+];
+
 /** The name of a way to send a request that `node` uses, if any. */
 function clientIn(node: ts.Node): string | undefined {
   if (ts.isCallExpression(node) || ts.isNewExpression(node)) {
@@ -316,7 +332,7 @@ const oneOutboundClient: UnitRule = {
     const report = (line: number, what: string): void => {
       found.push({ path, line, message: `send requests with ${OUTBOUND}client.ts, not ${what}` });
     };
-    walk(tree, (node) => {
+    walk(tree, CLIENT_KINDS, (node) => {
       const client = clientIn(node);
       if (client !== undefined) report(lineOf(unit, node), client);
     });
@@ -351,7 +367,7 @@ const purity: UnitRule = {
         message: `this folder is pure, and ${library} does I/O`,
       });
     }
-    walk(unit.tree, (node) => {
+    walk(unit.tree, [ts.SyntaxKind.Identifier], (node) => {
       if (!ts.isIdentifier(node) || !IMPURE_GLOBALS.has(node.text)) return;
       if (ts.isPropertyAccessExpression(node.parent) && node.parent.name === node) return;
       if (ts.isPropertySignature(node.parent) || ts.isPropertyAssignment(node.parent)) return;

@@ -1,11 +1,14 @@
 /** House rules that keep tests on Node as it is shipped: no replaced functions, no V8 flags. */
 import { execFileSync } from 'node:child_process';
 import { isBuiltin } from 'node:module';
-import ts from 'typescript';
+
+import ts = require('typescript');
+
 import {
   lineOf,
   parseUnit,
   type SourceUnit,
+  STRING_KINDS,
   type UnitRule,
   type Violation,
   walk,
@@ -56,7 +59,7 @@ const isScope = (node: ts.Node): boolean =>
 /** The innermost declaration that is visible at `use`. */
 function declarationOf(use: ts.Identifier): ts.Node | undefined {
   const byScope = new Map<ts.Node | undefined, ts.Node>();
-  walk(use.getSourceFile(), (node) => {
+  walk(use.getSourceFile(), [ts.SyntaxKind.Identifier], (node) => {
     if (!ts.isIdentifier(node) || node.text !== use.text) return;
     const { parent } = node;
     const declares =
@@ -140,9 +143,16 @@ function replacedBy(node: ts.Node): string | undefined {
   return owner && `${owner}.*`;
 }
 
+const REPLACING_KINDS = [
+  ts.SyntaxKind.DeleteExpression,
+  ts.SyntaxKind.BinaryExpression,
+  ts.SyntaxKind.CallExpression,
+  ...STRING_KINDS,
+];
+
 function replacements(unit: SourceUnit): Violation[] {
   const found: Violation[] = [];
-  walk(unit.tree, (node) => {
+  walk(unit.tree, REPLACING_KINDS, (node) => {
     const add = (message: string) =>
       found.push({ path: unit.path, line: lineOf(unit, node), message });
     const replaced = replacedBy(node);
@@ -187,7 +197,7 @@ const noV8Flags: UnitRule = {
   check: (unit) => {
     const found: Violation[] = [];
     if (!applies(unit)) return found;
-    walk(unit.tree, (node) => {
+    walk(unit.tree, [ts.SyntaxKind.CallExpression, ...STRING_KINDS], (node) => {
       for (const flag of flagsIn(node)) {
         if (flag === ALLOWED_FLAG || flag === FLAG_EXCEPTIONS[unit.path]) continue;
         const message = `${flag} is a V8 flag, and tests may use only ${ALLOWED_FLAG}`;

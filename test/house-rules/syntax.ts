@@ -1,5 +1,6 @@
 /** House rules about the language: types, exports, injected time. */
-import ts from 'typescript';
+import ts = require('typescript');
+
 import { lineOf, type SourceUnit, type UnitRule, type Violation, walk } from './source.js';
 
 const isTest = (unit: SourceUnit): boolean => unit.path.startsWith('test/');
@@ -9,6 +10,7 @@ const isSource = (unit: SourceUnit): boolean => unit.path.startsWith('src/');
 function nodeRule(
   name: string,
   applies: (unit: SourceUnit) => boolean,
+  kinds: readonly ts.SyntaxKind[],
   validate: (node: ts.Node, unit: SourceUnit) => string | undefined,
 ): UnitRule {
   return {
@@ -16,7 +18,7 @@ function nodeRule(
     check: (unit) => {
       const found: Violation[] = [];
       if (!applies(unit)) return found;
-      walk(unit.tree, (node) => {
+      walk(unit.tree, kinds, (node) => {
         const message = validate(node, unit);
         if (message !== undefined) {
           found.push({ path: unit.path, line: lineOf(unit, node), message });
@@ -30,10 +32,15 @@ function nodeRule(
 const outsideTests = (unit: SourceUnit): boolean => !isTest(unit);
 
 /** Biome forbids the `!` of an expression, but not that of a declaration. */
-const noDefiniteAssignment = nodeRule('no-definite-assignment', outsideTests, (node) => {
-  const isDeclaration = ts.isPropertyDeclaration(node) || ts.isVariableDeclaration(node);
-  return isDeclaration && node.exclamationToken ? 'give it a value instead of `!`' : undefined;
-});
+const noDefiniteAssignment = nodeRule(
+  'no-definite-assignment',
+  outsideTests,
+  [ts.SyntaxKind.PropertyDeclaration, ts.SyntaxKind.VariableDeclaration],
+  (node) => {
+    const isDeclaration = ts.isPropertyDeclaration(node) || ts.isVariableDeclaration(node);
+    return isDeclaration && node.exclamationToken ? 'give it a value instead of `!`' : undefined;
+  },
+);
 
 function unwrapped(node: ts.Expression): ts.Expression {
   const isWrapper = ts.isParenthesizedExpression(node) || ts.isAsExpression(node);
@@ -44,6 +51,7 @@ function unwrapped(node: ts.Expression): ts.Expression {
 const plainLiterals = nodeRule(
   'plain-literals',
   () => true,
+  [ts.SyntaxKind.SpreadAssignment, ts.SyntaxKind.SpreadElement, ts.SyntaxKind.VariableDeclaration],
   (node) => {
     if (ts.isSpreadAssignment(node) || ts.isSpreadElement(node)) {
       const spread = unwrapped(node.expression);
@@ -61,8 +69,9 @@ const plainLiterals = nodeRule(
 const oneJsonParser = nodeRule(
   'one-json-parser',
   (unit) => isSource(unit) && !/^src\/(runtime\/json\.ts|apps\/console\/)/.test(unit.path),
+  [ts.SyntaxKind.PropertyAccessExpression],
   (node) => {
-    const isParser = ts.isPropertyAccessExpression(node) && node.getText() === 'JSON.parse';
+    const isParser = node.getText() === 'JSON.parse';
     return isParser ? 'use fromJson, because JSON.parse can misread keys' : undefined;
   },
 );
@@ -87,6 +96,12 @@ const TIMER_MODULES = new Set(['node:timers', 'node:timers/promises', 'timers', 
 const injectedTime = nodeRule(
   'injected-time',
   (unit) => isSource(unit) && !PROVIDERS.has(unit.path),
+  [
+    ts.SyntaxKind.ImportDeclaration,
+    ts.SyntaxKind.NewExpression,
+    ts.SyntaxKind.PropertyAccessExpression,
+    ts.SyntaxKind.Identifier,
+  ],
   (node) => {
     const use = bareUse(node);
     return use === undefined ? undefined : `${use} is injected: take a Clock or a Random`;
@@ -106,8 +121,9 @@ function bareUse(node: ts.Node): string | undefined {
     const globally = node.expression.getText() === 'globalThis' && BARE_NAMES.has(node.name.text);
     return globally || BARE_RANDOM.has(node.name.text) ? text : undefined;
   }
-  if (!ts.isIdentifier(node) || isMemberOrDeclaredName(node)) return undefined;
-  return BARE_NAMES.has(node.text) || BARE_RANDOM.has(node.text) ? node.text : undefined;
+  if (!ts.isIdentifier(node)) return undefined;
+  const isBare = BARE_NAMES.has(node.text) || BARE_RANDOM.has(node.text);
+  return isBare && !isMemberOrDeclaredName(node) ? node.text : undefined;
 }
 
 /** Whether the identifier names a member, a field or a type, not the global function itself. */

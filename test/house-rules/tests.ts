@@ -1,5 +1,6 @@
 /** House rules about tests: unique names, exact assertions, and no timeouts. */
-import ts from 'typescript';
+import ts = require('typescript');
+
 import {
   lineOf,
   type SourceUnit,
@@ -23,7 +24,7 @@ const isTestFile = (unit: SourceUnit): boolean => unit.path.endsWith('.test.ts')
 /** Every `test('name', …)` and `t.test('name', …)` whose name is a plain string. */
 function testsOf(unit: SourceUnit): NamedTest[] {
   const found: NamedTest[] = [];
-  walk(unit.tree, (node) => {
+  walk(unit.tree, [ts.SyntaxKind.CallExpression], (node) => {
     if (!ts.isCallExpression(node)) return;
     const [name] = node.arguments;
     if (name === undefined || !ts.isStringLiteralLike(name)) return;
@@ -85,8 +86,8 @@ const strictEquality: UnitRule = {
   name: 'strict-equality',
   check: (unit) => {
     const found: Violation[] = [];
-    walk(unit.tree, (node) => {
-      if (!ts.isPropertyAccessExpression(node) || !LOOSE_EQUALITY.test(node.getText())) return;
+    walk(unit.tree, [ts.SyntaxKind.PropertyAccessExpression], (node) => {
+      if (!LOOSE_EQUALITY.test(node.getText())) return;
       const message = `${node.getText()} compares loosely: use strictSame or strictNotSame`;
       found.push({ path: unit.path, line: lineOf(unit, node), message });
     });
@@ -108,7 +109,7 @@ const exactMatches: UnitRule = {
   name: 'exact-matches',
   check: (unit) => {
     const found: Violation[] = [];
-    walk(unit.tree, (node) => {
+    walk(unit.tree, [ts.SyntaxKind.CallExpression], (node) => {
       if (!ts.isCallExpression(node) || !ts.isPropertyAccessExpression(node.expression)) return;
       const pattern = node.arguments[1];
       const method = node.expression.getText();

@@ -1,7 +1,9 @@
 /** House rules about sizes, names, comments, and the hosts, paths and pages that files mention. */
-import ts from 'typescript';
+import ts = require('typescript');
+
 import {
   commentsOf,
+  kindsBetween,
   lineOf,
   type TextFile,
   type TextRule,
@@ -19,34 +21,35 @@ const TEST_FILE_STATEMENTS_MAX = 500;
 /** Fits two files side by side on one screen. */
 const LINE_COLUMNS_MAX = 100;
 
-/** Counts the statements below a node, except imports and those in a node that `skips` accepts. */
-function countStatements(node: ts.Node, skips = (_node: ts.Node) => false): number {
-  let count = 0;
-  node.forEachChild((child) => {
-    if (ts.isImportDeclaration(child) || skips(child)) return;
-    if (ts.isStatement(child) && !ts.isBlock(child)) count += 1;
-    count += countStatements(child, skips);
-  });
-  return count;
-}
+/** Blocks and imports do not count. */
+const STATEMENT_KINDS = kindsBetween(ts.SyntaxKind.Unknown, ts.SyntaxKind.Count).filter(
+  (kind) =>
+    kind !== ts.SyntaxKind.Block &&
+    kind !== ts.SyntaxKind.ImportDeclaration &&
+    ts.isStatement({ kind } as ts.Node),
+);
 
 const functionLength: UnitRule = {
   name: 'function-length',
   check: (unit) => {
-    const found: Violation[] = [];
     // Each test is measured separately, so it does not count toward the function that registers it.
     const isTest = (node: ts.Node): boolean =>
       unit.path.startsWith('test/') &&
       ts.isCallExpression(node) &&
       /(^|\.)test$/.test(node.expression.getText(unit.tree));
-    walk(unit.tree, (node) => {
-      if (!ts.isFunctionLike(node)) return;
-      const count = countStatements(node, isTest);
-      if (count <= FUNCTION_STATEMENTS_MAX) return;
-      const message = `a function of ${count} statements; at most ${FUNCTION_STATEMENTS_MAX}`;
-      found.push({ path: unit.path, line: lineOf(unit, node), message });
+    const counts = new Map<ts.Node, number>();
+    walk(unit.tree, STATEMENT_KINDS, (statement) => {
+      for (let node = statement.parent; node !== unit.tree && !isTest(node); node = node.parent) {
+        if (ts.isFunctionLike(node)) counts.set(node, (counts.get(node) ?? 0) + 1);
+      }
     });
-    return found;
+    return [...counts]
+      .filter(([, count]) => count > FUNCTION_STATEMENTS_MAX)
+      .map(([node, count]) => ({
+        path: unit.path,
+        line: lineOf(unit, node),
+        message: `a function of ${count} statements; at most ${FUNCTION_STATEMENTS_MAX}`,
+      }));
   },
 };
 
@@ -55,7 +58,10 @@ const fileLength: UnitRule = {
   check: (unit) => {
     const isTest = unit.path.startsWith('test/');
     const most = isTest ? TEST_FILE_STATEMENTS_MAX : SOURCE_FILE_STATEMENTS_MAX;
-    const count = countStatements(unit.tree);
+    let count = 0;
+    walk(unit.tree, STATEMENT_KINDS, () => {
+      count += 1;
+    });
     if (count <= most) return [];
     return [{ path: unit.path, line: 1, message: `${count} statements; at most ${most}` }];
   },
@@ -65,6 +71,7 @@ const lineLength: UnitRule = {
   name: 'line-length',
   check: (unit) =>
     unit.text.split('\n').flatMap((text, index) => {
+      if (text.length <= LINE_COLUMNS_MAX) return [];
       const columns = [...text].length;
       // The formatter does not wrap an import of one name.
       if (columns <= LINE_COLUMNS_MAX || /^import (type )?\{ \w+ \} from /.test(text)) return [];
@@ -96,26 +103,29 @@ const declaredNames: UnitRule = {
   name: 'declared-names',
   check: (unit) => {
     const found: Violation[] = [];
-    walk(unit.tree, (node) => {
-      if (!isNamedDeclaration(node) || node.name === undefined || !ts.isIdentifier(node.name))
-        return;
-      const words = node.name.text.split(/(?=[A-Z])|_/).map((word) => word.toLowerCase());
-      const empty = words.find((word) => VAGUE_NAMES.has(word));
-      if (empty === undefined) return;
-      const message = `“${empty}” in ${node.name.text} says nothing`;
-      found.push({ path: unit.path, line: lineOf(unit, node), message });
-    });
+    walk(
+      unit.tree,
+      [
+        ts.SyntaxKind.ClassDeclaration,
+        ts.SyntaxKind.FunctionDeclaration,
+        ts.SyntaxKind.InterfaceDeclaration,
+      ],
+      (node) => {
+        const { name } = node as
+          | ts.ClassDeclaration
+          | ts.FunctionDeclaration
+          | ts.InterfaceDeclaration;
+        if (name === undefined) return;
+        const words = name.text.split(/(?=[A-Z])|_/).map((word) => word.toLowerCase());
+        const empty = words.find((word) => VAGUE_NAMES.has(word));
+        if (empty === undefined) return;
+        const message = `“${empty}” in ${name.text} says nothing`;
+        found.push({ path: unit.path, line: lineOf(unit, node), message });
+      },
+    );
     return found;
   },
 };
-
-function isNamedDeclaration(
-  node: ts.Node,
-): node is ts.ClassDeclaration | ts.FunctionDeclaration | ts.InterfaceDeclaration {
-  return (
-    ts.isClassDeclaration(node) || ts.isFunctionDeclaration(node) || ts.isInterfaceDeclaration(node)
-  );
-}
 
 const REASONED_TODO = /\b(TODO|FIXME)\(issue \d+\): \S+ \S+/;
 const ANY_TODO = /\b(TODO|FIXME|XXX|HACK)\b/;
@@ -162,6 +172,7 @@ const commentedOutCode: UnitRule = {
  * `label: word` does, but is not treated as code.
  */
 function looksLikeCode(text: string): boolean {
+  if (!/[;{}()=]/.test(text)) return false;
   const closed = text.endsWith('{') ? `${text}}` : text;
   const wrapped = `async function example() {\n${closed}\n}`;
   const tree = ts.createSourceFile('comment.ts', wrapped, ts.ScriptTarget.ES2022, true);
@@ -174,7 +185,7 @@ function looksLikeCode(text: string): boolean {
 
 function isRealStatement(statement: ts.Statement, text: string): boolean {
   if (ts.isLabeledStatement(statement) || ts.isEmptyStatement(statement)) return false;
-  if (!ts.isExpressionStatement(statement)) return /[;{}()=]/.test(text);
+  if (!ts.isExpressionStatement(statement)) return true;
   const { expression } = statement;
   const acts =
     ts.isCallExpression(expression) ||
@@ -249,6 +260,7 @@ const lockWithoutAddresses: TextRule = {
 };
 
 function linesThatMatch(file: TextFile, pattern: RegExp, message: string): Violation[] {
+  if (!pattern.test(file.text)) return [];
   return file.text
     .split('\n')
     .flatMap((text, index) =>

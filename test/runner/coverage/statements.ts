@@ -1,6 +1,6 @@
 /** What coverage counts. Code outside functions runs on import, and so shows nothing. */
 import ts from 'typescript';
-import { type SourceUnit, walk } from '../../house-rules/source.js';
+import type { SourceUnit } from '../../house-rules/source.js';
 
 export interface Statement {
   /** `src/FILE:LINE:COLUMN`. */
@@ -20,15 +20,19 @@ const COUNTED = [
 /** The statements in functions, and both arms of each conditional expression there. */
 export function statementsOf({ path, tree }: SourceUnit): Statement[] {
   const statements: Statement[] = [];
-  walk(tree, (node) => {
-    if (!isCounted(node) || ts.findAncestor(node.parent, ts.isFunctionLike) === undefined) return;
+  const add = (node: ts.Node): void => {
     const text = node.getText(tree);
     // Compilers drop parentheses, so a position is that of the first other token.
     const start = node.getStart(tree) + text.search(/[^(\s]/);
     const { line, character } = tree.getLineAndCharacterOfPosition(start);
     const position = `${path}:${line + 1}:${character + 1}`;
     statements.push({ position, firstLine: text.split('\n')[0]! });
-  });
+  };
+  const visit = (node: ts.Node): void => {
+    if (isCounted(node) && ts.findAncestor(node.parent, ts.isFunctionLike) !== undefined) add(node);
+    node.forEachChild(visit);
+  };
+  visit(tree);
   return statements;
 }
 
