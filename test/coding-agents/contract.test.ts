@@ -10,8 +10,10 @@ import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import { Company, Laptop } from '../apps/halod/fixtures/laptop.js';
 import { containing, matches } from '../fixtures/match.js';
+import { patientClock } from '../fixtures/patience.js';
 import type { Ended } from '../fixtures/programs/new-setup.js';
 import { CONFIRMATION_LINK, confirmInConsole } from './fixtures/confirm.js';
+import { useQuickTrials } from './fixtures/quick-trials.js';
 import { REAL_CLIENTS } from './fixtures/real-clients.js';
 import { PLACEHOLDERS, type RecordedTool, readRecording } from './fixtures/recordings.js';
 
@@ -68,6 +70,8 @@ network.canned = () => undefined;
 /** A laptop of a user who has the agent's name. */
 async function prepare(agent: CodingAgent) {
   const laptop = await new Laptop(company).enroll(agent);
+  laptop.host = { clock: patientClock({ fromMs: 5_000 }) };
+  useQuickTrials(laptop);
   const own = REAL_CLIENTS[agent].ownFiles('ops', []);
   for (const [file, text] of Object.entries(own)) laptop.write(file, text);
   mkdirSync(laptop.path('project'));
@@ -161,7 +165,7 @@ const CONTRACT: Record<string, (t: Test, scene: Scene) => Promise<void>> = {
   async 'a call is allowed once it is approved'(t, { call }) {
     const pending = await call('shell', 'terraform apply');
     const [, ref = ''] = /^deny: .*needs approval (\S+),/.exec(pending) ?? [];
-    await site.must('halo', 'approve', ref, '--reason', 'A test.');
+    await site.admin('POST', `/decisions/${ref}/approve`, { reason: 'A test.' });
     t.equal(await call('shell', 'terraform apply'), 'allow');
   },
 
