@@ -1,44 +1,61 @@
-/** The upgrade page's steps for a return to the last release, against that release's programs. */
+/** The upgrade page's steps for a return to a recent release, against that release's programs. */
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t from 'tap';
-import { LAST_RELEASE, testWithRelease } from '../apps/server/fixtures/released-build.js';
+import {
+  LAST_RELEASE,
+  RELEASE_1_2,
+  testWithRelease,
+} from '../apps/server/fixtures/released-build.js';
 import { containing, matches } from '../fixtures/match.js';
 import { NewSetup } from '../fixtures/programs/new-setup.js';
 
-/** The first of these sections is that of the last release. */
-const [NOTES = ''] =
-  /\n## From .*?\n## /s.exec(readFileSync('docs/operations/upgrade.md', 'utf8')) ?? [];
+const PAGE = readFileSync('docs/operations/upgrade.md', 'utf8');
 
-testWithRelease(t, LAST_RELEASE, 'the notes name what that release rejects', async (t, server) => {
-  const cloud = ['--provider', 'bedrock', '--aws-region', 'us-east-1'];
-  const direct = ['--provider', 'anthropic', '--provider-key-file', 'key'];
-  const setup = await NewSetup.init(t, [], ...direct, ...cloud, '--domain', 'halo.example.com');
-  const released = (program: string, ...args: string[]) =>
-    setup.spawn(process.execPath, [join(dirname(server), `${program}.js`), ...args]);
+/** A return to a release also needs the steps for each later one, whose sections come first. */
+function notesSince(version: string): string {
+  return (
+    new RegExp(`(?=\\n## From ).*?\\n## From ${version}\\n.*?\\n## `, 's').exec(PAGE)?.[0] ?? ''
+  );
+}
 
-  const version = (await released('halo', '--version')).out.trim();
-  matches(t, NOTES, containing(`## From ${version}\n`));
+testWithRelease(
+  t,
+  [LAST_RELEASE, RELEASE_1_2],
+  'the notes name what that release rejects',
+  async (t, server, release) => {
+    const cloud = ['--provider', 'bedrock', '--aws-region', 'us-east-1'];
+    const direct = ['--provider', 'anthropic', '--provider-key-file', 'key'];
+    const setup = await NewSetup.init(t, [], ...direct, ...cloud, '--domain', 'halo.example.com');
+    const released = (program: string, ...args: string[]) =>
+      setup.spawn(process.execPath, [join(dirname(server), `${program}.js`), ...args]);
 
-  const flagsIn = (help: string): string[] => help.match(/(?<=^ +)--[a-z-]+/gm) ?? [];
-  for (const [program, command] of [
-    ['halo-server', 'serve'],
-    ['halo-gateway', 'serve'],
-    ['halo', 'up'],
-  ] as const) {
-    const known = flagsIn((await released(program, command, '--help')).out);
-    const flags = flagsIn(await setup.must(program, command, '--help'));
-    t.ok(known.length > 0, `${program} ${command} has options`);
-    for (const flag of flags.filter((one) => !known.includes(one))) {
-      matches(t, NOTES, containing(`\`${flag}\``), `the notes name ${flag}`);
+    const version = (await released('halo', '--version')).out.trim();
+    const notes = notesSince(version);
+    matches(t, notes, containing(`## From ${version}\n`));
+
+    const flagsIn = (help: string): string[] => help.match(/(?<=^ +)--[a-z-]+/gm) ?? [];
+    for (const [program, command] of [
+      ['halo-server', 'serve'],
+      ['halo-gateway', 'serve'],
+      ['halo', 'up'],
+    ] as const) {
+      const known = flagsIn((await released(program, command, '--help')).out);
+      const flags = flagsIn(await setup.must(program, command, '--help'));
+      t.ok(known.length > 0, `${program} ${command} has options`);
+      for (const flag of flags.filter((one) => !known.includes(one))) {
+        matches(t, notes, containing(`\`${flag}\``), `the notes name ${flag}`);
+      }
     }
-  }
 
-  matches(t, await released('halo', 'policy', 'check', 'halos/policy'), { code: 0 });
-  matches(t, NOTES, containing('| `likelyHolds` in `gateway.yaml` | Remove it'));
-  setup.edit('halos/gateway.yaml', (text) => text.replace(/^likelyHolds:.*\n/m, ''));
-  const checked = await released('halo-gateway', 'check', '--config-file', 'halos/gateway.yaml');
-  matches(t, checked, { code: 0 });
-  const tested = await released('halo', 'policy', 'test', 'halos/policy');
-  t.equal(NOTES.includes('`tests.yaml`'), tested.code !== 0, 'the starter tests, if they fail');
-});
+    matches(t, await released('halo', 'policy', 'check', 'halos/policy'), { code: 0 });
+    if (release === RELEASE_1_2) {
+      matches(t, notes, containing('| `likelyHolds` in `gateway.yaml` | Remove it'));
+      setup.edit('halos/gateway.yaml', (text) => text.replace(/^likelyHolds:.*\n/m, ''));
+    }
+    const checked = await released('halo-gateway', 'check', '--config-file', 'halos/gateway.yaml');
+    matches(t, checked, { code: 0 });
+    const tested = await released('halo', 'policy', 'test', 'halos/policy');
+    t.equal(notes.includes('`tests.yaml`'), tested.code !== 0, 'the starter tests, if they fail');
+  },
+);

@@ -8,6 +8,7 @@ import t, { type Test } from 'tap';
 import {
   LAST_RELEASE,
   RELEASE_1_0,
+  RELEASE_1_2,
   testWithRelease,
 } from '../apps/server/fixtures/released-build.js';
 import { call, streamOf } from '../fixtures/gateway/client.js';
@@ -154,7 +155,7 @@ async function testReport(t: Test, released?: string, release?: string): Promise
 
 testWithRelease(
   t,
-  [LAST_RELEASE, RELEASE_1_0],
+  [LAST_RELEASE, RELEASE_1_2, RELEASE_1_0],
   'the report equals the settled charges',
   testReport,
 );

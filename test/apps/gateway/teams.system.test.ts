@@ -25,7 +25,12 @@ import { claimsOf, KEYS, MANDATE_POLICY, signed } from '../../fixtures/mandates.
 import { containing, matches } from '../../fixtures/match.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { runInProcess } from '../../fixtures/programs/run-in-process.js';
-import { LAST_RELEASE, RELEASE_0_1, testWithRelease } from '../server/fixtures/released-build.js';
+import {
+  LAST_RELEASE,
+  RELEASE_0_1,
+  RELEASE_1_2,
+  testWithRelease,
+} from '../server/fixtures/released-build.js';
 
 const SCHEMA = `entity Team; entity User in [Team]; entity Agent in [User, Team];
 entity Model; entity Mcp_Server; entity Tool;
@@ -452,7 +457,7 @@ t.test('failed attempts count against the client’s address, not the gateway’
 
 testWithRelease(
   t,
-  [LAST_RELEASE, RELEASE_0_1],
+  [LAST_RELEASE, RELEASE_1_2, RELEASE_0_1],
   'a released gateway shares the budgets',
   async (t, program, commit) => {
     const files = await site.gatewayFiles({ decide: true });

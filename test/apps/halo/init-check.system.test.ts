@@ -10,6 +10,7 @@ import {
   LAST_RELEASE,
   RELEASE_1_0,
   RELEASE_1_1,
+  RELEASE_1_2,
   testWithRelease,
 } from '../server/fixtures/released-build.js';
 import { DOMAIN, Setup } from './fixtures/checked-setup.js';
@@ -41,7 +42,7 @@ testWithRelease(t, RELEASE_1_0, 'a setup from 1.0 learns what it lacks', async (
 
 testWithRelease(
   t,
-  [LAST_RELEASE, RELEASE_1_1],
+  [LAST_RELEASE, RELEASE_1_2, RELEASE_1_1],
   'every rule that has changed is outdated',
   async (t, program, release) => {
     const setup = new Setup(t);

@@ -21,6 +21,7 @@ import {
   LAST_RELEASE,
   RELEASE_1_0,
   RELEASE_1_1,
+  RELEASE_1_2,
   testWithRelease,
 } from '../server/fixtures/released-build.js';
 import { enrollmentToken, Machine, Network } from './fixtures/machine.js';
@@ -281,25 +282,30 @@ t.test('a hook never allows a command after its Codex turn has ended', async (t)
   t.equal(await bash(APPLY), 'silent');
 });
 
-testWithRelease(t, LAST_RELEASE, 'each halod is governed by each server', async (t, program) => {
-  const old = await HaloServer.start(cluster.installation, cluster.storage(), options, program);
-  t.teardown(() => old.stop('SIGKILL'));
-  const { network, bash, confirm } = await laptop(t);
-  const oldHalod = { program: join(dirname(program), 'halod.js') };
-  for (const [halod, asked, other] of [
-    [{}, old, one],
-    [oldHalod, one, old],
-  ] as const) {
-    network.target = () => asked.url;
-    t.equal(await bash('ls', halod), 'silent');
-    t.match(await bash('cat ~/.ssh/id_rsa', halod), /^deny: .*credentials/);
-    const denial = await bash(PUSH, halod);
-    matches(t, denial, LINK);
-    await confirm(denial);
-    network.target = () => other.url;
-    t.equal(await bash(PUSH, halod), 'silent', 'both releases agree on what was confirmed');
-  }
-});
+testWithRelease(
+  t,
+  [LAST_RELEASE, RELEASE_1_2],
+  'each halod is governed by each server',
+  async (t, program) => {
+    const old = await HaloServer.start(cluster.installation, cluster.storage(), options, program);
+    t.teardown(() => old.stop('SIGKILL'));
+    const { network, bash, confirm } = await laptop(t);
+    const oldHalod = { program: join(dirname(program), 'halod.js') };
+    for (const [halod, asked, other] of [
+      [{}, old, one],
+      [oldHalod, one, old],
+    ] as const) {
+      network.target = () => asked.url;
+      t.equal(await bash('ls', halod), 'silent');
+      t.match(await bash('cat ~/.ssh/id_rsa', halod), /^deny: .*credentials/);
+      const denial = await bash(PUSH, halod);
+      matches(t, denial, LINK);
+      await confirm(denial);
+      network.target = () => other.url;
+      t.equal(await bash(PUSH, halod), 'silent', 'both releases agree on what was confirmed');
+    }
+  },
+);
 
 testWithRelease(t, RELEASE_1_0, 'both releases work together', async (t, program) => {
   const old = await HaloServer.start(cluster.installation, cluster.storage(), options, program);

@@ -16,6 +16,7 @@ import {
   LAST_RELEASE,
   RELEASE_0_1,
   RELEASE_1_1,
+  RELEASE_1_2,
   testWithRelease,
 } from './fixtures/released-build.js';
 
@@ -23,7 +24,7 @@ keepAlive(t);
 
 testWithRelease(
   t,
-  [LAST_RELEASE, RELEASE_0_1],
+  [LAST_RELEASE, RELEASE_1_2, RELEASE_0_1],
   'it approves a hook call, and chains a missing hook',
   async (t, program, commit) => {
     const policy = writeFiles(join(newInstallation().directory, 'policy'), {
@@ -75,7 +76,7 @@ testWithRelease(
       directory: () => policy,
     } as const;
     const withTargets = await bodyOf(JSON.stringify(event), source);
-    for (const server of commit === LAST_RELEASE ? [old, current] : []) {
+    for (const server of commit === RELEASE_0_1 ? [] : [old, current]) {
       const { reasons } = await withFallback(withTargets, async (body) => {
         const { status, json } = await server.call('POST', '/api/v1/hooks/calls', { token, body });
         if (status >= 400) throw new CallError(json.title, status, json.code);
@@ -90,7 +91,7 @@ testWithRelease(
       body: logExport(apiRequest('a')),
     });
     t.equal((await current.admin('GET', '/api/v1/seat-usage')).json.total.calls, 1);
-    if (commit === LAST_RELEASE) {
+    if (commit !== RELEASE_0_1) {
       t.strictSame((await old.admin('GET', '/api/v1/spend')).json.items, [], 'a seat is no spend');
     }
 

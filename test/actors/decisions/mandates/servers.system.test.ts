@@ -10,6 +10,7 @@ import { publicKeyOf } from '#cli/files/signing-key.js';
 import {
   LAST_RELEASE,
   RELEASE_0_1,
+  RELEASE_1_2,
   RELEASE_BEFORE_BINDINGS,
   testWithRelease,
 } from '#test/apps/server/fixtures/released-build.js';
@@ -231,7 +232,7 @@ t.test('arguments are limited, listed for approval, and redeemed by repeating th
 
 testWithRelease(
   t,
-  [LAST_RELEASE, RELEASE_0_1],
+  [LAST_RELEASE, RELEASE_1_2, RELEASE_0_1],
   'both versions share the uses of a mandate',
   async (t, program) => {
     const both = [await start(onDatabase, program), replicas[0]!];

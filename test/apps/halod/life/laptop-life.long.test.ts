@@ -11,6 +11,7 @@ import {
   LAST_RELEASE,
   RELEASE_1_0,
   RELEASE_1_1,
+  RELEASE_1_2,
   testWithRelease,
 } from '../../server/fixtures/released-build.js';
 import { type Client, Company, FILES, Laptop } from '../fixtures/laptop.js';
@@ -107,8 +108,11 @@ async function playLives(t: Test, releases: Shared['releases'], released: World[
 
 const halodOf = (server: string): string => join(dirname(server), 'halod.js');
 
-testWithRelease(t, LAST_RELEASE, 'a laptop stays right throughout its life', (t, last) =>
-  playLives(t, ['last', 'last', 'current'], { last: halodOf(last) }),
+testWithRelease(
+  t,
+  [LAST_RELEASE, RELEASE_1_2],
+  'a laptop stays right throughout its life',
+  (t, last) => playLives(t, ['last', 'last', 'current'], { last: halodOf(last) }),
 );
 
 testWithRelease(t, RELEASE_1_0, 'so does one that an older release set up', async (t, oldest) => {

@@ -1,7 +1,7 @@
 /** A rule's way from its trial to an exception, with real servers. */
 import { renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { runHalo } from '#apps/halo/program.js';
 import { BASE, rule } from '#test/actors/decisions/fixtures/hook-calls.js';
 import { writeFiles } from '#test/fixtures/hooks/starter.js';
@@ -17,7 +17,7 @@ import {
 import { runInProcess } from '#test/fixtures/programs/run-in-process.js';
 import { hookCall, OBSERVED_POLICY } from '../fixtures/observed-hooks.js';
 import { signIn, startPortal } from '../fixtures/portal.js';
-import { LAST_RELEASE, testWithRelease } from '../fixtures/released-build.js';
+import { LAST_RELEASE, RELEASE_1_2, testWithRelease } from '../fixtures/released-build.js';
 
 keepAlive(t);
 
@@ -107,20 +107,51 @@ t.test('a rule is tried, corrected, enforced and lifted', async (t) => {
   matches(t, await halo('exception end prod --user ann --reason done'), { exitCode: 1 });
 });
 
+/** Two replicas of this build, one of a release, and the credential of Ann's device. */
+async function startMixedCluster(t: Test, program: string) {
+  const options = ['--policy-dir', writeFiles(join(newInstallation().directory, 'policy'), POLICY)];
+  const cluster = await startReplicas(2, options);
+  const [one, two] = cluster.servers as [HaloServer, HaloServer];
+  const old = await HaloServer.start(cluster.installation, cluster.storage(), options, program);
+  t.teardown(() => old.stop('SIGKILL').then(() => cluster.stop()));
+  const { credential } = await old.enroll('ann');
+  return { one, two, old, credential };
+}
+
+testWithRelease(t, LAST_RELEASE, 'it shares trials and exceptions', async (t, program) => {
+  const { one, two, old, credential } = await startMixedCluster(t, program);
+  for (const server of [old, one, two]) {
+    matches(t, await hookCall(server, credential, 'kubectl prod'), { decision: 'allow' });
+  }
+  for (const server of [old, two]) {
+    const trial = await trialOn(
+      server,
+      (found) => found.tried.calls > 2 && commandsOf(found).length > 0,
+    );
+    t.strictSame(trial.stricter, { calls: 3, users: 1 });
+    t.strictSame(commandsOf(trial), ['kubectl prod']);
+  }
+  await old.admin('POST', '/api/v1/commands/erase', { user: 'ann', ...WHY });
+  t.strictSame(commandsOf(await trialOn(two, () => true)), []);
+
+  for (const [granting, enforcing] of [
+    [one, old],
+    [old, one],
+  ] as const) {
+    const exception = { rule: 'old', user: 'ann', ...WHY };
+    const { id } = (await granting.admin('POST', '/api/v1/exceptions', exception)).json;
+    matches(t, await hookCall(enforcing, credential, 'npm i'), { decision: 'allow' });
+    await enforcing.admin('POST', `/api/v1/requests/${id}/end`, WHY);
+    matches(t, await hookCall(granting, credential, 'npm i'), { decision: 'deny' });
+  }
+});
+
 testWithRelease(
   t,
-  LAST_RELEASE,
+  RELEASE_1_2,
   'it ignores trials and exceptions, but erases and ends them',
   async (t, program) => {
-    const options = [
-      '--policy-dir',
-      writeFiles(join(newInstallation().directory, 'policy'), POLICY),
-    ];
-    const cluster = await startReplicas(2, options);
-    const [one, two] = cluster.servers as [HaloServer, HaloServer];
-    const old = await HaloServer.start(cluster.installation, cluster.storage(), options, program);
-    t.teardown(() => old.stop('SIGKILL').then(() => cluster.stop()));
-    const { credential } = await old.enroll('ann');
+    const { one, two, old, credential } = await startMixedCluster(t, program);
     for (const server of [old, one, two]) {
       matches(t, await hookCall(server, credential, 'kubectl prod'), { decision: 'allow' });
     }
