@@ -24,7 +24,21 @@ const COMPILER = 'node_modules/typescript-native/bin/tsc';
 const COMPILER_STATE = 'dist/.tsbuildinfo';
 /** npm's record of what is installed, which can differ from the lock file. */
 const INSTALLED = 'node_modules/.package-lock.json';
-const BUNDLE_SOURCES = ['package.json', INSTALLED, 'tsconfig.json', 'scripts', 'src'];
+const BUNDLE_SOURCES = [
+  'package.json',
+  'package-lock.json',
+  INSTALLED,
+  'tsconfig.json',
+  'scripts',
+  'src',
+];
+const BUNDLE_STEPS = [
+  'native-files',
+  'bundle',
+  'bundle-console',
+  'bundled-licenses',
+  'bill-of-materials',
+];
 const STARTER_POLICY = 'src/policy/starter';
 const DIGEST_FILE = 'dist/.bundle-digest';
 
@@ -77,7 +91,7 @@ const sources = digestOf(BUNDLE_SOURCES);
 const state = () => `${sources} ${digestOf(['dist/src'])}`;
 if (!existsSync(DIGEST_FILE) || readFileSync(DIGEST_FILE, 'utf8') !== state()) {
   run(COMPILER, '--project', 'scripts/tsconfig.sdk.json');
-  for (const script of ['native-files', 'bundle', 'bundle-console']) run(`scripts/${script}.mjs`);
+  for (const script of BUNDLE_STEPS) run(`scripts/${script}.mjs`);
   rmSync(`dist/${STARTER_POLICY}`, { recursive: true, force: true });
   cpSync(STARTER_POLICY, `dist/${STARTER_POLICY}`, { recursive: true });
   writeFileSync(DIGEST_FILE, state());

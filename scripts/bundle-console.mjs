@@ -9,6 +9,7 @@ import { promisify } from 'node:util';
 import { brotliCompress, gzip } from 'node:zlib';
 import { build } from 'esbuild';
 import { AUDIT_EVENT_KINDS } from '../dist/src/apps/server/modules.js';
+import { recordBundledPackages } from './bundled-packages.mjs';
 
 const SOURCE = 'src/apps/console';
 const TARGET = 'dist/src/apps/console';
@@ -78,6 +79,7 @@ const others = await build({
     icon: `${SOURCE}/icon.svg`,
   },
 });
+await recordBundledPackages('console', [app.metafile, others.metafile]);
 const outputFiles = [...app.outputFiles, ...others.outputFiles];
 
 const files = new Map(

@@ -6,7 +6,7 @@ import { hash } from 'node:crypto';
 import { chmod, readFile, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, relative } from 'node:path';
 import { build } from 'esbuild';
-import { writeLicenses } from './bundled-licenses.mjs';
+import { recordBundledPackages } from './bundled-packages.mjs';
 
 /**
  * Every server starts these threads, so each gets a bundle of its own. As parts of the shared one,
@@ -152,7 +152,7 @@ await build({
   logLevel: 'warning',
 });
 
-await writeLicenses([...bundles, metafile]);
+await recordBundledPackages('programs', [...bundles, metafile]);
 
 // npm sets this mode only when it first links a program.
 for (const program of Object.values(bin)) await chmod(program, 0o755);

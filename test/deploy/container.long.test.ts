@@ -140,6 +140,7 @@ t.test('the folder has what a server needs, one native HTTP file, and no tools',
   }
   t.ok(files.includes('dist/src/native/LICENSE'), 'licenses ship with the code');
   t.ok(files.includes('dist/src/THIRD-PARTY-LICENSES.txt'));
+  t.ok(files.includes('dist/src/sbom.cdx.json'), 'so does the bill of materials');
   t.strictSame(
     files.filter((file) => /^dist\/(?!src\/)|^(src|test|load)\//.test(file)),
     [],

@@ -31,6 +31,10 @@ t.test('the npm package contains only the native libraries that it needs', async
   t.ok(files.some(({ path }) => path === 'dist/src/native/LICENSE'));
 });
 
+t.test('the npm package contains the bill of materials', async (t) => {
+  t.ok(files.some(({ path }) => path === 'dist/src/sbom.cdx.json'));
+});
+
 t.test('an installation is small, and has the cloud libraries and the SDK', async (t) => {
   const quietly = ['--prefer-offline', '--no-audit', '--no-fund'];
   run('npm', ['install', '--prefix', folder, ...quietly, join(folder, filename)]);

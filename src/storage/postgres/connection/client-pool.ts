@@ -1,5 +1,6 @@
 /** pg's pool, adapted to share its open connections while the server rejects new ones. */
-import pg from 'pg';
+import type pg from 'pg';
+import Pool from 'pg-pool';
 import { isLoginRejection } from '../database-error.js';
 import type { CurrentServer } from './current-server.js';
 import { GuardedClient } from './guarded-client.js';
@@ -20,12 +21,12 @@ export interface ClientPoolOptions {
 }
 
 export class ClientPool {
-  private readonly pool: pg.Pool;
+  private readonly pool: Pool;
   private readonly loggedIn = new Set<pg.PoolClient>();
   private nextLoginMs = Number.NEGATIVE_INFINITY;
 
   constructor(private readonly options: ClientPoolOptions) {
-    this.pool = new pg.Pool({
+    this.pool = new Pool({
       ...options.config,
       Client: GuardedClient,
       pipeline: true,
