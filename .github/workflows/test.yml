@@ -111,3 +111,19 @@ jobs:
       - uses: actions/checkout@v4
       - run: docker build --file deploy/container/Dockerfile --tag halos .
       - run: docker run --rm halos serve --help
+
+  vulnerabilities:
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 22
+      # Also builds, which writes the bill of materials.
+      - run: npm ci
+      - uses: anchore/scan-action@v7
+        with:
+          sbom: dist/src/sbom.cdx.json
+          severity-cutoff: high
+          output-format: table
