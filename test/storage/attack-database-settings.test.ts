@@ -11,9 +11,10 @@ import { PostgresProbe } from '#storage/postgres/connection/probe.js';
 import { check, migrate } from '#storage/postgres/migration/migrate.js';
 import type { PostgresStore } from '#storage/postgres/postgres-store.js';
 import { matches, rejectsWith } from '../fixtures/match.js';
+import { PATIENT_STORE } from '../fixtures/patience.js';
 import { openDatabases, type TestDatabase } from '../fixtures/postgres/database.js';
 import { holdLocks } from '../fixtures/postgres/held-locks.js';
-import { codeOf, openStore, until } from '../fixtures/postgres/stores.js';
+import { codeOf, openPatientStore, until } from '../fixtures/postgres/stores.js';
 import { pause } from '../fixtures/programs/halo-server.js';
 import { raiseValue } from '../fixtures/stored-values.js';
 import { body, contend, unkeyed, View } from './contract/view.js';
@@ -107,7 +108,7 @@ for (const pooled of [false, true]) {
           `ALTER ROLE halo_serving IN DATABASE ${database.name} RESET idle_session_timeout`,
         );
       }
-      const stores = [1, 2, 3].map(() => openStore(t, database.url, { pooled }));
+      const stores = [1, 2, 3].map(() => openPatientStore(t, database.url, { pooled }));
       const failed = await concurrently(120, async (number) => {
         const store = stores[number % stores.length]!;
         await store.count([{ key: 'attempts', delta: 1, ttlMs: 60_000 }]);
@@ -150,7 +151,7 @@ t.test('rows hidden from the role are never treated as missing', async (t: Test)
       END LOOP; END $$`);
   const expected = { code: 'store_unavailable', message: /row-level security/ };
   for (const pooled of [false, true]) {
-    const store = openStore(t, database.url, { pooled });
+    const store = openPatientStore(t, database.url, { pooled });
     const view = await View.replay(store, ['a']);
     await view.append(unkeyed('a', 'one'));
     await all('ENABLE');
@@ -181,7 +182,7 @@ t.test('rows hidden from the role are never treated as missing', async (t: Test)
 
 t.test('a connection stays usable despite an idle session timeout', async (t: Test) => {
   const database = await harshDatabase();
-  const store = openStore(t, database.url);
+  const store = openPatientStore(t, database.url);
   const view = await View.replay(store, ['a']);
   await view.append(unkeyed('a', 'before'));
   await view.catchUp();
@@ -218,7 +219,7 @@ t.test(
   'a commit is durable before it returns, even with synchronous_commit off',
   async (t: Test) => {
     const database = await cluster.database();
-    const store = openStore(t, database.url);
+    const store = openPatientStore(t, database.url);
     const view = await View.replay(store, ['a']);
     await database.sql(`
     CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
@@ -235,7 +236,7 @@ t.test(
       await database.sql(`ALTER DATABASE ${database.name} SET synchronous_commit = ${configured}`);
       await database.sql(`CREATE OR REPLACE TRIGGER durable BEFORE INSERT ON halo_journal
       FOR EACH ROW EXECUTE FUNCTION refuse(${used})`);
-      const later = await View.replay(openStore(t, database.url), ['a']);
+      const later = await View.replay(openPatientStore(t, database.url), ['a']);
       t.equal(await codeOf(() => later.append(unkeyed('a', configured))), undefined, configured);
     }
     await view.catchUp();
@@ -248,7 +249,7 @@ t.test('a replica whose commits would not be durable is not ready', async (t: Te
   const probe = new PostgresProbe({
     url: database.url,
     replica: 'a',
-    clock: systemClock,
+    ...PATIENT_STORE,
     keptForMs: 0,
   });
   await probe.ping();

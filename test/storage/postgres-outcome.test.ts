@@ -5,7 +5,7 @@ import { outcomeUnknown, provesRollback } from '#storage/postgres/database-error
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import { matches } from '../fixtures/match.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
-import { codeOf, openStore, until } from '../fixtures/postgres/stores.js';
+import { codeOf, openPatientStore, until } from '../fixtures/postgres/stores.js';
 import { body, unkeyed, View } from './contract/view.js';
 
 const cluster = await openDatabases();
@@ -14,8 +14,8 @@ t.teardown(() => cluster.stop());
 async function throughProxy(t: Test): Promise<{ proxy: TcpProxy; view: View; other: View }> {
   const { url } = await cluster.database();
   const proxy = await TcpProxy.start(cluster.server);
-  const view = await View.replay(openStore(t, proxy.urlOf(url)), ['a']);
-  const other = await View.replay(openStore(t, url), ['a']);
+  const view = await View.replay(openPatientStore(t, proxy.urlOf(url)), ['a']);
+  const other = await View.replay(openPatientStore(t, url), ['a']);
   await view.append(unkeyed('a', 'before'));
   t.teardown(() => proxy.stop());
   return { proxy, view, other };
@@ -93,7 +93,7 @@ t.test(
     const { url } = await cluster.database();
     const proxy = await TcpProxy.start(cluster.server);
     t.teardown(() => proxy.stop());
-    const store = openStore(t, proxy.urlOf(url));
+    const store = openPatientStore(t, proxy.urlOf(url));
     const count = (key: string) => store.count([{ key, delta: 1, ttlMs: null }]);
     proxy.watch((chunk) => (/halo_counters|halo_device_seen/.test(String(chunk)) ? 'cut' : 'pass'));
     t.equal(await codeOf(() => count('k')), 'outcome_unknown');

@@ -3,7 +3,7 @@ import t from 'tap';
 import type { Position, StoredRecord } from '#storage/store.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
-import { codeOf, openStore, until } from '../fixtures/postgres/stores.js';
+import { codeOf, openPatientStore, until } from '../fixtures/postgres/stores.js';
 import { body, unkeyed, View } from './contract/view.js';
 
 const cluster = await openDatabases();
@@ -12,8 +12,8 @@ t.teardown(() => cluster.stop());
 t.test('streams of any name are followed side by side', async (t) => {
   const { url } = await cluster.database();
   const streams = ['plain', 'with "quotes", commas', 'back\\slash', 'ü', '10'];
-  const writer = await View.replay(openStore(t, url), streams);
-  const reader = await View.replay(openStore(t, url), streams);
+  const writer = await View.replay(openPatientStore(t, url), streams);
+  const reader = await View.replay(openPatientStore(t, url), streams);
   t.strictSame(await reader.catchUp(), []);
   await writer.append(...streams.map((stream) => unkeyed(stream, stream)));
   await reader.catchUp();
@@ -23,7 +23,7 @@ t.test('streams of any name are followed side by side', async (t) => {
 
 t.test('an unchanged position is the same object, and the clock still advances', async (t) => {
   const { url, sql } = await cluster.database();
-  const view = await View.replay(openStore(t, url), ['a', 'b', 'c']);
+  const view = await View.replay(openPatientStore(t, url), ['a', 'b', 'c']);
   await view.append(unkeyed('a', 1), unkeyed('b', 2));
   await view.catchUp();
   const { store, position } = view;
@@ -44,7 +44,7 @@ t.test('an unchanged position is the same object, and the clock still advances',
 
 t.test('concurrent catch-up reads each get their own response', async (t) => {
   const { url } = await cluster.database();
-  const store = openStore(t, url);
+  const store = openPatientStore(t, url);
   const view = await View.replay(store, ['a']);
   const positions: Position[] = [view.position];
   for (let n = 0; n < 20; n += 1) {
@@ -64,8 +64,8 @@ t.test('fragmented responses are reassembled', async (t) => {
   const { url } = await cluster.database();
   const proxy = await TcpProxy.start(cluster.server);
   t.teardown(() => proxy.stop());
-  const writer = await View.replay(openStore(t, url), ['a', 'b']);
-  const reader = await View.replay(openStore(t, proxy.urlOf(url)), ['a', 'b']);
+  const writer = await View.replay(openPatientStore(t, url), ['a', 'b']);
+  const reader = await View.replay(openPatientStore(t, proxy.urlOf(url)), ['a', 'b']);
   await reader.catchUp();
   const applied: StoredRecord[] = [];
   for (const bytes of [1, 2, 7, 40, 1_000]) {
@@ -84,7 +84,7 @@ t.test('fragmented responses are reassembled', async (t) => {
 
 t.test('a missing table is a schema error, and later responses stay in order', async (t) => {
   const { url, sql } = await cluster.database();
-  const view = await View.replay(openStore(t, url), ['a']);
+  const view = await View.replay(openPatientStore(t, url), ['a']);
   await view.catchUp();
   await sql('ALTER TABLE halo_journal RENAME TO elsewhere');
   const codes = await Promise.all([1, 2, 3].map(() => codeOf(() => view.catchUp())));
@@ -96,7 +96,7 @@ t.test('a missing table is a schema error, and later responses stay in order', a
 
 t.test('a reader whose backend is terminated fails immediately and reconnects', async (t) => {
   const { url, sql, name } = await cluster.database();
-  const view = await View.replay(openStore(t, url), ['a']);
+  const view = await View.replay(openPatientStore(t, url), ['a']);
   await view.catchUp();
   await sql(`SELECT pg_terminate_backend(pid) FROM pg_stat_activity
     WHERE datname = '${name}' AND usename = 'halo_serving'`);

@@ -13,10 +13,10 @@ import { silentLog } from '#runtime/log/log.js';
 import { systemRandom } from '#runtime/random.js';
 import { type Clock, systemClock } from '#runtime/time/clock.js';
 import { matches } from '../../fixtures/match.js';
-import { patientClock } from '../../fixtures/patience.js';
+import { PATIENT_HOST_CLOCK, patientClock } from '../../fixtures/patience.js';
 import { openDatabases } from '../../fixtures/postgres/database.js';
 import { holdLocks } from '../../fixtures/postgres/held-locks.js';
-import { openStore, until } from '../../fixtures/postgres/stores.js';
+import { openPatientStore, openStore, until } from '../../fixtures/postgres/stores.js';
 
 const cluster = await openDatabases();
 t.teardown(() => cluster.stop());
@@ -32,10 +32,16 @@ interface Limiter {
   facts(): LimiterFacts;
 }
 
-async function openLimiter(t: Test, url: string, clock: Clock): Promise<Limiter> {
-  const environment = { store: openStore(t, url), clock, random: systemRandom, log: silentLog };
+async function openLimiter(
+  t: Test,
+  url: string,
+  clock: Clock,
+  open = openPatientStore,
+): Promise<Limiter> {
+  const environment = { store: open(t, url), clock, random: systemRandom, log: silentLog };
   const host = new ActorHost([limiterActor(environment)], {
     ...environment,
+    clock: PATIENT_HOST_CLOCK,
     onExhausted: () => undefined,
   });
   await host.open();
@@ -100,7 +106,10 @@ t.test('concurrent failures of many addresses neither deadlock nor mix counts', 
 t.test('a lock on the counters delays no response, and the late count applies', async (t) => {
   const { url } = await cluster.database();
   const clock = { ...PATIENT };
-  const [a, b] = await Promise.all([openLimiter(t, url, PATIENT), openLimiter(t, url, clock)]);
+  const [a, b] = await Promise.all([
+    openLimiter(t, url, PATIENT),
+    openLimiter(t, url, clock, openStore),
+  ]);
   t.equal(await b!.fail('192.0.2.9'), 'within_budget', 'the connection is open');
   for (let i = 0; i < 10; i += 1) t.equal(await a!.fail(), 'within_budget');
   const release = await holdLocks(t, url, 'SELECT 1 FROM halo_counters FOR UPDATE');
@@ -119,7 +128,7 @@ t.test('a lock on the counters delays no response, and the late count applies', 
 
 t.test('waiting for a lock does not shorten a row’s lifetime', async (t) => {
   const { url, sql } = await cluster.database();
-  const store = openStore(t, url);
+  const store = openPatientStore(t, url);
   await sql("INSERT INTO halo_counters VALUES ('k', 7, now())");
   const release = await holdLocks(t, url, 'SELECT 1 FROM halo_counters FOR UPDATE');
   const ttlMs = 400;
