@@ -3,7 +3,7 @@ import root from 'tap';
 import { openCallStore } from '#actors/calls/actor.js';
 import { DAY_MS } from '#actors/calls/call-store.js';
 import { calls, type RecordedCall } from '#actors/calls/contract.js';
-import { HOUR_MS } from '#actors/calls/rule-counts.js';
+import { HOUR_MS, hourlyCounts } from '#actors/calls/rule-counts.js';
 import { rulesOf } from '#client/calls/call-rules.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { matches } from '../../fixtures/match.js';
@@ -26,9 +26,14 @@ async function countsOn({ ask }: BackendReplica): Promise<Record<string, number>
   return Object.fromEntries(counts.map((one) => [`${one.rule}:${one.outcome}`, one.calls]));
 }
 
-/** Moves the file backend's records into blocks. */
-async function storeInBlocks({ store }: BackendReplica): Promise<void> {
+/**
+ * Stores records, in blocks with the file backend. It bypasses the actor, whose background pruning
+ * would be a second writer of the blocks.
+ */
+async function storeInBlocks({ store }: BackendReplica, records: RecordedCall[]): Promise<void> {
   const opened = openCallStore(store, systemClock);
+  const ruleCounts = hourlyCounts(records, 7 * DAY_MS);
+  await opened.add({ batchId: undefined, records, totals: [], ruleCounts });
   while (await opened.prune({ sinceMs: 0, recordsMax: 1e6, firstDay: '2000-01-01' }));
 }
 
@@ -95,8 +100,7 @@ onEachBackend('older calls are found by rule, and sessions by cost', WANTED, asy
     return call(at, at % 100 === 3 ? { outcome: 'would_deny', rules, reason } : costly(at));
   });
   const other = call(9_000, { user: 'bob', session: 'old', microusd: 1e6 });
-  await one.ask(calls).add({ records: [...records, other] });
-  await storeInBlocks(one);
+  await storeInBlocks(one, [...records, other]);
   const { ask } = await one.another();
   await ask(calls).add({ records: [call(9_001, { session: 'old', microusd: 5 })] });
   const expected = records.filter(({ rules }) => rules?.includes('keys')).reverse();
