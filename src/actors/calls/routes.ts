@@ -78,7 +78,6 @@ const addCalls = defineRoute({
   method: 'POST',
   path: '/api/v1/calls',
   callers: ['gateway'],
-  // A batch can wait for seconds behind a report, or behind the removal of old records.
   isReceipt: true,
   isFrequent: true,
   body: {

@@ -16,6 +16,7 @@ const publishCatalog = defineRoute({
   method: 'PUT',
   path: '/api/v1/catalog',
   callers: ['gateway'],
+  isReceipt: true,
   isFrequent: true,
   body: {
     struct: publication,
@@ -36,6 +37,7 @@ const reportSettings = defineRoute({
   method: 'PUT',
   path: '/api/v1/catalog/settings',
   callers: ['gateway'],
+  isReceipt: true,
   isFrequent: true,
   body: {
     struct: reportedSettings,

@@ -223,6 +223,7 @@ const continueCall = defineRoute({
   method: 'POST',
   path: '/api/v1/decisions/{ref}/continue',
   callers: ['gateway'],
+  isReceipt: true,
   pathParameters: byRef,
   body: {
     struct: fields({ round: name('The `round` that the follow-up will have.') }),

@@ -62,6 +62,7 @@ const putReport = defineRoute({
   method: 'POST',
   path: '/api/v1/fleet/reports',
   callers: ['device', 'gateway', 'agent'],
+  isReceipt: true,
   agentAudience: REPORTS_AUDIENCE,
   isFrequent: true,
   body: {

@@ -227,7 +227,9 @@ export const httpProblems = problems({
     meaning:
       'The response would rely on state that was read more than a second ago, so the request ' +
       'fails closed.',
-    usualCause: 'A process that was suspended and resumed, or a machine that is short of CPU.',
+    usualCause:
+      'A process that was suspended and resumed, a machine that is short of CPU, or database ' +
+      'reads that take about a second.',
   },
   internal_error: {
     status: 500,

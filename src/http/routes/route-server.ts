@@ -6,6 +6,7 @@
 import { describe } from '#runtime/failure.js';
 import { isStale } from '#runtime/streams/freshness.js';
 import {
+  type Authenticated,
   type Authentication,
   authenticateBearer,
   type BearerAuthenticators,
@@ -16,6 +17,7 @@ import {
   type FailureCounter,
   failureClassOf,
   type ProblemResponse,
+  TokenUnknown,
 } from '../callers/failed-attempts.js';
 import type { UserCallers } from '../callers/user-callers.js';
 import type { HttpRequest } from '../front/http-server.js';
@@ -26,7 +28,14 @@ import { httpProblems } from '../problems/problems.js';
 import { askWithRefs, reportsAuditRef } from './audit-ref.js';
 import type { Dialect } from './dialect.js';
 import { Exchange, type ExchangeHost, problemOf } from './exchange.js';
-import { BODY_BYTES_MAX, type Route, type RouteContext, type RouteInput } from './route.js';
+import {
+  type Answer,
+  BODY_BYTES_MAX,
+  type LateAnswer,
+  type Route,
+  type RouteContext,
+  type RouteInput,
+} from './route.js';
 import { RouteCall } from './route-call.js';
 import { Router } from './router.js';
 
@@ -162,24 +171,28 @@ export class RouteServer {
       const confirming = bearers.admin?.confirm?.(call.caller, route);
       if (confirming !== undefined) await confirming;
       const context = this.contextOf(call);
-      const answer = await route.handle(
-        call as unknown as RouteInput<never, never, never>,
-        context,
-      );
+      let answer = await route.handle(call as unknown as RouteInput<never, never, never>, context);
       if (exchange.hasEnded) return;
       if (
-        !route.isReceipt &&
-        freshSinceMs !== 0 &&
-        isStale(freshSinceMs, host.clock.monotonicMs())
+        answer.whenLate !== undefined &&
+        typeof bearer === 'function' &&
+        this.isLate(freshSinceMs)
       ) {
-        throw new HttpProblem(httpProblems.stale);
+        freshSinceMs = host.clock.monotonicMs();
+        answer = await recheck(answer.whenLate, bearer);
+        if (exchange.hasEnded) return;
       }
+      if (!route.isReceipt && this.isLate(freshSinceMs)) throw new HttpProblem(httpProblems.stale);
       if (answer.stream === undefined) call.respond(answer);
       else await exchange.stream(answer.status, answer.stream);
     } catch (error) {
       const authenticator = bearers[call.caller.kind as BearerKind];
       this.reject(exchange, authenticator?.handlerFailed?.(call.caller, error) ?? error);
     }
+  }
+
+  private isLate(freshSinceMs: number): boolean {
+    return isStale(freshSinceMs, this.options.host.clock.monotonicMs());
   }
 
   private contextOf(call: RouteCall): RouteContext {
@@ -207,6 +220,16 @@ export class RouteServer {
     if (failureClass === undefined) send(response);
     else countFailure(failures, failureClass, exchange.client, response, send);
   }
+}
+
+/** The reads run together, so that the result is as fresh as it can be. */
+async function recheck(late: LateAnswer, lookUp: () => Promise<Authenticated>): Promise<Answer> {
+  const lookingUp = lookUp().catch((error: unknown) => {
+    if (error instanceof TokenUnknown) late.undo();
+    throw error;
+  });
+  const [answer] = await Promise.all([late.recheck(), lookingUp]);
+  return answer;
 }
 
 /**

@@ -82,6 +82,16 @@ export interface Answer {
   readonly stream?: AnswerStream;
   /** The audit ref, for the access log and, except on frequent routes, `x-halo-evidence`. */
   readonly ref?: string;
+  /** For a result that is costly to repeat. Without it, a late response fails with `stale`. */
+  readonly whenLate?: LateAnswer;
+}
+
+/** Saves a result whose caller was authenticated too long ago, while the caller is looked up again. */
+export interface LateAnswer {
+  /** Reads again whatever else may have been revoked meanwhile, and writes nothing first. */
+  recheck(): Promise<Answer>;
+  /** Called if the caller has lost its access. */
+  undo(): void;
 }
 
 /**

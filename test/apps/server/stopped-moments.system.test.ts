@@ -2,9 +2,15 @@
 import t, { type Test } from 'tap';
 import { DEVICES_STREAM } from '#actors/devices/state.js';
 import { lockNumber } from '#storage/postgres/unit-of-work.js';
+import { agentSite } from '../../fixtures/agents/site.js';
 import { startHaloCluster } from '../../fixtures/programs/halo-cluster.js';
-import { eventually, type HaloServer, pause } from '../../fixtures/programs/halo-server.js';
-import { proxyOf } from '../../fixtures/programs/push-cluster.js';
+import {
+  eventually,
+  type HaloServer,
+  newInstallation,
+  pause,
+} from '../../fixtures/programs/halo-server.js';
+import { newGateway, proxyOf } from '../../fixtures/programs/push-cluster.js';
 import { quickEnough } from '../../fixtures/quick-enough.js';
 
 /** An allow decision older than this must not be sent. */
@@ -17,8 +23,8 @@ const ROUNDS = 2;
 /** The window is short, so a busy machine may need several attempts. */
 const ROUNDS_MAX = 30;
 
-async function start(t: { teardown(stop: () => Promise<void>): void }) {
-  const halo = await startHaloCluster(1);
+async function start(t: Test, options: readonly string[] = []) {
+  const halo = await startHaloCluster(1, {}, options);
   t.teardown(() => halo.stop());
   const proxy = await proxyOf(halo);
   t.teardown(() => proxy.stop());
@@ -61,6 +67,47 @@ t.test('a replica paused between catch-up and response sends no stale allow', as
   }
   t.ok(late.has('stale'), 'the race was hit');
   t.notOk(late.has('in'), [...late].join(', '));
+});
+
+t.test('a replica paused in a commit admits only the callers that are still valid', async (t) => {
+  const budgets = 'budgets: [{name: spend, unit: tokens, period: total, limit: 9, per: user}]';
+  const { options } = agentSite(newInstallation().directory, { 'budgets.yaml': budgets });
+  const { other, stopped, proxy } = await start(t, options);
+  const { token } = await newGateway(other);
+  const devices = [await other.enroll('ann'), await other.enroll('bob')];
+  let committing: unknown;
+  let stoppedAtMs = 0;
+  proxy.watch((chunk, link) => {
+    if (chunk.includes('budget-hold/') && chunk.includes('COMMIT\0')) committing ??= link;
+    return 'pass';
+  });
+  proxy.watchResponses((_chunk, link) => {
+    if (link !== committing || stoppedAtMs > 0) return 'pass';
+    stopped.signal('SIGSTOP');
+    stoppedAtMs = performance.now();
+    return 'pass';
+  });
+  const admissions = devices.map(({ id, credential }) => ({
+    id,
+    credential,
+    audience: 'halo:gateway',
+    clientAddress: '192.0.2.7',
+    hold: { model: 'small', amounts: { tokens: 5 } },
+  }));
+  const admitting = stopped.call('POST', '/api/v1/admissions', { token, body: { admissions } });
+  await eventually(() => stoppedAtMs > 0, 30_000, 'the commit');
+  await other.admin('POST', `/api/v1/devices/${devices[0]!.id}/revoke`, { reason: 'lost' });
+  await pause(STALE_AFTER_MS + 200 - (performance.now() - stoppedAtMs));
+  stopped.signal('SIGCONT');
+  const results: { code?: string; admitted: boolean }[] = (await admitting).json.admissions;
+  t.strictSame(
+    results.map(({ admitted, code }) => admitted || code),
+    ['device_revoked', true],
+  );
+  const heldBy = async (user: string): Promise<number> =>
+    (await other.admin('GET', `/api/v1/budgets/spend?explain=${user}`)).json.held;
+  await eventually(async () => (await heldBy('ann')) === 0, 10_000, 'the release');
+  t.equal(await heldBy('bob'), 5);
 });
 
 t.test('a replica paused with a stream lock blocks others for under three seconds', async (t) => {

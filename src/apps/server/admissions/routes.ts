@@ -7,6 +7,7 @@ import { defineRoute, type Route } from '#http/routes/route.js';
 import { fields, listOf } from '#http/schema/schema.js';
 import { ARGUMENTS_BYTES_MAX } from '#policy/request/arguments.js';
 import { admit } from './admit.js';
+import { LateAdmissions } from './recheck.js';
 import { admission, admissionRequest } from './schemas.js';
 
 /** Escaping can double the size of arguments. */
@@ -48,7 +49,9 @@ export const admissionRoute = (kinds: readonly CredentialKind[]): Route =>
     problems: kinds.flatMap(({ problems }) => problems),
     handle: async ({ body, caller }, context) => {
       const gateway = caller.kind === 'gateway' ? caller.id : '';
-      const results = body.admissions.map((request) => admit(request, gateway, context, kinds));
-      return { status: 200, body: { admissions: await Promise.all(results) } };
+      const { admissions: requests } = body;
+      const results = await Promise.all(requests.map((one) => admit(one, gateway, context, kinds)));
+      const whenLate = new LateAdmissions({ requests, results, gateway }, context, kinds);
+      return { status: 200, body: { admissions: results }, whenLate };
     },
   });

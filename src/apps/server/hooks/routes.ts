@@ -113,6 +113,7 @@ const checkSession = defineRoute({
   method: 'POST',
   path: '/api/v1/hooks/checks',
   callers: ['gateway'],
+  isReceipt: true,
   body: {
     struct: fields({
       device: name('The device ID.'),

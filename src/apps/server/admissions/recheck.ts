@@ -1,0 +1,87 @@
+/**
+ * Confirms admissions that took longer than an authentication stays fresh. Their decisions and
+ * holds are committed, so only the credentials are read again.
+ */
+import type { Infer } from 'superstruct';
+import type { CredentialKind } from '#actors/agents/credential-kind.js';
+import { release } from '#actors/budgets/release.js';
+import type { Admission } from '#client/admissions/admission-types.js';
+import { httpProblems } from '#http/problems/problems.js';
+import type { Answer, LateAnswer, RouteContext } from '#http/routes/route.js';
+import { describe } from '#runtime/failure.js';
+import { problemError } from '#runtime/problem.js';
+import { admit } from './admit.js';
+import type { admissionRequest } from './schemas.js';
+
+type Request = Infer<typeof admissionRequest>;
+
+/** The admissions of one HTTP request. `results` has the order of `requests`. */
+interface Batch {
+  readonly gateway: string;
+  readonly requests: readonly Request[];
+  readonly results: readonly Admission[];
+}
+
+export class LateAdmissions implements LateAnswer {
+  constructor(
+    private readonly batch: Batch,
+    private readonly context: RouteContext,
+    private readonly kinds: readonly CredentialKind[],
+  ) {}
+
+  /** Rejects with `stale` if a credential cannot be read. The holds then stay, for the retry. */
+  async recheck(): Promise<Answer> {
+    const admissions = [...this.batch.results];
+    const standings = new Map<string, Promise<Admission>>();
+    const rechecks = this.proceeding().map(async ([at, request]) => {
+      const standing = await this.standingOf(request, standings);
+      if (standing.admitted) return;
+      if (standing.retryable) throw problemError(httpProblems.stale, standing.detail);
+      admissions[at] = standing;
+      this.release(request);
+    });
+    await Promise.all(rechecks);
+    return { status: 200, body: { admissions } };
+  }
+
+  /** A gateway that has lost its access cannot release its holds itself. */
+  undo(): void {
+    for (const [, request] of this.proceeding()) this.release(request);
+  }
+
+  /** The calls that the gateway may forward, with their indexes. */
+  private proceeding(): [number, Request][] {
+    const { requests, results } = this.batch;
+    return [...requests.entries()].filter(([at]) => mayProceed(results[at] as Admission));
+  }
+
+  /** Calls with the same credential share one check. */
+  private standingOf(request: Request, known: Map<string, Promise<Admission>>): Promise<Admission> {
+    const { id, credential, audience, clientAddress, requireAgent, requirePosture } = request;
+    const checks = { credential, audience, requireAgent, requirePosture };
+    const key = JSON.stringify(checks);
+    let standing = known.get(key);
+    if (standing === undefined) {
+      const recheck = { id, clientAddress, recheck: true, ...checks };
+      standing = admit(recheck, this.batch.gateway, this.context, this.kinds);
+      known.set(key, standing);
+    }
+    return standing;
+  }
+
+  /** In the background, because another slow commit would make the response late again. */
+  private release({ id, hold }: Request): void {
+    if (hold === undefined) return;
+    const { context } = this;
+    const { gateway } = this.batch;
+    release(context.ask, { gateway, id }).catch((error: unknown) => {
+      const fields = { gateway, hold: id, error: describe(error) };
+      context.log.warn(fields, 'The hold of a rejected call was not released.');
+    });
+  }
+}
+
+/** A gateway that fails open on budgets also forwards a call whose hold failed. */
+function mayProceed(result: Admission): boolean {
+  return result.admitted || result.code === 'budgets_unavailable';
+}
