@@ -4,14 +4,14 @@ import { systemRandom } from '../../runtime/random.js';
 import { backoffMs } from '../../runtime/time/backoff.js';
 import { delay, systemClock } from '../../runtime/time/clock.js';
 import { keepProcessAlive } from '../../runtime/time/keep-alive.js';
-import { retry } from '../../runtime/time/retry.js';
 import { BudgetClient, type Budgets, type BudgetsOptions } from '../budgets/budget-client.js';
 import type { CallCounts, CallRecord } from '../calls/call-record.js';
+import { attemptServers } from '../transport/attempts.js';
 import { AdmissionRequests, type Attempt, notAdmitted } from './admission-requests.js';
 import type { Admission, AdmissionRequest, Identified } from './admission-types.js';
 import { planHold } from './hold-plan.js';
 
-/** Allows for a briefly overloaded server. */
+/** For each server. Allows for one that is briefly overloaded. */
 const ATTEMPT_TIMEOUT_MS = 3_000;
 /**
  * Attempts in addition to one per server, which may have closed an idle connection or just
@@ -23,6 +23,8 @@ const NEWER_FIELDS = [['likely'], ['likely', 'aliases', 'requireAgent', 'prompt'
 /** After a server rejects one of those fields, requests omit them for this long. */
 const NEWER_FIELDS_PAUSE_MS = 60_000;
 const BACKOFF = { backoffMinMs: 50, backoffMaxMs: 1_000 };
+/** The `Retry-After` of an overloaded server. */
+const OVERLOAD_PAUSE_MS = 1_000;
 /** The threads of a server adopt a new `budgets.yaml` a moment apart. */
 const CHANGED_BUDGETS_PAUSE_MS = 250;
 
@@ -128,22 +130,31 @@ export class AdmissionClient extends BudgetClient implements Admissions {
   /** Retries are safe: a repeated ID creates no second hold and redeems nothing twice. */
   private async attempts(text: string): Promise<Attempt> {
     const { clock } = this;
-    const { addresses } = this.calls;
+    const { addresses, transport } = this.calls;
     const endMs = clock.monotonicMs() + addresses * ATTEMPT_TIMEOUT_MS;
+    const leftMs = (): number => endMs - clock.monotonicMs();
     let isInDoubt = false;
-    const send = async (): Promise<Admission> => {
-      const withinMs = Math.min(ATTEMPT_TIMEOUT_MS, endMs - clock.monotonicMs());
-      const attempt = await this.requests.send(text, withinMs);
-      isInDoubt ||= attempt.isInDoubt;
-      return attempt.result;
-    };
-    const result = await retry(clock, send, (last, count) => {
-      if (last.admitted || !last.retryable || count >= addresses + EXTRA_ATTEMPTS) return undefined;
-      const pauseMs = count < addresses ? 0 : backoffMs(count - addresses + 1, BACKOFF);
-      return clock.monotonicMs() + pauseMs < endMs ? pauseMs : undefined;
+    const { result: last, isRunning } = await attemptServers<Attempt>(transport, clock, {
+      send: async () => {
+        const attempt = await this.requests.send(text, leftMs());
+        isInDoubt ||= attempt.isInDoubt;
+        return attempt;
+      },
+      isFinal: ({ result }) => result.admitted || !result.retryable,
+      turnMs: () => ATTEMPT_TIMEOUT_MS,
+      pauseMs: (failure, count) => {
+        const pauseMs = count < addresses ? 0 : pauseBeforeExtra(count - addresses + 1, failure);
+        return pauseMs < leftMs() ? pauseMs : undefined;
+      },
     });
-    return { result, isInDoubt };
+    return { result: last.result, isInDoubt: isInDoubt || isRunning };
   }
+}
+
+/** Infinity if there is no such attempt. Quick retries would only add to an overload. */
+function pauseBeforeExtra(extra: number, { isOverloaded }: Attempt): number {
+  if (isOverloaded) return extra === 1 ? OVERLOAD_PAUSE_MS : Infinity;
+  return extra <= EXTRA_ATTEMPTS ? backoffMs(extra, BACKOFF) : Infinity;
 }
 
 function suggestsChangedBudgets(result: Admission): boolean {

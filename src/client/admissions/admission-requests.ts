@@ -7,6 +7,8 @@ const PATH = '/api/v1/admissions';
 export const ADMISSIONS_MAX = 100;
 /** Keeps a batch below the server's limit. A larger admission is sent alone. */
 const BATCH_LENGTH_MAX = 512 * 1024;
+/** A batch ends at its earliest deadline, so a retry with less time left goes into another one. */
+const DEADLINES_APART_MAX_MS = 250;
 /** One invalid admission can fail its whole batch with these statuses. */
 const BATCH_ERRORS = new Set([400, 413, 422]);
 
@@ -14,6 +16,7 @@ const BATCH_ERRORS = new Set([400, 413, 422]);
 export interface Attempt {
   readonly result: Admission;
   readonly isInDoubt: boolean;
+  readonly isOverloaded?: boolean | undefined;
 }
 
 interface Waiting {
@@ -48,7 +51,9 @@ export class AdmissionRequests {
     let length: number = 0;
     for (const one of this.waiting.splice(0)) {
       length += one.text.length;
-      if (batch.length === ADMISSIONS_MAX || (length > BATCH_LENGTH_MAX && batch.length > 0)) {
+      const isFull = batch.length === ADMISSIONS_MAX || length > BATCH_LENGTH_MAX;
+      const apartMs = Math.abs(one.withinMs - (batch[0] ?? one).withinMs);
+      if (batch.length > 0 && (isFull || apartMs > DEADLINES_APART_MAX_MS)) {
         void this.post(batch);
         batch = [];
         length = one.text.length;
@@ -68,7 +73,9 @@ export class AdmissionRequests {
     });
     if (!outcome.isAway && outcome.status === 200) {
       for (const [at, result] of (outcome.body['admissions'] as Admission[]).entries()) {
-        batch[at]?.resolve({ result, isInDoubt: !result.admitted && result.retryable });
+        const isInDoubt = !result.admitted && result.retryable;
+        const isOverloaded = !result.admitted && result.code === 'overloaded';
+        batch[at]?.resolve({ result, isInDoubt, isOverloaded });
       }
     } else if (!outcome.isAway && BATCH_ERRORS.has(outcome.status) && batch.length > 1) {
       for (const one of batch) void this.post([one]);
@@ -84,7 +91,7 @@ function failed(outcome: ServerResult | Unavailable): Attempt {
       outcome.status === 404
         ? notAdmitted('server_outdated', `The server lacks ${PATH}. Upgrade it first.`, true)
         : notAdmitted('unavailable', `No server responded (${outcome.reason}).`, true);
-    return { result, isInDoubt: outcome.isInDoubt };
+    return { result, isInDoubt: outcome.isInDoubt, isOverloaded: outcome.isOverloaded };
   }
   const { code, detail, title, errors } = outcome.body;
   const [field] = Array.isArray(errors) ? errors : [];

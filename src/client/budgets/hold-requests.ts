@@ -8,6 +8,7 @@ import type {
   ServerResult,
   Unavailable,
 } from '../transport/server-calls.js';
+import type { ServerTransport } from '../transport/server-transport.js';
 
 /** The server's limit per batch. */
 const HOLDS_MAX = 100;
@@ -35,8 +36,8 @@ export class HoldRequests {
     private readonly clock: Clock,
   ) {}
 
-  get addresses(): number {
-    return this.calls.addresses;
+  get transport(): ServerTransport {
+    return this.calls.transport;
   }
 
   sendBatched(hold: string, withinMs: number): Promise<ServerResult | Unavailable> {

@@ -126,6 +126,7 @@ function parseOutcome(
     status,
     reason: `the server returned ${status}${isStoreFull ? ': its storage is full' : ''}`,
     isStoreFull,
+    isOverloaded: code === 'overloaded',
     isInDoubt: status < 300 || (status >= 500 && !NO_EFFECT_CODES.has(String(code))),
     ...(retryInMs === undefined ? {} : { retryAfterMs: retryInMs }),
   };

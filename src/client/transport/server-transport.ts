@@ -50,6 +50,7 @@ export interface Unavailable {
   /** Whether the request may have taken effect anyway. */
   readonly isInDoubt: boolean;
   readonly isStoreFull?: boolean;
+  readonly isOverloaded?: boolean;
   readonly retryAfterMs?: number;
 }
 
@@ -70,6 +71,16 @@ export class ServerTransport {
     return this.urls.length;
   }
 
+  /** The index of the URL that the next request goes to. */
+  get current(): number {
+    return this.at;
+  }
+
+  /** Moves on from that URL, unless that has happened: a late failure must not lead back. */
+  leave(at: number): void {
+    if (this.at === at) this.at = (at + 1) % this.urls.length;
+  }
+
   /**
    * Makes one attempt and never rejects. `read` turns the response into the result. If that is
    * `Unavailable`, or there is no response, the next request goes to the next URL.
@@ -87,7 +98,7 @@ export class ServerTransport {
         isDone = true;
         timer.cancel();
         signal?.removeEventListener('abort', timeOut);
-        if (result.isAway) this.at = (at + 1) % this.urls.length;
+        if (result.isAway) this.leave(at);
         resolve(result);
       };
       const fail = (error: NodeJS.ErrnoException): void => {
