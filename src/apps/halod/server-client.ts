@@ -182,14 +182,19 @@ export class ServerClient {
     await this.retrying(() => client.call({ ...call, path }));
   }
 
-  /** Repeats `work` a few times after transient failures. It must be safe to repeat. */
-  async retrying<T>(work: () => Promise<T>): Promise<T> {
+  /**
+   * Repeats `work` a few times after transient failures, unless `withinMs` have passed. It must be
+   * safe to repeat.
+   */
+  async retrying<T>(work: () => Promise<T>, withinMs = Infinity): Promise<T> {
+    const endMs = this.host.clock.monotonicMs() + withinMs;
     for (const waitMs of RETRY_DELAYS_MS) {
       try {
         return await work();
       } catch (error) {
         const isTransient = error instanceof CallError && error.isTransient;
         if (!isTransient || error.retryAfterMs > RETRY_AFTER_MS_MAX) throw error;
+        if (this.host.clock.monotonicMs() >= endMs) throw error;
         await delay(this.host.clock, Math.max(waitMs, error.retryAfterMs));
       }
     }

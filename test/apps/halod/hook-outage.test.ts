@@ -2,6 +2,7 @@
 import type { ServerResponse } from 'node:http';
 import { Readable } from 'node:stream';
 import t, { type Test } from 'tap';
+import { WRITE_DEADLINE_MS } from '#runtime/actors/actor.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { selfSigned } from '../../fixtures/http/certificate.js';
 import { matches } from '../../fixtures/match.js';
@@ -206,5 +207,6 @@ t.test('after a timeout, allowed calls wait briefly for a minute, and kills arri
   matches(t, await hook(), /device_killed/);
   state.all = hang;
   matches(t, await hook(), /Halos is unavailable/);
-  t.strictSame(state.waitsMs, [5_000, 5_000, 5_000, 5_000], 'a call that is blocked waits in full');
+  t.strictSame(state.waitsMs, [7_000, 7_000, 7_000], 'a call that is blocked waits in full');
+  t.ok(state.waitsMs[0]! > WRITE_DEADLINE_MS + 500, 'the server reports a slow commit first');
 });

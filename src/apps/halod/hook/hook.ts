@@ -36,6 +36,8 @@ import { SeenKills } from './seen-kills.js';
 const INPUT_MS_MAX = 10_000;
 /** If an outage allows the call anyway, each tool call waits for one quick retry at most. */
 const ALLOWED_OUTAGE_MS = 200;
+/** No attempt follows a failure after this long, which leaves three that time out. */
+const RETRIES_MS = 20_000;
 /**
  * Longer than the longest wait for an approver, and shorter than any timeout that setup writes.
  * Each step has its own deadline, but two waits in a row could exceed the client's.
@@ -233,7 +235,7 @@ class Hook {
         throw isLate && isOutage(error) ? new AllowedOutage() : error;
       });
     try {
-      const result = await device.client.retrying(attempt);
+      const result = await device.client.retrying(attempt, RETRIES_MS);
       // A call without actions has no `onOutage`, because the server does not evaluate it.
       if (result.onOutage === undefined) return result;
       new SeenKills(state).onDecision(this.body, result.reasons ?? []);

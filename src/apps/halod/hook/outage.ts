@@ -13,7 +13,12 @@ import {
 } from '../server-client.js';
 import type { StateDirectory } from '../state.js';
 
-/** The timeout of one attempt; a call has up to four. */
+/**
+ * One attempt of a call that an outage would block. It outlasts the server's own deadline for a
+ * write, so that a slow decision, which may have used up an approval, is not requested again.
+ */
+const BLOCKING_CALL_MS_MAX = 7_000;
+/** The only attempt of a call that an outage would allow. */
 const CALL_MS_MAX = 5_000;
 /** Enough for a server that is back, on most links, so that its kills arrive. */
 const SHORT_CALL_MS_MAX = 1_000;
@@ -53,8 +58,9 @@ export class HookRequests {
     const timedOutAtMs = this.timedOutAtMs();
     const ageMs = Math.abs(this.host.clock.wallMs() - (timedOutAtMs ?? Number.NaN));
     const isShort = allowsOutage && ageMs < SHORT_CALLS_MS;
+    const fullMs = allowsOutage ? CALL_MS_MAX : BLOCKING_CALL_MS_MAX;
     try {
-      const result = await this.device.call<T>(call, isShort ? SHORT_CALL_MS_MAX : CALL_MS_MAX);
+      const result = await this.device.call<T>(call, isShort ? SHORT_CALL_MS_MAX : fullMs);
       if (timedOutAtMs !== undefined) this.noteTimeout(false);
       return result;
     } catch (error) {
