@@ -33,7 +33,7 @@ async function open(t: Test) {
     });
   const stored = async () =>
     (await other.query("SELECT body FROM halo_documents WHERE kind = 'hold'")).rows;
-  return { store, other, unit, seen, add, stored };
+  return { store, other, sql, unit, seen, add, stored };
 }
 
 t.test('an unwritten new row leaves nothing, and an existing one is read', async (t) => {
@@ -46,6 +46,34 @@ t.test('an unwritten new row leaves nothing, and an existing one is read', async
   await add('c');
   t.strictSame(seen, [undefined, 'a', undefined], 'each was decided once');
   t.strictSame(await stored(), [{ body: 'c' }]);
+});
+
+t.test('a repeated ID does not make a unit of work take its locks twice', async (t) => {
+  const { other, add, stored } = await open(t);
+  await add('a');
+  await other.query(`
+    CREATE SEQUENCE locks;
+    CREATE FUNCTION count_lock() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER AS $$
+      BEGIN IF NEW.kind = 'use' THEN PERFORM nextval('locks'); END IF; RETURN NEW; END $$;
+    CREATE TRIGGER counted BEFORE INSERT ON halo_documents
+      FOR EACH ROW EXECUTE FUNCTION count_lock()`);
+  await add('b');
+  t.strictSame((await other.query('SELECT last_value::int FROM locks')).rows, [{ last_value: 1 }]);
+  t.strictSame(await stored(), [{ body: 'ab' }]);
+});
+
+t.test('an existing row that is locked is awaited in the lock order', async (t) => {
+  const { other, sql, seen, add, stored } = await open(t);
+  await add('a');
+  await other.query("BEGIN; UPDATE halo_documents SET body = 'x' WHERE kind = 'hold'");
+  const adding = add('b');
+  const waiting = `SELECT FROM pg_stat_activity
+    WHERE datname = current_database() AND wait_event_type = 'Lock'`;
+  await eventually(async () => (await sql(waiting)).length > 0, 10_000);
+  await other.query("SELECT FROM halo_documents WHERE kind = 'use' FOR UPDATE NOWAIT; COMMIT");
+  await adding;
+  t.strictSame(seen, [undefined, 'x']);
+  t.strictSame(await stored(), [{ body: 'xb' }]);
 });
 
 t.test('a unit of work yields to a transaction that would deadlock with it', async (t) => {

@@ -63,7 +63,7 @@ import {
   writeValues,
 } from './tables/key-value.js';
 import { LOCK_TERM } from './tables/leases.js';
-import { anyRowExists, isInsertConflict, writeWithNew } from './tables/new-rows.js';
+import { isInsertConflict, lookUpNewRows, writeWithNew } from './tables/new-rows.js';
 import type { Epochs } from './tables/store-row.js';
 
 /** Two histories of a stream have the same batch ID with a probability of 2^-64. */
@@ -81,6 +81,11 @@ interface Rows {
   readonly locked: readonly DocumentKey[];
   /** Assumed to be new, and not locked. */
   readonly absent: readonly DocumentKey[];
+}
+
+/** The result of the first round trip. */
+interface Read extends Pick<Rows, 'absent'> {
+  readonly locked: Locked;
 }
 
 /** Runs each attempt on one pool connection. */
@@ -120,17 +125,18 @@ export class UnitOfWorkRunner {
     rows: Rows,
     decide: (locked: Locked) => Changes,
   ): Promise<Outcome> {
-    let locked: Locked | undefined;
+    let read: Read | undefined;
     try {
-      locked = await lockAndRead(session, work, rows);
+      read = await lockAndRead(session, work, rows);
     } catch (error) {
       await rollBack(session);
       return startOver(error);
     }
-    if (locked === undefined) {
+    if (read === undefined) {
       await rollBack(session);
       return notNew();
     }
+    const { locked, absent } = read;
     let changes: Changes;
     try {
       changes = decide(locked);
@@ -142,13 +148,13 @@ export class UnitOfWorkRunner {
     const { epoch } = locked.position;
     const outbox = this.outbox.begin(changes.evidence ?? [], epoch);
     try {
-      const committed = await writeAndCommit(session, locked, changes, batch, outbox.writes, rows);
+      const committed = await writeAndCommit(session, read, changes, batch, outbox.writes);
       outbox.committed();
       return { kind: 'committed', committed };
     } catch (error) {
       if (provesRollback(error)) outbox.rolledBack();
       if (isOutboxLoss(error)) return { kind: 'restored', epoch };
-      return rows.absent.length > 0 && isInsertConflict(error) ? notNew() : startOver(error);
+      return absent.length > 0 && isInsertConflict(error) ? notNew() : startOver(error);
     }
   }
 }
@@ -178,12 +184,12 @@ function startOver(error: unknown): Outcome {
   return { kind: 'again', error: new StoreError('store_unavailable', message) };
 }
 
-/** Returns undefined if a row that was assumed to be new exists. */
+/** Returns undefined if a row that was assumed to be new is locked by another transaction. */
 async function lockAndRead(
   session: Session,
   work: UnitOfWork,
   { locked, absent }: Rows,
-): Promise<Locked | undefined> {
+): Promise<Read | undefined> {
   const query = catchUpQuery(work.position, CATCH_UP_PAGE_MAX);
   // Read the journal last, so that its clock reading comes after every lock wait.
   const sent = session.corked(
@@ -193,13 +199,13 @@ async function lockAndRead(
         lockValues(session, work.kv ?? []),
         lockRows(session, locked),
         lockDocuments(session, [...locked, ...(work.documents ?? [])]),
-        anyRowExists(session, absent),
+        lookUpNewRows(session, absent),
         lockTerm(session, work.fence),
         session.send(CATCH_UP, catchUpParameters(query), ROUND_TRIP_MAX_MS),
       ] as const,
   );
-  const [, values, , documents, isFound, , rows] = await settleAll(sent);
-  if (isFound) return undefined;
+  const [, values, , known, newRows, , rows] = await settleAll(sent);
+  if (newRows === undefined) return undefined;
   let caught = parseCatchUp(query, rows);
   const records = [...caught.records];
   while (caught.more) {
@@ -211,7 +217,11 @@ async function lockAndRead(
   const { position, storeTimeMs } = caught;
   const writeFormat = envelopeFormatOf(caught.writeFormat);
   const kv: ReadonlyMap<string, KvEntry> = readEntries(values);
-  return { records, position, storeTimeMs, writeFormat, kv, documents: byName(documents) };
+  const documents = byName([...known, ...newRows.found]);
+  return {
+    locked: { records, position, storeTimeMs, writeFormat, kv, documents },
+    absent: newRows.absent,
+  };
 }
 
 async function lockValues(session: Session, keys: readonly string[]): Promise<Row[]> {
@@ -266,11 +276,10 @@ export function lockNumber(stream: string): bigint {
 
 async function writeAndCommit(
   session: Session,
-  locked: Locked,
+  { locked, absent }: Read,
   changes: Changes,
   batch: string,
   evidence: readonly Write[],
-  { absent }: Rows,
 ): Promise<Committed> {
   const records = numberAppends(locked.position, lastOfEachKey(changes.appends ?? []), batch);
   const writes: Write[] = [

@@ -11,7 +11,7 @@ import { encodeTextArray } from '../text-array.js';
 
 export const LIVE = '(d.expires_at IS NULL OR d.expires_at > clock_timestamp())';
 const EXPIRES_MS = "(date_part('epoch', d.expires_at) * 1000)::int8";
-const COLUMNS = `d.kind, d.id, d.version, d.body, ${EXPIRES_MS}, ${LIVE}`;
+export const COLUMNS = `d.kind, d.id, d.version, d.body, ${EXPIRES_MS}, ${LIVE}`;
 const WANTED = 'unnest($1::text[], $2::text[]) AS w (kind, id) USING (kind, id)';
 
 const GET: Statement = {
