@@ -1,7 +1,8 @@
 /**
  * A hold is charged immediately, to the current time slot of the budget's period. Usage that
- * references the hold corrects that slot. Expiration writes nothing: a crashed gateway's holds stay
- * charged, because its calls may have been billed.
+ * references the hold corrects that slot, except that a rolling period counts usage beyond the hold
+ * from its settlement on. Expiration writes nothing: a crashed gateway's holds stay charged, because
+ * its calls may have been billed.
  */
 import { isBlockedByHolds } from '#client/admissions/hold-plan.js';
 import { CodedError } from '#runtime/failure.js';
@@ -23,6 +24,7 @@ import {
 } from './contract.js';
 import { type BudgetsDraft, chargedSubjects, resolveSubject } from './draft.js';
 import { type HeldItem, type HoldRow, holdKey, type StoredHold } from './hold-rows.js';
+import { definitionOf, rollingMs } from './periods.js';
 import { budgetProblems } from './problems.js';
 
 const ENDED = 'This hold has ended. Use a new ID.';
@@ -147,7 +149,7 @@ export function releaseHold(draft: BudgetsDraft, key: ReleaseHold): boolean | nu
 
 /**
  * Applies a usage record to its hold. The first record for an item replaces the held amount; later
- * ones add to the same slot. Returns `unknown` if the hold has no such item.
+ * ones add to it. Returns `unknown` if the hold has no such item.
  *
  * With `wanted` set to `open`, a settled item is also `unknown`, so it is not charged again. This
  * is for records such as very old ones, whose batch may already have been counted although its
@@ -165,16 +167,24 @@ export function settleHold(
   const item = hold && findHeldItem(draft, hold, use);
   if (hold === undefined || item === undefined) return 'unknown';
   if (item.isSettled && wanted === 'open') return 'unknown';
-  const { amount } = use;
-  const row = draft.row(item.budget, item.subject);
-  if (item.isSettled) {
-    row.correct(item, amount, 0);
-    return 'in time';
-  }
-  row.correct(item, amount, item.amount);
+  replaceHeld(draft, item, use.amount);
+  if (item.isSettled) return 'in time';
   const items = hold.items.map((one) => (one === item ? settled(one) : one));
   stored.hold = { ...hold, items };
   return draft.unit.nowMs > hold.expiresAtMs ? 'late' : 'in time';
+}
+
+/**
+ * A call can outlast a rolling period. Its hold has counted for a whole period by then, but the rest
+ * of its usage has not, and would never count in the hold's slot.
+ */
+function replaceHeld(draft: BudgetsDraft, item: HeldItem, amount: number): void {
+  const held = item.isSettled ? 0 : item.amount;
+  const budget = draft.known.get(item.budget);
+  const isRolling = budget && rollingMs(budget) !== undefined && definitionOf(budget) === item.of;
+  const excess = isRolling ? Math.max(0, amount - held) : 0;
+  draft.row(item.budget, item.subject).correct(item, amount - excess, held);
+  if (budget && excess > 0) draft.use(budget, item.subject).add(excess, draft.unit.nowMs);
 }
 
 /**

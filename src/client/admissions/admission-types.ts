@@ -44,6 +44,8 @@ export interface CallerBudget extends Omit<BudgetRule, 'per'> {
   readonly models?: readonly string[];
   /** The request listed it, so the caller must have its subject. */
   readonly listed?: boolean;
+  /** Its period is rolling, so a call with several holds settles each with its share. */
+  readonly rolling?: boolean;
 }
 
 /** The most that a model call can use. Omit `microusd` for a free model. */

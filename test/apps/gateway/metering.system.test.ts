@@ -162,6 +162,22 @@ t.test('a short call takes one hold, and a long one a hold per step', async (t) 
   t.ok(Math.abs((await spentBy(user)) - billing.bill) <= 2);
 });
 
+t.test('in a rolling period, a long stream settles each hold with its own share', async (t) => {
+  const budgets = [{ name: 'burst', unit: 'tokens', period: '1h', limit: 1e9, per: 'user' }];
+  const own = await GatewaySite.start(t, { 'budgets.yaml': JSON.stringify({ budgets }) });
+  own.provider.onCall = (call) => billing.onCall(call);
+  const through = await own.gateway(t, { config: { ...config, budgets: [] } });
+  const { user, credential } = await own.device();
+  const settled = t.capture(through.inner.budgets, 'settle', through.inner.budgets.settle);
+  await play(through, credential, short('messages'), { thread: user, outputTokens: 12_000 });
+  await through.settled();
+  const shares = settled().map(({ args }) => args[1][0]!.amount);
+  t.ok(shares.length === 4 && Math.max(...shares) < 5_000, `the shares are ${shares}`);
+  const used = shares.reduce((sum, share) => sum + share);
+  t.strictSame(await own.spent(user, 'burst'), { used, held: 0 });
+  t.ok(used > 12_000);
+});
+
 t.test('a stream that ends while it waits for a further hold is closed at once', async (t) => {
   const { user, credential } = await newUser();
   const [reply, upstream] = await gateway.begin(credential, short('messages'), 1);

@@ -6,7 +6,7 @@ import type { Grant } from '../admission/admission.js';
 import { type Charge, meteredOutput, type Progress } from './charge.js';
 import type { Meter } from './meter.js';
 import type { Relay } from './relay.js';
-import { usageOf } from './spending.js';
+import { settlementsOf } from './spending.js';
 
 /** The outcome in the record of such a call. */
 export const CRASHED = 'gateway_crashed';
@@ -63,12 +63,10 @@ export class Checkpoint implements RunningSource {
     };
     const call = recordOf({ ...charge, isEstimated: true });
     const { at } = call;
-    const hold = grant.hold === undefined ? {} : { hold: grant.hold.id };
-    const settled = usageOf(grant, charge).map((use) => ({ at, ...use, ...hold }));
-    const released = meter.further.flatMap(({ id, items }) =>
-      items.map(({ budget, subject }) => ({ budget, subject, amount: 0, at, hold: id })),
+    const usage = settlementsOf(grant, charge, meter.further).flatMap(({ hold, usage }) =>
+      usage.map((use) => ({ at, ...use, ...(hold !== undefined && { hold }) })),
     );
-    return { call, usage: [...settled, ...released] };
+    return { call, usage };
   }
 }
 

@@ -72,8 +72,7 @@ export class Forwarder {
         charged = charge;
         checkpoint?.end();
         storeCall(this.options, settled, settled.result.rejection, () => {
-          settle(budgets, grant, charge);
-          meter.close();
+          settle(budgets, grant, charge, meter.close());
         });
         for (const claim of pass.claims) claim.end(charge);
         admission.waiting.onSettled(grant.hold?.items ?? []);

@@ -110,13 +110,13 @@ export class Meter {
     return finalCharge(request, { ...progress, generatedBytes }, this.call);
   }
 
-  /** Releases the further holds. The first one is settled with the whole charge. */
-  close(): void {
+  /** Returns the further holds, which the caller must settle. */
+  close(): Hold[] {
     this.isClosed = true;
     this.checkAtTokens = Infinity;
     this.host.state.meters.delete(this);
-    for (const hold of this.further.splice(0)) this.host.budgets.release(hold);
     for (const [borrower, amounts] of this.loans.splice(0)) add(borrower.held, amounts, -1);
+    return this.further.splice(0);
   }
 
   private runningCharge(aheadTokens: number): Charge {
@@ -155,8 +155,11 @@ export class Meter {
       this.isRequesting = false;
       if (hold.isAway) admission.outage.suspect();
     }
+    if (this.isClosed) {
+      if (hold?.allowed) budgets.release(hold);
+      return;
+    }
     if (hold?.allowed) this.further.push(hold);
-    if (this.isClosed) return this.close();
     // Only a full budget ends the response. During an outage, it finishes and is charged later.
     const refusedBy = hold?.refusedBy ?? [];
     this.wasDenied = refusedBy.length > 0 && !this.borrow(amounts, refusedBy);

@@ -1,5 +1,5 @@
 /** What a model call holds on its budgets, and how it is settled. */
-import type { Budgets } from '#client/gateway.js';
+import type { Budgets, Hold, HoldItem } from '#client/gateway.js';
 import type { BudgetAmount } from '#client/usage/usage-batch.js';
 import type { Grant, Needs } from '../admission/admission.js';
 import type { GatewayConfig, Model } from '../config/config.js';
@@ -53,19 +53,53 @@ function highest(charges: readonly Charge[]): Charge {
   return charges.reduce((most, one) => (one.microusd > most.microusd ? one : most));
 }
 
-/** Saves the usage before returning or, inside `Admissions.record`, with the call's record. */
-export function settle(budgets: Budgets, grant: Grant, charge: Charge): void {
-  const usage = usageOf(grant, charge);
-  if (grant.hold !== undefined) budgets.settle(grant.hold, usage);
-  else budgets.report(usage);
+/** The usage that ends one of a call's holds, or that a call without a hold adds. */
+interface Settlement {
+  readonly hold: string | undefined;
+  readonly usage: readonly BudgetAmount[];
 }
 
-/** What the charge adds to each budget. A hold's items are listed even if that is nothing. */
-export function usageOf({ hold, unheld = [] }: Grant, charge: Charge): BudgetAmount[] {
-  const usage = (hold?.items ?? unheld).map(({ budget, subject, unit = 'microusd' }) => ({
+/** Saves the usage before returning or, inside `Admissions.record`, with the call's record. */
+export function settle(
+  budgets: Budgets,
+  grant: Grant,
+  charge: Charge,
+  further: readonly Hold[] = [],
+): void {
+  for (const { hold: id, usage } of settlementsOf(grant, charge, further)) {
+    if (id === undefined) budgets.report(usage);
+    else budgets.settle({ id }, usage);
+  }
+}
+
+/**
+ * Divides the charge among a call's holds. The first takes all of it, so that a call belongs to the
+ * calendar period in which it began. In a rolling period, what `further` holds covered stays with
+ * them: it has counted since they were taken, and as the first one's excess it would count again.
+ */
+export function settlementsOf(
+  { hold, unheld = [], budgets }: Grant,
+  charge: Charge,
+  further: readonly Hold[],
+): Settlement[] {
+  const chargedTo = ({ budget, subject, unit = 'microusd' }: HoldItem) => ({
     budget,
     subject,
     amount: charge[unit],
-  }));
-  return hold === undefined ? usage.filter(({ amount }) => amount > 0) : usage;
+  });
+  if (hold === undefined) {
+    return [{ hold: undefined, usage: unheld.map(chargedTo).filter(({ amount }) => amount > 0) }];
+  }
+  const first = hold.items.map(chargedTo);
+  const takeShare = ({ budget, subject, amount: held }: BudgetAmount): BudgetAmount => {
+    const at = first.findIndex((use) => use.budget === budget && use.subject === subject);
+    const use = first[at];
+    const isRolling = budgets.some(({ name, rolling }) => rolling && name === budget);
+    if (use === undefined || !isRolling) return { budget, subject, amount: 0 };
+    const amount = Math.max(0, Math.min(held, use.amount - (hold.items[at]?.amount ?? 0)));
+    use.amount -= amount;
+    return { budget, subject, amount };
+  };
+  const others = further.map(({ id, items }) => ({ hold: id, usage: items.map(takeShare) }));
+  return [{ hold: hold.id, usage: first }, ...others];
 }

@@ -4,6 +4,7 @@ import { agentContextOf, callerOf, holderOf, isFor } from '#actors/agents/claims
 import { agents } from '#actors/agents/contract.js';
 import type { CredentialKind, Identification } from '#actors/agents/credential-kind.js';
 import { agentProblems } from '#actors/agents/problems.js';
+import { rollingMs } from '#actors/budgets/periods.js';
 import { budgetsFile } from '#actors/budgets/settings.js';
 import type { AgentCredential } from '#actors/decisions/credential.js';
 import { allowedId, allowedUser, devices } from '#actors/devices/contract.js';
@@ -88,19 +89,22 @@ function budgetsOf(
 ): CallerBudget[] {
   const prompt = caller.user ?? `agent:${caller.agent}`;
   const subjects = { team: caller.teams[0], all: 'all', prompt, ...caller };
-  const withSubject = (rule: CallerBudget): CallerBudget => {
+  const defined = settings.of(budgetsFile);
+  const completed = (rule: CallerBudget): CallerBudget => {
     const subject = subjects[rule.per];
-    return subject === undefined ? rule : { subject, ...rule };
+    const budget = defined.get(rule.name);
+    const whole = budget && rollingMs(budget) !== undefined ? { rolling: true, ...rule } : rule;
+    return subject === undefined ? whole : { subject, ...whole };
   };
   const all = new Map(
-    listed.map(({ name, unit, per }) => [name, withSubject({ name, unit, per, listed: true })]),
+    listed.map(({ name, unit, per }) => [name, completed({ name, unit, per, listed: true })]),
   );
-  for (const { name, unit, per, models, callers } of settings.of(budgetsFile).values()) {
+  for (const { name, unit, per, models, callers } of defined.values()) {
     if (callers === 'workloads' && caller.user !== undefined) continue;
     if (per === 'prompt' && hold?.prompt === undefined) continue;
     const same = all.get(name) ?? { unit, per };
     if (per === undefined || same.per !== per || same.unit !== unit) continue;
-    all.set(name, withSubject(models ? { name, unit, per, models } : { name, unit, per }));
+    all.set(name, completed(models ? { name, unit, per, models } : { name, unit, per }));
   }
   return [...all.values()];
 }

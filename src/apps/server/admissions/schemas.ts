@@ -103,6 +103,7 @@ export const admission = fields({
         subject: optional(name('Absent if the caller has none.')),
         models: optional(array(name('A pattern of the models that it covers.'))),
         listed: optional(yesOrNo('Whether the request listed it.')),
+        rolling: optional(yesOrNo('Whether its period is rolling.')),
       }),
     ),
   ),
