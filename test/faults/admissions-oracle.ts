@@ -15,7 +15,7 @@ const LIMIT = 30;
 const AMOUNT_MAX = 8;
 
 export const ADMISSION_BUDGETS = `
-  - {name: ${BUDGET}, unit: tokens, period: total, limit: ${LIMIT}, per: user}
+  - {name: ${BUDGET}, unit: tokens, period: total, limit: ${LIMIT}, per: user, models: [small]}
 `;
 export const ADMISSION_POLICY = {
   'schema.cedarschema': `

@@ -6,6 +6,7 @@ import type { Dice } from '../simulation/dice.js';
 import { type Fault, held, requireEffect } from './injection.js';
 import { passwordChanged, slotsExhausted, smartShutdown, writesFrozen } from './maintenance.js';
 import { servingSessions } from './site.js';
+import { commitsSlow, networkDelayed, networkStalls } from './slowness.js';
 
 /** A process that is running responds sooner. */
 const SILENT_FOR_MS = 200;
@@ -228,6 +229,9 @@ export const FAULTS = {
   'connection slots exhausted': slotsExhausted,
   'writes frozen': writesFrozen,
   'smart shutdown': smartShutdown,
+  'network delayed': networkDelayed,
+  'network stalls': networkStalls,
+  'commits slow': commitsSlow,
 } satisfies Readonly<Record<string, Fault>>;
 
 export type FaultName = keyof typeof FAULTS;

@@ -21,6 +21,8 @@ export interface Fault {
   readonly weight: number;
   /** The kind of target. Two faults in one round never share a target. */
   readonly hits: 'replica' | 'database';
+  /** How soon after its end service must be back. Default: `BACK_WITHIN_MS`. */
+  readonly backWithinMs?: number;
   /** Injects the fault, and resolves when it has ended. Rejects if it never took effect. */
   inject(injection: Injection): Promise<void>;
 }

@@ -56,6 +56,8 @@ export class World {
   readonly cases: Record<string, number> = {};
   /** The current round, which is part of the names of resources created in it. */
   round = 0;
+  /** When the round's faults ended, by `performance.now()`, and how soon service must be back. */
+  recovery = { sinceMs: 0, withinMs: 0 };
   /** Once set, calls throw, which stops any oracles and clients that are still running. */
   hasEnded = false;
 

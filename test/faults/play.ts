@@ -8,10 +8,12 @@ import { ADMISSION_BUDGETS, ADMISSION_POLICY, AdmissionsOracle } from './admissi
 import { AgentsOracle } from './agents-oracle.js';
 import { AnswersOracle } from './answers-oracle.js';
 import { BUDGETS, BudgetsOracle } from './budgets-oracle.js';
+import { Clients } from './clients.js';
 import { ConnectionsOracle } from './connections-oracle.js';
 import { DeviceOracle } from './device-oracle.js';
 import { FAULTS } from './faults.js';
 import { KillListOracle } from './kill-list-oracle.js';
+import { MODEL_CALL_BUDGETS, MODEL_CALL_RULE, ModelCallsOracle } from './model-calls-oracle.js';
 import { type Oracle, World } from './oracle.js';
 import { describeReplica, runStep } from './run-step.js';
 import { describeRound, type Round, roundOf } from './schedule.js';
@@ -19,13 +21,14 @@ import { Site } from './site.js';
 
 /** Service must recover automatically within this time. */
 export const BACK_WITHIN_MS = 15_000;
-/** Enough to keep requests in flight on every replica without slowing down the rounds. */
-const CLIENTS_PER_ORACLE = 4;
-const PAUSE_MAX_MS = 20;
-/** Separates the client seeds of consecutive run seeds. */
-const CLIENT_SEED_STEP = 101;
+/** Beside the other oracles' clients, more would saturate two cores. */
+const MODEL_CALLS_PER_SECOND = 6;
 
-const POLICY = { ...ADMISSION_POLICY, 'budgets.yaml': `budgets:${BUDGETS}${ADMISSION_BUDGETS}` };
+export const POLICY = {
+  ...ADMISSION_POLICY,
+  'claude.cedar': MODEL_CALL_RULE,
+  'budgets.yaml': `budgets:${BUDGETS}${ADMISSION_BUDGETS}${MODEL_CALL_BUDGETS}`,
+};
 
 export interface PlayOptions {
   readonly seed: number;
@@ -69,6 +72,7 @@ export function allOracles(cluster: Issuer): Oracle[] {
     new BudgetsOracle(),
     new AdmissionsOracle(),
     new AgentsOracle(cluster),
+    new ModelCallsOracle(MODEL_CALLS_PER_SECOND),
     new ConnectionsOracle(),
   ];
 }
@@ -102,7 +106,7 @@ export async function play(options: PlayOptions): Promise<Played> {
 }
 
 /** Resolves with how long the replicas took to be ready again. */
-async function playRound(
+export async function playRound(
   world: World,
   oracles: readonly Oracle[],
   round: Round,
@@ -119,7 +123,9 @@ async function playRound(
   });
   await runStep(world, 'injecting faults', () => Promise.all(strikes));
   const overMs = performance.now();
-  await runStep(world, 'waiting for readiness', () => site.ready(BACK_WITHIN_MS));
+  const limits = round.strikes.map(({ fault }) => FAULTS[fault].backWithinMs ?? BACK_WITHIN_MS);
+  world.recovery = { sinceMs: overMs, withinMs: Math.max(...limits) };
+  await runStep(world, 'waiting for readiness', () => site.ready(world.recovery.withinMs));
   const backMs = Math.round(performance.now() - overMs);
   const dice = new Dice(round.number);
   const check = (oracle: Oracle) => runStep(world, oracle.name, () => oracle.settled(world, dice));
@@ -139,48 +145,4 @@ async function requireNoLoss({ primary, halo }: Site): Promise<void> {
   const query = `SELECT body FROM halo_documents WHERE kind = '${LOSS_KIND}'`;
   const [loss] = await primary.sql(query, halo.database.name);
   if (loss !== undefined) throw new Error(`a replica reported lost writes: ${loss['body']}`);
-}
-
-/** Clients that send requests in a loop until they are stopped. */
-export class Clients {
-  private running: Promise<void>[] = [];
-  private isRunning = true;
-
-  constructor(
-    private readonly world: World,
-    private readonly oracles: readonly Oracle[],
-    private readonly seed: number,
-    /** Each client's longest pause between two calls. */
-    private readonly pauseMaxMs = PAUSE_MAX_MS,
-  ) {}
-
-  start(): void {
-    const acting = this.oracles.filter(({ act }) => act !== undefined);
-    this.running = acting.flatMap((oracle, kind) =>
-      Array.from({ length: CLIENTS_PER_ORACLE }, (_, index) =>
-        this.run(
-          oracle,
-          new Dice(this.seed * CLIENT_SEED_STEP + kind * CLIENTS_PER_ORACLE + index),
-        ),
-      ),
-    );
-  }
-
-  /** Resolves when every client has its last response. Idempotent. */
-  async stop(): Promise<void> {
-    this.isRunning = false;
-    await Promise.all(this.running);
-  }
-
-  private async run(oracle: Oracle, dice: Dice): Promise<void> {
-    while (this.isRunning && !this.world.hasEnded) {
-      try {
-        await oracle.act?.(this.world, dice);
-      } catch (error) {
-        this.world.fail(`the ${oracle.name} oracle failed: ${(error as Error).stack}`);
-        return;
-      }
-      await pause(dice.between(0, this.pauseMaxMs));
-    }
-  }
 }
