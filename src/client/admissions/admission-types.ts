@@ -175,7 +175,10 @@ export interface Admitted extends Identified {
   readonly clientVersions?: ClientVersions;
 }
 
-/** Unless `retryable`, nothing is held and no approval or mandate is used. */
+/**
+ * Unless `retryable`, nothing stays held. No approval or mandate is used either, unless the
+ * credential was revoked during the admission.
+ */
 export interface NotAdmitted extends Partial<Identified> {
   readonly admitted: false;
   /** Why the call was not admitted. docs/integrations/gateway-sdk.md lists the codes. */
