@@ -74,17 +74,22 @@ async function start(t: Test, servers: number) {
   };
 }
 
-t.test('a slow admission still counts after the next server has been tried', async (t) => {
-  const { client, pass, request, received } = await start(t, 3);
-  const admitting = client.admit(REQUEST, LAST);
-  const first = await request(1);
-  pass(3_000);
-  const second = await request(2);
-  t.strictSame([first.server, second.server, second.body], [0, 1, first.body]);
-  first.respond(200, ADMITTED);
-  matches(t, await admitting, { admitted: true });
-  t.strictSame([received.length, client.counts.waiting], [2, 0], 'nothing is repeated or released');
-});
+for (const servers of [1, 3]) {
+  t.test(
+    `a slow admission still counts after the next attempt, with ${servers} URLs`,
+    async (t) => {
+      const { client, pass, request, received } = await start(t, servers);
+      const admitting = client.admit(REQUEST, LAST);
+      const first = await request(1);
+      pass(3_000);
+      const second = await request(2);
+      t.strictSame([first.server, second.server, second.body], [0, 1 % servers, first.body]);
+      first.respond(200, ADMITTED);
+      matches(t, await admitting, { admitted: true });
+      t.strictSame([received.length, client.counts.waiting], [2, 0], 'nothing is released');
+    },
+  );
+}
 
 t.test('a slow hold still counts after the next server has been tried', async (t) => {
   const { client, pass, request } = await start(t, 2);
@@ -151,14 +156,16 @@ t.test('overloaded servers get one more attempt, after a second', async (t) => {
 t.test('a retry with little time left does not shorten the wait of a new admission', async (t) => {
   const { client, pass, due, request } = await start(t, 1);
   const retried = client.admit(REQUEST);
-  const first = await request(1);
+  await request(1);
+  pass(3_000);
+  const second = await request(2);
   pass(2_800);
-  first.respond(503, { code: 'stale' });
-  await due(50);
-  pass(50);
+  second.respond(503, { code: 'stale' });
+  await due(100);
+  pass(100);
   const fresh = client.admit({ ...REQUEST, credential: 'halo_key_new' });
-  const both = [await request(2), await request(3)];
-  pass(150);
+  const both = [await request(3), await request(4)];
+  pass(100);
   matches(t, await retried, { code: 'unavailable' });
   both.find(({ body }) => body.admissions[0].credential === 'halo_key_new')!.respond(200, ADMITTED);
   matches(t, await fresh, { admitted: true });

@@ -13,6 +13,8 @@ import { planHold } from './hold-plan.js';
 
 /** For each server. Allows for one that is briefly overloaded. */
 const ATTEMPT_TIMEOUT_MS = 3_000;
+/** One URL often leads to several replicas, and two turns cover a server's deadline for a write. */
+const TURNS_MIN = 2;
 /**
  * Attempts in addition to one per server, which may have closed an idle connection or just
  * restarted.
@@ -131,7 +133,8 @@ export class AdmissionClient extends BudgetClient implements Admissions {
   private async attempts(text: string): Promise<Attempt> {
     const { clock } = this;
     const { addresses, transport } = this.calls;
-    const endMs = clock.monotonicMs() + addresses * ATTEMPT_TIMEOUT_MS;
+    const turns = Math.max(addresses, TURNS_MIN);
+    const endMs = clock.monotonicMs() + turns * ATTEMPT_TIMEOUT_MS;
     const leftMs = (): number => endMs - clock.monotonicMs();
     let isInDoubt = false;
     const { result: last, isRunning } = await attemptServers<Attempt>(transport, clock, {
@@ -141,7 +144,7 @@ export class AdmissionClient extends BudgetClient implements Admissions {
         return attempt;
       },
       isFinal: ({ result }) => result.admitted || !result.retryable,
-      turnMs: () => ATTEMPT_TIMEOUT_MS,
+      turnMs: (count) => (count < turns ? ATTEMPT_TIMEOUT_MS : undefined),
       pauseMs: (failure, count) => {
         const pauseMs = count < addresses ? 0 : pauseBeforeExtra(count - addresses + 1, failure);
         return pauseMs < leftMs() ? pauseMs : undefined;

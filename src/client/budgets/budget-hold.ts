@@ -35,7 +35,7 @@ export async function requestHold(
     },
     isFinal: ({ isAway }) => !isAway,
     // An unresponsive server must leave time to try the others.
-    turnMs: (count) => leftMs() / (1 + untriedAfter(count)),
+    turnMs: (count) => (untriedAfter(count) > 0 ? leftMs() / (1 + untriedAfter(count)) : undefined),
     pauseMs: (last, count) => {
       const retryAfterMs = last.isAway && untriedAfter(count) === 0 ? last.retryAfterMs : 0;
       const pauseMs = Math.max(backoffMs(count, BACKOFF), retryAfterMs ?? 0);

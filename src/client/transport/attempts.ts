@@ -12,8 +12,8 @@ export interface AttemptPlan<Result> {
   send(count: number): Promise<Result>;
   /** Whether the result ends the call, instead of reporting that Halos is unavailable. */
   isFinal(result: Result): boolean;
-  /** How long a server has before the next one is tried too. */
-  turnMs(count: number): number;
+  /** How long a server has before the next one is tried too; undefined for the last. */
+  turnMs(count: number): number | undefined;
   /** The pause before another attempt, or undefined to give up. */
   pauseMs(failure: Result, count: number): number | undefined;
 }
@@ -44,8 +44,8 @@ export function attemptServers<Result>(
         transport.leave(current);
         start();
       };
-      next =
-        count < transport.addresses ? clock.schedule(startNext, plan.turnMs(count)) : undefined;
+      const turnMs = plan.turnMs(count);
+      next = turnMs === undefined ? undefined : clock.schedule(startNext, turnMs);
       void plan.send(count).then((result) => ended(result, count));
     };
 
