@@ -31,6 +31,8 @@ interface Received {
 
 /** Servers that respond, and a clock that advances, only when the test says so. */
 async function start(t: Test, servers: number) {
+  // A client that waits for the stopped clock would otherwise hang the whole file.
+  t.setTimeout(60_000);
   const received: Received[] = [];
   const url = [];
   for (let server = 0; server < servers; server += 1) {
