@@ -1,4 +1,4 @@
-/** A database that is far away, on a network that stalls, makes model calls slower but fails none. */
+/** A distant database, on a network that stalls, makes model calls slower but fails none. */
 import t from 'tap';
 import { pause } from '../fixtures/programs/halo-server.js';
 import { Dice } from '../simulation/dice.js';

@@ -13,8 +13,14 @@ import { slowDown, withJitter } from './slowness.js';
 const ROUND_TRIP_MS = 70;
 export const CALLS_PER_SECOND = 15;
 
+interface DistantSite {
+  readonly site: Site;
+  readonly world: World;
+  readonly oracle: ModelCallsOracle;
+}
+
 /** Resolves once the calls have begun to arrive. Everything stops with `t`. */
-export async function startDistantSite(t: Test, dice: Dice) {
+export async function startDistantSite(t: Test, dice: Dice): Promise<DistantSite> {
   const { options } = agentSite(newInstallation().directory, POLICY);
   const site = await Site.start({ replicas: 3, extra: () => options });
   const world = new World(site);

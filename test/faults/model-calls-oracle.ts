@@ -1,7 +1,8 @@
 /**
  * Model calls through real gateways, on one budget. They arrive at a fixed rate whatever happens,
- * and Anthropic's SDK retries them, so an overload that sustains itself does not end with its cause.
- * Calls must succeed again soon after a fault, and the charges must equal the calls that were served.
+ * and Anthropic's SDK retries them, so an overload that sustains itself does not end with its
+ * cause. Calls must succeed again soon after a fault, and the charges must equal the calls that
+ * were served.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -125,8 +126,8 @@ export class ModelCallsOracle implements Oracle {
     await eventually(isKnown, ANSWERED_WITHIN_MS, 'the outcome of the model calls');
     if (backMs <= withinMs) return;
     const failed = since().filter((call) => call.attempts > 1).length;
-    const what = `${failed} of ${since().length} model calls failed, still ${withinMs} ms after the fault`;
-    world.fail(what, 'every request gets a response', true);
+    const what = `${failed} of ${since().length} model calls failed after the fault`;
+    world.fail(`${what}, some after ${withinMs} ms`, 'every request gets a response', true);
   }
 
   /** Counts the arrivals by the clock, so that a late timer does not lower the rate. */

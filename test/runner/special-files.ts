@@ -43,6 +43,7 @@ export const ALONE = [
   'deploy/proxy-nginx-limiter',
   'deploy/proxy-nginx-servers',
   'faults/short-run',
+  'faults/slow-database',
   'policy/watch',
   'apps/server/burst',
   'apps/server/database-faults',
@@ -58,9 +59,13 @@ export const ALONE = [
 ]
   .map((name) => `${name}.system.test.js`)
   .concat(
-    ['actors/releases/servers', 'load/open-loop', 'apps/server/burst', 'apps/gateway/denials'].map(
-      (name) => `${name}.long.test.js`,
-    ),
+    [
+      'actors/releases/servers',
+      'load/open-loop',
+      'apps/server/burst',
+      'apps/gateway/denials',
+      'faults/distant-database',
+    ].map((name) => `${name}.long.test.js`),
   );
 
 /** These depend on the front end, so they run on the portable one even beside a native one. */

@@ -1,8 +1,8 @@
 /**
  * A hold is charged immediately, to the current time slot of the budget's period. Usage that
  * references the hold corrects that slot, except that a rolling period counts usage beyond the hold
- * from its settlement on. Expiration writes nothing: a crashed gateway's holds stay charged, because
- * its calls may have been billed.
+ * from its settlement on. Expiration writes nothing: a crashed gateway's holds stay charged,
+ * because its calls may have been billed.
  */
 import { isBlockedByHolds } from '#client/admissions/hold-plan.js';
 import { CodedError } from '#runtime/failure.js';
@@ -175,8 +175,8 @@ export function settleHold(
 }
 
 /**
- * A call can outlast a rolling period. Its hold has counted for a whole period by then, but the rest
- * of its usage has not, and would never count in the hold's slot.
+ * A call can outlast a rolling period. Its hold has counted for a whole period by then, but the
+ * rest of its usage has not, and would never count in the hold's slot.
  */
 function replaceHeld(draft: BudgetsDraft, item: HeldItem, amount: number): void {
   const held = item.isSettled ? 0 : item.amount;

@@ -86,9 +86,9 @@ export interface Answer {
   readonly whenLate?: LateAnswer;
 }
 
-/** Saves a result whose caller was authenticated too long ago, while the caller is looked up again. */
+/** What a late result needs, besides a new lookup of its caller, to be sent after all. */
 export interface LateAnswer {
-  /** Reads again whatever else may have been revoked meanwhile, and writes nothing first. */
+  /** Reads again whatever else may have been revoked meanwhile. Waits for no write. */
   recheck(): Promise<Answer>;
   /** Called if the caller has lost its access. */
   undo(): void;

@@ -1,4 +1,4 @@
-/** A call that outlasts a rolling period counts toward it once, and calendar periods do not move. */
+/** A call that outlasts a rolling period counts toward it once. */
 import { budgets } from '#actors/budgets/contract.js';
 import { type BackendReplica, onEachBackend } from '#test/fixtures/replicas/each-backend.js';
 import { holdOf, item, useOf } from './fixtures/budget-calls.js';
