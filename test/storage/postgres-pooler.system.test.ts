@@ -30,7 +30,7 @@ if (hasPgbouncer()) {
     const store = openStore(t, pooler.urlOf(url), { pooled: true, currentServer: current.memory });
     const view = await View.replay(store, ['a']);
     await cluster.server.sql(`ALTER DATABASE ${name} RESET default_transaction_read_only`);
-    current.condition = 'writable';
+    current.dispatch('ping-committed');
     t.equal(await codeOf(() => view.append(unkeyed('a', 'after'))), undefined);
   });
 

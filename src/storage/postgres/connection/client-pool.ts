@@ -52,7 +52,7 @@ export class ClientPool {
     const limits = this.pool.options;
     if (limits.max < connectionsMax && nowMs() >= this.nextLoginMs) limits.max = connectionsMax;
     this.pool.connect((error, client) => {
-      if (!isLoginRejection(error) || this.open === 0 || !current.isWritable) {
+      if (!isLoginRejection(error) || this.open === 0 || !current.rules.isWritable) {
         done(error, client);
         return;
       }

@@ -9,6 +9,15 @@
  * name, because its connections are always new.
  */
 import { StoreError } from '../../store-error.js';
+import {
+  type ConnectionEvent,
+  type ConnectionRules,
+  type ConnectionState,
+  LOGIN_STATES,
+  nextState,
+  rulesOf,
+  WRITE_STATES,
+} from './connection-state.js';
 
 /** Identifies one run of a server, from its start to its stop. */
 export interface ServerRun {
@@ -24,20 +33,14 @@ export interface ServerRun {
 const START_BITS = 42n;
 const SYSTEM = 0;
 const AGE = 1;
-const CONDITION = 2;
+const STATE = 2;
 
-/** What the probe's last ping found. */
-const CONDITIONS = [
-  /** There was no ping yet, or the process has no probe. */
-  'unknown',
-  'writable',
-  /** Open connections commit, but the server rejects the password or has no free slot. */
-  'rejecting-logins',
-  /** The server may be waiting for its clients to disconnect. */
-  'shutting-down',
-  'failing',
-] as const;
-export type ServerCondition = (typeof CONDITIONS)[number];
+/** Every state, numbered for shared memory. The first is the initial one. */
+const STATES: readonly ConnectionState[] = WRITE_STATES.flatMap((writes) =>
+  LOGIN_STATES.map((logins) => ({ writes, logins })),
+);
+/** Computed once, because every catch-up read consults them. */
+const RULES = STATES.map(rulesOf);
 
 /** A later timeline always has a greater `age`. */
 export function serverRun(system: bigint, timeline: number, startMs: number): ServerRun {
@@ -61,18 +64,19 @@ export class CurrentServer {
     return { system: Atomics.load(this.words, SYSTEM), age: Atomics.load(this.words, AGE) };
   }
 
-  get condition(): ServerCondition {
-    return CONDITIONS[Number(Atomics.load(this.words, CONDITION))] ?? 'unknown';
+  /** The rules of the process's current `ConnectionState`. */
+  get rules(): ConnectionRules {
+    return RULES[Number(Atomics.load(this.words, STATE))] as ConnectionRules;
   }
 
-  set condition(condition: ServerCondition) {
-    Atomics.store(this.words, CONDITION, BigInt(CONDITIONS.indexOf(condition)));
-  }
-
-  /** Whether the probe's last write committed. */
-  get isWritable(): boolean {
-    const { condition } = this;
-    return condition === 'writable' || condition === 'rejecting-logins';
+  /** The only way to change the state. Atomic across threads. */
+  dispatch(event: ConnectionEvent): void {
+    for (;;) {
+      const word = Atomics.load(this.words, STATE);
+      const { writes, logins } = nextState(STATES[Number(word)] as ConnectionState, event);
+      const next = STATES.findIndex((one) => one.writes === writes && one.logins === logins);
+      if (Atomics.compareExchange(this.words, STATE, word, BigInt(next)) === word) return;
+    }
   }
 
   /** Whether results from that run are still valid. True for the unknown run, with `age` 0. */
@@ -84,8 +88,7 @@ export class CurrentServer {
    * Checks a new connection. Throws for an older or unrelated server; a newer one becomes current.
    */
   accept(run: ServerRun): void {
-    // A server that accepts a connection is back, even if the probe has not seen it yet.
-    if (this.condition === 'shutting-down') this.condition = 'failing';
+    this.dispatch('connected');
     Atomics.compareExchange(this.words, SYSTEM, 0n, run.system);
     for (;;) {
       const { system, age } = this.run;

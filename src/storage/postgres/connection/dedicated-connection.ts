@@ -53,7 +53,7 @@ export class DedicatedConnection {
     const { server } = this;
     const { current } = this.options;
     if (this.isBroken) return false;
-    return server === undefined || (current.is(server) && current.condition !== 'shutting-down');
+    return server === undefined || (current.is(server) && !current.rules.disconnects);
   }
 
   /** Closes the connection if its server was replaced, or is waiting for its clients to leave. */

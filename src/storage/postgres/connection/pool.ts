@@ -91,7 +91,7 @@ export class Connections {
         if (!isReadOnlyError(error)) throw this.failed(error);
         await session.discardAsReadOnly();
         const mayBeOld = session.isPooled || this.lastUsed.has(session.client);
-        const retries = mayBeOld && current.isWritable && attempt < READ_ONLY_ATTEMPTS_MAX;
+        const retries = mayBeOld && current.rules.isWritable && attempt < READ_ONLY_ATTEMPTS_MAX;
         if (!retries) throw this.failed(error);
       } finally {
         session.release();
@@ -108,7 +108,7 @@ export class Connections {
   /** Replaces the pool if its server was replaced, or is waiting for its clients to leave. */
   closeIfObsolete(): void {
     const { current, pooled } = this.options;
-    const delaysShutdown = !pooled && current.condition === 'shutting-down' && this.isIdentified;
+    const delaysShutdown = !pooled && current.rules.disconnects && this.isIdentified;
     if (delaysShutdown || !current.is(this.server)) {
       this.rejectWaiting(delaysShutdown ? shuttingDownError() : serverMovedError());
       void this.pool.end();

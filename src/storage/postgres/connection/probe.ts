@@ -1,7 +1,8 @@
 /**
  * Checks that the database is writable, as a client would: over a connection that is reopened every
  * 1.5 seconds, so that a failover, a standby or a hung network is noticed. It writes the replica's
- * row, which `migrate --finish` uses to find live replicas.
+ * row, which `migrate --finish` uses to find live replicas. Its results are the events of
+ * `connection-state.ts`.
  *
  * If the server rejects the password or has no free slot, the check continues on the previous
  * connection. A rejected login does not identify its server, so this applies only to an address
@@ -137,7 +138,7 @@ export class PostgresProbe {
     const renewed = this.run(RENEW, [this.options.replica, DATABASE_FORMAT_NEWEST]);
     this.pinging = renewed.catch(() => undefined);
     const [row] = await renewed;
-    this.current.condition = this.loginError === undefined ? 'writable' : 'rejecting-logins';
+    this.current.dispatch('ping-committed');
     if (row?.[0] !== 'off') return Number(row?.[1]);
     throw new StoreError('store_unavailable', 'synchronous_commit is off for this role.');
   }
@@ -223,7 +224,7 @@ export class PostgresProbe {
   }
 
   private noteFailure(error: unknown): void {
-    this.current.condition = suggestsShutdown(error) ? 'shutting-down' : 'failing';
+    this.current.dispatch(suggestsShutdown(error) ? 'ping-refused' : 'ping-failed');
     this.active?.destroy();
     this.kept?.connection.closeIfObsolete();
   }
@@ -257,6 +258,7 @@ export class PostgresProbe {
     if (this.loginError !== undefined) previous?.destroy();
     else void (isPoolerAlone ? previous?.endSession() : previous?.end());
     this.loginError = undefined;
+    this.current.dispatch('login-accepted');
   }
 
   /** Returns the previous connection if the new one's failure is tolerated, and throws if not. */
@@ -269,6 +271,7 @@ export class PostgresProbe {
     this.active?.destroy();
     this.active = undefined;
     this.loginError = toStoreError(error).message;
+    this.current.dispatch('login-rejected');
     return kept;
   }
 

@@ -1,6 +1,6 @@
 /**
- * Keeps a thread's connections in step with what the probe finds, also without traffic. A reader
- * and a writer stay open, because none could be opened once the password has changed.
+ * Applies the rules of `connection-state.ts` to a thread's connections, also without traffic. A
+ * reader and a writer stay open, because none could be opened once the password has changed.
  */
 import type { Clock, Timer } from '#runtime/time/clock.js';
 import type { CurrentServer } from './current-server.js';
@@ -32,9 +32,9 @@ export class ConnectionUpkeep {
 
   /** The needed connections that cannot be opened. The probe itself reports a general outage. */
   get missing(): number {
-    const { condition, isWritable } = this.current;
+    const { isWritable, isIrreplaceable } = this.current.rules;
     if (!isWritable) return 0;
-    const blocked = condition === 'rejecting-logins' ? this.sources : [...this.failed];
+    const blocked = isIrreplaceable ? this.sources : [...this.failed];
     return blocked.filter(({ open }) => open === 0).length;
   }
 
@@ -44,10 +44,10 @@ export class ConnectionUpkeep {
 
   private run(): void {
     this.timer = this.clock.schedule(() => this.run(), PERIOD_MS);
-    const { condition, isWritable } = this.current;
+    const { isWritable, keepsIdle } = this.current.rules;
     for (const source of this.sources) {
       source.closeIfObsolete();
-      source.keepIdle?.(condition === 'rejecting-logins');
+      source.keepIdle?.(keepsIdle);
       if (isWritable && !this.opening.has(source)) void this.open(source);
     }
   }

@@ -108,8 +108,7 @@ export class CatchUpReader {
       rows = await connection.query(text, values, name);
     } catch (error) {
       const isIntact = provesRollback(error) && !losesStatements(error);
-      // While logins are rejected, the connection could not be replaced.
-      if (!isIntact || current.condition !== 'rejecting-logins') connection.destroy();
+      if (!isIntact || !current.rules.isIrreplaceable) connection.destroy();
       throw toStoreError(error);
     } finally {
       watch.end(entry);

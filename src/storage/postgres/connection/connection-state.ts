@@ -1,0 +1,87 @@
+/**
+ * The state machine that decides which database connections a process opens, keeps and closes.
+ * Pure. The probe sends the events, `CurrentServer` shares the state between threads, and every
+ * owner of a connection follows `rulesOf`.
+ *
+ * The state has two parts, because a server can commit on open connections while it rejects new
+ * ones, and because a failed ping reveals nothing about logins.
+ *
+ * `writes` is the result of the last ping:
+ * - unknown: there was no ping yet, or the process has no probe.
+ * - working: it committed. Each thread keeps a reader and a writer open, even without traffic.
+ * - failing: it failed. Connections open only on demand.
+ * - shutting-down: the server refused it, and may be waiting for its clients to leave. Direct
+ *   connections close. Any new connection proves that the server is back, and leads to `failing`.
+ *
+ * `logins` is the result of the probe's last login:
+ * - accepted: a lost connection can be replaced.
+ * - rejected: the password is wrong, or no slot is free. Open connections are kept.
+ *
+ * In every state, a connection to a replaced server is closed (`current-server.ts`).
+ */
+
+export const WRITE_STATES = ['unknown', 'working', 'failing', 'shutting-down'] as const;
+export const LOGIN_STATES = ['accepted', 'rejected'] as const;
+
+export interface ConnectionState {
+  readonly writes: (typeof WRITE_STATES)[number];
+  readonly logins: (typeof LOGIN_STATES)[number];
+}
+
+export type ConnectionEvent =
+  | 'ping-committed'
+  | 'ping-failed'
+  /** The ping failed with an error that suggests a shutdown. */
+  | 'ping-refused'
+  | 'login-accepted'
+  | 'login-rejected'
+  /** A direct connection opened outside the probe, on any thread. */
+  | 'connected';
+
+export function nextState(state: ConnectionState, event: ConnectionEvent): ConnectionState {
+  const { writes, logins } = state;
+  switch (event) {
+    case 'ping-committed':
+      return { writes: 'working', logins };
+    case 'ping-failed':
+      return { writes: 'failing', logins };
+    case 'ping-refused':
+      return { writes: 'shutting-down', logins };
+    case 'connected':
+      return writes === 'shutting-down' ? { writes: 'failing', logins } : state;
+    case 'login-accepted':
+      return { writes, logins: 'accepted' };
+    case 'login-rejected':
+      return { writes, logins: 'rejected' };
+  }
+}
+
+/** What the owners of connections do in one state. */
+export interface ConnectionRules {
+  /**
+   * The server commits, so a fault concerns only one connection: a missing reader or writer is
+   * opened, a write whose login is rejected waits for an open connection, and one that meets a
+   * read-only connection runs again.
+   */
+  readonly isWritable: boolean;
+  /**
+   * A connection works but could not be replaced. The reader stays open after a failed statement,
+   * and a thread without a reader or writer makes the replica unready.
+   */
+  readonly isIrreplaceable: boolean;
+  /** Unused connections stay open. */
+  readonly keepsIdle: boolean;
+  /** Direct connections close, so that they do not delay a shutdown. */
+  readonly disconnects: boolean;
+}
+
+export function rulesOf({ writes, logins }: ConnectionState): ConnectionRules {
+  const isWritable = writes === 'working';
+  const isIrreplaceable = isWritable && logins !== 'accepted';
+  return {
+    isWritable,
+    isIrreplaceable,
+    keepsIdle: isIrreplaceable,
+    disconnects: writes === 'shutting-down',
+  };
+}

@@ -1,0 +1,68 @@
+/** The state machine for keeping database connections: all transitions and rules. */
+import t from 'tap';
+import {
+  type ConnectionEvent,
+  type ConnectionState,
+  LOGIN_STATES,
+  nextState,
+  rulesOf,
+  WRITE_STATES,
+} from '#storage/postgres/connection/connection-state.js';
+import { CurrentServer, serverRun } from '#storage/postgres/connection/current-server.js';
+
+type Writes = ConnectionState['writes'];
+type Logins = ConnectionState['logins'];
+
+/** The next `writes`, from unknown, working, failing and shutting-down. */
+const WRITE_TRANSITIONS: readonly (readonly [ConnectionEvent, readonly Writes[]])[] = [
+  ['ping-committed', ['working', 'working', 'working', 'working']],
+  ['ping-failed', ['failing', 'failing', 'failing', 'failing']],
+  ['ping-refused', ['shutting-down', 'shutting-down', 'shutting-down', 'shutting-down']],
+  ['connected', ['unknown', 'working', 'failing', 'failing']],
+];
+
+/** The next `logins`, from any state. */
+const LOGIN_TRANSITIONS: readonly (readonly [ConnectionEvent, Logins])[] = [
+  ['login-accepted', 'accepted'],
+  ['login-rejected', 'rejected'],
+];
+
+/** The rules that are true in each state. */
+const RULES: Record<Writes, Record<Logins, readonly string[]>> = {
+  unknown: { accepted: [], rejected: [] },
+  working: { accepted: ['isWritable'], rejected: ['isWritable', 'isIrreplaceable', 'keepsIdle'] },
+  failing: { accepted: [], rejected: [] },
+  'shutting-down': { accepted: ['disconnects'], rejected: ['disconnects'] },
+};
+
+for (const [index, writes] of WRITE_STATES.entries()) {
+  for (const logins of LOGIN_STATES) {
+    t.test(`the state with writes ${writes} and logins ${logins}`, async (t) => {
+      const state = { writes, logins };
+      for (const [event, next] of WRITE_TRANSITIONS) {
+        t.strictSame(nextState(state, event), { writes: next[index], logins }, event);
+      }
+      for (const [event, next] of LOGIN_TRANSITIONS) {
+        t.strictSame(nextState(state, event), { writes, logins: next }, event);
+      }
+      const active = Object.entries(rulesOf(state)).filter(([, value]) => value === true);
+      t.strictSame(
+        active.map(([name]) => name),
+        RULES[writes][logins],
+      );
+    });
+  }
+}
+
+t.test('threads that share the memory share the state', async (t) => {
+  const probe = new CurrentServer();
+  const thread = new CurrentServer(probe.memory);
+  t.strictSame(thread.rules, rulesOf({ writes: 'unknown', logins: 'accepted' }));
+  probe.dispatch('login-rejected');
+  probe.dispatch('ping-committed');
+  t.strictSame(thread.rules, rulesOf({ writes: 'working', logins: 'rejected' }));
+  probe.dispatch('ping-refused');
+  t.equal(thread.rules.disconnects, true);
+  thread.accept(serverRun(1n, 1, 1));
+  t.equal(probe.rules.disconnects, false, 'a new connection ends the shutdown for all');
+});
