@@ -24,15 +24,30 @@ const WRITE_TRANSITIONS: readonly (readonly [ConnectionEvent, readonly Writes[]]
 /** The next `logins`, from any state. */
 const LOGIN_TRANSITIONS: readonly (readonly [ConnectionEvent, Logins])[] = [
   ['login-accepted', 'accepted'],
-  ['login-rejected', 'rejected'],
+  ['password-rejected', 'wrong-password'],
+  ['slots-exhausted', 'no-slot'],
 ];
 
 /** The rules that are true in each state. */
 const RULES: Record<Writes, Record<Logins, readonly string[]>> = {
-  unknown: { accepted: [], rejected: [] },
-  working: { accepted: ['isWritable'], rejected: ['isWritable', 'isIrreplaceable', 'keepsIdle'] },
-  failing: { accepted: [], rejected: [] },
-  'shutting-down': { accepted: ['disconnects'], rejected: ['disconnects'] },
+  unknown: { accepted: [], 'wrong-password': [], 'no-slot': [] },
+  working: {
+    accepted: ['isWritable'],
+    'wrong-password': ['isWritable', 'isIrreplaceable'],
+    'no-slot': ['isWritable', 'isIrreplaceable'],
+  },
+  failing: { accepted: [], 'wrong-password': [], 'no-slot': [] },
+  'shutting-down': {
+    accepted: ['disconnects'],
+    'wrong-password': ['disconnects'],
+    'no-slot': ['disconnects'],
+  },
+};
+
+const IDLE_MAX_MS: Record<Logins, number> = {
+  accepted: 60_000,
+  'wrong-password': Number.POSITIVE_INFINITY,
+  'no-slot': 5_000,
 };
 
 for (const [index, writes] of WRITE_STATES.entries()) {
@@ -45,6 +60,7 @@ for (const [index, writes] of WRITE_STATES.entries()) {
       for (const [event, next] of LOGIN_TRANSITIONS) {
         t.strictSame(nextState(state, event), { writes, logins: next }, event);
       }
+      t.equal(rulesOf(state).idleMaxMs, IDLE_MAX_MS[logins]);
       const active = Object.entries(rulesOf(state)).filter(([, value]) => value === true);
       t.strictSame(
         active.map(([name]) => name),
@@ -58,9 +74,9 @@ t.test('threads that share the memory share the state', async (t) => {
   const probe = new CurrentServer();
   const thread = new CurrentServer(probe.memory);
   t.strictSame(thread.rules, rulesOf({ writes: 'unknown', logins: 'accepted' }));
-  probe.dispatch('login-rejected');
+  probe.dispatch('slots-exhausted');
   probe.dispatch('ping-committed');
-  t.strictSame(thread.rules, rulesOf({ writes: 'working', logins: 'rejected' }));
+  t.strictSame(thread.rules, rulesOf({ writes: 'working', logins: 'no-slot' }));
   probe.dispatch('ping-refused');
   t.equal(thread.rules.disconnects, true);
   thread.accept(serverRun(1n, 1, 1));

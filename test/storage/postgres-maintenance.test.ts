@@ -1,10 +1,11 @@
 /** A store and its probe during planned work on the database. */
 import t, { type Test } from 'tap';
+import { delay, systemClock } from '#runtime/time/clock.js';
 import { CurrentServer } from '#storage/postgres/connection/current-server.js';
 import { PostgresProbe } from '#storage/postgres/connection/probe.js';
 import { BLOCKER_AGE_MIN, DEAD_ROWS_MIN } from '#storage/postgres/vacuum-blocker.js';
 import { matches } from '../fixtures/match.js';
-import { EVERY_TIMER, patientClock } from '../fixtures/patience.js';
+import { EVERY_TIMER, PATIENT_STORE, patientClock } from '../fixtures/patience.js';
 import { startCluster } from '../fixtures/postgres/database.js';
 import { holdLocks } from '../fixtures/postgres/held-locks.js';
 import { codeOf, openStore, until } from '../fixtures/postgres/stores.js';
@@ -14,6 +15,23 @@ t.jobs = 3;
 
 const END_SESSIONS = `SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity
   WHERE usename = 'halo_serving' AND application_name = 'halos'`;
+
+/** Longer than the upkeep's period, so a timer of this length fires after its next run. */
+const AFTER_UPKEEP_MS = 600;
+
+/** The system clock, whose monotonic time a test can advance. */
+function skippingClock() {
+  let skippedMs = 0;
+  return {
+    ...systemClock,
+    monotonicMs: () => systemClock.monotonicMs() + skippedMs,
+    /** Resolves once the upkeep has run at the new time. */
+    skip: (ms: number): Promise<void> => {
+      skippedMs += ms;
+      return delay(systemClock, AFTER_UPKEEP_MS);
+    },
+  };
+}
 
 async function open(t: Test) {
   const cluster = await startCluster({
@@ -31,11 +49,12 @@ async function open(t: Test) {
     currentServer,
   });
   await probe.ping();
-  const store = openStore(t, database.url, { currentServer });
+  const clock = skippingClock();
+  const store = openStore(t, database.url, { ...PATIENT_STORE, currentServer, clock });
   const connected = () => until('both connections', () => store.facts()['dbOpenConnections'] === 2);
   await connected();
   const write = () => codeOf(() => store.count([{ key: 'k', delta: 1, ttlMs: null }]));
-  return { server: cluster.server, database, probe, store, write, connected };
+  return { server: cluster.server, database, probe, store, clock, write, connected };
 }
 
 for (const [what, change, undo] of [
@@ -57,6 +76,39 @@ for (const [what, change, undo] of [
     await server.sql(`ALTER ROLE halo_serving ${undo}`);
     await connected();
     t.equal(store.facts()['dbMissingConnections'], 0, 'it recovers without traffic');
+  });
+}
+
+for (const [what, change, idleMs, kept] of [
+  ['logins work', 'CONNECTION LIMIT -1', 60_000, 2],
+  ['no slot is free', 'CONNECTION LIMIT 5', 5_000, 2],
+  ['the password has changed', "PASSWORD 'next'", 3_600_000, 4],
+] as const) {
+  t.test(`while ${what}, an idle thread keeps ${kept} of 4 connections`, async (t) => {
+    const { server, database, probe, store, clock, write } = await open(t);
+    const count = () => store.facts()['dbOpenConnections'];
+    await until('a full pool', async () => {
+      await Promise.all(Array.from({ length: 6 }, write));
+      return count() === 4;
+    });
+    await server.sql(`ALTER ROLE halo_serving ${change}`);
+    await probe.ping();
+    const errors = store.facts()['dbErrors'];
+    await clock.skip(idleMs);
+    t.equal(count(), kept);
+    t.equal(store.facts()['dbErrors'], errors, 'closing a connection is not an error');
+    if (kept === 4) {
+      const release = await holdLocks(t, database.ownerUrl, 'LOCK TABLE halo_replicas');
+      t.equal(await codeOf(() => probe.ping()), 'store_unavailable');
+      await clock.skip(idleMs);
+      t.equal(count(), kept, 'also after a failed ping');
+      await release();
+      await server.sql("ALTER ROLE halo_serving PASSWORD 'of-a-test'");
+    }
+    await until('a login works', () => probe.ping().then(() => probe.loginError === undefined));
+    await clock.skip(0);
+    t.equal(count(), 2, 'the reader and the writer remain');
+    t.equal(await write(), undefined);
   });
 }
 

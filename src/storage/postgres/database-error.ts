@@ -116,15 +116,20 @@ const POOLER_MEANINGS: readonly (readonly [RegExp, string])[] = [
   [/no such (user|database)|password|auth/, 'the pooler rejected the role in the URL'],
 ];
 
-/** `invalid_password` and `too_many_connections`. */
-const LOGIN_REJECTIONS = new Set(['28P01', '53300']);
-const POOLER_LOGIN_REJECTIONS = /(password|SASL) authentication failed|no more connections allowed/;
+/** The two reasons for rejecting a new connection that leave open ones unaffected. */
+export type LoginRejection = 'password-rejected' | 'slots-exhausted';
 
-/** Whether a new connection failed for one of the two reasons that leave open ones unaffected. */
-export function isLoginRejection(error: unknown): boolean {
+/** Undefined for any other error. */
+export function loginRejectionOf(error: unknown): LoginRejection | undefined {
   const { code = '', message = '' } = serverError(error) ?? {};
-  if (code === POOLER_ERROR) return POOLER_LOGIN_REJECTIONS.test(message);
-  return LOGIN_REJECTIONS.has(code);
+  const poolerMessage = code === POOLER_ERROR ? message : '';
+  if (code === '28P01' || /(password|SASL) authentication failed/.test(poolerMessage)) {
+    return 'password-rejected';
+  }
+  if (code === '53300' || /no more connections allowed/.test(poolerMessage)) {
+    return 'slots-exhausted';
+  }
+  return undefined;
 }
 
 /**

@@ -1,12 +1,10 @@
 /** pg's pool, adapted to share its open connections while the server rejects new ones. */
 import type pg from 'pg';
 import Pool from 'pg-pool';
-import { isLoginRejection } from '../database-error.js';
+import { loginRejectionOf } from '../database-error.js';
 import type { CurrentServer } from './current-server.js';
 import { GuardedClient } from './guarded-client.js';
 
-/** Idle connections are closed after this, except the last. Reconnecting takes milliseconds. */
-const IDLE_MAX_MS = 60_000;
 /** A rejected login costs the server a process and a log line, so the next one waits this long. */
 const LOGIN_PAUSE_MS = 1_000;
 
@@ -20,9 +18,16 @@ export interface ClientPoolOptions {
   readonly onIdleError: () => void;
 }
 
+/** An internal that pg's types omit. No public method closes one particular idle connection. */
+interface Removing {
+  _remove(client: pg.PoolClient): void;
+}
+
 export class ClientPool {
   private readonly pool: Pool;
   private readonly loggedIn = new Set<pg.PoolClient>();
+  /** When each idle connection was released, least recent first. */
+  private readonly idleSinceMs = new Map<pg.PoolClient, number>();
   private nextLoginMs = Number.NEGATIVE_INFINITY;
 
   constructor(private readonly options: ClientPoolOptions) {
@@ -30,13 +35,18 @@ export class ClientPool {
       ...options.config,
       Client: GuardedClient,
       pipeline: true,
-      min: 1,
       max: options.connectionsMax,
-      idleTimeoutMillis: IDLE_MAX_MS,
+      // pg fixes a timeout when it releases a connection, but ours changes with the state.
+      idleTimeoutMillis: 0,
     });
     this.pool.on('error', options.onIdleError);
     this.pool.on('connect', (client) => this.loggedIn.add(client));
-    this.pool.on('remove', (client) => this.loggedIn.delete(client));
+    this.pool.on('acquire', (client) => this.idleSinceMs.delete(client));
+    this.pool.on('release', (_, client) => this.idleSinceMs.set(client, options.nowMs()));
+    this.pool.on('remove', (client) => {
+      this.loggedIn.delete(client);
+      this.idleSinceMs.delete(client);
+    });
   }
 
   /** The connections that have logged in and are not closing, whether idle or in use. */
@@ -52,7 +62,7 @@ export class ClientPool {
     const limits = this.pool.options;
     if (limits.max < connectionsMax && nowMs() >= this.nextLoginMs) limits.max = connectionsMax;
     this.pool.connect((error, client) => {
-      if (!isLoginRejection(error) || this.open === 0 || !current.rules.isWritable) {
+      if (!loginRejectionOf(error) || this.open === 0 || !current.rules.isWritable) {
         done(error, client);
         return;
       }
@@ -62,9 +72,15 @@ export class ClientPool {
     });
   }
 
-  /** Suspends or resumes the closing of idle connections. */
-  keepIdle(keeps: boolean): void {
-    this.pool.options.min = keeps ? this.options.connectionsMax : 1;
+  /** Closes the connections that have been unused for `idleMaxMs`, but never the last one. */
+  closeUnused(idleMaxMs: number): void {
+    const nowMs = this.options.nowMs();
+    for (const [client, sinceMs] of this.idleSinceMs) {
+      if (nowMs - sinceMs < idleMaxMs || this.open <= 1) return;
+      this.idleSinceMs.delete(client);
+      this.loggedIn.delete(client);
+      (this.pool as Pool & Removing)._remove(client);
+    }
   }
 
   /** Closes idle connections now, and the others when they are released. */

@@ -15,13 +15,15 @@
  *
  * `logins` is the result of the probe's last login:
  * - accepted: a lost connection can be replaced.
- * - rejected: the password is wrong, or no slot is free. Open connections are kept.
+ * - wrong-password: a closed connection could not be replaced, so all of them are kept.
+ * - no-slot: the server is full. Unused connections close early, so that other clients can log in.
+ *   Each thread keeps its reader and one writer.
  *
  * In every state, a connection to a replaced server is closed (`current-server.ts`).
  */
 
 export const WRITE_STATES = ['unknown', 'working', 'failing', 'shutting-down'] as const;
-export const LOGIN_STATES = ['accepted', 'rejected'] as const;
+export const LOGIN_STATES = ['accepted', 'wrong-password', 'no-slot'] as const;
 
 export interface ConnectionState {
   readonly writes: (typeof WRITE_STATES)[number];
@@ -34,7 +36,8 @@ export type ConnectionEvent =
   /** The ping failed with an error that suggests a shutdown. */
   | 'ping-refused'
   | 'login-accepted'
-  | 'login-rejected'
+  | 'password-rejected'
+  | 'slots-exhausted'
   /** A direct connection opened outside the probe, on any thread. */
   | 'connected';
 
@@ -51,8 +54,10 @@ export function nextState(state: ConnectionState, event: ConnectionEvent): Conne
       return writes === 'shutting-down' ? { writes: 'failing', logins } : state;
     case 'login-accepted':
       return { writes, logins: 'accepted' };
-    case 'login-rejected':
-      return { writes, logins: 'rejected' };
+    case 'password-rejected':
+      return { writes, logins: 'wrong-password' };
+    case 'slots-exhausted':
+      return { writes, logins: 'no-slot' };
   }
 }
 
@@ -69,19 +74,26 @@ export interface ConnectionRules {
    * and a thread without a reader or writer makes the replica unready.
    */
   readonly isIrreplaceable: boolean;
-  /** Unused connections stay open. */
-  readonly keepsIdle: boolean;
+  /** A pool closes the connections that have been unused for this long, except its last. */
+  readonly idleMaxMs: number;
   /** Direct connections close, so that they do not delay a shutdown. */
   readonly disconnects: boolean;
 }
 
+const IDLE_MAX_MS: Readonly<Record<ConnectionState['logins'], number>> = {
+  /** Reconnecting takes milliseconds. */
+  accepted: 60_000,
+  'wrong-password': Number.POSITIVE_INFINITY,
+  /** Long enough that steady traffic keeps the connections that it uses. */
+  'no-slot': 5_000,
+};
+
 export function rulesOf({ writes, logins }: ConnectionState): ConnectionRules {
   const isWritable = writes === 'working';
-  const isIrreplaceable = isWritable && logins !== 'accepted';
   return {
     isWritable,
-    isIrreplaceable,
-    keepsIdle: isIrreplaceable,
+    isIrreplaceable: isWritable && logins !== 'accepted',
+    idleMaxMs: IDLE_MAX_MS[logins],
     disconnects: writes === 'shutting-down',
   };
 }

@@ -118,9 +118,8 @@ export class Connections {
     this.server = current.run;
   }
 
-  /** Suspends or resumes the closing of idle connections. */
-  keepIdle(keeps: boolean): void {
-    this.pool.keepIdle(keeps);
+  closeUnused(idleMaxMs: number): void {
+    this.pool.closeUnused(idleMaxMs);
   }
 
   /**

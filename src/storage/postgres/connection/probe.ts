@@ -18,7 +18,7 @@ import type { Row } from '../../sql.js';
 import { StoreError } from '../../store-error.js';
 import {
   DatabaseError,
-  isLoginRejection,
+  loginRejectionOf,
   serverError,
   suggestsShutdown,
   toStoreError,
@@ -263,15 +263,17 @@ export class PostgresProbe {
 
   /** Returns the previous connection if the new one's failure is tolerated, and throws if not. */
   private keptDespite(error: unknown): DedicatedConnection {
+    const rejection = loginRejectionOf(error);
+    if (rejection === undefined) throw error;
+    this.current.dispatch(rejection);
     const kept = this.kept?.connection;
     const seenThere = this.serversByAddress.get(this.active?.address ?? '');
     const isSameServer = seenThere !== undefined && this.current.is(seenThere);
-    if (!isLoginRejection(error) || !isSameServer || kept?.isGood !== true) throw error;
+    if (!isSameServer || kept?.isGood !== true) throw error;
     this.requireTime();
     this.active?.destroy();
     this.active = undefined;
     this.loginError = toStoreError(error).message;
-    this.current.dispatch('login-rejected');
     return kept;
   }
 

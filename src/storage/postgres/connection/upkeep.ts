@@ -13,7 +13,7 @@ interface ConnectionSource {
   readonly open: number;
   ensureOpen(): Promise<void>;
   closeIfObsolete(): void;
-  keepIdle?(keeps: boolean): void;
+  closeUnused?(idleMaxMs: number): void;
 }
 
 /** Runs until `stop`. */
@@ -44,10 +44,10 @@ export class ConnectionUpkeep {
 
   private run(): void {
     this.timer = this.clock.schedule(() => this.run(), PERIOD_MS);
-    const { isWritable, keepsIdle } = this.current.rules;
+    const { isWritable, idleMaxMs } = this.current.rules;
     for (const source of this.sources) {
       source.closeIfObsolete();
-      source.keepIdle?.(keepsIdle);
+      source.closeUnused?.(idleMaxMs);
       if (isWritable && !this.opening.has(source)) void this.open(source);
     }
   }
