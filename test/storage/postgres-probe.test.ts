@@ -7,6 +7,7 @@ import t, { type Test } from 'tap';
 import { systemClock } from '#runtime/time/clock.js';
 import { DATABASE_FORMAT_NEWEST } from '#storage/envelope.js';
 import { PING_MAX_MS, PostgresProbe } from '#storage/postgres/connection/probe.js';
+import { toStoreError } from '#storage/postgres/database-error.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import { rejectsWith } from '../fixtures/match.js';
 import { EVERY_TIMER, patientClock } from '../fixtures/patience.js';
@@ -16,7 +17,7 @@ import {
   type TestDatabase,
 } from '../fixtures/postgres/database.js';
 import { holdLocks } from '../fixtures/postgres/held-locks.js';
-import { codeOf, timed, until } from '../fixtures/postgres/stores.js';
+import { codeOf, openStore, timed, until } from '../fixtures/postgres/stores.js';
 import { quickEnough } from '../fixtures/quick-enough.js';
 
 // Each test has its own server, and most of the time it waits.
@@ -201,6 +202,28 @@ t.test('the probe tolerates no other rejection of a login', async (t) => {
   const { database, probe } = await open(t);
   await database.sql('ALTER ROLE halo_serving NOLOGIN');
   await fails(t, probe, 'without the right to log in');
+});
+
+t.test('a proxy that rejects startup options works with the flag that is named', async (t) => {
+  const { cluster, database } = await open(t);
+  const proxy = await TcpProxy.start(cluster.server);
+  t.teardown(() => proxy.stop());
+  const fields = Buffer.from('SFATAL\0VFATAL\0C0A000\0MFeature not supported.\0\0');
+  const header = Buffer.from('E\0\0\0\0');
+  header.writeInt32BE(fields.length + 4, 1);
+  proxy.watch((chunk, { client }) => {
+    if (!chunk.includes('\0options\0')) return 'pass';
+    client.end(Buffer.concat([header, fields]));
+    return 'drop';
+  });
+  const url = proxy.urlOf(database.url);
+  const advice = { code: 'store_unavailable', message: /0A000: .* --database-pooled/ };
+  await rejectsWith(t, probeOf(url).ping(), advice);
+  await rejectsWith(t, openStore(t, url).counters(['k']), advice);
+  await recovers(new PostgresProbe({ url, replica: 'two', clock: systemClock, pooled: true }));
+  t.strictSame(await openStore(t, url, { pooled: true }).counters(['k']), new Map());
+  const ofStatement = toStoreError({ code: '0A000', severity: 'ERROR' });
+  t.equal(ofStatement.message, 'The database returned 0A000.');
 });
 
 t.test('the probe fails on a standby', async (t) => {

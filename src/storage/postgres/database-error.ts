@@ -106,6 +106,9 @@ export function losesStatements(error: unknown): boolean {
 
 /** The likely cause when named statements or startup options are rejected. */
 const UNDECLARED_POOLER = 'a URL that points to a pooler requires --database-pooled';
+const OPTIONS_REJECTED =
+  'it rejects startup options; a URL that points to a proxy or pooler requires ' +
+  '--database-pooled, and must not set options';
 /** `protocol_violation`, which PgBouncer uses for all of its own errors. */
 const POOLER_ERROR = '08P01';
 /** Matched by text, because PgBouncer's messages are not localized. */
@@ -210,12 +213,21 @@ export function toStoreError(error: unknown): StoreError {
       known?.[1] ?? 'the pooler lost its database connection or cannot reach the database',
     );
   }
+  if (rejectsStartupOptions(reported)) return unavailable(code, OPTIONS_REJECTED);
   if (code === '26000' || code === '42P05') return unavailable(code, UNDECLARED_POOLER);
   if (code.startsWith(SCHEMA_CLASS) && code !== INSUFFICIENT_PRIVILEGE) {
     return new StoreError('incompatible', `The database schema is incompatible: ${code}.`);
   }
   const meaning = reported.routine === ROW_SECURITY ? ROWS_HIDDEN : SQLSTATE_MEANINGS.get(code);
   return unavailable(code, meaning);
+}
+
+/**
+ * RDS Proxy ends the login with `feature_not_supported`. As a statement's error, that code has
+ * other causes, such as a prepared statement that a migration has outdated.
+ */
+function rejectsStartupOptions({ code, severity }: ServerError): boolean {
+  return code === '0A000' && severity === 'FATAL';
 }
 
 function unavailable(code: string, meaning: string | undefined): StoreError {
