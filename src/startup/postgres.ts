@@ -67,6 +67,7 @@ export async function openPostgres(
   const isPooled = pooled && direct === undefined;
   const leases = new PostgresLeases({ ...common, ...access, url, pooled: isPooled, random });
   const logins = new FaultSeries(log, clock);
+  const lookups = new FaultSeries(log, clock);
   return {
     storeSource: () => ({ source, transferList: [] }),
     leases,
@@ -76,8 +77,12 @@ export async function openPostgres(
       const error = probe.loginError;
       if (error === undefined) logins.succeeded();
       else logins.failed({ error }, 'The database rejects new connections; using the open ones.');
+      const { dnsError } = probe;
+      if (dnsError === undefined) lookups.succeeded();
+      else lookups.failed({ error: dnsError }, 'Using the last known address of the database.');
     },
     loginError: () => probe.loginError,
+    dnsError: () => probe.dnsError,
     clockAheadMs: () => clockWatch.aheadMs,
     close: () =>
       probe.remove().catch((error: unknown) => {

@@ -19,6 +19,8 @@ export interface ServerStorage {
   probe(): Promise<void>;
   /** Why the database rejects new connections, while open ones still commit. */
   loginError?(): string | undefined;
+  /** Why new connections go to the last known address of the database. */
+  dnsError?(): string | undefined;
   /**
    * How far the system clock is ahead of the authoritative storage clock. 0 for the file backend.
    */

@@ -287,6 +287,8 @@ const OWN_CONNECTIONS = [
   'src/apps/halod/',
   'src/apps/demo/',
   'src/cli/api/api.ts',
+  // It opens the sockets of the database driver, which speaks no HTTP.
+  'src/storage/postgres/connection/host-resolver.ts',
 ];
 const CLIENT_LIBRARY = /^(node:)?(https|http2|dns(\/promises)?)$|^undici($|\/)/;
 const SOCKET_LIBRARY = /^(node:)?(http|net|tls)$|\/node-http\.js$/;

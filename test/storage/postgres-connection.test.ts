@@ -1,5 +1,5 @@
 /** Database URL rules, and TLS verification of the server. */
-import { chownSync, copyFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import pg from 'pg';
 import t from 'tap';
@@ -9,8 +9,8 @@ import { toStoreError } from '#storage/postgres/database-error.js';
 import { selfSigned } from '../fixtures/http/certificate.js';
 import { containing, matches } from '../fixtures/match.js';
 import { makeDataFolder } from '../fixtures/postgres/folders.js';
-import { postgresIdentity } from '../fixtures/postgres/programs.js';
 import { type PostgresServer, startPostgres } from '../fixtures/postgres/server.js';
+import { writeServerCertificate } from '../fixtures/postgres/server-certificate.js';
 
 const SECRET = 'pass-w0rd';
 
@@ -96,14 +96,7 @@ async function startWithCertificate(
   auth: 'trust' | 'scram' = 'trust',
 ): Promise<{ server: PostgresServer; root: string }> {
   const dataDir = makeDataFolder();
-  const { certificate, key } = selfSigned(host);
-  const root = join(dataDir, 'server.crt');
-  writeFileSync(root, certificate, { mode: 0o644 });
-  writeFileSync(join(dataDir, 'server.key'), key, { mode: 0o600 });
-  const { uid, gid } = postgresIdentity();
-  for (const file of uid === undefined ? [] : ['server.crt', 'server.key']) {
-    chownSync(join(dataDir, file), uid ?? 0, gid ?? 0);
-  }
+  const root = writeServerCertificate(dataDir, host);
   return { server: await startPostgres({ dataDir, auth, settings: ['ssl = on'] }), root };
 }
 

@@ -46,6 +46,7 @@ async function open(t: Test) {
     replica: 'one',
     clock: patientClock(EVERY_TIMER),
     keptForMs: 0,
+    timeoutFactor: 10,
     currentServer,
   });
   await probe.ping();

@@ -53,6 +53,7 @@ export const replicaStatus = fields({
   auditError: optional(string()),
   auditVerification: optional(verification),
   databaseLoginError: optional(string()),
+  databaseDnsError: optional(string()),
   rejectedFiles: optional(array(fields({ file: string(), reason: string() }))),
 });
 

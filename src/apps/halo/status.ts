@@ -27,8 +27,9 @@ export async function showStatus(api: Api): Promise<CommandOutput> {
   if (isRecord(rest['policy']) && rest['policy']['digest'] === null) fields['policy'] = 'none';
   else if (isRecord(rest['policy'])) delete fields['policy'];
   if (fields['chain_lag_records'] === null) fields['chain_lag_records'] = 'unknown';
-  // It is printed among the problems, with the next step.
+  // These are printed among the problems, with the next step.
   delete fields['databaseLoginError'];
+  delete fields['databaseDnsError'];
   if (isRecord(auditVerification)) fields['audit log'] = verificationText(auditVerification);
   const facts = Object.entries(fields).map(([name, fact]) => [name, oneLine(fact)] as const);
   const rows = (actors as unknown[]).filter(isRecord).map(withThreadRestarts);

@@ -68,6 +68,7 @@ export function replicaStatusOf(
     ...(stopped ? { auditError: stopped } : {}),
     ...(verification ? { auditVerification: verification } : {}),
     ...(status.databaseLoginError ? { databaseLoginError: status.databaseLoginError } : {}),
+    ...(status.databaseDnsError ? { databaseDnsError: status.databaseDnsError } : {}),
     ...(status.rejectedFiles && { rejectedFiles: status.rejectedFiles.slice(0, ISSUES_MAX) }),
     // The conversion drops each actor's own facts.
     actors: status.actors.map(bodyOf(actorFigures)),

@@ -300,6 +300,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
       ...(this.options.demo === true ? { demo: true } : {}),
       push: this.hintsListening ? 'listen' : 'poll',
       databaseLoginError: this.storage?.loginError?.(),
+      databaseDnsError: this.storage?.dnsError?.(),
       ...(rejectedFiles.length > 0 && { rejectedFiles }),
       ...leaderStatus(this.leadership?.inspect() ?? [], clock.monotonicMs()),
       chain_lag_records: auditFacts(actors)?.lagRecords ?? null,

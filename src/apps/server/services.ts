@@ -68,6 +68,8 @@ export interface StatusDocument {
   readonly push?: 'listen' | 'poll';
   /** Why the database rejects new connections, while open ones still commit. */
   readonly databaseLoginError?: string | undefined;
+  /** Why new connections go to the last known address of the database. */
+  readonly databaseDnsError?: string | undefined;
   /** The files whose current content a reload rejects. */
   readonly rejectedFiles?: readonly RejectedFile[];
   /** The main lease; null before the elector exists. */

@@ -32,6 +32,7 @@ import { type OutboxSeal, OutboxWriters } from './audit/outbox.js';
 import { ConditionalCommit } from './conditional-commit.js';
 import { clientConfig, type DatabaseAccess } from './connection/client-config.js';
 import { CurrentServer } from './connection/current-server.js';
+import { HostResolver, type LookupAll } from './connection/host-resolver.js';
 import { Connections } from './connection/pool.js';
 import { QueryTimeout } from './connection/query-timeout.js';
 import { ConnectionUpkeep } from './connection/upkeep.js';
@@ -55,6 +56,7 @@ export interface PostgresStoreOptions extends DatabaseAccess {
   readonly connectionsMax: number;
   /** The process's shared `CurrentServer` memory. Without it, the store has its own. */
   readonly currentServer?: SharedArrayBuffer | undefined;
+  readonly lookup?: LookupAll;
   /** Authenticates and links audit events. Without it, they are rejected. */
   readonly evidence?: {
     readonly seal: OutboxSeal;
@@ -91,13 +93,17 @@ export class PostgresStore implements Store {
         `Storage requires at least ${CONNECTIONS_MIN} connections, not ${connectionsMax}.`,
       );
     }
-    const config = clientConfig(access);
+    const resolver = new HostResolver({ known: current.addresses, clock, lookup: options.lookup });
+    const config = resolver.configure(clientConfig(access));
     const watch = new QueryTimeout(clock);
     this.watch = watch;
     const reading =
       directUrl === undefined
         ? { config, pooled }
-        : { config: clientConfig({ ...access, url: directUrl }), pooled: false };
+        : {
+            config: resolver.configure(clientConfig({ ...access, url: directUrl })),
+            pooled: false,
+          };
     this.reader = new CatchUpReader({ ...reading, clock, random, watch, current });
     const poolMax = connectionsMax - 1;
     this.connections = new Connections({

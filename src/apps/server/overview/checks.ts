@@ -90,6 +90,15 @@ function* problemsOfReplica(replica: ReplicaStatus): Generator<Problem> {
         'then: it could not reconnect.',
     };
   }
+  if (replica.databaseDnsError !== undefined) {
+    yield {
+      code: 'database_dns_failing',
+      severity: 'warning',
+      title: `Replica ${replicaName(replica)} cannot resolve the database host`,
+      detail: `${replica.databaseDnsError} The replica uses the last known address.`,
+      nextStep: 'Repair DNS. A minute after its last answer, the replica becomes unready.',
+    };
+  }
   for (const { file, reason } of replica.rejectedFiles ?? []) {
     yield {
       code: 'file_rejected',

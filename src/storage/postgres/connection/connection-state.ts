@@ -19,7 +19,8 @@
  * - no-slot: the server is full. Unused connections close early, so that other clients can log in.
  *   Each thread keeps its reader and one writer.
  *
- * In every state, a connection to a replaced server is closed (`current-server.ts`).
+ * In every state, a connection to a replaced server is closed (`current-server.ts`). A brief DNS
+ * failure causes no event, because new connections still open (`host-resolver.ts`).
  */
 
 export const WRITE_STATES = ['unknown', 'working', 'failing', 'shutting-down'] as const;

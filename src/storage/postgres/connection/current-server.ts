@@ -18,6 +18,7 @@ import {
   rulesOf,
   WRITE_STATES,
 } from './connection-state.js';
+import { KNOWN_ADDRESSES_BYTES, KnownAddresses } from './known-addresses.js';
 
 /** Identifies one run of a server, from its start to its stop. */
 export interface ServerRun {
@@ -34,6 +35,8 @@ const START_BITS = 42n;
 const SYSTEM = 0;
 const AGE = 1;
 const STATE = 2;
+const WORDS = 3;
+const WORDS_BYTES = WORDS * BigInt64Array.BYTES_PER_ELEMENT;
 
 /** Every state, numbered for shared memory. The first is the initial one. */
 const STATES: readonly ConnectionState[] = WRITE_STATES.flatMap((writes) =>
@@ -53,10 +56,12 @@ export function startMsOf({ age }: ServerRun): number {
 }
 
 export class CurrentServer {
+  readonly addresses: KnownAddresses;
   private readonly words: BigInt64Array;
 
-  constructor(readonly memory = new SharedArrayBuffer(3 * BigInt64Array.BYTES_PER_ELEMENT)) {
-    this.words = new BigInt64Array(memory);
+  constructor(readonly memory = new SharedArrayBuffer(WORDS_BYTES + KNOWN_ADDRESSES_BYTES)) {
+    this.words = new BigInt64Array(memory, 0, WORDS);
+    this.addresses = new KnownAddresses(memory, WORDS_BYTES);
   }
 
   /** `age` is 0 until a server is known. */

@@ -17,6 +17,7 @@ import { LEASES_HINT } from '../../store.js';
 import { toStoreError } from '../database-error.js';
 import { CurrentServer, serverMovedError } from './current-server.js';
 import { DedicatedConnection } from './dedicated-connection.js';
+import { HostResolver } from './host-resolver.js';
 import type { Statement } from './pool.js';
 
 /** The channel for stream notifications. The payload is the stream's name. */
@@ -54,6 +55,7 @@ export interface NotificationListenerOptions {
 export class NotificationListener {
   private readonly beat: string;
   private readonly current: CurrentServer;
+  private readonly config: pg.ClientConfig;
   private connection: DedicatedConnection | undefined;
   private listening = false;
   private closed = false;
@@ -64,6 +66,8 @@ export class NotificationListener {
 
   constructor(private readonly options: NotificationListenerOptions) {
     this.current = new CurrentServer(options.currentServer);
+    const resolver = new HostResolver({ known: this.current.addresses, clock: options.clock });
+    this.config = resolver.configure(options.config);
     this.beat = `beat ${Buffer.from(options.random.bytes(8)).toString('hex')}`;
   }
 
@@ -111,8 +115,9 @@ export class NotificationListener {
 
   /** Throws when the connection stops delivering, or the listener is closed. */
   private async listen(): Promise<void> {
-    const { config, clock, log, onHint } = this.options;
-    const connection = new DedicatedConnection({ config, pooled: false, current: this.current });
+    const { clock, log, onHint } = this.options;
+    const { config, current } = this;
+    const connection = new DedicatedConnection({ config, pooled: false, current });
     this.connection = connection;
     const { client } = connection;
     const connected = new Lifetime();

@@ -27,6 +27,7 @@ import { clientConfig, type DatabaseAccess } from './client-config.js';
 import { CurrentServer, isNewer, isSame } from './current-server.js';
 import { DedicatedConnection, type DedicatedConnectionOptions } from './dedicated-connection.js';
 import { identify, rowQueryOf, type ServerIdentity } from './handshake.js';
+import { HostResolver, type LookupAll } from './host-resolver.js';
 
 /** With at most a second between pings, readiness reports a fault within three seconds. */
 export const PING_MAX_MS = 2_000;
@@ -93,6 +94,7 @@ export interface ProbeOptions extends DatabaseAccess {
   /** Bypasses the pooler, and must reach the same server. */
   readonly directUrl?: string | undefined;
   readonly currentServer?: SharedArrayBuffer;
+  readonly lookup?: LookupAll;
   /** How long a connection is reused; 0 for a new one per ping. */
   readonly keptForMs?: number;
 }
@@ -109,6 +111,7 @@ export class PostgresProbe {
   private readonly viaUrl: DedicatedConnectionOptions;
   private readonly viaDirectUrl: DedicatedConnectionOptions | undefined;
   private readonly current: CurrentServer;
+  private readonly resolver: HostResolver;
   private kept: { readonly connection: DedicatedConnection; readonly sinceMs: number } | undefined;
   /** The connection being waited on, which a timeout destroys. */
   private active: DedicatedConnection | undefined;
@@ -117,15 +120,21 @@ export class PostgresProbe {
   private isLate = false;
 
   constructor(private readonly options: ProbeOptions) {
-    const { pooled = false, directUrl } = options;
+    const { pooled = false, directUrl, clock, lookup } = options;
     const current = new CurrentServer(options.currentServer);
     this.current = current;
+    this.resolver = new HostResolver({ known: current.addresses, clock, lookup, isProbe: true });
     // The probe itself decides which server is current.
     const common = { current, settings: SETTINGS, onServer: () => undefined };
-    this.viaUrl = { ...common, config: clientConfig(options), pooled };
+    this.viaUrl = { ...common, config: this.resolver.configure(clientConfig(options)), pooled };
     if (directUrl === undefined) return;
-    const config = clientConfig({ ...options, url: directUrl });
+    const config = this.resolver.configure(clientConfig({ ...options, url: directUrl }));
     this.viaDirectUrl = { ...common, config, pooled: false };
+  }
+
+  /** Why new connections go to the host's last known address. */
+  get dnsError(): string | undefined {
+    return this.resolver.failure;
   }
 
   /**

@@ -23,6 +23,7 @@ import { StoreError } from '../../store-error.js';
 import { clientConfig, type DatabaseAccess } from '../connection/client-config.js';
 import { CurrentServer } from '../connection/current-server.js';
 import { DedicatedConnection } from '../connection/dedicated-connection.js';
+import { HostResolver } from '../connection/host-resolver.js';
 import { LEASES_CHANGED, LEASES_CHANNEL } from '../connection/listener.js';
 import type { Connections, Statement } from '../connection/pool.js';
 import { toStoreError } from '../database-error.js';
@@ -124,8 +125,9 @@ export class PostgresLeases implements LeaseStore {
   private notify: () => void = () => undefined;
 
   constructor(private readonly options: LeasesOptions) {
-    this.config = clientConfig(options);
     this.current = new CurrentServer(options.currentServer);
+    const resolver = new HostResolver({ known: this.current.addresses, clock: options.clock });
+    this.config = resolver.configure(clientConfig(options));
     this.beat = `beat ${Buffer.from(options.random.bytes(8)).toString('hex')}`;
   }
 

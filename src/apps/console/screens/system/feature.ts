@@ -15,6 +15,7 @@ export const system: Feature = {
     replica_unready: open,
     replica_vanished: open,
     database_login_rejected: open,
+    database_dns_failing: open,
     policy_rejected: open,
     audit_stopped: open,
     audit_backlog: open,
