@@ -77,8 +77,10 @@ function validateToken(token: string, line: number): string {
   return token;
 }
 
+/** Rejects the quotes and braces of other file formats, but not the apostrophe in `o'brien`. */
 function isValidName(name: string): boolean {
-  return name.length <= NAME_LENGTH_MAX && /^[\x21-\x7e]+$/.test(name) && !/["'`{}]/.test(name);
+  const hasSyntax = /["`{}]|^'.*'$/.test(name);
+  return name.length <= NAME_LENGTH_MAX && /^[\x21-\x7e]+$/.test(name) && !hasSyntax;
 }
 
 /**

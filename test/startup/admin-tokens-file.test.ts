@@ -54,6 +54,12 @@ t.test('a line with a role limits its token to that role', async (t) => {
   t.equal(firstToken(`ann:viewer:${ANN}`), ANN, 'only the token is returned');
 });
 
+t.test('a name can contain an apostrophe', async (t) => {
+  const [token] = parseAdminTokens(`O'Brien@example.com:viewer:${ANN}`);
+  t.equal(token?.name, "O'Brien@example.com");
+  t.equal(token?.holder, "o'brien@example.com");
+});
+
 t.test('an invalid token file is reported by line, without revealing its contents', async (t) => {
   const invalid: ReadonlyArray<readonly [string, RegExp]> = [
     ['', /no token/],
@@ -69,6 +75,7 @@ t.test('an invalid token file is reported by line, without revealing its content
     [`#${ANN}\n;bob:${BOB}`, /line 2 looks like a comment/],
     [`"ann":${ANN}`, /line 1 has an invalid name/],
     [`${'ä'.repeat(40)}`, /invalid in an HTTP header/],
+    [`'ann':${ANN}`, /line 1 has an invalid name/],
     [`:${ANN}`, /line 1 has an invalid name/],
     [`two words:${ANN}`, /line 1 has an invalid name/],
     [`ann:${ANN}\nbob:${ANN}`, /line 2 repeats/],
