@@ -132,6 +132,14 @@ export const httpProblems = problems({
     meaning: 'The admin token is named after a user who is deprovisioned.',
     usualCause: 'A script still uses the token of an administrator who has left.',
   },
+  token_holder_killed: {
+    status: 401,
+    title: 'The token’s holder is killed',
+    meaning:
+      'The admin token is named after a user who is on the kill list. It works again when the ' +
+      'kill expires, or when another administrator or a token with another name lifts it.',
+    usualCause: 'A kill of a compromised account, or an administrator who killed their own user.',
+  },
   permanent_role_needed: {
     status: 403,
     title: 'A permanent administrator is required',

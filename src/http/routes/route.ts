@@ -321,7 +321,11 @@ export function problemsOf(route: Route): Problem[] {
     ...problems,
     ...(needsCredential(callers) ? AUTHENTICATING : []),
     ...(callers.some(isRole)
-      ? [httpProblems.role_missing, httpProblems.token_holder_deprovisioned]
+      ? [
+          httpProblems.role_missing,
+          httpProblems.token_holder_deprovisioned,
+          httpProblems.token_holder_killed,
+        ]
       : []),
     ...(acceptsSessions(callers) && writes ? [httpProblems.cross_site_request] : []),
     ...(pathParameters === undefined && query === undefined
