@@ -119,7 +119,7 @@ export class Model {
     const access: Access = new Map();
     for (const user of USERS) access.set(`the limit of ${user}`, this.limitOf(user));
     for (const user of USERS) {
-      access.set(`the admin token of ${user} works`, !this.deprovisioned.has(user));
+      access.set(`the admin token of ${user} works`, this.isActive(user));
     }
     for (const name of this.laptops.keys()) {
       const isWorking = this.isLaptopWorking(name);

@@ -26,6 +26,7 @@ import { SCIM_STREAM } from './scim/records.js';
 import { viewOfGroup, viewOfPerson } from './scim/views.js';
 import { directoryView } from './shared-view.js';
 import { DIRECTORY_STREAM, userIn } from './state.js';
+import { isUserKilled } from './user-block.js';
 
 const NOT_FOUND = problemFailure(scimProblems.directory_entry_not_found);
 
@@ -43,8 +44,11 @@ export function directoryActor(environment: StreamEnvironment): ActorDefinition 
       get: ({ users, scim }, user) => ({ ...userIn(users, user), groups: scim.groupNamesOf(user) }),
       userNames: ({ users }, page) => users.nameIndex.find(page, clock),
       identityOf,
-      departed: ({ users: { named }, bindings }, { users }, { staleMs }) => ({
+      blocked: ({ users: { named }, bindings, kills }, { users }, { staleMs, storeTimeMs }) => ({
         departed: users.filter((user) => blockingNames(named, bindings.namesOf(user)).length > 0),
+        killed: users.filter((user) =>
+          bindings.namesOf(user).some((name) => isUserKilled(kills, name, storeTimeMs)),
+        ),
         isStale: staleMs !== undefined,
       }),
       isRequired: ({ users }) => users.isRequired,

@@ -114,7 +114,11 @@ function listText(list: readonly string[] = []): string | undefined {
 function tokenFacts(tokens: Received<typeof receipt>['adminTokens']): readonly Fact[] {
   const { held = [], ended = [], remaining = [] } = tokens ?? {};
   const lines = [
-    ...ended.map(({ name }) => `${name}: ended; remove it from the token file`),
+    ...ended.map(({ name, killed }) =>
+      killed
+        ? `${name}: stopped until the user’s kill ends; replace it first if it has leaked`
+        : `${name}: ended; remove it from the token file`,
+    ),
     ...[...held, ...remaining].map(({ name, role, named }) =>
       named
         ? `${name}: valid, with the role ${role}`

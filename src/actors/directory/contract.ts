@@ -114,10 +114,14 @@ export const directory = actor(
   { threadIndex: 2 },
   {
     get: read<string, DirectoryUser>(),
-    /** Those of the users who are deprovisioned. A mere lack of provisioning does not count. */
-    departed: read<
+    /** The given users who are deprovisioned, or killed. Lacking provisioning does not count. */
+    blocked: read<
       { readonly users: readonly string[]; readonly allowsStale?: boolean },
-      { readonly departed: readonly string[]; readonly isStale: boolean }
+      {
+        readonly departed: readonly string[];
+        readonly killed: readonly string[];
+        readonly isStale: boolean;
+      }
     >(),
     userNames: read<PrefixPage, readonly string[]>(),
     deprovision: write<Deprovision, DirectoryUser>({

@@ -76,9 +76,11 @@ export async function receiptOf(
     Promise.all(sources.created.flatMap((list) => names.map((one) => list(ask, one)))),
   ]);
   const created = lists.flat();
+  const adminTokens = await tokensOf(context, names, active);
+  const { held = [], ended = [] } = adminTokens ?? {};
   const body = {
     user,
-    known,
+    known: known || held.length + ended.length > 0,
     active,
     generation,
     groups,
@@ -89,7 +91,7 @@ export async function receiptOf(
         : undefined,
     externalId: binding?.externalId || undefined,
     ended: { sessions, devices, requests, ...(keys > 0 && { keys }) },
-    adminTokens: await tokensOf(context, names, active),
+    adminTokens,
     created:
       created.length > 0
         ? { total: created.length, items: created.slice(0, LISTED_MAX) }

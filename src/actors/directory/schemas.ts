@@ -10,6 +10,7 @@ const adminToken = fields({
   name: name('The token’s name.'),
   role: name('Its role.'),
   named: yesOrNo('False for a bare token, whose holder is unknown: rotate it if the user knew it.'),
+  killed: optional(yesOrNo('True if its holder is only killed, so that it can work again.')),
 });
 
 /** The user's tokens that work, those that ended, and for an inactive user all others that work. */

@@ -1,6 +1,6 @@
 /**
- * Rejects the admin tokens that are named after deprovisioned users. Each request reads the user
- * directory, so a deprovisioning applies at once on every replica. While that read fails, the last
+ * Rejects the admin tokens that are named after deprovisioned or killed users. Each request reads
+ * the user directory, so both apply immediately on every replica. While that read fails, the last
  * known state applies, because operators need their tokens most during an outage.
  */
 import type { AdminToken } from '#http/callers/authorization.js';
@@ -10,6 +10,7 @@ import type { Route, RouteCaller } from '#http/routes/route.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { type Clock, delay } from '#runtime/time/clock.js';
 import { directory } from './contract.js';
+import type { UserBlock } from './user-block.js';
 
 /** Keeps the last known state recent, also for a token that is not in use. */
 const REFRESH_MS = 2_000;
@@ -17,14 +18,14 @@ const REFRESH_MS = 2_000;
 const OUTAGE_WAIT_MS = 100;
 /** It needs no storage, and is how an operator diagnoses a replica that has none. */
 const STATUS_PATH = '/v1/status';
-const ADVICE =
-  'Use another token. To add one, remove this token from the server’s --admin-token-file, and ' +
+const ADD_TOKEN =
+  'To add one, remove this token from the server’s --admin-token-file, and ' +
   'run there: echo "NAME:halo_admin_$(openssl rand -hex 24)" >> FILE';
 
 /** One per HTTP thread. */
 export class TokenHolders {
   /** Undefined until the directory has responded once. */
-  private departed: Set<string> | undefined;
+  private blocked: Map<string, UserBlock['cause']> | undefined;
   private isFailing = false;
   private refreshAtMs = 0;
 
@@ -37,41 +38,53 @@ export class TokenHolders {
   refresh(tokens: readonly AdminToken[]): void {
     const holders = tokens.flatMap(({ holder }) => holder ?? []);
     if (holders.length === 0 || this.clock.monotonicMs() < this.refreshAtMs) return;
-    if (this.departed !== undefined) this.refreshAtMs = this.clock.monotonicMs() + REFRESH_MS;
+    if (this.blocked !== undefined) this.refreshAtMs = this.clock.monotonicMs() + REFRESH_MS;
     this.lookUp(holders).catch(() => undefined);
   }
 
   confirm(caller: RouteCaller, { path }: Pick<Route, 'path'>): Promise<void> | undefined {
     if (caller.kind !== 'admin' || caller.holder === undefined) return undefined;
-    return this.hasLeft(caller.holder, path === STATUS_PATH).then((hasLeft) => {
-      if (!hasLeft) return;
-      throw new HttpProblem(httpProblems.token_holder_deprovisioned, { detail: ADVICE });
+    const { holder } = caller;
+    return this.blockOf(holder, path === STATUS_PATH).then((cause) => {
+      if (cause !== undefined) throw rejection(holder, cause);
     });
   }
 
   /** Rejects only if no state is known yet, and the request is not for the status. */
-  async hasLeft(holder: string, isForStatus = false): Promise<boolean> {
+  async blockOf(holder: string, isForStatus = false): Promise<UserBlock['cause'] | undefined> {
     const lookup = this.lookUp([holder]);
-    if (this.departed === undefined && !isForStatus) await lookup;
+    if (this.blocked === undefined && !isForStatus) await lookup;
     const settled = lookup.catch(() => undefined);
     const isBrief = this.isFailing || isForStatus;
     await (isBrief ? Promise.race([settled, delay(this.clock, OUTAGE_WAIT_MS)]) : settled);
-    return this.departed?.has(holder) === true;
+    return this.blocked?.get(holder);
   }
 
   private async lookUp(users: readonly string[]): Promise<void> {
     try {
-      const { departed, isStale } = await this.ask(directory).departed({
+      const { departed, killed, isStale } = await this.ask(directory).blocked({
         users,
         allowsStale: true,
       });
       this.isFailing = isStale;
-      this.departed ??= new Set();
-      for (const user of users) this.departed.delete(user);
-      for (const user of departed) this.departed.add(user);
+      this.blocked ??= new Map();
+      for (const user of users) this.blocked.delete(user);
+      for (const user of killed) this.blocked.set(user, 'killed');
+      for (const user of departed) this.blocked.set(user, 'deprovisioned');
     } catch (error) {
       this.isFailing = true;
       throw error;
     }
   }
+}
+
+function rejection(holder: string, cause: UserBlock['cause']): HttpProblem {
+  if (cause === 'deprovisioned') {
+    const detail = `Use another token. ${ADD_TOKEN}`;
+    return new HttpProblem(httpProblems.token_holder_deprovisioned, { detail });
+  }
+  const detail =
+    `Another administrator can lift the kill of the user ${holder} with \`halo lift user\`, ` +
+    `and so can a token with another name. ${ADD_TOKEN}`;
+  return new HttpProblem(httpProblems.token_holder_killed, { detail });
 }

@@ -11,6 +11,8 @@ declare module '#http/routes/route.js' {
   }
 }
 
+const NONE_BLOCKED: Record<'departed' | 'killed', readonly string[]> = { departed: [], killed: [] };
+
 /** `names` are all names of the user. Undefined for an active user who holds no token. */
 export async function tokensOf(
   context: Pick<RouteContext, 'ask' | 'adminTokens'>,
@@ -21,12 +23,15 @@ export async function tokensOf(
   const isOwn = ({ holder = '' }: AdminToken): boolean => names.includes(holder);
   if (isActive && !all.some(isOwn)) return undefined;
   const users = all.flatMap(({ holder }) => holder ?? []);
-  const departed =
-    users.length === 0 ? [] : (await context.ask(directory).departed({ users })).departed;
-  const working = all.filter(({ holder = '' }) => !departed.includes(holder));
+  const { departed, killed } =
+    users.length === 0 ? NONE_BLOCKED : await context.ask(directory).blocked({ users });
+  const blocked = new Set([...departed, ...killed]);
+  const working = all.filter(({ holder = '' }) => !blocked.has(holder));
+  const hasLeft = departed.some((user) => names.includes(user));
+  const ended = all.filter((token) => isOwn(token) && !working.includes(token)).map(listed);
   return {
     held: working.filter(isOwn).map(listed),
-    ended: all.filter((token) => isOwn(token) && !working.includes(token)).map(listed),
+    ended: hasLeft ? ended : ended.map((token) => ({ killed: true, ...token })),
     remaining: isActive ? [] : working.filter((token) => !isOwn(token)).map(listed),
   };
 }

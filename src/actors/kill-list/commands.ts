@@ -17,6 +17,7 @@ import {
 } from './ack-status.js';
 import { killChecked, type Target } from './kill-target.js';
 import { KILL_KINDS } from './kinds.js';
+import { ownKillWarning } from './own-kill.js';
 import { type killEntry, killListDocument, killResult, liftResult } from './schemas.js';
 import { fetchMarks, type Marks } from './unmatched-marks.js';
 
@@ -94,7 +95,13 @@ async function killAndWait(
   waitForGateways: WaitForGateways,
 ): Promise<CommandOutput> {
   const { value, place, facts } = await kill(api, request);
+  const ownKill = await ownKillWarning(api, request);
+  if (ownKill !== undefined) output.err(`halo: warning: ${printable(ownKill)}\n`);
   if (request.wait === undefined) return { value, text: factsText(facts) };
+  if (ownKill !== undefined) {
+    const unconfirmed = ['known', 'unconfirmed: repeat the command with another token'] as const;
+    return { value, text: factsText([...facts, unconfirmed]), hasFailed: true };
+  }
   const acks = await waitForGateways(api, place, request.wait, systemClock);
   const marks = await fetchMarks(api, value.entry);
   warnOfGap(marks, output);

@@ -8,6 +8,7 @@ import { isUnknownUser, unknownUserText } from '#cli/api/unknown-user.js';
 import type { Output } from '#cli/program/command.js';
 import { printable } from '#cli/program/console.js';
 import { intendedKind, KILL_KINDS, patternMistake } from './kinds.js';
+import { wouldStopOwnToken } from './own-kill.js';
 
 export interface Target {
   readonly kind: string;
@@ -16,8 +17,8 @@ export interface Target {
 
 /**
  * Runs the kill. A target that looks wrong gets a warning and, on a terminal without `skipPrompt`,
- * needs confirmation. Otherwise the check does not delay the kill. Rejects with `ApiError` if the
- * user declines.
+ * needs confirmation, as does the caller's own user. Otherwise the check does not delay the kill.
+ * Rejects with `ApiError` if the user declines.
  */
 export async function killChecked<Killed>(
   api: Api,
@@ -30,8 +31,12 @@ export async function killChecked<Killed>(
     if (warning !== undefined) err(`halo: ${printable(warning)}\n`);
     return warning !== undefined;
   });
-  if (confirm !== undefined && !skipPrompt && (await isSuspicious)) {
-    if (!(await confirm('Kill it anyway?'))) throw new ApiError('nothing was killed');
+  if (confirm !== undefined && !skipPrompt) {
+    const [isMistaken, isOwn] = await Promise.all([isSuspicious, wouldStopOwnToken(api, target)]);
+    if (isOwn) err('halo: this kill stops your own admin token, which then cannot lift it\n');
+    if ((isMistaken || isOwn) && !(await confirm('Kill it anyway?'))) {
+      throw new ApiError('nothing was killed');
+    }
   }
   const killed = await kill();
   await isSuspicious;

@@ -27,7 +27,7 @@ import {
   scimAuthenticator,
   usageAuthenticator,
 } from '#http/callers/authenticators.js';
-import { AdminTokens } from '#http/callers/authorization.js';
+import { type AdminToken, AdminTokens } from '#http/callers/authorization.js';
 import { GatewayCallers } from '#http/callers/gateway-callers.js';
 import { UserCallers } from '#http/callers/user-callers.js';
 import { ForwardAuth } from '#http/forward-auth/forward-auth.js';
@@ -221,10 +221,15 @@ export class FrontServer {
     this.holders.refresh(adminTokens);
   }
 
+  /** The admin tokens of the token file. */
+  listedTokens(): readonly AdminToken[] {
+    return this.adminTokens.all.filter(({ isInternal }) => !isInternal);
+  }
+
   private async isAdminToken(digest: string): Promise<boolean> {
     const token = this.adminTokens.all.find((one) => one.digest === digest);
     if (token === undefined || (token.role ?? 'admin') !== 'admin') return false;
-    return token.holder === undefined || !(await this.holders.hasLeft(token.holder));
+    return token.holder === undefined || !(await this.holders.blockOf(token.holder));
   }
 
   /** Plain data for the main thread, which renders the metrics of all threads. */
@@ -258,7 +263,7 @@ export class FrontServer {
         ...this.modules,
         ask: services.ask,
         isAdminToken: (digest) => this.isAdminToken(digest),
-        adminTokens: () => this.adminTokens.all.filter(({ isInternal }) => !isInternal),
+        adminTokens: () => this.listedTokens(),
         settings: services.settings,
         reportOf: errorReporter(this.host, services.ask(limiter)),
         killList: () => this.push.killList(),

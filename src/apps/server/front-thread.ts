@@ -119,6 +119,7 @@ const control: FrontControl = {
       readiness: () => readiness,
       settings,
       policyDir: data.options.policyDir,
+      adminTokens: () => server.listedTokens(),
     }),
   stopAccepting: () => server.stopAccepting(),
   drain: (withinMs: number) => server.drain(withinMs),

@@ -312,7 +312,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
 
   /**
    * A token called `name`, for a subclass that calls its own API. Undefined if the file's first
-   * token will do, because no deprovisioning can end it.
+   * token will do, because no deprovisioning or kill can end it.
    */
   protected async internalToken(name: string): Promise<string | undefined> {
     if (this.tokens.loaded.adminTokens[0]?.holder === undefined) return undefined;

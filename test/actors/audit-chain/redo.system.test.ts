@@ -178,3 +178,54 @@ t.test('redo completes although it deprovisions the holder of its own token', as
   matches(t, await redo(), { exitCode: 0, out: /carl: done\ndeprovision root: done/ });
   matches(t, await redo(), { exitCode: 0, out: /Nothing to redo/, err: /using the token boss/ });
 });
+
+t.test('redo completes although it kills the holder of its own token', async (t) => {
+  const installation = newInstallation();
+  const { directory, tokenFile } = installation;
+  const users = ['ann', 'bob', 'cy', 'di', 'ed'];
+  const lineOf = (user: string) => `${user}:${BOSS_TOKEN}-${user}\n`;
+  appendFileSync(tokenFile, users.map(lineOf).join(''));
+  const server = await HaloServer.start(installation, ['--data-dir', join(directory, 'data')]);
+  t.teardown(() => server.stop('SIGKILL'));
+  const codeOf = async (user: string) =>
+    (await server.call('GET', '/api/v1/me', { token: `${BOSS_TOKEN}-${user}` })).json.code;
+  const kill = (id: string, expiresAt?: string) =>
+    ['kill-list.killed', { target: { kind: 'user', id }, expiresAt }] as const;
+  const lift = (id: string) => ['kill-list.lifted', { target: { kind: 'user', id } }] as const;
+  let events = 0;
+  /** Repeats the changes with a token file that has these users' tokens. */
+  const redo = (holders: string[], ...changes: (readonly [string, object])[]) => {
+    const lines = changes.map(([kind, data]) => {
+      events += 1;
+      const ref = `ev_00000000-0000-7000-8000-${String(events).padStart(12, '0')}`;
+      return JSON.stringify({ ref, kind, data: { reason: 'r', ...data } });
+    });
+    const file = join(directory, 'evidence.jsonl');
+    const ownFile = join(directory, 'own-tokens');
+    writeFileSync(file, lines.join('\n'));
+    writeFileSync(ownFile, holders.map(lineOf).join(''), { mode: 0o600 });
+    const to = ['--url', server.url, '--token-file', ownFile];
+    return runInProcess(runHalo, ['audit', 'redo', file, '--accept-lost-changes', ...to]);
+  };
+
+  const last = await redo(['ann'], kill('ann'), kill('x'));
+  matches(t, last, { exitCode: 0, out: /user\/x: done\nkill user\/ann: done/ });
+  t.equal(await codeOf('ann'), 'token_holder_killed');
+  matches(t, await redo(['ann', 'ed'], kill('y')), { out: /y: done/, err: /using the token ed/ });
+
+  const spare = await redo(['bob', 'ed'], kill('bob'), lift('bob'));
+  matches(t, spare, { out: /kill user\/bob: done\nlift user\/bob: done/, err: /the token ed/ });
+  t.equal(await codeOf('bob'), undefined);
+
+  const ended = await redo(['bob'], kill('bob'), lift('bob'));
+  matches(t, ended, { out: /kill user\/bob: done; this token works again/ });
+  const expired = await redo(['cy'], kill('cy', '2020-01-01T00:00:00.000Z'));
+  matches(t, expired, { out: /expired kill of user\/cy: done; this token works again/ });
+  for (const user of ['bob', 'cy']) {
+    await eventually(async () => (await codeOf(user)) === undefined, 30_000, `${user}’s token`);
+  }
+
+  const both = await redo(['di'], ['user.deprovisioned', { user: 'di' }], kill('di'));
+  matches(t, both, { out: /kill user\/di: .*redo with another token\ndeprovision di: done/ });
+  t.equal(await codeOf('di'), 'token_holder_deprovisioned');
+});

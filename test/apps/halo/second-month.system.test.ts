@@ -95,3 +95,17 @@ t.test('a restore and a start outlive their token, and later edits are recorded'
   matches(t, await changeTo('budgets.yaml'), { after: '$777', commit });
   matches(t, await changeTo('admin access: carol'), { after: 'a token with the role auditor' });
 });
+
+t.test('a restore and a start also outlive a kill of their token’s holder', async (t) => {
+  const dan = 'the-token-of-dan-which-has-40-letters000';
+  await setup.stop();
+  setup.edit('halos/secrets/admin-token', (text) => `dan:${dan}\n${text}`);
+  await setup.up();
+  await setup.must('halo', 'backup', 'before-kill');
+  await setup.must('halo', 'kill', 'user', 'dan', '--reason', 'Stolen laptop');
+  await setup.stop();
+  t.match(await setup.must('halo', 'restore', 'before-kill'), /kill user\/dan: done/);
+  rmSync(join(setup.home, 'halos/secrets/gateway-token'));
+  await setup.up();
+  matches(t, await setup.run('halo', 'lift', 'user', 'dan'), { code: 1, err: /holder is killed/ });
+});

@@ -28,6 +28,7 @@ appendFileSync(
   tokenFile,
   `Bob@example.com:${tokenOf('bob')}\nbob:viewer:${tokenOf('other')}\n${tokenOf('nobody')}\n`,
 );
+appendFileSync(tokenFile, `O'Brien:${tokenOf('obrien')}\n`);
 const options = ['--policy-dir', policyDir];
 const [a, b] = await Promise.all([
   site.add(options),
@@ -65,6 +66,47 @@ t.test('a token that is named after a deprovisioned user ends on every replica',
   t.equal((await use(b, 'other')).status, 200, 'a similar name is another name');
   await a.admin('POST', '/api/v1/users/admin/deprovision', REASON);
   t.equal((await use(b, 'nobody')).status, 200, 'an unnamed token has no holder');
+});
+
+t.test('killing one’s own user warns, and needs confirmation only on a terminal', async (t) => {
+  const ownFile = join(directory, 'own-token');
+  writeFileSync(ownFile, tokenOf('obrien'), { mode: 0o600 });
+  const words = ['kill', 'user', "o'brien", '--reason', 'Stolen', '--url', a.url];
+  const killOwn = (...more: string[]) =>
+    runInProcess(runHalo, [...words, '--token-file', ownFile, ...more]);
+  const lift = () => a.admin('DELETE', "/api/v1/kill-list/user/o'brien");
+
+  let prompt = '';
+  const declined = await runHalo([...words, '--token-file', ownFile], {
+    environment: {},
+    out: () => undefined,
+    err: (text) => {
+      prompt += text;
+    },
+    confirm: async () => false,
+  });
+  t.equal(declined, 1);
+  t.match(prompt, /stops your own admin token/);
+  t.equal((await use(b, 'obrien')).status, 200, 'nothing was killed');
+
+  const killed = await killOwn();
+  matches(t, killed, { exitCode: 0, err: /stopped your own admin token.*halo lift user/s });
+  t.notMatch(killed.err, /unknown user/);
+  const ownLift = await b.call('DELETE', "/api/v1/kill-list/user/o'brien", {
+    token: tokenOf('obrien'),
+  });
+  matches(t, ownLift.json, { status: 401, code: 'token_holder_killed', detail: /--admin-token-f/ });
+  const asRoot = (...own: string[]) =>
+    runInProcess(runHalo, [...own, '--url', a.url, '--token-file', tokenFile]);
+  t.match((await asRoot('user', 'show', "o'brien")).out, /O'Brien: stopped until/);
+  t.notMatch((await asRoot('kill', 'list')).out, /matches nothing/);
+  const byRoot = await asRoot('kill', 'user', "o'brien", '--reason', 'Stolen');
+  t.notMatch(byRoot.err, /your own|unknown user/);
+
+  await lift();
+  matches(t, await killOwn('--wait'), { exitCode: 1, out: /killed.*unconfirmed/s });
+  await lift();
+  t.equal((await use(b, 'obrien')).status, 200);
 });
 
 t.test('a user who has only an API key is listed', async (t) => {

@@ -17,7 +17,7 @@ function Reason({ error, hasEnded }: Props): VNode | null {
     const { code, detail } = error.problem;
     return (
       <Notice tone="danger" title="Halos did not accept this token">
-        {code === 'token_holder_deprovisioned' && `${error.message}. ${detail}`}
+        {code?.startsWith('token_holder_') && `${error.message}. ${detail}`}
       </Notice>
     );
   }

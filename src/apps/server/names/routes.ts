@@ -69,11 +69,12 @@ const listUnmatchedKills = defineRoute({
       body: unmatchedKills,
     },
   ],
-  handle: async ({ query: { kind, id } }, { ask, settings }) => {
+  handle: async ({ query: { kind, id } }, context) => {
+    const { ask, settings } = context;
     // Without its policy, a replica would report every team.
     if (settings.isAwaited) return { status: 200, view: { items: [], more: false } };
     const only = kind === undefined || id === undefined ? undefined : { kind, id };
-    const found = await findUnmatchedKills(ask, await knownNames(ask), UNMATCHED_MAX + 1, only);
+    const found = await findUnmatchedKills(context, await knownNames(ask), UNMATCHED_MAX + 1, only);
     const view = { items: found.slice(0, UNMATCHED_MAX), more: found.length > UNMATCHED_MAX };
     return { status: 200, view };
   },

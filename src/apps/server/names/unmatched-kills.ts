@@ -9,6 +9,7 @@ import { type KillTarget, killList } from '#actors/kill-list/contract.js';
 import { intendedKind, patternMistake } from '#actors/kill-list/kinds.js';
 import { releases, type TrialKind } from '#actors/releases/contract.js';
 import { sessions } from '#actors/sessions/contract.js';
+import type { RouteContext } from '#http/routes/route.js';
 import { nounOf } from '#policy/names/name-check.js';
 import { isNameKind } from '#policy/names/references.js';
 import { SimilarNames } from '#policy/names/similar-names.js';
@@ -30,12 +31,14 @@ const LOOKUPS_MAX = 300;
 
 /** Newest first, at most `limit`. With `only`, examines just that kill. */
 export async function findUnmatchedKills(
-  ask: Ask,
+  { ask, adminTokens }: Pick<RouteContext, 'ask' | 'adminTokens'>,
   known: KnownNames,
   limit: number,
   only?: KillTarget,
 ): Promise<UnmatchedKill[]> {
+  const holders = new Set(adminTokens().map(({ holder }) => holder));
   const entries = (await ask(killList).list()).entries
+    .filter(({ kind, id }) => kind !== 'user' || !holders.has(id))
     .filter(({ kind, id }) => only === undefined || (kind === only.kind && id === only.id))
     .sort((one, other) => other.atMs - one.atMs);
   const search = new Search(ask, known);

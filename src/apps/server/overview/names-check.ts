@@ -17,15 +17,13 @@ const NAMED_MAX = 10;
 /** Subjects examined per budget. `teams.yaml` has at most this many teams. */
 const SUBJECTS_MAX = 1_000;
 
-export async function checkNames({
-  ask,
-  settings,
-}: OverviewContext): Promise<{ problems: Problem[] }> {
+export async function checkNames(context: OverviewContext): Promise<{ problems: Problem[] }> {
+  const { ask, settings } = context;
   // Without its policy, a replica would report every team.
   if (settings.isAwaited) return { problems: [] };
   const known = await knownNames(ask);
   const found = [
-    await unmatchedKills(ask, known),
+    await unmatchedKills(context, known),
     await unmatchedLimits(ask, known),
     unmatchedReferences(known),
   ];
@@ -55,8 +53,8 @@ function problemOf(source: string, { kind, name }: Named, { suggestion }: NameRe
 }
 
 /** A kill may be made in advance on purpose, so only an evident mistake raises an alert. */
-async function unmatchedKills(ask: Ask, known: KnownNames): Promise<Problem[]> {
-  const found = await findUnmatchedKills(ask, known, NAMED_MAX + 1);
+async function unmatchedKills(context: OverviewContext, known: KnownNames): Promise<Problem[]> {
+  const found = await findUnmatchedKills(context, known, NAMED_MAX + 1);
   return found.map(({ kind, id, title, detail, isMistake }) => ({
     code: 'name_unmatched',
     severity: 'warning',

@@ -1,6 +1,6 @@
 /** Real servers: two replicas with one identity provider, and one in dev mode without any. */
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { appendFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import t from 'tap';
@@ -172,6 +172,8 @@ t.test('a stopped database signs no user out', async (t) => {
 
 t.test('sign-in links', async (t) => {
   const installation = newInstallation();
+  const holderToken = `halo_admin_${'2'.repeat(48)}`;
+  appendFileSync(installation.tokenFile, `holder:${holderToken}\n`);
   const policy = t.testdir({ 'roles.yaml': 'admin: {groups: [admins]}\n' });
   const data = ['--data-dir', join(installation.directory, 'data')];
   const server = await HaloServer.start(installation, data, ['--dev', '--policy-dir', policy]);
@@ -240,6 +242,10 @@ t.test('sign-in links', async (t) => {
       if (end) t.equal((await server.admin(end[0], end[1], { reason: 'a test' })).status, 200);
       t.equal(await use(json.url), end ? 400 : 303, user);
     }
+    const byHolder = { token: holderToken, body: { user: 'accomplice' } };
+    const { url } = (await server.call('POST', '/api/v1/login-links', byHolder)).json;
+    await server.admin('PUT', '/api/v1/kill-list/user/holder', { reason: 'a test' });
+    t.equal(await use(url), 400, 'the admin token of a killed user');
     const pending = await byToken('accomplice');
     writeFileSync(installation.tokenFile, `root:halo_admin_${'1'.repeat(48)}\n`);
     await eventually(async () => (await server.admin('GET', '/v1/status')).status === 401, 10_000);

@@ -3,6 +3,7 @@
 import type { VNode } from 'preact';
 import { path, splitId, withQuery } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
+import { useSession } from '../../api/session.js';
 import type {
   AuditRecord,
   KillEntry,
@@ -33,7 +34,7 @@ export interface KillList {
 export const SUGGESTIONS = 'kill-targets';
 
 export const EFFECTS: Readonly<Record<string, string>> = {
-  user: 'Halos rejects all of this user’s devices and sessions.',
+  user: 'Halos rejects all of this user’s devices, sessions and named admin tokens.',
   device: 'Halos rejects this device’s credential.',
   team: 'Gateways block the team’s members and their agents, also if another team pays for them.',
   'mcp-server': 'Gateways block every call to this MCP server.',
@@ -152,6 +153,17 @@ export function isUnknown(checked: CheckedName | undefined, isKnown: boolean | u
   return checked?.status === 'unknown' || (checked?.status !== 'known' && isKnown === false);
 }
 
+function OwnUserWarning({ user }: { readonly user: string }): VNode | null {
+  const ownName = useSession().me.data?.name;
+  if (ownName?.toLowerCase() !== user.toLowerCase()) return null;
+  return (
+    <Notice tone="warning" title="This is your own name">
+      The kill stops your sessions and the admin tokens that are named after you. Lifting it takes
+      another administrator, or a token with another name.
+    </Notice>
+  );
+}
+
 /** Describes the target, warns if Halos has never seen it, and suggests names. */
 export function KillPreview({ kind, id: typed }: Target): VNode {
   const id = useDebounced(typed);
@@ -193,6 +205,7 @@ export function KillPreview({ kind, id: typed }: Target): VNode {
             ` ${counted(connected, 'gateway is', 'gateways are')} connected.`}
         </Notice>
       )}
+      {kind === 'user' && <OwnUserWarning user={id} />}
       {isUser && (
         <Notice tone={kind === '' ? 'info' : 'warning'} title={`${id} is a user`}>
           To stop this user, the kind must be User.

@@ -1,10 +1,15 @@
-/** Lets a redo complete although the holder of its admin token has left. */
+/** Lets a redo complete although the holder of its admin token is deprovisioned or killed. */
 import { receipt } from '#actors/directory/schemas.js';
+import { killListDocument } from '#actors/kill-list/schemas.js';
 import { Api, ApiError } from '#cli/api/api.js';
 import { readAs } from '#cli/api/read-response.js';
 import { readText } from '#cli/files/private-file.js';
 import { parseTokens } from '#runtime/text/secret-lines.js';
+import { systemClock } from '#runtime/time/clock.js';
 import { isRepeat, type Redo } from '#storage/writes/redo.js';
+import { blocksUser, withOneBlock } from './holder-last.js';
+
+const HOLDER_BLOCKED = ['token_holder_deprovisioned', 'token_holder_killed'];
 
 /** `api`, or if its token has ended, one with another token from the same file. */
 export async function workingApi(api: Api): Promise<Api> {
@@ -13,7 +18,7 @@ export async function workingApi(api: Api): Promise<Api> {
     return api;
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
-    if (error.problem.code !== 'token_holder_deprovisioned') return api;
+    if (!HOLDER_BLOCKED.includes(error.problem.code ?? '')) return api;
     const spare = await withSpareToken(api);
     if (spare === undefined) throw error;
     return spare;
@@ -38,25 +43,25 @@ async function withSpareToken(api: Api, redos: readonly Redo[] = []): Promise<Ap
   return undefined;
 }
 
-/** Moves the deprovisioning of the token's own holder to the end, because it ends the token. */
+/** Moves a deprovisioning or kill of the token's own holder to the end: it stops the token. */
 export async function withHolderLast(
   redos: readonly Redo[],
   api: Api,
 ): Promise<{ readonly redos: readonly Redo[]; readonly api: Api }> {
-  const ofUsers = redos.filter((redo) => isRepeat(redo) && redo.target.startsWith('user/'));
+  const ofUsers = redos.filter(isRepeat).filter(({ target }) => target.startsWith('user/'));
   if (ofUsers.length === 0) return { redos, api };
   const targets = await holderTargets(api);
   const own = ofUsers.filter(({ target }) => targets.includes(target));
-  const deprovisioning = own.findLast(({ grants }) => !grants);
-  if (deprovisioning === undefined) return { redos, api };
-  const others = redos.filter((redo) => !own.includes(redo));
-  if (deprovisioning === own.at(-1)) return { redos: [...others, deprovisioning], api };
-  // The holder was reinstated since, which the ended token could not repeat.
+  const block = own.find(blocksUser);
+  if (block === undefined) return { redos, api };
+  const others = redos.filter((redo) => !isRepeat(redo) || !own.includes(redo));
+  if (block === own.at(-1) && !block.grants) return { redos: [...others, ...own], api };
+  // More follows the block, such as a lift, which the stopped token could not repeat.
   const spare = await withSpareToken(api, ofUsers);
   if (spare !== undefined) return { redos, api: spare };
-  const { target, what } = deprovisioning;
-  const advice = 'would end this token before its holder is reinstated: redo with another token';
-  return { redos: [...others, { target, what, advice, needsAcceptance: true }], api };
+  const { asOf } = readAs(killListDocument, await api.get('/api/v1/kill-list'));
+  const clockAheadMs = Date.parse(asOf) - systemClock.wallMs();
+  return { redos: [...others, ...withOneBlock(own, clockAheadMs)], api };
 }
 
 export async function tokenName(api: Api): Promise<string> {

@@ -50,7 +50,9 @@ export async function runRedo(
   const safe = await withHolderLast([...rotation, ...redos], api);
   if (safe.api !== given) {
     const name = printable(await tokenName(safe.api));
-    output.err(`halo: using the token ${name}: the first token’s holder was deprovisioned\n`);
+    output.err(
+      `halo: using the token ${name}: the first token’s holder was deprovisioned or killed\n`,
+    );
   }
   for (const redo of safe.redos) {
     const outcome = await redoOne(redo, isDry ? undefined : safe.api);

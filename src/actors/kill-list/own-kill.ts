@@ -1,0 +1,35 @@
+/** Detects that `halo kill` stops the admin token that it runs with. */
+
+import { type Api, ApiError } from '#cli/api/api.js';
+import type { KillTarget } from './contract.js';
+
+interface Receipt {
+  readonly adminTokens?: { readonly held: readonly { readonly name: string }[] };
+}
+
+/** Before the kill. False after an API error, which must not prevent the kill. */
+export async function wouldStopOwnToken(api: Api, { kind, id }: KillTarget): Promise<boolean> {
+  if (kind !== 'user') return false;
+  try {
+    const { adminTokens } = (await api.get(`/api/v1/users/${encodeURIComponent(id)}`)) as Receipt;
+    if (!adminTokens?.held.length) return false;
+    const me = (await api.get('/api/v1/me')) as { readonly name: string };
+    return adminTokens.held.some(({ name }) => name === me.name);
+  } catch (error) {
+    if (error instanceof ApiError) return false;
+    throw error;
+  }
+}
+
+/** After the kill: if the server now rejects the token, a warning with its advice. */
+export async function ownKillWarning(api: Api, { kind }: KillTarget): Promise<string | undefined> {
+  if (kind !== 'user') return undefined;
+  try {
+    await api.get('/api/v1/me');
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    if (error.problem.code !== 'token_holder_killed') return undefined;
+    return `this kill has stopped your own admin token. ${error.message}`;
+  }
+}

@@ -1,0 +1,53 @@
+/** Orders a redo that has only one admin token, and must kill or deprovision its holder. Pure. */
+import type { Redo, Repeat } from '#storage/writes/redo.js';
+
+/** Allows for the request's duration, because a kill that has already expired is rejected. */
+const BRIEF_KILL_MS = 5_000;
+
+/** An expired kill counts as a grant, but it is repeated as a kill and a lift. */
+export function blocksUser({ grants, calls }: Repeat): boolean {
+  return !grants || calls.some(({ method }) => method === 'put');
+}
+
+function concernsKill({ calls }: Repeat): boolean {
+  return calls.some(({ path }) => path.startsWith('/api/v1/kill-list/'));
+}
+
+/**
+ * Replaces the holder's changes, in their order, with what one token can do. The token stops at the
+ * first block, so only one is repeated: the one that still applies, or else one that has ended.
+ * `clockAheadMs` is how far the storage clock is ahead of this machine's.
+ */
+export function withOneBlock(own: readonly Repeat[], clockAheadMs: number): Redo[] {
+  const before = own.slice(0, own.findIndex(blocksUser));
+  const ofKills = own.filter(concernsKill);
+  const ofStatus = own.filter((redo) => !concernsKill(redo));
+  const deprovisioning = ofStatus.findLast(blocksUser);
+  const kill = ofKills.findLast(blocksUser);
+  const isKilled = kill !== undefined && kill === ofKills.at(-1) && !kill.grants;
+  if (deprovisioning !== undefined && deprovisioning === ofStatus.at(-1)) {
+    return [...before, ...(isKilled ? [omitted(kill)] : []), deprovisioning];
+  }
+  const last = kill === undefined ? [] : [isKilled ? kill : briefly(kill, clockAheadMs)];
+  return [...before, ...(deprovisioning ? [omitted(deprovisioning)] : []), ...last];
+}
+
+function omitted({ target, what }: Repeat): Redo {
+  const advice = 'would stop this token before the redo is complete: redo with another token';
+  return { target, what, advice, needsAcceptance: true };
+}
+
+/** An ended kill still voids mandates. This one expires, so no lift is needed. */
+function briefly(kill: Repeat, clockAheadMs: number): Repeat {
+  const calls = kill.calls
+    .filter(({ method }) => method === 'put')
+    .map((call) => ({
+      ...call,
+      body: (nowMs: number) => ({
+        ...(typeof call.body === 'function' ? call.body(nowMs) : call.body),
+        expiresAt: new Date(nowMs + clockAheadMs + BRIEF_KILL_MS).toISOString(),
+      }),
+    }));
+  const advice = `done; this token works again in ${BRIEF_KILL_MS / 1000} s, when the kill expires`;
+  return { ...kill, calls, advice };
+}
