@@ -1,0 +1,59 @@
+/** The samples that one run of the server stores, in this order. */
+import type { Sample } from '../site.js';
+import { auditLog, leases } from './audit-log.js';
+import {
+  approvals,
+  callApprovals,
+  confirmations,
+  hooks,
+  mandates,
+  toolCalls,
+  trials,
+} from './decisions.js';
+import { experiments, pendingDeliveries, requests } from './deliveries.js';
+import {
+  catalog,
+  devices,
+  enrollmentTokens,
+  gatewaySettings,
+  gateways,
+  idempotencyKeys,
+  kills,
+  posture,
+} from './devices.js';
+import { agentTokens, apiKeys, connections, directory, sessions } from './identity.js';
+import { shadowTraffic } from './shadow.js';
+import { budgets, calls, repositories, seats } from './spend.js';
+
+export const SAMPLES: readonly Sample[] = [
+  directory,
+  sessions,
+  calls,
+  devices,
+  enrollmentTokens,
+  idempotencyKeys,
+  posture,
+  gateways,
+  catalog,
+  gatewaySettings,
+  agentTokens,
+  apiKeys,
+  connections,
+  approvals,
+  callApprovals,
+  toolCalls,
+  mandates,
+  hooks,
+  confirmations,
+  trials,
+  budgets,
+  repositories,
+  seats,
+  shadowTraffic,
+  requests,
+  experiments,
+  kills,
+  auditLog,
+  pendingDeliveries,
+  leases,
+];

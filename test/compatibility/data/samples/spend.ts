@@ -1,0 +1,146 @@
+/** Budgets, call records and the usage of subscription seats. */
+import { existsSync } from 'node:fs';
+import { activityFolder } from '#actors/calls/block-summary.js';
+import { NumberedIds } from '#runtime/numbered-id.js';
+import { systemRandom } from '#runtime/random.js';
+import {
+  RELEASE_0_1,
+  RELEASE_1_0,
+  RELEASE_1_1,
+  RELEASE_1_3,
+} from '#test/apps/server/fixtures/released-build.js';
+import { matches } from '#test/fixtures/match.js';
+import { apiRequest, logExport } from '#test/fixtures/otlp-export.js';
+import { eventually } from '#test/fixtures/programs/halo-server.js';
+import { type Sample, WHY, WITHIN_MS } from '../site.js';
+
+/** Enough records for the file backend to move the older ones into a block. */
+const CALL_BATCHES = 11;
+const CALLS_PER_BATCH = 500;
+
+const ids = new NumberedIds(systemRandom);
+
+export const budgets: Sample = {
+  name: 'budgets',
+  since: RELEASE_0_1,
+  async store(site) {
+    const token = await site.gateway('budgets');
+    const charge = { budget: 'spend', subject: 'ann' };
+    const at = new Date().toISOString();
+    const report = (batchId: string, record: object) =>
+      site.must('POST', '/usage', { batchId, records: [{ ...charge, at, ...record }] }, token);
+    const [open, settled, batch] = [1, 2, 3].map(() => ids.next(Date.now())) as [
+      string,
+      string,
+      string,
+    ];
+    for (const id of [open, settled]) {
+      await site.must(
+        'POST',
+        '/holds',
+        { id, items: [{ ...charge, amount: 100 }], ttlSeconds: 3600 },
+        token,
+      );
+    }
+    await site.must('POST', '/holds', {
+      id: 'of-an-admin',
+      items: [{ ...charge, amount: 7 }],
+      ttlSeconds: 3600,
+    });
+    await report(batch, { amount: 30, hold: settled });
+    await site.must('PUT', '/budgets/spend/limits/ann', { limit: 500, ...WHY });
+    site.watched.push('/budgets/spend', '/budgets/spend/history');
+    return async (t) => {
+      await report(batch, { amount: 30, hold: settled });
+      await report(ids.next(Date.now()), { amount: 20, hold: open });
+      matches(t, await site.must('POST', '/budgets/spend/check', { subject: 'ann' }), {
+        limit: 500,
+        remaining: 500 - 30 - 20 - 7,
+      });
+    };
+  },
+};
+
+export const calls: Sample = {
+  name: 'call records',
+  since: RELEASE_1_0,
+  async store(site) {
+    const token = await site.gateway('calls');
+    const prompt = site.release.isAtLeast(RELEASE_1_1) && { promptId: 'first' };
+    const call = {
+      at: new Date().toISOString(),
+      kind: 'model',
+      outcome: 'ok',
+      user: 'oz',
+      model: 'mini',
+      session: 'chat',
+      microusd: 2,
+      ...prompt,
+    };
+    const batches = Array.from({ length: CALL_BATCHES }, (_, batch) => ({
+      batchId: ids.next(Date.now()),
+      records: Array.from({ length: CALLS_PER_BATCH }, (_, at) => ({
+        requestId: `req-${batch}-${at}`,
+        ...call,
+      })),
+    }));
+    for (const batch of batches) await site.must('POST', '/calls', batch, token);
+    if (site.database === undefined && site.release.isAtLeast(RELEASE_1_1)) {
+      await eventually(() => existsSync(activityFolder(site.dataDir)), WITHIN_MS, 'a block');
+    }
+    site.watched.push('/calls?requestId=req-0-0');
+    return async (t) => {
+      await site.must('POST', '/calls', batches[0], token);
+      const count = CALL_BATCHES * CALLS_PER_BATCH;
+      matches(t, (await site.must('GET', '/spend?user=oz')).total, {
+        calls: count,
+        microusd: 2 * count,
+      });
+      t.equal((await site.must('GET', '/calls?requestId=req-0-0')).items.length, 1);
+    };
+  },
+};
+
+export const repositories: Sample = {
+  name: 'the repositories of sessions',
+  since: RELEASE_1_1,
+  async store(site) {
+    const { credential } = await site.server.enroll('pat');
+    const origin = { session: 'shopping', repository: 'github.com/acme/shop' };
+    await site.must('POST', '/hooks/prompts', { agent: 'codex', ...origin }, credential);
+    const token = await site.gateway('repositories');
+    return async (t) => {
+      const record = {
+        requestId: 'req-pat',
+        at: new Date().toISOString(),
+        kind: 'model',
+        outcome: 'ok',
+        user: 'pat',
+        session: origin.session,
+        client: 'codex/1.0.0',
+      };
+      await site.must(
+        'POST',
+        '/calls',
+        { batchId: ids.next(Date.now()), hasOrigins: true, records: [record] },
+        token,
+      );
+      matches(t, (await site.must('GET', '/calls?user=pat')).items, [origin]);
+    };
+  },
+};
+
+export const seats: Sample = {
+  name: 'seat usage',
+  since: RELEASE_1_3,
+  async store(site) {
+    const { credential } = await site.server.enroll('quinn');
+    const { token } = await site.must('GET', '/seat-usage/token', undefined, credential);
+    const first = apiRequest('first');
+    await site.must('POST', '/otlp/v1/logs', logExport(first), token);
+    return async (t) => {
+      await site.must('POST', '/otlp/v1/logs', logExport(first, apiRequest('second')), token);
+      t.equal((await site.must('GET', '/seat-usage')).total.calls, 2);
+    };
+  },
+};

@@ -1,0 +1,17 @@
+/** Checks the compatibility promise of docs/operations/upgrade.md against one release. */
+import type { Test } from 'tap';
+import { RELEASE_1_0 } from '../apps/server/fixtures/released-build.js';
+import { checkStoredData } from './data/check.js';
+import { checkCommands, checkRoutes, checkSdk } from './interfaces/check.js';
+import { Release } from './release.js';
+import { checkSetup } from './setup.js';
+
+export async function checkPromise(t: Test, server: string, commit: string): Promise<void> {
+  const release = await Release.open(t, server, commit);
+  await t.test('its routes, fields and error codes exist', (t) => checkRoutes(t, release));
+  await t.test('its commands and flags exist', (t) => checkCommands(t, release));
+  await t.test('its SDK’s exports and types exist', (t) => checkSdk(t, release));
+  await t.test('its stored data opens whole', (t) => checkStoredData(t, release));
+  if (!release.isAtLeast(RELEASE_1_0)) return;
+  await t.test('its setup keeps working', (t) => checkSetup(t, release));
+}

@@ -1,0 +1,86 @@
+/** A release under test: its programs, its place in the history, and its unbundled modules. */
+import { execFile, spawnSync } from 'node:child_process';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { promisify } from 'node:util';
+import { build } from 'esbuild';
+import type { Test } from 'tap';
+import { extractSources } from '../apps/server/fixtures/released-build.js';
+
+const run = promisify(execFile);
+
+const COMPILER = 'node_modules/typescript-native/bin/tsc';
+/** Emits the SDK's declarations as the package has them. */
+const SDK_PROJECT = {
+  extends: './tsconfig.json',
+  compilerOptions: {
+    noCheck: true,
+    declaration: true,
+    emitDeclarationOnly: true,
+    stripInternal: true,
+  },
+  include: ['src/client/gateway.ts'],
+};
+
+/** The compiler defines it for `import name = require(…)`, but esbuild does not. */
+const DEFINE_REQUIRE = `import { createRequire as requireFrom } from 'node:module';
+const require = requireFrom(import.meta.url);`;
+
+export class Release {
+  private constructor(
+    readonly commit: string,
+    /** The folder of the release's bundled programs. */
+    private readonly programs: string,
+    /** The folder of the compiled sources. */
+    readonly compiled: string,
+  ) {}
+
+  /** Takes the arguments that `testWithRelease` passes. The compiled sources end with `t`. */
+  static async open(t: Test, server: string, commit: string): Promise<Release> {
+    // Inside the checkout, so that the modules find its packages.
+    const folder = mkdtempSync(resolve('dist/releases/sources-'));
+    t.teardown(() => rmSync(folder, { recursive: true, force: true }));
+    await extractSources(commit, folder);
+    const project = join(folder, 'tsconfig.sdk.json');
+    writeFileSync(project, JSON.stringify(SDK_PROJECT));
+    const compiled = join(folder, 'dist/src');
+    await Promise.all([
+      run(process.execPath, [COMPILER, '--project', project]),
+      build({
+        absWorkingDir: folder,
+        entryPoints: ['src/**/*.ts'],
+        outbase: 'src',
+        outdir: compiled,
+        format: 'esm',
+        banner: { js: DEFINE_REQUIRE },
+        target: 'node20',
+        logLevel: 'error',
+      }),
+    ]);
+    return new Release(commit, dirname(server), compiled);
+  }
+
+  /** Whether this is the release `commit` or a later one. */
+  isAtLeast(commit: string): boolean {
+    return spawnSync('git', ['merge-base', '--is-ancestor', commit, this.commit]).status === 0;
+  }
+
+  program(name: string): string {
+    return join(this.programs, `${name}.js`);
+  }
+
+  hasProgram(name: string): boolean {
+    return existsSync(this.program(name));
+  }
+
+  /** Finds an export by its name, because files move. Undefined if the release lacks it. */
+  async exported<Value>(name: string): Promise<Value | undefined> {
+    const declaration = `^export (const|async function|function) ${name}[ :(]`;
+    const search = ['grep', '--files-with-matches', '-E', declaration, this.commit, '--', 'src'];
+    const { stdout } = spawnSync('git', search, { encoding: 'utf8' });
+    const [, module] = /:src\/(.*)\.ts\n/.exec(stdout) ?? [];
+    if (module === undefined) return undefined;
+    return (await import(pathToFileURL(join(this.compiled, `${module}.js`)).href))[name];
+  }
+}
