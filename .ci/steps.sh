@@ -11,8 +11,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 source .ci/programs.sh
-# Whether the caller is a CI system. The tests always run as in CI, because their programs are installed.
-caller_is_ci=${CI:-}
+# The tests always run as in CI, because their programs are installed.
 export CI=true DEBIAN_FRONTEND=noninteractive npm_config_update_notifier=false
 exec </dev/null
 
@@ -27,8 +26,6 @@ mkdir -p "$tools/bin"
 touch "$logs/failures"
 PATH="$tools/bin:$PATH:/usr/sbin"
 export logs tools
-# The exit code of a step that lacks something from outside the repository. In CI, it fails.
-export CANNOT_RUN=77
 
 names=()
 declare -A limits commands runs_tests
@@ -78,8 +75,6 @@ run_step() {
   fi
   if [ "$status" -eq 0 ]; then
     passed=$((passed + 1))
-  elif [ "$status" -eq "$CANNOT_RUN" ] && [ -z "$caller_is_ci" ]; then
-    outcome=skipped
   else
     failed=$((failed + 1))
     outcome="FAILED with status $status"

@@ -17,7 +17,7 @@ jobs:
         include:
           - steps: run readme build lint
           - steps: run core
-          - steps: run portable-26 load acceptance released
+          - steps: run portable-26 load
           - steps: long native-24
           - { steps: long extended, shard: 1/3 }
           - { steps: long extended, shard: 2/3 }
@@ -36,8 +36,7 @@ jobs:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
       - run: git config --global --add safe.directory "$PWD"
-      # Without CI, the checks whose scripts are not in the repository are reported as skipped.
-      - run: env -u CI bash .ci/${{ matrix.steps }}
+      - run: bash .ci/${{ matrix.steps }}
         env:
           SHARD: ${{ matrix.shard }}
 

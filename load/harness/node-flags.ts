@@ -13,8 +13,3 @@ export function generatorFlags(major = MAJOR): string[] {
   // Node does not document this V8 flag, and would refuse to start if a later V8 removed it.
   return major === NODE_20 ? ['--min-semi-space-size=32', ...documented] : documented;
 }
-
-/** Enables the global `WebSocket`, which later versions have by default. */
-export function webSocketFlags(major = MAJOR): string[] {
-  return major === NODE_20 ? ['--experimental-websocket'] : [];
-}

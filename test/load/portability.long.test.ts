@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import t from 'tap';
-import { generatorFlags, webSocketFlags } from '#load/harness/node-flags.js';
+import { generatorFlags } from '#load/harness/node-flags.js';
 import { withDefaultProfile } from '#load/harness/options.js';
 import { chooseBareBaselines, ON_NODE_HTTP, ON_UWS } from '#load/servers/bare-baselines.js';
 import { startDatabasesIfAvailable } from '#load/servers/databases.js';
@@ -41,9 +41,7 @@ t.test('without PostgreSQL, a file backend run continues with a note', async (t)
 t.test('after Node 20, processes get only flags that Node documents', async (t) => {
   for (const major of [22, 24, 26]) {
     t.strictSame(generatorFlags(major), generatorFlags(20).slice(1));
-    t.strictSame(webSocketFlags(major), []);
   }
-  t.strictSame(webSocketFlags(20), ['--experimental-websocket']);
   for (const flag of generatorFlags(22)) t.ok(process.allowedNodeEnvironmentFlags.has(flag), flag);
 });
 
