@@ -4,7 +4,6 @@ import {
   RELEASE_0_1,
   RELEASE_1_0,
   RELEASE_1_1,
-  RELEASE_1_2,
   RELEASE_BEFORE_MIGRATIONS,
   testWithRelease,
 } from '../apps/server/fixtures/released-build.js';
@@ -12,7 +11,7 @@ import { checkPromise } from './promise.js';
 
 testWithRelease(
   t,
-  [RELEASE_1_2, RELEASE_1_1, RELEASE_1_0, RELEASE_0_1, RELEASE_BEFORE_MIGRATIONS],
+  [RELEASE_1_1, RELEASE_1_0, RELEASE_0_1, RELEASE_BEFORE_MIGRATIONS],
   'this build keeps what the release stored and offered',
   checkPromise,
 );

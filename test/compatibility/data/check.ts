@@ -21,6 +21,7 @@ import {
 const SEARCH_INDEX = 'An index of long audit logs, which a server rebuilds from their records.';
 /** The kinds that have no sample, each with the reason. */
 const UNSAMPLED: Readonly<Record<string, string>> = {
+  'documents audit-archive-index': SEARCH_INDEX,
   'documents release-kill': 'The job exists only for the moment between a rollback and its kills.',
   'documents retention': 'The free disk space is first stored after an hour.',
   'table halo_audit_blocks': SEARCH_INDEX,

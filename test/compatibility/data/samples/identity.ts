@@ -109,7 +109,7 @@ export const apiKeys: Sample = {
   async store(site) {
     const create = (name: string) =>
       site.must('POST', '/api-keys', {
-        user: 'jo',
+        user: 'ann',
         name,
         audiences: ['halo:gateway'],
         postureExempt: true,
