@@ -24,8 +24,11 @@ export interface Report {
 
 export const plainReport: Report = {
   start: () => textOf([HEADING]),
-  // The stderr of a failed job is printed with its failure.
-  job: (result) => textOf(fileLines(result)) + (hasPassed(result) ? result.stderr : ''),
+  job: (result) => {
+    // Libraries repeat their warnings. The stderr of a failed job is printed with its failure.
+    const warnings = hasPassed(result) ? new Set(linesOf(result.stderr)) : [];
+    return textOf([...fileLines(result), ...warnings]);
+  },
   end: (run) => {
     const failed = run.results.filter((result) => !hasPassed(result));
     return textOf([...failed.flatMap(failureLines), '', ...totals(run)]);
