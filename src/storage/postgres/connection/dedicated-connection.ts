@@ -84,7 +84,8 @@ export class DedicatedConnection {
 
   /** Lets the process exit, until the next query. */
   unref(): void {
-    this.socket.unref();
+    // A closed socket would keep a listener for each call, and an outage has two pings a second.
+    if (!this.socket.destroyed) this.socket.unref();
   }
 
   /** Closes the socket immediately. Idempotent. */
