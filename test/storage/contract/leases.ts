@@ -9,25 +9,16 @@ import type { ContractBackend } from '../contract.js';
 import { BRIEF_MS, body, codeOf, LIFE_MS, outlive, pass, unkeyed, View } from './view.js';
 
 const LONG_MS = 60_000;
-const ATTEMPTS_MAX = 20;
 
-/** Retries after a timeout, as an elector does, so that a busy machine does not fail the test. */
 async function claim(
   leases: LeaseStore,
   holder: string,
   ttlMs = LONG_MS,
   lease = 'l',
 ): Promise<ClaimedLease> {
-  for (let attempt = 1; ; attempt += 1) {
-    try {
-      const [answer] = await leases.claim([{ lease, holder }], ttlMs);
-      if (answer === undefined) throw new Error('a claim was not answered');
-      return answer;
-    } catch (error) {
-      const { code } = error as { code?: string };
-      if (code !== 'store_unavailable' || attempt === ATTEMPTS_MAX) throw error;
-    }
-  }
+  const [answer] = await leases.claim([{ lease, holder }], ttlMs);
+  if (answer === undefined) throw new Error('a claim was not answered');
+  return answer;
 }
 
 export function registerLeases(backend: ContractBackend): void {
