@@ -104,6 +104,34 @@ t.test('a slow hold still counts after the next server has been tried', async (t
   t.equal(client.counts.waiting, 0);
 });
 
+/** Leaves an admission's first attempt open, and lets the second and last one meet an overload. */
+async function startWithFailedRetries(t: Test) {
+  const { client, pass, request } = await start(t, 1);
+  const admitting = client.admit(REQUEST, LAST);
+  const first = await request(1);
+  pass(3_000);
+  (await request(2)).respond(503, { code: 'overloaded' });
+  // A round trip that starts later gives the client time to read that response.
+  const holding = client.hold(ITEMS);
+  (await request(3)).respond(200, { allowed: true });
+  await holding;
+  return { client, pass, admitting, first };
+}
+
+t.test('a slow admission still counts after all further attempts have failed', async (t) => {
+  const { client, admitting, first } = await startWithFailedRetries(t);
+  first.respond(200, ADMITTED);
+  matches(t, await admitting, { admitted: true });
+  t.equal(client.counts.waiting, 0, 'nothing is released');
+});
+
+t.test('an admission that outlasts its failed retries ends at the deadline', async (t) => {
+  const { client, pass, admitting } = await startWithFailedRetries(t);
+  pass(3_000);
+  matches(t, await admitting, { code: 'unavailable', retryable: true });
+  t.equal(client.counts.waiting, 1, 'its hold is released');
+});
+
 t.test('a denial releases what an attempt that is still running may hold', async (t) => {
   const { client, pass, request } = await start(t, 2);
   const admitting = client.admit(REQUEST, LAST);

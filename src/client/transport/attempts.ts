@@ -14,7 +14,7 @@ export interface AttemptPlan<Result> {
   isFinal(result: Result): boolean;
   /** How long a server has before the next one is tried too; undefined for the last. */
   turnMs(count: number): number | undefined;
-  /** The pause before another attempt, or undefined to give up. */
+  /** The pause before another attempt, or undefined to start no more. */
   pauseMs(failure: Result, count: number): number | undefined;
 }
 
@@ -34,6 +34,8 @@ export function attemptServers<Result>(
     let running = 0;
     let isDone = false;
     let next: Timer | undefined;
+    /** Set when no further attempt follows. An earlier one that is open can still succeed. */
+    let lastFailure: Result | undefined;
 
     const start = (): void => {
       started += 1;
@@ -51,14 +53,22 @@ export function attemptServers<Result>(
 
     const ended = (result: Result, count: number): void => {
       running -= 1;
-      const isFinal = plan.isFinal(result);
-      if (isDone || (!isFinal && count < started)) return;
-      next?.cancel();
-      const pauseMs = isFinal ? undefined : plan.pauseMs(result, count);
-      if (pauseMs !== undefined) {
-        next = awaitedTimer(clock, start, pauseMs);
+      if (isDone) return;
+      if (plan.isFinal(result)) {
+        finish(result);
         return;
       }
+      if (count === started) {
+        next?.cancel();
+        const pauseMs = plan.pauseMs(result, count);
+        if (pauseMs === undefined) lastFailure = result;
+        else next = awaitedTimer(clock, start, pauseMs);
+      }
+      if (lastFailure !== undefined && running === 0) finish(lastFailure);
+    };
+
+    const finish = (result: Result): void => {
+      next?.cancel();
       isDone = true;
       resolve({ result, isRunning: running > 0 });
     };
