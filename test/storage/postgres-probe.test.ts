@@ -217,7 +217,7 @@ t.test('a proxy that rejects startup options works with the flag that is named',
     return 'drop';
   });
   const url = proxy.urlOf(database.url);
-  const advice = { code: 'store_unavailable', message: /0A000: .* --database-pooled/ };
+  const advice = { code: 'store_unavailable', message: /0A000: .* --database-pooled.* direct URL/ };
   await rejectsWith(t, probeOf(url).ping(), advice);
   await rejectsWith(t, openStore(t, url).counters(['k']), advice);
   await recovers(new PostgresProbe({ url, replica: 'two', clock: systemClock, pooled: true }));

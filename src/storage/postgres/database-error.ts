@@ -108,7 +108,7 @@ export function losesStatements(error: unknown): boolean {
 const UNDECLARED_POOLER = 'a URL that points to a pooler requires --database-pooled';
 const OPTIONS_REJECTED =
   'it rejects startup options; a URL that points to a proxy or pooler requires ' +
-  '--database-pooled, and must not set options';
+  '--database-pooled, and must not set options; a command without that flag needs a direct URL';
 /** `protocol_violation`, which PgBouncer uses for all of its own errors. */
 const POOLER_ERROR = '08P01';
 /** Matched by text, because PgBouncer's messages are not localized. */
