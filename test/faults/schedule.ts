@@ -27,7 +27,7 @@ const NAMES = Object.keys(FAULTS) as FaultName[];
 const OF_REPLICA = NAMES.filter((name) => FAULTS[name].hits === 'replica');
 const OF_DATABASE = NAMES.filter((name) => FAULTS[name].hits === 'database');
 /** The first rounds pair each fault of a replica with one of the database, so that all occur. */
-export const COVERING_ROUNDS = Math.max(OF_REPLICA.length, OF_DATABASE.length);
+const COVERING_ROUNDS = Math.max(OF_REPLICA.length, OF_DATABASE.length);
 
 /** Rounds are independent, so any one can be replayed alone. */
 export function roundOf(seed: number, number: number, replicas: number): Round {

@@ -4,12 +4,12 @@ import { requireInstalled } from '../fixtures/installed.js';
 import { hasPgbouncer } from '../fixtures/postgres/pgbouncer.js';
 import { FAULTS } from './faults.js';
 import { play } from './play.js';
-import { COVERING_ROUNDS, roundOf } from './schedule.js';
+import { roundOf } from './schedule.js';
 
 /** It pairs no half-open connections with a restart of the database, which would close them. */
 const DEFAULT_SEED = 9;
 const SEED = Number(process.env['SEED'] ?? DEFAULT_SEED);
-const ROUNDS = Number(process.env['ROUNDS'] ?? COVERING_ROUNDS);
+const ROUNDS = Number(process.env['ROUNDS'] ?? 13);
 /** Faster clients would saturate two cores and starve the test files that run alongside. */
 const PAUSE_MAX_MS = 100;
 
@@ -44,7 +44,7 @@ t.test(`every guarantee holds through ${ROUNDS} rounds of faults, seed ${SEED}`,
 });
 
 t.test('the default run injects every kind of fault', async (t) => {
-  const rounds = Array.from({ length: COVERING_ROUNDS }, (_, at) => roundOf(SEED, at + 1, 2));
+  const rounds = Array.from({ length: 13 }, (_, at) => roundOf(SEED, at + 1, 2));
   const faults = new Set(rounds.flatMap(({ strikes }) => strikes.map(({ fault }) => fault)));
   t.strictSame([...faults].sort(), Object.keys(FAULTS).sort());
 });
