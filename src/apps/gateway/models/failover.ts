@@ -27,10 +27,10 @@ export interface FailoverHost {
 }
 
 /**
- * After a failure: true if the call moves to another provider, false to pass the failure on to the
- * client, or a `Rejection` to send instead.
+ * After a failure, the call fails over to another provider, or stays, so that the client receives
+ * the failure. A `Rejection` is sent in place of the failure.
  */
-export type NextStep = boolean | Rejection;
+export type NextStep = 'fail-over' | 'stay' | Rejection;
 
 export class Failover {
   /** For the provider of the current or next attempt. */
@@ -124,13 +124,13 @@ export class Failover {
     if (isWanted && !isMistake && (this.omitsReasoning() || this.next())) {
       this.hasFailed ||= !isUnknown;
       if (!failure.isLasting) this.passingFailure ??= described;
-      return true;
+      return 'fail-over';
     }
     if (failure === CONTEXT_UNKNOWN && this.hasFailed) {
       // The provider's own error would tell the client that its conversation is lost.
       return new Rejection('provider_unreachable', 'The provider of this conversation is failing.');
     }
-    if (!isLasting || this.passingFailure === undefined) return false;
+    if (!isLasting || this.passingFailure === undefined) return 'stay';
     // This provider's error would stop the client, although the earlier one may recover.
     const message = `The provider ${this.passingFailure}, and then ${described}.`;
     return new Rejection('provider_unreachable', message);
